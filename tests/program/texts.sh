@@ -61,6 +61,12 @@ done
 expect 0 "20 training rows" train quotes.tsv --data.quotes true
 sed '6s/.*\t/"two\nlines"\t/' plain.tsv >quoted.tsv
 expect 0 "40 training rows" train quoted.tsv
+for edit in '6s/^/"/' '6s/.*,/"a \\"good\\", film",/' '41s/.*/"cut/'; do
+    sed "$edit" named.csv >quote.csv
+    expect 0 "warning: skipped 1 unusable row.*--data.quotes false" train quote.csv
+    grep -q "39 training rows" err || fail "$edit: $(cat err)"
+    expect 4 "quote.csv: line" "$TALLY" predict named quote.csv
+done
 sed '1i Reviews,' named.csv >title.csv
 expect 0 "40 training rows.* 2 classes" train title.csv
 sed '6s/ /, /' named.csv >ragged.csv

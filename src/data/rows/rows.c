@@ -67,6 +67,7 @@ static tally_status check_record(tally_row_reader *r, bool *is_row)
     const size_t want = r->dialect.columns;
     size_t n = c->count;
 
+    if (c->is_malformed) return TALLY_FORMAT;
     if (!keeps_all && is_blank(r)) {
         r->counts.empty += (n > 1 || c->separator == '\n') && c->cell->n == 0;
         return TALLY_OK;

@@ -93,7 +93,7 @@ static tally_status split(tally_preview *p, const tally_stream *s, char separato
         if (status || !next) break;
         if (exact || !tally_records_is_blank(&r)) status = tally_preview_append(p, &r);
         at = next;
-        p->unquoted += r.is_unquoted;
+        p->unquoted += r.is_unquoted || r.is_malformed;
         p->bytes = (size_t)(at - s->at);
     }
     tally_records_close(&r);

@@ -152,7 +152,7 @@ static tally_status split(tally_records *r, const char *p, const char *end, bool
                           const char **next)
 {
     r->count = 0;
-    r->is_unquoted = false;
+    r->is_unquoted = r->is_malformed = false;
     r->line = r->next_line;
     *next = NULL;
     for (;;) {
@@ -209,16 +209,18 @@ tally_status tally_records_split(tally_records *r, const char *p, const char *en
 
     if (r->quotes != TALLY_QUOTES_AUTO || (status != TALLY_FORMAT && !*next))
         return status;
-    if (!has_literal_quotes(r, p, *next))
-        return status
-                   ? TALLY_FAIL(FORMAT, "%s; --data.quotes false reads quotes as text",
-                                tally_error_sentence())
-                   : TALLY_OK;
+    const bool is_literal = has_literal_quotes(r, p, *next);
+
+    if (!is_literal && status)
+        status = TALLY_FAIL(FORMAT, "%s; --data.quotes false reads quotes as text",
+                            tally_error_sentence());
+    if (!is_literal && (!status || r->line == 1)) return status;
     r->next_line = r->line;
     r->quotes = TALLY_QUOTES_FALSE;
     status = split(r, p, end, last, next);
     r->quotes = TALLY_QUOTES_AUTO;
-    r->is_unquoted = true;
+    r->is_unquoted = is_literal;
+    r->is_malformed = !is_literal;
     return status;
 }
 
