@@ -89,10 +89,12 @@ expect 0 "41 training rows.* 2 classes" train case.csv --data.alike one
 expect 0 "dropped: 4 rows .*missing.csv:42.* 2 classes" train missing.csv --data.missing unsure
 table 9 NA EU AS >regions.csv
 expect 0 "classes: AS, EU, NA" train regions.csv
-for list in '"0,1"' '0|1' '0 1' '"[0, 2]"'; do
+for list in '"0,1"' '0|1' '0 1' '"[0, 2]"' "\"('a', 'b')\""; do
     table 9 0 1 "$list" >lists.csv
     expect 4 multi-label train lists.csv
 done
+table 10 '"[0,10]"' '"(10,20]"' 4 '"4,5"' 5 >bins.csv
+expect 0 "5 classes:" train bins.csv --data.words label
 expect 2 multi-label train named.csv --label joy+anger
 table 9 0.5 1.5 >halves.csv
 expect 0 "classes: 0.5, 1.5" train halves.csv --data.words 2

@@ -93,6 +93,18 @@ static void merge(tally_labels *l, int32_t *order)
     l->count = (size_t)kept;
 }
 
+/* Bins such as (10,20] have one closed interval, [0,10]. */
+static bool has_intervals(const tally_labels *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        const char *name = l->at[i].text ? l->at[i].text : "";
+
+        if ((*name == '(' && strchr(name, ']')) || (*name == '[' && !strchr(name, ']')))
+            return true;
+    }
+    return false;
+}
+
 /* Such as [0, 2], or "joy,anger" where both are classes too. */
 static bool is_list(const tally_labels *l, const char *name)
 {
@@ -100,7 +112,10 @@ static bool is_list(const tally_labels *l, const char *name)
     char part[TALLY_WORD_MOST];
 
     if (!strpbrk(name, separators) && !strstr(name, "' '")) return false;
-    if (*name == '[' && name[strlen(name) - 1] == ']') return true;
+    if (*name == '[' && name[strlen(name) - 1] == ']') return !has_intervals(l);
+    if (strchr("({", *name) && strstr(name, "', '")) return true;
+    if (strcmp(name + strspn(name, "0123456789"), ",5") == 0)
+        return false; /* a rating with a decimal comma */
     for (const char *p = name; *p; p += strspn(p, ",;| ")) {
         const size_t n = strcspn(p, separators);
 
