@@ -78,6 +78,9 @@ continues --adapter lora --target size
 data=(--data table.csv --data.test table.csv)
 first --target y --model mlp:hidden=8
 continues
+first --target y --model mlp:hidden=8 --data.missing 6.5 --data.header true
+continues
+records header=true
 data=(--data digits)
 first --model mlp:hidden=8,activation=tanh --loss cross_entropy:smoothing=0.25
 continues --model mlp

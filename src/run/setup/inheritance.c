@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* Names of keys, separated by spaces; NULL: no restriction. */
 typedef struct key_filter {
@@ -190,16 +191,32 @@ static tally_status inherit_unnamed_loss(tally_run *run, const json_t *stored)
     return trainer->objective ? TALLY_OK : set_inherited(run, "loss", loss);
 }
 
+static bool has_same_file(const char *data, const char *earlier)
+{
+    char path[TALLY_SPEC_MOST];
+    struct stat a, b;
+
+    return !read_key("data", data, "train", path) && stat(path, &a) == 0 &&
+           !read_key("data", earlier, "train", path) && stat(path, &b) == 0 &&
+           a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
 /* The sequence length follows a changed context length of the model. */
 static tally_status inherit_data(tally_run *run, const json_t *stored)
 {
+    const bool reads_alike =
+        has_same_file(run->options->data, tally_json_text_at(stored, "data")) &&
+        is_pair_loss(run->options->loss) ==
+            is_pair_loss(tally_json_text_at(stored, "loss"));
     size_t before = 0, now = 0;
-    char keys[64];
+    char keys[160];
 
     if (tally_model_length(tally_json_text_at(stored, "model"), &before))
         tally_error_clear();
     TALLY_TRY(tally_model_length(run->options->model, &now));
-    snprintf(keys, sizeof keys, "hops features%s%s",
+    snprintf(keys, sizeof keys, "hops features missing default_missing%s%s%s",
+             reads_alike ? " encoding header separator quotes point columns ignore"
+                         : "",
              !before || before == now ? " length" : "",
              is_pair_loss(run->options->loss) ? "" : " mask");
     return inherit_keys(run->config, stored, "data", (key_filter){.only = keys});
