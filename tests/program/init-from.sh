@@ -81,6 +81,8 @@ continues
 first --target y --model mlp:hidden=8 --data.missing 6.5 --data.header true
 continues
 records header=true
+continues --target a
+grep -q "warning: the model predicts column y" err || fail "--target is ignored silently"
 data=(--data digits)
 first --model mlp:hidden=8,activation=tanh --loss cross_entropy:smoothing=0.25
 continues --model mlp

@@ -101,6 +101,13 @@ expect 0 "classes: 0.5, 1.5" train halves.csv --data.words 2
 expect 2 "--model distilbert" "$TALLY" train --data named.csv
 expect 4 "--model distilbert" "$TALLY" train --data named.csv --label label
 
+# ---- a run that continues on another column ----
+sed '1s/^/body,/; 2,$s/^/a bad book,/' named.csv >two.csv
+expect 0 "text from column body" train two.csv --init-from named --data.text body --output body
+[[ $(scores body two.csv | sort -u | wc -l) == 1 ]] || fail "predict reads the column of the earlier run"
+expect 0 "text from column body" "$TALLY" train --resume body --steps 2
+expect 0 "text from column text" "$TALLY" eval body --test-data named.csv --data.text text
+
 # ---- a published head whose classes are not sorted ----
 "$TALLY" export named --format hf -o published --quiet
 sed -i 's/"no"/"zero"/' published/config.json

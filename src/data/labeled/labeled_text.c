@@ -122,6 +122,21 @@ static tally_status read_row(reading *r, const size_t at[3])
     return tally_strbuf_status(&x->labels);
 }
 
+/* A run that continues another may name other columns, which its predictions then need. */
+static tally_status follow_options(reading *r, const size_t at[3])
+{
+    const tally_labeled_text *o = r->source->options;
+    tally_text_schema *s = &r->schema;
+
+    if (r->learns || s->is_legacy || !(o->text || o->label || o->target))
+        return TALLY_OK;
+    tally_text_columns_record(s, at, s->texts, &r->file.dialect);
+    free(s->target.name);
+    s->target.name = strdup(s->name[TALLY_LABEL_COLUMN]);
+    return s->target.name ? TALLY_OK
+                          : TALLY_FAIL(MEMORY, "no memory for a column's name");
+}
+
 static tally_status read_file(reading *r, const char *path)
 {
     const tally_dialect *d = &r->file.dialect;
@@ -130,6 +145,7 @@ static tally_status read_file(reading *r, const char *path)
 
     TALLY_TRY(tally_text_rows_open(&r->file, path, s->options, &r->schema, true));
     TALLY_TRY(tally_text_columns_find(at, d, s->options, &r->schema, true));
+    if (path == *r->files.of[TALLY_TRAIN].path) TALLY_TRY(follow_options(r, at));
     const char *column = d->name ? d->name[at[TALLY_LABEL_COLUMN]] : "";
     json_t *names = json_object_get(r->file.class_names, column);
 

@@ -223,8 +223,8 @@ static tally_status check_names(const tally_dialect *t, const size_t at[3],
     return TALLY_OK;
 }
 
-static void learn(tally_text_schema *s, const size_t at[3], size_t texts,
-                  const tally_dialect *t)
+void tally_text_columns_record(tally_text_schema *s, const size_t at[3], size_t texts,
+                               const tally_dialect *t)
 {
     s->texts = texts;
     s->columns = t->columns;
@@ -276,7 +276,7 @@ tally_status tally_text_columns_find(size_t at[3], const tally_dialect *t,
                               "%s: --data.words %s is not the column of the classes",
                               t->file, o->words);
     }
-    if (!is_known) learn(schema, at, texts, t);
+    if (!is_known) tally_text_columns_record(schema, at, texts, t);
     return TALLY_OK;
 }
 

@@ -30,4 +30,8 @@ tally_status tally_text_columns_find(size_t at[3], const tally_dialect *t,
 void tally_text_columns_describe(const size_t at[3], const tally_dialect *t,
                                  size_t texts, char *text, size_t capacity);
 
+/* Makes these columns those of the schema. */
+void tally_text_columns_record(tally_text_schema *s, const size_t at[3], size_t texts,
+                               const tally_dialect *t);
+
 #endif

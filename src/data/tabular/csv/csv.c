@@ -12,6 +12,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "data/holdout.h"
+#include "data/note.h"
 #include "data/rows/files.h"
 #include "data/source.h"
 #include "data/tabular/csv/csv_parse.h"
@@ -23,6 +24,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 enum { FILL_AUTO, FILL_TRUE, FILL_FALSE };
 
@@ -311,6 +313,18 @@ static tally_status check_options(const tally_csv *o)
     return TALLY_OK;
 }
 
+/* A known schema decides the label, whatever the options say. */
+static void warn_of_other_label(tally_source *s, const tally_schema *schema)
+{
+    const tally_csv *o = s->options;
+    const char *label = o->target ? o->target : o->label;
+
+    if (label && *schema->target.name && label[strspn(label, "0123456789")] &&
+        strcasecmp(label, schema->target.name) != 0)
+        tally_note_warn(s, "the model predicts column %s, as it was trained to, not %s",
+                        schema->target.name, label);
+}
+
 static void count(tally_source *s)
 {
     const table *t = s->inner;
@@ -335,6 +349,7 @@ static tally_status open(tally_source *s)
     t->schema.exact = s->schema && !*s->schema;
     if (known) TALLY_TRY(tally_schema_parse(&t->schema, s->schema));
     TALLY_TRY(read_splits(s));
+    if (known) warn_of_other_label(s, &t->schema);
     count(s);
     free(s->schema);
     s->schema = tally_schema_print(&t->schema);
