@@ -254,6 +254,7 @@ static tally_status copy_tensors(transfer *t, const tally_layout *old,
                                  const tally_real *from, const tally_layout *own,
                                  tally_real *to)
 {
+    if (old->count == 0 || own->count == 0) return TALLY_OK;
     for (const tally_tensor *a = old->tensors; a < old->tensors + old->count; a++)
         for (const tally_tensor *b = own->tensors; b < own->tensors + own->count; b++) {
             if (strcmp(a->name, b->name) != 0) continue;
