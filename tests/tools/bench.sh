@@ -316,7 +316,7 @@ expect 2 "tally bench does not use output" "$TALLY" bench train --compare allred
 expect 2 "did you mean optimizers" "$TALLY" bench kernel --only optimizer
 expect 2 "matmul=0 is not in" "$TALLY" bench predict --matmul 0
 expect 2 "rate is not key=value" "$TALLY" bench train --compare vote:rate
-expect 2 "async: trainer server: servers=1 of 1 rank" "$TALLY" bench train --comm self --compare async
+expect 2 "async: trainer server: servers=2 of 1 rank" "$TALLY" bench train --comm self --compare async --trainer.servers 2
 expect 2 "does not use --out" "$TALLY" bench train --out "$work/run"
 expect 2 "does not use --strategy" "$TALLY" bench train --strategy vote
 expect 2 "at least two" "$TALLY" bench train --steps 1
