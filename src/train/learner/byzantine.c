@@ -42,7 +42,18 @@ void byzantine_wrap(tally_learner *l, tally_attack *a)
     l->wrapper = a->ops->lie || a->ops->insight != TALLY_OWN ? &falsifies : &delays;
 }
 
+/* A straggler is slow in each step, however rarely it sends. */
+static bool only_delays(const tally_attack *a)
+{
+    return a->ops->delay && !a->ops->lie && !a->ops->tamper;
+}
+
 void byzantine_defer(tally_learner *l)
 {
-    if (l->wrapper) l->wrapper = &deferred;
+    if (l->wrapper && !only_delays(l->attack)) l->wrapper = &deferred;
+}
+
+void byzantine_wrap_rounds(tally_learner *l, tally_attack *a)
+{
+    if (a && a->ops && !only_delays(a)) byzantine_wrap(l, a);
 }

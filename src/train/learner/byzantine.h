@@ -13,4 +13,7 @@ void byzantine_wrap(tally_learner *l, tally_attack *attack);
  * counts towards the delay of the next learner that sends under the same attack. */
 void byzantine_defer(tally_learner *l);
 
+/* Wraps the learner of the rounds in the attack that byzantine_defer has left to it. */
+void byzantine_wrap_rounds(tally_learner *l, tally_attack *a);
+
 #endif

@@ -52,7 +52,7 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
                               .produce = propose,
                               .context = r};
     r->count = count;
-    byzantine_wrap(&r->common, inner->attack);
+    byzantine_wrap_rounds(&r->common, inner->attack);
     TALLY_TRY(tally_rule_open(&m->outer, m->terms.outer, m->layout));
     r->rate = isnan(rate) ? usual_rate(&m->outer) : rate;
     return tally_learner_prepare(&r->common, false);
