@@ -47,6 +47,7 @@ typedef struct world {
     tally_baton baton;
     sim_links links;
     citizen *citizens;
+    const double *speeds; /* of each rank */
     tally_desk desk;
     tally_rank_failure failure; /* of the bodies */
     bool failed;                /* one rank failed alone: all others end too */
@@ -62,6 +63,9 @@ static const double test_seconds = 1e-6;
 
 static const tally_option options_table[] = {
     TALLY_OPTION(COUNT, sim, ranks, "4", "[1, 4096]", "number of simulated ranks"),
+    TALLY_OPTION(
+        TEXT, sim, speeds, "1", NULL,
+        "factors on the ranks' speed of computation, as in 1x1x2x4; a shorter list repeats"),
     TALLY_OPTION(COUNT, sim, node, "1", "[0, 4096]",
                  "ranks per node; 0: all on one node"),
     TALLY_OPTION(REAL, sim, alpha, "50e-6", "[0, inf)",
@@ -311,11 +315,18 @@ static void report_deadlock(void *context)
 
 /* ---- the ranks ---- */
 
+double sim_speed_of(const tally_comm *c)
+{
+    const seat *s = c->inner;
+
+    return c->ops == &tally_comm_sim ? world_of(s)->speeds[s->me] : 1;
+}
+
 static void spend(tally_comm *c, double seconds)
 {
     const seat *s = c->inner;
 
-    world_of(s)->baton.runners[s->me].clock += seconds;
+    world_of(s)->baton.runners[s->me].clock += seconds / world_of(s)->speeds[s->me];
 }
 
 static double now(tally_comm *c)
@@ -414,8 +425,11 @@ static tally_status check_gap(const char *suffix, double gap, double initial,
 static tally_status launch(const void *options, tally_body body, void *context)
 {
     const sim *o = options;
-    world w = {.options = o, .body = body, .context = context};
+    TALLY_SCOPED double *speeds = tally_allocate(o->ranks, sizeof *speeds);
+    world w = {.options = o, .speeds = speeds, .body = body, .context = context};
 
+    if (!speeds) return TALLY_FAIL(MEMORY, "no memory for %d ranks", (int)o->ranks);
+    TALLY_TRY(sim_parse_speeds(o, speeds));
     TALLY_TRY(tally_launcher_check(getenv, "sim", 1));
     TALLY_TRY(check_gap("", o->gap, 2e-6, o->alpha));
     TALLY_TRY(check_gap("_node", o->gap_node, 0.1e-6, o->alpha_node));
