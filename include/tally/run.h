@@ -87,6 +87,7 @@ typedef struct tally_config {
     uint64_t
         global_batch; /* samples of all ranks in a step; 0: it follows from batch */
     int recipe;       /* defaults: 0 fixed, 1 auto, 2 derived */
+    int batch_norm;   /* its statistics: 0 of all ranks, 1 of each, 2 auto */
 } tally_config;
 
 extern TALLY_API const tally_about tally_config_about;
@@ -155,7 +156,7 @@ typedef struct tally_result {
     double step_median_seconds;
     uint64_t lost_values;       /* not finite, in what ranks said; those of trainer
                                    lockstep, census */
-    double bytes_sent_per_step; /* by the exchange, mean over ranks */
+    double bytes_sent_per_step; /* gradients and statistics, mean over ranks */
     double bytes_away_per_step; /* of which: to other nodes */
     /* Of the steps of this process, on rank 0 those of all ranks; owned by the run.  No
      * ledger with trainers that use no exchange. */

@@ -86,6 +86,7 @@ typedef struct tally_peers {
     void *context;
     /* The same of a long vector, in fewer bytes and its own precision. */
     tally_status (*add)(void *context, tally_real *v, size_t n);
+    bool local_batch_norm; /* batch normalization does not use these sums */
 } tally_peers;
 
 /* Some samples of one split, by row, and what each counts in the sum that is minimised.

@@ -340,7 +340,7 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
     if (recipes[call->quantity].mode == TALLY_TRAINS)
         tally_graph_plan_reuse(n->plan[call->quantity], is_alone ? 0 : weights);
     if (batch->is_last) pass.listener = call->listener;
-    if (peers) {
+    if (peers && !peers->local_batch_norm) {
         pass.sum = peers->sum;
         pass.context = peers->context;
     }

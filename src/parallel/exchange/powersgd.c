@@ -373,6 +373,7 @@ const tally_exchange_ops tally_exchange_powersgd = {
               .brief = "PowerSGD: all-reduce of low-rank factors, with error feedback",
               .paper = "Vogels et al. 2019, arXiv:1905.13727",
               .options = options,
+              .brings = "provides own_compression",
               .options_size = sizeof(powersgd),
               .slots = slots},
     .bytes = "two all-reduces: rank x rows values per matrix plus all uncompressed\n"

@@ -512,7 +512,7 @@ const tally_exchange_ops tally_exchange_vote = {
               .options = options,
               .options_size = sizeof(vote),
               .slots = slots,
-              .brings = "rule=signum"},
+              .brings = "rule=signum\nprovides own_compression"},
     .bytes =
         "w = ceil(d / 64) words; u = 8 bytes a word up, 16 with zero=skip; v = 8 down,\n"
         "16 with tie=zero; s = words of the rank's own shard, ceil(w / owners) at most\n"

@@ -31,6 +31,9 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_config, compute, "float", NULL,
                  "mixed precision: input type of matrix multiplications and "
                  "convolutions"),
+    TALLY_OPTION(
+        CHOICE, tally_config, batch_norm, "sync", "sync|local|auto",
+        "statistics of batch normalization in synchronous training: of all ranks or of each; auto, the default of tally train: of each if gradients are compressed"),
     TALLY_OPTION(FLAG, tally_config, recompute, "false", NULL,
                  "activation checkpointing: less memory, by recomputing activations "
                  "in the backward pass"),

@@ -65,6 +65,14 @@ static bool can_end_rounds(const tally_selection *s)
            !tally_selection_has(s, "outer_proposal");
 }
 
+static bool model_says_sync(const settings *s)
+{
+    const setting *model = tally_settings_winner(s, "model");
+
+    return tally_settings_winner(s, "model.sync") ||
+           (model && strstr(model->value, "sync="));
+}
+
 recipe_mode recipe_mode_choose(const settings *s)
 {
     const tally_selection *chosen = &s->selection;
@@ -88,6 +96,7 @@ recipe_mode recipe_mode_choose(const settings *s)
     mode.is_table =
         tally_selection_has(chosen, "csv_columns") &&
         (mode.derives || (is_standard && optimizer->strategy && !model->given));
+    mode.chooses_batch_norm = !model_says_sync(s);
     mode.ends_rounds = can_end_rounds(chosen);
     mode.keeps_model_optimizer = is_replaceable && is_standard &&
                                  tally_implied_default(model->member, "rule").at;
@@ -101,5 +110,7 @@ recipe_mode recipe_mode_choose(const settings *s)
 const char *recipe_mode_default(const recipe_mode *mode, const char *option)
 {
     if (strcmp(option, "rule") == 0) return mode->optimizer;
+    if (strcmp(option, "batch_norm") == 0)
+        return mode->chooses_batch_norm ? "auto" : NULL;
     return strcmp(option, "schedule") == 0 ? mode->schedule : NULL;
 }

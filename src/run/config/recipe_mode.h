@@ -11,12 +11,13 @@ enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED };
 
 /* All zero: the fixed defaults. */
 typedef struct recipe_mode {
-    bool is_undecided; /* while the options are resolved for recipe_mode_choose */
-    bool derives;      /* every value that is not given */
-    bool limits_batch; /* of a run whose optimizer or learning rate is given */
-    bool limits_rate;  /* of momentum SGD */
-    bool is_table;     /* it has the base recipe of a table, under any strategy */
-    bool ends_rounds;  /* the strategy's mix has a last round of its own kind */
+    bool is_undecided;       /* while the options are resolved for recipe_mode_choose */
+    bool derives;            /* every value that is not given */
+    bool limits_batch;       /* of a run whose optimizer or learning rate is given */
+    bool limits_rate;        /* of momentum SGD */
+    bool is_table;           /* it has the base recipe of a table, under any strategy */
+    bool ends_rounds;        /* the strategy's mix has a last round of its own kind */
+    bool chooses_batch_norm; /* the model does not say whether it is synchronized */
     bool keeps_model_optimizer;       /* instead of the strategy's */
     const char *optimizer, *schedule; /* replace the defaults; NULL: they stay */
 } recipe_mode;

@@ -9,11 +9,13 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "comm/network.h"
 #include "data/sequences.h"
 #include "model/layer/norm.h"
 #include "model/net.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
+#include "train/learner/batch_statistics.h"
 #include "train/observer.h"
 #include "train/task/task.h"
 
@@ -25,6 +27,7 @@ enum { MIN_VALUES_WITHOUT_WARNING = 4, PREFERRED_VALUES = 8 };
 typedef struct narrowest_layer {
     uint64_t values; /* for each sample of a rank's micro-batch; 0: there is no layer */
     char name[TALLY_NAME_MOST];
+    bool any_shares; /* some layer of the model shares its statistics */
 } narrowest_layer;
 
 /* Such an estimator keeps the gradient of each sample, and computes it separately. */
@@ -44,7 +47,7 @@ static uint64_t count_sharing_replicas(const tally_run *run)
     const bool shares =
         tally_provides(&run->trainer->about, run->trainer_options, "synchronous") &&
         !(mix && mix->apart) && tally_config_is_default("task", o->task) &&
-        !takes_single_samples(o);
+        !takes_single_samples(o) && o->batch_norm != BATCH_NORM_LOCAL;
 
     return shares ? (uint64_t)run->workers : 1;
 }
@@ -75,6 +78,7 @@ static void consider_layer(const tally_layer *l, uint64_t replicas,
     const bool shares = tally_provides(&l->ops->about, l->options, "shared_statistics");
     const uint64_t values = l->in / tally_norm_channels(l) * (shares ? replicas : 1);
 
+    narrowest->any_shares |= shares;
     if (narrowest->values && narrowest->values <= values) return;
     narrowest->values = values;
     snprintf(narrowest->name, sizeof narrowest->name, "%s", l->name);
@@ -144,6 +148,56 @@ tally_status run_fit_batch_norm(tally_run *run)
     if (size == o->batch) return TALLY_OK;
     TALLY_TRY(record_count(run, "accumulate", o->batch * o->accumulate / size));
     return record_count(run, "batch", size);
+}
+
+/* ---- statistics of all ranks, or of each ---- */
+
+static bool compresses_gradients(const tally_config *o)
+{
+    return tally_spec_provides(&tally_exchange_family, o->exchange,
+                               "own_compression") ||
+           !tally_config_is_default("codec", o->codec);
+}
+
+static bool exchanges_statistics(const tally_run *run)
+{
+    return trains_model_on_batches(run) && count_sharing_replicas(run) > 1 &&
+           narrowest_of(run->options->model, &run->source, 1).any_shares;
+}
+
+/* The links have no say, so that a run gives the same weights on any network. */
+bool run_batch_norm_is_local(const tally_run *run, bool compresses)
+{
+    const int mode = run->options->batch_norm;
+
+    if (mode != BATCH_NORM_AUTO || !compresses) return mode == BATCH_NORM_LOCAL;
+    if (!trains_model_on_batches(run) || count_samples(run) < 2) return false;
+    return narrowest_of(run->options->model, &run->source, 1).values *
+               count_samples(run) >=
+           MIN_VALUES_WITHOUT_WARNING;
+}
+
+tally_status run_choose_batch_norm(tally_run *run)
+{
+    if (run->options->batch_norm != BATCH_NORM_AUTO ||
+        !compresses_gradients(run->options) || !exchanges_statistics(run))
+        return TALLY_OK;
+    if (!run_batch_norm_is_local(run, true))
+        return tally_config_record(run, "batch_norm", "sync");
+    run_say(
+        run,
+        "batch normalization uses the statistics of each rank's batch, and evaluation their mean; "
+        "--batch-norm sync shares them, for two exchanges per layer and step");
+    return tally_config_record(run, "batch_norm", "local");
+}
+
+void run_note_batch_norm_latency(const tally_run *run)
+{
+    if (tally_network_has_latency(run->comm) && exchanges_statistics(run))
+        run_say(
+            run,
+            "synchronized batch normalization waits for the network twice per layer and step; "
+            "--batch-norm local avoids that");
 }
 
 /* Keeps the global batch size if it is large enough. */

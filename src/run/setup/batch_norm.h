@@ -9,6 +9,16 @@
  * if they are too small for the model.  Local. */
 tally_status run_fit_batch_norm(tally_run *run);
 
+/* Whether each rank of synchronous training would use its own statistics, with an exchange that
+ * compresses the gradients or with one that does not.  Local, as are the next two. */
+bool run_batch_norm_is_local(const tally_run *run, bool compresses);
+
+/* Records what --batch-norm auto means for this run. */
+tally_status run_choose_batch_norm(tally_run *run);
+
+/* Once the links are known: says if shared statistics wait for them. */
+void run_note_batch_norm_latency(const tally_run *run);
+
 /* Refuses a new run in which a layer would normalize a single value, and warns of a
  * resumed one, or of very few values.  Local. */
 tally_status run_check_batch_norm(const tally_run *run);

@@ -22,7 +22,7 @@ static const struct {
 } groups[] = {
     {"Data and model",
      {"task", "data", "validate", "shards", "augment", "model", "adapter", "freeze",
-      "base_hash", "loss", "class_weights", "compute", "recompute",
+      "base_hash", "loss", "class_weights", "compute", "recompute", "batch_norm",
       "start", "seed"}},
     {"Optimization",
      {"recipe", "rule", "rate", "rate_scaling", "rate_reference", "schedule", "warmup", "clip",

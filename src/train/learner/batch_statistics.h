@@ -6,6 +6,9 @@
 #include "tally/collective.h"
 #include "tally/source.h"
 
+/* The values of --batch-norm. */
+enum { BATCH_NORM_SYNC, BATCH_NORM_LOCAL, BATCH_NORM_AUTO };
+
 typedef struct learner_peers {
     tally_peers all; /* what samples carry: sum(context, v, n) */
     tally_comm *comm;

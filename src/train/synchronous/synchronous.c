@@ -112,6 +112,8 @@ static tally_status open_synchronous(train_loop *l)
     tally_real *shared;
 
     learner_peers_open(&((synchronous *)l)->peers, l->replicas);
+    ((synchronous *)l)->peers.all.local_batch_norm =
+        l->run->options->batch_norm == BATCH_NORM_LOCAL;
     l->learner->comm = l->replicas;
     TALLY_TRY(tally_exchange_room(l->sync.exchange, &shared));
     if (shared) return TALLY_OK;
