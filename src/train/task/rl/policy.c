@@ -72,6 +72,8 @@ static const tally_option options[] = {
         "quadrature: learning rate of the state kernel and the noise variance"),
     TALLY_OPTION(REAL, policy_options, epsilon, "3", "[1, 1e6]",
                  "uncertain: largest factor by which a direction of a step is scaled"),
+    TALLY_OPTION(REAL, policy_options, flops, "1e11", "(0, inf)",
+                 "FLOP/s of a simulated rank"),
     TALLY_OPTION(COUNT, policy_options, every, "10", "[1, 1e9]",
                  "steps per epoch, which ends with metrics and a checkpoint"),
     TALLY_END,
@@ -313,6 +315,10 @@ static tally_status take_step(policy *p, tally_run *run, trainer_pace *pace)
     TALLY_TRY(policy_advantages(p));
     TALLY_TRY(p->solver->step(p));
     TALLY_TRY(check_finite(run));
+    for (size_t i = 0; i < TALLY_PLAYERS_MOST; i++) {
+        tally_spend(run->comm, p->net[i].flops / p->o.flops);
+        p->net[i].flops = 0;
+    }
     double end = tally_now(run->comm);
     tally_trace_add(run->comm->trace, "step", begin, end);
     trainer_pace_add(pace, end - begin);

@@ -18,7 +18,7 @@
 typedef struct policy_options {
     int solver, gradient;
     double rate, delta, damping, discount, lambda, deviation;
-    double state_kernel, fisher_kernel, kernel_rate, epsilon;
+    double state_kernel, fisher_kernel, kernel_rate, epsilon, flops;
     uint64_t episodes, products, every, rank;
     char *hidden;
 } policy_options;

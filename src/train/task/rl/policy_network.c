@@ -155,6 +155,9 @@ static tally_status run(policy_net *n, policy_pass what, const tally_real *const
 {
     bool pulls = what == POLICY_VJP;
 
+    for (size_t i = 0; i < n->tensors; i++)
+        n->flops += (what == POLICY_VALUES ? 2 : 6) * (double)rows *
+                    (double)n->layout->tensors[n->first + i].span.count;
     for (size_t first = 0; first < rows; first += POLICY_ROWS) {
         size_t count = rows - first < POLICY_ROWS ? rows - first : POLICY_ROWS;
         const tally_graph_pass pass = {

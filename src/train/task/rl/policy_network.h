@@ -28,6 +28,7 @@ typedef struct policy_net {
     tally_layout no_buffers;
     tally_graph *graph[POLICY_PASSES];
     tally_graph_plan *plan[POLICY_PASSES];
+    double flops; /* of the passes for which a simulated rank has not been charged */
 } policy_net;
 
 /* Adds the tensors of player `number`, from 1, to the layout, which is borrowed.  Local. */
