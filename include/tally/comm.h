@@ -151,6 +151,8 @@ struct tally_comm {
     bool cramped;
     const tally_about *opened; /* of a comm from tally_comm_open; else NULL */
     void *own_options;         /* owned: its options */
+    struct comm_usage
+        *usage; /* bytes and seconds by purpose; NULL: no run counts them */
 };
 
 /* Memory that the ranks of a node see together; base is aligned to 64 bytes, zeroed. */

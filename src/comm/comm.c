@@ -10,6 +10,7 @@
 #include "comm/nodes.h"
 #include "comm/pieces.h"
 #include "comm/progress.h"
+#include "comm/usage.h"
 
 #include <assert.h>
 #include <math.h>
@@ -30,12 +31,13 @@ tally_link tally_comm_link(const tally_comm *c, int rank)
     return c->ops->host_of(c, rank) == c->host ? TALLY_NEAR : TALLY_AWAY;
 }
 
-static void count_sent(tally_comm *c, int to, int tag, uint64_t bytes)
+static void count_sent(tally_comm *c, int to, int tag, uint64_t bytes, bool is_modeled)
 {
     tally_traffic *traffic = traffic_of(c, tag);
     const tally_meter *m = &c->meter[tag / TALLY_TAG(1, 0)];
     tally_link link = tally_comm_link(c, to);
 
+    comm_usage_count(c, to, tag, bytes, is_modeled);
     traffic->bytes_sent += bytes;
     traffic->messages_sent++;
     if (link == TALLY_AWAY) traffic->sent_away += bytes;
@@ -43,10 +45,12 @@ static void count_sent(tally_comm *c, int to, int tag, uint64_t bytes)
         m->sent[(size_t)(tag % TALLY_TAG(1, 0) / 2) % m->count][link] += bytes;
 }
 
-static void count_received(tally_comm *c, int from, int tag, uint64_t bytes)
+static void count_received(tally_comm *c, int from, int tag, uint64_t bytes,
+                           bool is_modeled)
 {
     tally_traffic *traffic = traffic_of(c, tag);
 
+    comm_usage_count_received(c, from, tag, bytes, is_modeled);
     traffic->bytes_received += bytes;
     if (tally_comm_link(c, from) == TALLY_AWAY) traffic->received_away += bytes;
     traffic->messages_received++;
@@ -99,7 +103,7 @@ tally_status tally_isend_pieces(tally_comm *c, int to, int tag, const void *p, s
     tally_progress_enter(c);
     *r = request_for(c, to, tag, n, piece);
     tally_status status = start_send(c, p, r);
-    if (!status) count_sent(c, to, tag, n);
+    if (!status) count_sent(c, to, tag, n, false);
     tally_progress_leave(c);
     return status;
 }
@@ -142,14 +146,14 @@ static bool may_stall(const tally_comm *c)
 void tally_count_written(tally_comm *c, int to, int tag, size_t bytes)
 {
     tally_progress_enter(c);
-    count_sent(c, to, tag, bytes);
+    count_sent(c, to, tag, bytes, true);
     tally_progress_leave(c);
 }
 
 void tally_count_read(tally_comm *c, int from, int tag, size_t bytes)
 {
     tally_progress_enter(c);
-    count_received(c, from, tag, bytes);
+    count_received(c, from, tag, bytes, true);
     tally_progress_leave(c);
 }
 
@@ -180,7 +184,7 @@ static void finish(tally_comm *c, tally_request *r, tally_note *note)
         return;
     }
     r->bytes = note->bytes;
-    count_received(c, note->peer, r->tag, note->bytes);
+    count_received(c, note->peer, r->tag, note->bytes, false);
 }
 
 tally_status tally_test(tally_comm *c, tally_request *r, bool *done, tally_note *note)
@@ -315,6 +319,7 @@ void tally_comm_close(tally_comm *sub)
     void *options = sub->own_options;
     tally_comm under = {.progress = opened ? NULL : sub->progress};
 
+    comm_usage_release(sub);
     if (!opened) tally_progress_part(sub);
     free(sub->waited);
     tally_nodes_close(sub->topology);

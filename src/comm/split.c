@@ -4,6 +4,7 @@
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "comm/progress.h"
+#include "comm/usage.h"
 
 #include <assert.h>
 
@@ -32,6 +33,7 @@ tally_status tally_comm_split(tally_comm *c, int color, int key, tally_comm **su
     tally_progress_leave(c);
     TALLY_TRY(status);
     tally_progress_join(c, *sub);
+    comm_usage_inherit(*sub, c);
     status = inherit_network(c, *sub);
     if (status) {
         tally_comm_close(*sub);

@@ -6,7 +6,6 @@
 #include "comm/collective/blocking.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
-#include "train/pipeline/pipeline.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -21,8 +20,15 @@ typedef struct rank_totals {
 
 job_counters job_counters_of(const tally_run *run)
 {
-    return (job_counters){run->metrics, run->step,   run->comm,
-                          &run->mix,    &run->spent, run->learner->pipeline};
+    const comm_bytes b = run_usage_own_bytes(run);
+
+    return (job_counters){.metrics = run->metrics,
+                          .step = run->step,
+                          .comm = run->comm,
+                          .spent = &run->spent,
+                          .sent = b.sent[COMM_GRADIENTS] + b.sent[COMM_STATISTICS],
+                          .sent_away =
+                              b.away[COMM_GRADIENTS] + b.away[COMM_STATISTICS]};
 }
 
 tally_status run_log(tally_run *run, const char *name, double value)
@@ -66,33 +72,9 @@ static tally_status log_seconds(const job_counters *c, const tally_spent *spent,
     return TALLY_OK;
 }
 
-/* Adds the bytes of gradients and weights, without control messages. */
-static void add_traffic(const tally_comm *comm, rank_totals *sum)
-{
-    for (int k = TALLY_EXCHANGE; comm && k <= TALLY_MIX; k++) {
-        sum->bytes_sent += comm->traffic[k].bytes_sent;
-        sum->sent_away += comm->traffic[k].sent_away;
-    }
-}
-
-static rank_totals totals_of(const job_counters *c)
-{
-    rank_totals sum = {.spent = *c->spent};
-
-    add_traffic(c->comm, &sum);
-    if (c->pipeline) {
-        add_traffic(c->pipeline->stage_comm, &sum);
-        add_traffic(c->pipeline->replica_comm, &sum);
-    }
-    if (!c->mix) return sum;
-    add_traffic(c->mix->group, &sum);
-    add_traffic(c->mix->across, &sum);
-    return sum;
-}
-
 uint64_t job_counters_sent(const job_counters *c)
 {
-    return totals_of(c).bytes_sent;
+    return c->sent;
 }
 
 tally_status job_counters_log(const job_counters *c)
@@ -147,7 +129,7 @@ tally_status job_counters_log_ranks(const job_counters *c, uint64_t steps,
                                     tally_result *result)
 {
     const int size = c->comm->size;
-    const rank_totals mine = totals_of(c);
+    const rank_totals mine = {c->sent, c->sent_away, *c->spent};
     TALLY_SCOPED rank_totals *all = NULL;
     uint64_t sent = 0, away = 0;
 

@@ -1,4 +1,4 @@
-/* accounting.h — the time and the bytes of a job, as metrics. */
+/* accounting.h — the time and the bytes of a job, as metrics.  usage.h has them by purpose. */
 
 #ifndef TALLY_RUN_ACCOUNTING_H
 #define TALLY_RUN_ACCOUNTING_H
@@ -10,9 +10,8 @@ typedef struct job_counters {
     struct tally_metrics *metrics; /* NULL: this rank writes none */
     uint64_t step;
     tally_comm *comm;
-    const tally_mix *mix; /* the traffic of its groups counts too; NULL: none */
     const tally_spent *spent;
-    const struct pipeline *pipeline; /* NULL: none */
+    uint64_t sent, sent_away; /* gradients, weights, activations and statistics */
 } job_counters;
 
 job_counters job_counters_of(const tally_run *run);
@@ -31,7 +30,7 @@ tally_status job_counters_log_ranks(const job_counters *c, uint64_t steps,
 /* Logs a parameter server's staleness histogram and workers; stats may be NULL.  Local. */
 tally_status job_counters_log_server(const job_counters *c, const tally_tale *stats);
 
-/* Bytes of gradients, weights and activations that this rank has sent so far. */
+/* Bytes of gradients, weights, activations and statistics that this rank has sent so far. */
 uint64_t job_counters_sent(const job_counters *c);
 
 #endif

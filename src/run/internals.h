@@ -14,6 +14,7 @@
 #include "run/health/stall.h"
 #include "run/recipe/notes.h"
 #include "run/training/task.h"
+#include "run/usage.h"
 #include "train/learner/learner.h"
 
 typedef struct run_internals {
@@ -27,6 +28,7 @@ typedef struct run_internals {
     double target_unit, target_variance[3];
     stall_monitor stall;
     run_outcome outcome;
+    run_usage usage;
     auto_choice choice;
     recipe_notes recipe;
     step_hook *hooks; /* the first of the list */

@@ -69,6 +69,7 @@ static tally_status open_internals(tally_run *run)
     run->learner = &internals->learner;
     run->after_step = run_hooks_call;
     run->metric = run_log;
+    TALLY_TRY(run_usage_open(run));
     return tally_config_resolve(run);
 }
 
@@ -217,6 +218,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(run_open_communication(run));
     tally_unused_warn(run);
     recipe_warn(run);
+    run_note_batch_norm_latency(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;
 }
@@ -226,7 +228,8 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     run->comm = comm;
     TALLY_TRY(open_together(run, open_alone(run)));
     TALLY_TRY(run_open_records(run));
-    return run_cache_features(run);
+    TALLY_TRY(run_cache_features(run));
+    return run_usage_end_setup(run);
 }
 
 /* ---- a dry run: the same steps, with a pause after the data ---- */
@@ -270,6 +273,7 @@ void tally_run_close(tally_run *run)
     run_close_sum_order(run);
     run_close_optimization(run);
     run_close_objective(run);
+    run_usage_close(run);
     free(run_internals_of(run));
     tally_source_close(&run->source);
     tally_config_close(run);

@@ -170,8 +170,14 @@ tally_status tally_sync_open(tally_sync *s, tally_comm *comm)
 
 static job_counters counters_of(const tally_sync *s)
 {
-    return (job_counters){
-        .metrics = s->metrics, .step = s->step, .comm = s->comm, .spent = &s->spent};
+    const tally_traffic *t = &s->comm->traffic[TALLY_EXCHANGE];
+
+    return (job_counters){.metrics = s->metrics,
+                          .step = s->step,
+                          .comm = s->comm,
+                          .spent = &s->spent,
+                          .sent = t->bytes_sent,
+                          .sent_away = t->sent_away};
 }
 
 tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)

@@ -4,6 +4,7 @@
 
 #include "base/scalar.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 enum { TIMES_KEPT = 4096 };
@@ -18,6 +19,7 @@ tally_status trainer_pace_open(trainer_pace *p)
 void trainer_pace_close(trainer_pace *p)
 {
     free(p->times);
+    free(p->of_ranks);
     *p = (trainer_pace){0};
 }
 
@@ -25,6 +27,20 @@ void trainer_pace_add(trainer_pace *p, double seconds)
 {
     p->times[p->taken++ % TIMES_KEPT] = seconds;
     p->seconds += seconds;
+}
+
+tally_status trainer_pace_align(trainer_pace *p, tally_comm *c, double transfer,
+                                double *wait)
+{
+    const double own = p->seconds + transfer;
+
+    if (!p->of_ranks) p->of_ranks = tally_allocate((size_t)c->size, sizeof own);
+    if (!p->of_ranks) return TALLY_FAIL(MEMORY, "no memory for %d times", c->size);
+    TALLY_TRY(tally_gather_all(c, &own, sizeof own, p->of_ranks));
+    for (int r = 0; r < c->size; r++)
+        p->seconds = fmax(p->seconds, p->of_ranks[r]);
+    *wait = p->seconds - own;
+    return TALLY_OK;
 }
 
 void trainer_pace_tell(trainer_pace *p, tally_result *result)

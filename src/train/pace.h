@@ -9,12 +9,18 @@ typedef struct trainer_pace {
     double *times;  /* owned: the last steps, seconds */
     uint64_t taken; /* steps of this session */
     double seconds;
+    double *of_ranks; /* owned: workspace of trainer_pace_align */
 } trainer_pace;
 
 tally_status trainer_pace_open(trainer_pace *p);
 void trainer_pace_close(trainer_pace *p);
 
 void trainer_pace_add(trainer_pace *p, double seconds);
+
+/* Adds the `transfer` seconds for which this rank has waited since its last step, and then the
+ * *wait by which the slowest rank's sum is larger.  Collective. */
+tally_status trainer_pace_align(trainer_pace *p, tally_comm *c, double transfer,
+                                double *wait);
 
 /* result->seconds and step_median_seconds <- those of the steps so far. */
 void trainer_pace_tell(trainer_pace *p, tally_result *result);

@@ -36,6 +36,16 @@ field() {
     tail -n 1 | sed -n "s/.*\"$1\": *\"\{0,1\}\([^,\"}]*\).*/\1/p" | sed '/^null$/d'
 }
 
+# nested KEY...: the value at that path in the JSON on standard input.
+nested() {
+    python3 -c 'import functools, json, sys; print(functools.reduce(dict.get, sys.argv[1:], json.load(sys.stdin)))' "$@"
+}
+
+# within FRACTION A B: A differs from the positive number B by at most that fraction of it.
+within() {
+    awk -v f="$1" -v a="$2" -v b="$3" 'BEGIN { exit !(b + 0 > 0 && a + 0 >= b * (1 - f) && a + 0 <= b * (1 + f)) }'
+}
+
 # members FAMILY: their names.  If the two lists of tally info are empty or differ, a name that fails the caller's loop.
 members() {
     local names

@@ -6,6 +6,7 @@
 #include "parallel/buckets/comm_timer.h"
 
 #include "comm/monitor/trace.h"
+#include "comm/usage.h"
 
 #include <math.h>
 
@@ -19,11 +20,26 @@ double comm_timer_busy(const comm_timer *t)
     return tally_busy(t->part ? t->part : t->comm);
 }
 
+void comm_timer_skip_statistics(comm_timer *t)
+{
+    if (t->comm->usage) t->statistics = t->comm->usage->seconds[COMM_STATISTICS];
+}
+
+void comm_timer_add_statistics(comm_timer *t)
+{
+    const double before = t->statistics;
+
+    comm_timer_skip_statistics(t);
+    t->wire += t->statistics - before;
+    t->exposed += t->statistics - before;
+}
+
 tally_status comm_timer_enter(comm_timer *t, comm_section section)
 {
     if (!t) return TALLY_OK;
     tally_comm *c = t->comm;
 
+    comm_timer_add_statistics(t);
     t->section = section;
     t->entered = tally_now(c);
     tally_trace_call_waits(c->trace, section == COMM_MEET ? "wait" : "wire");
@@ -46,6 +62,7 @@ void comm_timer_leave(comm_timer *t, const char *next)
 
     tally_trace_turn(c->trace, next, now);
     t->busy = comm_timer_busy(t);
+    comm_timer_skip_statistics(t);
     if (c->size == 1) return;
     t->exposed += seconds;
     *(t->section == COMM_MEET ? &t->wait : &t->wire) += blocked;

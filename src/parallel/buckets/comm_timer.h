@@ -22,6 +22,7 @@ typedef struct comm_timer {
     comm_section section;    /* the current one */
     double entered, blocked; /* tally_now and tally_blocked at its start */
     double busy;             /* tally_busy when this rank began to compute */
+    double statistics;       /* the seconds of COMM_STATISTICS that are accounted for */
 } comm_timer;
 
 /* tally_busy of the communicator that the exchange uses. */
@@ -33,5 +34,10 @@ tally_status comm_timer_enter(comm_timer *t, comm_section section);
 
 /* The section ends.  next: what the trace shows from now on; NULL: nothing. */
 void comm_timer_leave(comm_timer *t, const char *next);
+
+/* Sums of statistics occur anywhere in a step.  Adds the time of those since the last section or
+ * call to `wire`, or leaves it out. */
+void comm_timer_add_statistics(comm_timer *t);
+void comm_timer_skip_statistics(comm_timer *t);
 
 #endif

@@ -20,6 +20,7 @@
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/setup/stages.h"
+#include "run/usage.h"
 #include "train/learner/learner.h"
 #include "train/learner/shared_weights.h"
 #include "train/local/mix.h"
@@ -191,7 +192,7 @@ tally_status tally_policy_save(tally_run *run)
     const char *what = run->folder ? "checkpoint" : "check weights";
     double begin = tally_trace_enter(run->comm);
     double start = tally_now(run->comm);
-    tally_status status = write_checkpoint(run);
+    tally_status status = run_usage_interrupt(run, COMM_CHECKPOINTS, write_checkpoint);
 
     tally_trace_leave(run->comm, what, begin);
     if (status || !run->folder) return status;

@@ -20,6 +20,7 @@
 #include "run/checkpoint/policy.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
+#include "run/usage.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
 
@@ -147,11 +148,18 @@ static void report_recovery(const tally_run *run)
                 stats.seconds);
 }
 
-tally_status tally_rollback_save(tally_run *run, bool first)
+static tally_status collect_and_save(tally_run *run)
 {
     tally_part parts[TALLY_POLICY_PARTS];
-    uint64_t every = run->options->guard;
     tally_checkpoint checkpoint;
+
+    TALLY_TRY(tally_policy_collect(run, parts, &checkpoint));
+    return save(run, &checkpoint);
+}
+
+tally_status tally_rollback_save(tally_run *run, bool first)
+{
+    uint64_t every = run->options->guard;
 
     if (!every || !tally_snapshots_enabled(run->comm)) return TALLY_OK;
     if (!first) report_recovery(run);
@@ -160,8 +168,7 @@ tally_status tally_rollback_save(tally_run *run, bool first)
         return TALLY_OK;
     /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
     TALLY_TRY(tally_metrics_flush(run->metrics));
-    TALLY_TRY(tally_policy_collect(run, parts, &checkpoint));
-    return save(run, &checkpoint);
+    return run_usage_interrupt(run, COMM_CHECKPOINTS, collect_and_save);
 }
 
 static tally_status restore(tally_run *run, const tally_snapshot *common,

@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "comm/measurement.h"
 #include "comm/recovery/snapshots.h"
+#include "comm/usage.h"
 #include "run/config/config.h"
 #include "run/elastic/restore.h"
 #include "train/trainer.h"
@@ -152,7 +153,13 @@ static tally_status after_step(void *context, const step_event *event)
     elastic_run *e = context;
     tally_run *run = event->run;
 
-    if (run->folder->saved > e->last_step) TALLY_TRY(after_checkpoint(e, run));
+    if (run->folder->saved > e->last_step) {
+        const comm_purpose before = comm_usage_switch(run->comm, COMM_CHECKPOINTS);
+        const tally_status status = after_checkpoint(e, run);
+
+        comm_usage_switch(run->comm, before);
+        TALLY_TRY(status);
+    }
     if (run->comm->rank == 0 && supervision_poll(&e->supervisor)) run->enough = true;
     return TALLY_OK;
 }

@@ -12,6 +12,7 @@
 #include "run/checkpoint/policy.h"
 #include "run/metrics/probe_output.h"
 #include "run/training/observe.h"
+#include "run/usage.h"
 #include "train/learner/learner.h"
 #include "train/probe/surface.h"
 
@@ -180,12 +181,15 @@ tally_status tally_probes_measure(tally_run *run, size_t i, tally_probe_point at
                        .steps = steps ? (uint64_t)*steps : 0,
                        .paid = steps ? *(const double *)p->state.at[TOTAL_LOSS]
                                      : (double)NAN};
+    TALLY_TRY(run_usage_settle(run));
+    const comm_purpose before = comm_usage_switch(run->comm, COMM_EVALUATION);
     double begin = tally_trace_enter(run->comm);
     tally_status status = tally_agree(run->crew, tally_surface_open(&s));
 
     if (!status) status = p->at[i].ops->measure(p->at[i].options, &s, finding);
     tally_surface_close(&s);
     tally_trace_leave(run->comm, "probe", begin);
+    comm_usage_switch(run->comm, before);
     return status;
 }
 

@@ -177,6 +177,8 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     if (run->observer.stepped && run->comm->rank == 0)
         run->observer.stepped(run->observer.context, run, run->step,
                               mean(score->loss_sum, (double)score->count), event->rate);
+    if (saves || epoch)
+        TALLY_TRY(run_usage_settle(run)); /* before the time is logged */
     TALLY_TRY(compare_replicas(run));
     if (logs) TALLY_TRY(log_progress(run, event->rate));
     /* A checkpoint flushes by itself, and tells all ranks of a full disk. */

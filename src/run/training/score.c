@@ -105,9 +105,15 @@ tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
 {
     const sample_subset subset = run_subset(run, split, max);
 
-    if (run->score) return run->score(run, split, score);
     *score = (tally_score){0};
-    return add_scores(run->crew, score_locally(run, &subset, score), score);
+    TALLY_TRY(run_usage_settle(run));
+    const comm_purpose before = comm_usage_switch(run->comm, COMM_EVALUATION);
+    const tally_status status =
+        run->score ? run->score(run, split, score)
+                   : add_scores(run->crew, score_locally(run, &subset, score), score);
+
+    comm_usage_switch(run->comm, before);
+    return status;
 }
 
 tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,

@@ -83,21 +83,36 @@ static tally_status check_outcome(tally_run *run)
     return TALLY_OK;
 }
 
+static tally_status call_trainer(tally_run *run)
+{
+    tally_comm *c = run->comm;
+
+    comm_usage_switch(c, COMM_GRADIENTS);
+    c->usage->others_train = tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
+    const tally_status status = run->trainer->train(run);
+
+    comm_usage_switch(c, COMM_CONTROL);
+    c->usage->others_train = false;
+    run->learner->barrier = (trainer_barrier){0};
+    return status;
+}
+
 static tally_status train_and_evaluate(tally_run *run)
 {
     uint64_t first = run->step;
 
     TALLY_TRY(begin(run));
-    TALLY_TRY(run->trainer->train(run));
+    TALLY_TRY(call_trainer(run));
     tally_trace_do(run->comm, "finish");
     run->result.steps = run->step;
     if (!run->crew) return TALLY_OK;
     TALLY_TRY(log_totals(run, run->step - first));
     TALLY_TRY(evaluate_at_end(run, run->step - first));
-    TALLY_TRY(adopt_final_weights(run));
+    TALLY_TRY(run_usage_interrupt(run, COMM_EVALUATION, adopt_final_weights));
     TALLY_TRY(run_log_stages(run, run->step - first));
     TALLY_TRY(tally_policy_check_folder(run));
-    return check_outcome(run);
+    TALLY_TRY(run_usage_interrupt(run, COMM_EVALUATION, check_outcome));
+    return run_usage_complete(run);
 }
 
 /* After a failure that all ranks have agreed on, collectives still work. */
@@ -115,6 +130,7 @@ tally_status tally_run_train(tally_run *run)
     tally_status status = train_and_evaluate(run);
     tally_error error;
 
+    comm_usage_switch(run->comm, COMM_SETUP); /* of the next run on this communicator */
     if (!status) tally_report_sparsity(run);
     if (!can_communicate(run, status)) return status;
     tally_error_save(&error);

@@ -10,6 +10,7 @@
 #include "run/evaluation.h"
 #include "run/setup/stages.h"
 #include "tools/console/split/stages.h"
+#include "tools/console/usage.h"
 #include "train/server/stats.h"
 
 #include <errno.h>
@@ -240,6 +241,8 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
     if (put_result(object, &run->result) || put_bits(object, run) ||
         put_regression(object, run) ||
         json_object_set_new(object, "ledger", ledger(run)) ||
+        json_object_set_new(object, "traffic", cli_usage_traffic_json(run)) ||
+        json_object_set_new(object, "time", cli_usage_time_json(run)) ||
         json_object_set_new(object, "stages", cli_stages_json(run)) ||
         put_tale(object, run->result.tale) || put_facts(object, run, facts) ||
         json_object_set_new(object, "auto", auto_choice_json(auto_choice_of(run))) ||

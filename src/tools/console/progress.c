@@ -18,6 +18,7 @@
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
 #include "tools/console/split/stages.h"
+#include "tools/console/usage.h"
 #include "tools/console/words.h"
 
 #include <math.h>
@@ -412,6 +413,7 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
 
     if (!p->to || run->comm->rank != 0) return;
     cli_progress_release(p);
+    cli_usage_print(p->to, run);
     print_score(p->to, run, TALLY_VALIDATE, r->validate_accuracy, r->validate_loss);
     print_score(p->to, run, TALLY_TEST, r->test_accuracy, r->test_loss);
     fprintf(

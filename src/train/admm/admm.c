@@ -21,6 +21,7 @@
 #include "base/stop.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
+#include "train/learner/learner.h"
 #include "train/observer.h"
 #include "train/pace.h"
 #include "train/trainer.h"
@@ -306,16 +307,19 @@ static void account(const loop *l, tally_run *run)
     s->gradient = s->steps - s->exchange;
 }
 
-/* A team's messages are counted apart. */
-static void count_bytes(const admm *a, tally_run *run)
+static tally_status wait_for_all(void *context)
 {
-    tally_traffic *all = &run->comm->traffic[TALLY_EXCHANGE], *ours;
+    tally_run *run = context;
+    loop *l = run->held;
+    const double began = tally_now(run->comm);
+    double wait;
 
-    if (!a->team) return;
-    ours = &a->team->traffic[TALLY_EXCHANGE];
-    all->bytes_sent += ours->bytes_sent;
-    all->sent_away += ours->sent_away;
-    ours->bytes_sent = ours->sent_away = 0;
+    if (l->a.method->settle) TALLY_TRY(l->a.method->settle(&l->a));
+    TALLY_TRY(
+        trainer_pace_align(&l->pace, run->comm, tally_now(run->comm) - began, &wait));
+    l->a.spent.wait += wait;
+    account(l, run);
+    return TALLY_OK;
 }
 
 /* The run takes its next step. */
@@ -330,6 +334,21 @@ static tally_status report(loop *l, tally_run *run, const admm_verdict *v, bool 
     tally_score sum = {.loss_sum = v->risk, .count = a->total};
 
     return run->after_step(run, &sum, (double)NAN, stop);
+}
+
+/* The run sees the time of the step so far.  *begin moves by the time that the run takes. */
+static tally_status report_within_step(loop *l, tally_run *run, const admm_verdict *v,
+                                       double *begin)
+{
+    const double elapsed = tally_now(run->comm) - *begin;
+
+    l->pace.seconds += elapsed;
+    account(l, run);
+    const tally_status status = report(l, run, v, false);
+
+    l->pace.seconds -= elapsed;
+    *begin = tally_now(run->comm) - elapsed;
+    return status;
 }
 
 /* Whether the variables may move on before `step`, from 1, is reported. */
@@ -355,16 +374,16 @@ static tally_status take_step(loop *l, tally_run *run, uint64_t iteration)
     if (iteration == l->plan.begins[l->stage]) TALLY_TRY(begin_stage(l, run));
     a->iteration = iteration;
     TALLY_TRY(a->method->iterate(a, iteration));
+    if (a->method->sequential) admm_charge_sweeps(a);
     admm_solve_for(a, "judge", NULL);
     if (run->step < iteration) {
         TALLY_TRY(admm_judge(&l->reports, a, &late));
-        TALLY_TRY(report(l, run, &late, false));
+        TALLY_TRY(report_within_step(l, run, &late, &begin));
     }
     const bool waits = late.stop || !lags(l, run, iteration + 1);
 
     TALLY_TRY(admm_send_report(&l->reports, a, tally_stop_requested() || run->enough));
     if (waits) TALLY_TRY(admm_judge(&l->reports, a, &v));
-    count_bytes(a, run);
     double end = tally_now(run->comm);
     tally_trace_turn(run->comm->trace, NULL, end);
     tally_trace_add(run->comm->trace, "step", begin, end);
@@ -416,6 +435,7 @@ static tally_status train(tally_run *run)
     tally_status status = tally_agree(run->comm, connect(l, run));
     bool resumed = run->step != l->plan.begins[l->stage];
 
+    run->learner->barrier = (trainer_barrier){wait_for_all, run};
     if (!status) status = choose_lag(l, run);
     if (!status && resumed && run->step < run->steps && !a->method->sequential)
         status = admm_meet(a);

@@ -101,6 +101,8 @@ typedef struct admm_defaults {
 typedef struct admm_method {
     const char *name;
     admm_defaults defaults;
+    double
+        sweeps; /* if sequential: the work of an iteration, in units of admm_layer_flops */
     bool sequential;       /* a sweep through the layers: the pipeline is one rank */
     bool residual_is_most; /* over entries, not a sum of squares */
     /* Optional: memory that the method has beside p, y and z. */
@@ -434,6 +436,9 @@ tally_status admm_evaluate(admm *a, tally_split split, tally_score *score);
 
 /* FLOPs of one iteration of a layer with n rows. */
 double admm_layer_flops(const admm_shape *shape, size_t index, size_t n);
+
+/* Charges a simulated rank for an iteration of a sequential method. */
+void admm_charge_sweeps(const admm *a);
 /* owner of each layer <- contiguous blocks, the heaviest as light as can be. */
 void admm_partition(admm_shape *shapes, size_t count, size_t n, int ranks);
 

@@ -69,6 +69,7 @@ const admm_method admm_altmin = {
     .name = "altmin",
     .defaults = {.nu = 0.01, .rho = 0, .mu = 0, .deviation = 0, .first = 0},
     .sequential = true,
+    .sweeps = 1,
     .iterate = iterate,
     .measure = measure,
     .lagrangian = admm_objective,

@@ -66,3 +66,16 @@ void admm_partition(admm_shape *shapes, size_t count, size_t n, int ranks)
         }
     deal(shapes, cost, count, ranks, best);
 }
+
+void admm_charge_sweeps(const admm *a)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        const admm_layer *l = &a->layers[i];
+        const admm_shape shape = {
+            .in = l->in, .out = l->out, .last = i + 1 == a->count};
+
+        tally_spend(a->comm, a->method->sweeps *
+                                 admm_layer_flops(&shape, l->index, a->n) /
+                                 a->o->flops);
+    }
+}

@@ -142,6 +142,7 @@ const admm_method admm_dladmm = {
     .name = "dladmm",
     .defaults = {.nu = 0.001, .rho = 0.001, .mu = 0, .deviation = 0, .first = 0},
     .sequential = true,
+    .sweeps = 7.0 / 4,
     .open = open,
     .iterate = iterate,
     .measure = measure,

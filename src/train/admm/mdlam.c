@@ -242,6 +242,7 @@ const admm_method admm_mdlam = {
     .name = "mdlam",
     .defaults = {.nu = 0.001, .rho = 0.001, .mu = 0.05, .deviation = 0.1, .first = 0},
     .sequential = true,
+    .sweeps = 8.0 / 4,
     .residual_is_most = true,
     .open = open,
     .iterate = iterate,

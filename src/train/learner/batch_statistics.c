@@ -10,6 +10,7 @@
 #include "train/learner/batch_statistics.h"
 
 #include "comm/collective/sum.h"
+#include "comm/usage.h"
 
 #include <string.h>
 
@@ -33,8 +34,11 @@ static tally_status sum(void *context, double *v, size_t n)
     if (size == 1) return TALLY_OK;
     TALLY_TRY(reserve(p, n));
     p->gather.record = n * sizeof *v;
+    const comm_purpose before = comm_usage_switch(p->comm, COMM_STATISTICS);
+
     TALLY_TRY(tally_gather_start(&p->gather, v));
     TALLY_TRY(tally_gather_wait(&p->gather));
+    comm_usage_switch(p->comm, before);
     memcpy(v, p->gather.all, n * sizeof *v);
     for (size_t r = 1; r < size; r++)
         for (size_t i = 0; i < n; i++) {
@@ -48,6 +52,7 @@ static tally_status sum(void *context, double *v, size_t n)
 
 tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n)
 {
+    const comm_purpose before = comm_usage_switch(c, COMM_STATISTICS);
     tally_sum all = {0};
     tally_status status =
         tally_agree(c, tally_sum_open_portable(&all, c, TALLY_CONTROL, number, n));
@@ -55,6 +60,7 @@ tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n
     if (!status) status = tally_sum_start(&all, v, n);
     if (!status) status = tally_sum_wait(&all);
     tally_sum_close(&all);
+    comm_usage_switch(c, before);
     return status;
 }
 

@@ -33,6 +33,12 @@ typedef struct learner_wrapper {
     bool needs_proposal; /* submit gets the optimizer's whole proposal in l->g */
 } learner_wrapper;
 
+/* Set by a trainer whose ranks count the same steps, for run_usage_settle. */
+typedef struct trainer_barrier {
+    tally_status (*wait)(void *context);
+    void *context;
+} trainer_barrier;
+
 struct tally_learner {
     /* Set before open: where they are stored.  Open and close include both. */
     tally_rule *rule;
@@ -62,6 +68,7 @@ struct tally_learner {
     split_clip split_clip;
     learner_oracle oracle;
     rank_buffers buffers;
+    trainer_barrier barrier;
     const tally_prox *prox;         /* borrowed, set before prepare; NULL: none */
     const learner_wrapper *wrapper; /* NULL: none */
     tally_attack *attack;           /* borrowed: the wrapper's */

@@ -17,6 +17,7 @@
 #include "base/scalar.h"
 #include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
+#include "comm/usage.h"
 #include "model/buffers.h"
 
 #include <string.h>
@@ -65,8 +66,12 @@ static tally_status reserve(learner_oracle *o)
 static tally_status add_up(learner_oracle *o, tally_real *v)
 {
     if (!o->comm) return TALLY_OK;
+    const comm_purpose before = comm_usage_switch(o->comm, COMM_STATISTICS);
+
     TALLY_TRY(tally_sharded_start(&o->sum, v, v, o->f->layout.length));
-    return tally_sharded_wait(&o->sum);
+    TALLY_TRY(tally_sharded_wait(&o->sum));
+    comm_usage_switch(o->comm, before);
+    return TALLY_OK;
 }
 
 static tally_status mean_of(learner_oracle *o, const tally_score *score, double *loss)
@@ -92,6 +97,7 @@ static tally_status evaluate(void *context, const tally_real *at, tally_real *g,
     tally_buffers_save(f, o->buffers);
     TALLY_TRY(f->ops->gradient(f, at, o->s, g, (tally_listener){0}, &score));
     tally_buffers_restore(f, o->buffers);
+    if (o->clock) tally_spend(o->clock, o->gradient_seconds);
     TALLY_TRY(add_up(o, g));
     return mean_of(o, &score, loss);
 }
@@ -103,6 +109,7 @@ static tally_status hessian_product(void *context, const tally_real *at,
 
     TALLY_TRY(reserve(o));
     TALLY_TRY(tally_hessian_product(o->f, at, o->s, v, product));
+    if (o->clock) tally_spend(o->clock, 2 * o->gradient_seconds);
     return add_up(o, product);
 }
 
@@ -182,8 +189,11 @@ static tally_status distribute(void *context, tally_status (*work)(void *of, siz
     if (!o->comm) return TALLY_OK;
     pack_results(o, count, spans, v);
     const tally_letters mine = {o->work.at, o->work.bytes + o->comm->size};
+    const comm_purpose before = comm_usage_switch(o->comm, COMM_STATISTICS);
+
     TALLY_TRY(tally_alltoall_start(&o->work.alltoall, &mine, o->work.bytes));
     TALLY_TRY(tally_alltoall_wait(&o->work.alltoall));
+    comm_usage_switch(o->comm, before);
     for (int r = 0; r < o->comm->size; r++)
         if (r != o->comm->rank) unpack_results(o, r, count, spans, v);
     return TALLY_OK;

@@ -15,6 +15,8 @@ typedef struct learner_oracle {
     tally_samples s;   /* those of the step, borrowed */
     tally_score score; /* theirs, where the gradient was taken */
     learner_peers peers; /* for losses */
+    tally_comm *clock;   /* a simulated rank is charged for each query; may be NULL */
+    double gradient_seconds;
     tally_sharded sum;   /* of gradients and products */
     tally_arena memory;  /* owns the arrays below */
     tally_real *buffers; /* f's, saved during a query; NULL before the first */

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { CHUNK = 512 }; /* values in one sum */
+enum { CHUNK = 4096 }; /* values in one sum, which costs a round trip */
 
 static const tally_slot slots[] = {
     {"values", TALLY_PRIVATE, TALLY_OWN_LENGTH},

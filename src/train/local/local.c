@@ -62,8 +62,11 @@ static tally_status compute_gradient(local_loop *local)
     train_loop_end_gradient(l);
     l->mix->mine = (double)s.count;
     if (!l->mix->group) return TALLY_OK;
-    return average_in_group(&local->sum, l->learner->g, l->learner->f->layout.length,
-                            &l->mix->mine);
+    TALLY_TRY(comm_timer_enter(&l->timing.comm, COMM_SEND));
+    TALLY_TRY(average_in_group(&local->sum, l->learner->g, l->learner->f->layout.length,
+                               &l->mix->mine));
+    comm_timer_leave(&l->timing.comm, NULL);
+    return TALLY_OK;
 }
 
 static tally_status update(train_loop *l)

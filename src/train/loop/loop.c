@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "comm/monitor/trace.h"
+#include "comm/usage.h"
 #include "train/batch.h"
 #include "train/local/mix.h"
 #include "train/pipeline/pipeline.h"
@@ -70,6 +71,8 @@ tally_status train_loop_begin_gradient(train_loop *l, tally_samples s, bool over
 
     l->t.share = l->run->estimator.agrees ? 1 : (double)s.count * s.weight;
     l->learner->declared = l->timing.nap + seconds;
+    l->learner->oracle.clock = l->comm;
+    l->learner->oracle.gradient_seconds = l->learner->declared;
     TALLY_TRY(tally_learner_place(l->learner, &l->t, at));
     step_timing_begin_gradient(&l->timing, seconds, overlaps);
     return TALLY_OK;
@@ -266,11 +269,24 @@ static void allow_idling(train_loop *l, const tally_spent *before)
             run->options->patience + (run->spent.gradient - before->gradient);
 }
 
+static tally_status wait_for_all(void *loop)
+{
+    train_loop *l = loop;
+    const double began = tally_now(l->comm);
+
+    TALLY_TRY(tally_mix_pause(l->mix));
+    return step_timing_align(&l->timing, began);
+}
+
 static tally_status take_steps(train_loop *l)
 {
     tally_run *run = l->run;
 
+    comm_usage_switch(l->comm, COMM_SETUP);
     TALLY_TRY(tally_comm_set_clock(l->comm));
+    TALLY_TRY(tally_barrier(l->comm)); /* the ranks set their clocks in turn */
+    comm_usage_switch(l->comm, COMM_GRADIENTS);
+    l->learner->barrier = (trainer_barrier){wait_for_all, l};
     allow_idling(l, &run->spent);
     while (run->step < run->steps) {
         const tally_spent before = run->spent;

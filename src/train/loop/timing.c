@@ -33,6 +33,7 @@ void step_timing_begin_step(step_timing *t, uint64_t number)
 {
     tally_comm *c = t->comm.comm;
 
+    comm_timer_skip_statistics(&t->comm);
     t->at_start.time = tally_now(c);
     t->at_start.cpu = trainer_busy(c);
     t->at_start.exposed = t->comm.exposed;
@@ -61,6 +62,7 @@ void step_timing_end_gradient(step_timing *t, step_report *report)
     tally_comm *c = t->comm.comm;
     double idle = t->idle ? *t->idle - t->at_start.idle : 0;
 
+    comm_timer_add_statistics(&t->comm);
     t->comm.wait += idle;
     t->comm.exposed += idle;
     double now = tally_now(c), exposed = t->comm.exposed - t->at_start.exposed;
@@ -157,7 +159,21 @@ void step_timing_end_step(step_timing *t, double ready, const step_report *all)
         attribute_to_peers(t, ready);
         warn_of_stragglers(t, all);
     }
+    comm_timer_add_statistics(&t->comm);
     update_spent(t, seconds);
+}
+
+tally_status step_timing_align(step_timing *t, double began)
+{
+    const double transfer = tally_now(t->comm.comm) - began;
+    double wait;
+
+    TALLY_TRY(trainer_pace_align(&t->pace, t->comm.comm, transfer, &wait));
+    t->comm.wire += transfer;
+    t->comm.wait += wait;
+    t->comm.exposed += transfer + wait;
+    update_spent(t, transfer + wait);
+    return TALLY_OK;
 }
 
 void step_timing_summarize(step_timing *t, tally_result *result)

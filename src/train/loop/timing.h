@@ -58,6 +58,10 @@ void step_timing_await_reports(step_timing *t);
  * the step, or NULL.  Rank 0 warns of a rank that computes longer than the others. */
 void step_timing_end_step(step_timing *t, double ready, const step_report *all);
 
+/* Between two steps: adds the time since `began`, in which messages of earlier steps have arrived,
+ * and the wait for the slowest rank.  Collective. */
+tally_status step_timing_align(step_timing *t, double began);
+
 /* result <- the total and median step time, and the overlap. */
 void step_timing_summarize(step_timing *t, tally_result *result);
 

@@ -1,0 +1,130 @@
+/* usage.c — the bytes that a rank sends and the time that it takes, by purpose. */
+
+#include "comm/usage.h"
+
+#include "base/status.h"
+#include "comm/progress.h"
+
+#include <stdlib.h>
+
+const char *comm_purpose_name(comm_purpose purpose)
+{
+    static const char *const names[COMM_PURPOSES] = {
+        "gradients", "statistics", "control", "evaluation", "checkpoints", "setup"};
+
+    return names[purpose];
+}
+
+void comm_bytes_add(comm_bytes *sum, const comm_bytes *x, int factor)
+{
+    for (int p = 0; p < COMM_PURPOSES; p++) {
+        sum->sent[p] += (uint64_t)factor * x->sent[p];
+        sum->away[p] += (uint64_t)factor * x->away[p];
+    }
+    sum->modeled += (uint64_t)factor * x->modeled;
+}
+
+/* ---- ownership ---- */
+
+static void replace(tally_comm *c, comm_usage *usage)
+{
+    tally_progress_enter(c);
+    if (usage) usage->references++;
+    if (c->usage && --c->usage->references == 0) free(c->usage);
+    c->usage = usage;
+    tally_progress_leave(c);
+}
+
+tally_status comm_usage_open(tally_comm *c)
+{
+    if (!c->usage || c->usage->owner != c) {
+        comm_usage *usage = malloc(sizeof *usage);
+
+        if (!usage) return TALLY_FAIL(MEMORY, "no memory for the traffic counters");
+        *usage =
+            (comm_usage){.activity = COMM_SETUP, .since = tally_now(c), .owner = c};
+        replace(c, usage);
+    }
+    c->usage->opened++;
+    return TALLY_OK;
+}
+
+void comm_usage_close(tally_comm *c)
+{
+    if (--c->usage->opened == 0) replace(c, NULL);
+}
+
+void comm_usage_inherit(tally_comm *sub, const tally_comm *c)
+{
+    replace(sub, c->usage);
+}
+
+void comm_usage_release(tally_comm *c)
+{
+    replace(c, NULL);
+}
+
+/* ---- time ---- */
+
+comm_purpose comm_usage_switch(tally_comm *c, comm_purpose activity)
+{
+    comm_usage *u = c->usage;
+
+    if (!u) return activity;
+    const comm_purpose before = u->activity;
+
+    if (activity == COMM_STATISTICS && before != COMM_GRADIENTS) return before;
+    const double now = tally_now(c);
+
+    u->seconds[u->others_train ? COMM_GRADIENTS : before] += now - u->since;
+    u->since = now;
+    u->activity = activity;
+    return before;
+}
+
+comm_usage comm_usage_read(tally_comm *c)
+{
+    if (!c->usage) return (comm_usage){0};
+    comm_usage_switch(c, c->usage->activity);
+    tally_progress_enter(c);
+    const comm_usage copy = *c->usage;
+    tally_progress_leave(c);
+    return copy;
+}
+
+/* ---- bytes ---- */
+
+static comm_purpose purpose_of(tally_channel channel, comm_purpose activity)
+{
+    if (channel == TALLY_EXCHANGE || channel == TALLY_MIX) return COMM_GRADIENTS;
+    if (activity != COMM_GRADIENTS) return activity;
+    return channel == TALLY_STATE ? COMM_SETUP : COMM_CONTROL;
+}
+
+static void add_message(comm_bytes *sum, const tally_comm *c, tally_note message,
+                        bool is_modeled)
+{
+    const tally_channel channel = (tally_channel)(message.tag / TALLY_TAG(1, 0));
+    const comm_purpose purpose = purpose_of(channel, c->usage->activity);
+
+    if (message.peer == c->rank) return;
+    sum->sent[purpose] += message.bytes;
+    if (tally_comm_link(c, message.peer) == TALLY_AWAY)
+        sum->away[purpose] += message.bytes;
+    if (is_modeled) sum->modeled += message.bytes;
+}
+
+void comm_usage_count(tally_comm *c, int to, int tag, uint64_t bytes, bool is_modeled)
+{
+    if (c->usage)
+        add_message(&c->usage->bytes, c, (tally_note){to, tag, bytes}, is_modeled);
+}
+
+void comm_usage_count_received(tally_comm *c, int from, int tag, uint64_t bytes,
+                               bool is_modeled)
+{
+    comm_usage *u = c->usage;
+
+    if (u && u->owner == c && u->first_proxied > 0 && from >= u->first_proxied)
+        add_message(&u->proxied, c, (tally_note){from, tag, bytes}, is_modeled);
+}
