@@ -10,7 +10,7 @@
 #include "run/config/config.h"
 #include "run/setup/inheritance.h"
 #include "tools/console/arguments.h"
-#include "train/server/server.h"
+#include "train/server/consistency/consistency.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -14,7 +14,7 @@
 
 #include "base/declaration.h"
 #include "optim/clip/clip.h"
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 #include "train/server/worker/local.h"
 #include "train/task/games/game.h"
 

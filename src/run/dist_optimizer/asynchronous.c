@@ -15,7 +15,7 @@
 #include "comm/progress.h"
 #include "run/dist_optimizer/dist_optimizer.h"
 #include "train/nap.h"
-#include "train/server/server.h"
+#include "train/server/store/service.h"
 
 #include <string.h>
 

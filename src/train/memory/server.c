@@ -1,6 +1,6 @@
 /* server.c — the memory of the parameter server's ranks, in vectors as long as the weights.
  *
- *     a server    train/server/store.c, wire.c, recall.c and consistency/buffered.c
+ *     a server    train/server/store/store.c, wire.c, recall.c and consistency/buffered.c
  *     a worker    train/server/worker/workroom.c
  *     a host      the window of train/server/near.c, all of which its first rank touches */
 
@@ -8,7 +8,7 @@
 
 #include "base/allocation_count.h"
 #include "base/option.h"
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 #include <assert.h>
 #include <math.h>

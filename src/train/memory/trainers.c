@@ -5,7 +5,7 @@
 #include "base/declaration.h"
 #include "train/memory/admm.h"
 #include "train/memory/server.h"
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 #include "train/trainer.h"
 
 bool trainer_memory_is_known(const char *spec)

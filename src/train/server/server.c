@@ -15,7 +15,7 @@
 
 #include "base/declaration.h"
 #include "train/observer.h"
-#include "train/server/worker/local.h"
+#include "train/server/worker/worker.h"
 
 #include <stdio.h>
 #include <stdlib.h>

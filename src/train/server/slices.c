@@ -1,7 +1,7 @@
 /* slices.c — which server holds what of the flat vector, and how it travels there. */
 
 #include "base/scalar.h"
-#include "train/server/server.h"
+#include "train/server/protocol.h"
 
 /* The tensor start nearest to `at` when it is not further than `slack`. */
 static size_t snap(const tally_layout *layout, size_t at, size_t slack)

@@ -8,7 +8,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
-#include "train/server/server.h"
+#include "train/server/store/service.h"
 #include "train/synchronous/straggler.h"
 
 #include <stdarg.h>

@@ -1,7 +1,6 @@
-#include "train/server/server.h"
-
 #include "support/errand.h"
 #include "support/expect.h"
+#include "train/server/store/store.h"
 
 static void expect_refused(const char *settings, const char *comm, const char *words)
 {

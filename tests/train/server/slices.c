@@ -1,5 +1,5 @@
 #include "support/expect.h"
-#include "train/server/server.h"
+#include "train/server/protocol.h"
 
 static tally_layout layout_of(const size_t *sizes, size_t count)
 {

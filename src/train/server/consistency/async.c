@@ -8,7 +8,7 @@
  * old on average, and those act as momentum 1 - 1/M (Mitliagkas et al., Asynchrony
  * begets Momentum, 2016): take less explicit momentum as M grows. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 const tally_consistency_ops tally_consistency_async = {
     .about = {.name = "async",

@@ -7,7 +7,7 @@
  * arXiv:1604.00981, algorithms 3 and 4.  No gradient is stale, and the M - n slowest of
  * a step hold nobody up; their rows of that step are not seen. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 #include <stddef.h>
 

@@ -9,7 +9,7 @@
  * worker is lost and another does its part.  Valiant, A Bridging Model for Parallel
  * Computation, 1990.  Memory of a server: a second gradient per worker. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 static int need(const tally_store *s)
 {

@@ -20,7 +20,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "parallel/aggregate/aggregate.h"
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 #include "train/synchronous/report.h"
 
 #include <math.h>

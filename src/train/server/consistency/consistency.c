@@ -1,6 +1,6 @@
 /* consistency.c — the family of consistencies. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 static const tally_about *const members[] = {
 #define CONSISTENCY(name) &tally_consistency_##name.about,

@@ -1,6 +1,6 @@
 /* hogwild.c — no server: the name by which a consistency chooses trainer hogwild. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 const tally_consistency_ops tally_consistency_hogwild = {
     .about =

@@ -12,7 +12,7 @@
  * 2013, section 3.  bound=0 is a barrier each step; its gradients are then taken at the
  * same weights, and are added and applied as one: that is bsp. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 #include <stddef.h>
 

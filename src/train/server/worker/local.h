@@ -4,7 +4,7 @@
 #ifndef TALLY_TRAINER_SERVER_LOCAL_H
 #define TALLY_TRAINER_SERVER_LOCAL_H
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 /* All vectors: of the layout, and borrowed from the worker. */
 typedef struct tally_local {

@@ -10,6 +10,7 @@
 
 #include "train/learner/learner.h"
 #include "train/server/near.h"
+#include "train/server/store/service.h"
 #include "train/server/worker/local.h"
 
 /* A server as a worker sees it. */
@@ -86,6 +87,10 @@ static inline int tally_worker_watched_per_server(const worker *w)
 {
     return KINDS * w->capacity + OTHERS;
 }
+
+/* Works until told that all is done.  own: the server on this rank, or NULL. */
+tally_status tally_work(const server_job *job, const tally_near *near,
+                        tally_store *own);
 
 tally_status tally_worker_open(worker *w);
 

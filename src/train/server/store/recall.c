@@ -13,7 +13,7 @@
  * bsp with a codec thus resumes bit for bit.  State: two slices for each worker,
  * private to each server.  Sent: d values more for each worker and checkpoint. */
 
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 #include "train/synchronous/report.h"
 
 #include <stdlib.h>

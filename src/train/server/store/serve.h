@@ -2,7 +2,9 @@
  *
  *     serve.c      the loop: waits for what comes first
  *     replies.c    what workers are sent, and when
- *     pushes.c     what is done with what they send
+ *     receive.c    the messages of a push
+ *     push.c       a complete push, from validation to the reply
+ *     assign.c     which worker gets which batch
  *     wire.c       room for messages, and letting go of them
  *     steps.c      which steps are done, and who is told
  *     failure_detection.c   who is silent, and who speaks again
@@ -13,7 +15,7 @@
 #ifndef TALLY_TRAINER_SERVER_SERVE_H
 #define TALLY_TRAINER_SERVER_SERVE_H
 
-#include "train/server/server.h"
+#include "train/server/store/service.h"
 
 /* Server 0's word that a step is done, or all of them. */
 typedef struct step_note {
@@ -60,16 +62,28 @@ tally_status tally_store_answer(tally_store *s);
 
 /* ---- What follows changes the state, and says so in s->changed ---- */
 
-/* ---- pushes.c ---- */
+/* ---- assign.c ---- */
+
+/* Deals p a ticket.  False: there is none for it now.  Of gathered gradients every
+ * server knows who gets which; else server 0 deals, and the others have no say. */
+bool tally_store_deal(tally_store *s, tally_client *p);
+
+/* p was silent for too long; p speaks again. */
+void tally_store_lose(tally_store *s, tally_client *p);
+void tally_store_welcome(tally_store *s, tally_client *p);
+
+/* ---- receive.c ---- */
 
 /* Posts the receives for the push that answers p's oldest assignment. */
 tally_status tally_store_expect_push(tally_store *s, tally_client *p);
 
-/* The next piece of p is there, `bytes` of it. */
-tally_status tally_store_take_piece(tally_store *s, tally_client *p, size_t bytes);
+/* The receive for the next message of p's push. */
+tally_request *tally_client_next_receive(tally_client *p);
 
-/* The note of a near worker comes once all of its gradient is there. */
-void tally_store_look_at_all(tally_store *s, tally_client *p);
+/* That message has arrived.  The last one sets p->ready. */
+tally_status tally_store_receive(tally_store *s, tally_client *p, size_t bytes);
+
+/* ---- push.c ---- */
 
 /* p's whole push is there: takes it in or refuses it.  in_flight: if above 1, p may hold so
  * many batches from here on. */
@@ -156,6 +170,14 @@ bool tally_recall_asks_at_the_end(const tally_store *s);
 tally_status tally_recall_collect(tally_store *s);
 
 /* ---- buffers.c ---- */
+
+tally_status tally_store_open_buffers(tally_store *s);
+
+/* Takes in those of a push that counts: alone; or as a part of a step, whose parts are
+ * averaged when it is done. */
+void tally_store_move_buffers(tally_store *s, tally_client *p);
+void tally_store_gather_buffers(tally_store *s, const tally_client *p, size_t part);
+void tally_store_average_buffers(tally_store *s);
 
 /* Sends p the buffers with a reply; posts the receive for those of its next push; has
  * `bytes` of them. */

@@ -4,7 +4,7 @@
  * rule's state and of the trainer's: collective over the servers, and the workers go on
  * meanwhile.  Each server sends its slice straight to the others, in one hop. */
 
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 #include <string.h>
 

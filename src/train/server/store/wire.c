@@ -1,7 +1,7 @@
 /* wire.c — room for a server's messages, and letting go of them. */
 
 #include "base/scalar.h"
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 #include <string.h>
 

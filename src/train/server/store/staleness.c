@@ -10,7 +10,7 @@
  * Gupta, Asynchronous Federated Optimization, 2019, arXiv:1903.03934, section 5.2,
  * which scales the share of an average. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 #include <math.h>
 

@@ -11,7 +11,7 @@
  * w_m is kept anyway, as what the reply to m holds: a slice for each batch in flight.
  * State: MS, when adaptive, one vector. */
 
-#include "train/server/server.h"
+#include "train/server/store/store.h"
 
 #include <math.h>
 

@@ -10,7 +10,7 @@
  * copy, so the weights go on changing while it travels.  Nothing blocks on one worker:
  * a dead rank costs the batches that it holds (failure_detection.c). */
 
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 #include "comm/monitor/trace.h"
 #include "model/buffers.h"
@@ -49,10 +49,7 @@ size_t tally_store_watch(tally_store *s, tally_request **list)
     for (int k = 0; k < s->count && !is_full(s); k++) {
         int m = (int)((s->tale->pushes + (uint64_t)k) % (uint64_t)s->count);
         tally_client *p = &s->clients[m];
-        tally_request *next = p->arrived < p->piece_count ? &p->pieces[p->arrived]
-                              : p->left_due               ? &p->left_in
-                              : p->buffers_due            ? &p->buffers_in
-                                                          : &p->note;
+        tally_request *next = tally_client_next_receive(p);
 
         if (next->active) {
             list[n] = next;
@@ -92,22 +89,8 @@ static tally_status handle(tally_store *s, size_t which, const tally_note *what)
     TALLY_TRY(tally_store_heard(s, p));
     TALLY_TRY(tally_store_answer(s)); /* if it is back */
     if (whose % 2 == 1) return expect_beat(s, p);
-    if (p->arrived < p->piece_count) return tally_store_take_piece(s, p, what->bytes);
-    if (p->left_due) {
-        tally_recall_take(s, p, what->bytes);
-        return TALLY_OK;
-    }
-    if (p->buffers_due) {
-        tally_store_take_buffers(s, p, what->bytes);
-        return TALLY_OK;
-    }
-    if (!tally_client_assignment(p, 0)->reply.remember) p->left_good = false;
-    if (what->bytes != sizeof p->push) {
-        p->complete = false;
-        p->push = (tally_push){0}; /* nothing that it says is to be trusted */
-    }
-    if (p->near) tally_store_look_at_all(s, p);
-    p->ready = true;
+    TALLY_TRY(tally_store_receive(s, p, what->bytes));
+    if (!p->ready) return TALLY_OK;
     if (s->arrivals.replays) return tally_store_replay(s);
     return tally_store_take_push(s, p, p->push.in_flight);
 }

@@ -1,10 +1,13 @@
-/* pushes.c — what a server does with what a worker sends it: piece by piece, decoded
- * and looked at as it comes, then the whole push to the consistency, or refused. */
+/* receive.c — the messages of a push, decoded and checked as they arrive.
+ *
+ *     the pieces of the gradient    unless they are in shared memory
+ *     the error feedback            before a checkpoint: recall.c
+ *     the model's buffers           buffers.c
+ *     the header                    which completes the push: push.c */
 
 #include "base/status.h"
 #include "comm/comm.h"
-#include "train/server/near.h"
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 #include "train/synchronous/report.h"
 
 static tally_status expect_piece(tally_store *s, tally_client *p, size_t k)
@@ -32,48 +35,6 @@ tally_status tally_store_expect_push(tally_store *s, tally_client *p)
     return tally_store_expect_buffers(s, p);
 }
 
-/* The ring grows once, from a single assignment.  The request counts even if the push is
- * refused, because other servers may accept it. */
-static tally_status note_arrival(tally_store *s, tally_client *p, uint32_t in_flight)
-{
-    tally_arrival event = {TALLY_PUSHED, (int)(p - s->clients)};
-
-    if (p->in_flight == 1 && in_flight > 1 && in_flight <= (uint32_t)p->capacity)
-        p->in_flight = event.in_flight = (int)in_flight;
-    return tally_arrivals_note(&s->arrivals, event);
-}
-
-tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_flight)
-{
-    const char *fault = tally_store_find_fault(s, p);
-    tally_assignment *answered = tally_client_assignment(p, 0);
-
-    TALLY_TRY(note_arrival(s, p, in_flight));
-    for (int k = 0; k < SENDS; k++) /* long done: it was answered */
-        TALLY_TRY(tally_wait(s->job->comm, &answered->sends[k], NULL));
-    p->presence = p->pending > 1 ? WORKING : PARKED;
-    p->ready = p->keeps_buffers = false;
-    s->changed = true;
-    p->clock++;
-    /* One that was given up with a loss, and came all the same, is not counted twice.
-     */
-    if (++p->received > p->taken) p->taken = p->received;
-    if (fault) {
-        TALLY_TRY(tally_store_refuse(s, p, fault));
-    } else {
-        s->in_vain = 0;
-        p->tale->computing = p->push.computing;
-        p->tale->starved = p->push.starved;
-        p->tale->waiting = p->push.waiting;
-        p->tale->speed += (double)p->push.score.count;
-        if (!tally_store_coordinates(s)) p->ticket = p->push.ticket;
-        TALLY_TRY(tally_store_arrive(s, p));
-    }
-    p->last[(p->received - 1) % IN_FLIGHT_MAX] = p->push.ticket;
-    p->oldest = (p->oldest + 1) % p->in_flight;
-    return --p->pending > 0 ? tally_store_expect_push(s, p) : TALLY_OK;
-}
-
 /* Bytes that the codec cannot have written are the worker's fault, not ours. */
 static tally_status decode_piece(tally_store *s, tally_client *p, size_t k,
                                  size_t bytes)
@@ -90,7 +51,7 @@ static tally_status decode_piece(tally_store *s, tally_client *p, size_t k,
     return TALLY_OK;
 }
 
-tally_status tally_store_take_piece(tally_store *s, tally_client *p, size_t bytes)
+static tally_status take_piece(tally_store *s, tally_client *p, size_t bytes)
 {
     size_t k = p->arrived++;
     tally_span piece = s->pieces[k];
@@ -105,7 +66,7 @@ tally_status tally_store_take_piece(tally_store *s, tally_client *p, size_t byte
     return TALLY_OK;
 }
 
-void tally_store_look_at_all(tally_store *s, tally_client *p)
+static void check_shared_gradient(tally_store *s, tally_client *p)
 {
     size_t bytes = s->slice.count * sizeof *p->inbox;
 
@@ -114,4 +75,34 @@ void tally_store_look_at_all(tally_store *s, tally_client *p)
                      tally_server_tag(s->job, p->rank, TAG_PIECE), bytes);
     s->tale->bytes_pushed += bytes;
     p->finite = tally_all_finite(p->inbox, s->slice.count);
+}
+
+static void take_header(tally_store *s, tally_client *p, size_t bytes)
+{
+    if (!tally_client_assignment(p, 0)->reply.remember) p->left_good = false;
+    if (bytes != sizeof p->push) {
+        p->complete = false;
+        p->push = (tally_push){0}; /* nothing that it says is to be trusted */
+    }
+    if (p->near) check_shared_gradient(s, p);
+    p->ready = true;
+}
+
+tally_request *tally_client_next_receive(tally_client *p)
+{
+    if (p->arrived < p->piece_count) return &p->pieces[p->arrived];
+    if (p->left_due) return &p->left_in;
+    return p->buffers_due ? &p->buffers_in : &p->note;
+}
+
+tally_status tally_store_receive(tally_store *s, tally_client *p, size_t bytes)
+{
+    if (p->arrived < p->piece_count) return take_piece(s, p, bytes);
+    if (p->left_due)
+        tally_recall_take(s, p, bytes);
+    else if (p->buffers_due)
+        tally_store_take_buffers(s, p, bytes);
+    else
+        take_header(s, p, bytes);
+    return TALLY_OK;
 }

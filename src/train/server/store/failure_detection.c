@@ -9,7 +9,7 @@
  * they would have to reassign its work identically, or if workers are also servers. */
 
 #include "base/digits.h"
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 #include <stdio.h>
 #include <string.h>

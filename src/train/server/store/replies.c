@@ -7,7 +7,7 @@
  * What a worker is sent is a copy, so the weights go on changing while it travels. */
 
 #include "comm/comm.h"
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
 
 #include <string.h>

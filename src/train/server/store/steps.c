@@ -5,7 +5,7 @@
  *
  * Steps that are done but not reported wait while one is evaluated. */
 
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 static tally_status observe(tally_store *s, const step_note *note)
 {

@@ -2,7 +2,7 @@
 
 #include "base/status.h"
 #include "data/sequences.h"
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -15,7 +15,7 @@
 #include "model/buffers.h"
 
 #include "model/loss_scaling.h"
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 #include "train/synchronous/report.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* replay.c — replays a recorded order of arrivals instead of the actual one. */
 
-#include "train/server/serve.h"
+#include "train/server/store/serve.h"
 
 static tally_status apply_event(tally_store *s, const tally_arrival *event,
                                 tally_client *p)

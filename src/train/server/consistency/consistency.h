@@ -1,0 +1,42 @@
+/* consistency.h — a consistency model: what a server does with a push, and who waits. */
+
+#ifndef TALLY_TRAIN_SERVER_CONSISTENCY_H
+#define TALLY_TRAIN_SERVER_CONSISTENCY_H
+
+#include "train/trainer.h"
+
+typedef struct tally_store tally_store;
+typedef struct tally_client tally_client;
+typedef struct tally_local_ops tally_local_ops;
+
+/* What a worker waits for.  `arrive` has a whole push of p, in p->inbox, whose ticket is
+ * not settled, and applies or keeps it; `may_start` says whether p may take the next
+ * ticket. */
+typedef struct tally_consistency_ops {
+    tally_about about;
+    /* Optional: options that make it another member. */
+    const struct tally_consistency_ops *(*becomes)(const void *chosen);
+    /* Optional: checks its options, before any data is read. */
+    tally_status (*check)(const void *chosen, int workers, const char *aggregate);
+    const tally_trainer_ops *trainer; /* optional: this one takes over, and the rest of
+                                         this table is not read */
+    const tally_local_ops *local;     /* workers take several gradients a push: local.h;
+                                     NULL: one */
+    bool overlaps_by_default;         /* between hosts: worker/overlap.c */
+    /* How many gradients of a step become one update; NULL: each is one of its own. */
+    int (*need)(const tally_store *s);
+    tally_status (*arrive)(tally_store *s, tally_client *p);
+    bool (*may_start)(const tally_store *s, const tally_client *p); /* NULL: always */
+    /* Optional: p's push was rejected; and s->inner, which is closed after a failure too. */
+    tally_status (*rejected)(tally_store *s, tally_client *p);
+    tally_status (*open)(tally_store *s);
+    void (*close)(tally_store *s);
+} tally_consistency_ops;
+
+#define CONSISTENCY(name) extern const tally_consistency_ops tally_consistency_##name;
+#include "train/server/consistency/list.def"
+#undef CONSISTENCY
+
+const tally_consistency_ops *tally_consistency_of(const tally_run *run);
+
+#endif

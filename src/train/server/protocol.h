@@ -1,0 +1,100 @@
+/* protocol.h — the messages between workers and servers.
+ *
+ *     worker                                  server, with one slice of the weights
+ *     waits for all slices            <----   its slice, then a tally_reply
+ *     the pieces, then a tally_push   ---->   replies when the worker may continue
+ *
+ * Both sides also send heartbeats. */
+
+#ifndef TALLY_TRAIN_SERVER_PROTOCOL_H
+#define TALLY_TRAIN_SERVER_PROTOCOL_H
+
+#include "train/server/job.h"
+
+enum { /* numbers of the channels exchange and control */
+       TAG_PIECE,
+       TAG_PUSH,
+       TAG_WEIGHTS,
+       TAG_REPLY,
+       TAG_MEMORY,
+       TAG_BUFFERS_PUSHED, /* two tags: a rank may be both ends */
+       TAG_BUFFERS_REPLIED,
+       TAG_BEAT = 100,
+       TAG_STEP,
+       TAG_LOSS,
+       TAG_TO_ITSELF = 200 /* added to a number of the exchange channel */
+};
+
+/* The bytes of the exchange channel are reported as sent.  What a rank that is both
+ * server and worker passes to itself therefore goes by the control channel. */
+static inline int tally_server_tag(const server_job *job, int peer, int number)
+{
+    if (number >= TAG_BEAT) return TALLY_TAG(TALLY_CONTROL, number);
+    if (peer != job->comm->rank) return TALLY_TAG(TALLY_EXCHANGE, number);
+    return TALLY_TAG(TALLY_CONTROL, TAG_TO_ITSELF + number);
+}
+
+static inline tally_status tally_server_send(const server_job *job, int to, int number,
+                                             const void *p, size_t bytes,
+                                             tally_request *r)
+{
+    return tally_isend(job->comm, to, tally_server_tag(job, to, number), p, bytes, r);
+}
+
+static inline tally_status tally_server_receive(const server_job *job, int from,
+                                                int number, void *p, size_t most,
+                                                tally_request *r)
+{
+    return tally_irecv(job->comm, from, tally_server_tag(job, from, number), p, most,
+                       r);
+}
+
+enum { IN_FLIGHT_MAX = 8 };
+
+/* The most batches that a worker may hold.  peer: for a server the worker's rank, and for
+ * the worker 0. */
+static inline int tally_server_capacity(const server_job *job, int peer)
+{
+    const bool is_local =
+        job->servers == 1 && tally_comm_link(job->comm, peer) == TALLY_NEAR;
+
+    return job->overlaps_on_demand && is_local ? 1 : job->in_flight;
+}
+
+/* Signs of life while others may wait for some. */
+enum { BEATS_PER_PATIENCE = 4 };
+
+/* Gradients refused in a row, for each worker, by which a run has diverged. */
+enum { REFUSALS_MOST = 8 };
+
+/* Follows the pieces of a push. */
+typedef struct tally_push {
+    uint64_t layout;    /* its hash: both sides speak of the same slice */
+    uint64_t clock;     /* pushes of this worker before */
+    uint64_t ticket;    /* the rows */
+    uint64_t version;   /* of the weights that the gradient was taken at */
+    uint32_t in_flight; /* batches that the worker wants to hold from here on */
+    tally_score score;
+    double computing, starved, waiting; /* seconds so far */
+} tally_push;
+
+typedef struct tally_reply {
+    uint64_t version, ticket;
+    uint32_t end;   /* no weights follow: there is nothing left to do */
+    uint32_t whole; /* the weights as they are, whatever the codec; then, perhaps, what
+                       the worker remembered */
+    uint32_t remember; /* say with the next push, or now that all ends, what pushes left
+                          out */
+    uint32_t lost;     /* ranks that are gone */
+} tally_reply;
+
+/* Cuts the vector into slices of nearly the same length that start on multiples of 64,
+ * and where a tensor starts if one does within a twentieth of a slice. */
+void tally_slices(const tally_layout *layout, int servers, tally_span *slices);
+
+/* What of a plan falls into a slice, last first: how a gradient leaves its worker.
+ * pieces: room for plan_count entries; returns how many there are. */
+size_t tally_slice_pieces(const tally_span *plan, size_t plan_count, tally_span slice,
+                          tally_span *pieces);
+
+#endif

@@ -1,0 +1,85 @@
+/* client.h — a server's record of one worker. */
+
+#ifndef TALLY_TRAIN_SERVER_CLIENT_H
+#define TALLY_TRAIN_SERVER_CLIENT_H
+
+#include "train/server/consistency/consistency.h"
+#include "train/server/protocol.h"
+
+typedef enum tally_presence {
+    WORKING, /* it has weights and at least one ticket */
+    PARKED,  /* it waits for a reply */
+    LOST,    /* it was silent for too long */
+    GONE     /* it was told that all is done */
+} tally_presence;
+
+/* The messages of a reply. */
+enum { SEND_WEIGHTS, SEND_NOTE, SEND_BUFFERS, SENDS };
+
+/* A reply, from when it is sent until the push that answers it is taken in. */
+typedef struct tally_assignment {
+    tally_reply reply;
+    /* The weights as the worker knows them, of the slice: owned unless it is near, in
+     * memory that it shares with us then. */
+    tally_real *sent;
+    uint64_t holds;           /* version of the weights in `sent` */
+    unsigned char *message;   /* owned: the reply through the codec; NULL: not coded */
+    tally_real *buffers_sent; /* owned */
+    tally_request sends[SENDS];
+} tally_assignment;
+
+/* A worker as a server sees it. */
+struct tally_client {
+    int rank; /* of the comm */
+    tally_presence presence;
+    uint64_t clock;    /* pushes of it that were taken in; more once it came back */
+    uint64_t received; /* pushes of it that were taken in */
+    uint64_t taken;    /* the same, or what server 0 had when it was lost */
+    uint64_t last[IN_FLIGHT_MAX]; /* tickets of the last pushes, by their number */
+    uint64_t ticket;  /* what it was dealt last; on other servers than 0, pushed last */
+    uint64_t dealt;   /* steps of which it was dealt its own part; gathering alone */
+    uint64_t version; /* of the weights it was sent last */
+    uint64_t replies; /* that it was sent in this session */
+    /* Owned: `capacity` of them.  The first `in_flight` are a ring, of which `pending`
+     * from `oldest` on wait for their pushes. */
+    tally_assignment *assignments;
+    tally_assignment *newest;
+    int capacity, in_flight, oldest, pending;
+    tally_real *inbox; /* its gradient, of the slice: owned or shared, as `sent` is */
+    bool near;
+    bool knows;           /* it was sent weights in this session */
+    unsigned char *coded; /* owned: its push through the codec; NULL: not coded */
+    tally_push push;
+    tally_request *pieces; /* owned: one per piece */
+    size_t piece_count;    /* that its push has: none when near */
+    size_t arrived;        /* of those so far */
+    bool finite, complete; /* of those pieces */
+    bool garbled;          /* one of them is nothing that the codec writes */
+    tally_real *left;      /* owned: what its pushes left out, of the slice; NULL: not
+                              asked for */
+    tally_request left_in;
+    bool left_due, left_good;   /* it is on its way; it is that after its last push */
+    bool ready;                 /* a whole push waits for its turn in a replay */
+    tally_real *buffers_pushed; /* in the store's `buffers` */
+    tally_request buffers_in;
+    bool buffers_due;   /* those of its push are on their way */
+    bool keeps_buffers; /* replies leave it its own */
+    tally_request note, beat_in, beat_out;
+    double heard; /* when it spoke last */
+    tally_worker_tale *tale;
+};
+
+/* The k-th of those that wait for their pushes: 0 is what the next push answers, and
+ * p->pending what the next reply takes. */
+static inline tally_assignment *tally_client_assignment(const tally_client *p, int k)
+{
+    return &p->assignments[(p->oldest + k) % p->in_flight];
+}
+
+/* The clock of the gradient that the next reply is for. */
+static inline uint64_t tally_client_next_clock(const tally_client *p)
+{
+    return p->clock + (uint64_t)p->pending;
+}
+
+#endif

@@ -1,0 +1,38 @@
+/* service.h — how the trainer, or a worker on the same rank, runs a server. */
+
+#ifndef TALLY_TRAIN_SERVER_SERVICE_H
+#define TALLY_TRAIN_SERVER_SERVICE_H
+
+#include "train/server/store/store.h"
+
+/* Opens the trainer's state: what codecs remember, and what compensate=adaptive does. */
+tally_status tally_recall_open(const server_job *job, tally_state *state);
+
+tally_status tally_store_open(tally_store *s);
+void tally_store_close(tally_store *s);
+
+/* Sends the first replies; serves until all is done, and returns TALLY_STOPPED after a
+ * signal; ends with the learner's weights as they are now, on all holders; lets go of all messages. */
+tally_status tally_store_start(tally_store *s);
+tally_status tally_store_serve(tally_store *s);
+tally_status tally_store_finish(tally_store *s);
+void tally_store_hang_up(tally_store *s);
+
+/* For a rank that works too: what the server waits for, written to list; what to do
+ * when entry `which` of those is done; and what is due by the clock.  `steps`: whether
+ * steps may be reported now, which takes the objective.  poll takes all that has come
+ * in, without waiting. */
+size_t tally_store_watch(tally_store *s, tally_request **list);
+size_t tally_store_watch_most(const tally_store *s);
+tally_status tally_store_take(tally_store *s, size_t which, const tally_note *what);
+tally_status tally_store_tick(tally_store *s, bool steps);
+tally_status tally_store_poll(tally_store *s);
+
+/* The learner's weights, the buffers and the optimizer's state on all servers, as they are
+ * now: snapshot.c.  Collective over the servers. */
+tally_status tally_store_snapshot(tally_store *s);
+
+/* What came of it, into s->result, and told.  Collective over the holders. */
+tally_status tally_store_sum_up(tally_store *s, double seconds);
+
+#endif

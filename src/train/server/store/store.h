@@ -1,0 +1,127 @@
+/* store.h — the state of a server, and the operations of consistency models on it. */
+
+#ifndef TALLY_TRAIN_SERVER_STORE_H
+#define TALLY_TRAIN_SERVER_STORE_H
+
+#include "base/allocation.h"
+#include "train/server/arrivals.h"
+#include "train/server/coding.h"
+#include "train/server/near.h"
+#include "train/server/server.h"
+#include "train/server/stats.h"
+#include "train/server/store/client.h"
+#include "train/server/tickets.h"
+#include "train/step_reporter.h"
+
+enum { SCORES_KEPT = 256 };
+
+struct tally_store {
+    /* Set before open; borrowed. */
+    const server_job *job;
+    const tally_near *near;
+    tally_comm *group;  /* of the servers */
+    tally_state *state; /* in checkpoints: see tally_recall_open */
+    tally_result *result;
+    step_reporter reporter;
+
+    tally_arena arena; /* holds all that is owned here, by clients and by the wire */
+    const tally_consistency_ops *consistency;
+    void *inner;        /* the consistency model's own */
+    int servers, index; /* this one serves slice `index` */
+    tally_span *slices; /* owned: of all servers */
+    tally_span slice;
+    tally_span *pieces; /* owned: of the slice, in the order they come */
+    size_t *piece_at;   /* owned: beside it, where its message is in `coded` */
+    size_t piece_count;
+    tally_coding coding;
+    tally_real *live; /* owned: the weights, at their places; only the slice counts */
+    tally_real *room; /* owned: as long */
+    uint64_t version; /* updates of the slice so far */
+    uint64_t first_version; /* when this process began */
+    /* Owned: the model's buffers, then room for those of parts and clients; NULL when
+     * there are none, and on other servers than 0. */
+    tally_real *buffers, *part_buffers;
+    bool *part_has_buffers; /* owned */
+    tally_tickets tickets;
+    tally_arrivals arrivals;
+    tally_client *clients; /* owned: one per worker */
+    int count;
+    /* Gradients of the present step, by part; gathering alone. */
+    tally_real **part;  /* owned: count of them, of the slice */
+    bool *has;          /* owned */
+    int have, rejected; /* parts that are there; those of them that count as zero */
+    tally_score scores[SCORES_KEPT]; /* of steps not yet reported, by step */
+    tally_score *part_score;         /* owned: by part */
+    tally_tale *tale;                /* borrowed: of result */
+    uint64_t in_vain;                /* pushes refused in a row */
+    const char *fault;   /* of the last push that was refused; NULL: none was */
+    double idle, beaten; /* beaten: the last heartbeat */
+    bool stopping, reporting;
+    bool changed; /* since the last answer: workers that wait may be free to start */
+    struct tally_wire *wire; /* owned: serve.c's */
+};
+
+double tally_store_now(const tally_store *s);
+void tally_store_warn(const tally_store *s, const char *sentence);
+
+/* Whether this is server 0, which deals tickets and reports steps. */
+bool tally_store_coordinates(const tally_store *s);
+bool tally_store_all_settled(const tally_store *s);
+bool tally_store_anyone_works(const tally_store *s);
+
+/* Whether --early-stop has ended the run before its last ticket. */
+bool tally_store_ended_early(const tally_store *s);
+
+/* The step whose tickets are dealt now, from 0. */
+uint64_t tally_store_step(const tally_store *s);
+
+/* Updates of the slice in this process. */
+static inline uint64_t tally_store_updates(const tally_store *s)
+{
+    return s->version - s->first_version;
+}
+
+/* The lowest clock among workers that are not lost. */
+uint64_t tally_store_slowest(const tally_store *s);
+
+/* Workers that are not lost. */
+int tally_store_present(const tally_store *s);
+
+/* ---- update.c ---- */
+
+/* w <- w moved by p's gradient alone. */
+tally_status tally_store_apply(tally_store *s, tally_client *p);
+
+/* Updates the weights by g, of the slice, at the current learning rate. */
+tally_status tally_store_update(tally_store *s, tally_real *g);
+
+/* Counts p's push as accepted: its samples, loss and staleness. */
+void tally_store_count(tally_store *s, tally_client *p);
+
+/* What the rate of a gradient of staleness tau is multiplied by. */
+double tally_staleness_factor(const tally_server *o, uint64_t tau);
+
+/* p->inbox <- what p's gradient would be at the weights as they are now.  `adapts`: it
+ * needs a mean square of each weight, the last slot of s->state. */
+bool tally_compensate_adapts(const tally_server *o);
+void tally_compensate(tally_store *s, tally_client *p);
+
+/* ---- gather.c ---- */
+
+/* Keeps p's gradient as that of its part of the present step.
+ * Once the parts that the consistency needs are there, adds them in the order of
+ * the parts, times all parts / those needed, and applies the sum: the step is done. */
+tally_status tally_store_gather(tally_store *s, tally_client *p);
+tally_status tally_store_gather_nothing(tally_store *s, tally_client *p); /* a zero */
+
+/* Whether p has something to do in a step whose gradients are gathered: its own part,
+ * or that of a worker that is lost. */
+bool tally_store_has_part(const tally_store *s, const tally_client *p);
+
+/* Assigns to others the parts of lost workers that the step needs. */
+void tally_store_cover_for_lost(tally_store *s);
+
+/* Whether another push has already covered the batch of p's. */
+bool tally_store_is_late(const tally_store *s, const tally_client *p);
+
+#endif

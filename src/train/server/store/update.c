@@ -1,0 +1,100 @@
+/* update.c — the optimizer's step on a server's slice of the weights.
+ *
+ *     tau = version - the version at which g was computed
+ *     g <- g, compensated for tau updates                 compensate.c
+ *     w <- optimizer(w, g) at the learning rate s(tau)    staleness.c
+ *
+ * A push updates its slice as a whole or not at all. */
+
+#include "base/scalar.h"
+#include "model/score.h"
+#include "train/server/store/serve.h"
+#include "train/server/worker/local.h"
+
+#include <string.h>
+
+enum { BLOCK = 8192 }; /* values; a multiple of 64 */
+
+static double rate_now(const tally_store *s)
+{
+    uint64_t last = step_reporter_total(&s->reporter) - 1;
+
+    return tally_schedule_rate(s->job->schedule, tally_min(tally_store_step(s), last));
+}
+
+/* Block by block, so that the weights are copied while they are in the cache.  g and
+ * copy: of the slice; copy: NULL or where the weights go. */
+static tally_status move(tally_store *s, tally_step t, tally_real *g, tally_real *copy)
+{
+    const tally_learner *l = s->job->learner;
+    size_t most = l->rule->ops->whole ? s->slice.count : BLOCK;
+    double norm;
+
+    t.number = s->version + 1;
+    if (l->clip->ops && tally_clip_scope_of(l->clip) == TALLY_CLIP_AGREED)
+        TALLY_TRY(l->clip->ops->bound(l->clip, g, s->slice.count, &norm));
+    for (size_t done = 0; done < s->slice.count; done += most) {
+        size_t left = s->slice.count - done;
+        tally_span block = {s->slice.first + done, left < most ? left : most};
+
+        TALLY_TRY(tally_rule_apply(l->rule, &t, block, s->live,
+                                   (tally_view){.values = g - s->slice.first},
+                                   s->room));
+        if (copy)
+            memcpy(copy + done, s->live + block.first, block.count * sizeof *copy);
+    }
+    tally_learner_prox(l, &t, s->live, s->room);
+    return TALLY_OK;
+}
+
+tally_status tally_store_update(tally_store *s, tally_real *g)
+{
+    TALLY_TRY(move(s, (tally_step){.rate = rate_now(s)}, g, NULL));
+    s->version++;
+    return TALLY_OK;
+}
+
+/* The loss of a turn, in equal shares to the steps that it ends. */
+void tally_store_count(tally_store *s, tally_client *p)
+{
+    uint64_t first = tally_store_step(s);
+    const tally_score *score = &p->push.score;
+
+    tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
+    tally_store_move_buffers(s, p);
+    tally_tickets_settle(&s->tickets, p->push.ticket);
+    uint64_t ended = tally_store_step(s) - first;
+    uint64_t n = ended < 1 ? 1 : ended < SCORES_KEPT / 2 ? ended : SCORES_KEPT / 2;
+    for (uint64_t k = 0; k < n; k++) {
+        tally_score share = {.loss_sum = score->loss_sum / (double)n,
+                             .correct = score->correct / n + (k < score->correct % n),
+                             .count = score->count / n + (k < score->count % n)};
+
+        tally_score_add(&s->scores[(first + k) % SCORES_KEPT], &share);
+    }
+}
+
+/* Whether what a push leaves is what its reply will hold. */
+static bool copies(const tally_store *s, const tally_client *p)
+{
+    const tally_learner *l = s->job->learner;
+
+    return tally_reply_pulls(s->job, p->replies) && !l->rule->ops->place &&
+           !l->prox->ops && !s->coding.coded;
+}
+
+tally_status tally_store_apply(tally_store *s, tally_client *p)
+{
+    uint64_t tau = s->version - p->push.version;
+    const tally_server *o = s->job->options;
+    tally_step t = {.rate = rate_now(s) * tally_staleness_factor(o, tau),
+                    .staleness = tau};
+    tally_assignment *next = tally_client_assignment(p, p->pending);
+
+    tally_compensate(s, p);
+    TALLY_TRY(move(s, t, p->inbox, copies(s, p) ? next->sent : NULL));
+    tally_store_count(s, p);
+    s->version++;
+    if (copies(s, p)) next->holds = s->version;
+    return TALLY_OK;
+}
