@@ -404,6 +404,11 @@ if [ -n "$MPIEXEC" ]; then
     expect 8 'rank 1 runs "bench net --rounds 3", rank 0 "bench net --rounds 2"' $unlike net --rounds 3
 fi
 
+# With --recipe a strategy trains as in tally train.
+derived=(--data digits --model mlp:hidden=16 --recipe derived --steps 40 --threads 1 --json)
+timed=$("$TALLY" bench train "${derived[@]}" --compare allreduce --rounds 1 --target-loss 9 --look-every 40 | field loss)
+[[ $timed && $timed == "$("$TALLY" train "${derived[@]}" --quiet | field test_loss)" ]] || fail "--recipe derived: loss $timed"
+
 "$TALLY" bench exchange --help | grep -q -- --sizes || fail "no help"
 "$TALLY" bench --help | grep -q kernel || fail "no help of bench"
 finish

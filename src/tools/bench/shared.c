@@ -4,6 +4,7 @@
 #include "comm/collective/blocking.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
+#include "run/recipe/recipe.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/compare.h"
 #include "tools/console/json.h"
@@ -31,6 +32,8 @@ tally_status bench_run_options(bench_call *call, const char *entry, const char *
     tally_status status = resolve(&run, call, entry, steps);
 
     if (!status) *options = tally_config_json(run.options);
+    if (!status && *options && tally_config_says(&run, "recipe"))
+        status = recipe_leave_open(&run, *options);
     if (!status && *options) status = auto_leave_open(&run, *options);
     tally_config_close(&run);
     TALLY_TRY(status);
