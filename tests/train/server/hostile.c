@@ -4,6 +4,7 @@
 #include "kernels/random/random.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "train/server/coding.h"
 #include "train/server/protocol.h"
 
 #include <math.h>
