@@ -237,6 +237,8 @@ for name in ("ring", "halving"):   # blocks that do not divide evenly: a value m
     assert abs(rows[name]["exchange_ms"] / seen[name] - 1) < 2e-3, (name, rows[name], seen[name])
 assert 0.999 < seen["vote"] / rows["vote"]["exchange_ms"] < 2.1, seen["vote"]   # what sim leaves idle
 assert "vote:form=hier" not in rows and "gather" in rows
+for name in ("pdadmm", "dladmm", "mdlam", "altmin"):   # a step takes all samples, so they are not ranked
+    assert rows.pop(name)["behind"] is None
 for row in rows.values():
     assert abs(row["step_ms"] - 1 - row["work_ms"] - row["exchange_ms"]) < 1e-9, row
     workers = 15 if row["exchange"] == "server, asynchronous" else 16
@@ -275,7 +277,7 @@ awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
 grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \
     --csv >"$work/out" || fail "bench predict"
-[ "$(wc -l <"$work/out")" -eq 12 ] || fail "not a head and 11 exchanges: $(cat "$work/out")"
+[ "$(wc -l <"$work/out")" -eq 19 ] || fail "not a head and 18 methods: $(cat "$work/out")"
 
 # Where products are slow a quarter of a batch takes a quarter of its time; where memory is, the weights still move.
 for rates in "1e-3 1e6" "1e6 1e-3"; do

@@ -8,11 +8,25 @@
  *     the first row that fits (where the ranks are, how many, bytes of the vector, and
  *     of a rank's share of it) */
 
+#include "comm/collective/choice.h"
+
 #include "comm/collective/move.h"
 #include "comm/collective/shm.h"
 #include "comm/comm.h"
 
 #include <stdint.h>
+
+const tally_all_reduce_method tally_all_reduce_methods[] = {
+#define ALL_REDUCE(name, cost, ...) {cost, {__VA_ARGS__}},
+#include "comm/collective/all_reduce.def"
+#undef ALL_REDUCE
+};
+
+const char tally_all_reduce_names[] =
+#define ALL_REDUCE(name, ...) "|" #name
+#include "comm/collective/all_reduce.def"
+#undef ALL_REDUCE
+    ;
 
 typedef enum place {
     ONE_NODE, /* shared memory, real time */

@@ -1,4 +1,4 @@
-/* cost.c — predicted times of collectives, and the choices that follow from them.
+/* cost.c — time and bytes of collectives, and the choices that follow from them.
  *
  *     k messages of B bytes from each rank      alpha + k B beta + (k - 1) gap
  *
@@ -22,6 +22,34 @@ int tally_ranks_per_node(const tally_network *net)
 int tally_ranks_per_site(const tally_network *net)
 {
     return divide_up(net->ranks, net->sites);
+}
+
+tally_link_cost tally_link_at(const tally_network *net, int distance)
+{
+    if (net->sites > 1 && distance >= tally_ranks_per_site(net))
+        return net->link[TALLY_BETWEEN_SITES];
+    return net->link[net->nodes > 1 && distance >= tally_ranks_per_node(net)
+                         ? TALLY_BETWEEN_NODES
+                         : TALLY_WITHIN_NODE];
+}
+
+tally_link_cost tally_link_shared_at(const tally_network *net, int distance)
+{
+    const int node = tally_ranks_per_node(net);
+    tally_link_cost link = tally_link_at(net, distance);
+
+    if (net->nodes > 1 && distance >= node && !net->own_links) link.beta *= node;
+    return link;
+}
+
+tally_network tally_network_block(const tally_network *net, int count)
+{
+    tally_network block = *net;
+
+    block.ranks = divide_up(net->ranks, count);
+    block.nodes = divide_up(net->nodes, count);
+    block.sites = divide_up(net->sites, count);
+    return block;
 }
 
 /* The share of a rank's peers that lie outside its block of `unit` ranks. */
@@ -56,10 +84,14 @@ bool tally_cost_saves(double seconds, double usual)
 
 /* ---- from each rank to each ---- */
 
-double tally_cost_all_to_all(const tally_network *net, double bytes, size_t buckets)
+tally_transfer tally_cost_all_to_all(const tally_network *net, double bytes,
+                                     size_t buckets)
 {
-    return tally_hop_seconds(tally_hop_of(net, 1, net->ranks, net->ranks - 1, bytes),
-                             buckets);
+    const double peers = net->ranks - 1;
+
+    return (tally_transfer){
+        tally_hop_seconds(tally_hop_of(net, 1, net->ranks, peers, bytes), buckets),
+        peers * bytes * (double)buckets};
 }
 
 static double relayed_seconds(const tally_network *net, double bytes, size_t buckets)
@@ -77,28 +109,46 @@ bool tally_cost_prefers_relays(const tally_network *net, double bytes, size_t bu
 {
     return net->known && net->nodes > 1 &&
            tally_cost_saves(relayed_seconds(net, bytes, buckets),
-                            tally_cost_all_to_all(net, bytes, buckets));
+                            tally_cost_all_to_all(net, bytes, buckets).seconds);
 }
 
-double tally_cost_all_gather(const tally_network *net, double bytes, size_t buckets)
+tally_transfer tally_cost_all_gather(const tally_network *net, double bytes,
+                                     size_t buckets)
 {
-    return tally_cost_prefers_relays(net, bytes, buckets)
-               ? relayed_seconds(net, bytes, buckets)
-               : tally_cost_all_to_all(net, bytes, buckets);
+    tally_transfer t = tally_cost_all_to_all(net, bytes, buckets);
+
+    if (tally_cost_prefers_relays(net, bytes, buckets))
+        t.seconds = relayed_seconds(net, bytes, buckets);
+    return t;
 }
 
-double tally_cost_sharded(const tally_network *net, double up, double down,
-                          size_t buckets)
+tally_transfer tally_cost_sharded(const tally_network *net, double up, double down,
+                                  size_t buckets)
 {
-    return tally_cost_all_to_all(net, up, buckets) +
-           tally_cost_all_gather(net, down, buckets);
+    return tally_transfer_add(tally_cost_all_to_all(net, up, buckets),
+                              tally_cost_all_gather(net, down, buckets));
+}
+
+/* The root is the only rank of its node that uses the node's link. */
+tally_transfer tally_cost_rooted(const tally_network *net, double up, double down,
+                                 size_t buckets)
+{
+    tally_network root = *net;
+
+    root.own_links = true;
+    tally_transfer t = tally_transfer_add(tally_cost_all_to_all(&root, up, buckets),
+                                          tally_cost_all_to_all(&root, down, buckets));
+
+    t.bytes /= net->ranks;
+    return t;
 }
 
 bool tally_cost_prefers_one_hop(const tally_network *net, double bytes, size_t buckets)
 {
-    return net->known && tally_cost_saves(tally_cost_all_to_all(net, bytes, buckets),
-                                          2 * tally_cost_all_to_all(
-                                                  net, bytes / net->ranks, buckets));
+    return net->known &&
+           tally_cost_saves(
+               tally_cost_all_to_all(net, bytes, buckets).seconds,
+               2 * tally_cost_all_to_all(net, bytes / net->ranks, buckets).seconds);
 }
 
 tally_group tally_group_for(const tally_comm *c, size_t bytes, size_t buckets)
@@ -141,7 +191,10 @@ int tally_gather_radix(const tally_network *net, size_t record, int max_radix)
     return best;
 }
 
-double tally_cost_gather(const tally_network *net, size_t record)
+tally_transfer tally_cost_gather(const tally_network *net, size_t record)
 {
-    return gather_seconds(net, record, tally_gather_radix(net, record, 2 * net->ranks));
+    const int radix = tally_gather_radix(net, record, 2 * net->ranks);
+
+    return (tally_transfer){gather_seconds(net, record, radix),
+                            (net->ranks - 1.0) * (double)record};
 }

@@ -11,6 +11,7 @@
  * value is added up at one rank in each round, so every rank ends with the same bits.
  */
 
+#include "comm/collective/choice.h"
 #include "comm/collective/move.h"
 
 /* The ranks that remain after folding sit at places 0 .. 2^rounds - 1. */
@@ -116,4 +117,26 @@ bool tally_halving_move(int rank, int size, size_t n, int phase, tally_move *m)
 size_t tally_halving_scratch(int size, size_t n)
 {
     return size > 1 ? n - n / 2 : 0;
+}
+
+/* Exact for 2^k ranks.  Each further rank and its partner send 2.5 vectors in three hops. */
+tally_transfer tally_cost_halving(const tally_network *net, size_t bytes,
+                                  size_t buckets)
+{
+    const double all = (double)(bytes * buckets);
+    double seconds = 0;
+    int power = 1;
+
+    while (2 * power <= net->ranks)
+        power *= 2;
+    const int further = net->ranks - power;
+
+    for (int reach = 1; reach < power; reach *= 2)
+        seconds += 2 * tally_message_seconds(
+                           tally_link_shared_at(net, further ? 2 * reach : reach),
+                           all / (2.0 * reach));
+    if (further)
+        seconds += 3 * tally_message_seconds(tally_link_at(net, 1), all * 2 / 3);
+    return (tally_transfer){seconds,
+                            all * (2.0 * (power - 1) + 2.5 * further) / net->ranks};
 }

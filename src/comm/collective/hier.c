@@ -19,6 +19,7 @@
  * grace of the comm.  A value is summed along one path, so every rank ends with the
  * same bits; moves of a lap overlap as in a ring. */
 
+#include "comm/collective/choice.h"
 #include "comm/collective/move.h"
 
 typedef struct plan {
@@ -149,4 +150,19 @@ size_t tally_hier_alone(const tally_nodes *t, size_t n)
     if (t->least < t->most) return n; /* the tree */
     if (n < halved) halved = n;
     return tally_halving_scratch(t->count, tally_ring_block(0, t->most, halved).count);
+}
+
+tally_transfer tally_cost_hier(const tally_network *net, size_t bytes, size_t buckets)
+{
+    const tally_network node = tally_network_block(net, net->nodes);
+    const size_t all = bytes * buckets, slice = all / (size_t)node.ranks;
+    tally_network across = *net;
+
+    if (node.ranks == 1 || net->nodes == 1) return tally_cost_ring(net, bytes, buckets);
+    across.ranks = net->nodes;
+    across.link[TALLY_BETWEEN_NODES] = tally_link_shared_at(net, node.ranks);
+    return tally_transfer_add(tally_transfer_scale(tally_cost_ring_lap(&node, all), 2),
+                              tally_hier_halves(net->nodes, all / sizeof(tally_real))
+                                  ? tally_cost_halving(&across, slice, 1)
+                                  : tally_cost_ring(&across, slice, 1));
 }

@@ -13,7 +13,10 @@
  * came one turn before, which is `segments` moves ago: so many may be under way, the
  * link is never idle while a segment is added, and no bit of the sum changes. */
 
+#include "comm/collective/choice.h"
 #include "comm/collective/move.h"
+
+#include <math.h>
 
 enum { SEGMENT = (256 << 10) / sizeof(tally_real) }; /* about as many values */
 
@@ -72,4 +75,43 @@ size_t tally_ring_scratch(int size, size_t n)
     size_t block = tally_ring_block(0, size, n).count;
 
     return block < SEGMENT ? block : SEGMENT;
+}
+
+/* ---- cost ---- */
+
+/* Either the slowest link is always busy, or each move waits for the one `depth` moves before it
+ * at the neighbor.  One hop in `stride` leaves a node. */
+static tally_transfer cost_of_laps(const tally_network *net, int laps,
+                                   size_t vector_bytes)
+{
+    if (net->ranks == 1) return (tally_transfer){0};
+    const tally_link_cost near = tally_link_at(net, 0),
+                          far = tally_network_slowest(net);
+    const long stride = net->nodes > 1 ? tally_ranks_per_node(net) : 1;
+    const long segments =
+        tally_ring_segments(net->ranks, vector_bytes / sizeof(tally_real));
+    const long depth = segments < TALLY_SUM_DEPTH ? segments : TALLY_SUM_DEPTH;
+    const long moves = segments * laps * (net->ranks - 1);
+    const long hops = (moves - 1) / depth + 1, out = (hops + stride - 1) / stride;
+    const long between = (out - 1) * (stride - 1), after = hops - out - between;
+    const double bytes = (double)vector_bytes / net->ranks / (double)segments;
+    const double busy = bytes * far.beta + far.gap,
+                 inside = tally_message_seconds(near, bytes);
+    const double saturated = (double)moves * busy + far.alpha - far.gap;
+    const double chained = (double)out * tally_message_seconds(far, bytes) +
+                           (double)between * inside +
+                           (double)after * fmax(inside, (double)depth * busy) +
+                           (double)((moves - 1) % depth) * busy;
+
+    return (tally_transfer){fmax(saturated, chained), (double)moves * bytes};
+}
+
+tally_transfer tally_cost_ring_lap(const tally_network *net, size_t bytes)
+{
+    return cost_of_laps(net, 1, bytes);
+}
+
+tally_transfer tally_cost_ring(const tally_network *net, size_t bytes, size_t buckets)
+{
+    return cost_of_laps(net, 2, bytes * buckets);
 }

@@ -9,6 +9,7 @@
  * any size, each of all of v: for short vectors over links of some latency.  The sum is
  * rank 0's, so every rank ends with the same bits. */
 
+#include "comm/collective/choice.h"
 #include "comm/collective/move.h"
 
 int tally_tree_rounds(int size)
@@ -44,4 +45,15 @@ bool tally_tree_move(int rank, int size, size_t n, int phase, tally_move *m)
 size_t tally_tree_scratch(int size, size_t n)
 {
     return size > 1 ? n : 0;
+}
+
+/* Exact for 2^k ranks.  Otherwise ranks without a partner go ahead, and it is up to a third off. */
+tally_transfer tally_cost_tree(const tally_network *net, size_t bytes, size_t buckets)
+{
+    const double all = (double)(bytes * buckets);
+    double seconds = 0;
+
+    for (int reach = 1; reach < net->ranks; reach *= 2)
+        seconds += 2 * tally_message_seconds(tally_link_at(net, reach), all);
+    return (tally_transfer){seconds, 2 * all * (net->ranks - 1) / net->ranks};
 }

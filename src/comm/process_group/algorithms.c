@@ -112,7 +112,7 @@ static bool broadcasts_directly(const tally_pg_work *w)
     const tally_hop level = tally_hop_of(&net, 1, net.ranks, 1, bytes);
 
     return net.known &&
-           tally_cost_saves(tally_cost_all_to_all(&net, bytes, 1),
+           tally_cost_saves(tally_cost_all_to_all(&net, bytes, 1).seconds,
                             floor(log2(net.ranks)) * tally_hop_seconds(level, 1));
 }
 

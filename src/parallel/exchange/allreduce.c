@@ -20,8 +20,10 @@
  * on who shares a node; `shm` adds in rank order, and `ordered` is the exchange that does
  * so everywhere. */
 
+#include "comm/collective/choice.h"
 #include "comm/collective/in_place.h"
 #include "comm/collective/sum.h"
+#include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
@@ -31,8 +33,7 @@ typedef struct allreduce {
 } allreduce;
 
 static const tally_option options[] = {
-    TALLY_OPTION(CHOICE, allreduce, algorithm, "auto",
-                 "auto|native|ring|halving|tree|shm|hier|one_hop|direct|butterfly",
+    TALLY_OPTION(CHOICE, allreduce, algorithm, "auto", tally_all_reduce_names + 1,
                  "all-reduce algorithm; native: that of MPI; auto: shm on one node, "
                  "else butterfly, which adapts to latency, bandwidth and size"),
     TALLY_END,
@@ -40,16 +41,7 @@ static const tally_option options[] = {
 
 static tally_sum_choice choice_of(const tally_exchange *x)
 {
-    static const tally_sum_algorithm algorithms[] = {
-        TALLY_SUM_AUTO, TALLY_SUM_NATIVE, TALLY_SUM_RING, TALLY_SUM_HALVING,
-        TALLY_SUM_TREE, TALLY_SUM_SHM,    TALLY_SUM_HIER};
-    static const butterfly_family families[] = {BUTTERFLY_ONE_HOP, BUTTERFLY_DIRECT,
-                                                BUTTERFLY_ANY};
-    const int word = ((const allreduce *)x->options)->algorithm;
-    const int first_family = sizeof algorithms / sizeof *algorithms;
-
-    if (word < first_family) return (tally_sum_choice){algorithms[word]};
-    return (tally_sum_choice){TALLY_SUM_AUTO, true, families[word - first_family]};
+    return tally_all_reduce_methods[((const allreduce *)x->options)->algorithm].choice;
 }
 
 /* What is summed where it lies, or span by span. */
@@ -164,6 +156,16 @@ static void close(tally_exchange *x)
     for (size_t k = 0; k < x->plan_count; k++)
         tally_sum_close(&s->spans[k]);
     free(s);
+}
+
+tally_status exchange_cost_allreduce(const void *chosen, const exchange_job *job,
+                                     exchange_cost *cost)
+{
+    const allreduce *o = chosen;
+
+    cost->transfer = tally_all_reduce_methods[o->algorithm].cost(
+        job->network, job->values * sizeof(tally_real), job->buckets);
+    return TALLY_OK;
 }
 
 const tally_exchange_ops tally_exchange_allreduce = {

@@ -4,6 +4,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "comm/collective/relay.h"
+#include "parallel/exchange/cost.h"
 #include "parallel/exchange/gather.h"
 
 #include <stdlib.h>
@@ -113,16 +114,77 @@ static bool takes_mean(const tally_exchange *x)
     return tally_provides(&x->aggregator.ops->about, NULL, "plain_mean");
 }
 
-/* The same choice on every rank: what rank 0 would send decides.  The forms compress
- * different pieces, and so give different results: the links must not decide. */
-static int choose_form(const tally_exchange *x)
+/* all, sharded: what rank 0 would send in these forms, so that every rank chooses alike.  The
+ * forms compress different pieces, and so give different results: the links must not decide. */
+static int choose_form(const gather *g, bool can_sum, uint64_t all, uint64_t sharded)
 {
-    const gather *g = x->options;
-    const gather_state *o = x->inner;
-
+    if (g->form != AUTO_FORM) return g->form;
     if (g->back == CODED) return SHARDED;
-    if (o->codec.ops->summable && takes_mean(x) && g->warmup == 0) return SUM;
-    return bytes_in(x, ALL) < bytes_in(x, SHARDED) ? ALL : SHARDED;
+    if (can_sum && g->warmup == 0) return SUM;
+    return all < sharded ? ALL : SHARDED;
+}
+
+/* ---- cost, after the warm-up ---- */
+
+/* An aggregate that measures whole vectors sums its distances over the shards. */
+static tally_status add_partial_sums(const gather *g, const exchange_job *job,
+                                     tally_transfer *transfer)
+{
+    const tally_aggregate_ops *ops =
+        (const void *)tally_spec_member(&tally_aggregate_family, job->aggregate);
+    tally_layout layout = {0};
+    tally_aggregate a = {0};
+
+    if (!ops || !ops->sums) return TALLY_OK;
+    tally_status status = tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &(size_t){1});
+
+    if (!status)
+        status =
+            tally_aggregate_open(&a, job->aggregate, &layout,
+                                 (size_t)job->network->ranks, (size_t)g->bucket, 0);
+    if (!status) {
+        const tally_sums sums = ops->sums(&a);
+        const tally_transfer one =
+            tally_cost_gather(job->network, sums.length * sizeof(double));
+
+        *transfer = tally_transfer_add(*transfer,
+                                       tally_transfer_scale(one, (double)sums.rounds));
+    }
+    tally_aggregate_close(&a);
+    tally_layout_close(&layout);
+    return status;
+}
+
+tally_status exchange_cost_gather(const void *chosen, const exchange_job *job,
+                                  exchange_cost *cost)
+{
+    const gather *g = chosen;
+    const tally_network *net = job->network;
+    const tally_codec_ops *codec =
+        (const void *)tally_spec_member(&tally_codec_family, job->codec);
+    const size_t part = tally_sharded_shard(0, net->ranks, job->values).count;
+    double all, up, down;
+
+    TALLY_TRY(exchange_message_bytes(job->codec, job->values, &all));
+    TALLY_TRY(exchange_message_bytes(job->codec, part, &up));
+    TALLY_TRY(
+        exchange_message_bytes(g->back == CODED ? job->codec : "fp32", part, &down));
+    const bool can_sum =
+        codec->summable &&
+        tally_spec_provides(&tally_aggregate_family, job->aggregate, "plain_mean");
+
+    switch (choose_form(g, can_sum, (uint64_t)all, (uint64_t)(up + down))) {
+    case SUM:
+        cost->transfer = tally_cost_all_reduce(net, (size_t)all, job->buckets);
+        return TALLY_OK;
+    case ALL:
+        cost->transfer = tally_cost_all_gather(net, all, job->buckets);
+        cost->passes = 2.0 * (net->ranks - 1); /* to decode and add each message */
+        return TALLY_OK;
+    default:
+        cost->transfer = tally_cost_sharded(net, up, down, job->buckets);
+        return add_partial_sums(g, job, &cost->transfer);
+    }
 }
 
 /* ---- open and close ---- */
@@ -286,7 +348,8 @@ tally_status gather_open(tally_exchange *x)
     x->inner = o;
     if (!o) return TALLY_FAIL(MEMORY, "no memory for exchange gather");
     TALLY_TRY(open_codecs(x));
-    o->form = g->form == AUTO_FORM ? choose_form(x) : g->form;
+    o->form = choose_form(g, o->codec.ops->summable && takes_mean(x), bytes_in(x, ALL),
+                          bytes_in(x, SHARDED));
     TALLY_TRY(check_options(x));
     o->memory = g->memory != AUTO_MEMORY ? g->memory : o->codec.biased ? ERROR : NONE;
     if (o->codec.ops->variable) x->certainty = TALLY_AT_MOST;

@@ -5,6 +5,7 @@
  * For ranks whose vectors are equal already, because their estimator exchanges a few
  * scalars instead (estimator zeroth).  Sent: nothing. */
 
+#include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
@@ -37,6 +38,13 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
 static void close(tally_exchange *x)
 {
     free(x->inner);
+}
+
+tally_status exchange_cost_none(const void *chosen, const exchange_job *job,
+                                exchange_cost *cost)
+{
+    (void)chosen, (void)job, (void)cost;
+    return TALLY_OK;
 }
 
 const tally_exchange_ops tally_exchange_none = {

@@ -12,6 +12,7 @@
 
 #include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
+#include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
 
 #include <stdlib.h>
@@ -68,6 +69,21 @@ static void close(tally_exchange *x)
     for (size_t k = 0; sums && k < x->plan_count; k++)
         tally_sharded_close(&sums[k]);
     free(sums);
+}
+
+tally_status exchange_cost_ordered(const void *chosen, const exchange_job *job,
+                                   exchange_cost *cost)
+{
+    const tally_network *net = job->network;
+    const double bytes = (double)(job->values * sizeof(tally_real));
+
+    (void)chosen;
+    cost->transfer =
+        tally_cost_prefers_one_hop(net, bytes, job->buckets)
+            ? tally_cost_all_to_all(net, bytes, job->buckets)
+            : tally_transfer_scale(
+                  tally_cost_all_to_all(net, bytes / net->ranks, job->buckets), 2);
+    return TALLY_OK;
 }
 
 const tally_exchange_ops tally_exchange_ordered = {

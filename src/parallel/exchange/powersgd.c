@@ -28,6 +28,7 @@
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/memory.h"
+#include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
 
 #include <math.h>
@@ -366,6 +367,16 @@ static void close(tally_exchange *x)
     tally_sum_close(&f->q_sum);
     free(f->p);
     free(f);
+}
+
+tally_status exchange_cost_powersgd(const void *chosen, const exchange_job *job,
+                                    exchange_cost *cost)
+{
+    (void)chosen;
+    cost->transfer = tally_transfer_add(
+        tally_cost_all_reduce(job->network, job->factors[0] * sizeof(tally_real), 1),
+        tally_cost_all_reduce(job->network, job->factors[1] * sizeof(tally_real), 1));
+    return TALLY_OK;
 }
 
 const tally_exchange_ops tally_exchange_powersgd = {

@@ -44,6 +44,7 @@
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"
+#include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/vote_route.h"
 #include "parallel/exchange/vote_terms.h"
@@ -400,23 +401,24 @@ static tally_status seat_nodes(tally_exchange *x)
     return TALLY_OK;
 }
 
-static vote_route choose_route(const tally_exchange *x)
+static vote_sizes sizes_of(const vote *o, size_t length, size_t buckets)
 {
-    const int form = ((const vote *)x->options)->form;
-    const polls *p = x->inner;
-    const tally_network net = tally_network_of(x->comm);
-    const size_t buckets = tally_max(x->plan_count, 1);
-
-    if (form != AUTO_FORM)
-        return (vote_route){form == ALL, form == HIER ? net.nodes : 0};
-    return vote_route_choose(
-        &net, (double)tally_bits_words(x->layout->length) / (double)buckets, p->up_unit,
-        p->down_unit, buckets);
+    return (vote_sizes){(double)tally_bits_words(length) / (double)buckets,
+                        o->zero == ZERO_SKIP ? 16 : 8, o->tie == TIE_ZERO ? 16 : 8,
+                        buckets};
 }
 
-static tally_status seat(tally_exchange *x)
+static vote_route choose_route(const vote *o, const tally_network *net,
+                               vote_sizes sizes)
 {
-    const vote_route route = choose_route(x);
+    if (o->form == AUTO_FORM) return vote_route_choose(net, sizes);
+    return (vote_route){o->form == ALL, o->form == HIER ? net->nodes : 0};
+}
+
+static tally_status seat(tally_exchange *x, vote_sizes sizes)
+{
+    const tally_network net = tally_network_of(x->comm);
+    const vote_route route = choose_route(x->options, &net, sizes);
     const vote *o = x->options;
     polls *p = x->inner;
     uint64_t node;
@@ -446,9 +448,12 @@ static tally_status open(tally_exchange *x)
 
     x->inner = p;
     if (!p) return TALLY_FAIL(MEMORY, "no memory for the vote");
-    p->up_unit = o->zero == ZERO_SKIP ? 16 : 8;
-    p->down_unit = o->tie == TIE_ZERO ? 16 : 8;
-    TALLY_TRY(seat(x));
+    const vote_sizes sizes =
+        sizes_of(o, x->layout->length, tally_max(x->plan_count, 1));
+
+    p->up_unit = sizes.up;
+    p->down_unit = sizes.down;
+    TALLY_TRY(seat(x, sizes));
     p->bits = tally_arena_allocate(&p->arena, words, 8);
     if (o->zero != ZERO_PLUS) p->mask = tally_arena_allocate(&p->arena, words, 8);
     if (o->tie == TIE_ZERO) p->live = tally_arena_allocate(&p->arena, words, 8);
@@ -503,6 +508,20 @@ static void close(tally_exchange *x)
     tally_nodes_close(p->groups);
     tally_arena_free(&p->arena);
     free(p);
+}
+
+tally_status exchange_cost_vote(const void *chosen, const exchange_job *job,
+                                exchange_cost *cost)
+{
+    const vote *o = chosen;
+    const tally_network *net = job->network;
+    const vote_sizes s = sizes_of(o, job->values * job->buckets, job->buckets);
+
+    cost->transfer = o->form == SERVER
+                         ? tally_cost_rooted(net, s.words * (double)s.up,
+                                             s.words * (double)s.down, s.buckets)
+                         : vote_route_cost(net, choose_route(o, net, s), s);
+    return TALLY_OK;
 }
 
 const tally_exchange_ops tally_exchange_vote = {

@@ -12,42 +12,54 @@
 
 #include <math.h>
 
-/* A message from each rank to each other subgroup of `inner` ranks in its group of `outer`. */
-static double hop_seconds(const tally_network *net, int inner, int outer, double bytes,
-                          size_t buckets)
+/* Each rank sends `up` bytes to each other subgroup of `inner` ranks in its group of `outer`, and
+ * gets `down` back. */
+static tally_transfer round_trip(const tally_network *net, int inner, int outer,
+                                 double up, double down, size_t buckets)
 {
     const double messages = ceil((double)outer / inner) - 1;
 
-    return tally_hop_seconds(tally_hop_of(net, inner, outer, messages, bytes), buckets);
+    return (tally_transfer){
+        tally_hop_seconds(tally_hop_of(net, inner, outer, messages, up), buckets) +
+            tally_hop_seconds(tally_hop_of(net, inner, outer, messages, down), buckets),
+        messages * (up + down) * (double)buckets};
 }
 
-vote_route vote_route_choose(const tally_network *net, double words, size_t up,
-                             size_t down, size_t buckets)
+tally_transfer vote_route_cost(const tally_network *net, vote_route route,
+                               vote_sizes sizes)
+{
+    const int n = net->ranks,
+              width = route.groups ? (n + route.groups - 1) / route.groups : n;
+    const double ballot = sizes.words * (double)sizes.up,
+                 verdict = sizes.words * (double)sizes.down;
+    const double counts =
+        8 * sizes.words * (double)tally_bits_planes((uint64_t)width * sizes.up / 8);
+
+    if (route.one_hop) return tally_cost_all_to_all(net, ballot, sizes.buckets);
+    return tally_transfer_add(
+        round_trip(net, 1, width, ballot / width, verdict / width, sizes.buckets),
+        round_trip(net, width, n, counts / n, verdict / n, sizes.buckets));
+}
+
+vote_route vote_route_choose(const tally_network *net, vote_sizes sizes)
 {
     const int n = net->ranks, candidates[] = {net->sites, net->nodes, (int)sqrt(n)};
-    const double ballot = words * (double)up, verdict = words * (double)down;
-    const vote_route sharded = {.seconds =
-                                    hop_seconds(net, 1, n, ballot / n, buckets) +
-                                    hop_seconds(net, 1, n, verdict / n, buckets)};
-    vote_route best = {.one_hop = true,
-                       .seconds = hop_seconds(net, 1, n, ballot, buckets)};
+    const vote_route sharded = {0};
+    vote_route best = {.one_hop = true};
+    double least = vote_route_cost(net, best, sizes).seconds;
 
     for (size_t i = 0; i < sizeof candidates / sizeof *candidates; i++) {
-        const int groups = candidates[i], width = (n + groups - 1) / groups;
-        const double counts =
-            8 * words * (double)tally_bits_planes((uint64_t)width * up / 8);
+        const vote_route route = {.groups = candidates[i]};
+        const double seconds = vote_route_cost(net, route, sizes).seconds;
 
-        if (groups == 1 || groups == n) continue;
-        const double seconds = hop_seconds(net, 1, width, ballot / width, buckets) +
-                               hop_seconds(net, width, n, counts / n, buckets) +
-                               hop_seconds(net, width, n, verdict / n, buckets) +
-                               hop_seconds(net, 1, width, verdict / width, buckets);
-
-        if (seconds < best.seconds)
-            best = (vote_route){.groups = groups, .seconds = seconds};
+        if (route.groups == 1 || route.groups == n || !(seconds < least)) continue;
+        best = route;
+        least = seconds;
     }
-    return net->known && tally_cost_saves(best.seconds, sharded.seconds) ? best
-                                                                         : sharded;
+    return net->known &&
+                   tally_cost_saves(least, vote_route_cost(net, sharded, sizes).seconds)
+               ? best
+               : sharded;
 }
 
 tally_status vote_route_groups(const tally_comm *c, int count, tally_nodes **groups)
@@ -63,10 +75,4 @@ tally_status vote_route_groups(const tally_comm *c, int count, tally_nodes **gro
     for (int r = 0; r < c->size; r++)
         block[r] = (int)((int64_t)r * count / c->size);
     return tally_nodes_open(groups, block, c->size);
-}
-
-double tally_cost_vote(const tally_network *net, size_t values, size_t buckets)
-{
-    return vote_route_choose(net, (double)tally_bits_words(values), 8, 8, buckets)
-        .seconds;
 }

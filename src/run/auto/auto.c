@@ -20,6 +20,7 @@
 #include "run/config/config.h"
 #include "run/footprint.h"
 #include "run/internals.h"
+#include "run/step_cost.h"
 #include "train/observer.h"
 
 #include <math.h>
@@ -49,6 +50,11 @@ const auto_choice *auto_choice_of(const tally_run *run)
 
 /* ---- one rank ---- */
 
+static const tally_exchange_ops *exchange_of(const tally_config *o)
+{
+    return (const void *)tally_spec_member(&tally_exchange_family, o->exchange);
+}
+
 /* The vote is for an optimizer that sends signs anyway.  The expected steps of local methods are
  * those on IID data. */
 static bool keeps_the_problem(const tally_config *o, const auto_method *method)
@@ -56,7 +62,7 @@ static bool keeps_the_problem(const tally_config *o, const auto_method *method)
     const tally_rule_ops *rule =
         (const void *)tally_spec_member(&tally_rule_family, o->rule);
 
-    if (method->pattern == AUTO_VOTE) return rule->takes_bits && rule->propose;
+    if (exchange_of(o)->form == TALLY_BITS) return rule->takes_bits && rule->propose;
     return !method->local || tally_config_is_default("shards", o->shards);
 }
 
@@ -80,36 +86,30 @@ static bool fits_memory(const tally_run *run, const tally_config *chosen,
 }
 
 /* Simulated ranks spend no time on compression. */
-static tally_status measure_terms(const tally_run *run, const tally_config *o,
-                                  const auto_method *method, size_t weights,
-                                  auto_terms *terms)
+static tally_status measure_work(const tally_run *run, const tally_config *o,
+                                 size_t weights, auto_terms *terms)
 {
-    tally_codec codec = {0};
-    tally_status status = tally_codec_open(&codec, o->codec, 1, 0, 0);
-
-    if (!status) terms->bytes = (double)tally_codec_bound(&codec, weights);
-    tally_codec_close(&codec);
-    if (status || method->pattern == AUTO_ALL_REDUCE || run->comm->ops->spend)
-        return status;
+    if (run->comm->ops->spend ||
+        tally_provides(&exchange_of(o)->about, NULL, "exact_mean"))
+        return TALLY_OK;
     TALLY_TRY(trial_time_exchange(o->exchange, o->codec, &terms->work));
     terms->work *= (double)weights;
     return TALLY_OK;
 }
 
+/* *changed <- the run with the method's flags. */
 static void assess(const tally_run *run, const auto_method *method, size_t weights,
-                   auto_terms *terms)
+                   tally_run *changed, auto_terms *terms)
 {
-    tally_run changed = {0};
-
-    terms->usable = keeps_the_problem(run->options, method) &&
-                    !auto_try_flags(run, method->flags, &changed) &&
-                    fits_memory(run, changed.options, weights) &&
-                    !measure_terms(run, changed.options, method, weights, terms);
-    tally_config_close(&changed);
+    terms->usable = !auto_try_flags(run, method->flags, changed) &&
+                    keeps_the_problem(changed->options, method) &&
+                    fits_memory(run, changed->options, weights) &&
+                    !measure_work(run, changed->options, weights, terms);
     tally_error_clear();
 }
 
-static tally_status measure(const tally_run *run, step_source steps, measurement *m)
+static tally_status measure(const tally_run *run, step_source steps,
+                            tally_run *candidates, measurement *m)
 {
     enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
 
@@ -118,61 +118,56 @@ static tally_status measure(const tally_run *run, step_source steps, measurement
     else
         TALLY_TRY(trial_take_steps(run, steps.ops, &m->trial));
     if (!run->comm->ops->spend && !trial_time_exchange("gather", "fp32", &m->pass))
-        m->pass *= (double)m->trial.weights / GATHER_PASSES;
+        m->pass *= (double)m->trial.sizes.weights / GATHER_PASSES;
     for (size_t k = AUTO_EXACT + 1; k < AUTO_METHODS; k++)
-        assess(run, &auto_methods[k], m->trial.weights, &m->terms[k]);
+        assess(run, &auto_methods[k], m->trial.sizes.weights, &candidates[k],
+               &m->terms[k]);
     return TALLY_OK;
 }
 
 /* ---- all ranks ---- */
 
+/* The stages of a pipeline differ. */
+static void take_largest(cost_sizes *a, const cost_sizes *b)
+{
+    a->weights = tally_max(a->weights, b->weights);
+    a->buffers = tally_max(a->buffers, b->buffers);
+    a->norm_layers = tally_max(a->norm_layers, b->norm_layers);
+    a->norm_channels = tally_max(a->norm_channels, b->norm_channels);
+    for (size_t i = 0; i < 2; i++)
+        a->factors[i] = tally_max(a->factors[i], b->factors[i]);
+}
+
 static void take_slowest(auto_conditions *c, const measurement *m)
 {
-    c->compute = fmax(c->compute, m->trial.step_seconds);
-    c->pass = fmax(c->pass, m->pass);
+    c->job.compute = fmax(c->job.compute, m->trial.step_seconds);
+    c->job.pass = fmax(c->job.pass, m->pass);
     c->steps = tally_max(c->steps, m->trial.steps);
-    c->weights = tally_max(c->weights, m->trial.weights);
-    for (size_t i = 0; i < 2; i++)
-        c->factors[i] = tally_max(c->factors[i], m->trial.factors[i]);
+    take_largest(&c->job.sizes, &m->trial.sizes);
     for (size_t k = 0; k < AUTO_METHODS; k++) {
         auto_terms *t = &c->terms[k];
 
         t->usable = t->usable && m->terms[k].usable;
         t->work = fmax(t->work, m->terms[k].work);
-        t->bytes = fmax(t->bytes, m->terms[k].bytes);
     }
 }
 
-/* The backward pass is two thirds of a gradient, and only that of the last micro-batch sends. */
 static tally_status gather_conditions(const tally_run *run, step_source steps,
-                                      auto_conditions *c)
+                                      tally_run *candidates, auto_conditions *c)
 {
-    const tally_config *o = run->options;
     TALLY_SCOPED measurement *all = NULL;
     measurement mine = {0};
 
-    TALLY_TRY(measure(run, steps, &mine));
+    TALLY_TRY(measure(run, steps, candidates, &mine));
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
-    for (size_t k = 0; k < AUTO_METHODS; k++)
+    for (size_t k = 0; k < AUTO_METHODS; k++) {
         c->terms[k].usable = true;
+        c->options[k] = k == AUTO_EXACT ? run->options : candidates[k].options;
+    }
     for (int r = 0; r < run->comm->size; r++)
         take_slowest(c, &all[r]);
-    c->backward = o->accumulate ? c->compute * 2 / 3 / (double)o->accumulate : 0;
-    c->buckets = tally_max(
-        tally_divide_up(c->weights * sizeof(tally_real), o->bucket * 1024), 1);
+    run_describe_statistics(run, &c->job);
     return TALLY_OK;
-}
-
-/* The replicas of a pipeline stage are consecutive ranks. */
-static tally_network network_of_replicas(const tally_run *run)
-{
-    const size_t stages = (size_t)run->options->pipeline;
-    tally_network network = tally_network_of(run->comm);
-
-    network.ranks = run->workers;
-    network.nodes = (int)tally_divide_up((size_t)network.nodes, stages);
-    network.sites = (int)tally_divide_up((size_t)network.sites, stages);
-    return network;
 }
 
 static tally_status choose_exact(auto_choice *choice, const char *reason)
@@ -182,7 +177,9 @@ static tally_status choose_exact(auto_choice *choice, const char *reason)
     return TALLY_OK;
 }
 
-static tally_status choose(const tally_run *run, step_source steps, auto_choice *choice)
+/* The replicas of a pipeline stage are consecutive ranks. */
+static tally_status choose_among(const tally_run *run, step_source steps,
+                                 tally_run *candidates, auto_choice *choice)
 {
     tally_comm *comm = run->comm;
     auto_conditions c = {0};
@@ -190,19 +187,35 @@ static tally_status choose(const tally_run *run, step_source steps, auto_choice 
     if (run->workers == 1)
         return choose_exact(choice, "a single replica has no gradients to exchange");
     TALLY_TRY(tally_network_measure(comm));
-    c.network = network_of_replicas(run);
-    if (c.network.nodes == 1)
+    const tally_network all = tally_network_of(comm);
+
+    c.job.network = tally_network_block(&all, (int)run->options->pipeline);
+    if (c.job.network.nodes == 1)
         return choose_exact(choice, "the replicas share one host, so no gradient "
                                     "crosses a network");
     const double begin = tally_now(comm);
 
-    TALLY_TRY(gather_conditions(run, steps, &c));
+    TALLY_TRY(gather_conditions(run, steps, candidates, &c));
     choice->seconds = tally_now(comm) - begin;
-    if (c.weights == 0) return choose_exact(choice, "no trial step could be taken");
+    if (c.job.sizes.weights == 0)
+        return choose_exact(choice, "no trial step could be taken");
     const auto_plan plan = auto_best_plan(&c);
 
     auto_explain(&c, &plan, choice);
     return TALLY_OK;
+}
+
+static tally_status choose(const tally_run *run, step_source steps, auto_choice *choice)
+{
+    TALLY_SCOPED tally_run *candidates =
+        tally_allocate(AUTO_METHODS, sizeof *candidates);
+
+    if (!candidates) return TALLY_FAIL(MEMORY, "no memory for the options");
+    const tally_status status = choose_among(run, steps, candidates, choice);
+
+    for (size_t k = 0; k < AUTO_METHODS; k++)
+        tally_config_close(&candidates[k]);
+    return status;
 }
 
 tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_seconds,
@@ -213,7 +226,7 @@ tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_
 
     placed.comm = comm;
     placed.workers = comm->size;
-    trial_count_weights(&run->objective->layout, &trial);
+    trial.sizes = trial_sizes_of(run->objective);
     *choice = (auto_choice){0};
     return choose(&placed, (step_source){.of_program = &trial}, choice);
 }

@@ -6,44 +6,30 @@
 #ifndef TALLY_RUN_AUTO_PREDICTION_H
 #define TALLY_RUN_AUTO_PREDICTION_H
 
-#include "comm/network.h"
 #include "run/auto/choice.h"
-
-typedef enum auto_pattern {
-    AUTO_ALL_REDUCE,
-    AUTO_VOTE,
-    AUTO_LOW_RANK, /* two all-reduces of factors, after the backward pass */
-    AUTO_SHARDED,  /* compressed to the owners of the shards, and compressed back */
-    AUTO_GATHER    /* compressed to all, or to the owners if that sends less */
-} auto_pattern;
+#include "train/cost.h"
 
 typedef struct auto_method {
     const char *name, *flags;
-    auto_pattern pattern;
     bool local;   /* it takes --mix.every and --mix.overlap */
     double steps; /* to a given loss, relative to all-reduce */
     double steps_per_doubling, rounds_lost; /* what longer rounds add to the steps */
 } auto_method;
 
-enum { AUTO_EXACT = 0, AUTO_METHODS = 7 };
+enum { AUTO_EXACT = 0, AUTO_METHODS = 7, AUTO_MAX_LOCAL_STEPS = 512 };
 
 extern const auto_method auto_methods[AUTO_METHODS];
 
 /* Of one method in one run. */
 typedef struct auto_terms {
     bool usable;
-    double work;  /* seconds that an exchange computes on one rank alone */
-    double bytes; /* of the compressed vector */
+    double work; /* seconds that an exchange computes on one rank alone */
 } auto_terms;
 
 typedef struct auto_conditions {
-    tally_network network; /* of the replicas */
-    double compute;        /* seconds of a step without an exchange */
-    double backward;       /* of which a gradient bucket can be sent */
-    double pass;           /* seconds to read and write a vector of all weights */
+    cost_job job; /* without options and work, which are a method's */
     uint64_t steps;
-    size_t weights, buckets;
-    size_t factors[2]; /* values in the all-reduces of AUTO_LOW_RANK */
+    const tally_config *options[AUTO_METHODS]; /* of the usable methods; borrowed */
     auto_terms terms[AUTO_METHODS];
 } auto_conditions;
 

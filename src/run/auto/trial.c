@@ -74,14 +74,12 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
     return t->taken < t->wanted ? TALLY_OK : TALLY_FAIL(STOPPED, "the trial has ended");
 }
 
-void trial_count_weights(const tally_layout *layout, trial_result *result)
+cost_sizes trial_sizes_of(const tally_objective *f)
 {
     const char *rank =
         tally_options_find(&tally_exchange_powersgd.about, "rank")->initial;
 
-    result->weights = layout->length;
-    tally_powersgd_lengths(layout, strtoul(rank, NULL, 10), &result->factors[0],
-                           &result->factors[1]);
+    return cost_sizes_of(f, strtoul(rank, NULL, 10));
 }
 
 static void describe(trial *t)
@@ -94,7 +92,7 @@ static void describe(trial *t)
     r->steps = o->steps || !o->accumulate
                    ? run->steps
                    : o->epochs * tally_divide_up(run->steps_per_epoch, replicas);
-    trial_count_weights(&run->f->layout, r);
+    r->sizes = trial_sizes_of(run->f);
     t->wanted = tally_min(tally_max(r->steps / 100, MIN_STEPS), MAX_STEPS);
 }
 

@@ -152,7 +152,7 @@ tally_status run_fit_batch_norm(tally_run *run)
 
 /* ---- statistics of all ranks, or of each ---- */
 
-static bool compresses_gradients(const tally_config *o)
+bool run_compresses_gradients(const tally_config *o)
 {
     return tally_spec_provides(&tally_exchange_family, o->exchange,
                                "own_compression") ||
@@ -180,7 +180,7 @@ bool run_batch_norm_is_local(const tally_run *run, bool compresses)
 tally_status run_choose_batch_norm(tally_run *run)
 {
     if (run->options->batch_norm != BATCH_NORM_AUTO ||
-        !compresses_gradients(run->options) || !exchanges_statistics(run))
+        !run_compresses_gradients(run->options) || !exchanges_statistics(run))
         return TALLY_OK;
     if (!run_batch_norm_is_local(run, true))
         return tally_config_record(run, "batch_norm", "sync");

@@ -9,6 +9,8 @@
  * if they are too small for the model.  Local. */
 tally_status run_fit_batch_norm(tally_run *run);
 
+bool run_compresses_gradients(const tally_config *o);
+
 /* Whether each rank of synchronous training would use its own statistics, with an exchange that
  * compresses the gradients or with one that does not.  Local, as are the next two. */
 bool run_batch_norm_is_local(const tally_run *run, bool compresses);

@@ -101,10 +101,11 @@ typedef struct admm_defaults {
 typedef struct admm_method {
     const char *name;
     admm_defaults defaults;
-    double
-        sweeps; /* if sequential: the work of an iteration, in units of admm_layer_flops */
+    double sweeps;         /* the work of an iteration, in units of admm_layer_flops */
     bool sequential;       /* a sweep through the layers: the pipeline is one rank */
     bool residual_is_most; /* over entries, not a sum of squares */
+    /* Of each layer in an iteration; and sums over a team for each of them. */
+    int weight_updates, scalar_sums;
     /* Optional: memory that the method has beside p, y and z. */
     void (*open)(admm *a);
     tally_status (*iterate)(admm *a, uint64_t iteration);

@@ -70,6 +70,8 @@ const admm_method admm_altmin = {
     .defaults = {.nu = 0.01, .rho = 0, .mu = 0, .deviation = 0, .first = 0},
     .sequential = true,
     .sweeps = 1,
+    .weight_updates = 1,
+    .scalar_sums = 2,
     .iterate = iterate,
     .measure = measure,
     .lagrangian = admm_objective,

@@ -70,13 +70,13 @@ tally_status admm_read_net(const admm *a, admm_shape *shapes, size_t *count)
         if (*count == ADMM_LAYERS_MOST)
             return TALLY_FAIL(UNSUPPORTED, "trainer admm: more than %d layers",
                               ADMM_LAYERS_MOST);
-        tally_real *w = a->w + l->span.first;
+        tally_real *w = a->w ? a->w + l->span.first : NULL;
 
         shapes[(*count)++] = (admm_shape){.in = l->in,
                                           .out = l->out,
                                           .f = {.slope = 1},
                                           .w = w,
-                                          .b = w + l->in * l->out};
+                                          .b = w ? w + l->in * l->out : NULL};
     }
     if (activated) return refuse_layer(l - 1);
     shapes[*count - 1].last = true;

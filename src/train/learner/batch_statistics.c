@@ -9,8 +9,10 @@
 
 #include "train/learner/batch_statistics.h"
 
+#include "base/scalar.h"
 #include "comm/collective/sum.h"
 #include "comm/usage.h"
+#include "train/cost.h"
 
 #include <string.h>
 
@@ -83,4 +85,17 @@ void learner_peers_close(learner_peers *p)
 {
     if (p->most > 0) tally_gather_close(&p->gather);
     *p = (learner_peers){0};
+}
+
+/* A layer sums two values per channel and a count, in both passes of each micro-batch. */
+tally_transfer batch_statistics_cost(const cost_job *job)
+{
+    const size_t layers = job->sizes.norm_layers;
+
+    if (!job->shares_statistics || layers == 0) return (tally_transfer){0};
+    const size_t record =
+        (2 * job->sizes.norm_channels + layers) * sizeof(double) / layers;
+    const size_t sums = 2 * layers * tally_max(job->options->accumulate, 1);
+
+    return tally_transfer_scale(tally_cost_gather(&job->network, record), (double)sums);
 }

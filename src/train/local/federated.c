@@ -38,6 +38,7 @@
 #include "tally/source.h"
 
 #include "base/declaration.h"
+#include "train/cost.h"
 #include "train/local/clients.h"
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
@@ -454,6 +455,26 @@ static void close(tally_mix *m)
     learner_peers_close(&p->peers);
     mix_clients_close(&p->clients);
     mix_rounds_close(m);
+}
+
+tally_status mix_cost_federated(const void *chosen, const cost_job *job,
+                                step_cost *cost)
+{
+    const federated *o = chosen;
+    const round_schedule schedule = {.steps = (double)o->every,
+                                     .fragments = 1,
+                                     .agreement_steps = (double)o->every,
+                                     .vector_sums = o->method == SCAFFOLD};
+
+    if (o->clients || o->passes)
+        return TALLY_FAIL(UNSUPPORTED, "--mix.%s has no cost model",
+                          o->clients ? "clients" : "passes");
+    cost->workers = (int)fmax(round(o->share * job->network.ranks), 1);
+    if (job->sizes.buffers)
+        cost->statistics = tally_transfer_scale(
+            tally_cost_gather(&job->network, job->sizes.buffers * sizeof(double)),
+            1 / schedule.steps);
+    return mix_rounds_cost(job, schedule, cost);
 }
 
 static const char declaration[] = "rule=sgd\n"

@@ -13,10 +13,12 @@
 
 #include "tally/exchange.h"
 
+#include "train/cost.h"
 #include "train/learner/byzantine.h"
 #include "train/local/gossip/method.h"
 #include "train/local/mix.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -166,6 +168,51 @@ static tally_status pause(tally_mix *m)
 static bool differs(const tally_mix *m, uint64_t step)
 {
     return step > 0 && m->comm->size > 1;
+}
+
+/* ---- cost ---- */
+
+/* In the built-in graphs, all ranks after the first have the same number of neighbors. */
+static tally_status count_neighbors(const gossip *g, int ranks, double *mean,
+                                    double *max)
+{
+    gossip_graph graph = {0};
+    const tally_status status =
+        gossip_graph_open(&graph, (gossip_shape)g->graph, g->file,
+                          methods[g->method] == &gossip_push_sum, ranks);
+    double degree = 0;
+
+    for (int r = 0; !status && r < ranks; r++) {
+        if (r < 2 || graph.edge) degree = gossip_graph_in_degree(&graph, 1, r);
+        *mean += degree / ranks;
+        *max = fmax(*max, degree);
+    }
+    gossip_graph_close(&graph);
+    return status;
+}
+
+tally_status mix_cost_gossip(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    const gossip *g = chosen;
+    const gossip_method *method = methods[g->method];
+    const int ranks = job->network.ranks;
+    double bytes = (double)(job->sizes.weights * sizeof(tally_real)), mean = 0, max = 0;
+
+    TALLY_TRY(count_neighbors(g, ranks, &mean, &max));
+    if (method->codes) {
+        TALLY_TRY(
+            exchange_message_bytes(job->options->codec, job->sizes.weights, &bytes));
+        cost->work = job->work;
+    }
+    tally_transfer t = {
+        tally_hop_seconds(tally_hop_of(&job->network, 1, ranks, max, bytes), 1),
+        mean * bytes};
+
+    if (method == &gossip_combine)
+        t.seconds = fmax(t.seconds - job->compute, cost_host_seconds(job, t));
+    cost->exchange = tally_transfer_scale(t, method == &gossip_tracking ? 2 : 1);
+    cost->work += max * job->pass;
+    return TALLY_OK;
 }
 
 static const char declaration[] =

@@ -3,6 +3,7 @@
 #include "train/local/mix.h"
 
 #include "base/declaration.h"
+#include "train/cost.h"
 #include "train/learner/byzantine.h"
 
 #include <stdlib.h>
@@ -168,4 +169,19 @@ tally_status tally_mix_owners(const char *spec, uint64_t *owners)
     if (ops->owners) *owners = ops->owners(options);
     tally_options_close(about, options);
     return TALLY_OK;
+}
+
+static cost_function *cost_function_of(const tally_about *about)
+{
+#define MIX(name)                                                                      \
+    if (about == &tally_mix_##name.about) return mix_cost_##name;
+#include "train/local/list.def"
+#undef MIX
+    return NULL;
+}
+
+tally_status cost_of_mix(const cost_job *job, step_cost *cost)
+{
+    return cost_of_member(cost_function_of, &tally_mix_family, job->options->mix, job,
+                          cost);
 }

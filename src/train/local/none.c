@@ -1,6 +1,13 @@
 /* none.c — weights stay as the step left them: the same on all ranks. */
 
+#include "train/cost.h"
 #include "train/local/mix.h"
+
+tally_status mix_cost_none(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    (void)chosen;
+    return synchronous_cost(job, cost);
+}
 
 const tally_mix_ops tally_mix_none = {
     .about = {.name = "none",

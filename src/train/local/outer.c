@@ -31,6 +31,8 @@
 
 #include "tally/collective.h"
 
+#include "base/declaration.h"
+#include "train/cost.h"
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
 
@@ -261,6 +263,34 @@ static tally_status open(tally_mix *m)
     if (o->state == RESET) return state_copy_open(&r->fresh, &inner->rule->state);
     if (o->state != AVERAGE) return TALLY_OK;
     return tally_sum_open(&r->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
+}
+
+static double count_state_vectors(const char *optimizer)
+{
+    const tally_about *about = tally_spec_member(&tally_rule_family, optimizer);
+    double count = 0;
+
+    for (const tally_slot *s = about->slots; s && s->name; s++)
+        count += s->extent == TALLY_EACH_WEIGHT;
+    return count;
+}
+
+tally_status mix_cost_outer(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    const outer *o = chosen;
+    const round_schedule schedule = {
+        .steps = (double)o->every,
+        .fragments = 1,
+        .overlap = (double)(o->delay * o->every),
+        .agreement_steps = (double)o->every,
+        .vector_sums =
+            o->state == AVERAGE ? count_state_vectors(job->options->rule) : 0};
+
+    if (o->start || o->growth)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "--mix.%s has no cost model: the rounds differ in length",
+                          o->start ? "start" : "growth");
+    return mix_rounds_cost(job, schedule, cost);
 }
 
 static const char declaration[] =

@@ -10,6 +10,7 @@
 #include "train/local/rounds.h"
 
 #include "base/declaration.h"
+#include "train/cost.h"
 #include "train/learner/byzantine.h"
 
 #include <math.h>
@@ -123,4 +124,34 @@ tally_status mix_rounds_apply(mix_rounds *r)
     return tally_learner_apply(&r->common, &t,
                                (tally_span){0, r->sync.exchange->layout->length},
                                (tally_view){.values = r->v});
+}
+
+/* Fragments that are in flight together also wait together, but share the links. */
+tally_status mix_rounds_cost(const cost_job *job, round_schedule schedule,
+                             step_cost *cost)
+{
+    enum { ROUND_PASSES = 4 }; /* over the weights, to send and merge a round */
+
+    const double fragments = (double)schedule.fragments;
+    const double in_flight =
+        fmax(ceil(schedule.overlap * fragments / schedule.steps), 1);
+    exchange_cost all, one;
+
+    TALLY_TRY(cost_of_exchange(job, 1, &all));
+    TALLY_TRY(cost_of_exchange(job, schedule.fragments, &one));
+    const double waiting = fmax(one.transfer.seconds - schedule.overlap * job->compute,
+                                cost_host_seconds(job, one.transfer));
+    const tally_transfer updates = {
+        fmax(waiting * fragments / in_flight,
+             all.transfer.seconds - schedule.steps * job->compute),
+        one.transfer.bytes * fragments};
+    const tally_transfer state =
+        tally_transfer_scale(cost_of_vector_sum(job), schedule.vector_sums);
+
+    cost->work = (job->work + (all.passes + ROUND_PASSES) * job->pass) / schedule.steps;
+    cost->exchange =
+        tally_transfer_scale(tally_transfer_add(updates, state), 1 / schedule.steps);
+    cost->control = tally_transfer_scale(step_agreement_cost(&job->network, waiting),
+                                         1 / schedule.agreement_steps);
+    return TALLY_OK;
 }

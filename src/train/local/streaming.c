@@ -27,6 +27,7 @@
  * merge=carry the weights that were sent. */
 
 #include "base/scalar.h"
+#include "train/cost.h"
 #include "train/local/flush.h"
 #include "train/local/fragments.h"
 #include "train/local/mix.h"
@@ -323,6 +324,16 @@ static tally_real *common(const tally_mix *m)
 
 /* ---- open and close ---- */
 
+static tally_status check_overlap(const streaming *o)
+{
+    if (o->overlap > o->every)
+        return TALLY_FAIL(OPTION,
+                          "mix streaming: overlap=%llu is longer than a round; use "
+                          "--mix.overlap %llu or less",
+                          (unsigned long long)o->overlap, (unsigned long long)o->every);
+    return TALLY_OK;
+}
+
 static tally_status open(tally_mix *m)
 {
     const streaming *o = m->options;
@@ -330,11 +341,7 @@ static tally_status open(tally_mix *m)
     stream *s = m->inner = calloc(1, sizeof *s);
 
     if (!s) return TALLY_FAIL(MEMORY, "no memory for the rounds of a mix");
-    if (o->overlap > o->every)
-        return TALLY_FAIL(OPTION,
-                          "mix streaming: overlap=%llu is longer than a round; use "
-                          "--mix.overlap %llu or less",
-                          (unsigned long long)o->overlap, (unsigned long long)o->every);
+    TALLY_TRY(check_overlap(o));
     TALLY_TRY(tally_state_resize(&m->state, FRAGMENTS,
                                  fragment_count(m) *
                                      (sizeof(fragment_state) / sizeof(tally_real))));
@@ -355,6 +362,20 @@ static void close(tally_mix *m)
 
     if (s) free(s->plan);
     mix_rounds_close(m);
+}
+
+tally_status mix_cost_streaming(const void *chosen, const cost_job *job,
+                                step_cost *cost)
+{
+    const streaming *o = chosen;
+    const round_schedule schedule = {
+        .steps = (double)o->every,
+        .fragments = (size_t)o->fragments,
+        .overlap = (double)o->overlap,
+        .agreement_steps = (double)tally_round_up(AGREEMENT_STEPS, (size_t)o->every)};
+
+    TALLY_TRY(check_overlap(o));
+    return mix_rounds_cost(job, schedule, cost);
 }
 
 static const char declaration[] =

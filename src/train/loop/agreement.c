@@ -12,7 +12,9 @@
 #include "comm/monitor/mismatch.h"
 #include "comm/monitor/watch.h"
 #include "parallel/codec/codec.h"
+#include "train/cost.h"
 
+#include <math.h>
 #include <stdio.h>
 
 enum {
@@ -127,4 +129,12 @@ tally_status step_agreement_wait(step_agreement *a, step_verdict *verdict)
     TALLY_TRY(read_reports(a, verdict));
     warn_of_non_finite(a);
     return TALLY_OK;
+}
+
+tally_transfer step_agreement_cost(const tally_network *net, double waiting)
+{
+    tally_transfer reports = tally_cost_gather(net, sizeof(step_report));
+
+    reports.seconds = fmax(reports.seconds - waiting, 0);
+    return reports;
 }

@@ -13,6 +13,7 @@
 #ifndef TALLY_TRAIN_SERVER_SERVER_H
 #define TALLY_TRAIN_SERVER_SERVER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct tally_server { /* options of the trainer */
@@ -27,5 +28,12 @@ typedef struct tally_server { /* options of the trainer */
     double lambda, keep;
     char *record, *replay; /* arrivals.c */
 } tally_server;
+
+/* Whether a worker takes a second batch.  period: between its pushes with one; limit: the least
+ * that computation and the links allow. */
+static inline bool tally_server_overlap_pays(double period, double limit)
+{
+    return period > 1.25 * limit;
+}
 
 #endif

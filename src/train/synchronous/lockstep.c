@@ -5,6 +5,8 @@
 
 #include "train/synchronous/lockstep.h"
 
+#include "base/scalar.h"
+#include "train/cost.h"
 #include "train/local/local.h"
 #include "train/synchronous/synchronous.h"
 
@@ -30,6 +32,30 @@ tally_status lockstep_train_with_defaults(tally_run *run)
 static tally_status train(tally_run *run)
 {
     return train_at(run, *(const train_speed *)run->trainer_options);
+}
+
+/* With --groups, the ranks of a group sum their gradients in each local step, and each
+ * mixes with one rank of every other group. */
+tally_status lockstep_cost(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    const uint64_t groups = job->options->groups;
+    cost_job group = *job, across = *job;
+
+    (void)chosen;
+    if (groups > (uint64_t)job->network.ranks)
+        return TALLY_FAIL(OPTION, "--groups %llu needs at least as many ranks, not %d",
+                          (unsigned long long)groups, job->network.ranks);
+    if (groups == 0) return cost_of_mix(job, cost);
+    across.network.ranks = (int)groups;
+    across.network.nodes = (int)tally_min((size_t)job->network.nodes, groups);
+    across.network.sites = (int)tally_min((size_t)job->network.sites, groups);
+    across.network.link[TALLY_BETWEEN_NODES] =
+        tally_link_shared_at(&job->network, tally_ranks_per_node(&job->network));
+    across.network.own_links = true;
+    TALLY_TRY(cost_of_mix(&across, cost));
+    group.network = tally_network_block(&job->network, (int)groups);
+    cost->exchange = tally_transfer_add(cost->exchange, cost_of_vector_sum(&group));
+    return TALLY_OK;
 }
 
 const tally_trainer_ops tally_trainer_lockstep = {

@@ -11,6 +11,7 @@
 #include "comm/collective/butterfly/shape.h"
 
 #include "base/scalar.h"
+#include "comm/collective/choice.h"
 #include "comm/collective/cost.h"
 
 #include <math.h>
@@ -157,6 +158,16 @@ static double predict(const search *s, double bytes, size_t segments)
            (s->shape.levels > 1 ? 0.06 : 0.02) * total;
 }
 
+static double count_copies(const search *s)
+{
+    const double sharers = s->size[s->shape.sharding];
+    double copies = 2 * (sharers - 1) / sharers;
+
+    for (int l = s->shape.sharding; l < s->shape.levels; l++)
+        copies += (ceil((double)s->size[l + 1] / s->size[l]) - 1) / sharers;
+    return copies;
+}
+
 /* ---- the candidates ---- */
 
 /* The workspace of a segment, in segments. */
@@ -192,6 +203,7 @@ static void visit_segments(search *s)
         s->shape.window =
             (int)fmax(fmin(fmin(MAX_WINDOW, (double)count), budget / bytes), 1);
         s->shape.seconds = predict(s, bytes, count);
+        s->shape.copies = count_copies(s);
         s->visit(s->context, &s->shape);
     }
 }
@@ -277,7 +289,28 @@ butterfly_shape butterfly_choose(const tally_network *net, butterfly_family fami
     return best;
 }
 
-double tally_cost_all_reduce(const tally_network *net, size_t bytes, size_t buckets)
+static tally_transfer cost_of(const tally_network *net, butterfly_family family,
+                              size_t bytes, size_t buckets)
 {
-    return bytes ? butterfly_choose(net, BUTTERFLY_ANY, bytes, buckets).seconds : 0;
+    if (bytes == 0 || net->ranks == 1) return (tally_transfer){0};
+    const butterfly_shape shape = butterfly_choose(net, family, bytes, buckets);
+
+    return (tally_transfer){shape.seconds, shape.copies * (double)(bytes * buckets)};
+}
+
+tally_transfer tally_cost_all_reduce(const tally_network *net, size_t bytes,
+                                     size_t buckets)
+{
+    return cost_of(net, BUTTERFLY_ANY, bytes, buckets);
+}
+
+tally_transfer tally_cost_one_hop(const tally_network *net, size_t bytes,
+                                  size_t buckets)
+{
+    return cost_of(net, BUTTERFLY_ONE_HOP, bytes, buckets);
+}
+
+tally_transfer tally_cost_direct(const tally_network *net, size_t bytes, size_t buckets)
+{
+    return cost_of(net, BUTTERFLY_DIRECT, bytes, buckets);
 }

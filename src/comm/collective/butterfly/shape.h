@@ -40,6 +40,7 @@ typedef struct butterfly_shape {
     size_t segment; /* values that go through the levels together */
     int window;     /* segments under way */
     double seconds; /* predicted */
+    double copies;  /* of the vector that a rank sends */
 } butterfly_shape;
 
 static inline bool butterfly_is_remainder(const butterfly_shape *shape, int64_t ranks,

@@ -1,6 +1,7 @@
 /* forecast.c — the table and the notes of `tally bench predict`. */
 
 #include "base/text.h"
+#include "run/auto/prediction.h"
 #include "tools/bench/predict/predict.h"
 
 #include <math.h>
@@ -8,22 +9,24 @@
 #include <string.h>
 
 static const cli_column columns[] = {
-    {"ranks",         "ranks",       6,   0},
-    {"exchange",      "exchange",    -27, 0},
-    {"exchange_ms",   "exchange ms", 11,  3},
-    {"work_ms",       "work ms",     8,   3},
-    {"step_ms",       "step ms",     10,  3},
-    {"overlapped_ms", "overlapped",  10,  3},
-    {"samples_per_s", "samples/s",   12,  0},
-    {"speedup",       "speedup",     8,   2},
-    {"efficiency",    "efficiency",  10,  2},
-    {"behind",        "slowdown",    8,   2},
-    {NULL,            NULL,          0,   0},
+    {"ranks",            "ranks",       6,   0},
+    {"exchange",         "exchange",    -27, 0},
+    {"exchange_ms",      "exchange ms", 11,  3},
+    {"work_ms",          "work ms",     8,   3},
+    {"step_ms",          "step ms",     10,  3},
+    {"overlapped_ms",    "overlapped",  10,  3},
+    {"samples_per_s",    "samples/s",   12,  0},
+    {"speedup",          "speedup",     8,   2},
+    {"efficiency",       "efficiency",  10,  2},
+    {"behind",           "slowdown",    8,   2},
+    {"bytes_per_step",   "bytes/step",  12,  0},
+    {"statistics_bytes", "statistics",  10,  0},
+    {"control_bytes",    "control",     8,   0},
+    {NULL,               NULL,          0,   0},
 };
 
 static void write_row(bench_predictor *b, int ranks, const bench_step *o, double best)
 {
-    double one = b->plan.batch / b->plan.compute;
     cli_table *t = &b->table;
 
     cli_table_number(t, ranks);
@@ -33,9 +36,12 @@ static void write_row(bench_predictor *b, int ranks, const bench_step *o, double
     cli_table_number(t, 1e3 * o->step);
     cli_table_number(t, 1e3 * o->overlapped);
     cli_table_number(t, o->samples);
-    cli_table_number(t, o->samples / one);
-    cli_table_number(t, o->samples / one / ranks);
-    cli_table_number(t, best / o->samples);
+    cli_table_number(t, o->speedup);
+    cli_table_number(t, o->speedup / ranks);
+    cli_table_number(t, o->cost.workers ? best / o->samples : (double)NAN);
+    cli_table_number(t, step_cost_communication(&o->cost).bytes);
+    cli_table_number(t, o->cost.statistics.bytes);
+    cli_table_number(t, o->cost.control.bytes);
 }
 
 static void note(bench_predictor *b, const char *format, ...) TALLY_PRINTF(2, 3);
@@ -53,7 +59,6 @@ static void note(bench_predictor *b, const char *format, ...)
 static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
                          int count, double *best, int *best_ranks)
 {
-    double one = b->plan.batch / b->plan.compute;
     char slower[384] = "";
     size_t used = 0;
 
@@ -70,10 +75,10 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
         note(b, "warning: %d ranks share %.0f samples: %.0f of them have none", ranks,
              b->plan.batch, ranks - b->plan.batch);
     for (int k = 0; k < count; k++)
-        if (rows[k].samples <= one)
+        if (rows[k].speedup <= 1)
             tally_text_append(slower, sizeof slower, &used, "%s%s", used ? ", " : "",
                               rows[k].name);
-    if (rows[0].samples <= one)
+    if (rows[0].speedup <= 1)
         note(b,
              "warning: %d ranks give no speedup: a single rank has higher throughput",
              ranks);
@@ -115,12 +120,44 @@ static void advise(bench_predictor *b, int ranks, const bench_step *rows, int co
              "%.2g of the compute time, allreduce %.2g",
              ranks, tally_text_plural((uint64_t)ranks), compressed / compute,
              sum / compute);
+    else if (least / enough > AUTO_MAX_LOCAL_STEPS)
+        note(
+            b,
+            "%d ranks: use local steps with compression, as in --strategy sparseloco, and a larger batch size: allreduce takes %.0f times the compute time",
+            ranks, sum / compute);
     else
         note(b,
              "%d rank%s: use local steps: --mix outer:every=%.0f%s reduces "
              "communication to 0.05 times the compute time; allreduce takes %.2g times",
              ranks, tally_text_plural((uint64_t)ranks), ceil(least / enough),
              compressed < sum ? " with compression" : "", sum / compute);
+}
+
+static void note_batch_norm(bench_predictor *b, int ranks, const bench_step *rows,
+                            int count)
+{
+    for (const bench_step *s = rows; s < rows + count; s++)
+        if (strcmp(s->name, "allreduce") == 0 &&
+            s->cost.statistics.seconds > s->step / 10)
+            note(
+                b,
+                "%d ranks: synchronized batch normalization takes %.1f ms of allreduce's step; --batch-norm local avoids that",
+                ranks, 1e3 * s->cost.statistics.seconds);
+}
+
+static void note_meaning(bench_predictor *b)
+{
+    const bench_method *given = bench_methods_given(&b->plan.methods);
+
+    if (given)
+        note(b, "the row \"%s\" has the given options; the others are presets",
+             given->name);
+    note(
+        b,
+        "bytes are the mean that a rank sends, including batch statistics and control messages");
+    note(
+        b,
+        "a faster step may learn less, and a step of ADMM takes all samples; compare them with tally bench train --target");
 }
 
 static void write_rows(bench_predictor *b)
@@ -131,14 +168,16 @@ static void write_rows(bench_predictor *b)
 
     for (size_t i = 0; i < j->ranks.count; i++) {
         int ranks = (int)j->ranks.at[i];
-        bench_step rows[BENCH_STEPS_MOST];
+        bench_step rows[BENCH_METHODS_MAX];
         int count = bench_steps(&b->plan, &b->cluster, ranks, rows);
 
         for (int k = 0; k < count; k++)
             write_row(b, ranks, &rows[k], rows[0].samples);
         if (ranks > 1) note_speedup(b, ranks, rows, count, &best, &best_ranks);
         if (ranks > 1) advise(b, ranks, rows, count);
+        note_batch_norm(b, ranks, rows, count);
     }
+    note_meaning(b);
 }
 
 /* With --failures: the goodput of the fastest exchange. */

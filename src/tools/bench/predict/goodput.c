@@ -99,7 +99,7 @@ const cli_column bench_goodput_columns[] = {
 static double snapshot_seconds(const bench_plan *p, const bench_cluster *c)
 {
     const bench_line *line = &c->line[c->node ? BENCH_NETWORK : BENCH_NODE];
-    double bytes = (double)p->values * sizeof(tally_real);
+    double bytes = (double)p->job.sizes.weights * sizeof(tally_real);
 
     return 2 * bytes / p->core.memory + line->alpha + line->beta * bytes;
 }
@@ -110,17 +110,29 @@ static void write_share(cli_table *t, double share, double steps)
     cli_table_number(t, steps);
 }
 
+/* The given method, or else the fastest without local steps. */
+static const bench_step *choose_row(const bench_step *rows, int count)
+{
+    const bench_step *best = rows;
+
+    for (int k = count; k-- > 0;) {
+        if (rows[k].is_given) return &rows[k];
+        if (!rows[k].has_local_steps) best = &rows[k];
+    }
+    return best;
+}
+
 void bench_goodput_write(cli_table *t, const bench_failures *l, const bench_plan *p,
                          const bench_cluster *c, int ranks)
 {
-    bench_step rows[BENCH_STEPS_MOST];
+    bench_step rows[BENCH_METHODS_MAX];
     double rate = ranks / l->between, copy = snapshot_seconds(p, c);
     double guard = (double)l->guard_steps, save = (double)l->save_steps, local = guard;
 
-    bench_steps(p, c, ranks, rows);
-    double step = rows[0].step, learners = fmin((double)l->learners, ranks);
+    const bench_step *row = choose_row(rows, bench_steps(p, c, ranks, rows));
+    double step = row->step, learners = fmin((double)l->learners, ranks);
     cli_table_number(t, ranks);
-    cli_table_text(t, rows[0].name);
+    cli_table_text(t, row->name);
     cli_table_number(t, 1e3 * step);
     cli_table_number(t, 1 / rate);
     double share = bench_goodput_steps(step, copy, l->takeover, rate, &guard);

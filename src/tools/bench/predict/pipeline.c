@@ -4,19 +4,19 @@
  * counted costs become seconds by the step of one rank: as given, as measured if the model
  * fits here, or else by the rates of matrix multiplication and of memory. */
 
-#include "base/declaration.h"
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "data/sequences.h"
-#include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
 #include "run/memory/fit.h"
 #include "run/setup/stages.h"
+#include "run/step_cost.h"
 #include "run/training/task.h"
 #include "tools/bench/predict/pipeline_step.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/console/words.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -27,16 +27,17 @@
 static const double passes_over_state = 2;
 
 static const cli_column columns[] = {
-    {"ranks",         "ranks",       6,   0},
-    {"replicas",      "replicas",    8,   0},
-    {"exchange",      "exchange",    -27, 0},
-    {"exchange_ms",   "exchange ms", 12,  1},
-    {"step_ms",       "step ms",     12,  1},
-    {"idle",          "idle",        5,   2},
-    {"samples_per_s", "samples/s",   10,  2},
-    {"tokens_per_s",  "tokens/s",    10,  1},
-    {"speedup",       "speedup",     8,   2},
-    {NULL,            NULL,          0,   0},
+    {"ranks",          "ranks",          6,   0},
+    {"replicas",       "replicas",       8,   0},
+    {"exchange",       "exchange",       -27, 0},
+    {"exchange_ms",    "exchange ms",    12,  1},
+    {"step_ms",        "step ms",        12,  1},
+    {"idle",           "idle",           5,   2},
+    {"samples_per_s",  "samples/s",      10,  2},
+    {"tokens_per_s",   "tokens/s",       10,  1},
+    {"speedup",        "speedup",        8,   2},
+    {"exchange_bytes", "exchange bytes", 14,  0},
+    {NULL,             NULL,             0,   0},
 };
 
 typedef struct forecast {
@@ -206,6 +207,7 @@ static void write_row(forecast *f, int replicas, const bench_step *step)
     cli_table_number(t, step->samples);
     cli_table_number(t, replicas * f->tokens / step->step);
     cli_table_number(t, replicas * alone / step->step);
+    cli_table_number(t, step->cost.exchange.bytes);
 }
 
 /* The replicas of the first stage finish last, and then exchange their gradient. */
@@ -216,25 +218,24 @@ static tally_status write_rows(forecast *f, int ranks)
     const pipeline_schedule schedule =
         run_stage_schedule(f->run.options, &f->run.source,
                            c->node && ranks > c->node ? ranks / c->node : 1);
-    bench_plan stage = {.values = f->first.layout.length, .batch = f->b->plan.batch};
-    bench_step steps[BENCH_STEPS_MOST];
+    bench_plan stage = {.methods = f->b->plan.methods, .batch = f->b->plan.batch};
+    bench_step steps[BENCH_METHODS_MAX];
 
     for (size_t s = 0; s < schedule.stages; s++)
         f->stages[s].link = link_after(c, replicas, s);
     TALLY_TRY(bench_pipeline_step(&schedule, f->stages, f->count, &stage.compute));
-    tally_powersgd_lengths(&f->first.layout, (size_t)f->b->job->given.factors, &stage.p,
-                           &stage.q);
-    stage.coded = !tally_spec_provides(&tally_codec_family, f->run.options->codec,
-                                       "uncompressed");
-    TALLY_TRY(tally_codec_open(&stage.codec, f->run.options->codec, 1, 1, 0));
+    stage.job.sizes = cost_sizes_of(&f->first, (size_t)f->b->job->given.factors);
+    f->run.trainer = &tally_trainer_lockstep;
+    f->run.workers = replicas;
+    run_describe_statistics(&f->run, &stage.job);
+    TALLY_TRY(bench_steps_check(&stage, c, replicas));
     const int count = replicas > 1 ? bench_steps(&stage, c, replicas, steps) : 1;
 
     if (replicas == 1)
         *steps =
             (bench_step){.step = stage.compute, .samples = stage.batch / stage.compute};
     for (int k = 0; k < count; k++)
-        if (!steps[k].is_asynchronous) write_row(f, replicas, &steps[k]);
-    bench_plan_close(&stage);
+        if (replicas == 1 || steps[k].is_lockstep) write_row(f, replicas, &steps[k]);
     return TALLY_OK;
 }
 

@@ -12,11 +12,13 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/option.h"
 #include "base/system/clock.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
+#include "run/step_cost.h"
 #include "tools/bench/bench.h"
 
 #include <math.h>
@@ -31,8 +33,7 @@ enum {
 typedef struct planner {
     const bench_given *given;
     const json_t *options;
-    tally_comm *comm, *alone; /* alone: this rank by itself; owned */
-    const char *codec;        /* of exchange gather */
+    tally_comm *comm;
     bench_plan *plan;
 } planner;
 
@@ -46,30 +47,52 @@ static tally_status measure_work(planner *m, const tally_run *run, const char *s
     double times[REPEATS];
 
     if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu values", layout->length);
-    tally_status status = tally_exchange_open(&x, spec, m->alone, layout, &all, 1, 1);
+    tally_status status =
+        tally_exchange_open(&x, spec, m->plan->alone, layout, &all, 1, 1);
     for (uint64_t i = 0; i < REPEATS && !status; i++) {
         memcpy(v, run->w, layout->length * sizeof *v);
-        double begin = tally_now(m->alone);
+        double begin = tally_now(m->plan->alone);
         status = tally_exchange_all(&x, i, v);
-        times[i] = tally_now(m->alone) - begin;
+        times[i] = tally_now(m->plan->alone) - begin;
     }
     if (!status) *seconds = bench_summary(times, REPEATS).median;
     tally_exchange_close(&x);
     return status;
 }
 
-static tally_status measure_all_work(planner *m, const tally_run *run)
+/* The server and gossip encode and decode as exchange gather does. */
+static tally_status measure_method(planner *m, const tally_run *run,
+                                   bench_method *method)
 {
-    bench_plan *p = m->plan;
+    const tally_config *o = method->run->options;
+    const tally_about *exchange =
+        tally_spec_member(&tally_exchange_family, o->exchange);
     char powersgd[64];
 
-    if (m->given->bare) return TALLY_OK;
+    if (!tally_spec_provides(&tally_codec_family, o->codec, "uncompressed"))
+        return measure_work(m, run, "gather", o->codec, &method->work);
+    if (tally_provides(exchange, NULL, "exact_mean")) return TALLY_OK;
     snprintf(powersgd, sizeof powersgd, "powersgd:rank=%llu",
              (unsigned long long)m->given->factors);
-    TALLY_TRY(measure_work(m, run, "vote", NULL, &p->work[BENCH_VOTE]));
-    TALLY_TRY(measure_work(m, run, powersgd, NULL, &p->work[BENCH_POWERSGD]));
-    if (!p->coded) return TALLY_OK;
-    return measure_work(m, run, "gather", m->codec, &p->work[BENCH_GATHER]);
+    return measure_work(
+        m, run, tally_options_find(exchange, "rank") ? powersgd : exchange->name, NULL,
+        &method->work);
+}
+
+/* The measured run is synchronous, at the speed that the given trainer has. */
+static tally_status copy_speed(const char *trainer, tally_run *run)
+{
+    char nap[TALLY_OPTION_TEXT_MOST], flops[TALLY_OPTION_TEXT_MOST];
+    const tally_about *about;
+    void *options;
+
+    if (!trainer) return TALLY_OK;
+    TALLY_TRY(tally_family_open(&tally_trainer_family, trainer, &about, &options));
+    tally_options_get(about, options, "nap", nap);
+    tally_options_get(about, options, "flops", flops);
+    tally_options_close(about, options);
+    if (nap[0]) TALLY_TRY(tally_run_set(run, "trainer.nap", nap));
+    return flops[0] ? tally_run_set(run, "trainer.flops", flops) : TALLY_OK;
 }
 
 /* The gradient as the objective says; the rule reads it, and reads and writes the
@@ -108,21 +131,25 @@ static tally_status look_at(planner *m, tally_run *run)
 {
     bench_plan *p = m->plan;
 
-    TALLY_TRY(tally_config_take(run, m->options, NULL));
-    TALLY_TRY(tally_run_set(run, "exchange", "allreduce"));
-    m->codec = json_string_value(json_object_get(m->options, "codec"));
-    TALLY_TRY(tally_run_set(run, "codec", "fp32"));
-    TALLY_TRY(tally_run_open(run, m->alone));
-    p->values = run->f->layout.length;
-    p->strong = m->given->strong;
-    p->batch = (double)(run->options->batch * run->options->accumulate);
-    p->coded = !tally_spec_provides(&tally_codec_family, m->codec, "uncompressed");
-    TALLY_TRY(tally_codec_open(&p->codec, m->codec, p->values, 1, 0));
-    tally_powersgd_lengths(&run->f->layout, (size_t)m->given->factors, &p->p, &p->q);
-    TALLY_TRY(measure_all_work(m, run));
+    TALLY_TRY(tally_config_take(run, m->options, bench_methods_share));
+    TALLY_TRY(
+        copy_speed(json_string_value(json_object_get(m->options, "trainer")), run));
+    TALLY_TRY(tally_run_open(run, m->plan->alone));
+    const tally_config *o = run->options;
+
+    p->job = (cost_job){.sizes = cost_sizes_of(run->f, (size_t)m->given->factors),
+                        .net = run->f,
+                        .samples = (size_t)run->sampler.train_count};
+    run_describe_statistics(run, &p->job);
+    p->strong = m->given->strong || o->global_batch || !o->accumulate;
+    p->batch = (double)(o->accumulate ? o->batch * o->accumulate : p->job.samples);
+    for (size_t k = 0; k < p->methods.count && !m->given->bare; k++)
+        TALLY_TRY(measure_method(m, run, &p->methods.at[k]));
     p->load = load_of(run);
-    TALLY_TRY(measure_core(m));
+    p->core = m->given->core;
     p->compute = m->given->compute;
+    if (isnan(p->compute) || isnan(p->core.products) || isnan(p->core.memory))
+        TALLY_TRY(measure_core(m));
     if (!isnan(p->compute)) return TALLY_OK;
     TALLY_TRY(tally_run_train(run));
     p->compute = run->result.step_median_seconds;
@@ -161,16 +188,15 @@ tally_status bench_plan_measure(tally_comm *c, const json_t *options,
                                 const bench_given *given, bench_plan *p)
 {
     planner m = {.given = given, .options = options, .comm = c, .plan = p};
-    tally_run run = {0};
 
-    TALLY_TRY(tally_comm_split(c, c->rank, 0, &m.alone));
-    tally_status status = look_at(&m, &run);
+    TALLY_TRY(tally_comm_split(c, c->rank, 0, &p->alone));
+    tally_status status = tally_agree(c, look_at(&m, &p->run));
 
-    tally_run_close(&run);
-    status = tally_agree(c, status);
     if (!status) status = agree_on_least(c, p);
     if (!status) move_to_core(&m);
-    tally_comm_close(m.alone);
+    if (!status && !given->bare)
+        p->job.pass =
+            2 * (double)(p->job.sizes.weights * sizeof(tally_real)) / p->core.memory;
     return status;
 }
 
@@ -189,5 +215,7 @@ tally_status bench_core_measure(tally_comm *c, const bench_core *given,
 
 void bench_plan_close(bench_plan *p)
 {
-    tally_codec_close(&p->codec);
+    bench_methods_close(&p->methods);
+    tally_run_close(&p->run);
+    if (p->alone) tally_comm_close(p->alone);
 }

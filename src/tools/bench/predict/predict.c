@@ -15,6 +15,8 @@
 #include "comm/measurement.h"
 #include "comm/nodes.h"
 #include "comm/transport/sim/sim.h"
+#include "run/auto/options.h"
+#include "run/config/advice/remedy.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
 #include "tools/console/json.h"
@@ -35,12 +37,6 @@ static tally_status measure_net(bench_predictor *b)
 
     c->own_links = j->own_links;
     if (j->net_words) {
-        if (j->net.site)
-            return TALLY_FAIL(
-                OPTION,
-                "--net %s: the prediction has no sites; simulate them with "
-                "tally bench train --comm %s",
-                j->net_words, j->net_words);
         c->node = (int)j->net.node;
         c->line[BENCH_NETWORK] =
             (bench_line){j->net.alpha, j->net.beta, fmin(j->net.gap, j->net.alpha)};
@@ -74,10 +70,10 @@ static void print_head(const bench_predictor *b)
     const bench_plan *p = &b->plan;
     char time[CLI_QUANTITY_MOST];
 
-    printf("%zu parameters; one rank takes %s for %.0f samples (%s)%s\n", p->values,
-           cli_words_seconds(p->compute, time), p->batch,
+    printf("%zu parameters; one rank takes %s for %.0f samples (%s)%s\n",
+           p->job.sizes.weights, cli_words_seconds(p->compute, time), p->batch,
            isnan(b->job->given.compute) ? "measured" : "given",
-           b->job->given.strong ? ", which all ranks share" : "");
+           b->plan.strong ? ", which all ranks share" : "");
     if (p->load.flops > 0)
         printf("a batch takes %s GFLOP and %s MB; ",
                TALLY_DIGITS(p->load.flops / 1e9, 4),
@@ -90,14 +86,14 @@ static tally_status print_json(bench_predictor *b)
 {
     return bench_print_json(
         json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:o s:O}", "bench",
-                  "predict", "weights", (json_int_t)b->plan.values, "batch",
+                  "predict", "weights", (json_int_t)b->plan.job.sizes.weights, "batch",
                   b->plan.batch, "compute_ms", 1e3 * b->plan.compute, "compute_gflop",
                   b->plan.load.flops / 1e9, "compute_mb",
                   (b->plan.load.sample_bytes + b->plan.load.weight_bytes) / 1e6,
                   "product_gflop_per_s", b->plan.core.products / 1e9, "memory_gb_per_s",
                   b->plan.core.memory / 1e9, "ranks_a_node", b->cluster.node, "scaling",
-                  b->job->given.strong ? "strong" : "weak", "links",
-                  bench_describe_links(b), "notes", b->notes),
+                  b->plan.strong ? "strong" : "weak", "links", bench_describe_links(b),
+                  "notes", b->notes),
         &b->table);
 }
 
@@ -130,14 +126,24 @@ static tally_status check_ranks(const bench_predictor *b)
     return TALLY_OK;
 }
 
+static tally_status check_given_method(const bench_predictor *b)
+{
+    for (size_t i = 0; i < b->job->ranks.count; i++)
+        TALLY_TRY(bench_steps_check(&b->plan, &b->cluster, (int)b->job->ranks.at[i]));
+    return TALLY_OK;
+}
+
 static tally_status run(bench_predictor *b)
 {
     tally_comm *c = b->comm;
 
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, check_ranks(b)));
+    TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
+                                                b->job->has_strategy)));
     if (b->job->stages > 1) return bench_predict_pipeline(b);
     TALLY_TRY(bench_plan_measure(c, b->job->options, &b->job->given, &b->plan));
+    TALLY_TRY(tally_agree(c, check_given_method(b)));
     return c->rank == 0 ? report(b) : TALLY_OK;
 }
 
@@ -157,6 +163,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
 /* It predicts every exchange. */
 static bool takes(const char *name)
 {
+    if (strcmp(name, "strategy") == 0) return true;
     return bench_takes_run(name) && strncmp(name, "exchange", 8) != 0;
 }
 
@@ -173,26 +180,50 @@ static tally_status check_compression(const tally_run *run)
                       x->value);
 }
 
+/* Batch normalization is that of a new run of tally train, whose recipe sets the default. */
+static tally_status take_batch_norm(const tally_run *given, json_t *options)
+{
+    tally_run run = {0};
+
+    if (!given->config || tally_config_says(given, "recipe")) return TALLY_OK;
+    const tally_status status =
+        tally_remedy_apply(&(tally_remedy){.added = " --recipe auto"}, given, &run);
+    json_auto_t *all = status ? NULL : tally_config_json(run.options);
+
+    tally_config_close(&run);
+    TALLY_TRY(status);
+    if (json_object_set(options, "batch_norm", json_object_get(all, "batch_norm")))
+        return TALLY_FAIL(MEMORY, "no memory for the options");
+    return TALLY_OK;
+}
+
 static tally_status read_values(void *context, const tally_run *given)
 {
     bench_request *j = context;
 
     TALLY_TRY(check_compression(given));
+    if (auto_is_requested(given))
+        return TALLY_FAIL(
+            OPTION,
+            "--strategy auto chooses when a run starts; see its choice with tally train --dry-run --comm sim");
+    j->has_strategy = given->config && tally_config_says(given, "strategy");
     TALLY_TRY(bench_run_options(&j->call, NULL, "10", &j->options));
+    TALLY_TRY(take_batch_norm(given, j->options));
     return bench_request_read(j);
 }
 
 static const bench_topic topic = {
     .command = "tally bench predict",
     .about =
-        "Predicts the step time of every exchange on more ranks or on another network, from the\n"
-        "links' latency (alpha) and inverse bandwidth (beta), one rank's compute time, and the\n"
-        "cost of encoding and decoding. Reports the fastest exchange and where scaling stops.\n"
-        "Takes the model and data options of tally train; --compression applies to exchange\n"
-        "gather. With --pipeline it simulates the stages, also of a model that does not fit here.\n",
+        "Predicts the time and the bytes of a step of every strategy on more ranks or on another\n"
+        "network, from the links' latency (alpha) and inverse bandwidth (beta), one rank's compute\n"
+        "time, and the cost of encoding. Takes the options of tally train: --compression adds the\n"
+        "row gather, and --strategy, --trainer, --mix, --aggregate or --zero a row of their own.\n"
+        "With --pipeline it simulates the stages, also of a model that does not fit here.\n",
     .examples =
         "  tally bench predict --ranks 8,64,512 --net sim:alpha=50e-6,beta=8e-9 --model.hidden 2048x2048\n"
         "  tally cluster mpirun -n 4 tally bench predict --ranks 4,16,64 --compression topk:k=0.01\n"
+        "  tally bench predict --ranks 8 --net sim:alpha=20e-3,beta=8e-8 --strategy sparseloco --mix.every 20\n"
         "  tally bench predict --pipeline 4 --ranks 4,8 --net sim:beta=8e-8 --model.hidden 512x512x512\n"
         "  tally bench predict --ranks 1200000 --failures 8760 --takeover "
         "33 --net sim:alpha=5e-6,beta=2e-11\n",

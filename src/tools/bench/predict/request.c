@@ -2,6 +2,8 @@
 
 #include "base/declaration.h"
 #include "base/text.h"
+#include "run/config/config.h"
+#include "run/config/names.h"
 #include "tools/bench/predict/predict.h"
 
 #include <math.h>
@@ -38,6 +40,14 @@ static tally_status read_ranks(bench_request *j)
     return TALLY_OK;
 }
 
+/* What the simulator has and the cost model has not; NULL: nothing. */
+static const char *unmodelled_feature(const sim *net)
+{
+    if (net->site) return "sites";
+    if (net->speeds && strcmp(net->speeds, "1") != 0) return "unequal speeds";
+    return net->rendezvous ? "rendezvous protocol" : NULL;
+}
+
 static tally_status read_net(bench_request *j)
 {
     const tally_about *about;
@@ -47,7 +57,14 @@ static tally_status read_net(bench_request *j)
     TALLY_TRY(tally_family_open(&tally_comm_family, j->net_words, &about, &options));
     bool fits = tally_provides(about, NULL, "simulated_ranks");
     if (fits) memcpy(&j->net, options, sizeof j->net);
+    const char *feature = unmodelled_feature(&j->net);
+
     tally_options_close(about, options);
+    if (feature)
+        return TALLY_FAIL(
+            OPTION,
+            "--net %s: the prediction has no %s; simulate that with tally bench train --comm %s",
+            j->net_words, feature, j->net_words);
     if (fits) return TALLY_OK;
     return TALLY_FAIL(OPTION,
                       "net=%s is not a simulated network such as "
@@ -75,6 +92,32 @@ static void take_interval(bench_request *j, const char *name, uint64_t *steps)
     json_object_set_new(j->options, name, json_string("0"));
 }
 
+/* These options add messages or waiting that no cost function knows. */
+static tally_status refuse_unmodelled(const bench_request *j)
+{
+    static const char *const names[] = {"attack",         "probe", "estimator",
+                                        "batch_schedule", "task",  "log_every",
+                                        "replica_every"};
+    const bench_failures *f = &j->failure_model;
+    char flag[TALLY_FLAG_MOST];
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *value = json_string_value(json_object_get(j->options, names[i]));
+
+        if (value && strcmp(value, tally_settings_option(names[i])->initial) != 0 &&
+            !tally_config_is_default(names[i], value))
+            return TALLY_FAIL(
+                OPTION,
+                "%s has no cost model; simulate it with tally bench train --comm sim",
+                tally_option_flag(names[i], flag));
+    }
+    if ((f->guard_steps || f->save_steps) && !(f->between > 0))
+        return TALLY_FAIL(
+            OPTION,
+            "--snapshot-every and --checkpoint-every are predicted only with --failures");
+    return TALLY_OK;
+}
+
 tally_status bench_request_read(bench_request *j)
 {
     TALLY_TRY(read_ranks(j));
@@ -82,6 +125,7 @@ tally_status bench_request_read(bench_request *j)
     TALLY_TRY(bench_failures_read(&j->failure_flags, &j->failure_model));
     take_interval(j, "guard", &j->failure_model.guard_steps);
     take_interval(j, "checkpoint_every", &j->failure_model.save_steps);
+    TALLY_TRY(refuse_unmodelled(j));
     TALLY_TRY(read_rate("matmul", j->product_words, &j->given.core.products));
     TALLY_TRY(read_rate("memory", j->memory_words, &j->given.core.memory));
     TALLY_TRY(cli_sizes_count("factors", j->factor_words, 1, 1024, &j->given.factors));

@@ -1,9 +1,7 @@
 /* step.c — a step of every exchange, on ranks that are not there.
  *
  *     step       = computing + work + exchange
- *                  lockstep: what the backward pass hides is not taken off
- *     overlapped = work + max(computing, computing / 3 + exchange)
- *                  when all of the backward pass hides what it can
+ *     overlapped = step - what the backward pass hides
  *
  *     computing    a step on one rank; of a share s of its batch (--scaling strong:
  *                  1/n, rounded up to whole samples) so much less as the rates of
@@ -12,94 +10,33 @@
  *                  for the weights are read and moved for one sample as for all
  *     work         what the exchange computes on one rank alone: coding, counting,
  *                  products.  Not the adding of sums
- *     exchange     by the formulas of cost.c
+ *     exchange     all waiting for the network: train/cost.h
  */
 
 #include "tools/bench/predict/step.h"
 
-#include "kernels/bits/bits.h"
-#include "parallel/exchange/vote_route.h"
+#include "base/declaration.h"
+#include "run/config/config.h"
+#include "run/step_cost.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-static bool is_hierarchy(const bench_cluster *c)
+static tally_network network_of(const bench_cluster *c, int ranks)
 {
-    return c->node > 1 && c->node < c->ranks;
-}
+    const bench_line near = c->line[BENCH_NODE], far = c->line[BENCH_NETWORK];
+    const tally_link_cost within = {near.alpha, near.beta, near.gap},
+                          between = {far.alpha, far.beta, far.gap};
 
-static double by_vote(const bench_plan *p, const bench_cluster *c)
-{
-    const tally_network net = bench_network(c);
-
-    return tally_cost_vote(&net, p->values, 1);
-}
-
-static double by_vote_server(const bench_plan *p, const bench_cluster *c)
-{
-    double bytes = 8 * (double)tally_bits_words(p->values);
-
-    return bench_cost_server(c, bytes, bytes);
-}
-
-static double by_vote_hier(const bench_plan *p, const bench_cluster *c)
-{
-    return is_hierarchy(c) ? bench_cost_vote_hier(c, tally_bits_words(p->values))
-                           : (double)NAN;
-}
-
-/* As form=auto: a sum where messages can be added, else what sends fewer bytes. */
-static double by_gather(const bench_plan *p, const bench_cluster *c)
-{
-    if (!p->coded) return (double)NAN;
-    if (p->codec.ops->summable) {
-        size_t kept = tally_codec_bound(&p->codec, p->values) / sizeof(tally_real);
-
-        return bench_cost_sum(c, TALLY_SUM_AUTO, kept);
-    }
-    size_t shard = tally_sharded_shard(0, c->ranks, p->values).count;
-    double up = (double)tally_codec_bound(&p->codec, shard);
-    double down = (double)(shard * sizeof(float)); /* back=full */
-    double all = (double)tally_codec_bound(&p->codec, p->values);
-
-    return all < up + down ? bench_cost_all(c, all) : bench_cost_sharded(c, up, down);
-}
-
-static double by_powersgd(const bench_plan *p, const bench_cluster *c)
-{
-    return bench_cost_sum(c, TALLY_SUM_AUTO, p->p) +
-           bench_cost_sum(c, TALLY_SUM_AUTO, p->q);
-}
-
-typedef struct contender {
-    const char *name;
-    /* NAN: not there.  NULL: a sum of all values by `algorithm`. */
-    double (*cost)(const bench_plan *p, const bench_cluster *c);
-    int work;   /* which of a plan's */
-    bool whole; /* nothing of it can hide behind the backward pass */
-    tally_sum_algorithm algorithm;
-} contender;
-
-static const contender contenders[] = {
-    {"allreduce",                   NULL,           BENCH_NONE,     false, TALLY_SUM_AUTO   },
-    {"allreduce:algorithm=ring",    NULL,           BENCH_NONE,     false, TALLY_SUM_RING   },
-    {"allreduce:algorithm=halving", NULL,           BENCH_NONE,     false, TALLY_SUM_HALVING},
-    {"allreduce:algorithm=tree",    NULL,           BENCH_NONE,     false, TALLY_SUM_TREE   },
-    {"allreduce:algorithm=hier",    NULL,           BENCH_NONE,     false, TALLY_SUM_HIER   },
-    {"vote",                        by_vote,        BENCH_VOTE,     false, TALLY_SUM_AUTO   },
-    {"vote:form=server",            by_vote_server, BENCH_VOTE,     false, TALLY_SUM_AUTO   },
-    {"vote:form=hier",              by_vote_hier,   BENCH_VOTE,     false, TALLY_SUM_AUTO   },
-    {"gather",                      by_gather,      BENCH_GATHER,   false, TALLY_SUM_AUTO   },
-    {"powersgd",                    by_powersgd,    BENCH_POWERSGD, true,  TALLY_SUM_AUTO   },
-};
-
-enum { CONTENDERS = sizeof contenders / sizeof *contenders };
-
-static double cost_of(const contender *o, const bench_plan *p, const bench_cluster *c)
-{
-    if (o->cost) return o->cost(p, c);
-    if (o->algorithm == TALLY_SUM_HIER && !is_hierarchy(c)) return (double)NAN;
-    return bench_cost_sum(c, o->algorithm, p->values);
+    return (tally_network){
+        .ranks = ranks,
+        .nodes = c->node ? (ranks + c->node - 1) / c->node : 1,
+        .sites = 1,
+        .link = {within, between, between},
+        .own_links = c->own_links,
+        .known = true
+    };
 }
 
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share)
@@ -125,55 +62,79 @@ static double samples_of(const bench_plan *p, int ranks)
     return p->strong ? p->batch : ranks * p->batch;
 }
 
-/* False: this exchange is not there. */
-static bool predict(const bench_plan *p, const bench_cluster *c, const contender *o,
-                    bench_step *of)
+/* Ranks that only serve take no share of a batch. */
+static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ranks,
+                            const bench_method *m, step_cost *cost)
 {
-    double compute = compute_of(p, c->ranks), work = p->work[o->work];
-    double exchange = c->ranks == 1 ? 0 : cost_of(o, p, c);
+    cost_job job = p->job;
 
-    *of = (bench_step){.name = o->name, .exchange = exchange, .work = work};
-    of->step = compute + work + exchange;
-    of->overlapped = work + fmax(compute, compute / 3 + exchange);
-    if (o->whole) of->overlapped = (double)NAN;
-    of->samples = samples_of(p, c->ranks) / of->step;
-    return !isnan(exchange);
+    job.options = m->run->options;
+    job.network = network_of(c, ranks);
+    job.compute = compute_of(p, ranks);
+    job.work = m->work;
+    job.flops = p->core.products;
+    TALLY_TRY(run_step_cost(job, cost));
+    if (!p->strong || cost->workers == ranks || cost->workers == 0) return TALLY_OK;
+    job.compute = compute_of(p, cost->workers);
+    return run_step_cost(job, cost);
 }
 
-/* A worker less; its gradients do not wait for each other. */
-static bench_step predict_server(const bench_plan *p, const bench_cluster *c)
+static tally_status predict(const bench_plan *p, const bench_cluster *c, int ranks,
+                            const bench_method *m, bench_step *s)
 {
-    int workers = c->ranks - 1;
-    double compute = compute_of(p, workers);
-    double step =
-        bench_cost_async(c, compute, (double)(p->values * sizeof(tally_real)));
+    const tally_config *o = m->run->options;
+    step_cost alone;
 
-    return (bench_step){.name = "server, asynchronous",
-                        .is_asynchronous = true,
-                        .exchange = step - compute,
-                        .step = step,
-                        .overlapped = (double)NAN,
-                        .samples = samples_of(p, workers) / step};
+    *s = (bench_step){.name = m->name,
+                      .is_given = m->is_given,
+                      .has_local_steps = !tally_config_is_default("mix", o->mix),
+                      .is_lockstep = tally_spec_provides(&tally_trainer_family,
+                                                         o->trainer, "synchronous")};
+    TALLY_TRY(cost_of(p, c, ranks, m, &s->cost));
+    s->exchange = step_cost_communication(&s->cost).seconds;
+    s->work = s->cost.work;
+    s->step = s->cost.compute + s->work + s->exchange;
+    s->overlapped = step_cost_seconds(&s->cost);
+    s->samples = samples_of(p, s->cost.workers) / s->step;
+    s->speedup = s->samples * p->compute / p->batch;
+    if (s->cost.workers) return TALLY_OK;
+    TALLY_TRY(cost_of(p, c, 1, m, &alone));
+    s->samples = (double)p->job.samples / s->step;
+    s->speedup = alone.compute / s->step;
+    return TALLY_OK;
 }
 
 static int by_samples(const void *a, const void *b)
 {
-    double x = ((const bench_step *)a)->samples, y = ((const bench_step *)b)->samples;
+    const bench_step *x = a, *y = b;
 
-    return (x < y) - (x > y);
+    if (!x->cost.workers != !y->cost.workers) return x->cost.workers ? -1 : 1;
+    return (x->samples < y->samples) - (x->samples > y->samples);
 }
 
-int bench_steps(const bench_plan *p, const bench_cluster *like, int ranks,
-                bench_step steps[BENCH_STEPS_MOST])
+int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
+                bench_step steps[BENCH_METHODS_MAX])
 {
-    bench_cluster c = *like;
     int count = 0;
 
-    c.ranks = ranks;
-    if (c.node == 0 || c.node > ranks) c.node = ranks;
-    for (int k = 0; k < CONTENDERS; k++)
-        count += predict(p, &c, &contenders[k], &steps[count]);
-    if (ranks > 1) steps[count++] = predict_server(p, &c);
+    for (size_t k = 0; k < p->methods.count; k++) {
+        const bench_method *m = &p->methods.at[k];
+
+        if (m->is_hierarchical && !(c->node > 1 && c->node < ranks)) continue;
+        count += predict(p, c, ranks, m, &steps[count]) == TALLY_OK;
+        tally_error_clear();
+    }
     qsort(steps, (size_t)count, sizeof *steps, by_samples);
     return count;
+}
+
+tally_status bench_steps_check(const bench_plan *p, const bench_cluster *c, int ranks)
+{
+    const bench_method *given = bench_methods_given(&p->methods);
+    char reason[512];
+    bench_step step;
+
+    if (!given || !predict(p, c, ranks, given, &step)) return TALLY_OK;
+    snprintf(reason, sizeof reason, "%s", tally_error_sentence());
+    return TALLY_FAIL(OPTION, "%s", reason);
 }

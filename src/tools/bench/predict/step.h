@@ -3,12 +3,16 @@
 #ifndef TALLY_CLI_BENCH_STEP_H
 #define TALLY_CLI_BENCH_STEP_H
 
-#include "tools/bench/predict/cost.h"
+#include "tools/bench/links.h"
+#include "tools/bench/predict/methods.h"
+#include "train/cost.h"
 
-/* Exchanges that compute something. */
-enum { BENCH_NONE, BENCH_VOTE, BENCH_GATHER, BENCH_POWERSGD, BENCH_WORKS };
-
-enum { BENCH_STEPS_MOST = 16 };
+/* So many ranks on each node, and what a message costs between them. */
+typedef struct bench_cluster {
+    int node;                     /* 0: all on one */
+    bench_line line[BENCH_LINKS]; /* inside a node, between nodes */
+    bool own_links; /* as on sim; else the ranks of a node share one link */
+} bench_cluster;
 
 /* What a rank computes with: operations a second of large products, bytes a second from
  * memory. */
@@ -24,29 +28,33 @@ typedef struct bench_load {
 
 /* What is to be trained. */
 typedef struct bench_plan {
-    size_t values, p, q;   /* weights; those in the sums of powersgd */
+    bench_methods methods;
+    cost_job job;          /* what depends on neither the method nor the ranks */
     double batch, compute; /* samples of a step on one rank, its seconds on `core` */
     bench_load load;
     bench_core core;
-    tally_codec codec;
-    bool coded;               /* by another codec than fp32 */
-    double work[BENCH_WORKS]; /* seconds */
-    bool strong;              /* the ranks share one batch; else each has one */
+    bool strong;       /* the ranks share one batch; else each has one */
+    tally_run run;     /* that was measured; it owns job.net */
+    tally_comm *alone; /* of that run; owned */
 } bench_plan;
 
 /* Seconds of a step by one exchange; samples a second, of all ranks. */
 typedef struct bench_step {
     const char *name;
     double exchange, work, step, overlapped, samples;
-    bool is_asynchronous;
+    double speedup; /* over one rank */
+    step_cost cost;
+    bool is_given, has_local_steps, is_lockstep;
 } bench_step;
 
 /* Seconds that a core would need for so much of a batch by its rates alone. */
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share);
 
-/* All exchanges that there are on so many ranks of a cluster like c, fastest first: how
- * many.  c->node 0: all on one node. */
+/* All methods that suit so many ranks, fastest first, but full-batch trainers last: how many. */
 int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
-                bench_step steps[BENCH_STEPS_MOST]);
+                bench_step steps[BENCH_METHODS_MAX]);
+
+/* Returns TALLY_OPTION if the given method is not among them. */
+tally_status bench_steps_check(const bench_plan *p, const bench_cluster *c, int ranks);
 
 #endif

@@ -13,11 +13,10 @@
 
 #include "comm/comm.h"
 #include "comm/network.h"
+#include "train/server/server.h"
 #include "train/server/worker/worker.h"
 
 #include <math.h>
-
-static const double min_speedup = 1.25;
 
 /* Seconds for which a push of each worker, or a reply to each, occupies the busiest link.
  * A rank that also serves sends both. */
@@ -43,7 +42,9 @@ int tally_worker_choose_in_flight(const worker *w)
     const double gradient = w->computing / (double)(w->clock + 1);
     const double period = gradient + fmin(w->last_waits[0], w->last_waits[1]);
 
-    return period > min_speedup * fmax(gradient, link_seconds(w)) ? w->capacity : 1;
+    return tally_server_overlap_pays(period, fmax(gradient, link_seconds(w)))
+               ? w->capacity
+               : 1;
 }
 
 static tally_status advance(tally_task *t)

@@ -20,18 +20,20 @@ Test(bench_step, the_weights_are_moved_for_any_share_of_a_batch)
 /* Of ring on free links: what is left of a step is its computing. */
 static double computing(bool strong, bench_load of, int ranks)
 {
-    bench_plan plan = {.values = 1000,
-                       .p = 10,
-                       .q = 10,
+    bench_plan plan = {.job.sizes.weights = 1000,
                        .batch = 64,
                        .compute = .56,
                        .load = of,
                        .core = core,
                        .strong = strong};
-    bench_cluster free_links = {.ranks = ranks, .node = 1};
-    bench_step steps[BENCH_STEPS_MOST];
+    bench_cluster free_links = {.node = 1};
+    bench_step steps[BENCH_METHODS_MAX];
+    json_auto_t *options = json_object();
+
+    expect_ok(bench_methods_open(&plan.methods, options, false));
     int count = bench_steps(&plan, &free_links, ranks, steps);
 
+    bench_methods_close(&plan.methods);
     for (int k = 0; k < count; k++)
         if (strstr(steps[k].name, "ring")) return steps[k].step;
     cr_fatal("no ring among %d exchanges", count);

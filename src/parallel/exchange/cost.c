@@ -1,0 +1,42 @@
+/* cost.c — finds the cost function of an exchange; the public table has no field for it. */
+
+#include "parallel/exchange/cost.h"
+
+#include "parallel/exchange/exchange.h"
+
+static exchange_cost_function *function_of(const tally_about *about)
+{
+#define EXCHANGE(name)                                                                 \
+    if (about == &tally_exchange_##name.about) return exchange_cost_##name;
+#include "parallel/exchange/list.def"
+#undef EXCHANGE
+    return NULL;
+}
+
+tally_status exchange_cost_of(const char *spec, const exchange_job *job,
+                              exchange_cost *cost)
+{
+    const tally_about *about;
+    void *options;
+
+    *cost = (exchange_cost){0};
+    TALLY_TRY(tally_family_open(&tally_exchange_family, spec, &about, &options));
+    exchange_cost_function *function = function_of(about);
+    const tally_status status =
+        function
+            ? function(options, job, cost)
+            : TALLY_FAIL(UNSUPPORTED, "exchange %s has no cost model", about->name);
+
+    tally_options_close(about, options);
+    return status;
+}
+
+tally_status exchange_message_bytes(const char *codec, size_t values, double *bytes)
+{
+    tally_codec k = {0};
+    const tally_status status = tally_codec_open(&k, codec, 1, 0, 0);
+
+    *bytes = status ? 0 : (double)tally_codec_bound(&k, values);
+    tally_codec_close(&k);
+    return status;
+}

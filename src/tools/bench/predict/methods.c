@@ -1,0 +1,135 @@
+/* methods.c — the rows of a prediction: the presets, and what the options select. */
+
+#include "tools/bench/predict/methods.h"
+
+#include "base/declaration.h"
+#include "run/config/config.h"
+#include "run/config/names.h"
+#include "run/config/validation.h"
+#include "train/trainer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char default_server[] = "server, asynchronous";
+
+static const struct preset {
+    const char *name, *option;
+    const char *value; /* NULL: the name */
+    bool is_hierarchical;
+} presets[] = {
+    {"allreduce",                   "exchange", NULL,    false},
+    {"allreduce:algorithm=ring",    "exchange", NULL,    false},
+    {"allreduce:algorithm=halving", "exchange", NULL,    false},
+    {"allreduce:algorithm=tree",    "exchange", NULL,    false},
+    {"allreduce:algorithm=hier",    "exchange", NULL,    true },
+    {"vote",                        "exchange", NULL,    false},
+    {"vote:form=server",            "exchange", NULL,    false},
+    {"vote:form=hier",              "exchange", NULL,    true },
+    {"powersgd",                    "exchange", NULL,    false},
+    {"diloco",                      "strategy", NULL,    false},
+    {"sparseloco",                  "strategy", NULL,    false},
+    {"pdadmm",                      "strategy", NULL,    false},
+    {"dladmm",                      "strategy", NULL,    false},
+    {"mdlam",                       "strategy", NULL,    false},
+    {"altmin",                      "strategy", NULL,    false},
+    {"server:servers=all",          "trainer",  NULL,    false},
+    {default_server,                "strategy", "async", false},
+};
+
+_Static_assert(sizeof presets / sizeof *presets + 2 <= BENCH_METHODS_MAX,
+               "the presets, gather and the given method");
+
+bool bench_methods_share(const char *name)
+{
+    return !tally_config_field_is_of(
+        name,
+        "strategy trainer consistency exchange codec aggregate mix outer groups shards zero");
+}
+
+static tally_status add(bench_methods *m, const json_t *options, struct preset p)
+{
+    tally_run *run = calloc(1, sizeof *run);
+
+    if (!run) return TALLY_FAIL(MEMORY, "no memory for the options");
+    m->at[m->count++] = (bench_method){
+        .name = p.name, .run = run, .is_hierarchical = p.is_hierarchical};
+    TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
+    if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
+    return tally_config_resolve(run);
+}
+
+/* NULL if the presets cover these options. */
+static const char *name_of_given(const tally_config *o, bool has_strategy)
+{
+    const tally_about *trainer = tally_spec_member(&tally_trainer_family, o->trainer);
+
+    if (tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
+        return tally_config_is_default("consistency", o->consistency)
+                   ? default_server
+                   : "server, as given";
+    const bool differs = has_strategy ||
+                         !tally_provides(trainer, NULL, "synchronous") || o->zero ||
+                         !tally_config_is_default("mix", o->mix) ||
+                         !tally_config_is_default("aggregate", o->aggregate);
+
+    return differs ? "as given" : NULL;
+}
+
+static tally_status check_given(const tally_run *given)
+{
+    const tally_rule_ops *rule =
+        (const void *)tally_spec_member(&tally_rule_family, given->options->rule);
+
+    if (rule->asks)
+        return TALLY_FAIL(
+            OPTION,
+            "--optimizer %s has no cost model: it sends sums of its own; simulate it with tally bench train --comm sim",
+            rule->about.name);
+    return tally_config_check(given, 2);
+}
+
+static tally_status add_all(bench_methods *m, const json_t *options, bool has_strategy,
+                            tally_run *given)
+{
+    TALLY_TRY(tally_config_take(given, options, NULL));
+    TALLY_TRY(tally_config_resolve(given));
+    TALLY_TRY(check_given(given));
+    const char *name = name_of_given(given->options, has_strategy),
+               *codec = given->options->codec;
+
+    if (name) {
+        TALLY_TRY(add(m, options, (struct preset){.name = name}));
+        m->at[0].is_given = true;
+    }
+    for (size_t i = 0; i < sizeof presets / sizeof *presets; i++)
+        if (!name || strcmp(name, presets[i].name) != 0)
+            TALLY_TRY(add(m, options, presets[i]));
+    if (tally_spec_provides(&tally_codec_family, codec, "uncompressed"))
+        return TALLY_OK;
+    return add(m, options, (struct preset){"gather", "codec", codec});
+}
+
+tally_status bench_methods_open(bench_methods *m, const json_t *options,
+                                bool has_strategy)
+{
+    tally_run given = {0};
+    const tally_status status = add_all(m, options, has_strategy, &given);
+
+    tally_config_close(&given);
+    return status;
+}
+
+const bench_method *bench_methods_given(const bench_methods *m)
+{
+    return m->at[0].is_given ? &m->at[0] : NULL;
+}
+
+void bench_methods_close(bench_methods *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        tally_config_close(m->at[i].run);
+        free(m->at[i].run);
+    }
+    m->count = 0;
+}

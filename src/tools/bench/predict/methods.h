@@ -1,0 +1,37 @@
+/* methods.h — the rows of a prediction: the presets, and what the options select. */
+
+#ifndef TALLY_TOOLS_BENCH_PREDICT_METHODS_H
+#define TALLY_TOOLS_BENCH_PREDICT_METHODS_H
+
+#include "tally/run.h"
+
+#include <jansson.h>
+
+enum { BENCH_METHODS_MAX = 24 };
+
+typedef struct bench_method {
+    const char *name;
+    tally_run *run;       /* owned; resolved, not open */
+    double work;          /* seconds of its exchange on one rank */
+    bool is_given;        /* by the options */
+    bool is_hierarchical; /* it needs several nodes of several ranks */
+} bench_method;
+
+typedef struct bench_methods {
+    bench_method at[BENCH_METHODS_MAX];
+    size_t count;
+} bench_methods;
+
+/* options: of a run.  has_strategy: they come from a --strategy.  *m is zeroed, and must be closed
+ * after a failure too.  Returns TALLY_OPTION if they conflict or have no cost model. */
+tally_status bench_methods_open(bench_methods *m, const json_t *options,
+                                bool has_strategy);
+void bench_methods_close(bench_methods *m);
+
+/* NULL if the options select none. */
+const bench_method *bench_methods_given(const bench_methods *m);
+
+/* Whether all rows share this option of a run. */
+bool bench_methods_share(const char *name);
+
+#endif

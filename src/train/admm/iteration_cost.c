@@ -1,0 +1,128 @@
+/* iteration_cost.c — time and bytes of an iteration, as a mean over the growth stages.
+ *
+ * An iteration takes as long as the slowest block of layers with the sums of its team, or as the
+ * slowest cut between blocks, where p goes down and q comes back.  Backtracking, as in mDLAM,
+ * makes the number of scalar sums depend on the data; the method states a typical one. */
+
+#include "base/scalar.h"
+#include "train/admm/admm.h"
+#include "train/cost.h"
+
+#include <math.h>
+
+typedef struct layout {
+    const cost_job *job;
+    const admm_options *o;
+    const admm_method *method;
+    admm_shape shapes[ADMM_LAYERS_MOST];
+    size_t count, samples; /* layers; samples of a rank */
+    int groups;
+    tally_network team;
+} layout;
+
+/* Consecutive layers of one group. */
+typedef struct block {
+    size_t inputs, weights, outputs;
+    double compute;
+    tally_transfer sums; /* over its team */
+} block;
+
+static tally_transfer team_sums(const layout *l, size_t weights, size_t outputs)
+{
+    const tally_transfer scalars = tally_cost_gather(&l->team, 4 * sizeof(double));
+    tally_transfer t = tally_cost_all_reduce(&l->team, weights * sizeof(tally_real), 1);
+
+    t = tally_transfer_add(t, tally_cost_gather(&l->team, outputs * sizeof(double)));
+    t = tally_transfer_add(t, tally_transfer_scale(scalars, l->method->scalar_sums));
+    return tally_transfer_scale(t, l->method->weight_updates);
+}
+
+/* A stage trains the first depth - 1 layers and the last one. */
+static block block_of(const layout *l, size_t depth, int group)
+{
+    block b = {0};
+
+    for (size_t i = 0; i < l->count; i++) {
+        const admm_shape *s = &l->shapes[i];
+
+        if (s->owner != group || (i + 1 >= depth && !s->last)) continue;
+        if (b.weights == 0) b.inputs = s->in;
+        b.weights += s->in * s->out;
+        b.outputs += s->out;
+        b.compute +=
+            l->method->sweeps * admm_layer_flops(s, i + 1, l->samples) / l->job->flops;
+        b.sums = tally_transfer_add(b.sums, team_sums(l, s->in * s->out, s->out));
+    }
+    if (b.weights && l->job->network.nodes > 1 && !l->method->sequential)
+        b.sums = team_sums(l, b.weights, b.outputs);
+    return b;
+}
+
+/* Between a group and the one below it. */
+static tally_transfer cut_cost(const layout *l, int group, size_t width)
+{
+    const tally_network *net = &l->job->network;
+    const int node = tally_ranks_per_node(net), team = l->team.ranks;
+    const bool leaves_node =
+        (group - 1) * team / node != ((group + 1) * team - 1) / node;
+    const double coded = l->o->quantize == ADMM_PQ ? 2 : l->o->quantize != ADMM_NONE;
+    const double bits =
+        l->o->levels ? ceil(log2((double)l->o->levels)) : (double)l->o->bits;
+    const double bytes = (double)(l->samples * width) *
+                         (coded * bits / 8 + (2 - coded) * sizeof(tally_real));
+    tally_link_cost link = tally_link_at(net, leaves_node ? node : 0);
+
+    if (leaves_node && !net->own_links) link.beta *= fmin(team, node);
+    return (tally_transfer){2 * tally_message_seconds(link, bytes / 2), bytes};
+}
+
+/* share: of the run's iterations.  A quarter of a block's work lies between q and the next p. */
+static void add_stage(const layout *l, size_t depth, double share, step_cost *cost)
+{
+    double compute = 0, seconds = 0;
+
+    for (int group = 0; group < l->groups; group++) {
+        const block b = block_of(l, depth, group);
+
+        if (b.weights == 0) continue;
+        const tally_transfer cut =
+            group ? cut_cost(l, group, b.inputs) : (tally_transfer){0};
+        const double busy = b.compute + b.sums.seconds;
+
+        compute = fmax(compute, b.compute);
+        seconds = fmax(seconds, fmax(busy, cut.seconds + busy / 4));
+        cost->exchange.bytes += share * (b.sums.bytes + cut.bytes) / l->groups;
+    }
+    cost->compute += share * compute;
+    cost->exchange.seconds += share * (seconds - compute);
+}
+
+/* The reports overlap the next iteration, except at the end of an epoch. */
+tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    layout l = {.job = job, .o = chosen, .method = admm_method_of(chosen)};
+    admm_growth growth;
+
+    if (!job->net)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "trainer admm needs a whole multilayer perceptron");
+    TALLY_TRY(admm_read_net(&(admm){.o = l.o, .net = job->net}, l.shapes, &l.count));
+    l.groups = admm_count_groups(l.method, job->network.ranks, l.count);
+    l.team = tally_network_block(&job->network, l.groups);
+    if ((size_t)l.team.ranks > job->samples)
+        return TALLY_FAIL(OPTION, "trainer admm: %d ranks would share %zu samples",
+                          l.team.ranks, job->samples);
+    l.samples = tally_divide_up(job->samples, (size_t)l.team.ranks);
+    admm_partition(l.shapes, l.count, l.samples, l.groups);
+    admm_plan_growth(&growth, l.o, l.shapes, l.count);
+    *cost =
+        (step_cost){.control = tally_cost_gather(
+                        &job->network, sizeof(double) + l.count * sizeof(admm_terms))};
+    cost->control.seconds /= (double)l.o->every;
+    for (size_t s = 0; s < growth.stages; s++)
+        add_stage(&l, growth.depth[s],
+                  (double)(growth.begins[s + 1] - growth.begins[s]) /
+                      (double)growth.begins[growth.stages],
+                  cost);
+    return TALLY_OK;
+}

@@ -1,0 +1,90 @@
+/* cost.c — the terms that the costs of trainers and mixes share. */
+
+#include "train/cost.h"
+
+#include "base/declaration.h"
+#include "base/scalar.h"
+#include "model/layer/norm.h"
+#include "parallel/exchange/exchange.h"
+
+#include <math.h>
+
+/* Of a core, for TCP to send a byte and receive one. */
+static const double host_seconds_per_byte = 6e-9;
+
+cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank)
+{
+    cost_sizes sizes = {.weights = f->layout.length, .buffers = f->kept.length};
+    size_t count;
+    const tally_layer *layers = tally_net_layers(f, &count);
+
+    tally_powersgd_lengths(&f->layout, powersgd_rank, &sizes.factors[0],
+                           &sizes.factors[1]);
+    for (size_t i = 0; i < count; i++) {
+        const tally_layer *l = &layers[i];
+
+        if (!tally_provides(&l->ops->about, l->options, "shared_statistics")) continue;
+        sizes.norm_layers++;
+        sizes.norm_channels += tally_norm_channels(l);
+    }
+    return sizes;
+}
+
+tally_transfer step_cost_communication(const step_cost *cost)
+{
+    return tally_transfer_add(cost->exchange,
+                              tally_transfer_add(cost->statistics, cost->control));
+}
+
+double step_cost_seconds(const step_cost *cost)
+{
+    return cost->compute + cost->work + step_cost_communication(cost).seconds -
+           cost->hidden;
+}
+
+tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost)
+{
+    const size_t buckets = tally_divide_up(job->buckets, parts);
+    const exchange_job x = {.network = &job->network,
+                            .codec = job->options->codec,
+                            .aggregate = job->options->aggregate,
+                            .values =
+                                tally_divide_up(job->sizes.weights, buckets * parts),
+                            .buckets = buckets,
+                            .factors = job->sizes.factors};
+
+    /* ZeRO's reduce-scatter and all-gather send the messages of that algorithm. */
+    return exchange_cost_of(job->options->zero ? "allreduce:algorithm=direct"
+                                               : job->options->exchange,
+                            &x, cost);
+}
+
+double cost_host_seconds(const cost_job *job, tally_transfer transfer)
+{
+    return job->pass > 0
+               ? fmin(transfer.bytes * host_seconds_per_byte, transfer.seconds)
+               : 0;
+}
+
+tally_transfer cost_of_vector_sum(const cost_job *job)
+{
+    return tally_cost_all_reduce(&job->network, job->sizes.weights * sizeof(tally_real),
+                                 1);
+}
+
+tally_status cost_of_member(cost_lookup *function_of, const tally_family *family,
+                            const char *spec, const cost_job *job, step_cost *cost)
+{
+    const tally_about *about;
+    void *options;
+
+    TALLY_TRY(tally_family_open(family, spec, &about, &options));
+    cost_function *function = function_of(about);
+    const tally_status status = function
+                                    ? function(options, job, cost)
+                                    : TALLY_FAIL(UNSUPPORTED, "%s %s has no cost model",
+                                                 family->flag, about->name);
+
+    tally_options_close(about, options);
+    return status;
+}

@@ -1,0 +1,151 @@
+/* cost.c — time and bytes of the parameter server.  A step is one gradient per worker.
+ *
+ *     asynchronous   a worker pushes every max(C, (C + R) / k, L) seconds
+ *     synchronous    every C + R, plus the other workers' part of L
+ *
+ * C: computation between two pushes; R: a push and its reply; k: batches in flight; L: the time
+ * for which one message of each worker occupies the busiest link.  Unless staleness is bounded,
+ * workers on the servers' node run at their own pace. */
+
+#include "train/cost.h"
+
+#include "base/scalar.h"
+#include "train/server/coding.h"
+#include "train/server/protocol.h"
+#include "train/server/server.h"
+#include "train/server/worker/local.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct traffic {
+    const tally_network *net;
+    int servers, workers;
+    double gradients;   /* between two pushes */
+    double compute;     /* seconds for them, with encoding */
+    double push, reply; /* bytes between a worker and one server */
+    double in_flight;   /* 0: on demand */
+    bool is_synchronous, is_bounded;
+} traffic;
+
+/* ---- the time between two pushes ---- */
+
+static double asynchronous_period(const traffic *t, double round_trip, double link)
+{
+    const double limit = fmax(t->compute, link), serial = t->compute + round_trip;
+    const double on_demand = tally_server_overlap_pays(serial, limit) ? 2 : 1;
+
+    return fmax(limit, serial / (t->in_flight > 0 ? t->in_flight : on_demand));
+}
+
+/* Every rank serves and works, so its link carries both pushes and replies. */
+static double colocated_period(const traffic *t)
+{
+    const tally_hop hop =
+        tally_hop_of(t->net, 1, t->servers, t->servers - 1, (t->push + t->reply) / 2);
+    const double round_trip = 2 * tally_hop_seconds(hop, 1);
+
+    return t->is_synchronous ? t->compute + round_trip
+                             : asynchronous_period(t, round_trip, 2 * hop.busy);
+}
+
+/* messages: that cross the busiest link in each direction when every worker pushes once. */
+static double dedicated_period(const traffic *t, tally_link_cost link, double messages)
+{
+    const double round_trip =
+        2 * link.alpha + t->servers * (t->push + t->reply) * link.beta;
+    const double each = fmax(t->push, t->reply) * link.beta + link.gap;
+
+    if (t->is_synchronous)
+        return t->compute + round_trip + fmax(messages - t->servers, 0) * each;
+    return asynchronous_period(t, round_trip, fmax(messages, t->servers) * each);
+}
+
+static double mean_period(const traffic *t)
+{
+    if (t->servers == t->net->ranks) return colocated_period(t);
+    const double node = tally_ranks_per_node(t->net);
+    const double local = fmax(node - t->servers, 0), remote = t->workers - local;
+    const double sharers = t->net->own_links ? 1 : fmin(t->servers, node);
+    const double near = dedicated_period(t, tally_link_at(t->net, 0), local);
+    const double far =
+        dedicated_period(t, tally_network_slowest(t->net), remote * sharers);
+
+    if (remote < 1) return near;
+    return t->is_bounded || local < 1 ? far
+                                      : t->workers / (local / near + remote / far);
+}
+
+/* ---- the options ---- */
+
+static tally_status read_roles(const tally_server *o, traffic *t)
+{
+    const int ranks = t->net->ranks;
+    char *end;
+    const long servers = strtol(o->servers, &end, 10);
+
+    t->servers = t->workers = ranks;
+    if (strcmp(o->servers, "all") == 0 || (servers == 1 && ranks == 1)) return TALLY_OK;
+    if (*end || servers < 1 || servers >= ranks)
+        return TALLY_FAIL(
+            OPTION,
+            "trainer server: servers=%s is neither all nor in [1, %d), for %d ranks",
+            o->servers, ranks, ranks);
+    t->servers = (int)servers;
+    t->workers = ranks - t->servers;
+    return TALLY_OK;
+}
+
+static tally_status read_consistency(const char *spec, traffic *t)
+{
+    const tally_about *about;
+    void *options;
+    uint64_t pushes_per_pull = 1;
+
+    TALLY_TRY(tally_family_open(&tally_consistency_family, spec, &about, &options));
+    const tally_consistency_ops *c = (const void *)about;
+
+    if (c->becomes) c = c->becomes(options);
+    t->is_synchronous = c->need != NULL;
+    t->is_bounded = c->need || c->may_start;
+    t->gradients = c->local ? (double)c->local->turn(options) : 1;
+    while (c->local && c->local->pulls && !c->local->pulls(options, pushes_per_pull))
+        pushes_per_pull++;
+    t->reply = t->push / (double)pushes_per_pull;
+    if (!c->overlaps_by_default || t->net->nodes == 1)
+        t->in_flight = fmax(t->in_flight, 1);
+    tally_options_close(about, options);
+    return c->trainer ? TALLY_FAIL(UNSUPPORTED, "--consistency %s has no cost model",
+                                   about->name)
+                      : TALLY_OK;
+}
+
+tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    const tally_server *o = chosen;
+    traffic t = {.net = &job->network, .in_flight = (double)o->in_flight};
+
+    TALLY_TRY(read_roles(o, &t));
+    const size_t slice = tally_divide_up(job->sizes.weights, (size_t)t.servers);
+
+    t.push = (double)(slice * sizeof(tally_real));
+    if (tally_coding_wanted(job->options->codec))
+        TALLY_TRY(exchange_message_bytes(job->options->codec, slice, &t.push));
+    TALLY_TRY(read_consistency(job->options->consistency, &t));
+    const bool colocated = t.servers == t.net->ranks;
+    const double pushes =
+        t.workers / t.gradients / t.net->ranks; /* per rank and step */
+    const double messages = pushes * (t.servers - colocated);
+
+    cost->workers = t.workers;
+    cost->work = (1 + colocated) * job->work / t.gradients;
+    t.compute = t.gradients * (job->compute + cost->work);
+    cost->exchange =
+        (tally_transfer){fmax(mean_period(&t) - t.compute, 0) / t.gradients,
+                         messages * (t.push + t.reply)};
+    cost->control.bytes = messages * (double)(sizeof(tally_push) + sizeof(tally_reply));
+    cost->statistics.bytes =
+        2 * messages / t.servers * (double)(job->sizes.buffers * sizeof(tally_real));
+    return TALLY_OK;
+}

@@ -1,0 +1,18 @@
+/* trainer_cost.c — the trainers that have a cost model. */
+
+#include "train/cost.h"
+#include "train/trainer.h"
+
+static cost_function *function_of(const tally_about *about)
+{
+    if (about == &tally_trainer_lockstep.about) return lockstep_cost;
+    if (about == &tally_trainer_server.about) return server_cost;
+    return about == &tally_trainer_admm.about ? admm_cost : NULL;
+}
+
+tally_status train_cost(const cost_job *job, step_cost *cost)
+{
+    *cost = (step_cost){.compute = job->compute, .workers = job->network.ranks};
+    return cost_of_member(function_of, &tally_trainer_family, job->options->trainer,
+                          job, cost);
+}
