@@ -243,7 +243,9 @@ static tally_status count_votes(void *context, const void *const *ballots, size_
     const polls *p = box->x->inner;
     size_t n = (size_t)p->here.size;
 
-    if (p->all == n) { /* neither weights nor masks */
+    const bool is_weighted = ((const vote *)box->x->options)->weights.count > 0;
+
+    if (p->all == n && !is_weighted) { /* neither weights nor masks */
         for (size_t q = 0; q < n; q++)
             box->bits[q] = ballots[q];
         tally_bits_majority(box->bits, n, units, box->minus, box->tie);
