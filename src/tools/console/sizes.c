@@ -17,6 +17,9 @@ static tally_status read_size(const char *text, size_t length, size_t *bytes)
         {"MiB", UINT64_C(1) << 20},
         {"GiB", UINT64_C(1) << 30},
         {"TiB", UINT64_C(1) << 40},
+        {"K",   UINT64_C(1) << 10},
+        {"M",   UINT64_C(1) << 20},
+        {"G",   UINT64_C(1) << 30},
         {"",    1                }
     };
 
@@ -47,7 +50,8 @@ static tally_status add(cli_sizes *sizes, size_t bytes)
 }
 
 /* "32MiB" or "4KiB..1MiB". */
-static tally_status read_range(const char *text, size_t length, cli_sizes *sizes)
+static tally_status read_range(const char *text, size_t length, size_t factor,
+                               cli_sizes *sizes)
 {
     const char *dots = strstr(text, "..");
     size_t first, last;
@@ -62,18 +66,23 @@ static tally_status read_range(const char *text, size_t length, cli_sizes *sizes
     if (last < first)
         return TALLY_FAIL(OPTION, "sizes: %.*s ends below its start", (int)length,
                           text);
-    for (size_t at = first; at < last; at *= 4)
+    for (size_t at = first; at < last; at *= factor)
         TALLY_TRY(add(sizes, at));
     return add(sizes, last);
 }
 
 tally_status cli_sizes_read(const char *text, cli_sizes *sizes)
 {
+    return cli_sizes_read_by(text, 4, sizes);
+}
+
+tally_status cli_sizes_read_by(const char *text, size_t factor, cli_sizes *sizes)
+{
     *sizes = (cli_sizes){0};
     for (;;) {
         size_t length = strcspn(text, ",");
 
-        TALLY_TRY(read_range(text, length, sizes));
+        TALLY_TRY(read_range(text, length, factor, sizes));
         if (!text[length]) return TALLY_OK;
         text += length + 1;
     }

@@ -99,6 +99,17 @@ static void print_fitting(const cli_column *c, double x, char *text, size_t most
     while (length > c->width && digits-- > 0);
 }
 
+const char *cli_scaled(double x, const char *unit, char text[CLI_SCALED_MAX])
+{
+    static const char *const prefixes[] = {"", "k", "M", "G", "T"};
+    size_t i = 0;
+
+    for (; x >= 999.5 && i + 1 < sizeof prefixes / sizeof *prefixes; i++)
+        x /= 1000;
+    snprintf(text, CLI_SCALED_MAX, "%.3g %s%s", x, prefixes[i], unit);
+    return text;
+}
+
 void cli_table_number(cli_table *t, double x)
 {
     char text[64] = "";
@@ -116,6 +127,10 @@ void cli_table_number(cli_table *t, double x)
         snprintf(text, sizeof text, "%.0f", x);
     else if (t->style == CLI_CSV)
         snprintf(text, sizeof text, "%.9g", x);
+    else if (t->at->digits == CLI_BYTE_RATE)
+        cli_scaled(1e9 * x, "B/s", text);
+    else if (t->at->digits == CLI_BIT_RATE)
+        cli_scaled(8e9 * x, "bit/s", text);
     else if (t->at->digits < 0)
         snprintf(text, sizeof text, "%.2g", x);
     else

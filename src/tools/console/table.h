@@ -14,11 +14,19 @@ typedef enum cli_style {
     CLI_JSON  /* kept, and handed over at the end */
 } cli_style;
 
+/* As the digits of a column in GB/s: people get "12.5 MB/s", or "100 Mbit/s". */
+enum { CLI_BYTE_RATE = -2, CLI_BIT_RATE = -3 };
+
+enum { CLI_SCALED_MAX = 32 };
+
+/* text <- x with three digits and a decimal prefix to its unit.  Returns text. */
+const char *cli_scaled(double x, const char *unit, char text[CLI_SCALED_MAX]);
+
 typedef struct cli_column {
     const char *key;   /* for programs: "bus_gb_per_s"; NULL ends a list */
     const char *title; /* for people: "bus GB/s" */
     int width;         /* of the aligned text; below 0: flush left */
-    int digits;        /* after the point, for people; below 0: as %.2g */
+    int digits;        /* after the point, for people; -1: as %.2g */
 } cli_column;
 
 typedef struct cli_table {
