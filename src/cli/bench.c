@@ -1,6 +1,7 @@
 /* bench.c — `tally bench`: how fast the parts are, on this machine and this network.
  *
  *     tally bench exchange    how long ranks take to agree, by size: exchange.c
+ *     tally bench collective  collectives beside those of MPI: collective.c
  *     tally bench kernel      what one core computes: kernel.c
  *     tally bench net         what a message costs, by where its ends are: net.c
  *     tally bench train       where the time of a step goes, by strategy: train.c
@@ -18,12 +19,14 @@ static const struct {
     const char *name, *brief;
     tally_status (*run)(cli_failure *failure, int count, char *const *words);
 } topics[] = {
-    {"exchange", "gradient synchronization time by vector size",               bench_exchange},
-    {"kernel",   "matmul, optimizer, vote, activation and compressor kernels",
-     bench_kernel                                                                            },
-    {"net",      "link latency and bandwidth, and rank placement",             bench_net     },
-    {"train",    "throughput and time breakdown of training strategies",       bench_train   },
-    {"predict",  "predicted step time on more ranks or another network",       bench_predict },
+    {"exchange",   "gradient synchronization time by vector size",               bench_exchange},
+    {"collective", "all-gather, broadcast and other collectives beside MPI's",
+     bench_collective                                                                          },
+    {"kernel",     "matmul, optimizer, vote, activation and compressor kernels",
+     bench_kernel                                                                              },
+    {"net",        "link latency and bandwidth, and rank placement",             bench_net     },
+    {"train",      "throughput and time breakdown of training strategies",       bench_train   },
+    {"predict",    "predicted step time on more ranks or another network",       bench_predict },
 };
 
 enum { TOPICS = sizeof topics / sizeof *topics };
@@ -42,7 +45,7 @@ static tally_status run_bench(cli_failure *failure, int count, char *const *word
     if (count == 0)
         return TALLY_FAIL(
             OPTION,
-            "tally bench needs a benchmark: exchange, kernel, net, train or predict");
+            "tally bench needs a benchmark: exchange, collective, kernel, net, train or predict");
     if (strcmp(words[0], "--help") == 0 || strcmp(words[0], "-h") == 0) {
         print_help();
         return TALLY_OK;
@@ -59,7 +62,7 @@ static tally_status run_bench(cli_failure *failure, int count, char *const *word
                           words[0], nearest);
     return TALLY_FAIL(
         OPTION,
-        "there is no benchmark %s; choose exchange, kernel, net, train or predict",
+        "there is no benchmark %s; choose exchange, collective, kernel, net, train or predict",
         words[0]);
 }
 

@@ -168,7 +168,7 @@ static tally_status measure_next_link(tally_comm *c, const tally_link_cost *expe
 /* ---- all links ---- */
 
 /* The margins keep noise on a fast network from making sites. */
-static bool separates_sites(tally_link_cost link, tally_link_cost best)
+bool tally_link_separates_sites(tally_link_cost link, tally_link_cost best)
 {
     return link.alpha > SITE_FACTOR * best.alpha + 1e-3 ||
            link.beta > SITE_FACTOR * best.beta + 4e-9;
@@ -194,7 +194,7 @@ static void summarize(const tally_nodes *t, const tally_link_cost *next, double 
     }
     for (int k = 0; k + 1 < t->count; k++) {
         const tally_link_cost link = next[tally_nodes_rank(t, k, 0)];
-        const bool separates = separates_sites(link, best);
+        const bool separates = tally_link_separates_sites(link, best);
 
         site_of_node[k + 1] = site_of_node[k] + separates;
         worst =

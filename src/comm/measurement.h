@@ -14,4 +14,7 @@ tally_status tally_network_measure(tally_comm *c);
  * expected one: those are taken to have its other costs too.  expected may be NULL. */
 tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expected);
 
+/* Whether a link is so much slower than the best one that its ends are at two sites. */
+bool tally_link_separates_sites(tally_link_cost link, tally_link_cost best);
+
 #endif

@@ -24,6 +24,7 @@
 
 /* `tally bench exchange` and so on; words: what follows. */
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words);
+tally_status bench_collective(cli_failure *failure, int count, char *const *words);
 tally_status bench_kernel(cli_failure *failure, int count, char *const *words);
 tally_status bench_net(cli_failure *failure, int count, char *const *words);
 tally_status bench_train(cli_failure *failure, int count, char *const *words);
@@ -115,6 +116,9 @@ void bench_traffic(const tally_real *v, tally_real *w, size_t n);
 /* Three cells: the minimum, the median and the maximum, in microseconds. */
 void bench_write_times(cli_table *table, bench_times times);
 
+/* Two cells: the 90th and the 99th percentile of sorted seconds, in microseconds. */
+void bench_write_percentiles(cli_table *table, const double *sorted, size_t n);
+
 /* Three cells: the median, the minimum and the maximum, each times `unit`. */
 void bench_write_spread(cli_table *table, double unit, bench_times times);
 
@@ -127,9 +131,8 @@ enum { BENCH_PERIOD = 1021 };
  * to 2^18 ranks is exact. */
 typedef struct bench_values {
     tally_real mine[BENCH_PERIOD];
-    double sum[BENCH_PERIOD]; /* over ranks */
-    int votes[BENCH_PERIOD];  /* ranks with a positive value, less those with a negative
-                               */
+    double sum[BENCH_PERIOD];    /* over ranks */
+    int64_t votes[BENCH_PERIOD]; /* the weighted sum of the signs */
 } bench_values;
 
 /* What the agreed vector must be. */
@@ -142,6 +145,9 @@ typedef enum bench_check {
 typedef enum bench_tie { BENCH_TIE_EITHER, BENCH_TIE_PLUS, BENCH_TIE_ZERO } bench_tie;
 
 void bench_values_make(bench_values *values, const tally_comm *c, uint64_t repeat);
+/* Counts the votes again, with one weight per rank. */
+void bench_values_weigh(bench_values *values, const tally_sizes *weights,
+                        uint64_t repeat);
 void bench_values_write(const bench_values *values, tally_real *v, size_t n);
 
 /* Whether v is what it must be, by the dullest loop there is; TALLY_MISMATCH names the

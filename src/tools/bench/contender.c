@@ -10,6 +10,7 @@
 
 #include "tools/bench/contender.h"
 
+#include "base/option.h"
 #include "parallel/buckets/plan.h"
 
 #include <math.h>
@@ -23,26 +24,37 @@
 static double *allocate_times(bench_arena *a)
 {
     return tally_arena_adopt(
-        &a->memory, calloc(BENCH_WARM_UPS + BENCH_REPEATS_MOST, sizeof(double)));
+        &a->memory, calloc(BENCH_MAX_WARMUPS + BENCH_MAX_REPEATS, sizeof(double)));
 }
 
-/* As square a matrix as powers of two make it: powersgd compresses no vector. */
-static size_t rows_of(size_t n)
+/* PowerSGD compresses only matrices.  This one is nearly square: of the shapes up to 1:2, that
+ * which leaves the fewest values over.  Those become a bias. */
+static tally_status add_matrix(tally_layout *layout, size_t n)
 {
-    size_t rows = 1;
+    size_t rows = (size_t)sqrt((double)n);
 
-    while (n % (2 * rows) == 0 && 4 * rows * rows <= n)
-        rows *= 2;
-    return rows;
+    for (size_t r = rows; r > 0 && 2 * r * r >= n; r--)
+        if (n % r < n % rows) rows = r;
+    const size_t shape[2] = {rows, n / rows}, rest = n % rows;
+
+    TALLY_TRY(tally_layout_add(layout, "v", TALLY_WEIGHT, 2, shape));
+    return rest ? tally_layout_add(layout, "rest", TALLY_BIAS, 1, &rest) : TALLY_OK;
+}
+
+tally_status bench_layout_copy(const tally_layout *from, tally_layout *to)
+{
+    for (const tally_tensor *t = from->tensors; t < from->tensors + from->count; t++)
+        TALLY_TRY(tally_layout_add(to, t->name, t->kind, t->dimensions, t->shape));
+    return TALLY_OK;
 }
 
 tally_status bench_arena_open(bench_arena *a, size_t bytes)
 {
-    size_t n = (bytes + sizeof(tally_real) - 1) / sizeof(tally_real);
+    TALLY_TRY(a->model
+                  ? bench_layout_copy(a->model, &a->layout)
+                  : add_matrix(&a->layout, (bytes + sizeof *a->v - 1) / sizeof *a->v));
+    const size_t n = a->layout.length;
 
-    size_t rows = rows_of(n), shape[2] = {rows, n / rows};
-
-    TALLY_TRY(tally_layout_add(&a->layout, "v", TALLY_WEIGHT, 2, shape));
     a->v = tally_arena_allocate(&a->memory, n, sizeof *a->v);
     if (a->update) {
         a->w = tally_arena_allocate(&a->memory, n, sizeof *a->w);
@@ -104,6 +116,17 @@ static bench_tie tie_of(const tally_exchange *x)
                                       : BENCH_TIE_EITHER;
 }
 
+static const tally_sizes *weights_of(const tally_exchange *x)
+{
+    const tally_option *option = tally_options_find(&x->ops->about, "weights");
+
+    if (!option || option->kind != TALLY_SIZES) return NULL;
+    const tally_sizes *weights =
+        (const void *)((const char *)x->options + option->offset);
+
+    return weights->count ? weights : NULL;
+}
+
 tally_status bench_exchange_find(const char *spec, const tally_about **about)
 {
     char name[64];
@@ -130,6 +153,7 @@ tally_status bench_contender_open(bench_contender *o, const char *spec,
         tally_exchange_open(&o->x, spec, a->comm, &a->layout, o->plan, o->spans, 1));
     o->check = check_of(&o->x);
     o->tie = tie_of(&o->x);
+    o->weights = weights_of(&o->x);
     o->step.rate = 1e-6;
     if (!a->update) return TALLY_OK;
     return tally_rule_open(&o->rule, o->x.ops->form == TALLY_BITS ? "signsgd" : "sgd",
@@ -223,6 +247,7 @@ tally_status bench_contender_take(bench_contender *o, bench_arena *a, uint64_t r
     bench_record mine = {0};
 
     bench_values_make(&a->values, c, repeat);
+    if (o->weights) bench_values_weigh(&a->values, o->weights, repeat);
     bench_values_write(&a->values, a->v, a->layout.length);
     TALLY_TRY(tally_barrier(c));
     double begin = tally_now(c);

@@ -7,8 +7,7 @@
 
 #include "base/allocation.h"
 #include "tools/bench/bench.h"
-
-enum { BENCH_WARM_UPS = 2, BENCH_REPEATS_MOST = 10000 };
+#include "tools/bench/sweep.h"
 
 /* What a rank tells the others of one repeat. */
 typedef struct bench_record {
@@ -23,6 +22,7 @@ typedef struct bench_arena {
     bool update;           /* the clock runs until the weights have moved */
     bench_record *records; /* one a rank */
     bench_values values;
+    const tally_layout *model; /* whose tensors are exchanged; NULL: one matrix */
     tally_layout layout;
     tally_arena memory; /* owns the arrays below, and those of the contenders */
     tally_real *v;
@@ -38,12 +38,16 @@ typedef struct bench_contender {
     size_t spans;
     bench_check check;
     bench_tie tie;
-    tally_rule rule; /* with update */
-    tally_step step; /* of it */
-    double *times;   /* seconds of the slowest rank, warm-ups first */
-    double sent;     /* bytes, of the rank that sends most */
-    double error;    /* of the first repeat: later ones carry what it left behind */
+    const tally_sizes *weights; /* of a vote; NULL: equal */
+    tally_rule rule;            /* with update */
+    tally_step step;            /* of it */
+    double *times;              /* seconds of the slowest rank, warm-ups first */
+    double sent;                /* bytes, of the rank that sends most */
+    double error; /* of the first repeat: later ones carry what it left behind */
 } bench_contender;
+
+/* Adds the tensors of one layout to another.  Returns TALLY_MEMORY. */
+tally_status bench_layout_copy(const tally_layout *from, tally_layout *to);
 
 /* Allocates vectors of so many bytes; comm (who may be fewer than all ranks), bucket,
  * update and records are set.  What fails leaves what bench_arena_close gives back.

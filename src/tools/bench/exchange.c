@@ -17,6 +17,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
+#include "run/setup/stages.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
 #include "tools/console/json.h"
@@ -24,21 +25,18 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
-enum {
-    REPEATS_LEAST = 5,
-    REPEATS_AUTO = 100 /* at most, when nobody says how many */
-};
-
-static const double seconds_a_size = 1; /* when nobody says how many repeats */
+enum { COLUMNS = 12, PERCENTILE_COLUMNS = 2 };
 
 typedef struct job {
-    bool update;
-    const char *size_words, *rank_words, *repeat_words, *bucket_words;
+    bool update, percentiles;
+    const char *model, *data, *rank_words, *bucket_words;
     const char *given[BENCH_ENTRIES_MOST + 1];  /* --exchange; ends with NULL */
     const char *codecs[BENCH_ENTRIES_MOST + 1]; /* --codec; likewise */
-    cli_sizes sizes, ranks;                     /* no ranks: all */
-    uint64_t repeats, bucket; /* 0: see above; KiB, 0: whole vectors */
+    cli_sizes ranks;                            /* no ranks: all */
+    uint64_t bucket;                            /* KiB, 0: whole vectors */
+    bench_sweep sweep;
     bench_call call;
 } job;
 
@@ -49,33 +47,36 @@ typedef struct bench {
     bool simulated;
     bench_entries entries;
     bench_contender contenders[BENCH_ENTRIES_MOST];
-    bench_arena arena; /* of the present size */
+    bench_arena arena;  /* of the present size */
+    tally_layout model; /* with --model or --data */
+    cli_column columns[COLUMNS + PERCENTILE_COLUMNS + 1];
     cli_table table;
 } bench;
 
 /* ---- one size ---- */
 
-static const cli_column columns[] = {
-    {"ranks",              "ranks",      5,   0 },
-    {"bytes",              "bytes",      10,  0 },
-    {"exchange",           "exchange",   -27, 0 },
-    {"least_us",           "min us",     10,  1 },
-    {"median_us",          "median us",  10,  1 },
-    {"most_us",            "max us",     10,  1 },
-    {"algorithm_gb_per_s", "alg GB/s",   8,   3 },
-    {"bus_gb_per_s",       "bus GB/s",   8,   3 },
-    {"bytes_sent",         "bytes/rank", 11,  0 },
-    {"bytes_sent_are",     "",           -8,  0 },
-    {"error",              "error",      7,   -1},
-    {"checked",            "checked",    -8,  0 },
-    {NULL,                 NULL,         0,   0 },
+static const cli_column columns[COLUMNS + PERCENTILE_COLUMNS] = {
+    {"ranks",              "ranks",      5,   0            },
+    {"bytes",              "bytes",      10,  0            },
+    {"exchange",           "exchange",   -27, 0            },
+    {"least_us",           "min us",     10,  1            },
+    {"median_us",          "median us",  10,  1            },
+    {"most_us",            "max us",     10,  1            },
+    {"algorithm_gb_per_s", "alg bw",     9,   CLI_BYTE_RATE},
+    {"bus_gb_per_s",       "bus bw",     9,   CLI_BYTE_RATE},
+    {"bytes_sent",         "bytes/rank", 11,  0            },
+    {"bytes_sent_are",     "",           -8,  0            },
+    {"error",              "error",      7,   -1           },
+    {"checked",            "checked",    -8,  0            },
+    {"p90_us",             "p90 us",     10,  1            },
+    {"p99_us",             "p99 us",     10,  1            },
 };
 
 /* The cells of a row up to its algorithm bandwidth, which is returned. */
 static double write_times(bench *b, const char *name, double *times, uint64_t repeats)
 {
     double bytes = (double)(b->arena.layout.length * sizeof(tally_real));
-    bench_times t = bench_summary(times + BENCH_WARM_UPS, repeats);
+    bench_times t = bench_summary(times + b->job->sweep.warmups, repeats);
     double rate = bytes / t.median / 1e9;
 
     cli_table_number(&b->table, b->arena.comm->size);
@@ -86,6 +87,13 @@ static double write_times(bench *b, const char *name, double *times, uint64_t re
     return rate;
 }
 
+/* After write_times, which sorts. */
+static void write_percentiles(bench *b, const double *times, uint64_t repeats)
+{
+    if (b->job->percentiles)
+        bench_write_percentiles(&b->table, times + b->job->sweep.warmups, repeats);
+}
+
 static void report_traffic(bench *b, uint64_t repeats)
 {
     write_times(b, "traffic", b->arena.traffic, repeats);
@@ -94,6 +102,7 @@ static void report_traffic(bench *b, uint64_t repeats)
     cli_table_text(&b->table, "exact");
     cli_table_number(&b->table, (double)NAN);
     cli_table_text(&b->table, "");
+    write_percentiles(b, b->arena.traffic, repeats);
 }
 
 static void report(bench *b, uint64_t repeats)
@@ -112,6 +121,7 @@ static void report(bench *b, uint64_t repeats)
         cli_table_number(&b->table,
                          o->check == BENCH_MAJORITY ? (double)NAN : o->error);
         cli_table_text(&b->table, words[o->check]);
+        write_percentiles(b, o->times, repeats);
     }
 }
 
@@ -120,30 +130,28 @@ static uint64_t choose_repeats(const bench *b)
 {
     double sum = 0;
 
-    if (b->job->repeats) return b->job->repeats;
     for (size_t k = 0; k < b->entries.count; k++)
-        sum += b->contenders[k].times[BENCH_WARM_UPS - 1];
-    double fit = b->simulated ? 0 : seconds_a_size / fmax(sum, 1e-9);
-    return fit < REPEATS_LEAST ? REPEATS_LEAST
-                               : (uint64_t)fmin(fit, (double)REPEATS_AUTO);
+        sum += b->contenders[k].times[b->job->sweep.warmups];
+    return bench_sweep_repeats(&b->job->sweep, sum, b->simulated);
 }
 
 /* By the ranks of the arena. */
 static tally_status measure(bench *b, size_t bytes)
 {
     tally_comm *c = b->arena.comm;
-    uint64_t repeats = REPEATS_LEAST;
+    const uint64_t warmups = b->job->sweep.warmups;
+    uint64_t repeats = 1;
 
     TALLY_TRY(tally_agree(c, bench_arena_open(&b->arena, bytes)));
     for (size_t k = 0; k < b->entries.count; k++)
         TALLY_TRY(tally_agree(
             c, bench_contender_open(&b->contenders[k], b->entries.at[k].spec,
                                     b->entries.at[k].codec, &b->arena)));
-    for (uint64_t i = 0; i < BENCH_WARM_UPS + repeats; i++) {
+    for (uint64_t i = 0; i < warmups + repeats; i++) {
         for (size_t k = 0; k < b->entries.count; k++)
             TALLY_TRY(bench_contender_take(&b->contenders[k], &b->arena, i));
         if (b->job->update) TALLY_TRY(bench_arena_traffic(&b->arena, i));
-        if (i == BENCH_WARM_UPS - 1) repeats = choose_repeats(b);
+        if (i == warmups) repeats = choose_repeats(b);
     }
     if (c->rank == 0) report(b, repeats);
     if (c->rank == 0 && b->job->update) report_traffic(b, repeats);
@@ -213,8 +221,8 @@ static void print_head(const bench *b, const machine *m)
            tally_text_plural((uint64_t)ranks), m->hosts,
            tally_text_plural((uint64_t)m->hosts), b->comm->ops->about.name,
            TALLY_REAL_DTYPE);
-    if (b->job->bucket)
-        printf(" in buckets of about %llu KiB", (unsigned long long)b->job->bucket);
+    if (b->arena.model) printf(" of %zu tensors", b->model.count);
+    if (b->arena.bucket) printf(" in buckets of about %zu KiB", b->arena.bucket / 1024);
     if (b->simulated)
         puts("\nsimulated: times are from a virtual clock\n");
     else
@@ -229,7 +237,7 @@ static tally_status print_json(bench *b, const machine *m)
         json_pack("{s:s s:i s:i s:s s:b s:s s:i s:o s:o}", "bench", "exchange", "ranks",
                   b->comm->size, "hosts", m->hosts, "comm", b->comm->ops->about.name,
                   "simulated", (int)b->simulated, "precision", TALLY_REAL_DTYPE,
-                  "bucket_kib", (int)b->job->bucket, "memory_read_gb_per_s",
+                  "bucket_kib", (int)(b->arena.bucket / 1024), "memory_read_gb_per_s",
                   cli_json_number(m->memory.read / 1e9), "memory_copy_gb_per_s",
                   cli_json_number(m->memory.copy / 1e9)),
         &b->table);
@@ -246,6 +254,29 @@ static tally_status check_ranks(const bench *b)
     return TALLY_OK;
 }
 
+/* Takes the tensors and the bucket size of a run with that model and data. */
+static tally_status read_model(bench *b, tally_run *run)
+{
+    const job *j = b->job;
+    tally_status status = j->data ? tally_run_set(run, "data", j->data) : TALLY_OK;
+
+    if (!status && j->model) status = tally_run_set(run, "model", j->model);
+    TALLY_TRY(tally_agree(b->comm, status));
+    TALLY_TRY(tally_run_open(run, b->comm));
+    b->arena.model = &b->model;
+    if (!j->bucket_words) b->arena.bucket = (size_t)run->options->bucket * 1024;
+    return tally_agree(b->comm, bench_layout_copy(run_model_layout(run), &b->model));
+}
+
+static tally_status open_model(bench *b)
+{
+    tally_run run = {0};
+    const tally_status status = read_model(b, &run);
+
+    tally_run_close(&run);
+    return status;
+}
+
 static tally_status run(bench *b)
 {
     const job *j = b->job;
@@ -260,16 +291,19 @@ static tally_status run(bench *b)
     TALLY_TRY(tally_agree(b->comm, check_ranks(b)));
     TALLY_TRY(tally_agree(
         b->comm, bench_entries_choose(&b->entries, b->comm, j->given, j->codecs)));
+    if (j->model || j->data) TALLY_TRY(open_model(b));
     TALLY_TRY(measure_machine(b, &m));
     if (b->comm->rank == 0) {
         if (style == CLI_TEXT) print_head(b, &m);
-        cli_table_open(&b->table, style, columns);
+        memcpy(b->columns, columns,
+               j->percentiles ? sizeof columns : COLUMNS * sizeof *columns);
+        cli_table_open(&b->table, style, b->columns);
     }
-    for (size_t i = 0; i < j->sizes.count; i++) {
+    for (size_t i = 0; i < j->sweep.sizes.count; i++) {
         if (j->ranks.count == 0)
-            TALLY_TRY(measure_among(b, j->sizes.at[i], b->comm->size));
+            TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], b->comm->size));
         for (size_t k = 0; k < j->ranks.count; k++)
-            TALLY_TRY(measure_among(b, j->sizes.at[i], (int)j->ranks.at[k]));
+            TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], (int)j->ranks.at[k]));
     }
     if (style != CLI_JSON || b->comm->rank != 0) return TALLY_OK;
     return print_json(b, &m);
@@ -286,6 +320,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
     };
     tally_status status = run(&b);
 
+    tally_layout_close(&b.model);
     cli_table_close(&b.table);
     return status;
 }
@@ -295,9 +330,13 @@ static tally_status read_values(void *context, const tally_run *given)
     job *j = context;
 
     (void)given;
-    TALLY_TRY(cli_sizes_read(j->size_words, &j->sizes));
-    TALLY_TRY(cli_sizes_count("repeats", j->repeat_words, 1, BENCH_REPEATS_MOST,
-                              &j->repeats));
+    if ((j->model || j->data) && (j->sweep.size_text || j->sweep.factor_text))
+        return TALLY_FAIL(OPTION,
+                          "the model decides the size; remove --sizes and --factor");
+    if (!j->sweep.size_text) j->sweep.size_text = "4KiB..256MiB";
+    TALLY_TRY(bench_sweep_read(&j->sweep));
+    if (j->model || j->data) j->sweep.sizes.count = 1;
+    j->percentiles |= j->call.json;
     TALLY_TRY(cli_sizes_count("bucket", j->bucket_words, 0, 1 << 30, &j->bucket));
     TALLY_TRY(cli_sizes_counts("ranks", j->rank_words, 1, 1 << 20, &j->ranks));
     return bench_entries_check(j->given, j->codecs);
@@ -321,24 +360,29 @@ static const bench_topic topic = {
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .size_words = "4KiB..256MiB", .call = {&topic, failure, count, words, "auto"}
+        .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
-        {"exchange", j.given,         NULL,      "NAME",
-         "exchange to measure; repeatable (all, with each algorithm)",                    BENCH_ENTRIES_MOST},
-        {"codec",    j.codecs,        NULL,      "NAME",
-         "compressor for exchange gather, or all; repeatable (fp32)",                     BENCH_ENTRIES_MOST},
-        {"ranks",    &j.rank_words,   NULL,      "N,...",
-         "measure on the first N ranks only (all)",                                       0                 },
-        {"sizes",    &j.size_words,   NULL,      "SIZES",
-         "vector sizes: 32MiB, a range in factors of 4, or a list (4KiB..256MiB)",        0                 },
-        {"comm",     &j.call.comm,    NULL,      "NAME",  "communication backend (auto)", 0                 },
-        {"bucket",   &j.bucket_words, NULL,      "N",
-         "bucket size in KiB, as in training; 0: whole vectors (0)",                      0                 },
-        {"update",   NULL,            &j.update, NULL,
-         "include the weight update, and compare with the memory traffic alone",          0                 },
-        {"repeats",  &j.repeat_words, NULL,      "N",
-         "repetitions of each measurement (as many as fit in one second)",                0                 },
+        {"exchange",    j.given,            NULL,           "NAME",
+         "exchange to measure; repeatable (all, with each algorithm)",                               BENCH_ENTRIES_MOST},
+        {"codec",       j.codecs,           NULL,           "NAME",
+         "compressor for exchange gather, or all; repeatable (fp32)",                                BENCH_ENTRIES_MOST},
+        {"ranks",       &j.rank_words,      NULL,           "N,...",
+         "measure on the first N ranks only (all)",                                                  0                 },
+        {"sizes",       &j.sweep.size_text, NULL,           "SIZES",
+         "vector sizes: 32MiB, a range, or a list (4KiB..256MiB)",                                   0                 },
+        {"comm",        &j.call.comm,       NULL,           "NAME",  "communication backend (auto)", 0                 },
+        {"bucket",      &j.bucket_words,    NULL,           "N",
+         "bucket size in KiB, as in training; 0: whole vectors (0)",                                 0                 },
+        {"update",      NULL,               &j.update,      NULL,
+         "include the weight update, and compare with the memory traffic alone",                     0                 },
+        {"model",       &j.model,           NULL,           "SPEC",
+         "exchange the tensors and buckets of this model, in place of --sizes",                      0                 },
+        {"data",        &j.data,            NULL,           "SPEC",
+         "data set that gives the model its inputs and outputs",                                     0                 },
+        {"percentiles", NULL,               &j.percentiles, NULL,
+         "add the 90th and 99th percentile, which JSON always has",                                  0                 },
+        BENCH_SWEEP_FLAGS(j.sweep),
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
         BENCH_LAST_FLAGS(j.call),
     };

@@ -40,6 +40,7 @@ typedef struct sample { /* one round of one pair */
 typedef struct tour {
     tally_comm *comm;
     const cli_sizes *sizes;
+    const int *site; /* of each node; NULL: one site */
     uint64_t rounds;
     pair pairs[BENCH_LINKS * PAIRS_MOST];
     int count;
@@ -89,6 +90,13 @@ static bench_link_class class_of(const tally_comm *c, int a, int b)
     return c->topology->node[a] == c->topology->node[b] ? BENCH_NODE : BENCH_NETWORK;
 }
 
+static bool share_site(const tour *l, int a, int b)
+{
+    const int *node = l->comm->topology->node;
+
+    return !l->site || l->site[node[a]] == l->site[node[b]];
+}
+
 /* How many pairs of a class there are; keeps some, evenly spread, when told how many.
  */
 static int walk_pairs(tour *l, bench_link_class class, int of)
@@ -98,7 +106,7 @@ static int walk_pairs(tour *l, bench_link_class class, int of)
 
     for (int a = 0; a < size; a++)
         for (int b = a + 1; b < size; b++) {
-            if (class_of(l->comm, a, b) != class) continue;
+            if (class_of(l->comm, a, b) != class || !share_site(l, a, b)) continue;
             if (kept < wanted && seen == (int)((long)kept * of / wanted)) {
                 l->pairs[l->count++] = (pair){a, b, class};
                 kept++;
@@ -235,16 +243,28 @@ static tally_status open(tour *l, tally_arena *arena, bench_link *of)
     return TALLY_OK;
 }
 
+tally_status bench_links_check(const tally_comm *c)
+{
+    if (c->size > 1) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION, "one rank has no links to measure; start more, as in tally launch "
+                "-n 2 bench net");
+}
+
 tally_status bench_links_measure(tally_comm *c, const cli_sizes *sizes, uint64_t rounds,
                                  bench_link of[BENCH_LINKS])
 {
-    TALLY_SCOPED_ARENA arena = {0};
-    tour l = {.comm = c, .sizes = sizes, .rounds = rounds};
+    return bench_links_measure_within(c, NULL, sizes, rounds, of);
+}
 
-    if (c->size < 2)
-        return TALLY_FAIL(
-            OPTION, "one rank has no links to measure; start more, as in tally launch "
-                    "-n 2 bench net");
+tally_status bench_links_measure_within(tally_comm *c, const int *site,
+                                        const cli_sizes *sizes, uint64_t rounds,
+                                        bench_link of[BENCH_LINKS])
+{
+    TALLY_SCOPED_ARENA arena = {0};
+    tour l = {.comm = c, .sizes = sizes, .site = site, .rounds = rounds};
+
+    TALLY_TRY(bench_links_check(c));
     TALLY_TRY(tally_agree(c, open(&l, &arena, of)));
     for (uint64_t r = 0; r < rounds; r++)
         for (int p = 0; p < l.count; p++)

@@ -41,6 +41,14 @@ bench_line bench_fit(const cli_sizes *sizes, const double *seconds);
 tally_status bench_links_measure(tally_comm *c, const cli_sizes *sizes, uint64_t rounds,
                                  bench_link links[BENCH_LINKS]);
 
+/* The same without the pairs at two sites; site[k] is that of node k. */
+tally_status bench_links_measure_within(tally_comm *c, const int *site,
+                                        const cli_sizes *sizes, uint64_t rounds,
+                                        bench_link links[BENCH_LINKS]);
+
+/* Returns TALLY_OPTION for one rank.  Local. */
+tally_status bench_links_check(const tally_comm *c);
+
 /* Some one-way times between two ranks, known to the first of them; ball: `bytes` of
  * scratch, once written.  Collective over the two; others return at once. */
 tally_status bench_links_ping(tally_comm *c, int first, int second, void *ball,

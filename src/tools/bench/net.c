@@ -3,12 +3,17 @@
  *     places   a row a rank: host, processors it may run on, NUMA domains of those
  *     sizes    a row a class of links and size: one way, and what the line says
  *     links    a row a class: alpha, beta, how far the line is off
+ *     pairs    a row per pair of hosts: latency, bandwidths, message rate
+ *     training the links by which a run chooses its algorithms (comm/measurement.c)
  *
  * and the comm of `tally train --comm` that simulates these links. */
 
 #include "base/text.h"
+#include "comm/measurement.h"
 #include "comm/nodes.h"
 #include "tools/bench/links.h"
+#include "tools/bench/pairs/pairs.h"
+#include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 #include "tools/console/places.h"
 
@@ -20,9 +25,10 @@
 enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
-    const char *size_words, *round_words;
+    const char *round_words;
     const char *table; /* of CSV; NULL: links */
-    cli_sizes sizes;
+    bench_sweep sweep;
+    bool all_pairs;
     uint64_t rounds;
     bench_call call;
 } job;
@@ -33,34 +39,44 @@ typedef struct net {
     bool simulated;
     cli_place *places; /* owned: one a rank */
     bench_link links[BENCH_LINKS];
+    bench_pairs pairs;
     char sim[256];
-    cli_table places_table, sizes_table, links_table;
+    char warning[200]; /* how that simulation differs; "": it does not */
+    cli_table places_table, sizes_table, links_table, pairs_table, training_table;
 } net;
 
 static const cli_column size_columns[] = {
-    {"link",      "link",      -10, 0},
-    {"bytes",     "bytes",     10,  0},
-    {"least_us",  "min us",    10,  2},
-    {"median_us", "median us", 10,  2},
-    {"most_us",   "max us",    10,  2},
-    {"gb_per_s",  "GB/s",      8,   3},
-    {"line_us",   "fitted us", 10,  2},
-    {NULL,        NULL,        0,   0},
+    {"link",      "link",      -10, 0           },
+    {"bytes",     "bytes",     10,  0           },
+    {"least_us",  "min us",    10,  2           },
+    {"median_us", "median us", 10,  2           },
+    {"most_us",   "max us",    10,  2           },
+    {"gb_per_s",  "bandwidth", 11,  CLI_BIT_RATE},
+    {"line_us",   "fitted us", 10,  2           },
+    {NULL,        NULL,        0,   0           },
 };
 
 static const cli_column link_columns[] = {
-    {"link",                   "link",         -10, 0},
-    {"pairs",                  "pairs",        6,   0},
-    {"measured",               "measured",     8,   0},
-    {"alpha_us",               "alpha us",     10,  3},
-    {"alpha_least_us",         "min",          10,  3},
-    {"alpha_most_us",          "max",          10,  3},
-    {"beta_ns_per_byte",       "beta ns/byte", 12,  4},
-    {"beta_least_ns_per_byte", "min",          9,   4},
-    {"beta_most_ns_per_byte",  "max",          9,   4},
-    {"gb_per_s",               "GB/s",         8,   3},
-    {"misfit",                 "misfit",       7,   2},
-    {NULL,                     NULL,           0,   0},
+    {"link",                   "link",         -10, 0           },
+    {"pairs",                  "pairs",        6,   0           },
+    {"measured",               "measured",     8,   0           },
+    {"alpha_us",               "alpha us",     10,  3           },
+    {"alpha_least_us",         "min",          10,  3           },
+    {"alpha_most_us",          "max",          10,  3           },
+    {"beta_ns_per_byte",       "beta ns/byte", 12,  4           },
+    {"beta_least_ns_per_byte", "min",          9,   4           },
+    {"beta_most_ns_per_byte",  "max",          9,   4           },
+    {"gb_per_s",               "bandwidth",    11,  CLI_BIT_RATE},
+    {"misfit",                 "misfit",       7,   2           },
+    {NULL,                     NULL,           0,   0           },
+};
+
+static const cli_column training_columns[] = {
+    {"link",     "link",      -10, 0           },
+    {"alpha_us", "alpha us",  10,  2           },
+    {"gap_us",   "gap us",    8,   2           },
+    {"gb_per_s", "bandwidth", 11,  CLI_BIT_RATE},
+    {NULL,       NULL,        0,   0           },
 };
 
 /* ---- the tables ---- */
@@ -68,7 +84,7 @@ static const cli_column link_columns[] = {
 static void write_sizes(net *b, cli_style style)
 {
     cli_table *t = &b->sizes_table;
-    const cli_sizes *sizes = &b->job->sizes;
+    const cli_sizes *sizes = &b->job->sweep.sizes;
 
     cli_table_open(t, style, size_columns);
     for (int k = 0; k < BENCH_LINKS; k++) {
@@ -105,6 +121,52 @@ static void write_links(net *b, cli_style style)
     }
 }
 
+static void write_training_link(cli_table *t, const char *name, tally_link_cost link)
+{
+    cli_table_text(t, name);
+    cli_table_number(t, 1e6 * link.alpha);
+    cli_table_number(t, 1e6 * link.gap);
+    cli_table_number(t, 1e-9 / link.beta);
+}
+
+static void write_training(net *b, cli_style style)
+{
+    const tally_network n = tally_network_of(b->comm);
+    cli_table *t = &b->training_table;
+
+    cli_table_open(t, style, training_columns);
+    if (n.ranks > n.nodes)
+        write_training_link(t, "same node", n.link[TALLY_WITHIN_NODE]);
+    if (n.nodes > n.sites)
+        write_training_link(t, "other node", n.link[TALLY_BETWEEN_NODES]);
+    if (n.sites > 1) write_training_link(t, "other site", n.link[TALLY_BETWEEN_SITES]);
+}
+
+static void print_pairs(net *b)
+{
+    const bench_pairs *p = &b->pairs;
+    char rate[CLI_SCALED_MAX];
+
+    bench_pairs_write(p, &b->pairs_table, CLI_TEXT);
+    printf("\nhalf of the ranks to the other half, at once: %s in total\n",
+           cli_scaled(8 * p->bisection, "bit/s", rate));
+    for (int s = 0; s < p->sites && p->nodes > 1; s++) {
+        printf("nodes of site %d:", s);
+        for (int k = 0; k < p->nodes; k++)
+            if (p->site[k] == s) printf(" %d", k);
+        putchar('\n');
+    }
+}
+
+static void print_training(net *b)
+{
+    const int sites = tally_network_of(b->comm).sites;
+
+    printf("\ntraining would choose its algorithms for %d site%s and these links:\n",
+           sites, tally_text_plural((uint64_t)sites));
+    write_training(b, CLI_TEXT);
+}
+
 static void print_text(net *b)
 {
     int ranks = b->comm->size, hosts = b->comm->topology->count;
@@ -119,9 +181,12 @@ static void print_text(net *b)
     putchar('\n');
     write_links(b, CLI_TEXT);
     printf(
-        "\nmedian, min and max of %llu rounds; misfit: largest deviation from alpha + beta * bytes\n"
-        "the same links, simulated: --comm %s\n",
-        (unsigned long long)b->job->rounds, b->sim);
+        "\nmedian, min and max of %llu rounds; misfit: largest deviation from alpha + beta * bytes\n\n",
+        (unsigned long long)b->job->rounds);
+    print_pairs(b);
+    print_training(b);
+    printf("\n%s links, simulated: --comm %s\n", *b->warning ? "similar" : "the same",
+           b->sim);
     for (int k = 0; k < BENCH_LINKS; k++)
         if (!b->links[k].measured)
             printf(
@@ -137,8 +202,28 @@ static void print_csv(net *b)
         cli_places_write(&b->places_table, CLI_CSV, b->comm, b->places);
     else if (table && strcmp(table, "sizes") == 0)
         write_sizes(b, CLI_CSV);
+    else if (table && strcmp(table, "pairs") == 0)
+        bench_pairs_write(&b->pairs, &b->pairs_table, CLI_CSV);
+    else if (table && strcmp(table, "training") == 0)
+        write_training(b, CLI_CSV);
     else
         write_links(b, CLI_CSV);
+}
+
+static json_t *pairs_as_json(net *b)
+{
+    json_t *sites = json_array();
+
+    for (int k = 0; k < b->pairs.nodes; k++)
+        json_array_append_new(sites, json_integer(b->pairs.site[k]));
+    bench_pairs_write(&b->pairs, &b->pairs_table, CLI_JSON);
+    write_training(b, CLI_JSON);
+    return json_pack("{s:o s:o s:o s:o s:i s:s?}", "pairs",
+                     cli_table_take(&b->pairs_table), "site_of_node", sites,
+                     "bisection_gb_per_s", cli_json_number(b->pairs.bisection / 1e9),
+                     "training", cli_table_take(&b->training_table), "training_sites",
+                     tally_network_of(b->comm).sites, "sim_mismatch",
+                     *b->warning ? b->warning : NULL);
 }
 
 static tally_status print_json(net *b)
@@ -154,7 +239,47 @@ static tally_status print_json(net *b)
                      (json_int_t)b->job->rounds, "sim", b->sim, "places",
                      cli_table_take(&b->places_table), "sizes",
                      cli_table_take(&b->sizes_table));
+    if (json_object_update_new(head, pairs_as_json(b))) {
+        json_decref(head);
+        head = NULL;
+    }
     return bench_print_json(head, &b->links_table);
+}
+
+/* ---- the simulation ---- */
+
+static bool describe_simulation(net *b)
+{
+    const bench_pairs *p = &b->pairs;
+
+    if (!bench_links_sim(b->comm, b->links, b->sim, sizeof b->sim)) return false;
+    size_t used = strlen(b->sim);
+
+    return p->sites == 1 ||
+           tally_text_append(b->sim, sizeof b->sim, &used,
+                             ",site=%d,alpha_site=%.3g,beta_site=%.3g",
+                             bench_sites_width(p), p->between.alpha, p->between.beta);
+}
+
+static void warn_of_simulation(net *b)
+{
+    const bench_pairs *p = &b->pairs;
+    const bench_pair *outlier = bench_sites_outlier(p);
+    const tally_nodes *t = b->comm->topology;
+
+    if (outlier)
+        snprintf(
+            b->warning, sizeof b->warning,
+            "the links differ, most of all between nodes %d and %d; the simulation "
+            "gives them all the median",
+            outlier->from, outlier->to);
+    else if (!bench_is_blocked(p->site, p->nodes, bench_sites_width(p)) ||
+             !bench_is_blocked(t->node, b->comm->size, t->most))
+        snprintf(
+            b->warning, sizeof b->warning,
+            "the hosts or sites are unequal or interleaved; the simulation has equal "
+            "ones of consecutive ranks");
+    if (*b->warning) fprintf(stderr, "tally: warning: %s\n", b->warning);
 }
 
 /* ---- the whole ---- */
@@ -163,12 +288,17 @@ static tally_status run(net *b)
 {
     const job *j = b->job;
 
-    TALLY_TRY(bench_links_measure(b->comm, &j->sizes, j->rounds, b->links));
+    TALLY_TRY(bench_links_check(b->comm));
+    TALLY_TRY(tally_network_measure(b->comm));
+    TALLY_TRY(bench_pairs_measure(&b->pairs, b->comm, j->rounds, j->all_pairs));
+    TALLY_TRY(bench_links_measure_within(b->comm, b->pairs.site, &j->sweep.sizes,
+                                         j->rounds, b->links));
     TALLY_TRY(cli_places_gather(b->comm, &b->places));
     if (b->comm->rank != 0) return TALLY_OK;
-    if (!bench_links_sim(b->comm, b->links, b->sim, sizeof b->sim))
+    if (!describe_simulation(b))
         return TALLY_FAIL(MEMORY,
                           "the --comm value that simulates these links is too long");
+    warn_of_simulation(b);
     if (j->call.json) return print_json(b);
     if (j->call.csv)
         print_csv(b);
@@ -185,6 +315,9 @@ static tally_status on_rank(tally_comm *c, const void *context)
     cli_table_close(&b.places_table);
     cli_table_close(&b.sizes_table);
     cli_table_close(&b.links_table);
+    cli_table_close(&b.pairs_table);
+    cli_table_close(&b.training_table);
+    tally_arena_free(&b.pairs.memory);
     free(b.places);
     return status;
 }
@@ -192,7 +325,8 @@ static tally_status on_rank(tally_comm *c, const void *context)
 /* A CSV holds one table, text and JSON hold all. */
 static tally_status check_table(const job *j)
 {
-    static const char *const tables[] = {"links", "sizes", "places"};
+    static const char *const tables[] = {"links", "sizes", "places", "pairs",
+                                         "training"};
 
     if (!j->table) return TALLY_OK;
     if (!j->call.csv)
@@ -201,7 +335,8 @@ static tally_status check_table(const job *j)
                           j->table);
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
         if (strcmp(j->table, tables[i]) == 0) return TALLY_OK;
-    return TALLY_FAIL(OPTION, "table=%s is not one of links|sizes|places", j->table);
+    return TALLY_FAIL(
+        OPTION, "table=%s is not one of links|sizes|places|pairs|training", j->table);
 }
 
 static bool differ(const cli_sizes *sizes)
@@ -216,12 +351,12 @@ static tally_status read_values(void *context, const tally_run *given)
     job *j = context;
 
     (void)given;
-    TALLY_TRY(cli_sizes_read(j->size_words, &j->sizes));
-    if (!differ(&j->sizes))
+    TALLY_TRY(bench_sweep_read(&j->sweep));
+    if (!differ(&j->sweep.sizes))
         return TALLY_FAIL(
             OPTION,
             "sizes=%s: the fit needs at least two different sizes, as in 8,1MiB",
-            j->size_words);
+            j->sweep.size_text);
     TALLY_TRY(cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds));
     return check_table(j);
 }
@@ -230,8 +365,10 @@ static const bench_topic topic = {
     .command = "tally bench net",
     .about =
         "Measures latency (alpha, seconds) and inverse bandwidth (beta, seconds per byte) by\n"
-        "ping-pong, within a node and between nodes. Also prints the placement of each rank and\n"
-        "the --comm value that simulates these links.\n",
+        "ping-pong, within a node and between nodes. For each pair of hosts it adds percentiles,\n"
+        "one-way and two-way bandwidth and the message rate. Also prints the placement of each\n"
+        "rank, the sites, the links that training would assume, and the --comm value that\n"
+        "simulates these links.\n",
     .examples = "  tally launch -n 2 bench net\n"
                 "  tally cluster mpirun -n 4 tally bench net --rounds 3\n"
                 "  tally bench net --comm sim:ranks=8,node=4,alpha=20e-6,beta=1e-9\n",
@@ -242,17 +379,20 @@ static const bench_topic topic = {
 tally_status bench_net(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .size_words = "8,1KiB..4MiB",
+        .sweep.size_text = "8,1KiB..4MiB",
         .round_words = "5",
         .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
-        {"sizes",  &j.size_words,  NULL, "SIZES",
-         "message sizes, as for tally bench exchange (8,1KiB..4MiB)"                      },
-        {"rounds", &j.round_words, NULL, "N",     "measurements of each pair of ranks (5)"},
-        {"comm",   &j.call.comm,   NULL, "NAME",  "communication backend (auto)"          },
-        {"table",  &j.table,       NULL, "TABLE",
-         "table that --csv prints: links, sizes or places (links)"                        },
+        {"sizes",     &j.sweep.size_text, NULL,         "SIZES",
+         "message sizes, as for tally bench exchange (8,1KiB..4MiB)"                                     },
+        {"rounds",    &j.round_words,     NULL,         "N",     "measurements of each pair of ranks (5)"},
+        {"comm",      &j.call.comm,       NULL,         "NAME",  "communication backend (auto)"          },
+        {"table",     &j.table,           NULL,         "TABLE",
+         "table that --csv prints: links, sizes, places, pairs or training (links)"                      },
+        {"all-pairs", NULL,               &j.all_pairs, NULL,
+         "measure every pair of hosts, also above 16 hosts"                                              },
+        BENCH_FACTOR_FLAG(j.sweep),
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
         BENCH_LAST_FLAGS(j.call),
     };

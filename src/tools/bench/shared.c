@@ -7,6 +7,7 @@
 #include "run/recipe/recipe.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/compare.h"
+#include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 
 #include <time.h>
@@ -49,6 +50,12 @@ void bench_write_times(cli_table *table, bench_times times)
     cli_table_number(table, 1e6 * times.least);
     cli_table_number(table, 1e6 * times.median);
     cli_table_number(table, 1e6 * times.most);
+}
+
+void bench_write_percentiles(cli_table *table, const double *sorted, size_t n)
+{
+    cli_table_number(table, 1e6 * bench_percentile(sorted, n, 90));
+    cli_table_number(table, 1e6 * bench_percentile(sorted, n, 99));
 }
 
 void bench_write_spread(cli_table *table, double unit, bench_times times)

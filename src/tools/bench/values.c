@@ -32,6 +32,17 @@ void bench_values_make(bench_values *values, const tally_comm *c, uint64_t repea
     }
 }
 
+void bench_values_weigh(bench_values *values, const tally_sizes *weights,
+                        uint64_t repeat)
+{
+    for (size_t i = 0; i < BENCH_PERIOD; i++) {
+        values->votes[i] = 0;
+        for (size_t r = 0; r < weights->count; r++)
+            values->votes[i] +=
+                (int64_t)weights->at[r] * (value_of((int)r, repeat, i) > 0 ? 1 : -1);
+    }
+}
+
 void bench_values_write(const bench_values *values, tally_real *v, size_t n)
 {
     for (size_t i = 0, k = 0; i < n; i++) {
@@ -44,7 +55,7 @@ void bench_values_write(const bench_values *values, tally_real *v, size_t n)
 static double expected(const bench_values *values, bench_check check, bench_tie tie,
                        size_t k, tally_real is)
 {
-    int votes = values->votes[k];
+    int64_t votes = values->votes[k];
 
     if (check == BENCH_EXACT) return values->sum[k];
     if (votes != 0) return votes > 0 ? 1 : -1;

@@ -31,7 +31,7 @@ Test(bench_values, sums_and_votes_are_those_of_the_ranks)
         }
         for (int r = 0; r < RANKS; r++) {
             cr_assert(eq(dbl, all[r].sum[i], sum));
-            cr_assert(eq(int, all[r].votes[i], votes));
+            cr_assert(eq(i64, all[r].votes[i], votes));
         }
     }
 }
