@@ -254,15 +254,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     if (!j->asked) j->asked = resolve(j, &run);
     if (!j->asked) j->asked = check_outputs(j, run.options);
     if (!j->asked) j->asked = count_ranks(&run);
-    if (!j->asked) {
-        j->options = tally_config_json(run.options);
-        /* An implied warm-up is shortened when the number of steps is known. */
-        if (run.options->warmup && !run.options->steps &&
-            !tally_config_says(&run, "warmup"))
-            json_object_del(j->options, "warmup");
-        if (!j->options) j->asked = TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-    }
-    if (!j->asked) j->asked = recipe_leave_open(&run, j->options);
+    if (!j->asked) j->asked = recipe_hand_over(&run, &j->options);
     if (!j->asked) j->asked = auto_leave_open(&run, j->options);
     status = launch(j, run.options);
     json_decref(j->options);

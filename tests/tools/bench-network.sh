@@ -1,18 +1,7 @@
 #!/usr/bin/env bash
 # The benchmarks of links and collectives, against the arithmetic of simulated links and beside MPI.
 . "$(dirname "$0")/../program/lib.sh"
-
-# holds EXPRESSION ARGUMENTS...: a Python expression of the JSON `r` of that benchmark, and its `rows`.
-holds() {
-    "${launch[@]}" bench "${@:2}" --json >"$work/out" 2>"$work/err" || fail "bench ${*:2}: $(<"$work/err")"
-    python3 -c "
-import json, sys
-r = json.load(sys.stdin)
-rows = r['rows']
-near = lambda a, b: abs(a / b - 1) < 0.03
-sys.exit(not ($1))" <"$work/out" || fail "bench ${*:2}: not $1: $(<"$work/out")"
-}
-launch=("$TALLY")
+. "$(dirname "$0")/bench-lib.sh"
 
 # ---- net ----
 net=(net --rounds 1 --sizes "8,64K,256K" --comm)

@@ -121,7 +121,7 @@ ranks 3 bench train $what --epochs 2 --validate 200 --target 0.99 --look-every 4
 parts "$work/steps" "$work/race"
 
 ranks 2 bench train --data digits --rounds 2 --steps 3 --csv >"$work/out" 2>"$work/err" || fail "bench train: $(cat "$work/err")"
-[ "$(wc -l <"$work/out")" -eq 6 ] || fail "not a head and 5 strategies: $(cat "$work/out")"
+[ "$(wc -l <"$work/out")" -eq 7 ] || fail "not a head and 6 strategies: $(cat "$work/out")"
 awk -F, 'NR == 1 { next } $12 + 0 <= 0 || $13 + 0 <= 0 { exit 1 }' "$work/out" || fail "no rates: $(cat "$work/out")"
 # People get 100 columns, and the best first by the column that follows the names.
 "$TALLY" bench train --comm sim:ranks=2 --data digits --compare allreduce,vote,allreduce:exchange=gather,codec=bf16 \
@@ -166,7 +166,7 @@ PYTHON
 # ---- train --target ----
 # On the virtual clock: as long, and as many bytes, as tally train takes for so many steps,
 # after which so much is right, and before not.
-what="--data digits --model mlp:hidden=32 --threads 1 --validate 200 --epochs 4 --comm sim:ranks=4,alpha=5e-5,beta=8e-9"
+what="--data digits --model mlp:hidden=32 --threads 1 --validate 200 --epochs 4 --recipe fixed --comm sim:ranks=4,alpha=5e-5,beta=8e-9"
 race="$TALLY bench train $what --target 0.85 --look-every 4 --rounds 1"
 race="$race --compare allreduce:lr=0.05,vote:lr=2e-3,optimizer.beta=0.8,async:rate=0.05,pdadmm,vote:rate=1e-9 --json"
 $race >"$work/race" 2>"$work/err" || fail "train --target: $(cat "$work/err")"

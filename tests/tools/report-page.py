@@ -1,5 +1,5 @@
 """report-page.py AXE PAGE... — looks at pages of `tally report` in Chromium; AXE is axe-core's script,
-or empty.  The appearance of the first two (with TALLY_TEST_FULL, of all) is checked, and the structure of all.
+or empty.  The appearance of the first three (with TALLY_TEST_FULL, of all) is checked, and the structure of all.
 Then the first page is spoilt in several ways, and each must be found."""
 
 import os
@@ -246,7 +246,7 @@ def unseen(chromium, path):
 
 def main():
     paths = [pathlib.Path(name) for name in sys.argv[2:]]
-    examined = paths if os.environ.get("TALLY_TEST_FULL") else paths[:2]
+    examined = paths if os.environ.get("TALLY_TEST_FULL") else paths[:3]
     with browser.Browser() as chromium:
         faults = [f"{path}: {fault}" for path in paths
                   for fault in wide_faults(chromium, path, path in examined) + narrow_faults(chromium, path)]

@@ -23,10 +23,14 @@ cp -r votes mammoth-WWW # wide letters
 report sums more-sums votes served mammoth-WWW -o many.html
 report "evil <b>" -o evil.html
 report sums "${crowd[@]}" -o crowd.html
+"$TALLY" bench train --data digits --model mlp:hidden=16 --threads 1 --comm sim:ranks=3 --rounds 1 --target 0.7 \
+    --compare 'allreduce,vote,sparseloco,vote:lr=1e-9,async:model=<b>' --html 'bench <b>.html' >out 2>err ||
+    fail "bench train --html: $(cat err)"
+grep -q '<b>' 'bench <b>.html' && fail "the benchmark's page has unescaped text"
 
 "$here/get-axe" axe.js 2>err || {
     skip_part "$(cat err): the page was not checked by axe-core"
     : >axe.js
 }
-python3 "$here/report-page.py" axe.js one.html many.html evil.html crowd.html || fail "the pages"
+python3 "$here/report-page.py" axe.js one.html many.html 'bench <b>.html' evil.html crowd.html || fail "the pages"
 finish

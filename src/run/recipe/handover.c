@@ -79,6 +79,18 @@ tally_status recipe_leave_open(const tally_run *given, json_t *options)
     return TALLY_OK;
 }
 
+tally_status recipe_hand_over(const tally_run *given, json_t **options)
+{
+    const tally_config *o = given->options;
+
+    *options = tally_config_json(o);
+    if (!*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    /* An implied warm-up is shortened when the number of steps is known. */
+    if (o->warmup && !o->steps && !tally_config_says(given, "warmup"))
+        json_object_del(*options, "warmup");
+    return recipe_leave_open(given, *options);
+}
+
 /* ---- a stored run ---- */
 
 tally_status recipe_recall(tally_run *run, const json_t *options)

@@ -30,6 +30,10 @@ tally_status recipe_set_default(tally_run *run);
  * the recipe may set become null, followed by the keys that were given for them. */
 tally_status recipe_leave_open(const tally_run *given, json_t *options);
 
+/* *options <- all resolved options of `given`, prepared so.  The caller owns them, also after a
+ * failure. */
+tally_status recipe_hand_over(const tally_run *given, json_t **options);
+
 /* For a run that has taken such options and then found a folder to resume: the open ones get
  * their stored values. */
 tally_status recipe_recall(tally_run *run, const json_t *options);

@@ -7,14 +7,15 @@
 #include "comm/collective/blocking.h"
 #include "run/accounting.h"
 #include "run/training/hooks.h"
+#include "run/usage.h"
+#include "tools/bench/rounds.h"
 
 #include <math.h>
 
-/* What one rank saw; bytes are sums. */
+/* What one rank saw; bytes are per step. */
 typedef struct record {
     bench_account own;
     double measured; /* 1: its parts are */
-    double whole;    /* 1: its bytes are those of all steps */
 } record;
 
 /* Seconds of all workers of a server, since `begun` of its steps. */
@@ -22,22 +23,53 @@ typedef struct toil {
     double computing, waiting, begun;
 } toil;
 
+/* One rank's counters after a step. */
+typedef struct reading {
+    uint64_t step, samples;
+    bench_bytes bytes;
+    tally_spent spent;
+} reading;
+
 /* Looks at a run after each of its steps. */
 typedef struct meter {
     const bench_target *target;
+    bench_rounds rounds;
+    uint64_t stop; /* the last step to measure, without a target */
+    reading start, first,
+        last;  /* before training; after the first and the last round */
+    toil toil; /* at `first` */
     bench_arrival arrival;
-    uint64_t before; /* bytes sent before the first step */
-    bool seen;       /* the first step; what follows is of then */
-    uint64_t step, samples, bytes;
-    tally_spent spent;
-    toil toil;
+    int steps_without_loss; /* consecutive */
+    uint64_t diverged;      /* the step; 0: it has not */
 } meter;
 
-static uint64_t bytes_of(const tally_run *run)
+/* ---- counters ---- */
+
+static void add_bytes(bench_bytes *sum, const bench_bytes *x, double factor)
+{
+    sum->training += factor * x->training;
+    for (int k = 0; k < BENCH_PURPOSES; k++)
+        sum->purpose[k] += factor * x->purpose[k];
+}
+
+static void divide_bytes(bench_bytes *x, double divisor)
+{
+    x->training /= divisor;
+    for (int k = 0; k < BENCH_PURPOSES; k++)
+        x->purpose[k] /= divisor;
+}
+
+static reading read_counters(const tally_run *run)
 {
     const job_counters counters = job_counters_of(run);
+    const comm_bytes own = run_usage_own_bytes(run);
+    reading r = {
+        .step = run->step, .samples = run->result.samples, .spent = run->spent};
 
-    return job_counters_sent(&counters);
+    r.bytes.training = (double)job_counters_sent(&counters);
+    for (int k = 0; k < BENCH_PURPOSES; k++)
+        r.bytes.purpose[k] = (double)own.sent[k];
+    return r;
 }
 
 static toil toil_of(const tally_tale *tale)
@@ -60,22 +92,53 @@ static toil toil_before(const tally_run *run)
     return before;
 }
 
-static tally_status after_step(void *context, const step_event *event)
+/* An asynchronous trainer rejects gradients that are not finite. */
+static bool lacks_gradients(meter *m, const tally_score *score)
 {
-    meter *m = context;
-    tally_run *run = event->run;
+    const bool has_loss = score->count && isfinite(score->loss_sum);
 
-    if (!m->seen) {
-        m->seen = true;
-        m->step = run->step;
-        m->samples = run->result.samples;
-        m->bytes = bytes_of(run);
-        m->spent = run->spent;
+    m->steps_without_loss = has_loss ? 0 : m->steps_without_loss + 1;
+    return m->steps_without_loss >= 2;
+}
+
+static tally_status after_round(meter *m, tally_run *run)
+{
+    if (m->target)
+        TALLY_TRY(bench_target_look(m->target, run, m->last.step, &m->arrival));
+    const reading now = read_counters(run);
+
+    m->arrival.bytes = now.bytes;
+    add_bytes(&m->arrival.bytes, &m->start.bytes, -1);
+    if (!m->first.step) {
+        m->last = m->first = now;
         m->toil = toil_before(run);
+    } else if (bench_rounds_end_at(&m->rounds, run->step)) {
+        m->last = now;
     }
-    if (!m->target) return TALLY_OK;
-    return bench_target_look(m->target, run, (double)(bytes_of(run) - m->before),
-                             &m->arrival);
+    if (!m->target && run->step >= m->stop && run->step < run->steps)
+        run->enough = true;
+    return TALLY_OK;
+}
+
+/* The workers of a server do not learn that it has diverged, so that would end the whole job.
+ * Stopping the run instead keeps the ranks for the other strategies. */
+static tally_status after_step(tally_run *run, const tally_score *score, double rate,
+                               bool stop)
+{
+    meter *m = run->observer.context;
+    const tally_status status = run_hooks_call(run, score, rate, stop);
+    const bool goes_on = !status && !run->enough;
+
+    if (run->result.tale &&
+        (status == TALLY_DIVERGED || (goes_on && lacks_gradients(m, score)))) {
+        if (!m->diverged) m->diverged = run->step;
+        run->enough = true;
+        return stop ? TALLY_STOPPED : TALLY_OK;
+    }
+    if (goes_on &&
+        (bench_rounds_end_at(&m->rounds, run->step) || run->step == run->steps))
+        return after_round(m, run);
+    return status;
 }
 
 /* ---- one rank ---- */
@@ -98,24 +161,28 @@ static void account_for_workers(const tally_run *run, const toil *before, record
     r->measured = tale->pushes > 0 ? 1 : 0; /* on ranks that tell of them */
 }
 
-/* Nobody calls after_step on a worker of a server: all of its bytes count. */
+/* A run that ended with its first round is measured from the start.  So is a worker of a server,
+ * on which nobody calls after_step. */
 static record record_of(const tally_run *run, const meter *m)
 {
-    const tally_spent *now = &run->spent, *first = &m->spent;
-    double steps = (double)(run->step - m->step);
+    const reading *from = m->last.step > m->first.step ? &m->first : &m->start,
+                  *to = &m->last;
+    const tally_spent *now = &to->spent, *first = &from->spent;
+    double steps = (double)(to->step - from->step);
     double seconds = (now->steps - first->steps) / steps;
     record r = {
         .own = {.step = seconds,
                 .part = {now->gradient - first->gradient, now->encode - first->encode,
                          now->wait - first->wait, now->wire - first->wire,
                          now->decode - first->decode, now->apply - first->apply},
-                .samples = (double)(run->result.samples - m->samples) / steps,
-                .bytes = (double)(bytes_of(run) - (m->seen ? m->bytes : m->before)),
+                .samples = (double)(to->samples - from->samples) / steps,
+                .bytes = to->bytes,
                 .arrival = m->arrival},
         .measured = now->gradient + now->exchange > 0,
-        .whole = !m->seen,
     };
 
+    add_bytes(&r.own.bytes, &from->bytes, -1);
+    divide_bytes(&r.own.bytes, steps);
     for (int p = 0; p < BENCH_PARTS; p++) {
         double part = r.own.part[p] / steps;
 
@@ -128,35 +195,37 @@ static record record_of(const tally_run *run, const meter *m)
 /* ---- all ranks ---- */
 
 /* Rank 0's, with the mean of what all ranks had sent by then.  A worker of a server,
- * which cannot know when that was: its share of what it sent in all `last` steps. */
-static bench_arrival join_arrivals(const record *all, int size, double last)
+ * which cannot know when that was: its mean per step, for so many steps. */
+static bench_arrival join_arrivals(const record *all, int size)
 {
     bench_arrival sum = all[0].own.arrival;
 
-    sum.bytes = 0;
+    sum.bytes = (bench_bytes){0};
     for (int r = 0; r < size; r++) {
         const bench_account *a = &all[r].own;
-        double share = a->bytes * sum.steps / last;
 
-        sum.bytes += (a->arrival.there > 0 ? a->arrival.bytes : share) / size;
+        if (a->arrival.there > 0)
+            add_bytes(&sum.bytes, &a->arrival.bytes, 1);
+        else
+            add_bytes(&sum.bytes, &a->bytes, sum.steps);
     }
+    divide_bytes(&sum.bytes, size);
     if (sum.there > 0) return sum;
-    sum.seconds = sum.steps = sum.bytes = (double)INFINITY;
+    sum.seconds = sum.steps = sum.bytes.training = (double)INFINITY;
+    for (int k = 0; k < BENCH_PURPOSES; k++)
+        sum.bytes.purpose[k] = (double)INFINITY;
     return sum;
 }
 
 /* Steps and their parts are of the same ranks: one that works after a step while the
- * others go on has shorter steps, in which the others wait.  Bytes without those of the
- * first step are of one less than `last`. */
-static bench_account join(const record *all, int size, double first, double last)
+ * others go on has shorter steps, in which the others wait. */
+static bench_account join(const record *all, int size)
 {
     bench_account sum = {0};
     double measured = 0;
 
     for (int r = 0; r < size; r++) {
-        double steps = all[r].whole > 0 ? last : last - first;
-
-        sum.bytes += all[r].own.bytes / size / steps;
+        add_bytes(&sum.bytes, &all[r].own.bytes, 1);
         if (all[r].measured <= 0) continue;
         measured++;
         sum.step += all[r].own.step;
@@ -167,27 +236,48 @@ static bench_account join(const record *all, int size, double first, double last
     sum.samples = all[0].own.samples / sum.step;
     for (int p = 0; p < BENCH_PARTS; p++)
         sum.part[p] /= measured; /* 0 / 0: nobody did */
-    sum.arrival = join_arrivals(all, size, last);
+    divide_bytes(&sum.bytes, size);
+    sum.arrival = join_arrivals(all, size);
     return sum;
 }
 
-tally_status bench_account_take(tally_run *run, tally_comm *c,
-                                const bench_target *target, bench_account *account)
+/* What fails after the last step may be known only to the ranks that hold weights. */
+static tally_status train(tally_run *run, meter *m)
 {
-    meter m = {.target = target};
-    step_hook hook = {.call = after_step, .context = &m};
-
-    TALLY_TRY(tally_run_open(run, c));
-    if (target) TALLY_TRY(bench_target_check(target, run));
-    m.before = bytes_of(run);
-    run_hooks_add(run, &hook);
+    run->after_step = after_step;
+    run->observer.context = m;
     tally_status status = tally_run_train(run);
-    if (status != TALLY_STOPPED || !run->enough) TALLY_TRY(status);
+
+    run->after_step = run_hooks_call;
+    run->observer.context = NULL;
+    if (status == TALLY_STOPPED && run->enough) status = TALLY_OK;
+    if (status && !(status == TALLY_DIVERGED && run->result.steps)) return status;
+    if (m->diverged)
+        status = TALLY_FAIL(
+            DIVERGED,
+            "the weights or gradients of step %llu are not finite; try a lower --lr",
+            (unsigned long long)m->diverged);
+    return tally_agree(run->comm, status);
+}
+
+tally_status bench_account_take(tally_run *run, bench_extent extent,
+                                bench_account *account)
+{
+    meter m = {.target = extent.target,
+               .rounds = bench_rounds_of(run),
+               .start = read_counters(run)};
+
+    if (!m.target) m.stop = bench_rounds_cover(&m.rounds, extent.steps);
+    TALLY_TRY(train(run, &m));
     tally_error_clear();
+    reading end = read_counters(run);
+
+    TALLY_TRY(tally_broadcast(run->comm, 0, &end.step, sizeof end.step));
+    if (!m.last.step) m.last = end;
     const record mine = record_of(run, &m);
     TALLY_SCOPED record *all = NULL;
 
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
-    *account = join(all, run->comm->size, (double)m.step, (double)run->step);
+    *account = join(all, run->comm->size);
     return TALLY_OK;
 }

@@ -17,21 +17,26 @@ enum {
     BENCH_PARTS
 };
 
-/* Of all ranks.  The first step, in which memory is found, is left out of all but the
- * arrival. */
+/* Of all ranks.  All but the arrival is of whole rounds after the first, which allocates
+ * memory.  Without local steps, a round is a step. */
 typedef struct bench_account {
     double step; /* seconds, mean over the ranks that measure its parts; rank 0's where
                     nobody does */
     double part[BENCH_PARTS]; /* seconds of it, means over the same ranks, together not
                                  more than step; NAN where nobody measures them */
     double samples;           /* a second, of all ranks */
-    double bytes;             /* sent by a rank in a step, mean over all */
+    bench_bytes bytes;        /* sent by a rank in a step, mean over all */
     bench_arrival arrival;    /* not there: its numbers are INFINITY */
 } bench_account;
 
-/* Trains a run whose options are set, up to the target (NULL: to its end), and leaves
- * it open.  Collective. */
-tally_status bench_account_take(tally_run *run, tally_comm *c,
-                                const bench_target *target, bench_account *account);
+/* How far a run trains. */
+typedef struct bench_extent {
+    const bench_target *target; /* NULL: none */
+    uint64_t steps;             /* without a target; rounded up to whole rounds */
+} bench_extent;
+
+/* Trains an open run.  The ranks can go on after a failure if tally_error_agreed.  Collective. */
+tally_status bench_account_take(tally_run *run, bench_extent extent,
+                                bench_account *account);
 
 #endif

@@ -71,6 +71,12 @@ tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job);
 tally_status bench_run_options(bench_call *call, const char *entry, const char *steps,
                                json_t **options);
 
+/* Gives the call the comm and timeout of these options, unless it has those of earlier ones. */
+void bench_call_adopt(bench_call *call, const json_t *options);
+
+/* Returns TALLY_OPTION if the run would be too short to time. */
+tally_status bench_check_steps(const tally_config *options);
+
 /* head (may be NULL for want of memory; given back) with the table's rows, as one line
  * on standard output.  Returns TALLY_MEMORY or TALLY_FILE. */
 tally_status bench_print_json(json_t *head, cli_table *table);

@@ -12,6 +12,7 @@
 
 #include <math.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 enum { SCREEN = 100 };
@@ -67,6 +68,19 @@ static const cli_column of_rate[] = {
     {"ratio_most",    "max",        6,  2},
     {NULL,            NULL,         0,  0},
 };
+
+const char *bench_purpose_key(int purpose, bool to_target)
+{
+    static const char *const keys[BENCH_PURPOSES][2] = {
+        [COMM_GRADIENTS] = {"bytes_gradients",   "target_bytes_gradients"  },
+        [COMM_STATISTICS] = {"bytes_statistics",  "target_bytes_statistics" },
+        [COMM_CONTROL] = {"bytes_control",     "target_bytes_control"    },
+        [COMM_EVALUATION] = {"bytes_evaluation",  "target_bytes_evaluation" },
+        [COMM_CHECKPOINTS] = {"bytes_checkpoints", "target_bytes_checkpoints"},
+    };
+
+    return keys[purpose][to_target];
+}
 
 tally_status bench_ranking_open(bench_ranking *r)
 {
@@ -129,6 +143,14 @@ static double median_best(bench_ranking *r, int k)
     return over_rounds(r, k, offsetof(bench_account, arrival.best)).median;
 }
 
+static double median_bytes(bench_ranking *r, int k, int purpose, bool to_target)
+{
+    const size_t first = to_target ? offsetof(bench_account, arrival.bytes.purpose)
+                                   : offsetof(bench_account, bytes.purpose);
+
+    return over_rounds(r, k, first + (size_t)purpose * sizeof(double)).median;
+}
+
 static int count_arrivals(const bench_ranking *r, int k)
 {
     int there = 0;
@@ -149,15 +171,20 @@ static bool is_before(bench_ranking *r, int k, int other)
                       : median_best(r, k) > median_best(r, other);
 }
 
-static void sort(bench_ranking *r, int order[BENCH_STRATEGIES_MOST])
+/* Returns the number of rows. */
+static int sort(bench_ranking *r, int order[BENCH_STRATEGIES_MOST])
 {
+    int rows = 0;
+
     for (int k = 0; k < r->count; k++) {
-        int at = k;
+        if (r->failed[k]) continue;
+        int at = rows++;
 
         for (; at > 0 && is_before(r, k, order[at - 1]); at--)
             order[at] = order[at - 1];
         order[at] = k;
     }
+    return rows;
 }
 
 /* ---- rows ---- */
@@ -166,6 +193,12 @@ static void add_columns(bench_ranking *r, const cli_column *columns, size_t *cou
 {
     while (columns->key)
         r->columns[(*count)++] = *columns++;
+}
+
+static void add_purposes(bench_ranking *r, bool to_target, size_t *count)
+{
+    for (int p = 0; p < BENCH_PURPOSES; p++)
+        r->columns[(*count)++] = (cli_column){.key = bench_purpose_key(p, to_target)};
 }
 
 /* As wide as the longest name, where the others leave so much. */
@@ -193,6 +226,9 @@ static void open_table(bench_ranking *r, cli_style style)
     if (!people || !r->target) add_columns(r, of_parts, &count);
     if (people && !r->target) add_columns(r, of_bytes, &count);
     if (!people) add_columns(r, of_rate, &count);
+    if (!people) add_purposes(r, false, &count);
+    if (!people && r->target) add_purposes(r, true, &count);
+    r->columns[count] = (cli_column){0};
     if (people && width_of_names(r, count) > -r->columns[0].width)
         r->columns[0].width = -width_of_names(r, count);
     cli_table_open(&r->table, style, r->columns);
@@ -207,8 +243,8 @@ static void write_target(bench_ranking *r, int k)
                        over_rounds(r, k, offsetof(bench_account, arrival.seconds)));
     cli_table_number(t,
                      over_rounds(r, k, offsetof(bench_account, arrival.steps)).median);
-    cli_table_number(t,
-                     over_rounds(r, k, offsetof(bench_account, arrival.bytes)).median);
+    cli_table_number(
+        t, over_rounds(r, k, offsetof(bench_account, arrival.bytes.training)).median);
     cli_table_number(t, median_best(r, k));
 }
 
@@ -252,7 +288,8 @@ static void write_for_people(bench_ranking *r, int k)
     cli_table_number(t, median_speed(r, k));
     cli_table_number(t, 1e3 * over_rounds(r, k, offsetof(bench_account, step)).median);
     write_parts(r, k);
-    cli_table_number(t, over_rounds(r, k, offsetof(bench_account, bytes)).median);
+    cli_table_number(t,
+                     over_rounds(r, k, offsetof(bench_account, bytes.training)).median);
 }
 
 static void write_for_programs(bench_ranking *r, int first, int k)
@@ -262,22 +299,49 @@ static void write_for_programs(bench_ranking *r, int first, int k)
     if (r->target) write_target(r, k);
     bench_write_spread(t, 1e3, over_rounds(r, k, offsetof(bench_account, step)));
     write_parts(r, k);
-    cli_table_number(t, over_rounds(r, k, offsetof(bench_account, bytes)).median);
+    cli_table_number(t,
+                     over_rounds(r, k, offsetof(bench_account, bytes.training)).median);
     cli_table_number(t, median_speed(r, k));
     bench_write_spread(t, 1, ratios(r, first, k));
+    for (int p = 0; p < BENCH_PURPOSES; p++)
+        cli_table_number(t, median_bytes(r, k, p, false));
+    for (int p = 0; p < BENCH_PURPOSES && r->target; p++)
+        cli_table_number(t, median_bytes(r, k, p, true));
+}
+
+static void print_purposes(bench_ranking *r, const int *order, int rows)
+{
+    const int width = -r->columns[0].width;
+    char text[CLI_SCALED_MAX];
+
+    printf("\nbytes per rank %s, by purpose\n  %*s",
+           r->target ? "to the target" : "and step", width, "");
+    for (int p = 0; p < BENCH_PURPOSES; p++)
+        printf(" %11s", comm_purpose_name((comm_purpose)p));
+    for (int k = 0; k < rows; k++) {
+        if (printf("\n  %-*s", width, r->names[order[k]]) > width + 3)
+            printf("\n  %*s", width, "");
+        for (int p = 0; p < BENCH_PURPOSES; p++) {
+            const double bytes = median_bytes(r, order[k], p, r->target);
+
+            printf(" %11s", isfinite(bytes) ? cli_scaled(bytes, "B", text) : "-");
+        }
+    }
+    putchar('\n');
 }
 
 void bench_ranking_write(bench_ranking *r, cli_style style)
 {
     int order[BENCH_STRATEGIES_MOST];
+    const int rows = sort(r, order);
 
-    sort(r, order);
     open_table(r, style);
-    for (int k = 0; k < r->count; k++) {
+    for (int k = 0; k < rows; k++) {
         cli_table_text(&r->table, r->names[order[k]]);
         if (style == CLI_TEXT)
             write_for_people(r, order[k]);
         else
             write_for_programs(r, order[0], order[k]);
     }
+    if (style == CLI_TEXT) print_purposes(r, order, rows);
 }

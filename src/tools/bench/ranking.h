@@ -16,10 +16,11 @@ typedef struct bench_ranking {
     uint64_t rounds;                          /* at least 1 */
     bool target;                              /* they are ranked by their arrival */
     bool by_loss;                             /* at a loss, not an accuracy */
+    bool failed[BENCH_STRATEGIES_MOST];       /* those have no row */
     tally_arena memory;                       /* owns the next two */
     bench_account *of[BENCH_STRATEGIES_MOST]; /* one a round */
     double *column;                           /* scratch, one a round */
-    cli_column columns[24];
+    cli_column columns[24 + 2 * BENCH_PURPOSES];
     cli_table table;
 } bench_ranking;
 
@@ -28,7 +29,10 @@ typedef struct bench_ranking {
 tally_status bench_ranking_open(bench_ranking *r);
 void bench_ranking_close(bench_ranking *r);
 
-/* Writes the table, once; JSON is left in r->table. */
+/* Writes the table; JSON is left in r->table. */
 void bench_ranking_write(bench_ranking *r, cli_style style);
+
+/* The column of the bytes of a purpose: to the target, or per step. */
+const char *bench_purpose_key(int purpose, bool to_target);
 
 #endif

@@ -12,6 +12,20 @@
 
 #include <time.h>
 
+void bench_call_adopt(bench_call *call, const json_t *options)
+{
+    if (call->timeout_words) return;
+    call->comm = json_string_value(json_object_get(options, "comm"));
+    call->timeout_words = json_string_value(json_object_get(options, "timeout"));
+}
+
+tally_status bench_check_steps(const tally_config *options)
+{
+    if (options->steps != 1) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION, "steps=1: the first step is not timed, so at least two are needed");
+}
+
 static tally_status resolve(tally_run *run, const bench_call *call, const char *entry,
                             const char *steps)
 {
@@ -21,9 +35,7 @@ static tally_status resolve(tally_run *run, const bench_call *call, const char *
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, run));
     if (entry) TALLY_TRY(bench_compare_set(run, entry));
     TALLY_TRY(tally_config_resolve(run));
-    if (run->options->steps != 1) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION, "steps=1: the first step is not timed, so at least two are needed");
+    return bench_check_steps(run->options);
 }
 
 tally_status bench_run_options(bench_call *call, const char *entry, const char *steps,
@@ -39,9 +51,7 @@ tally_status bench_run_options(bench_call *call, const char *entry, const char *
     tally_config_close(&run);
     TALLY_TRY(status);
     if (!*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-    if (call->timeout_words) return TALLY_OK;
-    call->comm = json_string_value(json_object_get(*options, "comm"));
-    call->timeout_words = json_string_value(json_object_get(*options, "timeout"));
+    bench_call_adopt(call, *options);
     return TALLY_OK;
 }
 

@@ -25,21 +25,20 @@ tally_status bench_target_check(const bench_target *t, const tally_run *run)
     return TALLY_OK;
 }
 
-static bool is_due(const bench_target *t, const tally_run *run)
+static bool is_due(const bench_target *t, const tally_run *run, uint64_t previous)
 {
     uint64_t tenth = run->steps_per_epoch / 10;
     uint64_t every = t->every ? t->every : tenth ? tenth : 1;
 
-    return run->step % every == 0 || run->step == run->steps;
+    return run->step / every > previous / every || run->step == run->steps;
 }
 
-tally_status bench_target_look(const bench_target *t, tally_run *run, double bytes,
+tally_status bench_target_look(const bench_target *t, tally_run *run, uint64_t previous,
                                bench_arrival *a)
 {
-    double seconds = run->spent.steps;
     tally_score score;
 
-    if (run->enough || !is_due(t, run)) return TALLY_OK;
+    if (run->enough || !is_due(t, run, previous)) return TALLY_OK;
     TALLY_TRY(tally_run_score(run, bench_target_rows(run), &score));
     const bool by_loss = t->loss > 0;
     const double value =
@@ -49,6 +48,10 @@ tally_status bench_target_look(const bench_target *t, tally_run *run, double byt
         a->best = value;
     if (!(by_loss ? value <= t->loss : value >= t->accuracy)) return TALLY_OK;
     run->enough = true;
-    *a = (bench_arrival){value, 1, seconds, (double)run->step, bytes};
+    /* Scoring has added the wait for slower ranks and for transfers under way. */
+    *a = (bench_arrival){.best = value,
+                         .there = 1,
+                         .seconds = run->spent.steps,
+                         .steps = (double)run->step};
     return TALLY_OK;
 }

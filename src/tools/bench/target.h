@@ -6,6 +6,17 @@
 
 #include "tally/run.h"
 
+#include "comm/usage.h"
+
+enum {
+    BENCH_PURPOSES = COMM_SETUP
+}; /* those before it: a run's setup is not measured */
+
+typedef struct bench_bytes {
+    double training; /* as job_counters_sent */
+    double purpose[BENCH_PURPOSES];
+} bench_bytes;
+
 typedef struct bench_target {
     double accuracy; /* 0..1; 0: none */
     double loss;     /* instead; 0: none */
@@ -17,7 +28,7 @@ typedef struct bench_arrival {
     double best;           /* accuracy or loss at any look; at the arrival: that one */
     double there;          /* 1: the target was reached; what follows is of then */
     double seconds, steps; /* of training: looking does not count */
-    double bytes;          /* sent by this rank */
+    bench_bytes bytes;     /* sent by this rank */
 } bench_arrival;
 
 static inline bool bench_target_is_set(const bench_target *t)
@@ -31,9 +42,9 @@ tally_split bench_target_rows(const tally_run *run);
 /* Whether an open run can get anywhere.  Returns TALLY_OPTION.  Local. */
 tally_status bench_target_check(const bench_target *t, const tally_run *run);
 
-/* After a step, by which this rank had sent so many bytes: looks when it is time, and
- * says run->enough on arrival.  Collective over the holders. */
-tally_status bench_target_look(const bench_target *t, tally_run *run, double bytes,
+/* After a round that began after step `previous`: evaluates if it is due.  On arrival it sets
+ * run->enough, and all of *a but the bytes.  Collective over the holders. */
+tally_status bench_target_look(const bench_target *t, tally_run *run, uint64_t previous,
                                bench_arrival *a);
 
 #endif

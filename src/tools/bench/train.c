@@ -1,7 +1,8 @@
 /* train.c — `tally bench train`: strategies of training, ranked on these ranks.
  *
  *     in each round every strategy trains the same model on the same rows for some
- *     steps, one strategy after the other; the first step of a run is left out
+ *     steps, one strategy after the other, with the seed of that round; one that is
+ *     refused or diverges is left out
  *
  *     step       seconds; looks at the accuracy and checkpoints are between steps
  *     compute    gradients; encode, wait, wire, decode: the exchange, see tally_spent;
@@ -15,13 +16,14 @@
  *
  * With --target a run lasts until so much of the held-out rows is right (target.c), and
  * the seconds until then rank the strategies; ratio is of those.
- * The parts: account.c, ranking.c. */
+ * The parts: candidate.c, account.c, ranking.c, page.c. */
 
+#include "base/printable.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "run/config/config.h"
 #include "run/setup/stages.h"
-#include "tools/bench/bench.h"
+#include "tools/bench/candidate.h"
+#include "tools/bench/page.h"
 #include "tools/bench/ranking.h"
 #include "tools/console/json.h"
 #include "tools/console/sizes.h"
@@ -33,11 +35,12 @@ enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
     const char *compare, *round_words, *target_words, *loss_words, *every_words;
+    const char *html;
     uint64_t rounds;
     bench_target target;
     int count;
     char names[BENCH_STRATEGIES_MOST][BENCH_ENTRY_MOST];
-    json_t *options[BENCH_STRATEGIES_MOST]; /* resolved; owned */
+    bench_candidate candidates[BENCH_STRATEGIES_MOST];
     bench_call call;
 } job;
 
@@ -48,6 +51,8 @@ typedef struct bench {
     uint64_t weights, batch; /* of every strategy; 0: they differ */
     bool began;
     const char *rows; /* that the target is about */
+    json_t *failed;   /* owned: an object for each strategy that is left out */
+    int failures;
 } bench;
 
 static bool has_target(const bench *b)
@@ -64,11 +69,13 @@ static void note_size(bench *b, const tally_run *run)
     b->began = true;
 }
 
-static tally_status train(bench *b, int k, tally_run *run, bench_account *account)
+static tally_status train(bench *b, int k, uint64_t round, tally_run *run)
 {
-    TALLY_TRY(tally_config_take(run, b->job->options[k], NULL));
-    TALLY_TRY(bench_account_take(run, b->comm, has_target(b) ? &b->job->target : NULL,
-                                 account));
+    bench_extent extent = {.target = has_target(b) ? &b->job->target : NULL};
+
+    TALLY_TRY(
+        bench_candidate_start(&b->job->candidates[k], b->comm, round, &extent, run));
+    TALLY_TRY(bench_account_take(run, extent, &b->ranking.of[k][round]));
     note_size(b, run);
     b->rows = bench_target_rows(run) == TALLY_TEST ? "test" : "held-out";
     return TALLY_OK;
@@ -88,11 +95,60 @@ static void name_failure(const char *name)
     tally_error_restore(&error);
 }
 
+static const char *outcome_of(tally_status status)
+{
+    if (status == TALLY_DIVERGED) return "diverged";
+    if (status == TALLY_MEMORY) return "out of memory";
+    return status == TALLY_OPTION || status == TALLY_UNSUPPORTED ? "refused" : NULL;
+}
+
+/* Other failures, such as a missing file or a lost rank, are not those of one strategy. */
+static bool can_go_on(const bench *b, tally_status status)
+{
+    return outcome_of(status) && b->failures + 1 < b->job->count && !b->comm->ragged &&
+           (tally_error_agreed() || b->comm->size == 1);
+}
+
+static tally_status leave_out(bench *b, int k, uint64_t round, tally_status status)
+{
+    char name[BENCH_ENTRY_MOST];
+    tally_error error;
+
+    tally_error_save(&error);
+    tally_error_clear();
+    memcpy(name, b->job->names[k], sizeof name);
+    tally_printable_make(name);
+    tally_printable_make(error.sentence);
+    b->ranking.failed[k] = true;
+    b->failures++;
+    if (json_array_append_new(b->failed, json_pack("{s:s s:s s:I s:s}", "strategy",
+                                                   name, "outcome", outcome_of(status),
+                                                   "round", (json_int_t)round + 1,
+                                                   "reason", error.sentence)))
+        return TALLY_FAIL(MEMORY, "no memory for the failure of %s", name);
+    return TALLY_OK;
+}
+
+/* ending: the error that ends the benchmark, or "".  It need not be repeated. */
+static void warn_of_failures(const bench *b, const char *ending)
+{
+    for (size_t i = 0; i < json_array_size(b->failed); i++) {
+        const char *name, *outcome, *reason;
+
+        if (json_unpack(json_array_get(b->failed, i), "{s:s s:s s:s}", "strategy",
+                        &name, "outcome", &outcome, "reason", &reason) == 0 &&
+            !strstr(ending, reason))
+            fprintf(stderr, "tally: warning: %s is left out (%s): %s\n", name, outcome,
+                    reason);
+    }
+}
+
 static tally_status take(bench *b, int k, uint64_t round)
 {
     tally_run run = {0};
-    tally_status status = train(b, k, &run, &b->ranking.of[k][round]);
+    tally_status status = train(b, k, round, &run);
 
+    if (can_go_on(b, status)) status = leave_out(b, k, round, status);
     if (status) name_failure(b->job->names[k]);
     tally_run_close(&run);
     return status;
@@ -110,7 +166,7 @@ static void write_head(const bench *b)
     if (b->weights) printf("%llu parameters, ", (unsigned long long)b->weights);
     if (b->batch) printf("batch size %llu per rank, ", (unsigned long long)b->batch);
     printf("median of %llu round%s\n", (unsigned long long)j->rounds,
-           tally_text_plural(j->rounds));
+           j->rounds > 1 ? "s, each with its own seed" : "");
     if (!has_target(b))
         puts("ranked by throughput; phases of a step in ms; --csv adds min and max");
     if (has_target(b))
@@ -132,33 +188,41 @@ static json_t *head_as_json(const bench *b)
     tally_comm *c = b->comm;
 
     return json_pack(
-        "{s:s s:i s:i s:s s:b s:o s:o s:I s:o s:o s:o}", "bench", "train", "ranks",
+        "{s:s s:i s:i s:s s:b s:o s:o s:I s:o s:o s:o s:O}", "bench", "train", "ranks",
         c->size, "nodes", c->nodes, "comm", c->ops->about.name, "simulated",
         (int)(c->ops->spend != NULL), "weights", size_or_null(b->weights), "batch",
         size_or_null(b->batch), "rounds", (json_int_t)j->rounds, "target",
         j->target_words ? json_real(j->target.accuracy) : json_null(), "target_loss",
         j->loss_words ? json_real(j->target.loss) : json_null(), "target_rows",
-        has_target(b) ? json_string(b->rows) : json_null());
+        has_target(b) ? json_string(b->rows) : json_null(), "failed", b->failed);
 }
 
 static tally_status report(bench *b)
 {
-    cli_style style = b->job->call.style;
+    const job *j = b->job;
+    json_auto_t *result = head_as_json(b);
 
-    if (style == CLI_TEXT) write_head(b);
-    bench_ranking_write(&b->ranking, style);
-    if (style != CLI_JSON) return TALLY_OK;
-    return bench_print_json(head_as_json(b), &b->ranking.table);
+    if (j->call.style == CLI_TEXT) write_head(b);
+    if (!j->call.json) bench_ranking_write(&b->ranking, j->call.style);
+    fflush(stdout);
+    bench_ranking_write(&b->ranking, CLI_JSON);
+    if (json_object_set_new(result, "rows", cli_table_take(&b->ranking.table)))
+        return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
+    if (j->call.json) TALLY_TRY(cli_json_print(json_incref(result)));
+    return j->html ? bench_page_write(j->html, result, &j->call) : TALLY_OK;
 }
 
 static tally_status run(bench *b)
 {
     const job *j = b->job;
 
+    if (j->html)
+        TALLY_TRY(tally_agree(b->comm, b->comm->rank == 0 ? bench_page_check(j->html)
+                                                          : TALLY_OK));
     TALLY_TRY(tally_agree(b->comm, bench_ranking_open(&b->ranking)));
     for (uint64_t i = 0; i < j->rounds; i++)
         for (int k = 0; k < j->count; k++)
-            TALLY_TRY(take(b, k, i));
+            if (!b->ranking.failed[k]) TALLY_TRY(take(b, k, i));
     return b->comm->rank == 0 ? report(b) : TALLY_OK;
 }
 
@@ -168,6 +232,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
     bench b = {
         .job = j,
         .comm = c,
+        .failed = json_array(),
         .ranking = {.count = j->count,
                     .names = j->names,
                     .rounds = j->rounds,
@@ -176,6 +241,8 @@ static tally_status on_rank(tally_comm *c, const void *context)
     };
     tally_status status = run(&b);
 
+    if (c->rank == 0) warn_of_failures(&b, status ? tally_error_sentence() : "");
+    json_decref(b.failed);
     bench_ranking_close(&b.ranking);
     return status;
 }
@@ -199,25 +266,26 @@ static tally_status read_target(job *j)
     if (!text) return TALLY_OK;
     if (!tally_text_real(text, &j->target.accuracy) ||
         !(j->target.accuracy > 0 && j->target.accuracy <= 1))
-        return TALLY_FAIL(OPTION, "target=%s is not in (0, 1]; it is an accuracy",
+        return TALLY_FAIL(OPTION,
+                          "target=%s is not in (0, 1]; here it is an accuracy, and "
+                          "--data.target names the column of a regression",
                           text);
     return TALLY_OK;
 }
 
-/* With a target it is epochs that bound a run. */
 static tally_status read_strategies(job *j)
 {
-    const char *list = j->compare,
-               *steps = bench_target_is_set(&j->target) ? NULL : "20";
+    const char *list = j->compare;
 
     do {
         if (j->count == BENCH_STRATEGIES_MOST)
             return TALLY_FAIL(OPTION, "compare: more than %d strategies",
                               BENCH_STRATEGIES_MOST);
-        TALLY_TRY(bench_compare_next(&list, j->names[j->count]));
-        TALLY_TRY(bench_run_options(&j->call, j->names[j->count], steps,
-                                    &j->options[j->count]));
-        j->count++;
+        const int k = j->count++;
+
+        TALLY_TRY(bench_compare_next(&list, j->names[k]));
+        TALLY_TRY(bench_candidate_open(&j->candidates[k], &j->call, j->names[k],
+                                       bench_target_is_set(&j->target)));
     } while (*list);
     return TALLY_OK;
 }
@@ -240,13 +308,15 @@ static const bench_topic topic = {
         "With --target, each trains until it reaches that accuracy on the validation set\n"
         "(--validate N) or else the test set, for at most --epochs or --steps. They are then\n"
         "ranked by training time, not counting evaluation. --target-loss does the same for a loss.\n\n"
-        "Takes the options of tally train except --output, --trace and --strategy; --steps is 20\n"
-        "unless a target is given. A strategy in --compare may have its own options:\n\n"
+        "Takes the options of tally train except --output, --trace and --strategy, and derives the\n"
+        "same defaults. Without a target it measures 20 steps or --steps, rounded up to whole\n"
+        "rounds of local steps. A strategy that is refused or diverges is left out, with a warning.\n"
+        "A strategy in --compare may have its own options:\n\n"
         "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:exchange=gather,compression=bf16\n",
     .examples =
         "  tally launch -n 2 bench train --data digits --compare allreduce,vote,powersgd\n"
         "  tally bench train --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --model.hidden 512x512\n"
-        "  tally launch -n 4 bench train --target 0.95 --validate 200 --compare allreduce:lr=0.05,vote\n",
+        "  tally launch -n 4 bench train --target 0.95 --validate 200 --html costs.html\n",
     .takes = bench_takes_run,
     .read = read_values,
     .run = on_rank,
@@ -255,23 +325,26 @@ static const bench_topic topic = {
 tally_status bench_train(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .compare = "allreduce,vote,powersgd,async,pdadmm",
+        .compare = "allreduce,vote,powersgd,sparseloco,async,pdadmm",
         .round_words = "5",
         .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
-        {"compare",     &j.compare,      NULL, "NAMES",
-         "strategies to compare (allreduce,vote,powersgd,async,pdadmm)"               },
-        {"rounds",      &j.round_words,  NULL, "N",     "runs of each strategy (5)"   },
-        {"target",      &j.target_words, NULL, "X",     "train to this accuracy, 0..1"},
-        {"target-loss", &j.loss_words,   NULL, "X",     "train to this loss instead"  },
-        {"look-every",  &j.every_words,  NULL, "N",
-         "steps between evaluations (a tenth of an epoch)"                            },
+        {"compare",         &j.compare,      NULL, "NAMES",
+         "strategies to compare (allreduce,vote,powersgd,sparseloco,async,pdadmm)"                 },
+        {"rounds",          &j.round_words,  NULL, "N",
+         "runs of each strategy, with consecutive seeds (5)"                                       },
+        {"target",          &j.target_words, NULL, "X",     "train to this accuracy, 0..1"         },
+        {"target-accuracy", &j.target_words, NULL, "X",     "the same as --target"                 },
+        {"target-loss",     &j.loss_words,   NULL, "X",     "train to this loss instead"           },
+        {"look-every",      &j.every_words,  NULL, "N",
+         "steps between evaluations (a tenth of an epoch)"                                         },
+        {"html",            &j.html,         NULL, "FILE",  "also write the result as an HTML page"},
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);
 
     for (int k = 0; k < j.count; k++)
-        json_decref(j.options[k]);
+        bench_candidate_close(&j.candidates[k]);
     return status;
 }

@@ -1,0 +1,98 @@
+/* candidate.c — an entry of `tally bench train --compare`: its options, and its runs.
+ *
+ * The recipe depends on the length of a run.  So without --steps a run is planned in full, as
+ * by `tally train`, and stopped once it has been measured. */
+
+#include "tools/bench/candidate.h"
+
+#include "run/auto/options.h"
+#include "run/config/config.h"
+#include "run/config/micro_batches.h"
+#include "run/config/validation.h"
+#include "run/recipe/recipe.h"
+#include "run/setup/default_precision.h"
+#include "run/setup/inheritance.h"
+#include "tools/bench/compare.h"
+#include "tools/bench/rounds.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { DEFAULT_STEPS = 20 };
+
+/* pdADMM begins with a part of the layers, whose steps would pass for those of the model. */
+static tally_status skip_growth(tally_run *run)
+{
+    if (!strstr(run->options->trainer, "method=pdadmm") ||
+        tally_config_says(run, "trainer.grow"))
+        return TALLY_OK;
+    TALLY_TRY(tally_run_set(run, "trainer.grow", "none"));
+    return tally_config_resolve(run);
+}
+
+static tally_status resolve(bench_candidate *x, bool has_target)
+{
+    tally_run *run = &x->given;
+
+    TALLY_TRY(recipe_set_default(run));
+    TALLY_TRY(tally_config_resolve_inheriting(run));
+    if (!has_target) TALLY_TRY(skip_growth(run));
+    TALLY_TRY(tally_precision_set_default(run));
+    return recipe_hand_over(run, &x->options);
+}
+
+tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
+                                  const char *entry, bool has_target)
+{
+    TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, &x->given));
+    TALLY_TRY(bench_compare_set(&x->given, entry));
+    x->refusal = resolve(x, has_target);
+    tally_error_save(&x->reason);
+    if (x->refusal) return TALLY_OK;
+    TALLY_TRY(auto_leave_open(&x->given, x->options));
+    bench_call_adopt(call, x->options);
+    return bench_check_steps(x->given.options);
+}
+
+void bench_candidate_close(bench_candidate *x)
+{
+    json_decref(x->options);
+    tally_config_close(&x->given);
+}
+
+static tally_status set_count(tally_run *run, const char *name, uint64_t count)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRIu64, count);
+    return tally_run_set(run, name, text);
+}
+
+/* steps 0: as the options say. */
+static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t round,
+                             uint64_t steps, tally_run *run)
+{
+    TALLY_TRY(tally_config_take(run, x->options, NULL));
+    tally_micro_batches_inherit(run, &x->given);
+    TALLY_TRY(set_count(run, "seed", x->given.options->seed + round));
+    if (steps) TALLY_TRY(set_count(run, "steps", steps));
+    return tally_run_open(run, c);
+}
+
+tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
+                                   uint64_t round, bench_extent *extent, tally_run *run)
+{
+    if (x->refusal) tally_error_restore(&x->reason);
+    TALLY_TRY(tally_agree(c, x->refusal ? x->refusal
+                                        : tally_config_check(&x->given, c->size)));
+    TALLY_TRY(open_run(x, c, round, 0, run));
+    if (extent->target) return tally_agree(c, bench_target_check(extent->target, run));
+    extent->steps = x->given.options->steps ? x->given.options->steps : DEFAULT_STEPS;
+    const bench_rounds rounds = bench_rounds_of(run);
+    const uint64_t needed = bench_rounds_min_steps(&rounds, extent->steps);
+
+    if (run->steps >= needed) return TALLY_OK;
+    tally_run_close(run);
+    return open_run(x, c, round, needed, run);
+}
