@@ -18,7 +18,7 @@
 
 enum {
     TAG = TALLY_TAG(TALLY_USER, 2),
-    EAGER_BYTES = 32 << 10, /* needs no handshake, which would cost a round trip */
+    EAGER_BYTES = 32 << 10, /* needs no handshake, which would queue behind the data */
     MAX_MESSAGE_BYTES = 1 << 20,
     MAX_BURST_BYTES = 8 << 20,
     MAX_SIMULATED_BYTES = 512 << 10,
@@ -120,8 +120,9 @@ static tally_status ping(endpoint *e, size_t repeats)
 
 static tally_status stream(endpoint *e, size_t bytes, size_t directions, size_t repeats)
 {
-    const size_t each =
-        tally_min(bytes, e->round_trip > 0.5e-3 ? EAGER_BYTES : MAX_MESSAGE_BYTES);
+    const size_t each = tally_min(bytes, tally_comm_link(e->comm, e->peer) == TALLY_AWAY
+                                             ? EAGER_BYTES
+                                             : MAX_MESSAGE_BYTES);
 
     return time_burst(e, (burst){bytes / each, each, directions, repeats});
 }
