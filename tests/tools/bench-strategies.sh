@@ -23,11 +23,13 @@ for steps in 4 14 20; do
 done
 holds "rows[0]['target_steps'] == 7" train "${sim[@]}" --rounds 1 --compare diloco:mix.every=7 --target-loss 9 --look-every 2
 straggler=(train "${sim[@]}" --rounds 1 --trainer.nap 0.01 --attack "straggler:ranks=2,factor=10" --compare "sparseloco,diloco")
-holds "all(near(x['step_ms'], 100) for x in rows)" "${straggler[@]}"
+holds "all(near(x['step_ms'], 100) and near(x['samples_per_s'], 30 * r['batch']) for x in rows)" "${straggler[@]}"
 holds "all(near(x['target_s'], 0.1 * x['target_steps']) for x in rows)" "${straggler[@]}" --target 0.5
-# Evaluation does not take away the overlap that hides this latency.
-holds "near(rows[0]['target_s'], 0.01 * rows[0]['target_steps'])" \
-    train "${job[@]}" --comm sim:ranks=3,alpha=0.015 --trainer.nap 0.01 --rounds 1 --compare sparseloco --target 0.8
+# Evaluation does not take away the overlap that hides this latency.  The whole run also has a last round.
+far=("${job[@]}" --comm "sim:ranks=3,alpha=0.015" --trainer.nap 0.01 --steps 200)
+seconds=$("$TALLY" train "${far[@]}" --strategy sparseloco --quiet --json | field seconds)
+holds "0.95 < rows[0]['target_s'] / rows[0]['target_steps'] / ($seconds / 200) < 1.03" \
+    train "${far[@]}" --rounds 1 --compare sparseloco --target 0.85
 
 # ---- pdADMM's step is that of all layers ----
 holds "rows[0]['bytes_sent'] == rows[1]['bytes_sent']" \

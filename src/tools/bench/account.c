@@ -181,6 +181,9 @@ static record record_of(const tally_run *run, const meter *m)
         .measured = now->gradient + now->exchange > 0,
     };
 
+    /* With local steps, the samples are added up only now and then, and at the end. */
+    if (tally_mix_apart(&run->mix))
+        r.own.samples = (double)run->result.samples / (double)run->step;
     add_bytes(&r.own.bytes, &from->bytes, -1);
     divide_bytes(&r.own.bytes, steps);
     for (int p = 0; p < BENCH_PARTS; p++) {

@@ -311,7 +311,7 @@ static void write_for_programs(bench_ranking *r, int first, int k)
 
 static void print_purposes(bench_ranking *r, const int *order, int rows)
 {
-    const int width = -r->columns[0].width;
+    const int width = (int)fmin(width_of_names(r, 1), SCREEN - 2 - 12 * BENCH_PURPOSES);
     char text[CLI_SCALED_MAX];
 
     printf("\nbytes per rank %s, by purpose\n  %*s",

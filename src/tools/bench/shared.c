@@ -6,7 +6,6 @@
 #include "run/config/config.h"
 #include "run/recipe/recipe.h"
 #include "tools/bench/bench.h"
-#include "tools/bench/compare.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 
@@ -26,23 +25,20 @@ tally_status bench_check_steps(const tally_config *options)
         OPTION, "steps=1: the first step is not timed, so at least two are needed");
 }
 
-static tally_status resolve(tally_run *run, const bench_call *call, const char *entry,
-                            const char *steps)
+static tally_status resolve(tally_run *run, const bench_call *call, const char *steps)
 {
     TALLY_TRY(tally_config_from(run, TALLY_FROM_FILE, NULL));
     if (steps) TALLY_TRY(tally_run_set(run, "steps", steps));
     TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, run));
-    if (entry) TALLY_TRY(bench_compare_set(run, entry));
     TALLY_TRY(tally_config_resolve(run));
     return bench_check_steps(run->options);
 }
 
-tally_status bench_run_options(bench_call *call, const char *entry, const char *steps,
-                               json_t **options)
+tally_status bench_run_options(bench_call *call, const char *steps, json_t **options)
 {
     tally_run run = {0};
-    tally_status status = resolve(&run, call, entry, steps);
+    tally_status status = resolve(&run, call, steps);
 
     if (!status) *options = tally_config_json(run.options);
     if (!status && *options && tally_config_says(&run, "recipe"))

@@ -207,7 +207,7 @@ static tally_status read_values(void *context, const tally_run *given)
             OPTION,
             "--strategy auto chooses when a run starts; see its choice with tally train --dry-run --comm sim");
     j->has_strategy = given->config && tally_config_says(given, "strategy");
-    TALLY_TRY(bench_run_options(&j->call, NULL, "10", &j->options));
+    TALLY_TRY(bench_run_options(&j->call, "10", &j->options));
     TALLY_TRY(take_batch_norm(given, j->options));
     return bench_request_read(j);
 }
