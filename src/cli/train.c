@@ -19,6 +19,7 @@
 #include "run/recipe/recipe.h"
 #include "run/setup/default_precision.h"
 #include "run/setup/inheritance.h"
+#include "run/usage.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/dry_run/dry_run.h"
@@ -150,7 +151,10 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     if (run->resume && !j->resume)
         TALLY_TRY(tally_agree(c, recipe_recall(run, j->options)));
     run->observer = cli_progress_observer(p);
+    const comm_bytes earlier = comm_bytes_of_setup(c);
+
     TALLY_TRY(tally_run_open(run, c));
+    run_usage_add(run, &earlier);
     TALLY_TRY(cli_facts_gather(run, &facts));
     cli_progress_begin(p, run, &facts);
     tally_stop_on_signals();

@@ -24,6 +24,17 @@ void comm_bytes_add(comm_bytes *sum, const comm_bytes *x, int factor)
     sum->modeled += (uint64_t)factor * x->modeled;
 }
 
+comm_bytes comm_bytes_of_setup(const tally_comm *c)
+{
+    comm_bytes sum = {0};
+
+    for (int k = 0; k < TALLY_CHANNELS; k++) {
+        sum.sent[COMM_SETUP] += c->traffic[k].bytes_sent;
+        sum.away[COMM_SETUP] += c->traffic[k].sent_away;
+    }
+    return sum;
+}
+
 /* ---- ownership ---- */
 
 static void replace(tally_comm *c, comm_usage *usage)

@@ -30,6 +30,9 @@ typedef struct comm_bytes {
 /* sum <- sum + factor x, where the factor is 1 or -1. */
 void comm_bytes_add(comm_bytes *sum, const comm_bytes *x, int factor);
 
+/* All that c itself has sent so far, as setup. */
+comm_bytes comm_bytes_of_setup(const tally_comm *c);
+
 typedef struct comm_usage {
     comm_bytes bytes;
     /* The ranks of the owner from `first_proxied` on may be lost before they report, so their

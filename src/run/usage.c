@@ -30,6 +30,11 @@ void run_usage_close(tally_run *run)
     if (run->learner && state_of(run)->is_open) comm_usage_close(run->comm);
 }
 
+void run_usage_add(tally_run *run, const comm_bytes *earlier)
+{
+    comm_bytes_add(&state_of(run)->at_open.bytes, earlier, -1);
+}
+
 comm_bytes run_usage_own_bytes(const tally_run *run)
 {
     comm_bytes bytes = comm_usage_read(run->comm).bytes;

@@ -30,6 +30,9 @@ void run_usage_close(tally_run *run);
 /* At the end of tally_run_open.  Collective. */
 tally_status run_usage_end_setup(tally_run *run);
 
+/* Adds what this rank sent for the run before it was opened.  Local. */
+void run_usage_add(tally_run *run, const comm_bytes *earlier);
+
 /* What this rank has sent since the run was opened.  Local. */
 comm_bytes run_usage_own_bytes(const tally_run *run);
 
