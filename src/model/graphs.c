@@ -251,8 +251,8 @@ tally_status net_graphs_split(net_graphs *n, tally_layout *trained,
                               const net_split *split)
 {
     if (split->stages < 2) return TALLY_OK;
-    TALLY_TRY(net_partition_open(&n->partition, &n->net, trained, split->stages,
-                                 n->batch_size, n->recompute));
+    TALLY_TRY(net_partition_open(&n->partition, &n->net, trained, split, n->batch_size,
+                                 n->recompute));
     const net_stage *own = &n->partition.stages[split->stage];
 
     n->in_flight = split->in_flight;

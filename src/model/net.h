@@ -119,6 +119,7 @@ typedef struct net_split {
     size_t stages, stage; /* of a pipeline */
     size_t in_flight;     /* micro-batches between their forward and backward pass */
     bool describes;       /* it is only measured: nothing large is allocated */
+    const char *shares;   /* of the work, one per stage, as in "1x3"; NULL: equal */
 } net_split;
 
 typedef struct net_options {

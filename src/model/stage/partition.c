@@ -1,25 +1,22 @@
 /* partition.c — divides the layers of a network among the stages of a pipeline.
  *
  *     1. blocks: the layers between two cuts, joined until each has weights
- *     2. B: the least cost of the slowest stage, by bisection
- *     3. among the divisions with no stage above B, the one with the least sum of squares
+ *     2. stages: consecutive blocks, by their cost (base/shares/cut.c)
  *
  * Costs are counted, not measured, so every rank and every machine finds the same stages. */
 
 #include "model/stage/partition.h"
 
 #include "base/allocation.h"
+#include "base/shares/shares.h"
 #include "model/stage/cuts.h"
 #include "model/tuning/tuning.h"
 
 #include <assert.h>
-#include <math.h>
 #include <stdlib.h>
 
 /* What a core computes in the time in which it moves a value to or from memory. */
 static const double flops_per_value = 16;
-
-enum { BISECTIONS = 60 };
 
 static bool has_weights(const tally_net *net, size_t first, size_t end)
 {
@@ -84,78 +81,32 @@ static net_stage stage_of(const tally_net *net, size_t first, size_t end, size_t
     return s;
 }
 
-/* ---- dividing the blocks ---- */
-
-typedef struct blocks {
-    size_t count;
-    size_t *first; /* the first layer of each block, and the end of the last */
-    double *sum;   /* the cost of the blocks before each */
-    double *least; /* [i]: the least sum of squares for the blocks before i */
-    size_t *from;  /* [stage][i]: where that stage begins if it ends before block i */
-} blocks;
-
-static size_t stages_needed(const blocks *b, double bound)
+static tally_status divide(net_partition *p, const tally_net *net, const char *shares,
+                           size_t rows, bool recompute)
 {
-    size_t stages = 1;
+    TALLY_SCOPED_ARENA arena = {0};
+    size_t *first_layer =
+        tally_arena_allocate(&arena, p->limit + 1, sizeof *first_layer);
+    size_t *first_block =
+        tally_arena_allocate(&arena, p->count + 1, sizeof *first_block);
+    double *sums = tally_arena_allocate(&arena, p->limit + 1, sizeof *sums);
+    double *speeds =
+        shares ? tally_arena_allocate(&arena, p->count, sizeof *speeds) : NULL;
 
-    for (size_t first = 0, i = 0; i < b->count; i++) {
-        if (b->sum[i + 1] - b->sum[i] > bound) return SIZE_MAX;
-        if (b->sum[i + 1] - b->sum[first] <= bound) continue;
-        first = i;
-        stages++;
+    TALLY_TRY(tally_arena_check(&arena, "the costs of %zu layers", net->count));
+    if (shares) tally_shares_parse(shares, speeds);
+    for (size_t i = 0; i < p->limit; i++) {
+        first_layer[i + 1] = end_of_block(net, first_layer[i]);
+        net_stage s =
+            stage_of(net, first_layer[i], first_layer[i + 1], rows, recompute);
+
+        sums[i + 1] = sums[i] + s.forward + s.backward;
     }
-    return stages;
-}
-
-static double least_bound(const blocks *b, size_t stages)
-{
-    double low = 0, high = b->sum[b->count];
-
-    for (int i = 0; i < BISECTIONS; i++) {
-        double middle = (low + high) / 2;
-
-        *(stages_needed(b, middle) <= stages ? &high : &low) = middle;
-    }
-    return high;
-}
-
-/* Goes down, so that least[k] for k < i still holds the result for one stage less. */
-static void add_stage(blocks *b, double bound, size_t *from)
-{
-    for (size_t i = b->count + 1; i-- > 0;) {
-        b->least[i] = (double)INFINITY;
-        for (size_t k = i; k-- > 0 && b->sum[i] - b->sum[k] <= bound;) {
-            double cost = b->sum[i] - b->sum[k], squares = b->least[k] + cost * cost;
-
-            if (!(squares < b->least[i])) continue;
-            b->least[i] = squares;
-            from[i] = k;
-        }
-    }
-}
-
-static void divide(net_partition *p, blocks *b, const tally_net *net, size_t rows,
-                   bool recompute)
-{
-    const size_t width = b->count + 1;
-
-    for (size_t i = 0; i < b->count; i++) {
-        b->first[i + 1] = end_of_block(net, b->first[i]);
-        net_stage s = stage_of(net, b->first[i], b->first[i + 1], rows, recompute);
-
-        b->sum[i + 1] = b->sum[i] + s.forward + s.backward;
-        b->least[i + 1] = (double)INFINITY;
-    }
-    const double bound = least_bound(b, p->count);
-
+    TALLY_TRY(tally_shares_cut(sums, p->limit, speeds, p->count, first_block));
     for (size_t s = 0; s < p->count; s++)
-        add_stage(b, bound, b->from + s * width);
-    for (size_t s = p->count, end = b->count; s-- > 0;) {
-        const size_t first = b->from[s * width + end];
-
-        p->stages[s] = stage_of(net, b->first[first], b->first[end], rows, recompute);
-        end = first;
-    }
+        p->stages[s] = stage_of(net, first_layer[first_block[s]],
+                                first_layer[first_block[s + 1]], rows, recompute);
+    return TALLY_OK;
 }
 
 /* ---- tied tensors ---- */
@@ -180,10 +131,10 @@ static void find_ties(net_partition *p, const tally_net *net)
 }
 
 tally_status net_partition_open(net_partition *p, const tally_net *net,
-                                const tally_layout *trained, size_t stages, size_t rows,
-                                bool recompute)
+                                const tally_layout *trained, const net_split *split,
+                                size_t rows, bool recompute)
 {
-    const size_t count = net_partition_limit(net);
+    const size_t stages = split->stages, count = net_partition_limit(net);
 
     *p = (net_partition){.count = stages, .limit = count};
     assert(stages > 0);
@@ -196,19 +147,11 @@ tally_status net_partition_open(net_partition *p, const tally_net *net,
          t < trained->tensors + trained->count; t++)
         TALLY_TRY(
             tally_layout_add(&p->model, t->name, t->kind, t->dimensions, t->shape));
-    TALLY_SCOPED_ARENA arena = {0};
-    blocks b = {.count = count,
-                .first = tally_arena_allocate(&arena, count + 1, sizeof *b.first),
-                .sum = tally_arena_allocate(&arena, count + 1, sizeof *b.sum),
-                .least = tally_arena_allocate(&arena, count + 1, sizeof *b.least),
-                .from =
-                    tally_arena_allocate(&arena, stages * (count + 1), sizeof *b.from)};
-
     p->stages = calloc(stages, sizeof *p->stages);
     p->ties = calloc(net->count + 1, sizeof *p->ties);
-    if (arena.failed || !p->stages || !p->ties)
+    if (!p->stages || !p->ties)
         return TALLY_FAIL(MEMORY, "no memory to divide %zu layers", net->count);
-    divide(p, &b, net, rows, recompute);
+    TALLY_TRY(divide(p, net, split->shares, rows, recompute));
     find_ties(p, net);
     return TALLY_OK;
 }

@@ -36,8 +36,8 @@ size_t net_partition_limit(const tally_net *net);
 /* Divides a whole network so that the slowest stage is as fast as possible for
  * micro-batches of `rows`.  trained: its objective's layout.  Returns TALLY_OPTION if there are too many stages. */
 tally_status net_partition_open(net_partition *p, const tally_net *net,
-                                const tally_layout *trained, size_t stages, size_t rows,
-                                bool recompute);
+                                const tally_layout *trained, const net_split *split,
+                                size_t rows, bool recompute);
 void net_partition_close(net_partition *p);
 
 #endif

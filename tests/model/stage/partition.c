@@ -46,11 +46,13 @@ Test(partition, no_other_division_has_a_faster_slowest_stage)
     const tally_net *net = tally_net_of(&n.f);
 
     cr_assert(eq(sz, net_partition_limit(net), 9));
-    expect_ok(net_partition_open(&blocks, net, &n.f.layout, 9, ROWS, false));
+    expect_ok(net_partition_open(&blocks, net, &n.f.layout, &(net_split){.stages = 9},
+                                 ROWS, false));
     for (size_t stages = 2; stages <= 9; stages++) {
         size_t end = 0, weights = 0;
 
-        expect_ok(net_partition_open(&p, net, &n.f.layout, stages, ROWS, false));
+        expect_ok(net_partition_open(&p, net, &n.f.layout,
+                                     &(net_split){.stages = stages}, ROWS, false));
         cr_assert(
             epsilon_eq(dbl, slowest_of(&p), least_slowest(&blocks, 0, stages), 1e-3));
         for (size_t s = 0; s < stages; end = p.stages[s++].end) {
@@ -73,7 +75,8 @@ Test(partition, a_tied_embedding_belongs_to_the_first_stage)
                  3);
     const tally_net *net = tally_net_of(&n.f);
 
-    expect_ok(net_partition_open(&p, net, &n.f.layout, 3, ROWS, false));
+    expect_ok(net_partition_open(&p, net, &n.f.layout, &(net_split){.stages = 3}, ROWS,
+                                 false));
     cr_assert(eq(sz, p.tie_count, 1));
     cr_assert(p.ties->tensor == 0 && p.ties->owner == 0 && p.ties->reader == 2);
     cr_assert(eq(sz, p.ties->count, n.f.layout.tensors[0].span.count));
