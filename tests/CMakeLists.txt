@@ -34,7 +34,7 @@ set_source_files_properties(comm/cases.c parallel/exchange/cases.c kernels/gemm/
   PROPERTIES COMPILE_OPTIONS "-O2;-ffp-contract=off;-Wno-null-dereference" SKIP_PRECOMPILE_HEADERS ON)
 
 # ---- base and num ----
-tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/memory.c base/status.c base/option.c base/text.c base/layout.c base/family.c)
+tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/memory.c base/status.c base/option.c base/text.c base/shares.c base/layout.c base/family.c)
 tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c
   kernels/gemm/packed/packed.c kernels/machine/placement.c kernels/machine/topology.c kernels/machine/quota.c
   kernels/conv/im2col.c kernels/conv/conv.c kernels/conv/direct.c kernels/vector/exp_negative.c kernels/linalg/symmetric.c kernels/linalg/solver.c IN double)
@@ -321,6 +321,7 @@ tally_program_test(transformer TIER quick)
 tally_program_test(pictures TIER quick)
 tally_program_test(recompute TIER quick IN sanitize:all)
 tally_program_test(zero TIER quick IN sanitize:all nompi)
+tally_program_test(balance TIER ci IN sanitize nompi)
 tally_program_test(pipeline TIER quick IN sanitize:all nompi)
 tally_program_test(kept TIER quick IN sanitize nompi)
 tally_program_test(accounting TIER quick IN sanitize:all nompi SECONDS 10)

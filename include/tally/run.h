@@ -85,9 +85,12 @@ typedef struct tally_config {
     char *holdout;   /* the option validate as text: a count, a fraction or "auto" */
     char *class_weights; /* of the training loss; NULL: none */
     uint64_t
-        global_batch; /* samples of all ranks in a step; 0: it follows from batch */
-    int recipe;       /* defaults: 0 fixed, 1 auto, 2 derived */
-    int batch_norm;   /* its statistics: 0 of all ranks, 1 of each, 2 auto */
+        global_batch;   /* samples of all ranks in a step; 0: it follows from batch */
+    int recipe;         /* defaults: 0 fixed, 1 auto, 2 derived */
+    int batch_norm;     /* its statistics: 0 of all ranks, 1 of each, 2 auto */
+    bool balance;       /* work is divided by measured speed */
+    char *batch_shares; /* of each replica, or a run folder; "none" */
+    char *pipeline_shares; /* of each stage; "none" */
 } tally_config;
 
 extern TALLY_API const tally_about tally_config_about;

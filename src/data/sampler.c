@@ -24,6 +24,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/shards.h"
+#include "data/source.h"
 #include "kernels/random/random.h"
 
 #include <assert.h>
@@ -205,20 +206,35 @@ static size_t take_own_rows(const tally_sampler *p, tally_shards_turn t, uint64_
     return mine.count;
 }
 
-size_t tally_sampler_train(const tally_sampler *p, uint64_t step, int rank,
-                           uint64_t *rows)
+static size_t take_rows(const tally_sampler *p, draw d, uint64_t *rows)
 {
-    if (p->shards && p->shards->turn) return take_own_rows(p, *p->shards->turn, rows);
-    if (p->shards)
-        return take_own_rows(p, (tally_shards_turn){(size_t)rank, step}, rows);
     tally_purpose purpose = p->anew ? TALLY_FOR_DRAWS : TALLY_FOR_ORDER;
-    draw d = draw_of(p, step, rank);
 
     for (size_t i = 0; i < d.count; i++)
         rows[i] =
             row_of(p, d.from + tally_random_permute(p->seed, purpose, d.permutation,
                                                     d.rows, d.first + i));
     return d.count;
+}
+
+size_t tally_sampler_train(const tally_sampler *p, uint64_t step, int rank,
+                           uint64_t *rows)
+{
+    if (p->shards && p->shards->turn) return take_own_rows(p, *p->shards->turn, rows);
+    if (p->shards)
+        return take_own_rows(p, (tally_shards_turn){(size_t)rank, step}, rows);
+    return take_rows(p, draw_of(p, step, rank), rows);
+}
+
+void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positions,
+                        uint64_t *rows)
+{
+    draw d = draw_all(p, step, p->joined ? p->joined : 1);
+
+    assert(!p->shards && !p->owned && positions.first + positions.count <= d.count);
+    d.first += positions.first;
+    d.count = positions.count;
+    take_rows(p, d, rows);
 }
 
 static uint64_t split_count(const tally_sampler *p, tally_split split)

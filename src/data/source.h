@@ -36,4 +36,9 @@ tally_status tally_source_open_lending(tally_source *s, const char *spec,
  * TALLY_OPTION where it has opened other data. */
 tally_status tally_source_borrow(tally_source *s, const char *spec, const char *loan);
 
+/* rows <- the samples at some positions of a step's global batch.  The ranks must not own
+ * their samples. */
+void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positions,
+                        uint64_t *rows);
+
 #endif

@@ -80,6 +80,18 @@ tally_status tally_footprint_check_plan(const tally_run *run)
     return TALLY_OK;
 }
 
+bool tally_footprint_exceeds(const tally_run *run, const tally_config *options)
+{
+    tally_run copy = *run;
+
+    copy.options = options;
+    copy.observer = (tally_observer){0};
+    const tally_status status = tally_footprint_check_plan(&copy);
+
+    tally_error_clear();
+    return status == TALLY_MEMORY;
+}
+
 tally_status tally_footprint_check(const tally_run *run)
 {
     const tally_about *rule = tally_spec_member(&tally_rule_family, run->options->rule);

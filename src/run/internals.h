@@ -10,6 +10,7 @@
 
 #include "model/loss/class_weights.h"
 #include "run/auto/choice.h"
+#include "run/balance/balance.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
 #include "run/recipe/notes.h"
@@ -31,6 +32,7 @@ typedef struct run_internals {
     run_usage usage;
     auto_choice choice;
     recipe_notes recipe;
+    run_balance balance;
     step_hook *hooks; /* the first of the list */
     step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */
@@ -57,6 +59,14 @@ static inline int run_replica_of(const tally_run *run)
 {
     return run->options->pipeline > 1 ? run->comm->rank % run->workers
                                       : run->comm->rank;
+}
+
+/* The most samples that this rank passes through the model at once. */
+static inline size_t run_micro_batch(const tally_run *run)
+{
+    const uint64_t enlarged = run_internals_of(run)->balance.micro_batch;
+
+    return enlarged ? enlarged : run->options->batch;
 }
 
 /* The name of an objective whose gradients the program computes between steps.  Its run

@@ -1,7 +1,7 @@
 /* run.c — opens and closes a run; the parts are in run/setup.
  *
  *     each rank alone    options, trainer, data, objective, optimization
- *     (all together)     after the data: the choice of --strategy auto
+ *     (all together)     after the data: the stages of --balance, the choice of --strategy auto
  *     one agreement      any failure so far becomes that of all ranks
  *     all together       identity check, watchdog, links, communication, run folder */
 
@@ -168,10 +168,16 @@ static void close_trial(tally_run *trial)
 
 static const trial_ops trials = {open_trial, close_trial};
 
+/* earlier: how the setup of this rank has ended so far. */
+static tally_status decide_distribution(tally_run *run, tally_status earlier)
+{
+    return auto_choose(run, run_balance_stages(run, earlier), &trials);
+}
+
 static tally_status open_alone(tally_run *run)
 {
     tally_saved_schema earlier = {0};
-    tally_status status = auto_choose(run, open_data(run, &earlier), &trials);
+    tally_status status = decide_distribution(run, open_data(run, &earlier));
 
     if (!status) status = open_after_data(run, &earlier);
     free(earlier.schema);
@@ -216,6 +222,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(open_monitors(run));
     TALLY_TRY(tally_network_measure(run->comm));
     TALLY_TRY(run_open_communication(run));
+    TALLY_TRY(run_open_shares(run));
     tally_unused_warn(run);
     recipe_warn(run);
     run_note_batch_norm_latency(run);
@@ -255,7 +262,7 @@ tally_status tally_dry_run_open_rest(tally_run *run)
 {
     tally_saved_schema earlier = {0};
     tally_status status =
-        auto_choose(run, tally_saved_schema_find(&earlier, run), &trials);
+        decide_distribution(run, tally_saved_schema_find(&earlier, run));
 
     if (!status) status = open_after_data(run, &earlier);
     free(earlier.schema);
@@ -266,6 +273,7 @@ tally_status tally_dry_run_open_rest(tally_run *run)
 void tally_run_close(tally_run *run)
 {
     run_close_records(run);
+    run_close_shares(run);
     run_close_communication(run);
     run_close_trainer(run);
     tally_probes_close(run);

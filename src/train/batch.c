@@ -12,6 +12,7 @@
 
 #include "base/declaration.h"
 #include "data/sequences.h"
+#include "data/source.h"
 
 #include <math.h>
 
@@ -50,6 +51,24 @@ tally_samples trainer_batch(const tally_sampler *sampler, const tally_class_weig
     if (alone && s.count) s.weight = 1.0 / (double)s.count;
     if (weights > 0) s.weight = 1 / weights;
     return s;
+}
+
+tally_samples trainer_batch_span(const tally_sampler *sampler,
+                                 const tally_class_weights *w, uint64_t step,
+                                 tally_span positions, bool alone, uint64_t *rows)
+{
+    double weights = alone ? 0 : class_weight_sum(sampler, w, step, 0, false, rows);
+
+    tally_sampler_span(sampler, step, positions, rows);
+    if (alone && w) weights = tally_class_weights_add(w, rows, positions.count, 0);
+    if (!(weights > 0))
+        weights =
+            (double)(alone ? positions.count : tally_sampler_global(sampler, step));
+    return (tally_samples){.split = TALLY_TRAIN,
+                           .rows = rows,
+                           .count = positions.count,
+                           .weight = weights > 0 ? 1 / weights : 0,
+                           .step = step};
 }
 
 void trainer_batch_weigh_tokens(const tally_sampler *sampler,

@@ -17,6 +17,12 @@ tally_samples trainer_batch(const tally_sampler *sampler, const tally_class_weig
                             int workers, uint64_t step, int part, bool alone,
                             uint64_t *rows);
 
+/* The same for some positions of the global batch, which no partition divides.  rows has
+ * capacity for all of that batch. */
+tally_samples trainer_batch_span(const tally_sampler *sampler,
+                                 const tally_class_weights *w, uint64_t step,
+                                 tally_span positions, bool alone, uint64_t *rows);
+
 /* For a worker without peers whose gradient is added to those of the others: weighs the packed
  * examples of s, which are in `rows`, by their share of the step's counted tokens. */
 void trainer_batch_weigh_tokens(const tally_sampler *sampler,

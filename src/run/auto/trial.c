@@ -38,8 +38,9 @@ typedef struct trial {
 /* The others concern files, several replicas or the time between steps. */
 static bool is_copied(const char *name)
 {
-    return !tally_config_field_is_of(name, "out trace start ranks guard attack shards "
-                                           "probe early_stop validate zero");
+    return !tally_config_field_is_of(
+        name, "out trace start ranks guard attack shards "
+              "probe early_stop validate zero balance batch_shares");
 }
 
 /* The validation set is given as a count, because a fraction would reorder the data. */

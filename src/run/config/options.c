@@ -79,6 +79,14 @@ static const tally_option options[] = {
     TALLY_OPTION(TEXT, tally_config, pipeline_compression, "fp32", NULL,
                  "compression of the activations and gradients between stages, as in "
                  "bf16"),
+    TALLY_OPTION(
+        FLAG, tally_config, balance, "false", NULL,
+        "load balancing: divide the global batch and the pipeline stages by measured speed"),
+    TALLY_OPTION(
+        TEXT, tally_config, batch_shares, "none", NULL,
+        "each rank's part of the global batch, as in 1x1x2x4, or a run folder whose shares are repeated"),
+    TALLY_OPTION(TEXT, tally_config, pipeline_shares, "none", NULL,
+                 "each stage's part of the model's work, as in 1x3"),
     TALLY_OPTION(TEXT, tally_config, shards, "dealt", NULL,
                  "partition of the training data over the ranks"),
     TALLY_OPTION(TEXT, tally_config, attack, "none", NULL,

@@ -105,8 +105,11 @@ static void of_mix(parts *p, const void *member)
 
     add(p, mix->apart, "provides local_steps\nrejects batch_schedule");
     add(p, mix->rounds != NULL, "reads outer");
+    add(p, mix->owners != NULL,
+        "rejects balance batch_shares: each client trains on batches of its own");
     add(p, mix->apart && !mix->rounds,
         "reads codec\n"
+        "rejects balance batch_shares: neighbors are not weighted by their samples\n"
         "rejects exchange corrupt_messages: ranks send "
         "weights to their neighbors and use no exchange\n"
         "rejects aggregate: ranks send weights to their neighbors and use no exchange (the robust method is --mix gossip:method=clipped)\n"
@@ -259,6 +262,7 @@ static void of_clip(parts *p, const void *member)
     bool splits = tally_clip_steps_of(&(tally_clip){.ops = member}) != NULL;
 
     add(p, global, "provides global_clipping");
+    add(p, !global, "provides local_clipping");
     add(p, global && !splits, "rejects zero: it needs the whole gradient on one rank");
     add(p, !splits, "rejects pipeline: it needs the whole gradient on one rank");
 }
@@ -273,6 +277,13 @@ typedef struct option_terms {
 } option_terms;
 
 /* clang-format off */
+#define UNEQUAL_BATCHES \
+    "rejects task own_objective: only supervised training of --model has unequal batches\n" \
+    "rejects shards: the samples of fast ranks would count more than the others\n" \
+    "rejects aggregate: robust aggregation compares gradients of equal batches\n" \
+    "rejects estimator: the estimator assumes equal batches\n" \
+    "if !local_steps rejects local_clipping: one bound does not suit unequal batches\n"
+
 static const option_terms terms[] = {
     {"trainer",        TALLY_ALWAYS_READ,  of_trainer},
     {"task",           TALLY_UNREAD_FAILS},
@@ -295,6 +306,10 @@ static const option_terms terms[] = {
      "rejects guard: no other rank has the weights of a lost stage, which only a checkpoint restores"},
     {"pipeline_compression", TALLY_ALWAYS_READ, NULL,
      "if !pipeline rejects pipeline_compression: it compresses what the stages of a pipeline send each other, and needs --pipeline"},
+    {"balance",        TALLY_UNREAD_FAILS, NULL, UNEQUAL_BATCHES
+     "rejects ranks guard: virtual ranks have no speed of their own"},
+    {"batch_shares",   TALLY_UNREAD_FAILS, NULL, UNEQUAL_BATCHES},
+    {"pipeline_shares", TALLY_UNREAD_FAILS},
     {"shards",         TALLY_UNREAD_FAILS, NULL, "rejects batch_schedule"},
     {"attack",         TALLY_UNREAD_FAILS, of_attack},
     {"estimator",      TALLY_UNREAD_FAILS, of_estimator},

@@ -201,6 +201,26 @@ tally_status tally_metrics_find(tally_metrics *metrics, const char *name, double
     return TALLY_OK;
 }
 
+tally_status tally_metrics_visit(const char *path, const char *prefix,
+                                 tally_status (*visit)(void *context, uint64_t step,
+                                                       tally_reading line),
+                                 void *context)
+{
+    const size_t length = strlen(prefix);
+    SCOPED_READER r = {0};
+
+    TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
+    while (next_line(&r)) {
+        if (!r.name || strncmp(r.name, prefix, length) != 0) continue;
+        const json_t *number = json_object_get(r.json, "value");
+        const double value =
+            json_is_number(number) ? json_number_value(number) : (double)NAN;
+
+        TALLY_TRY(visit(context, r.step, (tally_reading){r.name + length, value}));
+    }
+    return TALLY_OK;
+}
+
 static bool is_among(const reader *r, const tally_reading *readings, size_t count)
 {
     for (size_t i = 0; i < count; i++)

@@ -48,6 +48,13 @@ typedef struct tally_reading {
     double value;
 } tally_reading;
 
+/* Calls `visit` for each line of a file whose name begins with `prefix`, with the rest of the
+ * name, until a call fails. */
+tally_status tally_metrics_visit(const char *path, const char *prefix,
+                                 tally_status (*visit)(void *context, uint64_t step,
+                                                       tally_reading line),
+                                 void *context);
+
 /* Adds lines to a file that nobody has open, behind those of the same step, in the place of
  * any that had their names. */
 tally_status tally_metrics_add(const char *path, uint64_t step,

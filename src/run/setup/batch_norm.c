@@ -110,6 +110,12 @@ static narrowest_layer find_narrowest(const tally_run *run)
     return narrowest_of(run->options->model, &run->source, count_sharing_replicas(run));
 }
 
+bool run_has_batch_norm(const tally_run *run)
+{
+    return trains_model_on_batches(run) &&
+           narrowest_of(run->options->model, &run->source, 1).values > 0;
+}
+
 uint64_t run_batch_norm_min_batch(const char *model, const tally_source *source)
 {
     const uint64_t values = narrowest_of(model, source, 1).values;

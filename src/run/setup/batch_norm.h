@@ -25,6 +25,9 @@ void run_note_batch_norm_latency(const tally_run *run);
  * resumed one, or of very few values.  Local. */
 tally_status run_check_batch_norm(const tally_run *run);
 
+/* Whether a layer of the model normalizes by the statistics of a micro-batch. */
+bool run_has_batch_norm(const tally_run *run);
+
 /* The smallest micro-batch with which a model trains on one rank without a warning. */
 uint64_t run_batch_norm_min_batch(const char *model, const tally_source *source);
 

@@ -179,7 +179,7 @@ tally_status run_cache_features(tally_run *run)
     return tally_agree(run->comm,
                        tally_net_use_features(&run->net,
                                               tally_net_of(&run->net)->pretrained->head,
-                                              &f->source, (size_t)run->options->batch));
+                                              &f->source, run_micro_batch(run)));
 }
 
 void run_close_features(tally_run *run)

@@ -46,6 +46,7 @@ static tally_status open_net(tally_run *run)
     TALLY_TRY(run_choose_batch_norm(run));
     TALLY_TRY(run_check_batch_norm(run));
     TALLY_TRY(tally_footprint_check_plan(run));
+    TALLY_TRY(run_plan_shares(run));
     TALLY_TRY(run_task_open(&run_internals_of(run)->task, run));
     TALLY_TRY(run_record_base_model(run));
     tally_warn_untrained_end_of_turn(run);
@@ -124,8 +125,8 @@ static tally_status open_adversary(tally_run *run)
             o->adversary);
     run->adversary = calloc(1, sizeof *run->adversary);
     if (!run->adversary) return TALLY_FAIL(MEMORY, "no memory for an adversary");
-    TALLY_TRY(
-        tally_adversary_open(run->adversary, o->adversary, run->f->source, o->batch));
+    TALLY_TRY(tally_adversary_open(run->adversary, o->adversary, run->f->source,
+                                   run_micro_batch(run)));
     run->adversary->seed = o->seed;
     tally_adversary_attach(run->adversary, run->f);
     return TALLY_OK;

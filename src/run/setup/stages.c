@@ -3,6 +3,7 @@
 #include "run/setup/stages.h"
 
 #include "base/scalar.h"
+#include "base/shares/shares.h"
 #include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "data/sequences.h"
@@ -53,11 +54,15 @@ static size_t count_ahead(const tally_config *o, const tally_source *source)
 pipeline_schedule run_stage_schedule(const tally_config *o, const tally_source *source,
                                      int hosts)
 {
+    /* Advice on memory tries other numbers of stages. */
+    const bool has_shares = tally_shares_parse(o->pipeline_shares, NULL) == o->pipeline;
+
     return (pipeline_schedule){
         .stages = (size_t)o->pipeline,
         .micro_batches = (size_t)o->accumulate,
         .may_have_more = !o->accumulate || tally_sequences_of(source) ||
                          tally_source_is_padded(source),
+        .shares = has_shares ? o->pipeline_shares : NULL,
         .eager = hosts > 1,
         .ahead = hosts > 1 && o->pipeline > 1 ? count_ahead(o, source) : 0};
 }
@@ -66,6 +71,7 @@ net_split run_stage_split(const pipeline_schedule *schedule, size_t stage)
 {
     return (net_split){.stages = schedule->stages,
                        .stage = stage,
+                       .shares = schedule->shares,
                        .in_flight = pipeline_in_flight(schedule, stage)};
 }
 

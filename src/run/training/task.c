@@ -115,6 +115,7 @@ tally_status run_task_open(run_task *t, tally_run *run)
             "--attack %s flips classes, but the target is a number; remove --attack",
             run->attack.ops->about.name);
     terms.is_inference = run->like && !probes_frozen_model(o);
+    terms.batch = run_micro_batch(run);
     terms.sampler = &run->sampler;
     terms.workers = run->workers;
     terms.worker = o->pipeline > 1 ? run_replica_of(run)

@@ -17,6 +17,7 @@
 #include "data/sequences.h"
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
+#include "run/internals.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/usage.h"
 #include "tools/console/words.h"
@@ -406,6 +407,17 @@ static void print_score(FILE *to, const tally_run *run, tally_split split,
     fputc('\n', to);
 }
 
+static void print_shares(FILE *to, const tally_run *run)
+{
+    const batch_shares *shares = run->learner ? run->learner->shares : NULL;
+
+    if (!shares) return;
+    for (size_t r = 0; r < shares->samples.workers; r++)
+        fprintf(to, "%s%llu", r ? "x" : "batch shares at the end: ",
+                (unsigned long long)shares->counts[r]);
+    fputc('\n', to);
+}
+
 void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *facts)
 {
     const tally_result *r = &run->result;
@@ -424,5 +436,6 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
         cli_words_seconds(r->step_median_seconds, step),
         cli_words_bytes(r->bytes_sent_per_step, sent), facts->peak_rss_mib);
     cli_stages_print_idle(p->to, run);
+    print_shares(p->to, run);
     fflush(p->to);
 }

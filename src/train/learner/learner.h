@@ -64,6 +64,8 @@ struct tally_learner {
     tally_comm *stage_comm;
     struct pipeline *pipeline;                       /* borrowed: of that stage */
     const struct tally_class_weights *class_weights; /* borrowed; NULL: none */
+    struct batch_shares *shares; /* borrowed; NULL: all replicas have equal batches */
+    bool can_balance;   /* on rank 0: --balance is off, and would divide the batch */
     learner_zero *zero; /* owned; NULL: the optimizer's state is not sharded */
     split_clip split_clip;
     learner_oracle oracle;

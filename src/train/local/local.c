@@ -111,6 +111,7 @@ static tally_status step(train_loop *l)
         TALLY_TRY(update(l));
     }
     TALLY_TRY(agrees ? agree_and_mix(l) : train_loop_mix(l));
+    TALLY_TRY(train_loop_balance(l));
     train_loop_end_step(l);
     return TALLY_OK;
 }

@@ -17,7 +17,7 @@
  * it arrives.  A rank is pulled by its distance from x at that time, at `ended`:
  *
  *     d_r <- start_r - w_r;  x <- x moved by the a of the round before
- *     start_r <- w_r <- w_r + pull (x - n e_r - ended_r);  send s_r d_r
+ *     start_r <- w_r <- w_r + pull (x - e_r / s_r - ended_r);  send s_r d_r
  *
  * e_r is the compressor's residual: a rank keeps what it has not sent yet.  After Wang,
  * Liang, Joshi, Overlap Local-SGD, 2020, arXiv:2002.09539.  Continuing from x - d_r
@@ -150,6 +150,7 @@ static tally_status settle_state(tally_mix *m)
     const tally_state *inner = &m->terms.learner->rule->state;
     int what = ((const outer *)m->options)->state;
     mix_rounds *r = m->inner;
+    const tally_real scale = (tally_real)mix_inverse_share(m);
 
     state_copy_restore(&r->fresh, inner); /* nothing, unless it was opened */
     for (size_t k = 0; what == AVERAGE && k < inner->count; k++) {
@@ -158,7 +159,7 @@ static tally_status settle_state(tally_mix *m)
 
         if (inner->slots[k].extent != TALLY_EACH_WEIGHT) continue;
         for (size_t i = 0; i < n; i++)
-            v[i] /= (tally_real)m->comm->size;
+            v[i] /= scale;
         TALLY_TRY(tally_sum_start(&r->sum, v, n));
         TALLY_TRY(tally_sum_wait(&r->sum));
     }
@@ -171,7 +172,7 @@ static tally_status settle_state(tally_mix *m)
 static tally_status end_late(tally_mix *m, tally_real *w)
 {
     mix_rounds *r = m->inner;
-    const tally_real ranks = (tally_real)m->comm->size, *unsent, *x;
+    const tally_real scale = (tally_real)mix_inverse_share(m), *unsent, *x;
     const tally_real pull = (tally_real)((const outer *)m->options)->pull;
     tally_real *start = m->state.at[START], *pulled = m->state.at[PULLED];
 
@@ -182,7 +183,7 @@ static tally_status end_late(tally_mix *m, tally_real *w)
         tally_real ended = start[i] - pulled[i];
 
         r->v[i] = start[i] - w[i];
-        pulled[i] = pull * (x[i] - (unsent ? ranks * unsent[i] : 0) - ended);
+        pulled[i] = pull * (x[i] - (unsent ? scale * unsent[i] : 0) - ended);
         start[i] = w[i] += pulled[i];
     }
     return send(m);

@@ -10,6 +10,7 @@
 #include "train/local/rounds.h"
 
 #include "base/declaration.h"
+#include "train/balance/batch_shares.h"
 #include "train/cost.h"
 #include "train/learner/byzantine.h"
 
@@ -95,6 +96,16 @@ tally_real *mix_rounds_unsent(const mix_rounds *r)
             s->bytes[i] == x->layout->length * sizeof(tally_real))
             return s->at[i];
     return NULL;
+}
+
+double mix_inverse_share(const tally_mix *m)
+{
+    const batch_shares *shares = m->terms.learner->shares;
+    const size_t members = m->group ? (size_t)m->group->size : 1;
+    const tally_span own = {(size_t)m->comm->rank * members, members};
+
+    if (!shares) return m->comm->size;
+    return (double)shares->samples.total / (double)batch_shares_sum(shares, own);
 }
 
 tally_status mix_rounds_send(mix_rounds *r, double share)

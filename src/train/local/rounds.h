@@ -44,6 +44,9 @@ tally_status mix_rounds_place(mix_rounds *r, const tally_real **x);
  * its share; NULL: it remembers nothing. */
 tally_real *mix_rounds_unsent(const mix_rounds *r);
 
+/* 1 / the share of this rank, or its group, in a full step: their number if all are equal. */
+double mix_inverse_share(const tally_mix *m);
+
 /* Sends share times v; the shares of all ranks add up to 1.  v must not change
  * before mix_rounds_receive.  Collective, as are the next two. */
 tally_status mix_rounds_send(mix_rounds *r, double share);

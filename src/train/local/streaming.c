@@ -134,7 +134,7 @@ static tally_status find_anchor(const tally_mix *m, anchor *y)
     mix_rounds *r = m->inner;
 
     y->unsent = o->residual > 0 ? mix_rounds_unsent(r) : NULL;
-    y->factor = (tally_real)(o->residual * m->comm->size / r->rate);
+    y->factor = (tally_real)(o->residual * mix_inverse_share(m) / r->rate);
     return mix_rounds_place(r, &y->x);
 }
 

@@ -33,9 +33,17 @@ static uint64_t merged_steps(const train_loop *l, uint64_t step, double *rate_fa
 
 tally_samples train_loop_batch(train_loop *l, uint64_t step, bool alone)
 {
+    const batch_shares *shares = l->learner->shares;
     double rate_factor;
 
     l->run->sampler.joined = merged_steps(l, step, &rate_factor);
+    if (shares) {
+        const tally_span own = batch_shares_span(
+            shares, tally_sampler_global(l->sampler, step), l->replicas->rank);
+
+        return trainer_batch_span(l->sampler, l->learner->class_weights, step, own,
+                                  alone, l->rows);
+    }
     return trainer_batch(l->sampler, l->learner->class_weights, l->run->workers, step,
                          l->replicas->rank, alone, l->rows);
 }
@@ -48,6 +56,18 @@ static double *updates_of(const tally_run *run)
                : NULL;
 }
 
+/* Each communicator counts its own waits. */
+static double blocked_seconds(const train_loop *l)
+{
+    tally_comm *const parts[] = {l->replicas, l->learner->stage_comm, l->mix->group,
+                                 l->mix->across};
+    double seconds = tally_blocked(l->comm);
+
+    for (size_t i = 0; i < sizeof parts / sizeof(tally_comm *); i++)
+        if (parts[i] && parts[i] != l->comm) seconds += tally_blocked(parts[i]);
+    return seconds;
+}
+
 void train_loop_begin_step(train_loop *l, bool agrees)
 {
     const tally_run *run = l->run;
@@ -55,6 +75,7 @@ void train_loop_begin_step(train_loop *l, bool agrees)
     double rate_factor;
 
     step_timing_begin_step(&l->timing, l->step + 1);
+    if (l->balancer.shares) l->blocked = blocked_seconds(l);
     if (agrees) step_agreement_begin(&l->agreement, l->step);
     l->agrees = agrees;
     l->verdict = (step_verdict){0};
@@ -172,6 +193,18 @@ tally_status train_loop_mix(train_loop *l)
     return TALLY_OK;
 }
 
+tally_status train_loop_balance(train_loop *l)
+{
+    if (!l->balancer.shares) return TALLY_OK;
+    const double elapsed = tally_now(l->comm) - l->timing.at_start.time;
+    const balancer_times times = {elapsed, elapsed - (blocked_seconds(l) - l->blocked)};
+
+    TALLY_TRY(comm_timer_enter(&l->timing.comm, COMM_MEET));
+    TALLY_TRY(balancer_end_step(&l->balancer, times));
+    comm_timer_leave(&l->timing.comm, NULL);
+    return TALLY_OK;
+}
+
 void train_loop_end_step(train_loop *l)
 {
     tally_run *run = l->run;
@@ -235,11 +268,15 @@ static void borrow_stage(train_loop *l, pipeline *p)
 static tally_status open_loop(train_loop *l)
 {
     const tally_run *run = l->run;
-    uint64_t count = run->sampler.batch *
+    batch_shares *shares = l->learner->shares;
+    uint64_t count = (shares ? shares->samples.total : run->sampler.batch) *
                      (trainer_batch_grows(&run->growth) ? run->steps_per_epoch : 1);
 
     TALLY_TRY(l->ops->open(l));
     TALLY_TRY(step_timing_open(&l->timing, run->options->patience));
+    l->timing.straggler.can_balance = l->learner->can_balance;
+    if (shares && shares->is_measured)
+        TALLY_TRY(balancer_open(&l->balancer, l->comm, shares, &l->memory));
     l->rows = tally_arena_allocate(&l->memory, count, sizeof *l->rows);
     TALLY_TRY(tally_arena_check(&l->memory, "a batch of %zu samples", (size_t)count));
     TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
@@ -292,6 +329,8 @@ static tally_status take_steps(train_loop *l)
         const tally_spent before = run->spent;
 
         l->step = run->step;
+        if (l->learner->shares)
+            TALLY_TRY(batch_shares_begin_step(l->learner->shares, run));
         TALLY_TRY(l->ops->step(l));
         allow_idling(l, &before);
         TALLY_TRY(run->after_step(run, &l->verdict.score, l->t.rate, l->verdict.stop));
@@ -306,6 +345,8 @@ static tally_status train(train_loop *l)
     tally_status status = take_steps(l);
 
     tally_trace_do(l->comm, "finish");
+    if (!status || (tally_error_agreed() && !l->comm->ragged))
+        TALLY_TRY(balancer_drain(&l->balancer));
     if (status == TALLY_OK || status == TALLY_STOPPED)
         step_timing_summarize(&l->timing, result);
     if (status) return status;
@@ -326,6 +367,7 @@ tally_status train_loop_run(train_loop *l, const train_loop_ops *ops, tally_run 
     tally_status status = tally_agree(l->comm, open_loop(l));
 
     if (!status) status = train(l);
+    balancer_close(&l->balancer);
     step_agreement_close(&l->agreement);
     step_timing_close(&l->timing);
     ops->close(l);

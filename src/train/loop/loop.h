@@ -13,6 +13,7 @@
 
 #include "base/allocation.h"
 #include "parallel/buckets/gradient_sync.h"
+#include "train/balance/balancer.h"
 #include "train/learner/learner.h"
 #include "train/loop/agreement.h"
 #include "train/loop/timing.h"
@@ -61,6 +62,8 @@ struct train_loop {
     step_verdict verdict;
     step_timing timing;
     step_agreement agreement;
+    balancer balancer; /* zeroed, unless the shares are measured */
+    double blocked;    /* seconds of waiting for messages before the current step */
 };
 
 /* Before the run's checkpoint is read: the state that the batch schedule needs.  Local. */
@@ -98,6 +101,9 @@ tally_status train_loop_await_reports(train_loop *l);
 
 /* Model averaging after the current step.  Collective. */
 tally_status train_loop_mix(train_loop *l);
+
+/* With --balance: counts the time of this step, and may change the batch shares.  Collective. */
+tally_status train_loop_balance(train_loop *l);
 
 void train_loop_end_step(train_loop *l);
 

@@ -26,6 +26,7 @@ typedef struct pipeline_schedule {
     bool may_have_more;   /* as with packed examples, whose lengths vary */
     bool eager;
     size_t ahead; /* micro-batches that every stage but the last may have in flight */
+    const char *shares; /* borrowed; as in net_split */
 } pipeline_schedule;
 
 /* The most micro-batches that are between their forward and backward pass in a stage. */

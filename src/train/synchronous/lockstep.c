@@ -59,12 +59,14 @@ tally_status lockstep_cost(const void *chosen, const cost_job *job, step_cost *c
 }
 
 const tally_trainer_ops tally_trainer_lockstep = {
-    .about = {.name = "lockstep",
-              .brief = "synchronous data parallelism, or local steps with --mix",
-              .paper = "",
-              .options = options,
-              .options_size = sizeof(train_speed),
-              .brings = "provides synchronous\nreads pipeline"},
+    .about =
+        {.name = "lockstep",
+                .brief = "synchronous data parallelism, or local steps with --mix",
+                .paper = "",
+                .options = options,
+                .options_size = sizeof(train_speed),
+                .brings =
+             "provides synchronous\nreads pipeline balance batch_shares pipeline_shares"},
     .traits = TALLY_EXCHANGES | TALLY_STEPS_BY_RULE | TALLY_LEARNS,
     .open = train_loop_open_state,
     .train = train,

@@ -14,6 +14,7 @@ typedef struct trainer_straggler {
     double window;    /* seconds that one lasts at least */
     double seconds;   /* of steps in this one */
     uint64_t steps;
+    bool can_balance; /* set after open: the warning names --balance */
 } trainer_straggler;
 
 /* window: seconds over which ranks are compared, at least. */

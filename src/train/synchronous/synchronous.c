@@ -23,16 +23,27 @@ typedef struct synchronous {
     learner_peers peers; /* for sums inside a gradient, as in synchronized batch norm */
 } synchronous;
 
-static tally_samples batch(train_loop *l, uint64_t step)
+/* Every rank takes as many micro-batches as this one needs, since layers with running statistics
+ * sum over the ranks in each.  Without such layers a small share takes only its own. */
+static size_t largest_batch(const train_loop *l, tally_samples s)
 {
     const tally_sampler *sampler = l->sampler;
+    const batch_shares *shares = l->learner->shares;
+
+    if (!sampler) return 1;
+    if (sampler->shards) return sampler->batch;
+    if (!shares) return tally_sampler_count(sampler, s.step, 0);
+    if (l->learner->f->kept.length == 0 && !l->learner->pipeline) return s.count;
+    return batch_shares_largest(shares, tally_sampler_global(sampler, s.step));
+}
+
+static tally_samples batch(train_loop *l, uint64_t step)
+{
     tally_samples s = train_loop_batch(l, step, false);
 
     if (l->replicas->size == 1) return s;
     s.peers = &((synchronous *)l)->peers.all;
-    s.most = !sampler          ? 1
-             : sampler->shards ? sampler->batch
-                               : tally_sampler_count(sampler, step, 0);
+    s.most = largest_batch(l, s);
     return s;
 }
 
@@ -97,6 +108,7 @@ static tally_status step(train_loop *l)
         TALLY_TRY(apply(l, (tally_span){0}, (tally_view){.values = l->learner->g}));
     TALLY_TRY(shared_weights_wait(l->learner));
     TALLY_TRY(train_loop_mix(l)); /* a program may register a mix without local steps */
+    TALLY_TRY(train_loop_balance(l));
     train_loop_end_step(l);
     return TALLY_OK;
 }

@@ -18,6 +18,7 @@
 #include "run/auto/options.h"
 #include "run/config/advice/remedy.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -160,11 +161,12 @@ static tally_status on_rank(tally_comm *c, const void *context)
 
 /* ---- words ---- */
 
-/* It predicts every exchange. */
+/* It predicts every exchange, on equal hosts. */
 static bool takes(const char *name)
 {
     if (strcmp(name, "strategy") == 0) return true;
-    return bench_takes_run(name) && strncmp(name, "exchange", 8) != 0;
+    return bench_takes_run(name) && strncmp(name, "exchange", 8) != 0 &&
+           !tally_config_field_is_of(name, "balance batch_shares pipeline_shares");
 }
 
 /* --compression sets the exchange if it names one, such as powersgd. */

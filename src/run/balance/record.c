@@ -1,0 +1,106 @@
+/* record.c — reads the batch shares of an earlier run from its metrics.
+ *
+ * A change is one line per replica, in their order.  A resumed run logs its first shares again,
+ * and these replace a change of the same step, which a kill may have left incomplete. */
+
+#include "tally/collective.h"
+
+#include "base/file.h"
+#include "base/text.h"
+#include "run/balance/balance.h"
+#include "run/metrics/metrics.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct record {
+    const char *folder;
+    const tally_items *samples;
+    uint64_t *changes; /* owned; as in batch_shares */
+    size_t count, capacity;
+} record;
+
+static size_t width_of(const record *r)
+{
+    return 1 + r->samples->workers;
+}
+
+static tally_status fail_mismatch(const record *r)
+{
+    return TALLY_FAIL(
+        OPTION,
+        "--batch-shares %s: its shares are not those of %zu replicas with a global "
+        "batch size of %llu; use the ranks and the batch size of that run",
+        r->folder, r->samples->workers, (unsigned long long)r->samples->total);
+}
+
+static tally_status add_line(void *context, uint64_t step, tally_reading line)
+{
+    record *r = context;
+    const size_t width = width_of(r), bytes = width * sizeof *r->changes;
+    uint64_t replica;
+
+    if (!tally_text_count(line.name, &replica) || replica >= r->samples->workers ||
+        !(line.value >= 1 && line.value <= (double)r->samples->total))
+        return fail_mismatch(r);
+    if (r->count == 0 || r->changes[(r->count - 1) * width] != step) {
+        TALLY_TRY(tally_array_reserve(&r->changes, &r->capacity, r->count + 1, bytes));
+        memset(r->changes + r->count++ * width, 0, bytes);
+    }
+    uint64_t *change = r->changes + (r->count - 1) * width;
+
+    change[0] = step;
+    change[1 + replica] = (uint64_t)line.value;
+    return TALLY_OK;
+}
+
+static bool divides_batch(const tally_items *samples, const uint64_t *counts)
+{
+    uint64_t sum = 0;
+
+    for (size_t k = 0; k < samples->workers; k++) {
+        if (counts[k] < samples->min) return false;
+        sum += counts[k];
+    }
+    return sum == samples->total;
+}
+
+static tally_status read_changes(record *r)
+{
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->folder));
+    if (!tally_file_exists(path))
+        return TALLY_FAIL(
+            OPTION,
+            "--batch-shares %s is neither a run folder nor a list of positive "
+            "numbers such as 1x1x2x4",
+            r->folder);
+    TALLY_TRY(tally_metrics_visit(path, BATCH_SHARE_METRIC, add_line, r));
+    if (r->count == 0)
+        return TALLY_FAIL(OPTION, "--batch-shares %s: that run has recorded no shares",
+                          r->folder);
+    for (size_t i = 0; i < r->count; i++)
+        if (!divides_batch(r->samples, r->changes + i * width_of(r) + 1))
+            return fail_mismatch(r);
+    return TALLY_OK;
+}
+
+tally_status run_read_shares(run_balance *b, const char *folder, tally_comm *c)
+{
+    record r = {.folder = folder, .samples = &b->shares.samples};
+    const tally_status status = c->rank == 0 ? read_changes(&r) : TALLY_OK;
+    const size_t bytes = width_of(&r) * sizeof *r.changes;
+    TALLY_SCOPED uint64_t *own = r.changes;
+
+    TALLY_TRY(tally_agree(c, status));
+    TALLY_TRY(tally_broadcast(c, 0, &r.count, sizeof r.count));
+    uint64_t *changes = tally_arena_allocate(&b->memory, r.count, bytes);
+
+    TALLY_TRY(tally_agree(
+        c, tally_arena_check(&b->memory, "%zu changes of shares", r.count)));
+    if (own) memcpy(changes, own, r.count * bytes);
+    b->shares.changes = changes;
+    b->shares.change_count = r.count;
+    return tally_broadcast(c, 0, changes, r.count * bytes);
+}
