@@ -5,6 +5,7 @@
  * makes the number of scalar sums depend on the data; the method states a typical one. */
 
 #include "base/scalar.h"
+#include "comm/collective/choice.h"
 #include "train/admm/admm.h"
 #include "train/cost.h"
 
@@ -18,6 +19,7 @@ typedef struct layout {
     size_t count, samples; /* layers; samples of a rank */
     int groups;
     tally_network team;
+    tally_all_reduce_cost *sum; /* of a gradient over the team */
 } layout;
 
 /* Consecutive layers of one group. */
@@ -27,10 +29,24 @@ typedef struct block {
     tally_transfer sums; /* over its team */
 } block;
 
+/* All sums take the shape that suits the longest W, so short ones may take two hops too. */
+static tally_all_reduce_cost *choose_sum(const layout *l)
+{
+    size_t longest = 0;
+
+    for (size_t i = 0; i < l->count; i++)
+        longest = tally_max(longest, l->shapes[i].in * l->shapes[i].out);
+    const butterfly_shape shape =
+        butterfly_choose(&l->team, BUTTERFLY_ANY, longest * sizeof(tally_real), 1);
+
+    return shape.levels == 1 && shape.sharding ? tally_cost_direct
+                                               : tally_cost_all_reduce;
+}
+
 static tally_transfer team_sums(const layout *l, size_t weights, size_t outputs)
 {
     const tally_transfer scalars = tally_cost_gather(&l->team, 4 * sizeof(double));
-    tally_transfer t = tally_cost_all_reduce(&l->team, weights * sizeof(tally_real), 1);
+    tally_transfer t = l->sum(&l->team, weights * sizeof(tally_real), 1);
 
     t = tally_transfer_add(t, tally_cost_gather(&l->team, outputs * sizeof(double)));
     t = tally_transfer_add(t, tally_transfer_scale(scalars, l->method->scalar_sums));
@@ -112,6 +128,7 @@ tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
     if ((size_t)l.team.ranks > job->samples)
         return TALLY_FAIL(OPTION, "trainer admm: %d ranks would share %zu samples",
                           l.team.ranks, job->samples);
+    l.sum = choose_sum(&l);
     l.samples = tally_divide_up(job->samples, (size_t)l.team.ranks);
     admm_partition(l.shapes, l.count, l.samples, l.groups);
     admm_plan_growth(&growth, l.o, l.shapes, l.count);
