@@ -6,10 +6,12 @@
 
 static exchange_cost_function *function_of(const tally_about *about)
 {
-#define EXCHANGE(name)                                                                 \
-    if (about == &tally_exchange_##name.about) return exchange_cost_##name;
-#include "parallel/exchange/list.def"
-#undef EXCHANGE
+    if (about == &tally_exchange_allreduce.about) return exchange_cost_allreduce;
+    if (about == &tally_exchange_ordered.about) return exchange_cost_ordered;
+    if (about == &tally_exchange_vote.about) return exchange_cost_vote;
+    if (about == &tally_exchange_gather.about) return exchange_cost_gather;
+    if (about == &tally_exchange_powersgd.about) return exchange_cost_powersgd;
+    if (about == &tally_exchange_none.about) return exchange_cost_none;
     return NULL;
 }
 

@@ -17,7 +17,7 @@ typedef struct exchange_cost {
     double passes; /* over the values, beyond the work of an exchange on one rank */
 } exchange_cost;
 
-/* Returns TALLY_OPTION for a bad spec, TALLY_UNSUPPORTED for a program's own exchange. */
+/* Returns TALLY_OPTION for a bad spec, TALLY_UNSUPPORTED for an exchange without a cost. */
 tally_status exchange_cost_of(const char *spec, const exchange_job *job,
                               exchange_cost *cost);
 
@@ -28,8 +28,8 @@ tally_status exchange_message_bytes(const char *codec, size_t values, double *by
 typedef tally_status exchange_cost_function(const void *chosen, const exchange_job *job,
                                             exchange_cost *cost);
 
-#define EXCHANGE(name) exchange_cost_function exchange_cost_##name;
-#include "parallel/exchange/list.def"
-#undef EXCHANGE
+exchange_cost_function exchange_cost_allreduce, exchange_cost_ordered,
+    exchange_cost_vote, exchange_cost_gather, exchange_cost_powersgd,
+    exchange_cost_none;
 
 #endif
