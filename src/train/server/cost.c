@@ -5,7 +5,10 @@
  *
  * C: computation between two pushes; R: a push and its reply; k: batches in flight; L: the time
  * for which one message of each worker occupies the busiest link.  Unless staleness is bounded,
- * workers on the servers' node run at their own pace. */
+ * workers on the servers' node run at their own pace.
+ *
+ * TCP connections share a link instead of taking turns as in the simulator, so messages delay each
+ * other before the link is saturated. */
 
 #include "train/cost.h"
 
@@ -26,17 +29,38 @@ typedef struct traffic {
     double compute;     /* seconds for them, with encoding */
     double push, reply; /* bytes between a worker and one server */
     double in_flight;   /* 0: on demand */
-    bool is_synchronous, is_bounded;
+    bool is_synchronous, is_bounded, shares_links;
 } traffic;
 
 /* ---- the time between two pushes ---- */
 
+static double batches_in_flight(const traffic *t, double round_trip, double link)
+{
+    if (t->in_flight > 0) return t->in_flight;
+    return tally_server_overlap_pays(t->compute + round_trip, fmax(t->compute, link))
+               ? 2
+               : 1;
+}
+
 static double asynchronous_period(const traffic *t, double round_trip, double link)
 {
-    const double limit = fmax(t->compute, link), serial = t->compute + round_trip;
-    const double on_demand = tally_server_overlap_pays(serial, limit) ? 2 : 1;
+    return fmax(fmax(t->compute, link),
+                (t->compute + round_trip) / batches_in_flight(t, round_trip, link));
+}
 
-    return fmax(limit, serial / (t->in_flight > 0 ? t->in_flight : on_demand));
+/* The time of a cycle through a delay and both directions of a shared link, by mean-value analysis
+ * (Reiser and Lavenberg 1980). */
+static double queueing_cycle(double delay, double service, long customers)
+{
+    double queue = 0, cycle = delay;
+
+    for (long n = 1; n <= customers; n++) {
+        const double response = service * (1 + queue);
+
+        cycle = delay + 2 * response;
+        queue = (double)n * response / cycle;
+    }
+    return cycle;
 }
 
 /* Every rank serves and works, so its link carries both pushes and replies. */
@@ -59,7 +83,15 @@ static double dedicated_period(const traffic *t, tally_link_cost link, double me
 
     if (t->is_synchronous)
         return t->compute + round_trip + fmax(messages - t->servers, 0) * each;
-    return asynchronous_period(t, round_trip, fmax(messages, t->servers) * each);
+    const double busy = fmax(messages, t->servers) * each;
+    const double period = asynchronous_period(t, round_trip, busy),
+                 k = batches_in_flight(t, round_trip, busy);
+
+    if (!t->shares_links) return period;
+    return fmax(period, queueing_cycle(t->compute + 2 * link.alpha,
+                                       (t->push + t->reply) / 2 * link.beta,
+                                       lround(k * messages)) /
+                            k);
 }
 
 static double mean_period(const traffic *t)
@@ -124,7 +156,9 @@ static tally_status read_consistency(const char *spec, traffic *t)
 tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cost)
 {
     const tally_server *o = chosen;
-    traffic t = {.net = &job->network, .in_flight = (double)o->in_flight};
+    traffic t = {.net = &job->network,
+                 .in_flight = (double)o->in_flight,
+                 .shares_links = job->pass > 0};
 
     TALLY_TRY(read_roles(o, &t));
     const size_t slice = tally_divide_up(job->sizes.weights, (size_t)t.servers);

@@ -263,7 +263,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
         {"own-links",       NULL,                      &j.own_links,  NULL,
          "each rank has its own network link, as in sim (one per node)"                                                 },
         {"bare",            NULL,                      &j.given.bare, NULL,
-         "ignore the time for encoding and decoding"                                                                    },
+         "as in sim: no time for encoding, decoding or TCP"                                                             },
         {"failures",        &j.failure_flags.failures, NULL,          "HOURS",
          "mean time between failures of a process; predicts goodput"                                                    },
         {"takeover",        &j.failure_flags.takeover, NULL,          "X",
