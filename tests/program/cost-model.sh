@@ -44,14 +44,14 @@ for name in ("dladmm", "mdlam", "altmin"):
 for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer --groups 2", "--mix streaming:every=6",
                 "--mix gossip", "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",
                 "--zero", "--aggregate geometric_median"):
-    compare(predict(f"{MLP} {options}")["as given"], f"{RUN} {options}")
+    compare(predict(f"{MLP} {options}")["custom"], f"{RUN} {options}")
 for options in ("--trainer server:servers=2", "--trainer server:servers=all --compression topk:k=0.1"):
     compare(predict(f"{MLP} {options}")["server, asynchronous"], f"{RUN} {options}")
 for options in ("--trainer server --consistency bsp", "--trainer server --consistency downpour:pull=10"):
-    compare(predict(f"{MLP} {options}")["server, as given"], f"{RUN} {options}")
+    compare(predict(f"{MLP} {options}")["server, custom"], f"{RUN} {options}")
 for ranks, keys in ((4, ""), (3, ",quantize=pq")):
     options = f"{MLP} --trainer admm:iterations=40{keys}"
-    compare(predict(options, ranks)["as given"], options, 0.1)  # a new stage sends its first values
+    compare(predict(options, ranks)["custom"], options, 0.1)  # a new stage sends its first values
 
 for options in ("", "--batch-norm sync"):
     rows = predict(f"{RESNET} {options}")

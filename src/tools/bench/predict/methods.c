@@ -67,13 +67,13 @@ static const char *name_of_given(const tally_config *o, bool has_strategy)
     if (tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
         return tally_config_is_default("consistency", o->consistency)
                    ? default_server
-                   : "server, as given";
+                   : "server, custom";
     const bool differs = has_strategy ||
                          !tally_provides(trainer, NULL, "synchronous") || o->zero ||
                          !tally_config_is_default("mix", o->mix) ||
                          !tally_config_is_default("aggregate", o->aggregate);
 
-    return differs ? "as given" : NULL;
+    return differs ? "custom" : NULL;
 }
 
 static tally_status check_given(const tally_run *given)

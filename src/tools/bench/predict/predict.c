@@ -211,6 +211,11 @@ static tally_status read_values(void *context, const tally_run *given)
     j->has_strategy = given->config && tally_config_says(given, "strategy");
     TALLY_TRY(bench_run_options(&j->call, "10", &j->options));
     TALLY_TRY(take_batch_norm(given, j->options));
+    if (given->config && tally_config_says(given, "global_batch")) {
+        if (!tally_config_says(given, "batch")) json_object_del(j->options, "batch");
+        if (!tally_config_says(given, "accumulate"))
+            json_object_del(j->options, "accumulate");
+    }
     return bench_request_read(j);
 }
 
