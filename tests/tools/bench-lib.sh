@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # $work is from program/lib.sh
 # holds EXPRESSION ARGUMENTS...: a Python expression of the JSON `r` of that benchmark, and its `rows`.
 holds() {
     "${launch[@]}" bench "${@:2}" --json >"$work/out" 2>"$work/err" || fail "bench ${*:2}: $(<"$work/err")"

@@ -24,7 +24,7 @@ report sums more-sums votes served mammoth-WWW -o many.html
 report "evil <b>" -o evil.html
 report sums "${crowd[@]}" -o crowd.html
 "$TALLY" bench train --data digits --model mlp:hidden=16 --threads 1 --comm sim:ranks=3 --rounds 1 --target 0.7 \
-    --compare 'allreduce,vote,sparseloco,vote:lr=1e-9,async:model=<b>' --html 'bench <b>.html' >out 2>err ||
+    --compare 'allreduce,vote,sparseloco,vote:lr=1e-9,async:exchange=vote,freeze=<b>' --html 'bench <b>.html' >out 2>err ||
     fail "bench train --html: $(cat err)"
 grep -q '<b>' 'bench <b>.html' && fail "the benchmark's page has unescaped text"
 
