@@ -138,7 +138,7 @@ def walk(page):
     faults = [] if reached == links else [f"Tab reaches {reached}, not {links}"]
     if page.evaluate("getComputedStyle(document.activeElement).outlineStyle") == "none":
         faults.append("nothing shows where the keyboard is")
-    page.evaluate("document.querySelector('summary').focus()")
+    page.evaluate("document.querySelector('details').open = false; document.querySelector('summary').focus()")
     page.press("Enter", 13)
     if not page.evaluate("document.querySelector('details').open"):
         faults.append("Enter opens no table")
