@@ -76,7 +76,8 @@ last = metrics("admm")
 # Rank 1 has no layer in the first iteration, which takes it no time.
 assert len(admm.of("step")) == 23 and admm.of("p", about="dense3.weight", rank=2) and not admm.of("p", rank=0)
 for r in range(3):
-    near(admm.seconds_in_steps("wait", r), last[f"wait/seconds/{r}"])
+    after_steps = last["train/seconds"] - admm.seconds("step", rank=r)  # for messages and ranks, before an evaluation
+    near(admm.seconds_in_steps("wait", r) + after_steps, last[f"wait/seconds/{r}"])
     assert admm.of("W, b", rank=r) or r == 1
 both = check.read(f"{work}/all.json")
 assert all(both.of(name, rank=r) for name in ("gradient", "wait") for r in range(3))
