@@ -37,7 +37,7 @@ static void count_sent(tally_comm *c, int to, int tag, uint64_t bytes, bool is_m
     const tally_meter *m = &c->meter[tag / TALLY_TAG(1, 0)];
     tally_link link = tally_comm_link(c, to);
 
-    comm_usage_count(c, to, tag, bytes, is_modeled);
+    comm_usage_count(c, (comm_message){to, tag, bytes, link, is_modeled});
     traffic->bytes_sent += bytes;
     traffic->messages_sent++;
     if (link == TALLY_AWAY) traffic->sent_away += bytes;
@@ -49,10 +49,11 @@ static void count_received(tally_comm *c, int from, int tag, uint64_t bytes,
                            bool is_modeled)
 {
     tally_traffic *traffic = traffic_of(c, tag);
+    const tally_link link = tally_comm_link(c, from);
 
-    comm_usage_count_received(c, from, tag, bytes, is_modeled);
+    comm_usage_count_received(c, (comm_message){from, tag, bytes, link, is_modeled});
     traffic->bytes_received += bytes;
-    if (tally_comm_link(c, from) == TALLY_AWAY) traffic->received_away += bytes;
+    if (link == TALLY_AWAY) traffic->received_away += bytes;
     traffic->messages_received++;
 }
 

@@ -53,7 +53,7 @@ tally_status comm_usage_open(tally_comm *c)
 
         if (!usage) return TALLY_FAIL(MEMORY, "no memory for the traffic counters");
         *usage =
-            (comm_usage){.activity = COMM_SETUP, .since = tally_now(c), .owner = c};
+            (comm_usage){.activity = COMM_SETUP, .since = c->ops->now(c), .owner = c};
         replace(c, usage);
     }
     c->usage->opened++;
@@ -85,7 +85,7 @@ comm_purpose comm_usage_switch(tally_comm *c, comm_purpose activity)
     const comm_purpose before = u->activity;
 
     if (activity == COMM_STATISTICS && before != COMM_GRADIENTS) return before;
-    const double now = tally_now(c);
+    const double now = c->ops->now(c);
 
     u->seconds[u->others_train ? COMM_GRADIENTS : before] += now - u->since;
     u->since = now;
@@ -112,30 +112,26 @@ static comm_purpose purpose_of(tally_channel channel, comm_purpose activity)
     return channel == TALLY_STATE ? COMM_SETUP : COMM_CONTROL;
 }
 
-static void add_message(comm_bytes *sum, const tally_comm *c, tally_note message,
-                        bool is_modeled)
+static void add_message(comm_bytes *sum, comm_purpose activity, comm_message m)
 {
-    const tally_channel channel = (tally_channel)(message.tag / TALLY_TAG(1, 0));
-    const comm_purpose purpose = purpose_of(channel, c->usage->activity);
+    const comm_purpose purpose =
+        purpose_of((tally_channel)(m.tag / TALLY_TAG(1, 0)), activity);
 
-    if (message.peer == c->rank) return;
-    sum->sent[purpose] += message.bytes;
-    if (tally_comm_link(c, message.peer) == TALLY_AWAY)
-        sum->away[purpose] += message.bytes;
-    if (is_modeled) sum->modeled += message.bytes;
+    sum->sent[purpose] += m.bytes;
+    if (m.link == TALLY_AWAY) sum->away[purpose] += m.bytes;
+    if (m.is_modeled) sum->modeled += m.bytes;
 }
 
-void comm_usage_count(tally_comm *c, int to, int tag, uint64_t bytes, bool is_modeled)
+void comm_usage_count(tally_comm *c, comm_message m)
 {
-    if (c->usage)
-        add_message(&c->usage->bytes, c, (tally_note){to, tag, bytes}, is_modeled);
+    if (c->usage && m.peer != c->rank)
+        add_message(&c->usage->bytes, c->usage->activity, m);
 }
 
-void comm_usage_count_received(tally_comm *c, int from, int tag, uint64_t bytes,
-                               bool is_modeled)
+void comm_usage_count_received(tally_comm *c, comm_message m)
 {
     comm_usage *u = c->usage;
 
-    if (u && u->owner == c && u->first_proxied > 0 && from >= u->first_proxied)
-        add_message(&u->proxied, c, (tally_note){from, tag, bytes}, is_modeled);
+    if (u && u->owner == c && u->first_proxied > 0 && m.peer >= u->first_proxied)
+        add_message(&u->proxied, u->activity, m);
 }

@@ -60,10 +60,16 @@ void comm_usage_release(tally_comm *c);
  * Statistics outside of a training step belong to the enclosing activity. */
 comm_purpose comm_usage_switch(tally_comm *c, comm_purpose activity);
 
+typedef struct comm_message {
+    int peer, tag;
+    uint64_t bytes;
+    tally_link link;
+    bool is_modeled;
+} comm_message;
+
 /* The caller holds the lock of the progress thread. */
-void comm_usage_count(tally_comm *c, int to, int tag, uint64_t bytes, bool is_modeled);
-void comm_usage_count_received(tally_comm *c, int from, int tag, uint64_t bytes,
-                               bool is_modeled);
+void comm_usage_count(tally_comm *c, comm_message m);
+void comm_usage_count_received(tally_comm *c, comm_message m);
 
 /* A copy that is up to date; zeros if nothing is counted. */
 comm_usage comm_usage_read(tally_comm *c);

@@ -9,8 +9,8 @@
 #include "run/config/config.h"
 #include "run/evaluation.h"
 #include "run/setup/stages.h"
+#include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
-#include "tools/console/usage.h"
 #include "train/server/stats.h"
 
 #include <errno.h>

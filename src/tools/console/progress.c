@@ -18,8 +18,8 @@
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
 #include "run/internals.h"
+#include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
-#include "tools/console/usage.h"
 #include "tools/console/words.h"
 
 #include <math.h>

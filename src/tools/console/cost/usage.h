@@ -1,7 +1,7 @@
 /* usage.h — a run's bytes and seconds by purpose, for people and as JSON. */
 
-#ifndef TALLY_TOOLS_CONSOLE_USAGE_H
-#define TALLY_TOOLS_CONSOLE_USAGE_H
+#ifndef TALLY_TOOLS_CONSOLE_COST_USAGE_H
+#define TALLY_TOOLS_CONSOLE_COST_USAGE_H
 
 #include "tally/run.h"
 

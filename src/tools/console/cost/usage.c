@@ -1,6 +1,6 @@
 /* usage.c — a run's bytes and seconds by purpose, for people and as JSON. */
 
-#include "tools/console/usage.h"
+#include "tools/console/cost/usage.h"
 
 #include "run/usage.h"
 #include "tools/console/words.h"
