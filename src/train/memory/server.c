@@ -21,7 +21,7 @@ typedef struct roles {
     double servers, workers;
     double ahead;     /* batches in flight of each worker, beyond the first */
     double buffers;   /* of a buffered consistency model, with their aggregate */
-    bool overlap;     /* every rank serves and works */
+    bool overlap;     /* servers are also workers */
     bool near, saves; /* ranks use a window; the run writes checkpoints */
     /* Per value, in values; 0 without a compressor. */
     double workspace, push, reply, residual;
@@ -74,13 +74,16 @@ static double server_vectors(const roles *r)
     per_worker += r->ahead * (1 + r->reply);
     if (r->consistency->need) per_worker += 1;
     if (is_coded && r->saves) per_worker += 2;
-    return 2 + tally_compensate_adapts(r->options) +
+    /* The worker on its rank cannot use the run's copy of the weights. */
+    const double own_worker = r->overlap && !r->near;
+
+    return 2 + own_worker + tally_compensate_adapts(r->options) +
            (r->workers * per_worker + r->buffers + r->workspace) / r->servers;
 }
 
 static double worker_vectors(const roles *r)
 {
-    const double own = r->near ? 0 : 1 + r->overlap;
+    const double own = r->near ? 0 : 1;
 
     const double local = r->consistency->local ? 3 : 0;
     const double per_batch = r->reply > 0 ? r->push + r->reply : 2;
@@ -116,9 +119,10 @@ static tally_status plan(const trainer_memory_job *job, const tally_server *o,
     char near[TALLY_OPTION_TEXT_MOST];
 
     r.servers = r.overlap ? job->ranks : fmax(1, strtod(o->servers, NULL));
-    r.workers = r.overlap ? job->ranks : fmax(1, job->ranks - r.servers);
     TALLY_TRY(read_consistency(config->consistency, &r));
     assert(r.consistency);
+    r.overlap |= tally_server_computes(o, r.consistency);
+    r.workers = r.overlap ? job->ranks : fmax(1, job->ranks - r.servers);
     TALLY_TRY(measure_coding(config->codec, &r));
     tally_options_get(&tally_trainer_server.about, o, "near", near);
     r.ahead = o->in_flight ? (double)o->in_flight - 1

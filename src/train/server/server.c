@@ -1,6 +1,7 @@
 /* server.c — asynchronous training through a parameter server.
  *
  *     servers=S     ranks 0 .. S-1 serve a slice of the weights each, the others work
+ *     computes      a single server works too
  *     servers=all   every rank serves a slice and works
  *
  * Workers compute gradients of batches that server 0 deals; servers move the weights as
@@ -28,6 +29,9 @@ static const tally_option options[] = {
         TEXT, tally_server, servers, "1", NULL,
         "number of dedicated server ranks, from rank 0; all: every rank serves and "
         "works"),
+    TALLY_OPTION(
+        CHOICE, tally_server, computes, "auto", "auto|true|false",
+        "whether a single server also computes gradients; auto: with the consistency models lookahead and local_sgd"),
     TALLY_OPTION(REAL, tally_server, flops, "1e11", "(0, inf)",
                  "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_OPTION(REAL, tally_server, nap, "0", "[0, 3600]",
@@ -84,6 +88,13 @@ const tally_consistency_ops *tally_consistency_of(const tally_run *run)
     return c->becomes ? c->becomes(run->consistency_options) : c;
 }
 
+bool tally_server_computes(const tally_server *o, const tally_consistency_ops *c)
+{
+    if (strcmp(o->servers, "1") != 0) return strcmp(o->servers, "all") == 0;
+    return o->computes == COMPUTES_AUTO ? c->server_computes
+                                        : o->computes == COMPUTES_YES;
+}
+
 static tally_status count_servers(tally_run *run)
 {
     const tally_server *o = run->trainer_options;
@@ -105,7 +116,8 @@ static tally_status count_servers(tally_run *run)
             "ranks, or use --trainer.servers all",
             servers, size, size == 1 ? "" : "s");
     run->holders = (int)servers;
-    run->workers = size - (int)servers;
+    if (!tally_server_computes(o, tally_consistency_of(run)))
+        run->workers = size - (int)servers;
     return TALLY_OK;
 }
 
@@ -292,6 +304,7 @@ static const char declaration[] =
     "if aggregate implies consistency=buffered\n"
     "if damp=polynomial|hinge uses power\n"
     "if damp=hinge uses after\n"
+    "if servers=1 uses computes\n"
     "if compensate=constant|adaptive uses lambda\n"
     "if compensate=adaptive uses keep\n"
     "if !shared_weights rejects shared_proposal: the optimizer needs its state on "

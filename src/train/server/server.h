@@ -16,8 +16,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum { COMPUTES_AUTO, COMPUTES_YES, COMPUTES_NO };
+
 typedef struct tally_server { /* options of the trainer */
     char *servers;            /* a number of ranks that only serve, or "all" */
+    int computes;             /* whether a single server is also a worker */
     double flops, nap;
     uint64_t in_flight; /* worker/overlap.c */
     int near;           /* near.c */

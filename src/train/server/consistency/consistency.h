@@ -23,6 +23,7 @@ typedef struct tally_consistency_ops {
     const tally_local_ops *local;     /* workers take several gradients a push: local.h;
                                      NULL: one */
     bool overlaps_by_default;         /* between hosts: worker/overlap.c */
+    bool server_computes;             /* by default */
     /* How many gradients of a step become one update; NULL: each is one of its own. */
     int (*need)(const tally_store *s);
     tally_status (*arrive)(tally_store *s, tally_client *p);
@@ -35,8 +36,12 @@ typedef struct tally_consistency_ops {
 
 #define CONSISTENCY(name) extern const tally_consistency_ops tally_consistency_##name;
 #include "train/server/consistency/list.def"
+#include "train/server/server.h"
 #undef CONSISTENCY
 
 const tally_consistency_ops *tally_consistency_of(const tally_run *run);
+
+/* Whether the ranks that serve are also workers. */
+bool tally_server_computes(const tally_server *o, const tally_consistency_ops *c);
 
 #endif

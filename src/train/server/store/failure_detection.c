@@ -122,6 +122,7 @@ tally_status tally_store_look_for_silence(tally_store *s)
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
 
+        if (p->rank == s->job->comm->rank) continue; /* silent while it evaluates */
         if (p->presence == WORKING && time - p->heard >= s->job->patience)
             return tally_store_give_up(s, p);
     }

@@ -13,8 +13,11 @@
 #include "train/server/store/serve.h"
 
 #include "comm/monitor/trace.h"
+#include "comm/transport/sim/sim.h"
 #include "model/buffers.h"
 #include "train/learner/learner.h"
+
+#include <math.h>
 
 static const size_t STEP = SIZE_MAX, LOSS = SIZE_MAX - 1;
 
@@ -118,14 +121,41 @@ static tally_status wait_once(tally_store *s, double deadline, bool *any)
     return *any ? tally_store_take(s, (size_t)which, &note) : TALLY_OK;
 }
 
-tally_status tally_store_poll(tally_store *s)
+tally_status tally_store_drain(tally_store *s)
 {
-    const char *before = tally_trace_do(s->job->comm, "serve");
     bool any = true;
 
     while (any && !is_full(s))
         TALLY_TRY(wait_once(s, 0, &any));
+    return tally_store_tick(s, false);
+}
+
+tally_status tally_store_poll(tally_store *s)
+{
+    const char *before = tally_trace_do(s->job->comm, "serve");
+    const tally_status status = tally_store_drain(s);
+
     tally_trace_do(s->job->comm, before);
+    return status;
+}
+
+tally_status tally_store_serve_next(tally_store *s, double *seconds)
+{
+    tally_request **list = s->wire->watched;
+    const size_t count = tally_store_watch(s, list);
+    const double deadline = tally_store_now(s) + *seconds;
+    tally_note note;
+    int which;
+
+    TALLY_TRY(tally_wait_some(s->job->comm, list, count, deadline, &which, &note));
+    const double left = fmax(0, deadline - tally_store_now(s));
+
+    s->idle += *seconds - left;
+    *seconds = which < 0 ? 0 : left;
+    if (which < 0)
+        tally_spend(s->job->comm, left * sim_speed_of(s->job->comm));
+    else
+        TALLY_TRY(tally_store_take(s, (size_t)which, &note));
     return tally_store_tick(s, false);
 }
 

@@ -28,6 +28,16 @@ tally_status tally_store_take(tally_store *s, size_t which, const tally_note *wh
 tally_status tally_store_tick(tally_store *s, bool steps);
 tally_status tally_store_poll(tally_store *s);
 
+/* The same without an entry in the trace, which the progress thread must not write. */
+tally_status tally_store_drain(tally_store *s);
+
+/* For a simulated rank that computes for *seconds: handles the first message that arrives in that
+ * time.  *seconds <- the time that remains. */
+tally_status tally_store_serve_next(tally_store *s, double *seconds);
+
+/* Whether tally_store_tick has a step to report. */
+bool tally_store_has_report(const tally_store *s);
+
 /* The learner's weights, the buffers and the optimizer's state on all servers, as they are
  * now: snapshot.c.  Collective over the servers. */
 tally_status tally_store_snapshot(tally_store *s);

@@ -58,11 +58,20 @@ void tally_store_heed_stop(tally_store *s)
     s->stopping = s->changed = true;
 }
 
+bool tally_store_has_report(const tally_store *s)
+{
+    const uint64_t done = step_reporter_done(&s->reporter);
+
+    if (tally_store_coordinates(s))
+        return done < tally_store_step(s) && done < step_reporter_total(&s->reporter);
+    return s->wire->step_due && !s->wire->ended &&
+           count_pushes(s) >= s->wire->step.pushes;
+}
+
 /* Of server 0: each step that is done, in turn. */
 static tally_status report_steps(tally_store *s)
 {
-    while (step_reporter_done(&s->reporter) < tally_store_step(s) &&
-           step_reporter_done(&s->reporter) < step_reporter_total(&s->reporter))
+    while (tally_store_has_report(s))
         TALLY_TRY(report_step(s, false));
     if (!s->stopping || tally_store_anyone_works(s) ||
         step_reporter_done(&s->reporter) >= step_reporter_total(&s->reporter))
@@ -76,8 +85,7 @@ static tally_status follow_step(tally_store *s)
 {
     step_note note = s->wire->step;
 
-    if (!s->wire->step_due) return TALLY_OK;
-    if (count_pushes(s) < note.pushes) return TALLY_OK;
+    if (!tally_store_has_report(s)) return TALLY_OK;
     s->wire->ended = note.end != 0;
     if (note.end) return TALLY_OK;
     TALLY_TRY(tally_store_expect_step(s));

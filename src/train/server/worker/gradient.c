@@ -8,7 +8,7 @@
  * With local steps (local.h) a turn is several gradients, taken at weights that the
  * worker moves itself, and what is pushed is known at its end.  A clip of scope local
  * needs all of g, and then nothing leaves before the end.  A rank that is a server too
- * serves between the layers of the backward pass. */
+ * serves meanwhile (serving.c). */
 
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
@@ -17,31 +17,7 @@
 #include "train/nap.h"
 #include "train/server/worker/worker.h"
 
-#include <math.h>
 #include <string.h>
-
-enum { NAPS = 8 };
-
-static const double serving_interval = 1e-3; /* seconds */
-
-/* Says now and then to all servers that this worker is there. */
-static tally_status beat(worker *w)
-{
-    double time = tally_now(w->job->comm);
-
-    if (time - w->beaten < w->job->patience / BEATS_PER_PATIENCE) return TALLY_OK;
-    w->beaten = time;
-    for (int s = 0; s < w->servers; s++) {
-        server *c = &w->server[s];
-        bool done;
-
-        TALLY_TRY(tally_test(w->job->comm, &c->beat_out, &done, NULL));
-        if (done)
-            TALLY_TRY(
-                tally_server_send(w->job, s, TAG_BEAT, &w->nothing, 0, &c->beat_out));
-    }
-    return TALLY_OK;
-}
 
 static tally_status code_piece(worker *w, size_t k, size_t *bytes)
 {
@@ -80,8 +56,7 @@ static tally_status send_from(worker *w, size_t first)
 {
     const char *before = tally_trace_do(w->job->comm, "push");
 
-    TALLY_TRY(w->own ? tally_store_poll(w->own) : tally_poll(w->job->comm));
-    TALLY_TRY(beat(w));
+    TALLY_TRY(tally_worker_poll(w));
     while (w->next < w->piece_count && w->pieces[w->next].first >= first)
         TALLY_TRY(send_piece(w, w->next++));
     tally_trace_do(w->job->comm, before);
@@ -94,25 +69,9 @@ static tally_status ready(void *context, tally_span s)
     worker *w = context;
     double share = (double)s.count / (double)w->job->f->layout.length;
 
-    tally_spend(w->job->comm, w->work * 2 / 3 * share);
+    TALLY_TRY(tally_worker_spend(w, w->work * 2 / 3 * share));
     tally_trace_about(w->job->comm->trace, s.first);
     return send_from(w, s.first);
-}
-
-/* Sleeps in intervals, between which it sends heartbeats and serves its slice. */
-static tally_status nap(worker *w, double seconds)
-{
-    tally_comm *c = w->job->comm;
-    const bool serves = w->own && !c->ops->spend;
-    const double end = tally_now(c) + seconds;
-
-    for (int k = 0; seconds > 0 && (serves ? tally_now(c) < end : k < NAPS); k++) {
-        trainer_nap(c,
-                    serves ? fmin(serving_interval, seconds / NAPS) : seconds / NAPS);
-        if (w->own) TALLY_TRY(tally_store_poll(w->own));
-        TALLY_TRY(beat(w));
-    }
-    return TALLY_OK;
 }
 
 /* The attack's own sleep would also stop the server on this rank. */
@@ -123,7 +82,7 @@ static tally_status straggle(worker *w)
 
     a->worked = 0;
     a->lingered += seconds;
-    return nap(w, seconds);
+    return tally_worker_nap(w, seconds);
 }
 
 /* The gradient of a ticket at `at`; announced to `ready` as it is made, unless all of
@@ -146,11 +105,16 @@ static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *
                                    w->rows, &s);
     w->work = trainer_batch_seconds(job->f, job->comm, s, o->flops);
     w->learner.declared = o->nap + w->work;
-    TALLY_TRY(nap(w, o->nap));
-    tally_spend(job->comm, late ? w->work : w->work / 3);
+    TALLY_TRY(tally_worker_nap(w, o->nap));
+    TALLY_TRY(tally_worker_spend(w, late ? w->work : w->work / 3));
     w->taken++;
-    TALLY_TRY(tally_learner_gradient(&w->learner, &w->t, at, s, g,
-                                     (tally_listener){late ? NULL : ready, w}, score));
+    tally_status status = tally_worker_begin_serving(w);
+
+    if (!status)
+        status =
+            tally_learner_gradient(&w->learner, &w->t, at, s, g,
+                                   (tally_listener){late ? NULL : ready, w}, score);
+    TALLY_TRY(tally_worker_end_serving(w, status));
     if (w->learner.g != g) /* an attack has replaced it */
         memcpy(g, w->learner.g, job->f->layout.length * sizeof *g);
     return w->straggles ? straggle(w) : TALLY_OK;
@@ -182,8 +146,7 @@ static tally_status take_turn(worker *w, tally_score *sum)
         TALLY_TRY(take_gradient(w, w->ticket + k, at, false, &score));
         TALLY_TRY(w->steps->step(l, &w->t, w->slot->g));
         if (w->steps->own) tally_learner_prox(&w->learner, &w->t, l->w, l->place);
-        TALLY_TRY(w->own ? tally_store_poll(w->own) : tally_poll(job->comm));
-        TALLY_TRY(beat(w));
+        TALLY_TRY(tally_worker_between_gradients(w));
         tally_score_add(sum, &score);
     }
     w->steps->say(l, w->slot->g);
@@ -199,6 +162,7 @@ tally_status tally_worker_compute(worker *w, tally_score *score)
 
     tally_trace_turn(c->trace, "gradient", begin);
     w->next = 0;
+    w->reporting = 0;
     w->learner.w = w->slot->w;
     begin_gradient(w, w->ticket);
     if (w->steps)
@@ -206,7 +170,8 @@ tally_status tally_worker_compute(worker *w, tally_score *score)
     else
         TALLY_TRY(take_gradient(w, w->ticket, w->slot->w, true, score));
     TALLY_TRY(send_from(w, 0));
-    w->computing += tally_now(c) - begin;
+    w->computing += tally_now(c) - begin - w->reporting;
+    w->waiting += w->reporting;
     asleep += tally_learner_delayed(&w->learner) + o->nap * (double)w->taken;
     w->starved += trainer_starved(c, begin, busy, asleep);
     return TALLY_OK;

@@ -59,7 +59,6 @@ tally_status tally_worker_begin_progress(worker *w)
     tally_comm *c = w->job->comm;
 
     if (w->in_flight == 1 || !c->progress || !c->ops->poll) return TALLY_OK;
-    w->none.peer = TALLY_ANY;
     w->progress = (tally_task){.comm = c,
                                .advance = advance,
                                .requests = &w->none,

@@ -162,6 +162,19 @@ static tally_status look_for_silence(const worker *w)
     return TALLY_OK;
 }
 
+/* A worker does not listen while its own rank evaluates, so that time is no server's silence. */
+static tally_status tick_own_server(worker *w)
+{
+    const double begin = now(w);
+
+    TALLY_TRY(tally_store_tick(w->own, true));
+    const double seconds = now(w) - begin;
+
+    for (int s = 0; s < w->servers; s++)
+        w->server[s].heard += seconds;
+    return TALLY_OK;
+}
+
 static tally_status wait_once(worker *w)
 {
     tally_comm *comm = w->job->comm;
@@ -178,7 +191,7 @@ static tally_status wait_once(worker *w)
         TALLY_TRY(tally_store_take(w->own, (size_t)which - mine, &note));
     else if (which >= 0)
         TALLY_TRY(take(w, which));
-    if (w->own) TALLY_TRY(tally_store_tick(w->own, true));
+    if (w->own) TALLY_TRY(tick_own_server(w));
     if (which >= (int)mine) tally_trace_do(comm, "wait");
     return look_for_silence(w);
 }

@@ -3,11 +3,13 @@
  *     worker.c     waits for replies, pushes, until the end
  *     gradient.c   the gradients between a reply and a push
  *     overlap.c    when it takes several batches, and how their messages advance
+ *     serving.c    heartbeats, and the server on its rank
  *     workroom.c   room for all that */
 
 #ifndef TALLY_TRAINER_SERVER_WORKER_H
 #define TALLY_TRAINER_SERVER_WORKER_H
 
+#include "base/status.h"
 #include "train/learner/learner.h"
 #include "train/server/near.h"
 #include "train/server/store/service.h"
@@ -40,6 +42,14 @@ typedef struct worker_slot {
     tally_real *buffers_replied, *buffers_pushed; /* owned */
 } worker_slot;
 
+typedef struct background_serving {
+    tally_task task; /* first: its callback gets this address */
+    tally_store *store;
+    bool is_enabled, owns_thread;
+    tally_status status; /* the first failure in the thread */
+    tally_error error;
+} background_serving;
+
 typedef struct worker {
     const server_job *job;
     tally_learner learner; /* the run's, but for its weights: they are w */
@@ -67,6 +77,9 @@ typedef struct worker {
     tally_task progress;  /* overlap.c */
     tally_request none;   /* never active */
     uint64_t *rows;       /* owned */
+    background_serving serving;
+    double
+        reporting; /* seconds of the current push in which its server reported steps */
     tally_step t;
     const tally_local_ops *steps; /* NULL: a push is one gradient */
     tally_local local;
@@ -107,5 +120,22 @@ int tally_worker_choose_in_flight(const worker *w);
 /* Between these two, its messages advance while it computes. */
 tally_status tally_worker_begin_progress(worker *w);
 void tally_worker_end_progress(worker *w);
+
+/* ---- serving.c ---- */
+
+tally_status tally_worker_open_serving(worker *w);
+void tally_worker_close_serving(worker *w);
+
+/* Serves and sends heartbeats.  The second also reports steps, which uses the objective. */
+tally_status tally_worker_poll(worker *w);
+tally_status tally_worker_between_gradients(worker *w);
+
+/* Between these two, the progress thread serves.  The second returns its failure, or `status`. */
+tally_status tally_worker_begin_serving(worker *w);
+tally_status tally_worker_end_serving(worker *w, tally_status status);
+
+/* Sleeps between two gradients; charges simulated computation within one. */
+tally_status tally_worker_nap(worker *w, double seconds);
+tally_status tally_worker_spend(worker *w, double seconds);
 
 #endif

@@ -109,6 +109,7 @@ tally_status tally_worker_open(worker *w)
 
     w->capacity = tally_server_capacity(job, 0);
     w->in_flight = 1;
+    w->none.peer = TALLY_ANY;
     w->steps = job->consistency->local;
     size_t n = (size_t)w->servers, most = job->plan_count + n;
     size_t watched = (size_t)tally_worker_watched_per_server(w) * n +
@@ -137,7 +138,7 @@ tally_status tally_worker_open(worker *w)
     const tally_attack *a = w->learner.attack;
     w->straggles = w->own && a && a->lies && a->ops->delay && !a->ops->lie;
     if (w->straggles) byzantine_defer(&w->learner);
-    return TALLY_OK;
+    return tally_worker_open_serving(w);
 }
 
 static void abandon_slot(const worker *w, worker_slot *slot)
@@ -168,6 +169,7 @@ void tally_worker_close(worker *w)
         tally_abandon(comm, &w->server[s].beat_in);
         tally_abandon(comm, &w->server[s].beat_out);
     }
+    tally_worker_close_serving(w);
     tally_coding_close(&w->coding);
     tally_arena_free(&w->arena);
 }
