@@ -87,8 +87,8 @@ static double worker_vectors(const roles *r)
 
     const double local = r->consistency->local ? 3 : 0;
     const double per_batch = r->reply > 0 ? r->push + r->reply : 2;
-    /* Local steps do not receive in place while they overlap. */
-    const double staging = local > 0 && r->ahead > 0 && !(r->reply > 0);
+    /* Local steps do not receive in place if they overlap or compress. */
+    const double staging = local > 0 && (r->ahead > 0 || r->reply > 0);
 
     return own + local + r->push + r->reply + r->residual + r->ahead * per_batch +
            staging + r->workspace / r->servers;

@@ -73,7 +73,7 @@ static tally_status read_weights(worker *w, int s)
 {
     const tally_span slice = w->server[s].slice;
     const round_trip *r = &w->slot->with[s];
-    tally_real *to = w->slot->w + slice.first;
+    tally_real *to = (w->known ? w->known : w->slot->w) + slice.first;
     size_t whole = slice.count * sizeof *to;
 
     if (!r->message || !r->pulled) return TALLY_OK;
@@ -213,6 +213,8 @@ static tally_status read_replies(worker *w)
                              w->server[s].slice.count * sizeof *slot->w);
         TALLY_TRY(read_weights(w, s));
     }
+    if (w->known && slot->with[0].pulled)
+        memcpy(slot->w, w->known, w->job->f->layout.length * sizeof *slot->w);
     if (slot->with[0].buffers_in.bytes) w->buffers = slot->buffers_replied;
     w->ticket = slot->with[0].reply.ticket;
     return TALLY_OK;

@@ -62,7 +62,9 @@ typedef struct worker {
     int *to;            /* owned: beside it, which server */
     size_t piece_count, next;
     tally_coding coding;
-    tally_real *memory;   /* owned: what pushes left out; NULL: not kept */
+    tally_real *memory; /* owned: what pushes left out; NULL: not kept */
+    tally_real *
+        known; /* owned: the weights as compressed replies left them, before local steps; NULL: slot->w */
     tally_request **list; /* owned: what it waits for, its own server's last */
     worker_slot
         *slots; /* owned: `capacity`, of which the first `in_flight` are a ring */

@@ -54,6 +54,7 @@ static tally_status open_coding(worker *w)
         slice = tally_max(slice, w->server[s].slice.count);
     TALLY_TRY(tally_coding_open(&w->coding, w->job, longest, slice));
     if (tally_coding_remembers(&w->coding)) w->memory = new_vector(w);
+    if (w->coding.coded && w->steps) w->known = new_vector(w);
     return TALLY_OK;
 }
 
