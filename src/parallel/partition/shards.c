@@ -223,6 +223,18 @@ tally_status tally_shards_open(const char *spec, uint64_t owners, tally_comm *c,
     return status;
 }
 
+tally_status tally_shards_open_for_workers(const char *spec, tally_comm *c,
+                                           const tally_source *s, tally_sampler *p)
+{
+    TALLY_TRY(tally_shards_open(spec, (uint64_t)p->size, c, s, p));
+    if (!p->shards) return TALLY_OK;
+    tally_shards *shards = p->shards->room;
+
+    free(shards->turn);
+    shards->turn = NULL;
+    return TALLY_OK;
+}
+
 void tally_shards_close(const tally_shards *shards)
 {
     if (!shards) return;

@@ -51,4 +51,9 @@ void shards_sample_dirichlet(uint64_t seed, uint64_t which, double alpha, size_t
 /* Returns the index whose interval contains `at`, when the shares tile [0, 1). */
 size_t shards_find(const double *share, size_t n, double at);
 
+/* tally_shards_open for the p->size workers of a parameter server, which need not be all ranks of c.
+ * The sampler then gives any rank the samples of the worker that it names. */
+tally_status tally_shards_open_for_workers(const char *spec, tally_comm *c,
+                                           const tally_source *s, tally_sampler *p);
+
 #endif

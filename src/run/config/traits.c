@@ -84,7 +84,7 @@ static void of_consistency(parts *p, const void *member)
         "rejects false_gradients: the workers take local steps; use --consistency async");
     add(p, c->trainer != NULL,
         "rejects trainer.servers trainer.computes trainer.damp trainer.compensate trainer.record "
-        "trainer.replay: there are no servers");
+        "trainer.replay shards: there are no servers");
     if (c->trainer) add(p, true, c->trainer->about.brings);
 }
 

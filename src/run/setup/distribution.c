@@ -49,6 +49,9 @@ static tally_status open_shards(tally_run *run)
     uint64_t owners;
 
     TALLY_TRY(tally_mix_owners(run->options->mix, &owners));
+    if (tally_trainer_has(run->trainer, TALLY_HAS_CONSISTENCY))
+        return tally_shards_open_for_workers(run->options->shards, run->comm,
+                                             run->f->source, &run->sampler);
     return tally_shards_open(run->options->shards, owners,
                              run_replicas_of(run, run->comm), run->f->source,
                              &run->sampler);
@@ -165,7 +168,9 @@ tally_status run_open_communication(tally_run *run)
     tally_status status = TALLY_OK;
 
     TALLY_TRY(run_connect_stage(run));
-    if (tally_trainer_has(run->trainer, TALLY_LEARNS)) TALLY_TRY(open_shards(run));
+    if (tally_trainer_has(run->trainer, TALLY_LEARNS) ||
+        tally_trainer_has(run->trainer, TALLY_HAS_CONSISTENCY))
+        TALLY_TRY(open_shards(run));
     if (!tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
         status = open_exchange(run);
     if (!status && run->options->zero) status = shard_optimizer(run);

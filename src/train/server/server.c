@@ -170,6 +170,7 @@ static server_job job_of(tally_run *run)
                         .aggregate = o->aggregate,
                         .seed = o->seed,
                         .steps = run->steps,
+                        .first_step = run->step,
                         .after_push = run->breathe && !run->crew ? call_breathe : NULL,
                         .context = run,
                         .checkpoint_every = o->out || run->resume ? every : 0,
@@ -298,7 +299,7 @@ static tally_status train(tally_run *run)
 }
 
 static const char declaration[] =
-    "reads prox\n"
+    "reads prox shards\n"
     "provides byzantine_workers\n"
     "if !in_flight=0|1 needs overlapped_pushes: its workers need the reply to a push before their next gradient; use --trainer.in_flight 1\n"
     "if aggregate implies consistency=buffered\n"

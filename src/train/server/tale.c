@@ -11,6 +11,7 @@
 #include "train/server/store/service.h"
 #include "train/synchronous/straggler.h"
 
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -148,6 +149,21 @@ static void warn_of_few_updates(const tally_store *s, uint64_t steps)
     o->warned(o->context, message);
 }
 
+static void warn_of_uneven_partition(const tally_store *s)
+{
+    double min = (double)INFINITY, max = 0;
+
+    if (!s->job->sampler || !s->job->sampler->shards) return;
+    for (int m = 0; m < s->count; m++) {
+        min = fmin(min, s->tale->worker[m].speed);
+        max = fmax(max, s->tale->worker[m].speed);
+    }
+    if (max > 2 * min && !s->consistency->may_start)
+        tally_store_warn(
+            s,
+            "one worker trained on more than twice the samples of another, so the model favors its part of the data; --consistency ssp keeps the workers level");
+}
+
 tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
                                        const tally_observer *o)
 {
@@ -212,6 +228,7 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
     tally_server_stats_set_updates(s->tale, tally_store_updates(s));
     if (s->index > 0) return TALLY_OK;
     warn_of_few_updates(s, (uint64_t)steps);
+    warn_of_uneven_partition(s);
     tell_of_overlap(s);
     return tally_server_stats_report(s->tale, job->codec, job->observer);
 }

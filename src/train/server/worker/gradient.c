@@ -85,24 +85,38 @@ static tally_status straggle(worker *w)
     return tally_worker_nap(w, seconds);
 }
 
+/* Gathered gradients add up to the mean of their step.  Otherwise a worker with a partition goes
+ * through its own samples at its own pace, whichever tickets it gets. */
+static tally_samples select_batch(worker *w, uint64_t ticket)
+{
+    const server_job *job = w->job;
+    const bool gathers = job->consistency->need != NULL;
+    uint64_t step = ticket / (uint64_t)job->workers;
+    int part = (int)(ticket % (uint64_t)job->workers);
+
+    if (job->sampler && job->sampler->shards && !gathers) {
+        step = job->first_step + w->taken;
+        part = job->comm->rank - (job->comm->size - job->workers);
+    }
+    tally_samples s = trainer_batch(job->sampler, w->learner.class_weights,
+                                    job->workers, step, part, !gathers, w->rows);
+
+    if (gathers)
+        trainer_batch_weigh_tokens(job->sampler, job->f->source, part, w->rows, &s);
+    return s;
+}
+
 /* The gradient of a ticket at `at`; announced to `ready` as it is made, unless all of
- * it must be known first.  Gathered gradients add up to the mean of their step. */
+ * it must be known first. */
 static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *at,
                                   bool announce, tally_score *score)
 {
     const server_job *job = w->job;
     const tally_server *o = job->options;
     tally_real *g = w->slot->g;
-    uint64_t parts = (uint64_t)job->workers;
-    bool gathers = job->consistency->need != NULL;
     bool late = !announce || tally_learner_waits(&w->learner);
-    tally_samples s =
-        trainer_batch(job->sampler, w->learner.class_weights, job->workers,
-                      ticket / parts, (int)(ticket % parts), !gathers, w->rows);
+    const tally_samples s = select_batch(w, ticket);
 
-    if (gathers)
-        trainer_batch_weigh_tokens(job->sampler, job->f->source, (int)(ticket % parts),
-                                   w->rows, &s);
     w->work = trainer_batch_seconds(job->f, job->comm, s, o->flops);
     w->learner.declared = o->nap + w->work;
     TALLY_TRY(tally_worker_nap(w, o->nap));
