@@ -10,6 +10,7 @@
 #define TALLY_TRAIN_SERVER_PROTOCOL_H
 
 #include "train/server/job.h"
+#include "train/server/tickets.h"
 
 enum { /* numbers of the channels exchange and control */
        TAG_PIECE,
@@ -74,19 +75,31 @@ typedef struct tally_push {
     uint64_t ticket;    /* the rows */
     uint64_t version;   /* of the weights that the gradient was taken at */
     uint32_t in_flight; /* batches that the worker wants to hold from here on */
+    uint32_t batches;   /* tickets from `ticket` on */
     tally_score score;
     double computing, starved, waiting; /* seconds so far */
 } tally_push;
 
 typedef struct tally_reply {
     uint64_t version, ticket;
-    uint32_t end;   /* no weights follow: there is nothing left to do */
-    uint32_t whole; /* the weights as they are, whatever the codec; then, perhaps, what
+    uint32_t batches; /* tickets from `ticket` on */
+    uint16_t end;     /* no weights follow: there is nothing left to do */
+    uint16_t whole; /* the weights as they are, whatever the codec; then, perhaps, what
                        the worker remembered */
     uint32_t remember; /* say with the next push, or now that all ends, what pushes left
                           out */
     uint32_t lost;     /* ranks that are gone */
 } tally_reply;
+
+static inline tally_turn tally_push_turn(const tally_push *push)
+{
+    return (tally_turn){push->ticket, push->batches};
+}
+
+static inline tally_turn tally_reply_turn(const tally_reply *reply)
+{
+    return (tally_turn){reply->ticket, reply->batches};
+}
 
 /* Cuts the vector into slices of nearly the same length that start on multiples of 64,
  * and where a tensor starts if one does within a twentieth of a slice. */

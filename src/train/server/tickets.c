@@ -5,19 +5,17 @@
 
 #include "train/server/tickets.h"
 
+#include "base/scalar.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 tally_status tally_tickets_open(tally_tickets *t, uint64_t first, uint64_t end,
-                                uint64_t turn, size_t room)
+                                size_t room)
 {
-    *t = (tally_tickets){.first = first,
-                         .end = end,
-                         .turn = turn,
-                         .next = first,
-                         .settled = first,
-                         .room = room};
+    *t = (tally_tickets){
+        .first = first, .end = end, .next = first, .settled = first, .room = room};
     t->done = calloc((size_t)((end - first) / 64 + 1), sizeof *t->done);
     t->again = calloc(room + 1, sizeof *t->again);
     if (!t->done || !t->again)
@@ -33,9 +31,10 @@ void tally_tickets_close(tally_tickets *t)
     *t = (tally_tickets){0};
 }
 
-bool tally_tickets_has(const tally_tickets *t, uint64_t ticket)
+bool tally_tickets_has(const tally_tickets *t, tally_turn turn)
 {
-    return ticket >= t->first && ticket < t->end;
+    return turn.first >= t->first && turn.first < t->end && turn.count > 0 &&
+           turn.count <= t->end - turn.first;
 }
 
 bool tally_tickets_settled(const tally_tickets *t, uint64_t ticket)
@@ -51,45 +50,44 @@ static void tidy(tally_tickets *t)
     size_t kept = 0;
 
     for (size_t i = 0; i < t->again_count; i++)
-        if (!tally_tickets_settled(t, t->again[i])) t->again[kept++] = t->again[i];
+        if (!tally_tickets_settled(t, t->again[i].first))
+            t->again[kept++] = t->again[i];
     t->again_count = kept;
 }
 
-bool tally_tickets_deal_again(tally_tickets *t, uint64_t *ticket)
+bool tally_tickets_deal_again(tally_tickets *t, tally_turn *turn)
 {
     tidy(t);
     if (t->again_count == 0) return false;
-    *ticket = t->again[0];
+    *turn = t->again[0];
     t->again_count--;
     memmove(t->again, t->again + 1, t->again_count * sizeof *t->again);
     return true;
 }
 
-bool tally_tickets_deal(tally_tickets *t, uint64_t *ticket)
+bool tally_tickets_deal(tally_tickets *t, uint64_t count, tally_turn *turn)
 {
-    if (tally_tickets_deal_again(t, ticket)) return true;
+    if (tally_tickets_deal_again(t, turn)) return true;
     if (t->next == t->end) return false;
-    *ticket = t->next;
-    t->next = t->end - t->next < t->turn ? t->end : t->next + t->turn;
+    *turn = (tally_turn){t->next, tally_min(count, t->end - t->next)};
+    t->next += turn->count;
     return true;
 }
 
-void tally_tickets_give_back(tally_tickets *t, uint64_t ticket)
+void tally_tickets_give_back(tally_tickets *t, tally_turn turn)
 {
     tidy(t);
-    if (tally_tickets_settled(t, ticket)) return;
+    if (tally_tickets_settled(t, turn.first)) return;
     for (size_t i = 0; i < t->again_count; i++)
-        if (t->again[i] == ticket) return;
+        if (t->again[i].first == turn.first) return;
     assert(t->again_count < t->room);
-    t->again[t->again_count++] = ticket;
+    t->again[t->again_count++] = turn;
 }
 
-bool tally_tickets_settle(tally_tickets *t, uint64_t ticket)
+bool tally_tickets_settle(tally_tickets *t, tally_turn turn)
 {
-    uint64_t left = t->end - ticket, n = left < t->turn ? left : t->turn;
-
-    if (tally_tickets_settled(t, ticket)) return false;
-    for (uint64_t i = ticket - t->first; n > 0; i++, n--)
+    if (tally_tickets_settled(t, turn.first)) return false;
+    for (uint64_t i = turn.first - t->first, n = turn.count; n > 0; i++, n--)
         t->done[i / 64] |= (uint64_t)1 << i % 64, t->settled++;
     return true;
 }

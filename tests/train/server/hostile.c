@@ -127,6 +127,7 @@ static tally_status push(tally_run *run, const tally_reply *reply, size_t bytes)
     } out = {
         .note = {.layout = tally_layout_hash(&run->f->layout),
                  .ticket = reply->ticket,
+                 .batches = reply->batches,
                  .version = reply->version,
                  .score = {.loss_sum = 1, .count = 1}}
     };

@@ -9,9 +9,9 @@ bool tally_store_deal(tally_store *s, tally_client *p)
 
     if (s->tickets.settled == s->tickets.end) return others_deal;
     if (!s->consistency->need)
-        return others_deal || tally_tickets_deal(&s->tickets, &p->ticket);
-    if (p->dealt > step) return tally_tickets_deal_again(&s->tickets, &p->ticket);
-    p->ticket = step * (uint64_t)s->count + (uint64_t)(p - s->clients);
+        return others_deal || tally_tickets_deal(&s->tickets, p->turn_length, &p->turn);
+    if (p->dealt > step) return tally_tickets_deal_again(&s->tickets, &p->turn);
+    p->turn.first = step * (uint64_t)s->count + (uint64_t)(p - s->clients);
     p->dealt = step + 1;
     return true;
 }
@@ -22,8 +22,8 @@ void tally_store_lose(tally_store *s, tally_client *p)
     p->tale->lost = true;
     s->tale->lost++;
     for (int k = 0; k < p->pending && tally_store_coordinates(s); k++)
-        tally_tickets_give_back(&s->tickets,
-                                tally_client_assignment(p, k)->reply.ticket);
+        tally_tickets_give_back(
+            &s->tickets, tally_reply_turn(&tally_client_assignment(p, k)->reply));
     if (s->consistency->need) tally_store_cover_for_lost(s);
 }
 

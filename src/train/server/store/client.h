@@ -35,8 +35,9 @@ struct tally_client {
     uint64_t clock;    /* pushes of it that were taken in; more once it came back */
     uint64_t received; /* pushes of it that were taken in */
     uint64_t taken;    /* the same, or what server 0 had when it was lost */
-    uint64_t last[IN_FLIGHT_MAX]; /* tickets of the last pushes, by their number */
-    uint64_t ticket;  /* what it was dealt last; on other servers than 0, pushed last */
+    tally_turn last[IN_FLIGHT_MAX]; /* tickets of the last pushes, by their number */
+    tally_turn turn; /* what it was dealt last; on other servers than 0, pushed last */
+    uint64_t turn_length; /* of its next turn; a consistency model may change it */
     uint64_t dealt;   /* steps of which it was dealt its own part; gathering alone */
     uint64_t version; /* of the weights it was sent last */
     uint64_t replies; /* that it was sent in this session */

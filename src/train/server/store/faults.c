@@ -8,15 +8,15 @@
 #include <stdio.h>
 
 /* A score counts labels, and a row of text has one per token. */
-static uint64_t labels_most(const tally_store *s)
+static uint64_t labels_most(const tally_store *s, uint64_t batches)
 {
     const tally_source *source = s->job->f->source;
 
-    if (!source) return s->tickets.turn;
+    if (!source) return batches;
     const tally_sequences *examples = tally_sequences_of(source);
     const size_t labels = examples ? examples->longest : source->labels;
 
-    return s->job->sampler->batch * (labels ? labels : 1) * s->tickets.turn;
+    return s->job->sampler->batch * (labels ? labels : 1) * batches;
 }
 
 static bool is_time(double seconds)
@@ -24,22 +24,19 @@ static bool is_time(double seconds)
     return isfinite(seconds) && seconds >= 0;
 }
 
-static uint64_t assigned_ticket(const tally_client *p)
-{
-    return tally_client_assignment(p, 0)->reply.ticket;
-}
-
 const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
 {
     const tally_push *push = &p->push;
+    const tally_reply *assigned = &tally_client_assignment(p, 0)->reply;
 
     if (!p->complete) return "has a part or a header of the wrong length";
     if (p->garbled) return "cannot be decoded by the compressor";
     if (push->layout != tally_layout_hash(&s->job->f->layout))
         return "is for a different model";
-    if (tally_store_coordinates(s) && push->ticket != assigned_ticket(p))
+    if (tally_store_coordinates(s) &&
+        (push->ticket != assigned->ticket || push->batches != assigned->batches))
         return "is for samples that were not assigned to it";
-    if (!tally_tickets_has(&s->tickets, push->ticket))
+    if (!tally_tickets_has(&s->tickets, tally_push_turn(push)))
         return "is for samples that do not exist";
     if (push->version > s->version) return "is for a future version of the weights";
     if (push->in_flight > (uint32_t)p->capacity)
@@ -47,7 +44,8 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
     if (!p->finite) return "has values that are not finite";
     if (!tally_store_buffers_are_finite(s, p)) return "has buffers that are not finite";
     if (!isfinite(push->score.loss_sum)) return "has a loss that is not finite";
-    if (push->score.count > labels_most(s) || push->score.correct > push->score.count)
+    if (push->score.count > labels_most(s, push->batches) ||
+        push->score.correct > push->score.count)
         return "reports more samples than were assigned to it";
     if (!is_time(push->computing) || !is_time(push->starved) || !is_time(push->waiting))
         return "reports invalid times";
@@ -57,6 +55,7 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
 tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault)
 {
     uint64_t most = REFUSALS_MOST * (uint64_t)s->count;
+    const tally_reply *assigned = &tally_client_assignment(p, 0)->reply;
     char sentence[256];
 
     snprintf(sentence, sizeof sentence, "push %llu of rank %d %s: rejected",
@@ -70,11 +69,14 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
             "%llu pushes in a row were rejected; the last, push %llu of rank %d, %s; "
             "try a lower --lr, --warmup or --clip norm:max=1",
             (unsigned long long)most, (unsigned long long)p->clock, p->rank, fault);
-    if (tally_store_coordinates(s)) p->push.ticket = assigned_ticket(p);
-    if (!tally_tickets_has(&s->tickets, p->push.ticket))
+    if (tally_store_coordinates(s)) {
+        p->push.ticket = assigned->ticket;
+        p->push.batches = assigned->batches;
+    }
+    if (!tally_tickets_has(&s->tickets, tally_push_turn(&p->push)))
         return TALLY_FAIL(NETWORK, "%s; only server 0 can recover from that", sentence);
     if (s->consistency->need) return tally_store_gather_nothing(s, p);
-    tally_tickets_settle(&s->tickets, p->push.ticket);
+    tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
     return s->consistency->rejected ? s->consistency->rejected(s, p) : TALLY_OK;
 }
 

@@ -35,8 +35,8 @@ static void cover_all_parts(tally_store *s)
         const uint64_t ticket = step * (uint64_t)s->count + (uint64_t)m;
 
         if (!s->has[m] &&
-            (p->presence == LOST || (p->dealt > step && p->ticket != ticket)))
-            tally_tickets_give_back(&s->tickets, ticket);
+            (p->presence == LOST || (p->dealt > step && p->turn.first != ticket)))
+            tally_tickets_give_back(&s->tickets, (tally_turn){ticket, 1});
     }
 }
 
@@ -49,7 +49,7 @@ void tally_store_cover_for_lost(tally_store *s)
     if (replaces_rejected(s)) cover_all_parts(s);
     for (int m = 0; m < s->count && missing > 0; m++) {
         if (s->clients[m].presence != LOST || s->has[m]) continue;
-        tally_tickets_give_back(&s->tickets, first + (uint64_t)m);
+        tally_tickets_give_back(&s->tickets, (tally_turn){first + (uint64_t)m, 1});
         missing--;
     }
 }
@@ -84,7 +84,8 @@ static tally_status finish_step(tally_store *s)
         s, add_parts(s, (tally_real)s->count / (tally_real)s->consistency->need(s))));
     tally_store_average_buffers(s);
     for (int k = 0; k < s->count; k++) {
-        tally_tickets_settle(&s->tickets, step * (uint64_t)s->count + (uint64_t)k);
+        tally_tickets_settle(&s->tickets,
+                             (tally_turn){step * (uint64_t)s->count + (uint64_t)k, 1});
         s->has[k] = false;
     }
     s->have = s->rejected = 0;

@@ -43,7 +43,7 @@ static tally_status update(tally_store *s, tally_client *p)
     p->tale->starved = p->push.starved;
     p->tale->waiting = p->push.waiting;
     p->tale->speed += (double)p->push.score.count;
-    if (!tally_store_coordinates(s)) p->ticket = p->push.ticket;
+    if (!tally_store_coordinates(s)) p->turn = tally_push_turn(&p->push);
     if (!tally_store_is_late(s, p)) return s->consistency->arrive(s, p);
     s->tale->dropped++;
     p->tale->dropped++;
@@ -52,7 +52,7 @@ static tally_status update(tally_store *s, tally_client *p)
 
 static tally_status release(tally_store *s, tally_client *p)
 {
-    p->last[(p->received - 1) % IN_FLIGHT_MAX] = p->push.ticket;
+    p->last[(p->received - 1) % IN_FLIGHT_MAX] = tally_push_turn(&p->push);
     p->oldest = (p->oldest + 1) % p->in_flight;
     return --p->pending > 0 ? tally_store_expect_push(s, p) : TALLY_OK;
 }

@@ -101,15 +101,15 @@ bool tally_recall_load(tally_store *s, tally_client *p, bool *answered)
     return true;
 }
 
-bool tally_recall_is_due(const tally_store *s, uint64_t ticket)
+bool tally_recall_is_due(const tally_store *s, tally_turn turn)
 {
     const server_job *job = s->job;
     uint64_t every = job->checkpoint_every, parts = (uint64_t)s->count;
-    uint64_t last = ticket + s->tickets.turn - 1;
+    uint64_t last = turn.first + turn.count - 1;
 
     if (!is_wanted(job) || !tally_coding_remembers(&s->coding)) return false;
     /* The turn holds, or ends in, a step after which one is due, or the last one. */
-    return (last / parts + 1) / every > ticket / parts / every ||
+    return (last / parts + 1) / every > turn.first / parts / every ||
            last / parts + 1 >= step_reporter_total(&s->reporter);
 }
 

@@ -107,10 +107,11 @@ static tally_status send_reply(tally_store *s, tally_client *p, bool end)
     tally_assignment *a = tally_client_assignment(p, p->pending);
 
     a->reply = (tally_reply){.version = p->version,
-                             .ticket = p->ticket,
+                             .ticket = p->turn.first,
+                             .batches = (uint32_t)p->turn.count,
                              .end = end,
                              .remember = end ? tally_recall_asks_at_the_end(s)
-                                             : tally_recall_is_due(s, p->ticket),
+                                             : tally_recall_is_due(s, p->turn),
                              .lost = (uint32_t)s->tale->lost};
     if (!end) TALLY_TRY(assign(s, p, a));
     TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply, sizeof a->reply,

@@ -28,9 +28,9 @@ typedef struct step_note {
 
 /* Server 0's word that a worker is lost, or back. */
 typedef struct loss_note {
-    uint64_t taken;               /* pushes of it that server 0 had */
-    uint64_t last[IN_FLIGHT_MAX]; /* as in tally_client */
-    uint64_t clock;               /* of it, at server 0 */
+    uint64_t taken;                 /* pushes of it that server 0 had */
+    tally_turn last[IN_FLIGHT_MAX]; /* as in tally_client */
+    uint64_t clock;                 /* of it, at server 0 */
     int32_t worker;
     uint32_t back;
 } loss_note;
@@ -160,7 +160,7 @@ bool tally_recall_load(tally_store *s, tally_client *p, bool *answered);
 
 /* Whether p is to say with the push of this ticket what its pushes left out; posts the
  * receive; has `bytes` of it. */
-bool tally_recall_is_due(const tally_store *s, uint64_t ticket);
+bool tally_recall_is_due(const tally_store *s, tally_turn turn);
 tally_status tally_recall_expect(tally_store *s, tally_client *p);
 void tally_recall_take(tally_store *s, tally_client *p, size_t bytes);
 

@@ -91,6 +91,7 @@ static void open_vectors(tally_store *s, tally_client *p)
 
 static void open_client(tally_store *s, int m)
 {
+    const tally_local_ops *local = s->consistency->local;
     tally_client *p = &s->clients[m];
 
     p->rank = s->job->comm->size - s->count + m;
@@ -100,7 +101,8 @@ static void open_client(tally_store *s, int m)
     p->assignments = p->newest =
         tally_arena_allocate(&s->arena, (size_t)p->capacity, sizeof *p->assignments);
     p->dealt = step_reporter_done(&s->reporter);
-    p->ticket = s->tickets.first + (uint64_t)m;
+    p->turn_length = local ? local->turn(s->job->consistency_options) : 1;
+    p->turn = (tally_turn){s->tickets.first + (uint64_t)m, p->turn_length};
     p->tale = &s->tale->worker[m];
     p->tale->rank = p->rank;
     open_vectors(s, p);
@@ -145,10 +147,8 @@ tally_status tally_store_open(tally_store *s)
     TALLY_TRY(tally_server_stats_open(s->result, s->count));
     s->tale = s->result->tale;
     s->version = step_reporter_done(&s->reporter) * (s->consistency->need ? 1 : parts);
-    const tally_local_ops *local = s->consistency->local;
-    uint64_t turn = local ? local->turn(job->consistency_options) : 1;
     TALLY_TRY(tally_tickets_open(&s->tickets, step_reporter_done(&s->reporter) * parts,
-                                 step_reporter_total(&s->reporter) * parts, turn,
+                                 step_reporter_total(&s->reporter) * parts,
                                  (size_t)(job->in_flight + 1) * (size_t)parts));
     const tally_server *o = job->options;
     TALLY_TRY(tally_arrivals_open(&s->arrivals, o->record, o->replay, s->count));

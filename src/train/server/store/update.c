@@ -62,7 +62,7 @@ void tally_store_count(tally_store *s, tally_client *p)
 
     tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
     tally_store_move_buffers(s, p);
-    tally_tickets_settle(&s->tickets, p->push.ticket);
+    tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
     uint64_t ended = tally_store_step(s) - first;
     uint64_t n = ended < 1 ? 1 : ended < SCORES_KEPT / 2 ? ended : SCORES_KEPT / 2;
     for (uint64_t k = 0; k < n; k++) {

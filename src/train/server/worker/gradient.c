@@ -147,17 +147,15 @@ static tally_status take_turn(worker *w, tally_score *sum)
 {
     const server_job *job = w->job;
     tally_local *l = &w->local;
-    uint64_t left = job->steps * (uint64_t)job->workers - w->ticket;
-    uint64_t turn = w->steps->turn(job->consistency_options);
 
     memcpy(l->start, l->w, job->f->layout.length * sizeof *l->w);
-    for (uint64_t k = 0; k < turn && k < left; k++) {
+    for (uint64_t k = 0; k < w->turn.count; k++) {
         const tally_real *at = l->w;
         tally_score score = {0};
 
-        begin_gradient(w, w->ticket + k);
+        begin_gradient(w, w->turn.first + k);
         if (w->steps->place) TALLY_TRY(w->steps->place(l, &w->t, &at));
-        TALLY_TRY(take_gradient(w, w->ticket + k, at, false, &score));
+        TALLY_TRY(take_gradient(w, w->turn.first + k, at, false, &score));
         TALLY_TRY(w->steps->step(l, &w->t, w->slot->g));
         if (w->steps->own) tally_learner_prox(&w->learner, &w->t, l->w, l->place);
         TALLY_TRY(tally_worker_between_gradients(w));
@@ -178,11 +176,11 @@ tally_status tally_worker_compute(worker *w, tally_score *score)
     w->next = 0;
     w->reporting = 0;
     w->learner.w = w->slot->w;
-    begin_gradient(w, w->ticket);
+    begin_gradient(w, w->turn.first);
     if (w->steps)
         TALLY_TRY(take_turn(w, score));
     else
-        TALLY_TRY(take_gradient(w, w->ticket, w->slot->w, true, score));
+        TALLY_TRY(take_gradient(w, w->turn.first, w->slot->w, true, score));
     TALLY_TRY(send_from(w, 0));
     w->computing += tally_now(c) - begin - w->reporting;
     w->waiting += w->reporting;

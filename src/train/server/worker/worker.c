@@ -216,7 +216,7 @@ static tally_status read_replies(worker *w)
     if (w->known && slot->with[0].pulled)
         memcpy(slot->w, w->known, w->job->f->layout.length * sizeof *slot->w);
     if (slot->with[0].buffers_in.bytes) w->buffers = slot->buffers_replied;
-    w->ticket = slot->with[0].reply.ticket;
+    w->turn = tally_reply_turn(&slot->with[0].reply);
     return TALLY_OK;
 }
 
@@ -310,7 +310,8 @@ static tally_status push(worker *w)
 
         r->push = (tally_push){.layout = tally_layout_hash(&w->job->f->layout),
                                .clock = w->clock,
-                               .ticket = w->ticket,
+                               .ticket = w->turn.first,
+                               .batches = (uint32_t)w->turn.count,
                                .version = r->reply.version,
                                .in_flight = (uint32_t)w->in_flight,
                                .score = score,

@@ -85,7 +85,8 @@ typedef struct worker {
     tally_step t;
     const tally_local_ops *steps; /* NULL: a push is one gradient */
     tally_local local;
-    uint64_t clock, ticket, taken; /* pushes so far; at hand; gradients so far */
+    tally_turn turn;       /* at hand */
+    uint64_t clock, taken; /* pushes and gradients so far */
     double work; /* declared seconds of the gradient, for simulated comms; else 0 */
     double computing, starved, waiting, beaten;
     bool straggles; /* an attack only delays it, and it has a server to keep going */
