@@ -223,7 +223,8 @@ tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c
   train/task/rl/gaussian_process.c IN double)
 tally_test(server train/server/server.c train/nap.c train/server/consistency/conformance.c train/server/consistency/async.c
   train/server/consistency/ssp.c train/server/consistency/bsp.c train/server/consistency/backup.c
-  train/server/consistency/buffered.c train/server/prox.c train/server/overlap.c
+  train/server/consistency/buffered.c train/server/consistency/lookahead.c
+  train/server/consistency/local_sgd.c train/server/prox.c train/server/overlap.c
   train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
   train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/server/hostile.c
   train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
@@ -332,6 +333,7 @@ tally_program_test(defaults TIER ci SECONDS 120)
 tally_program_test(hosted TIER ci IN nompi SECONDS 30)
 tally_program_test(bad-input TIER quick IN sanitize:all nompi SECONDS 60)
 tally_program_test(hops TIER quick)
+tally_program_test(server-unequal TIER ci SECONDS 10)
 tally_program_test(server TIER ci ALONE IN nompi SECONDS 30)
 tally_program_test(kill TIER ci IN sanitize:all SECONDS 30)
 tally_program_test(readers TIER quick IN sanitize:all)

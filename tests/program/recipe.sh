@@ -34,7 +34,12 @@ resolves 16 "batch=8 epochs=20" "${mlp[@]}"
 resolves 32 "batch=4 epochs=20" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 16 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "rule=signum.* schedule=cosine.* rate=0.006" "${mlp[@]}" --strategy vote
-resolves 5 "rule=adamw:beta1=0,.* rate=0.005" "${mlp[@]}" --strategy async
+resolves 5 "rule=adamw:beta1=0,.* rate=0.005" "${mlp[@]}" --strategy async --consistency async
+resolves 4 "consistency=lookahead.* rule=adamw:beta1=0.97,beta2=0.95.* rate=0.0071" "${mlp[@]}" --strategy async
+resolves 4 "consistency=lookahead.*" "${mlp[@]}" --strategy async --compression qsgd:norm=inf
+for other in --compression={topk,qsgd} --lr=0.1 --recipe=fixed --trainer.damp=inverse; do
+    resolves 4 "consistency=async" "${mlp[@]}" --strategy async "$other"
+done
 resolves 4 "mix=outer:every=15,.*last=average outer=nesterov.*beta=0.5.*" "${mlp[@]}" --strategy diloco
 resolves 4 "mix=outer:every=30,.* outer=nesterov.*beta=0.9,.*" "${mlp[@]}" --strategy diloco --steps 50000
 resolves 4 "mix=.*residual=1,last=flush codec=chunk_topk:k=0.05,.*" "${mlp[@]}" --strategy sparseloco --steps 45
@@ -59,7 +64,7 @@ resolves 16 "rule=momentum.* rate=0.1 batch=32 epochs=10" "${mlp[@]}" --recipe f
 resolves 1 "warmup=0 rate=0.0066" "${mlp[@]}" --schedule constant
 resolves 4 "batch=50 epochs=3" "${mlp[@]}" --batch-size 50 --epochs 3
 resolves 4 "batch=24 accumulate=1" "${mlp[@]}" --global-batch-size 96
-resolves 4 "batch=32" "${mlp[@]}" --global-batch-size 96 --strategy async
+resolves 4 "batch=32" "${mlp[@]}" --global-batch-size 96 --strategy async --trainer.computes false
 resolves 4 "batch=8 accumulate=3" "${mlp[@]}" --global-batch-size 96 --batch-size 8
 resolves 4 "batch=12 accumulate=2" "${mlp[@]}" --global-batch-size 96 --accumulate 2
 resolves 4 "batch=6 accumulate=8" "${mlp[@]}" --global-batch-size 96 --pipeline 2

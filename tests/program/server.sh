@@ -57,7 +57,8 @@ cp -r "$golden/../compat/1/runs/async" "$work/stored"
 [ "$(field staleness_max <"$work/out")" = 1 ] || fail "a stored run: $(cat "$work/out")"
 
 # What arrived under mpirun in some order is gone through again on simulated ranks.
-for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "downpour:push=2,pull=4" "ssp:bound=1 --codec qsgd" backup; do
+for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "downpour:push=2,pull=4" "ssp:bound=1 --codec qsgd" backup \
+    "lookahead --optimizer adamw --lr 0.003" "local_sgd:every=3 --codec qsgd:norm=inf"; do
     ranks 3 train $small --strategy async --consistency $how --trainer.record "$work/order" >"$work/out"
     real=$(hash <"$work/out")
     simulated=$("$TALLY" train $small --strategy async --consistency $how --comm sim:ranks=3 \

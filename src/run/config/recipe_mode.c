@@ -30,6 +30,8 @@ static bool suits_adaptive_optimizer(const tally_selection *s)
     if (tally_selection_has(s, "mix")) return tally_selection_has(s, "averaged_rounds");
     return tally_selection_has(s, "synchronous") ||
            tally_selection_has(s, "gathered_pushes") ||
+           tally_selection_has(s, "predicted_weights") ||
+           tally_selection_has(s, "asynchronous_rounds") ||
            tally_selection_has(s, "update_per_push");
 }
 
@@ -73,6 +75,15 @@ static bool model_says_sync(const settings *s)
            (model && strstr(model->value, "sync="));
 }
 
+/* Sparse or coarse messages delay a part of each gradient by more than replies can predict. */
+static bool suits_lookahead(const tally_selection *s)
+{
+    return tally_selection_option(s, "consistency")->read &&
+           tally_selection_has(s, "update_per_push") &&
+           (!tally_selection_has(s, "codec") ||
+            tally_selection_has(s, "low_distortion"));
+}
+
 recipe_mode recipe_mode_choose(const settings *s)
 {
     const tally_selection *chosen = &s->selection;
@@ -101,6 +112,8 @@ recipe_mode recipe_mode_choose(const settings *s)
     mode.keeps_model_optimizer = is_replaceable && is_standard &&
                                  tally_implied_default(model->member, "rule").at;
     if (mode.derives && is_replaceable) mode.optimizer = adamw;
+    if (mode.derives && is_standard && !is_named && suits_lookahead(chosen))
+        mode.consistency = "lookahead";
     if (mode.derives || mode.is_table) mode.schedule = "cosine";
     mode.limits_rate = !mode.optimizer && !rate->given && !rate->changed &&
                        tally_selection_has(chosen, "momentum_sgd");
@@ -110,6 +123,7 @@ recipe_mode recipe_mode_choose(const settings *s)
 const char *recipe_mode_default(const recipe_mode *mode, const char *option)
 {
     if (strcmp(option, "rule") == 0) return mode->optimizer;
+    if (strcmp(option, "consistency") == 0) return mode->consistency;
     if (strcmp(option, "batch_norm") == 0)
         return mode->chooses_batch_norm ? "auto" : NULL;
     return strcmp(option, "schedule") == 0 ? mode->schedule : NULL;

@@ -18,8 +18,9 @@ typedef struct recipe_mode {
     bool is_table;           /* it has the base recipe of a table, under any strategy */
     bool ends_rounds;        /* the strategy's mix has a last round of its own kind */
     bool chooses_batch_norm; /* the model does not say whether it is synchronized */
-    bool keeps_model_optimizer;       /* instead of the strategy's */
-    const char *optimizer, *schedule; /* replace the defaults; NULL: they stay */
+    bool keeps_model_optimizer; /* instead of the strategy's */
+    /* These replace the defaults; NULL: they stay. */
+    const char *optimizer, *schedule, *consistency;
 } recipe_mode;
 
 struct settings;

@@ -69,7 +69,7 @@ static void of_trainer(parts *p, const void *member)
 static void of_consistency(parts *p, const void *member)
 {
     const tally_consistency_ops *c = member;
-    bool averages = c->local && c->local->own;
+    bool averages = tally_is_elastic(c);
 
     if (c->becomes && p->keys) c = c->becomes(p->keys);
     add(p, c->need != NULL,

@@ -13,6 +13,7 @@
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
 #include "train/observer.h"
+#include "train/server/consistency/consistency.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -264,6 +265,34 @@ static void adapt_to_staleness(recipe_job *j)
     recipe_set(j, "rule.beta1", 0, "no momentum, since gradients are stale");
 }
 
+/* A step is several updates with smaller batches.  Adam's rate follows the square root of the batch
+ * size, and its momentum averages as many samples as before (Malladi et al., arXiv:2205.10287).
+ * Training from random weights is near the limit of stability, which staleness lowers.  A short
+ * second moment reduces the steps as soon as the gradients oscillate. */
+static void adapt_to_lookahead(recipe_job *j)
+{
+    const double batches = j->workers * fmax(recipe_get(j, "trainer.in_flight"), 1);
+    const double updates =
+        batches / (double)tally_lookahead_pushes(
+                      (uint64_t)recipe_get(j, "consistency.pushes"), (uint64_t)batches);
+
+    if (updates <= 1) return;
+    scale_rate(j, pow(updates, has(j, "pretrained_weights") ? -0.5 : -0.75),
+               "several stale updates per step");
+    recipe_set(j, "rule.beta1", 1 - 0.1 / updates,
+               "more momentum for %.2g updates per step", updates);
+    recipe_set(j, "rule.beta2", 0.95,
+               "a short second moment, since gradients are stale");
+}
+
+/* Each reply replaces a worker's weights, which outdates its moments. */
+static void shorten_moments(recipe_job *j)
+{
+    if (j->workers < 2) return;
+    recipe_set(j, "rule.beta1", 0.8, "less momentum for asynchronous rounds");
+    recipe_set(j, "rule.beta2", 0.95, "a short second moment");
+}
+
 /* Outer momentum needs many rounds to correct its overshoot, and error feedback to send what it
  * holds.  In very few rounds, a rank keeps all that it has not sent.  With a round length of their
  * own, the user or --strategy auto has decided what the link can carry. */
@@ -314,6 +343,8 @@ static void derive_rate(recipe_job *j)
     }
     if (!tunes && has(j, "sign_updates")) adapt_to_signs(j);
     if (has(j, "update_per_push")) adapt_to_staleness(j);
+    if (has(j, "predicted_weights")) adapt_to_lookahead(j);
+    if (has(j, "asynchronous_rounds")) shorten_moments(j);
 }
 
 static void derive(recipe_job *j)

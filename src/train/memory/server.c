@@ -20,7 +20,7 @@ typedef struct roles {
     const tally_consistency_ops *consistency;
     double servers, workers;
     double ahead;     /* batches in flight of each worker, beyond the first */
-    double buffers;   /* of a buffered consistency model, with their aggregate */
+    double buffers;   /* slices that the consistency model keeps */
     bool overlap;     /* servers are also workers */
     bool near, saves; /* ranks use a window; the run writes checkpoints */
     /* Per value, in values; 0 without a compressor. */
@@ -56,6 +56,7 @@ static tally_status read_consistency(const char *spec, roles *r)
     TALLY_TRY(tally_family_open(&tally_consistency_family, spec, &about, &options));
     r->consistency = (const void *)about;
     if (r->consistency->becomes) r->consistency = r->consistency->becomes(options);
+    r->buffers = r->consistency->slices;
     if (tally_options_get(about, options, "buffers", buffers)[0]) {
         const double count = strtod(buffers, NULL);
 

@@ -10,7 +10,8 @@
  * server's memory of each worker.  The first reply of a session is w itself.
  *
  *     a = 1             when Q contracts: E |x - Q(x)|^2 <= omega |x|^2, omega <= 1/2,
- *                       and for biased codecs
+ *                       for biased codecs, and under lookahead and local_sgd for
+ *                       codecs that contract in the maximum norm
  *     a = 1/(1+omega)   else: an unbiased codec then contracts by omega/(1+omega), and
  *                       v follows w; with a = 1 its noise would grow
  *                       from reply to reply
@@ -28,6 +29,7 @@
 
 #include "base/declaration.h"
 #include "parallel/codec/memory.h"
+#include "train/server/consistency/consistency.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -48,6 +50,9 @@ tally_status tally_coding_open(tally_coding *c, const server_job *job, size_t lo
     if (!c->coded) return TALLY_OK;
     TALLY_TRY(tally_codec_open(&c->up, job->codec, longest, job->seed, rank));
     TALLY_TRY(tally_codec_open(&c->down, job->codec, slice, job->seed, size + rank));
+    c->undamped =
+        job->consistency && job->consistency->reply &&
+        tally_provides(&c->down.ops->about, c->down.options, "low_distortion");
     c->room = tally_allocate(slice + 1, sizeof *c->room);
     if (!c->room) return TALLY_FAIL(MEMORY, "no memory to encode %zu values", slice);
     return TALLY_OK;
@@ -110,7 +115,7 @@ tally_status tally_coding_follow(tally_coding *c, tally_piece piece,
                                  const void *message, size_t bytes, tally_real *known)
 {
     if (piece.count == 0) return TALLY_OK;
-    const tally_real a = share_of(&c->down, piece.count);
+    const tally_real a = c->undamped ? 1 : share_of(&c->down, piece.count);
 
     TALLY_TRY(tally_codec_decode(&c->down, piece, message, bytes, c->room));
     for (size_t i = 0; i < piece.count; i++)

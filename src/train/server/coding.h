@@ -9,6 +9,7 @@
 typedef struct tally_coding {
     bool coded;           /* false: --codec fp32, numbers travel as they are */
     tally_codec up, down; /* of pushes, of replies */
+    bool undamped;        /* a = 1, whatever the bound on the distortion */
     tally_real *room;     /* owned: a slice */
 } tally_coding;
 

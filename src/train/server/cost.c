@@ -12,6 +12,7 @@
 
 #include "train/cost.h"
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "train/server/coding.h"
 #include "train/server/protocol.h"
@@ -30,6 +31,8 @@ typedef struct traffic {
     double push, reply; /* bytes between a worker and one server */
     double in_flight;   /* 0: on demand */
     bool is_synchronous, is_bounded, shares_links;
+    bool server_computes; /* a single one, among several ranks */
+    bool adapts_turns;
 } traffic;
 
 /* ---- the time between two pushes ---- */
@@ -94,19 +97,45 @@ static double dedicated_period(const traffic *t, tally_link_cost link, double me
                             k);
 }
 
-static double mean_period(const traffic *t)
+/* Without the worker on the rank of a single server. */
+static double period_of_others(const traffic *t)
 {
     if (t->servers == t->net->ranks) return colocated_period(t);
     const double node = tally_ranks_per_node(t->net);
-    const double local = fmax(node - t->servers, 0), remote = t->workers - local;
+    const double others = t->net->ranks - t->servers;
+    const double local = fmax(node - t->servers, 0), remote = others - local;
     const double sharers = t->net->own_links ? 1 : fmin(t->servers, node);
     const double near = dedicated_period(t, tally_link_at(t->net, 0), local);
     const double far =
         dedicated_period(t, tally_network_slowest(t->net), remote * sharers);
 
     if (remote < 1) return near;
-    return t->is_bounded || local < 1 ? far
-                                      : t->workers / (local / near + remote / far);
+    return t->is_bounded || local < 1 ? far : others / (local / near + remote / far);
+}
+
+/* The pushes of the worker beside a single server, for each push of another.  It waits for no link.
+ * Adapted turns give it more steps instead, until the others have one step each. */
+static double own_pushes(const traffic *t, double period)
+{
+    if (!t->server_computes) return 0;
+    if (t->is_bounded || !(t->compute > 0)) return 1;
+    return fmax(1, period / t->compute / (t->adapts_turns ? t->workers : 1));
+}
+
+/* *remote <- the pushes that leave their rank, relative to one of each worker. */
+static double mean_period(const traffic *t, double *remote)
+{
+    const double period = period_of_others(t), own = own_pushes(t, period);
+    const double others = t->workers - t->server_computes;
+
+    if (t->adapts_turns && t->server_computes) {
+        const double turns = fmax(t->workers, own * t->workers + others / t->gradients);
+
+        *remote = others / turns;
+        return period * t->workers / turns;
+    }
+    *remote = others / (others + own);
+    return period * t->workers / (others + own);
 }
 
 /* ---- the options ---- */
@@ -129,7 +158,8 @@ static tally_status read_roles(const tally_server *o, traffic *t)
     return TALLY_OK;
 }
 
-static tally_status read_consistency(const char *spec, traffic *t)
+static tally_status read_consistency(const char *spec, const tally_server *o,
+                                     traffic *t)
 {
     const tally_about *about;
     void *options;
@@ -139,6 +169,9 @@ static tally_status read_consistency(const char *spec, traffic *t)
     const tally_consistency_ops *c = (const void *)about;
 
     if (c->becomes) c = c->becomes(options);
+    t->server_computes = t->servers < t->net->ranks && tally_server_computes(o, c);
+    t->workers += t->server_computes;
+    t->adapts_turns = tally_provides(about, options, "asynchronous_rounds");
     t->is_synchronous = c->need != NULL;
     t->is_bounded = c->need || c->may_start;
     t->gradients = c->local ? (double)c->local->turn(options) : 1;
@@ -166,18 +199,20 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     t.push = (double)(slice * sizeof(tally_real));
     if (tally_coding_wanted(job->options->codec))
         TALLY_TRY(exchange_message_bytes(job->options->codec, slice, &t.push));
-    TALLY_TRY(read_consistency(job->options->consistency, &t));
+    TALLY_TRY(read_consistency(job->options->consistency, o, &t));
     const bool colocated = t.servers == t.net->ranks;
-    const double pushes =
-        t.workers / t.gradients / t.net->ranks; /* per rank and step */
-    const double messages = pushes * (t.servers - colocated);
+    double remote;
 
     cost->workers = t.workers;
     cost->work = (1 + colocated) * job->work / t.gradients;
     t.compute = t.gradients * (job->compute + cost->work);
-    cost->exchange =
-        (tally_transfer){fmax(mean_period(&t) - t.compute, 0) / t.gradients,
-                         messages * (t.push + t.reply)};
+    const double period = mean_period(&t, &remote);
+    const double pushes =
+        remote * t.workers / t.gradients / t.net->ranks; /* per rank and step */
+    const double messages = pushes * (t.servers - colocated);
+
+    cost->exchange = (tally_transfer){fmax(period - t.compute, 0) / t.gradients,
+                                      messages * (t.push + t.reply)};
     cost->control.bytes = messages * (double)(sizeof(tally_push) + sizeof(tally_reply));
     cost->statistics.bytes =
         2 * messages / t.servers * (double)(job->sizes.buffers * sizeof(tally_real));

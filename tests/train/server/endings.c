@@ -23,8 +23,9 @@ Test(endings, a_run_without_an_update_fails_and_so_does_its_resume)
             .rows = 8, .settings = settings, .bad_rank = has_server, .bad_step = 1};
 
         snprintf(settings, sizeof settings,
-                 "trainer=server consistency=%s rule=sgd batch=2 steps=1 out=%s",
-                 about->name, folder);
+                 "trainer=server%s consistency=%s rule=%s batch=2 steps=1 out=%s",
+                 has_server ? ":computes=false" : "", about->name,
+                 strcmp(about->name, "lookahead") == 0 ? "momentum" : "sgd", folder);
         expect_fail(errand_run(&e, comm), DIVERGED, "no update was applied");
         e.resume = folder;
         expect_fail(errand_run(&e, comm), DIVERGED, "no update was applied");
@@ -41,6 +42,8 @@ Test(endings, asynchronous_trainers_stop_early_with_what_they_saved)
                                           "trainer=server:servers=all",
                                           "trainer=server consistency=bsp",
                                           "trainer=server consistency=easgd",
+                                          "trainer=server:computes=true",
+                                          "trainer=server consistency=local_sgd",
                                           "trainer=hogwild"};
 
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {

@@ -223,6 +223,7 @@ static void try_strategy(const trial *t, const tally_strategy_ops *strategy)
 /* Short turns, so that workers with local steps push often in so short a run. */
 static void try_consistency(const trial *t, const tally_about *consistency)
 {
+    const bool needs_momentum = strcmp(consistency->name, "lookahead") == 0;
     const char *turns = "";
     char method[200];
 
@@ -231,8 +232,9 @@ static void try_consistency(const trial *t, const tally_about *consistency)
         if (strcmp(o->name, "push") == 0)
             turns = "consistency.push=2 consistency.pull=2";
     }
-    snprintf(method, sizeof method, "trainer=server consistency=%s %s rule=sgd rate=%g",
-             consistency->name, turns, t->recipe->sgd_rate);
+    snprintf(method, sizeof method, "trainer=server consistency=%s %s rule=%s rate=%g",
+             consistency->name, turns, needs_momentum ? "momentum" : "sgd",
+             t->recipe->sgd_rate / (needs_momentum ? 10 : 1));
     expect_learns(t, method, false, strcmp(consistency->name, "bsp") == 0);
 }
 

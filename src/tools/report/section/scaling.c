@@ -9,9 +9,11 @@
  * step takes (seed, rate, epochs, ...) may differ.  The first step takes many times as
  * long as others, so a run of a few has no speed. */
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
+#include "train/server/consistency/consistency.h"
 #include "train/trainer.h"
 
 #include <math.h>
@@ -45,6 +47,23 @@ enum { ALONE = REPORT_RUNS_MOST }; /* the series of a run that is in none */
 
 /* ---- a run's speed ---- */
 
+static double dedicated_servers(const report_run *r)
+{
+    const char *trainer = report_run_option(r, "trainer");
+    const tally_consistency_ops *consistency = (const void *)tally_spec_member(
+        &tally_consistency_family, report_run_option(r, "consistency"));
+    char servers[OPTION_WORD], computes[OPTION_WORD];
+    tally_server o = {.servers = servers};
+
+    option_value(trainer, "servers", servers);
+    option_value(trainer, "computes", computes);
+    if (strcmp(computes, "true") == 0) o.computes = COMPUTES_YES;
+    if (strcmp(computes, "false") == 0) o.computes = COMPUTES_NO;
+    return consistency && tally_server_computes(&o, consistency)
+               ? 0
+               : strtod(servers, NULL);
+}
+
 /* A step has as many batches as ranks that do not only serve; without a rule it has all
  * rows, whose number does not matter. */
 static double samples_of(const report_run *r, double ranks)
@@ -52,11 +71,9 @@ static double samples_of(const report_run *r, double ranks)
     double batch = strtod(report_run_option(r, "batch"), NULL) *
                    strtod(report_run_option(r, "accumulate"), NULL);
     const char *trainer = report_run_option(r, "trainer");
-    char servers[OPTION_WORD];
 
     if (!tally_trainer_spec_has(trainer, TALLY_STEPS_BY_RULE)) return 1;
-    option_value(trainer, "servers", servers);
-    return batch * (ranks - strtod(servers, NULL));
+    return batch * (ranks - dedicated_servers(r));
 }
 
 static void measure(scaling *s, size_t run)

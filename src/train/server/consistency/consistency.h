@@ -28,6 +28,9 @@ typedef struct tally_consistency_ops {
     int (*need)(const tally_store *s);
     tally_status (*arrive)(tally_store *s, tally_client *p);
     bool (*may_start)(const tally_store *s, const tally_client *p); /* NULL: always */
+    /* Optional: the slice to send to p, in place of the weights; it may be in s->room. */
+    const tally_real *(*reply)(tally_store *s, const tally_client *p);
+    int slices; /* vectors of a slice that `open` allocates, if their number is fixed */
     /* Optional: p's push was rejected; and s->inner, which is closed after a failure too. */
     tally_status (*rejected)(tally_store *s, tally_client *p);
     tally_status (*open)(tally_store *s);
@@ -43,5 +46,8 @@ const tally_consistency_ops *tally_consistency_of(const tally_run *run);
 
 /* Whether the ranks that serve are also workers. */
 bool tally_server_computes(const tally_server *o, const tally_consistency_ops *c);
+
+/* The pushes in an update of lookahead.  chosen: its option; batches: that all workers hold. */
+uint64_t tally_lookahead_pushes(uint64_t chosen, uint64_t batches);
 
 #endif

@@ -67,8 +67,12 @@ static tally_status step(tally_local *l, const tally_step *t, tally_real *g)
     return TALLY_OK;
 }
 
-static const tally_local_ops local = {
-    .turn = turn, .place = place, .step = step, .say = tally_elastic_say, .own = true};
+static const tally_local_ops local = {.turn = turn,
+                                      .place = place,
+                                      .step = step,
+                                      .say = tally_local_change,
+                                      .own = true,
+                                      .elastic = true};
 
 static const char declaration[] =
     "needs plain_sgd: the workers apply their own momentum\n"

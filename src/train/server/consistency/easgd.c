@@ -60,30 +60,12 @@ static tally_status arrive(tally_store *s, tally_client *p)
                                 ((const easgd *)s->job->consistency_options)->moving);
 }
 
-/* As lockstep does it on one rank. */
-static tally_status place(tally_local *l, const tally_step *t, const tally_real **at)
-{
-    return tally_rule_place(l->job->learner->rule, t, l->w, l->place, at);
-}
-
-static tally_status step(tally_local *l, const tally_step *t, tally_real *g)
-{
-    tally_rule *rule = l->job->learner->rule;
-    tally_span all = {0, l->job->f->layout.length};
-    tally_view v = {.values = g};
-
-    TALLY_TRY(tally_rule_propose(rule, t, all, g, &v));
-    return tally_rule_apply(rule, t, all, l->w, v, l->place);
-}
-
-void tally_elastic_say(const tally_local *l, tally_real *g)
-{
-    for (size_t i = 0; i < l->job->f->layout.length; i++)
-        g[i] = l->w[i] - l->start[i];
-}
-
-static const tally_local_ops local = {
-    .turn = turn, .place = place, .step = step, .say = tally_elastic_say, .own = true};
+static const tally_local_ops local = {.turn = turn,
+                                      .place = tally_local_place,
+                                      .step = tally_local_step,
+                                      .say = tally_local_change,
+                                      .own = true,
+                                      .elastic = true};
 
 const tally_consistency_ops tally_consistency_easgd = {
     .about = {.name = "easgd",

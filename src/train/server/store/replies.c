@@ -12,10 +12,19 @@
 
 #include <string.h>
 
-/* Workers go on from weights of their own, which are in `sent` already. */
-static bool is_own(const tally_store *s)
+/* *at <- the slice at which p is to compute. */
+static tally_status choose_weights(tally_store *s, const tally_client *p,
+                                   const tally_real **at)
 {
-    return s->consistency->local && s->consistency->local->own;
+    const tally_step t = {.number = s->version + 1};
+
+    if (s->consistency->reply) {
+        *at = s->consistency->reply(s, p);
+        return TALLY_OK;
+    }
+    TALLY_TRY(tally_rule_place(s->job->learner->rule, &t, s->live, s->room, at));
+    *at += s->slice.first;
+    return TALLY_OK;
 }
 
 /* The first reply of a session through a codec: the weights, or what p knew of them
@@ -42,22 +51,19 @@ static tally_status fill_first(tally_store *s, tally_client *p, const tally_real
     return TALLY_OK;
 }
 
-/* Writes the weights for p, as they are or through the codec.  A rule with a place of
- * its own sends workers there. */
+/* Writes the weights for p, as they are or through the codec. */
 static tally_status fill_reply(tally_store *s, tally_client *p, const void **message,
                                size_t *bytes)
 {
     const tally_assignment *a = p->newest;
-    tally_step t = {.number = s->version + 1};
     tally_piece slice = {s->version, s->slice.first, s->slice.count};
     const tally_real *at;
 
     *message = a->sent;
     *bytes = s->slice.count * sizeof *a->sent;
-    if (is_own(s) && p->knows) return TALLY_OK;
+    if (tally_is_elastic(s->consistency) && p->knows) return TALLY_OK;
     if (a->holds == s->version && !s->coding.coded) return TALLY_OK;
-    TALLY_TRY(tally_rule_place(s->job->learner->rule, &t, s->live, s->room, &at));
-    at += s->slice.first;
+    TALLY_TRY(choose_weights(s, p, &at));
     if (s->coding.coded && p->knows) {
         *message = a->message;
         return tally_coding_reply(&s->coding, slice, at, a->sent, a->message, bytes);

@@ -92,7 +92,8 @@ int tally_store_present(const tally_store *s);
 /* w <- w moved by p's gradient alone. */
 tally_status tally_store_apply(tally_store *s, tally_client *p);
 
-/* Updates the weights by g, of the slice, at the current learning rate. */
+/* Updates the weights by g, of the slice, at the current learning rate.  The second also advances the version. */
+tally_status tally_store_optimize(tally_store *s, tally_real *g);
 tally_status tally_store_update(tally_store *s, tally_real *g);
 
 /* Counts p's push as accepted: its samples, loss and staleness. */

@@ -47,9 +47,14 @@ static tally_status move(tally_store *s, tally_step t, tally_real *g, tally_real
     return TALLY_OK;
 }
 
+tally_status tally_store_optimize(tally_store *s, tally_real *g)
+{
+    return move(s, (tally_step){.rate = rate_now(s)}, g, NULL);
+}
+
 tally_status tally_store_update(tally_store *s, tally_real *g)
 {
-    TALLY_TRY(move(s, (tally_step){.rate = rate_now(s)}, g, NULL));
+    TALLY_TRY(tally_store_optimize(s, g));
     s->version++;
     return TALLY_OK;
 }

@@ -23,8 +23,10 @@ static tally_status code_piece(worker *w, size_t k, size_t *bytes)
 {
     tally_span s = w->pieces[k];
     tally_piece piece = {w->slot->with[w->to[k]].reply.version, s.first, s.count};
+    /* A change of the weights already includes the learning rate. */
+    const double rate = w->steps && w->steps->own ? 1 : w->t.rate;
 
-    return tally_coding_push(&w->coding, piece, w->t.rate, w->slot->g + s.first,
+    return tally_coding_push(&w->coding, piece, rate, w->slot->g + s.first,
                              w->memory ? w->memory + s.first : NULL, w->slot->coded[k],
                              bytes);
 }

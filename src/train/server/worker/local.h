@@ -26,10 +26,15 @@ struct tally_local_ops {
     tally_status (*step)(tally_local *l, const tally_step *t, tally_real *g);
     /* g <- what the turn comes to: what is pushed. */
     void (*say)(const tally_local *l, tally_real *g);
-    /* Workers go on from weights of their own: `arrive` leaves them in `sent`.  Then
-     * --rule moves those, not the server's. */
-    bool own;
+    bool own; /* the optimizer runs on the workers, and not on the server */
+    bool
+        elastic; /* workers continue from their own weights, which `arrive` leaves in `sent` */
 };
+
+static inline bool tally_is_elastic(const tally_consistency_ops *c)
+{
+    return c->local && c->local->elastic;
+}
 
 /* Whether reply `number` of a session, from 0, carries weights. */
 static inline bool tally_reply_pulls(const server_job *job, uint64_t number)
@@ -43,6 +48,12 @@ static inline bool tally_reply_pulls(const server_job *job, uint64_t number)
 /* ---- elastic averaging: easgd.c ---- */
 
 tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving);
-void tally_elastic_say(const tally_local *l, tally_real *g);
+
+/* ---- steps of the run's optimizer, and the change of the weights as the push: local.c ---- */
+
+tally_status tally_local_place(tally_local *l, const tally_step *t,
+                               const tally_real **at);
+tally_status tally_local_step(tally_local *l, const tally_step *t, tally_real *g);
+void tally_local_change(const tally_local *l, tally_real *g);
 
 #endif

@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char *const servers[] = {"1", "2", "all"};
+static const char *const servers[] = {"1,computes=false", "2", "all",
+                                      "1,computes=true"};
 
 /* Workers of uneven speed, so that gradients overtake each other. */
 static double stagger(int rank, uint64_t call)
@@ -21,7 +22,7 @@ static errand errand_of(const char *consistency, const char *where, char setting
     snprintf(settings, 256,
              "trainer=server:servers=%s consistency=%s rule=%s rate=0.05 batch=3 "
              "bucket=1 %s",
-             where, consistency,
+             strcmp(consistency, "hogwild") == 0 ? "1" : where, consistency,
              strcmp(consistency, "eamsgd") == 0 ? "sgd" : "momentum", more);
     return (errand){.rows = 40, .settings = settings, .delay = stagger};
 }
@@ -41,7 +42,7 @@ static uint64_t turn_of(const char *name)
 /* How many of `servers` it works with. */
 static size_t roles_of(const char *name)
 {
-    return strcmp(name, "hogwild") == 0 ? 1 : 3;
+    return strcmp(name, "hogwild") == 0 ? 1 : 4;
 }
 
 /* Of 3 workers, or of 2 beside two servers. */
@@ -51,7 +52,7 @@ static const char *comm_of(const char *name, size_t role)
                                         "sim:ranks=4,node=0,rendezvous=true",
                                         "sim:ranks=3,node=0,alpha_node=1e-4"};
 
-    return comms[roles_of(name) == 1 ? 2 : role];
+    return comms[roles_of(name) == 1 || role > 2 ? 2 : role];
 }
 
 /* 40 rows in steps of 9 by 3 workers, or of 6 by 2. */
@@ -59,7 +60,7 @@ static void expect_all_counted(const char *name, const char *where, const char *
 {
     char settings[256];
     errand e = errand_of(name, where, settings, "epochs=2");
-    bool all = strcmp(where, "all") == 0;
+    bool all = strcmp(where, "all") == 0 || strstr(where, "true");
     all = all || roles_of(name) == 1;
     uint64_t workers = all ? 3 : (uint64_t)(4 - (where[0] - '0')), done = 0;
     uint64_t turn = turn_of(name);
@@ -80,9 +81,10 @@ static void expect_all_counted(const char *name, const char *where, const char *
     cr_assert(eq(u64, done, r->tale.pushes));
     if (strcmp(name, "backup") != 0) {
         cr_assert(eq(u64, r->tale.dropped, 0), "%s", settings);
-        cr_assert(
-            eq(u64, r->tale.pushes, (r->result.steps * workers + turn - 1) / turn),
-            "%s", settings);
+        if (strcmp(name, "local_sgd") != 0) /* whose turns vary */
+            cr_assert(
+                eq(u64, r->tale.pushes, (r->result.steps * workers + turn - 1) / turn),
+                "%s", settings);
         cr_assert(eq(u64, r->result.samples, 2 * 40), "%s", settings);
         for (size_t i = 0; i < 40; i++)
             cr_assert(eq(uint, e.trained[i], 2), "%s: row %zu", settings, i);
@@ -134,6 +136,8 @@ static const char *refusal(const char *name, const char *rule)
 {
     if (strcmp(name, "eamsgd") == 0 && !strstr(rule, "rule=sgd"))
         return "the workers apply their own momentum";
+    if (strcmp(name, "lookahead") == 0 && strstr(rule, "rule=sgd"))
+        return "without momentum";
     if (turn_of(name) == 10 && strstr(rule, "clip") && !strstr(rule, "local"))
         return "use --clip.scope local";
     return NULL;
