@@ -53,6 +53,11 @@ void byzantine_defer(tally_learner *l)
     if (l->wrapper && !only_delays(l->attack)) l->wrapper = &deferred;
 }
 
+void byzantine_defer_delay(tally_learner *l)
+{
+    l->wrapper = &deferred;
+}
+
 void byzantine_wrap_rounds(tally_learner *l, tally_attack *a)
 {
     if (a && a->ops && !only_delays(a)) byzantine_wrap(l, a);

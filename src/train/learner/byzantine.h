@@ -16,4 +16,7 @@ void byzantine_defer(tally_learner *l);
 /* Wraps the learner of the rounds in the attack that byzantine_defer has left to it. */
 void byzantine_wrap_rounds(tally_learner *l, tally_attack *a);
 
+/* The caller takes over a straggler's delay after each gradient. */
+void byzantine_defer_delay(tally_learner *l);
+
 #endif

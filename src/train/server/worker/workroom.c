@@ -139,7 +139,7 @@ tally_status tally_worker_open(worker *w)
     if (w->steps && w->steps->own) w->learner.alone = true;
     const tally_attack *a = w->learner.attack;
     w->straggles = w->own && a && a->lies && a->ops->delay && !a->ops->lie;
-    if (w->straggles) byzantine_defer(&w->learner);
+    if (w->straggles) byzantine_defer_delay(&w->learner);
     return tally_worker_open_serving(w);
 }
 
