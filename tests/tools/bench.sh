@@ -224,7 +224,7 @@ for exchange in allreduce:algorithm={ring,halving} vote; do # each alone: links 
     "$TALLY" bench exchange --comm sim:ranks=16,$links --sizes $((weights * (real ? 8 : 4))) --repeats 1 --json \
         --exchange $exchange 2>"$work/err" || fail "bench exchange: $(cat "$work/err")"
 done >"$work/clock"
-"$TALLY" bench train --comm sim:ranks=16,$links --data digits --compare async --rounds 1 --steps 12 --batch 4 \
+"$TALLY" bench train --comm sim:ranks=16,$links --data digits --compare async:consistency=async --rounds 1 --steps 12 --batch 4 \
     --trainer.flops 1e15 --json >"$work/server" 2>"$work/err" || fail "bench train: $(cat "$work/err")"
 python3 - "$work/formula" "$work/clock" "$work/server" <<'PYTHON' || fail "predict: $(cat "$work/formula" "$work/clock")"
 import json, sys
