@@ -107,8 +107,14 @@ Test(families, a_cnn_learns_in_every_precision)
 /* Trainer hogwild is one of them.  Local steps are of rule sgd. */
 Test(families, a_cnn_learns_with_every_consistency)
 {
-    each(&tally_consistency_family, 4,
-         "rule=sgd rate=0.02 trainer=server consistency=", "");
+    const tally_about *about;
+
+    for (size_t i = 0; (about = tally_family_at(&tally_consistency_family, i)); i++)
+        expect_learning(4,
+                        strcmp(about->name, "lookahead") == 0
+                            ? "rule=momentum rate=0.002 trainer=server consistency="
+                            : "rule=sgd rate=0.02 trainer=server consistency=",
+                        about->name, "");
 }
 
 /* What builds on earlier gradients wants steps that follow them, and what has none more of
