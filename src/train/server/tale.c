@@ -151,16 +151,17 @@ static void warn_of_few_updates(const tally_store *s, uint64_t steps)
 
 static void warn_of_uneven_partition(const tally_store *s)
 {
+    const tally_observer *o = s->job->observer;
     double min = (double)INFINITY, max = 0;
 
-    if (!s->job->sampler || !s->job->sampler->shards) return;
+    if (!s->job->sampler || !s->job->sampler->shards || !o->warned) return;
     for (int m = 0; m < s->count; m++) {
         min = fmin(min, s->tale->worker[m].speed);
         max = fmax(max, s->tale->worker[m].speed);
     }
     if (max > 2 * min && !s->consistency->may_start)
-        tally_store_warn(
-            s,
+        o->warned(
+            o->context,
             "one worker trained on more than twice the samples of another, so the model favors its part of the data; --consistency ssp keeps the workers level");
 }
 
