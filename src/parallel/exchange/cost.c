@@ -32,13 +32,3 @@ tally_status exchange_cost_of(const char *spec, const exchange_job *job,
     tally_options_close(about, options);
     return status;
 }
-
-tally_status exchange_message_bytes(const char *codec, size_t values, double *bytes)
-{
-    tally_codec k = {0};
-    const tally_status status = tally_codec_open(&k, codec, 1, 0, 0);
-
-    *bytes = status ? 0 : (double)tally_codec_bound(&k, values);
-    tally_codec_close(&k);
-    return status;
-}
