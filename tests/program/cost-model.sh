@@ -36,6 +36,7 @@ for name in ("allreduce", "vote", "powersgd", "diloco"):
     compare(rows[name], f"{RUN} --strategy {name}")
 compare(rows["sparseloco"], f"{RUN} --strategy sparseloco", 0.15)  # its messages vary in length
 compare(rows["gather"], f"{RUN} --compression topk")
+compare(rows["async"], f"{MLP} --strategy async --batch-size 1 --steps 240 --trainer.nap 0.02")
 compare(rows["server, asynchronous"], f"{RUN} --strategy async")
 compare(rows["server:servers=all"], f"{RUN} --trainer server:servers=all")
 for name in ("dladmm", "mdlam", "altmin"):
@@ -46,7 +47,7 @@ for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer
                 "--zero", "--aggregate geometric_median"):
     compare(predict(f"{MLP} {options}")["custom"], f"{RUN} {options}")
 for options in ("--trainer server:servers=2", "--trainer server:servers=all --compression topk:k=0.1"):
-    compare(predict(f"{MLP} {options}")["server, asynchronous"], f"{RUN} {options}")
+    compare(predict(f"{MLP} --recipe fixed {options}")["server, asynchronous"], f"{RUN} {options}")
 for options in ("--trainer server --consistency bsp", "--trainer server --consistency downpour:pull=10"):
     compare(predict(f"{MLP} {options}")["server, custom"], f"{RUN} {options}")
 for options in ("--trainer server --consistency lookahead --optimizer adamw", "--trainer server --consistency local_sgd"):

@@ -277,7 +277,7 @@ awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
 grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \
     --csv >"$work/out" || fail "bench predict"
-[ "$(wc -l <"$work/out")" -eq 19 ] || fail "not a head and 18 methods: $(cat "$work/out")"
+[ "$(wc -l <"$work/out")" -eq 20 ] || fail "not a head and 19 methods: $(cat "$work/out")"
 
 # Where products are slow a quarter of a batch takes a quarter of its time; where memory is, the weights still move.
 for rates in "1e-3 1e6" "1e6 1e-3"; do

@@ -17,24 +17,26 @@ static const struct preset {
     const char *name, *option;
     const char *value; /* NULL: the name */
     bool is_hierarchical;
+    const char *consistency; /* that the derived recipe chooses; may be NULL */
 } presets[] = {
-    {"allreduce",                   "exchange", NULL,    false},
-    {"allreduce:algorithm=ring",    "exchange", NULL,    false},
-    {"allreduce:algorithm=halving", "exchange", NULL,    false},
-    {"allreduce:algorithm=tree",    "exchange", NULL,    false},
-    {"allreduce:algorithm=hier",    "exchange", NULL,    true },
-    {"vote",                        "exchange", NULL,    false},
-    {"vote:form=server",            "exchange", NULL,    false},
-    {"vote:form=hier",              "exchange", NULL,    true },
-    {"powersgd",                    "exchange", NULL,    false},
-    {"diloco",                      "strategy", NULL,    false},
-    {"sparseloco",                  "strategy", NULL,    false},
-    {"pdadmm",                      "strategy", NULL,    false},
-    {"dladmm",                      "strategy", NULL,    false},
-    {"mdlam",                       "strategy", NULL,    false},
-    {"altmin",                      "strategy", NULL,    false},
-    {"server:servers=all",          "trainer",  NULL,    false},
-    {default_server,                "strategy", "async", false},
+    {"allreduce",                   "exchange", NULL,          false                           },
+    {"allreduce:algorithm=ring",    "exchange", NULL,          false                           },
+    {"allreduce:algorithm=halving", "exchange", NULL,          false                           },
+    {"allreduce:algorithm=tree",    "exchange", NULL,          false                           },
+    {"allreduce:algorithm=hier",    "exchange", NULL,          true                            },
+    {"vote",                        "exchange", NULL,          false                           },
+    {"vote:form=server",            "exchange", NULL,          false                           },
+    {"vote:form=hier",              "exchange", NULL,          true                            },
+    {"powersgd",                    "exchange", NULL,          false                           },
+    {"diloco",                      "strategy", NULL,          false                           },
+    {"sparseloco",                  "strategy", NULL,          false                           },
+    {"pdadmm",                      "strategy", NULL,          false                           },
+    {"dladmm",                      "strategy", NULL,          false                           },
+    {"mdlam",                       "strategy", NULL,          false                           },
+    {"altmin",                      "strategy", NULL,          false                           },
+    {"server:servers=all",          "trainer",  NULL,          false                           },
+    {"async",                       "strategy", NULL,          false,                            "lookahead"},
+    {default_server,                             "strategy",                          "async", false},
 };
 
 _Static_assert(sizeof presets / sizeof *presets + 2 <= BENCH_METHODS_MAX,
@@ -56,6 +58,7 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
         .name = p.name, .run = run, .is_hierarchical = p.is_hierarchical};
     TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
     if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
+    if (p.consistency) TALLY_TRY(tally_run_set(run, "consistency", p.consistency));
     return tally_config_resolve(run);
 }
 
@@ -65,7 +68,9 @@ static const char *name_of_given(const tally_config *o, bool has_strategy)
     const tally_about *trainer = tally_spec_member(&tally_trainer_family, o->trainer);
 
     if (tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
-        return tally_config_is_default("consistency", o->consistency)
+        return tally_config_is_default("consistency", o->consistency) ||
+                       tally_spec_provides(&tally_consistency_family, o->consistency,
+                                           "predicted_weights")
                    ? default_server
                    : "server, custom";
     const bool differs = has_strategy ||

@@ -182,8 +182,8 @@ static tally_status check_compression(const tally_run *run)
                       x->value);
 }
 
-/* Batch normalization is that of a new run of tally train, whose recipe sets the default. */
-static tally_status take_batch_norm(const tally_run *given, json_t *options)
+/* These are as in a new run of tally train, whose recipe sets their defaults. */
+static tally_status take_derived_defaults(const tally_run *given, json_t *options)
 {
     tally_run run = {0};
 
@@ -194,7 +194,8 @@ static tally_status take_batch_norm(const tally_run *given, json_t *options)
 
     tally_config_close(&run);
     TALLY_TRY(status);
-    if (json_object_set(options, "batch_norm", json_object_get(all, "batch_norm")))
+    if (json_object_set(options, "batch_norm", json_object_get(all, "batch_norm")) ||
+        json_object_set(options, "consistency", json_object_get(all, "consistency")))
         return TALLY_FAIL(MEMORY, "no memory for the options");
     return TALLY_OK;
 }
@@ -210,7 +211,7 @@ static tally_status read_values(void *context, const tally_run *given)
             "--strategy auto chooses when a run starts; see its choice with tally train --dry-run --comm sim");
     j->has_strategy = given->config && tally_config_says(given, "strategy");
     TALLY_TRY(bench_run_options(&j->call, "10", &j->options));
-    TALLY_TRY(take_batch_norm(given, j->options));
+    TALLY_TRY(take_derived_defaults(given, j->options));
     if (given->config && tally_config_says(given, "global_batch")) {
         if (!tally_config_says(given, "batch")) json_object_del(j->options, "batch");
         if (!tally_config_says(given, "accumulate"))
