@@ -11,6 +11,7 @@
 #include "run/checkpoint/policy.h"
 #include "run/config/precedence.h"
 #include "run/health/binding.h"
+#include "run/internals.h"
 #include "run/memory/fit.h"
 #include "train/learner/shared_weights.h"
 #include "train/observer.h"
@@ -86,10 +87,13 @@ bool tally_footprint_exceeds(const tally_run *run, const tally_config *options)
 
     copy.options = options;
     copy.observer = (tally_observer){0};
-    const tally_status status = tally_footprint_check_plan(&copy);
+    if (!memory_plan_applies(options)) return false;
+    const memory_job job = tally_footprint_job(&copy);
+    const bool exceeds = tally_footprint_check_plan(&copy) == TALLY_MEMORY ||
+                         memory_fit_is_tight(&job, run_stage_of(run));
 
     tally_error_clear();
-    return status == TALLY_MEMORY;
+    return exceeds;
 }
 
 tally_status tally_footprint_check(const tally_run *run)

@@ -16,7 +16,7 @@ memory_job tally_footprint_job(const tally_run *run);
  * if it does not fit.  Returns TALLY_MEMORY, or fails as opening the model does.  Local. */
 tally_status tally_footprint_check_plan(const tally_run *run);
 
-/* Whether that check would find too little memory with other options.  Local. */
+/* Whether the run would not fit with other options, or only without a margin.  Local. */
 bool tally_footprint_exceeds(const tally_run *run, const tally_config *options);
 
 /* For any objective: checks, before they are allocated, that the weights, the gradient and the

@@ -95,6 +95,16 @@ train "${deep[@]}" --batch-size 8 --comm sim:ranks=4,speeds=1x3x2x6 --balance --
 ends_with both 4x12
 close "$(field test_loss <balanced)" "$(field test_loss <plain)" "loss of a pipeline with replicas"
 
+# ---- memory: rank 1 has too little for half of the model ----
+
+limit=(bash -c 'ulimit -d 450000 && OPENBLAS_NUM_THREADS=1 exec "$@"' bash)
+if [ -n "$MPIEXEC" ] && "${limit[@]}" "$TALLY" --version >/dev/null 2>&1; then # a sanitizer cannot start so
+    wide=("$TALLY" train "${common[@]}" --model "mlp:hidden=$(printf '2048x%.0s' {1..14})64" --batch-size 60 --accumulate 1 --pipeline 2 --steps 1)
+    limited() { timeout 60 $MPIEXEC -n 1 "${wide[@]}" "$@" : -n 1 "${limit[@]}" "${wide[@]}" "$@"; }
+    expect 5 "weights of stage 1" limited
+    limited --balance >/dev/null || fail "stages are not cut by memory"
+fi
+
 # ---- messages ----
 
 slow=(--comm "sim:ranks=3,speeds=4x4x1" --stall-timeout 1)

@@ -19,6 +19,9 @@ enum { TEXT_MOST = 256 };
 /* Of what a rank may have; the rest is a margin for the error of the plan. */
 static const double usable_share = 0.9;
 
+/* Stacks and OpenBLAS's buffers count for ulimit, but are not in the plan. */
+static const double untouched_bytes = 256e6;
+
 bool memory_plan_applies(const tally_config *o)
 {
     return trainer_memory_is_known(o->trainer) &&
@@ -111,6 +114,17 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
     else
         return TALLY_OK;
     return refuse(job, stage, &m, limit, fmin(allowed, fmin(machine, left)));
+}
+
+bool memory_fit_is_tight(const memory_job *job, size_t stage)
+{
+    rank_memory m;
+    char flag;
+    const double mappable = tally_memory_process_limit(&flag) - untouched_bytes;
+
+    return !memory_plan_stage(job, stage, &m) &&
+           rank_memory_total(&m) >
+               usable_share * fmin(mappable, (double)tally_memory_limit());
 }
 
 tally_status memory_fit_check(const memory_job *job, const tally_comm *c)

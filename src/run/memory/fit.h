@@ -13,4 +13,7 @@ bool memory_plan_applies(const tally_config *o);
  * opening the model does.  Local. */
 tally_status memory_fit_check(const memory_job *job, const tally_comm *c);
 
+/* Whether a rank of that stage would leave no margin for the error of the plan. */
+bool memory_fit_is_tight(const memory_job *job, size_t stage);
+
 #endif
