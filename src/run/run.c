@@ -168,10 +168,23 @@ static void close_trial(tally_run *trial)
 
 static const trial_ops trials = {open_trial, close_trial};
 
+static const tally_about *named_trainer(const tally_run *run)
+{
+    return tally_spec_member(&tally_trainer_family, run->options->trainer);
+}
+
 /* earlier: how the setup of this rank has ended so far. */
 static tally_status decide_distribution(tally_run *run, tally_status earlier)
 {
-    return auto_choose(run, run_balance_stages(run, earlier), &trials);
+    const tally_status status = run_balance_stages(run, earlier);
+    const tally_about *before = status ? NULL : named_trainer(run);
+
+    TALLY_TRY(auto_choose(run, status, &trials));
+    if (named_trainer(run) == before) return TALLY_OK;
+    run_close_trainer(run);
+    TALLY_TRY(run_open_trainer(run));
+    run_internals_of(run)->stall.collective = !loses_ranks(run);
+    return TALLY_OK;
 }
 
 static tally_status open_alone(tally_run *run)

@@ -68,6 +68,28 @@ for option in --zero "--compression topk" "--aggregate median" "--exchange allre
     [ "$(field final_model_xxh3 <"$work/out")" = "$(hash_of flags)" ] || fail "--strategy auto changes $option"
 done
 
+# ---- unequal hosts ----
+
+chooses '^--strategy allreduce --balance true$' $what $fast,speeds=1x1x4
+chooses 'sparseloco.* --balance true$' $what $slow,speeds=1x1x4 --trainer.flops 2e7
+for option in --balance "--balance false" "--batch-shares 1x1x4" "--recipe fixed"; do
+    chooses "$exact" $what $fast,speeds=1x1x4 $option
+done
+single="$what $fast,speeds=1x1x8 --batch-size 1 --trainer.flops 2e7" # a batch that cannot be divided
+chooses "$exact" $single --trainer lockstep
+chooses '^--trainer server' $single
+for job in "$single" "$what $fast,speeds=1x1x4"; do
+    rm -rf "$work/unequal"
+    run first $job --strategy auto --output "$work/unequal"
+    "$TALLY" train $job --strategy auto --dry-run >"$work/run.ini" 2>"$work/err"
+    run file "$work/run.ini"
+    [ "$(hash_of file)" = "$(hash_of first)" ] || fail "the run file for $(flags_of first) gives another model"
+    run again $job --strategy auto --steps 130 --resume "$work/unequal"
+    for key in trainer balance; do
+        [ "$(field $key <"$work/again.json")" = "$(field $key <"$work/first.json")" ] || fail "resumed with another $key"
+    done
+done
+
 # ---- resuming, on a link where it would choose otherwise ----
 
 run first $what $slow --strategy auto --checkpoint-every 50 --keep 9 --output "$work/run"

@@ -2,7 +2,7 @@
  *
  *     each rank    finds the methods that suit the other options and fit its memory, and times a
  *                  few steps and the compressors (trial.c)
- *     all          gather that; the slowest rank counts
+ *     all          gather that; the slowest rank counts, unless work can follow speed (speeds.c)
  *     each rank    predicts every method on the measured links (prediction.c), and takes the
  *                  best as if its flags had been given (options.c) */
 
@@ -72,7 +72,6 @@ static bool fits_memory(const tally_run *run, const tally_config *chosen,
     const size_t ranks =
         (size_t)(run->comm->ops->spend ? run->comm->size : run->comm->node_size);
     tally_config options = *run->options;
-    tally_run copy = *run;
 
     if (run->objective || ranks * weights * sizeof(tally_real) < small_vector_bytes)
         return true;
@@ -80,9 +79,9 @@ static bool fits_memory(const tally_run *run, const tally_config *chosen,
     options.codec = chosen->codec;
     options.mix = chosen->mix;
     options.outer = chosen->outer;
-    copy.options = &options;
-    copy.observer = (tally_observer){0};
-    return tally_footprint_check_plan(&copy) == TALLY_OK;
+    options.trainer = chosen->trainer;
+    options.consistency = chosen->consistency;
+    return !tally_footprint_exceeds(run, &options);
 }
 
 /* Simulated ranks spend no time on compression. */
@@ -152,6 +151,21 @@ static void take_slowest(auto_conditions *c, const measurement *m)
     }
 }
 
+static tally_status compare_speeds(const tally_run *run, const measurement *all,
+                                   auto_conditions *c)
+{
+    TALLY_SCOPED double *seconds =
+        tally_allocate((size_t)run->workers, sizeof *seconds);
+
+    if (!seconds) return TALLY_FAIL(MEMORY, "no memory for %d times", run->workers);
+    for (int r = 0; r < run->comm->size; r++)
+        seconds[r % run->workers] =
+            fmax(seconds[r % run->workers], all[r].trial.step_seconds);
+    TALLY_TRY(auto_compare_speeds(run, seconds, &c->speeds));
+    if (c->speeds.given > 0) c->job.compute = c->speeds.given;
+    return TALLY_OK;
+}
+
 static tally_status gather_conditions(const tally_run *run, step_source steps,
                                       tally_run *candidates, auto_conditions *c)
 {
@@ -167,7 +181,7 @@ static tally_status gather_conditions(const tally_run *run, step_source steps,
     for (int r = 0; r < run->comm->size; r++)
         take_slowest(c, &all[r]);
     run_describe_statistics(run, &c->job);
-    return TALLY_OK;
+    return compare_speeds(run, all, c);
 }
 
 static tally_status choose_exact(auto_choice *choice, const char *reason)
@@ -242,6 +256,7 @@ static tally_status adopt_flags(tally_run *run, const char *flags)
     tally_config_close(&changed);
     TALLY_TRY(status);
     if (!options) return TALLY_FAIL(MEMORY, "no memory for the options");
+    TALLY_TRY(auto_adopt_division(run, options));
     return auto_adopt(run, options);
 }
 

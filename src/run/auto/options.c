@@ -14,6 +14,18 @@ static const char *const chosen[] = {"exchange", "codec", "mix", "outer"};
 
 enum { CHOSEN = sizeof chosen / sizeof *chosen };
 
+/* These change only on unequal hosts. */
+static const char *const dividing[] = {"balance", "trainer", "consistency"};
+
+enum { DIVIDING = sizeof dividing / sizeof *dividing };
+
+static bool is_dividing(const char *name)
+{
+    for (size_t i = 0; i < DIVIDING; i++)
+        if (strcmp(name, dividing[i]) == 0) return true;
+    return false;
+}
+
 static const setting *strategy_of(const tally_run *run)
 {
     return run->config ? tally_settings_winner(run->config, "strategy") : NULL;
@@ -50,6 +62,11 @@ tally_status auto_leave_open(const tally_run *given, json_t *options)
     if (!strategy || !auto_is_requested(given)) return TALLY_OK;
     for (size_t i = 0; i < CHOSEN; i++)
         if (!tally_config_says(given, chosen[i])) json_object_del(options, chosen[i]);
+    if (!tally_config_says(given, "balance")) json_object_del(options, "balance");
+    /* The trainer is always handed on, for its keys.  An open consistency model lets it change. */
+    if (!tally_settings_winner(given->config, "trainer") &&
+        !tally_config_says(given, "consistency"))
+        json_object_del(options, "consistency");
     if (json_object_set_new(options, "strategy", json_string(strategy->value)))
         return TALLY_FAIL(MEMORY, "no memory for the options");
     return TALLY_OK;
@@ -60,8 +77,9 @@ tally_status auto_fill_in(const tally_run *run, json_t *options)
     json_auto_t *all = tally_config_json(run->options);
 
     json_object_del(options, "strategy");
-    for (size_t i = 0; i < CHOSEN; i++)
-        if (json_object_set(options, chosen[i], json_object_get(all, chosen[i])))
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
+        if ((auto_sets(o->name) || is_dividing(o->name)) &&
+            json_object_set(options, o->name, json_object_get(all, o->name)))
             return TALLY_FAIL(MEMORY, "no memory for the options");
     return TALLY_OK;
 }
@@ -99,7 +117,6 @@ bool auto_fixed_flags(const tally_run *run, char *text, size_t size)
 
 /* ---- candidates ---- */
 
-/* The trainer is left out: a strategy names it without its options. */
 static tally_status check_others_stay(const tally_selection *before,
                                       const tally_selection *after)
 {
@@ -107,7 +124,7 @@ static tally_status check_others_stay(const tally_selection *before,
         const char *a = tally_selection_option(before, o->name)->value;
         const char *b = tally_selection_option(after, o->name)->value;
 
-        if (auto_sets(o->name) || strcmp(o->name, "trainer") == 0) continue;
+        if (auto_sets(o->name) || is_dividing(o->name)) continue;
         if (strcmp(a ? a : "", b ? b : "") != 0)
             return TALLY_FAIL(OPTION, "option %s would change", o->name);
     }
@@ -156,6 +173,44 @@ static tally_status copy_chosen(const tally_config *from, tally_run *to)
     return TALLY_OK;
 }
 
+static tally_status set_resolved(tally_run *run, const char *name, const char *value)
+{
+    TALLY_TRY(tally_run_set(run, name, value));
+    return tally_config_record(run, name, value);
+}
+
+/* The server has all keys of the synchronous trainer, and keeps their values. */
+static tally_status change_trainer(tally_run *run, const tally_about *trainer)
+{
+    const char *keys = strchr(run->options->trainer, ':');
+    char spec[TALLY_SPEC_MOST];
+    void *values;
+
+    TALLY_TRY(
+        tally_options_open(trainer->name, trainer, keys ? keys + 1 : NULL, &values));
+    const tally_status status = tally_spec_print(trainer, values, spec, sizeof spec);
+
+    tally_options_close(trainer, values);
+    return status ? status : set_resolved(run, "trainer", spec);
+}
+
+static const char *value_of(const json_t *options, const char *name)
+{
+    return json_string_value(json_object_get(options, name));
+}
+
+tally_status auto_adopt_division(tally_run *run, const json_t *options)
+{
+    const tally_about *trainer =
+        tally_spec_member(&tally_trainer_family, value_of(options, "trainer"));
+
+    if (strcmp(value_of(options, "balance"), "true") == 0)
+        return set_resolved(run, "balance", "true");
+    if (tally_provides(trainer, NULL, "synchronous")) return TALLY_OK;
+    TALLY_TRY(set_resolved(run, "consistency", value_of(options, "consistency")));
+    return change_trainer(run, trainer);
+}
+
 /* Resolving renews the selection, but would lose what opening the data has recorded in the
  * options, so the run keeps its own. */
 tally_status auto_adopt(tally_run *run, const json_t *options)
@@ -164,7 +219,7 @@ tally_status auto_adopt(tally_run *run, const json_t *options)
     tally_config *own = s->resolved;
 
     for (size_t i = 0; i < CHOSEN; i++) {
-        const char *value = json_string_value(json_object_get(options, chosen[i]));
+        const char *value = value_of(options, chosen[i]);
 
         if (value && !tally_config_says(run, chosen[i]))
             TALLY_TRY(tally_run_set(run, chosen[i], value));

@@ -1,5 +1,5 @@
 /* options.h — the options that --strategy auto sets: --exchange, --compression, --mix and
- * --outer.  Local. */
+ * --outer; on unequal hosts also --balance, --trainer and --consistency.  Local. */
 
 #ifndef TALLY_RUN_AUTO_OPTIONS_H
 #define TALLY_RUN_AUTO_OPTIONS_H
@@ -37,5 +37,9 @@ tally_status auto_try_flags(const tally_run *run, const char *flags,
 /* Gives a run whose data is open the values that `options` has for those of the strategy's options
  * that nobody has set.  All other options stay as they are. */
 tally_status auto_adopt(tally_run *run, const json_t *options);
+
+/* Before that, for a new run: the options that divide work among unequal hosts.  If the trainer
+ * changes, the caller opens it again. */
+tally_status auto_adopt_division(tally_run *run, const json_t *options);
 
 #endif

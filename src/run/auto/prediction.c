@@ -7,7 +7,7 @@
  * H: steps per round, tau of them overlapped.  The seconds are those of train/cost.h.
  *
  * A few steps cannot show how fast a method converges.  S, D and L are rounded from runs of an MLP and
- * a GPT: bench/results/auto.md.  Overlapping more than half of a round slowed the MLP down. */
+ * a GPT: bench/results/auto.md and unequal-hosts.md.  Overlapping more than half of a round slowed the MLP down. */
 
 #include "run/auto/prediction.h"
 
@@ -30,6 +30,8 @@ const auto_method auto_methods[AUTO_METHODS] = {
      true, 1, 0.08, 8},
     {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", true, 1.05, 0.08, 8},
     {"SparseLoCo", "--strategy sparseloco", true, 1, 0.1, 16},
+    [AUTO_SERVER] = {"asynchronous local SGD", "--trainer server --consistency local_sgd",
+     true, 1.2, 0.02, 8},
 };
 /* clang-format on */
 
@@ -50,6 +52,7 @@ static double step_seconds(const auto_conditions *c, size_t method,
     step_cost cost;
 
     job.options = options;
+    if (method == AUTO_SERVER) job.compute = c->speeds.asynchronous;
     job.work = c->terms[method].work;
     if (!run_step_cost(job, &cost)) return step_cost_seconds(&cost);
     tally_error_clear();
@@ -66,6 +69,16 @@ static tally_status set_count(const tally_about *mix, void *options, const char 
                             text);
 }
 
+static double server_step_seconds(const auto_conditions *c, uint64_t every)
+{
+    tally_config options = *c->options[AUTO_SERVER];
+    char spec[64];
+
+    snprintf(spec, sizeof spec, "local_sgd:every=%llu", (unsigned long long)every);
+    options.consistency = spec;
+    return step_seconds(c, AUTO_SERVER, &options);
+}
+
 static double local_step_seconds(const auto_conditions *c, size_t method,
                                  uint64_t every, uint64_t overlap)
 {
@@ -74,6 +87,8 @@ static double local_step_seconds(const auto_conditions *c, size_t method,
     const tally_about *mix;
     void *keys;
 
+    if (method == AUTO_SERVER)
+        return overlap ? (double)INFINITY : server_step_seconds(c, every);
     if (tally_family_open(&tally_mix_family, options.mix, &mix, &keys))
         return (double)INFINITY;
     const bool failed = set_count(mix, keys, "every", every) ||
@@ -129,12 +144,12 @@ auto_plan auto_predict(const auto_conditions *c, size_t method)
                                       : predict_synchronous(c, method);
 }
 
-auto_plan auto_best_plan(const auto_conditions *c)
+static auto_plan best_synchronous_plan(const auto_conditions *c)
 {
     const auto_plan exact = auto_predict(c, AUTO_EXACT);
     auto_plan best = exact;
 
-    for (size_t m = 0; m < AUTO_METHODS; m++) {
+    for (size_t m = 0; m < AUTO_SERVER; m++) {
         if (!c->terms[m].usable) continue;
         const auto_plan plan = auto_predict(c, m);
 
@@ -143,9 +158,47 @@ auto_plan auto_best_plan(const auto_conditions *c)
     return time_of(exact) <= exact_margin * time_of(best) ? exact : best;
 }
 
+auto_plan auto_best_plan(const auto_conditions *c)
+{
+    auto_plan best = best_synchronous_plan(c);
+
+    if (c->speeds.balanced > 0) {
+        auto_conditions balanced = *c;
+
+        balanced.job.compute = c->speeds.balanced;
+        auto_plan plan = best_synchronous_plan(&balanced);
+
+        plan.balances = true;
+        if (exact_margin * time_of(plan) < time_of(best)) best = plan;
+    }
+    if (c->speeds.asynchronous > 0 && c->terms[AUTO_SERVER].usable) {
+        const auto_plan plan = auto_predict(c, AUTO_SERVER);
+
+        if (exact_margin * time_of(plan) < time_of(best)) best = plan;
+    }
+    return best;
+}
+
 /* ---- in words ---- */
 
 #define MILLISECONDS(seconds) TALLY_DIGITS(1e3 * (seconds), 3)
+
+static void write_flags(const auto_plan *plan, char flags[AUTO_FLAGS_MAX])
+{
+    const auto_method *method = &auto_methods[plan->method];
+    const unsigned long long every = plan->every, overlap = plan->overlap;
+    size_t used = 0;
+
+    tally_text_append(flags, AUTO_FLAGS_MAX, &used, "%s", method->flags);
+    if (plan->method == AUTO_SERVER)
+        tally_text_append(flags, AUTO_FLAGS_MAX, &used, " --consistency.every %llu",
+                          every);
+    else if (method->local)
+        tally_text_append(flags, AUTO_FLAGS_MAX, &used,
+                          " --mix.every %llu --mix.overlap %llu", every, overlap);
+    if (plan->balances)
+        tally_text_append(flags, AUTO_FLAGS_MAX, &used, " --balance true");
+}
 
 void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *choice)
 {
@@ -155,13 +208,7 @@ void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *
     const size_t size = sizeof choice->reason;
     size_t used = 0;
 
-    tally_text_append(choice->flags, sizeof choice->flags, &used, "%s", method->flags);
-    if (method->local)
-        tally_text_append(choice->flags, sizeof choice->flags, &used,
-                          " --mix.every %llu --mix.overlap %llu",
-                          (unsigned long long)plan->every,
-                          (unsigned long long)plan->overlap);
-    used = 0;
+    write_flags(plan, choice->flags);
     tally_text_append(text, size, &used,
                       "a step computes for %s ms; at %s Mbit/s and %s ms latency it "
                       "takes %s ms with all-reduce",
@@ -169,16 +216,23 @@ void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *
                       link.beta > 0 ? TALLY_DIGITS(8e-6 / link.beta, 3) : "unlimited",
                       MILLISECONDS(link.alpha),
                       MILLISECONDS(auto_predict(c, AUTO_EXACT).step_seconds));
-    if (plan->method == AUTO_EXACT)
+    if (plan->balances || plan->method == AUTO_SERVER)
+        tally_text_append(text, size, &used, " on hosts of unequal speed");
+    if (plan->method == AUTO_EXACT && plan->balances)
+        tally_text_append(text, size, &used,
+                          ", and %s ms with batches in proportion to speed",
+                          MILLISECONDS(plan->step_seconds));
+    else if (plan->method == AUTO_EXACT)
         tally_text_append(text, size, &used,
                           ", which is exact, and no compatible method is expected to "
                           "save more than %.0f %%",
                           100 * (exact_margin - 1));
     else
         tally_text_append(text, size, &used,
-                          ", and %s ms with %s, which is expected to need %.1f times "
+                          ", and %s ms with %s%s, which is expected to need %.1f times "
                           "the steps",
-                          MILLISECONDS(plan->step_seconds), method->name, plan->steps);
+                          MILLISECONDS(plan->step_seconds),
+                          plan->balances ? "balanced " : "", method->name, plan->steps);
     tally_text_append(text, size, &used, " (measured in %s ms)",
                       MILLISECONDS(choice->seconds));
 }

@@ -24,7 +24,7 @@ static const tally_strategy_ops automatic = {
     .about = {.name = "auto",
               .brief =
                   "measures the links and a few steps, and chooses among all-reduce, "
-                  "compression and local steps", .paper = "",
+                  "compression, local steps and load balancing", .paper = "",
               .brings = "provides automatic_strategy"},
 };
 

@@ -40,6 +40,8 @@ void run_close_trainer(tally_run *run)
     if (run->consistency)
         tally_options_close(run->consistency, run->consistency_options);
     tally_attack_close(&run->attack);
+    run->trainer = NULL;
+    run->consistency = NULL;
 }
 
 /* ---- communication ---- */
