@@ -51,7 +51,7 @@ for options in ("--trainer server:servers=2", "--trainer server:servers=all --co
 for options in ("--trainer server --consistency bsp", "--trainer server --consistency downpour:pull=10"):
     compare(predict(f"{MLP} {options}")["server, custom"], f"{RUN} {options}")
 for options in ("--trainer server --consistency lookahead --optimizer adamw", "--trainer server --consistency local_sgd"):
-    compare(predict(f"{MLP} {options}")["server, custom"], f"{RUN} {options}", 0.15)
+    compare(predict(f"{MLP} {options}")["server, asynchronous" if "lookahead" in options else "server, custom"], f"{RUN} {options}", 0.15)
 for ranks, keys in ((4, ""), (3, ",quantize=pq")):
     options = f"{MLP} --trainer admm:iterations=40{keys}"
     compare(predict(options, ranks)["custom"], options, 0.1)  # a new stage sends its first values

@@ -182,6 +182,11 @@ static tally_status check_compression(const tally_run *run)
                       x->value);
 }
 
+static bool copy_option(json_t *to, const json_t *from, const char *name)
+{
+    return json_object_set(to, name, json_object_get(from, name)) == 0;
+}
+
 /* These are as in a new run of tally train, whose recipe sets their defaults. */
 static tally_status take_derived_defaults(const tally_run *given, json_t *options)
 {
@@ -194,8 +199,12 @@ static tally_status take_derived_defaults(const tally_run *given, json_t *option
 
     tally_config_close(&run);
     TALLY_TRY(status);
-    if (json_object_set(options, "batch_norm", json_object_get(all, "batch_norm")) ||
-        json_object_set(options, "consistency", json_object_get(all, "consistency")))
+    const bool has_other_server = !json_equal(json_object_get(options, "consistency"),
+                                              json_object_get(all, "consistency"));
+
+    if (!copy_option(options, all, "batch_norm") ||
+        (has_other_server && !(copy_option(options, all, "consistency") &&
+                               copy_option(options, all, "rule"))))
         return TALLY_FAIL(MEMORY, "no memory for the options");
     return TALLY_OK;
 }
