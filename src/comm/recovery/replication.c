@@ -1,19 +1,21 @@
-/* replication.c — copies the private state of every virtual rank to the next process.
+/* replication.c — copies the private state of every virtual rank to another process.
  *
  *     sender      the size, then the arrays of its live state
- *     receiver    the first rank of the next process; takes its senders one at a time
+ *     receiver    the first rank of that process; takes its senders one at a time
  *
- * A rank that both sends and receives posts its receive before it waits for a send, so the
- * ring of processes cannot deadlock. */
+ * A rank that both sends and receives posts its receive before it waits for a send, and
+ * within a cycle of processes each is the first sender of the next, so they cannot deadlock. */
 
 #include "comm/recovery/replication.h"
 
+#include "base/allocation.h"
 #include "comm/collective/blocking.h"
+#include "comm/recovery/second_copy.h"
 #include "comm/transport/virtual/hosted.h"
 
 #include <stdlib.h>
 
-enum { REPLICA_TAG = TALLY_TAG(TALLY_STATE, 110) };
+enum { REPLICA_TAG = TALLY_TAG(TALLY_STATE, 110), MAX_REPLICATED_PROCESSES = 2 };
 
 typedef struct outgoing {
     int to;
@@ -95,22 +97,35 @@ static tally_status receive_replica(tally_comm *c, uint64_t step, int from,
     return stored ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a snapshot");
 }
 
+/* (*receivers)[p] <- the process that keeps the replicas of process p; owned by the caller. */
+static tally_status choose_receivers(const tally_comm *c, const tally_recovery *rec,
+                                     int **receivers)
+{
+    int *hosts = *receivers = calloc((size_t)rec->count, sizeof *hosts);
+
+    if (!hosts) return TALLY_FAIL(MEMORY, "no memory for %d processes", rec->count);
+    for (int p = 0; p < rec->count; p++)
+        hosts[p] = c->ops->host_of(c, tally_recovery_first_rank(rec, p));
+    return second_copy_choose(hosts, rec->count, MAX_REPLICATED_PROCESSES);
+}
+
 tally_status replication_run(tally_comm *c, uint64_t step, snapshot_source own)
 {
     const tally_host_process *proc = tally_hosted_rank(c)->process;
     const tally_recovery *rec = proc->recovery;
-    const int previous = (rec->me + rec->count - 1) % rec->count;
+    TALLY_SCOPED int *receivers = NULL;
+
+    TALLY_TRY(choose_receivers(c, rec, &receivers));
     const uint64_t size = snapshot_source_bytes(own);
-    outgoing out = {.to = tally_recovery_first_rank(rec, (rec->me + 1) % rec->count),
+    outgoing out = {.to = tally_recovery_first_rank(rec, receivers[rec->me]),
                     .array = own.arrays,
                     .left = size};
 
     TALLY_TRY(tally_send(c, out.to, REPLICA_TAG, &size, sizeof size));
-    if (c->rank != proc->first_rank) return send_rest(c, &out);
-    for (int from = tally_recovery_first_rank(rec, previous);
-         from < tally_recovery_first_rank(rec, previous + 1); from++) {
+    for (int from = 0; c->rank == proc->first_rank && from < c->size; from++) {
+        if (receivers[tally_recovery_index_of_rank(rec, from)] != rec->me) continue;
         TALLY_TRY(receive_replica(c, step, from, &out));
         TALLY_TRY(send_rest(c, &out));
     }
-    return TALLY_OK;
+    return send_rest(c, &out);
 }

@@ -1,4 +1,4 @@
-/* replication.h — copies the private state of every virtual rank to the next process. */
+/* replication.h — copies the private state of every virtual rank to another process. */
 
 #ifndef TALLY_COMM_RECOVERY_REPLICATION_H
 #define TALLY_COMM_RECOVERY_REPLICATION_H
@@ -18,8 +18,8 @@ typedef struct snapshot_source {
 
 size_t snapshot_source_bytes(snapshot_source source);
 
-/* Sends `own` to the next live process.  The first rank of a process also receives from the
- * ranks of the previous one, and stores each complete replica under `step`.  Collective. */
+/* Sends `own` to a live process, if possible on another host (second_copy.h).  The first rank
+ * of a process also receives, and stores each complete replica under `step`.  Collective. */
 tally_status replication_run(tally_comm *c, uint64_t step, snapshot_source own);
 
 #endif
