@@ -2,6 +2,8 @@
 
 #include "train/trainer.h"
 
+#include "train/learner/learner.h"
+
 #include <string.h>
 
 static const tally_about *const members[] = {
@@ -42,8 +44,10 @@ bool tally_trainer_spec_has(const char *spec, tally_trait trait)
 bool tally_trainer_shows(const tally_run *run, uint64_t step)
 {
     const tally_config *o = run->options;
+    const uint64_t requested = run->learner ? run->learner->checkpoint_step : 0;
 
-    return step == run->steps || step % run->steps_per_epoch == 0 ||
+    return step == run->steps || (requested && step >= requested) ||
+           step % run->steps_per_epoch == 0 ||
            (o->log_every && step % o->log_every == 0) ||
            (o->checkpoint_every && step % o->checkpoint_every == 0);
 }

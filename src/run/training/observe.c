@@ -155,6 +155,14 @@ static tally_status stopped(const tally_run *run)
     return tally_error_adopt(status, tally_error_sentence());
 }
 
+static bool checkpoint_is_due(const tally_run *run)
+{
+    const uint64_t requested = run->learner->checkpoint_step;
+
+    return requested ? run->step >= requested
+                     : tally_observe_due(run, run->options->checkpoint_every);
+}
+
 tally_status tally_observe_hook(void *context, const step_event *event)
 {
     tally_run *run = event->run;
@@ -162,8 +170,7 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     double *loss_sum = run->state.at[LOSS_SUM], *count = run->state.at[COUNT];
     bool last = run->step == run->steps,
          epoch = last || run->step % run->steps_per_epoch == 0;
-    bool saves =
-        last || event->stop || tally_observe_due(run, run->options->checkpoint_every);
+    bool saves = last || event->stop || checkpoint_is_due(run);
     /* The counters of a resumed run restart at 0, so every checkpoint logs them. */
     bool logs = saves || epoch || tally_observe_due(run, run->options->log_every);
 

@@ -71,6 +71,9 @@ struct tally_learner {
     learner_oracle oracle;
     rank_buffers buffers;
     trainer_barrier barrier;
+    /* The step after which the next checkpoint is requested, in place of --checkpoint-every;
+     * the same on all ranks that hold weights.  0: none. */
+    uint64_t checkpoint_step;
     const tally_prox *prox;         /* borrowed, set before prepare; NULL: none */
     const learner_wrapper *wrapper; /* NULL: none */
     tally_attack *attack;           /* borrowed: the wrapper's */
