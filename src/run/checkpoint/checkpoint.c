@@ -157,11 +157,18 @@ static json_t *list_files(const tally_manifest *m)
     json_t *files = json_array();
     char hash[17];
 
-    for (size_t i = 0; i < m->count; i++)
+    for (size_t i = 0; i < m->count; i++) {
+        const tally_listed *file = &m->files[i];
+        json_t *readers = file->readers ? json_pack("{s:I, s:I}", "first",
+                                                    (json_int_t)file->first_reader,
+                                                    "count", (json_int_t)file->readers)
+                                        : NULL;
+
         json_array_append_new(
-            files, json_pack("{s:s, s:I, s:s}", "name", m->files[i].name, "bytes",
-                             (json_int_t)m->files[i].stamp.bytes, "xxh3",
-                             print_hash(hash, m->files[i].stamp.xxh3)));
+            files, json_pack("{s:s, s:I, s:s, s:o*}", "name", file->name, "bytes",
+                             (json_int_t)file->stamp.bytes, "xxh3",
+                             print_hash(hash, file->stamp.xxh3), "readers", readers));
+    }
     return files;
 }
 
@@ -206,6 +213,23 @@ static bool read_text(const json_t *json, const char *key, char *to, size_t most
     return true;
 }
 
+/* Earlier releases have only the number of a stage or rank in the file's name. */
+static void read_readers(const tally_manifest *m, const json_t *readers,
+                         tally_listed *to)
+{
+    const char *dash = strchr(to->name, '-');
+
+    if ((read_count(readers, "first", &to->first_reader) &&
+         read_count(readers, "count", &to->readers)) ||
+        !dash)
+        return;
+    const bool of_stage =
+        strncmp(to->name, "weights-", 8) == 0 || strncmp(to->name, "state-", 6) == 0;
+
+    to->readers = of_stage && m->stages ? m->ranks / m->stages : 1;
+    to->first_reader = strtoull(dash + 1, NULL, 10) * to->readers;
+}
+
 static tally_status read_files(tally_manifest *m, const char *path, const json_t *files)
 {
     if (!json_is_array(files))
@@ -222,6 +246,7 @@ static tally_status read_files(tally_manifest *m, const char *path, const json_t
             !read_hash(file, "xxh3", &to->stamp.xxh3))
             return TALLY_FAIL(FORMAT, "%s: file %zu lacks name, bytes or xxh3", path,
                               m->count);
+        read_readers(m, json_object_get(file, "readers"), to);
     }
     return TALLY_OK;
 }

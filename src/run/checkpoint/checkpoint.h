@@ -18,6 +18,7 @@ struct tally_folder {
     bool read_only;      /* opened by tally_folder_inspect */
     uint64_t saved;      /* the step that was saved last; 0: none yet */
     double save_seconds; /* that it took */
+    uint64_t pinned[2];  /* steps whose checkpoints are not pruned; 0: none */
     uint64_t run;        /* which run it holds, the same on all ranks; 0: not known */
     json_t *description; /* what checkpoints say of it; owned; NULL: nothing */
 };
@@ -31,6 +32,7 @@ tally_status tally_folder_check_lock(const tally_folder *f);
 typedef struct tally_listed {
     char name[32];
     tally_stamp stamp;
+    uint64_t first_reader, readers; /* the ranks that load it; no readers: all */
 } tally_listed;
 
 typedef struct tally_manifest {
@@ -81,6 +83,9 @@ void tally_checkpoint_set_aside(const char *out, uint64_t step, const char *fold
 /* Removes all but the newest `keep` checkpoints up to step `newest`, and sets later ones
  * aside.  What cannot be removed stays. */
 void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep);
+
+/* The same, except for the pinned ones, on a keeper that still holds its lock. */
+void tally_folder_prune(const tally_folder *f, uint64_t newest, uint64_t keep);
 
 /* The text of a manifest; its last line is a checksum of all bytes before it. */
 tally_status tally_manifest_print(const tally_manifest *m, char **text);

@@ -168,21 +168,25 @@ static tally_status write_files(saving *s)
 
 /* ---- the manifest ---- */
 
-static void list_file(tally_manifest *m, const char *name, tally_stamp stamp)
+/* It is read by group `number`, where each group has so many ranks; 0: by all. */
+static void list_file(tally_manifest *m, const char *name, int number, int ranks,
+                      tally_stamp stamp)
 {
     tally_listed *to = &m->files[m->count++];
 
     snprintf(to->name, sizeof to->name, "%s", name);
     to->stamp = stamp;
+    to->readers = (uint64_t)ranks;
+    to->first_reader = (uint64_t)number * to->readers;
 }
 
-static void list_numbered(tally_manifest *m, const char *stem, int number,
+static void list_numbered(tally_manifest *m, const char *stem, int number, int ranks,
                           tally_stamp stamp)
 {
     char name[32];
 
     tally_numbered_name(name, sizeof name, stem, number);
-    if (stamp.bytes) list_file(m, name, stamp);
+    if (stamp.bytes) list_file(m, name, number, ranks, stamp);
 }
 
 static bool differ(tally_stamp a, tally_stamp b)
@@ -227,14 +231,15 @@ static void fill_manifest(const saving *s, tally_manifest *m)
     for (int stage = 0; stage < stages; stage++) {
         const written *first = &s->all[first_of_stage(s, stage, -1)];
 
-        list_file(m, weights_name(s, stage, name), first->weights);
-        list_numbered(m, "state", stage, first->stage_state);
+        list_file(m, weights_name(s, stage, name), stage,
+                  stages > 1 ? size / stages : 0, first->weights);
+        list_numbered(m, "state", stage, size / stages, first->stage_state);
     }
-    list_file(m, tally_state_name, s->all[0].state);
+    list_file(m, tally_state_name, 0, 0, s->all[0].state);
     for (int r = 0; r < size; r++) {
-        list_numbered(m, "shard", r, s->all[r].shard);
-        list_numbered(m, "rank", r, s->all[r].own);
-        list_numbered(m, "buffers", r, s->all[r].buffers);
+        list_numbered(m, "shard", r, 1, s->all[r].shard);
+        list_numbered(m, "rank", r, 1, s->all[r].own);
+        list_numbered(m, "buffers", r, 1, s->all[r].buffers);
     }
 }
 
@@ -331,7 +336,8 @@ static void remove_if_readable(const char *path)
     if (rename(path, partial) == 0) tally_directory_remove(partial);
 }
 
-void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep)
+static void prune(const char *out, uint64_t newest, uint64_t keep,
+                  const uint64_t pinned[2])
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
@@ -342,9 +348,21 @@ void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep)
         if (tally_checkpoint_path(path, out, steps[i], "")) continue;
         if (steps[i] > newest)
             tally_checkpoint_set_aside(out, steps[i], path);
-        else if (kept++ >= (keep ? keep : 1))
+        else if (kept++ >= (keep ? keep : 1) &&
+                 !(steps[i] && (steps[i] == pinned[0] || steps[i] == pinned[1])))
             remove_if_readable(path);
     }
+}
+
+void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep)
+{
+    prune(out, newest, keep, (const uint64_t[2]){0});
+}
+
+void tally_folder_prune(const tally_folder *f, uint64_t newest, uint64_t keep)
+{
+    if (tally_folder_is_keeper(f) && tally_folder_check_lock(f) == TALLY_OK)
+        prune(f->path, newest, keep, f->pinned);
 }
 
 /* What stood in the place of the new one: an earlier save of this run, or a checkpoint
@@ -362,7 +380,7 @@ static void tidy(const saving *s, uint64_t keep)
 {
     if (tally_folder_check_lock(s->folder)) return;
     clear_partial(s);
-    tally_checkpoint_prune(s->folder->path, s->what->step, keep);
+    prune(s->folder->path, s->what->step, keep, s->folder->pinned);
 }
 
 static tally_status prepare(saving *s)
