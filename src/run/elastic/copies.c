@@ -1,140 +1,142 @@
-/* copies.c — copies each new checkpoint, so that all its files are on two disks. */
+/* copies.c — copies a checkpoint during training, so that all its files are on two disks.
+ *
+ * Copies share their connections with the gradients, which cannot overtake them.  So after a
+ * step, a disk sends only what the link carries in the first part of the next one. */
 
 #include "run/elastic/copies.h"
 
-#include <stdio.h>
+#include "base/allocation.h"
 
-bool copies_in_background(const copies *c)
-{
-    return c->holders == 1 && c->disks->count > 1;
-}
+#include <math.h>
+#include <stdlib.h>
 
-static bool is_disk(const copies *c, int disk)
-{
-    return c->disks->keepers && c->disks->keepers->rank == disk;
-}
+enum { TAG = TALLY_TAG(TALLY_STATE, 122), MIN_BLOCK_BYTES = 16 << 10 };
 
-static tally_status expect(copies *c)
-{
-    return parcel_expect(c->disks->keepers, 0, &c->incoming, &c->request);
-}
+static const double link_share = 0.5, block_seconds = 0.02;
 
-tally_status copies_open(copies *c, const disks *d, int holders, uint64_t keep)
+/* MPI moves long messages only while it is called. */
+static const double waiting_share = 0.02;
+
+tally_status copies_open(copies *c, const disks *d, int holders)
 {
-    *c = (copies){.disks = d, .holders = disks_of_first(d, holders), .keep = keep};
-    return copies_in_background(c) && is_disk(c, 1) ? expect(c) : TALLY_OK;
+    const int senders = disks_of_first(d, holders);
+
+    *c = (copies){.disks = d,
+                  .to_worker = senders == 1 && d->count > 1,
+                  .byte_seconds = fmax(disks_byte_seconds(d), 1e-12)};
+    if (!d->keepers || d->count == 1) return TALLY_OK;
+    TALLY_SCOPED int *second = calloc((size_t)d->count, sizeof *second);
+    const int me = d->keepers->rank;
+
+    if (!second) return TALLY_FAIL(MEMORY, "no memory for %d disks", d->count);
+    TALLY_TRY(disks_choose_second(d, c->to_worker ? d->count : senders, second));
+    TALLY_TRY(
+        transfer_open(&c->transfer, (transfer_link){d->keepers, d->path, .tag = TAG,
+                                                    .window = TRANSFER_MAX_WINDOW}));
+    for (int disk = 0; disk < senders; disk++)
+        if (second[disk] == me) TALLY_TRY(transfer_receive_from(&c->transfer, disk));
+    if (me >= senders) return TALLY_OK;
+    c->poll_time = tally_now(d->comm);
+    c->sender = transfer_send_to(&c->transfer, second[me]);
+    c->sender->block_bytes =
+        (size_t)fmin(fmax(block_seconds / c->byte_seconds, MIN_BLOCK_BYTES),
+                     TRANSFER_MAX_BLOCK_BYTES);
+    return TALLY_OK;
 }
 
 void copies_close(copies *c)
 {
-    parcel_close(&c->outgoing);
-    if (c->request.active) tally_abandon(c->disks->keepers, &c->request);
+    transfer_close(&c->transfer);
 }
 
-/* ---- sending ---- */
+/* ---- what to send ---- */
 
-static tally_status pack_folder(copies *c, const char *folder)
+tally_status copies_size(const copies *c, uint64_t step, uint64_t *bytes)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    *bytes = 0;
+    if (!c->sender) return TALLY_OK;
+    TALLY_TRY(tally_checkpoint_path(path, c->disks->path, step, ""));
+    TALLY_TRY(tally_manifest_read(&m, path));
+    for (size_t i = 0; i < m.count; i++)
+        if (c->to_worker ||
+            disks_only_home(c->disks, &m.files[i]) == c->disks->keepers->rank)
+            *bytes += m.files[i].stamp.bytes;
+    return TALLY_OK;
+}
+
+static tally_status add_checkpoint(copies *c, const char *folder)
 {
     const disks *d = c->disks;
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED_MANIFEST m = {0};
 
-    if (copies_in_background(c))
-        return parcel_add_folder(&c->outgoing, d->path, folder, 0);
+    if (c->to_worker) return file_sender_add_folder(c->sender, folder, 0);
     TALLY_TRY(tally_path(path, "%s/%s", d->path, folder));
+    if (!tally_file_exists(path)) return TALLY_OK; /* the best step was not saved */
     TALLY_TRY(tally_manifest_read(&m, path));
     for (size_t i = 0; i < m.count; i++)
-        if (disks_only_home(d, &m, m.files[i].name) == d->keepers->rank)
-            TALLY_TRY(parcel_add(&c->outgoing, d->path, folder, m.files[i].name, NULL));
+        if (disks_only_home(d, &m.files[i]) == d->keepers->rank)
+            TALLY_TRY(file_sender_add(c->sender, folder, m.files[i].name, NULL));
     return TALLY_OK;
 }
 
-/* The metrics come first, so that they reach as far as any checkpoint beside them. */
-static tally_status pack(copies *c, uint64_t step, uint64_t best_step)
+/* The metrics and an earlier OUT/best come first: a complete checkpoint then has them too. */
+tally_status copies_start(copies *c, uint64_t step, uint64_t best_step)
 {
-    const char *out = c->disks->path;
     char folder[64];
 
-    if (is_disk(c, 0)) {
-        TALLY_TRY(
-            parcel_add(&c->outgoing, out, ".", "metrics.jsonl", &c->metrics_bytes));
-        TALLY_TRY(parcel_add_folder(&c->outgoing, out, "probes", c->probes_time));
+    c->step = step;
+    if (!c->sender) return TALLY_OK;
+    if (c->disks->keepers->rank == 0) {
+        TALLY_TRY(file_sender_add(c->sender, ".", "metrics.jsonl", &c->metrics_bytes));
+        TALLY_TRY(file_sender_add_folder(c->sender, "probes", c->probes_time));
         c->probes_time = time(NULL) - 1;
     }
     disks_checkpoint_folder(folder, step);
-    TALLY_TRY(pack_folder(c, folder));
-    if (best_step == step || (copies_in_background(c) && best_step != c->best_step))
-        TALLY_TRY(pack_folder(c, "best"));
+    if (best_step != step && best_step != c->best_step)
+        TALLY_TRY(add_checkpoint(c, "best"));
+    TALLY_TRY(add_checkpoint(c, folder));
+    if (best_step == step) TALLY_TRY(add_checkpoint(c, "best"));
     c->best_step = best_step;
-    c->outgoing.header.step = step;
-    return TALLY_OK;
+    return file_sender_add_step(c->sender, step);
 }
 
-/* A checkpoint is skipped if the previous one is still under way. */
-static tally_status send_in_background(copies *c, uint64_t step, uint64_t best_step)
+/* ---- progress ---- */
+
+bool copies_are_pending(const copies *c)
 {
-    bool sent;
-
-    TALLY_TRY(parcel_test(&c->outgoing, &sent));
-    if (!sent) return TALLY_OK;
-    parcel_close(&c->outgoing);
-    TALLY_TRY(pack(c, step, best_step));
-    return parcel_send(&c->outgoing, c->disks->keepers, 1);
+    return c->sender && !file_sender_is_idle(c->sender);
 }
 
-tally_status copies_make(copies *c, uint64_t step, uint64_t best_step)
+tally_status copies_poll(copies *c, bool may_wait)
 {
-    tally_comm *keepers = c->disks->keepers;
+    const double now = tally_now(c->disks->comm), elapsed = now - c->poll_time;
 
-    if (!keepers || c->disks->count == 1) return TALLY_OK;
-    if (copies_in_background(c)) return send_in_background(c, step, best_step);
-    TALLY_TRY(pack(c, step, best_step));
-    TALLY_TRY(parcel_send(&c->outgoing, keepers, (keepers->rank + 1) % c->holders));
-    TALLY_TRY(parcel_receive(keepers, (keepers->rank + c->holders - 1) % c->holders,
-                             c->disks->path));
-    TALLY_TRY(parcel_wait(&c->outgoing));
-    parcel_close(&c->outgoing);
-    return TALLY_OK;
+    c->poll_time = now;
+    if (c->sender)
+        c->sender->budget =
+            fmin(c->sender->budget, 0) + link_share * elapsed / c->byte_seconds;
+    return transfer_advance(&c->transfer, c->step,
+                            may_wait ? now + waiting_share * elapsed : 0);
 }
 
-/* ---- the worker that stores copies ---- */
-
-/* An empty parcel is the last one. */
-static tally_status store(copies *c)
+tally_status copies_wait(copies *c)
 {
-    const disks *d = c->disks;
-
-    if (c->incoming.files == 0) return TALLY_OK;
-    TALLY_TRY(parcel_store(d->keepers, 0, &c->incoming, d->path));
-    tally_checkpoint_prune(d->path, c->incoming.step, c->keep);
-    return TALLY_OK;
+    if (c->sender) c->sender->budget = (double)INFINITY;
+    return transfer_advance(&c->transfer, c->step, (double)INFINITY);
 }
 
-tally_status copies_poll(copies *c, uint64_t *step)
+uint64_t copies_received(const copies *c)
 {
-    bool arrived = false;
-
-    *step = 0;
-    if (c->request.active)
-        TALLY_TRY(tally_test(c->disks->keepers, &c->request, &arrived, NULL));
-    if (!arrived || c->incoming.files == 0) return TALLY_OK;
-    TALLY_TRY(store(c));
-    *step = c->incoming.step;
-    return expect(c);
+    return c->transfer.receiver_count ? c->transfer.receivers[0].step : 0;
 }
 
+/* A worker has no folder of its own for the checkpoint, and would keep a part of one. */
 tally_status copies_finish(copies *c)
 {
-    tally_comm *keepers = c->disks->keepers;
-
-    while (c->request.active) {
-        TALLY_TRY(tally_wait(keepers, &c->request, NULL));
-        TALLY_TRY(store(c));
-        if (c->incoming.files) TALLY_TRY(expect(c));
-    }
-    if (!copies_in_background(c) || !is_disk(c, 0)) return TALLY_OK;
-    TALLY_TRY(parcel_wait(&c->outgoing));
-    parcel_close(&c->outgoing);
-    TALLY_TRY(parcel_send(&c->outgoing, keepers, 1));
-    return parcel_wait(&c->outgoing);
+    c->sender = NULL;
+    return transfer_finish(&c->transfer, !c->to_worker);
 }

@@ -1,39 +1,47 @@
-/* copies.h — copies each new checkpoint, so that all its files are on two disks.
+/* copies.h — copies a checkpoint during training, so that all its files are on two disks.
  *
- * If the ranks that hold the weights have several disks, each sends the next one the files
- * that it alone has, and waits.  The workers of a parameter server on one disk take no part in
- * its checkpoints: the server sends them in the background, and one worker stores them. */
+ * If the ranks that hold the weights have several disks, each sends another one the files that
+ * it alone has.  A parameter server on one disk sends whole checkpoints to a worker.  All
+ * functions are local, and do nothing on a rank that keeps no disk. */
 
 #ifndef TALLY_RUN_ELASTIC_COPIES_H
 #define TALLY_RUN_ELASTIC_COPIES_H
 
 #include "run/elastic/disks.h"
-#include "run/elastic/parcel.h"
+#include "run/elastic/transfer/transfer.h"
 
 typedef struct copies {
     const disks *disks;
-    int holders; /* the number of disks of the ranks that hold weights */
-    uint64_t keep;
-    parcel outgoing;
-    uint64_t metrics_bytes, best_step; /* that have been sent */
+    bool to_worker;
+    file_transfer transfer;
+    file_sender *sender; /* NULL: this rank sends nothing */
+    double byte_seconds, poll_time;
+    uint64_t step, best_step, metrics_bytes; /* of the last copy that was started */
     time_t probes_time;
-    parcel_header incoming; /* of the worker that stores copies */
-    tally_request request;
 } copies;
 
-/* holders: the number of ranks that hold weights.  Local. */
-tally_status copies_open(copies *c, const disks *d, int holders, uint64_t keep);
+/* holders: the number of ranks that hold weights.  Close it after a failure too. */
+tally_status copies_open(copies *c, const disks *d, int holders);
 void copies_close(copies *c);
 
-bool copies_in_background(const copies *c);
+/* *bytes <- what this disk has to send of the checkpoint of this step. */
+tally_status copies_size(const copies *c, uint64_t step, uint64_t *bytes);
 
-/* After the checkpoint of this step.  Collective over the ranks that hold weights. */
-tally_status copies_make(copies *c, uint64_t step, uint64_t best_step);
+/* Whether some of this disk's files are still under way.  No copy may start then. */
+bool copies_are_pending(const copies *c);
 
-/* For workers, between gradients.  *step <- that of a checkpoint that was stored, or 0. */
-tally_status copies_poll(copies *c, uint64_t *step);
+tally_status copies_start(copies *c, uint64_t step, uint64_t best_step);
 
-/* Completes what is under way in the background.  Collective. */
+/* Between steps.  With may_wait, it takes a small part of the time since the last call. */
+tally_status copies_poll(copies *c, bool may_wait);
+
+/* Completes the copy, which all disks must have started. */
+tally_status copies_wait(copies *c);
+
+/* Of a worker: the step of the last checkpoint that it has received; 0: none. */
+uint64_t copies_received(const copies *c);
+
+/* After the last step, on all ranks. */
 tally_status copies_finish(copies *c);
 
 #endif

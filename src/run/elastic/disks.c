@@ -2,12 +2,32 @@
 
 #include "run/elastic/disks.h"
 
+#include "base/scalar.h"
 #include "comm/collective/blocking.h"
+#include "comm/nodes.h"
+#include "comm/recovery/second_copy.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+
+tally_status disks_choose_second(const disks *d, int count, int *second)
+{
+    const tally_nodes *sites = d->comm->topology ? d->comm->topology->sites : NULL;
+
+    for (int r = 0; r < d->comm->size; r++)
+        if (d->of_rank[r] < count) second[d->of_rank[r]] = sites ? sites->node[r] : 0;
+    return second_copy_choose(second, count, count);
+}
+
+/* The hosts of a site share its link. */
+double disks_byte_seconds(const disks *d)
+{
+    const tally_network net = tally_network_of(d->comm);
+
+    return tally_network_slowest(&net).beta *
+           (net.sites > 1 ? (double)net.nodes / net.sites : 1);
+}
 
 tally_status disks_open(disks *d, const tally_folder *folder)
 {
@@ -17,10 +37,13 @@ tally_status disks_open(disks *d, const tally_folder *folder)
     *d = (disks){.comm = c};
     TALLY_TRY(tally_path(d->path, "%s", folder->path));
     d->of_rank = calloc((size_t)c->size, sizeof *d->of_rank);
-    if (!d->of_rank) return TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
+    d->second = calloc((size_t)c->size, sizeof *d->second);
+    if (!d->of_rank || !d->second)
+        return TALLY_FAIL(MEMORY, "no memory for %d ranks", c->size);
     TALLY_TRY(tally_gather_all(c, &folder->keeper, sizeof folder->keeper, d->of_rank));
     for (int r = 0; r < c->size; r++)
         d->of_rank[r] = d->of_rank[r] == r ? d->count++ : d->of_rank[d->of_rank[r]];
+    TALLY_TRY(disks_choose_second(d, d->count, d->second));
     TALLY_TRY(tally_comm_split(c, keeps, c->rank, &d->keepers));
     if (keeps) return TALLY_OK;
     tally_comm_close(d->keepers);
@@ -32,8 +55,9 @@ void disks_close(disks *d)
 {
     if (d->keepers) tally_comm_close(d->keepers);
     free(d->of_rank);
+    free(d->second);
     d->keepers = NULL;
-    d->of_rank = NULL;
+    d->of_rank = d->second = NULL;
 }
 
 int disks_of_first(const disks *d, int ranks)
@@ -45,48 +69,35 @@ int disks_of_first(const disks *d, int ranks)
     return count;
 }
 
-typedef struct rank_range {
-    uint64_t first, end;
-} rank_range;
-
-/* The number in a file's name is that of a pipeline stage or of a rank. */
-static rank_range readers_of(const disks *d, const tally_manifest *m, const char *name)
+static uint64_t count_readers(const disks *d, const tally_listed *file)
 {
-    const char *dash = strchr(name, '-');
+    const uint64_t ranks = (uint64_t)d->comm->size;
 
-    if (!dash) return (rank_range){0, (uint64_t)d->comm->size};
-    const uint64_t number = strtoull(dash + 1, NULL, 10);
-    const bool of_stage =
-        strncmp(name, "weights-", 8) == 0 || strncmp(name, "state-", 6) == 0;
-    const uint64_t each = of_stage && m->stages ? m->ranks / m->stages : 1;
-
-    return (rank_range){number * each, (number + 1) * each};
+    return file->readers ? tally_min(file->readers, ranks) : ranks;
 }
 
 /* The checkpoint may be that of a run with more ranks. */
-static int disk_of(const disks *d, uint64_t rank)
+static int disk_of_reader(const disks *d, const tally_listed *file, uint64_t i)
 {
-    return d->of_rank[rank % (uint64_t)d->comm->size];
+    return d->of_rank[(file->first_reader + i) % (uint64_t)d->comm->size];
 }
 
-int disks_only_home(const disks *d, const tally_manifest *m, const char *name)
+int disks_only_home(const disks *d, const tally_listed *file)
 {
-    const rank_range readers = readers_of(d, m, name);
-    const int home = disk_of(d, readers.first);
+    const int home = disk_of_reader(d, file, 0);
 
-    for (uint64_t r = readers.first; r < readers.end; r++)
-        if (disk_of(d, r) != home) return -1;
+    for (uint64_t i = 1; i < count_readers(d, file); i++)
+        if (disk_of_reader(d, file, i) != home) return -1;
     return home;
 }
 
-bool disks_keeps(const disks *d, int disk, const tally_manifest *m, const char *name)
+bool disks_keeps(const disks *d, int disk, const tally_listed *file)
 {
-    const rank_range readers = readers_of(d, m, name);
-    const int home = disks_only_home(d, m, name);
+    const int home = disks_only_home(d, file);
 
-    for (uint64_t r = readers.first; r < readers.end; r++)
-        if (disk_of(d, r) == disk) return true;
-    return home >= 0 && disk == (home + 1) % d->count;
+    for (uint64_t i = 0; i < count_readers(d, file); i++)
+        if (disk_of_reader(d, file, i) == disk) return true;
+    return home >= 0 && disk == d->second[home];
 }
 
 void disks_checkpoint_folder(char folder[64], uint64_t step)

@@ -2,7 +2,7 @@
  *
  * Ranks that see the same run folder share a disk.  Disks are numbered in the order of
  * their lowest ranks, their keepers.  A file is kept on the disks of the ranks that load
- * it, and if that is a single disk, also on the next one. */
+ * it, and if that is a single disk, also on a second one, if possible at another site. */
 
 #ifndef TALLY_RUN_ELASTIC_DISKS_H
 #define TALLY_RUN_ELASTIC_DISKS_H
@@ -14,6 +14,7 @@ typedef struct disks {
     tally_comm *comm;           /* borrowed: all ranks */
     tally_comm *keepers;        /* owned: one rank per disk; NULL on the other ranks */
     int *of_rank;               /* owned */
+    int *second; /* owned: for each disk, the one with the second copy of its files */
     int count;
 } disks;
 
@@ -21,13 +22,19 @@ typedef struct disks {
 tally_status disks_open(disks *d, const tally_folder *folder);
 void disks_close(disks *d);
 
+/* second[i] <- the choice of disk i, if only the first `count` disks take part.  Local. */
+tally_status disks_choose_second(const disks *d, int count, int *second);
+
+/* Seconds per byte of a copy while all disks send. */
+double disks_byte_seconds(const disks *d);
+
 /* How many disks the ranks below `ranks` have. */
 int disks_of_first(const disks *d, int ranks);
 
 /* The disk of all ranks that load this file, or -1 if they have several. */
-int disks_only_home(const disks *d, const tally_manifest *m, const char *name);
+int disks_only_home(const disks *d, const tally_listed *file);
 
-bool disks_keeps(const disks *d, int disk, const tally_manifest *m, const char *name);
+bool disks_keeps(const disks *d, int disk, const tally_listed *file);
 
 /* folder <- the path of a checkpoint below the run folder. */
 void disks_checkpoint_folder(char folder[64], uint64_t step);

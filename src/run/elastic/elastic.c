@@ -1,31 +1,37 @@
 /* elastic.c — a rank's part in a run under `tally launch --elastic`.
  *
- * Each checkpoint gives the interval until the next (Daly, A Higher Order Estimate of the
- * Optimum Checkpoint Interval for Restart Dumps, 2006):
+ * A launch begins with the checkpoint interval of the previous one.  If that made no checkpoint,
+ * it saves after its first step, so that frequent failures cannot prevent progress.
  *
- *     interval = sqrt(2 C M) - C    C: seconds that the checkpoint and its copies took
- *                                   M: (seconds so far + 60) / (failures so far + 1)
- *
- * A launch begins with the interval of the previous one.  If that made no checkpoint, it saves
- * after its first step, so that frequent failures cannot prevent progress.
- *
- * One checkpoint more than --keep stays until the copies of the newest have been made. */
+ * Whatever --keep says, the last checkpoint that has its copies stays, and so does the one whose
+ * copies are under way.  Checkpoints in between get no copies. */
 
 #include "run/elastic/elastic.h"
 
+#include "base/digits.h"
 #include "base/status.h"
 #include "comm/measurement.h"
 #include "comm/recovery/snapshots.h"
 #include "comm/usage.h"
 #include "run/config/config.h"
+#include "run/elastic/interval.h"
 #include "run/elastic/restore.h"
+#include "run/usage.h"
+#include "train/learner/learner.h"
+#include "train/observer.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 
-static const double prior_seconds = 60;
+enum { COPIED, COPYING }; /* the pinned checkpoints */
+
+/* Training waits for a copy that takes less time on the link. */
+static const double max_blocking_seconds = 0.05;
+
+/* A checkpoint is planned in steps, and may come early by this part of the interval. */
+static const double interval_tolerance = 0.2;
 
 /* ---- before the run is opened ---- */
 
@@ -43,11 +49,14 @@ static tally_status fail_incomplete(const elastic_run *e)
 static tally_status restore(elastic_run *e, tally_run *run, const tally_config *o,
                             const tally_folder *folder)
 {
-    bool found;
+    int64_t step;
 
     TALLY_TRY(disks_open(&e->disks, folder));
     if (e->disks.keepers) e->disks.keepers->limit = o->timeout;
-    TALLY_TRY(restore_disks(&e->disks, false, o->keep, &found));
+    TALLY_TRY(restore_disks(&e->disks, &e->restoration, false, o->keep, &step));
+    const bool found = step >= 0;
+
+    e->restored_step = found ? (uint64_t)step : 0;
     if (found && !run->resume) run->resume = o->out;
     if (found || tally_snapshots_restarted(e->disks.comm)) return TALLY_OK;
     if (e->supervisor.saved) return fail_incomplete(e);
@@ -72,14 +81,6 @@ tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config 
 
 /* ---- during training ---- */
 
-static tally_status set_option(tally_run *run, const char *name, uint64_t value)
-{
-    char text[24];
-
-    snprintf(text, sizeof text, "%" PRIu64, value);
-    return tally_config_record(run, name, text);
-}
-
 /* OUT/best is one of the checkpoints that are validated. */
 static uint64_t checkpoint_after(const tally_run *run, uint64_t interval)
 {
@@ -101,76 +102,125 @@ static void report_estimates(const elastic_run *e, const tally_run *run,
     supervision_report_estimates(&e->supervisor, estimates);
 }
 
-/* saved_at: when the checkpoint was complete on this disk, but had no copy yet. */
-static uint64_t interval_steps(const elastic_run *e, const tally_run *run,
-                               double saved_at)
+static void request_checkpoint(const elastic_run *e, tally_run *run, uint64_t interval)
 {
-    const double now = tally_now(run->comm), saving = run->folder->save_seconds;
-    const double cost = saving + now - saved_at;
-    const double step_seconds =
-        (saved_at - saving - e->last_time) / (double)(run->step - e->last_step);
-    const double between_failures =
-        ((double)e->supervisor.seconds + now - e->first_time + prior_seconds) /
-        ((double)e->supervisor.failures + 1);
-    const double seconds = sqrt(2 * cost * between_failures) - cost;
-
-    /* From C = M / 2 on, Daly's first-order formula no longer holds. */
-    return (uint64_t)fmax(
-        1, round((2 * cost < between_failures ? seconds : between_failures) /
-                 fmax(step_seconds, 1e-9)));
+    if (e->adapts) run->learner->checkpoint_step = checkpoint_after(run, interval);
 }
 
-/* The first multiple of a later step is that step itself. */
-static tally_status schedule_checkpoint(const elastic_run *e, tally_run *run,
-                                        uint64_t interval)
+/* At the first checkpoint of a launch. */
+static tally_status plan_copies(elastic_run *e, tally_run *run)
 {
-    if (!e->adapts) return TALLY_OK;
-    return set_option(run, "checkpoint_every", checkpoint_after(run, interval));
+    uint64_t bytes;
+
+    TALLY_TRY(copies_size(&e->copies, run->step, &bytes));
+    TALLY_TRY(tally_all_reduce(run->crew, &bytes, 1, TALLY_INT64, TALLY_LARGEST));
+    e->link_seconds = (double)bytes * e->copies.byte_seconds;
+    e->in_background = e->copies.to_worker || e->link_seconds > max_blocking_seconds;
+    if (e->link_seconds > 1)
+        run_say(
+            run,
+            "a checkpoint's copy takes %s MB per host and %s s of its link, in the background",
+            TALLY_DIGITS((double)bytes / 1e6, 3), TALLY_DIGITS(e->link_seconds, 2));
+    return TALLY_OK;
+}
+
+/* The ranks take the maximum of each field. */
+typedef struct checkpoint_plan {
+    uint64_t is_pending, is_early; /* either: this checkpoint gets no copies */
+    uint64_t interval;             /* steps until the next one */
+} checkpoint_plan;
+
+/* saved_at: when the checkpoint was complete on this disk. */
+static checkpoint_plan propose(const elastic_run *e, const tally_run *run,
+                               double saved_at)
+{
+    checkpoint_plan plan = {.is_pending = copies_are_pending(&e->copies)};
+
+    if (run->crew->rank != 0) return plan;
+    const double now = tally_now(run->comm),
+                 began = saved_at - run->folder->save_seconds;
+    const double step_seconds =
+        (began - e->last_time) / (double)(run->step - e->last_step);
+    const double failures = interval_between_failures(
+        (double)e->supervisor.seconds + now - e->first_time, e->supervisor.failures);
+    const double between_copies =
+        e->in_background ? interval_between_copies(e->link_seconds, failures) : 0;
+    const double remaining = e->copy_time + between_copies - now;
+
+    plan.is_early = remaining > interval_tolerance * between_copies;
+    const double seconds = fmax(interval_between_checkpoints(now - began, failures),
+                                plan.is_early ? remaining : between_copies);
+
+    plan.interval = (uint64_t)fmax(1, round(seconds / fmax(step_seconds, 1e-9)));
+    return plan;
+}
+
+static tally_status start_copies(elastic_run *e, tally_run *run)
+{
+    e->copy_time = tally_now(run->comm);
+    run->folder->pinned[COPYING] = run->step;
+    return copies_start(&e->copies, run->step, run->best_step);
+}
+
+static void confirm_copies(const elastic_run *e, tally_run *run)
+{
+    run->folder->pinned[COPIED] = e->copies.step;
+    tally_folder_prune(run->folder, run->step, run->options->keep);
+    if (run->crew->rank == 0)
+        supervision_report(&e->supervisor, "saved", e->copies.step);
 }
 
 static tally_status after_checkpoint(elastic_run *e, tally_run *run)
 {
     const double saved_at = tally_now(run->comm);
-    uint64_t interval = 0;
 
-    TALLY_TRY(copies_make(&e->copies, run->step, run->best_step));
-    if (run->crew->rank == 0) {
-        interval = interval_steps(e, run, saved_at);
-        report_estimates(e, run, interval);
+    if (!e->copies.step) TALLY_TRY(plan_copies(e, run));
+    if (!e->in_background) {
+        TALLY_TRY(start_copies(e, run));
+        TALLY_TRY(copies_wait(&e->copies));
     }
-    TALLY_TRY(tally_all_reduce(run->crew, &interval, 1, TALLY_INT64, TALLY_LARGEST));
-    if (e->disks.keepers && tally_folder_check_lock(run->folder) == TALLY_OK)
-        tally_checkpoint_prune(e->disks.path, run->step, e->keep);
-    if (run->crew->rank == 0 && !copies_in_background(&e->copies))
-        supervision_report(&e->supervisor, "saved", run->step);
+    checkpoint_plan plan = propose(e, run, saved_at);
+
+    TALLY_TRY(tally_all_reduce(run->crew, &plan, sizeof plan / sizeof(uint64_t),
+                               TALLY_INT64, TALLY_LARGEST));
+    if (e->copies.step && !plan.is_pending) confirm_copies(e, run);
+    if (e->in_background && !plan.is_pending && !plan.is_early &&
+        run->step < run->steps)
+        TALLY_TRY(start_copies(e, run));
+    if (run->crew->rank == 0) report_estimates(e, run, plan.interval);
     e->last_step = run->step;
     e->last_time = tally_now(run->comm);
-    return schedule_checkpoint(e, run, interval);
+    request_checkpoint(e, run, plan.interval);
+    return TALLY_OK;
 }
 
+/* A server that waits would hold up its workers. */
 static tally_status after_step(void *context, const step_event *event)
 {
     elastic_run *e = context;
     tally_run *run = event->run;
+    const comm_purpose before = comm_usage_switch(run->comm, COMM_CHECKPOINTS);
+    tally_status status =
+        run->folder->saved > e->last_step ? after_checkpoint(e, run) : TALLY_OK;
 
-    if (run->folder->saved > e->last_step) {
-        const comm_purpose before = comm_usage_switch(run->comm, COMM_CHECKPOINTS);
-        const tally_status status = after_checkpoint(e, run);
-
-        comm_usage_switch(run->comm, before);
-        TALLY_TRY(status);
-    }
+    if (!status && e->in_background)
+        status = copies_poll(&e->copies,
+                             !tally_trainer_has(run->trainer, TALLY_LOSES_RANKS));
+    comm_usage_switch(run->comm, before);
     if (run->comm->rank == 0 && supervision_poll(&e->supervisor)) run->enough = true;
-    return TALLY_OK;
+    return status;
 }
 
 static tally_status between_gradients(tally_run *run)
 {
     elastic_run *e = run->held;
-    uint64_t step;
 
-    TALLY_TRY(copies_poll(&e->copies, &step));
-    if (step) supervision_report(&e->supervisor, "saved", step);
+    TALLY_TRY(copies_poll(&e->copies, false));
+    if (copies_received(&e->copies) <= e->last_step) return TALLY_OK;
+    e->last_step = copies_received(&e->copies);
+    /* The next checkpoint may have begun to arrive, and must not be set aside. */
+    tally_checkpoint_prune(e->disks.path, UINT64_MAX, run->options->keep + 1);
+    supervision_report(&e->supervisor, "saved", e->last_step);
     return TALLY_OK;
 }
 
@@ -182,12 +232,24 @@ static bool can_adapt(const tally_run *run)
            tally_config_is_default("codec", run->options->codec);
 }
 
+/* The keepers' communicator is older than the run's counters. */
+static void count_traffic(const elastic_run *e, tally_run *run)
+{
+    const comm_bytes all = comm_bytes_of_setup(e->disks.keepers);
+    const comm_bytes restored = {.sent[COMM_CHECKPOINTS] = all.sent[COMM_SETUP],
+                                 .away[COMM_CHECKPOINTS] = all.away[COMM_SETUP]};
+
+    run_usage_add(run, &restored);
+    comm_usage_inherit(e->disks.keepers, run->comm);
+}
+
 tally_status elastic_begin(elastic_run *e, tally_run *run)
 {
     if (!e->supervisor.launch) return TALLY_OK;
-    e->keep = run->options->keep;
-    e->checkpoint_every = run->options->checkpoint_every;
-    e->adapts = !e->checkpoint_every && can_adapt(run);
+    if (e->disks.keepers) count_traffic(e, run);
+    if (run->folder) run->folder->pinned[COPIED] = e->restored_step;
+    e->adapts = !run->options->checkpoint_every && can_adapt(run);
+    e->copy_time = -(double)INFINITY;
     e->last_step = run->step;
     e->first_time = e->last_time = tally_now(run->comm);
     e->hook = (step_hook){after_step, e};
@@ -196,13 +258,13 @@ tally_status elastic_begin(elastic_run *e, tally_run *run)
         run->held = e;
         run->breathe = between_gradients;
     }
-    TALLY_TRY(copies_open(&e->copies, &e->disks, run->holders, e->keep));
+    TALLY_TRY(copies_open(&e->copies, &e->disks, run->holders));
     e->copies.best_step = run->best_step;
-    TALLY_TRY(set_option(run, "keep", e->keep + 1));
-    TALLY_TRY(schedule_checkpoint(e, run, e->supervisor.previous.interval));
+    request_checkpoint(e, run, e->supervisor.previous.interval);
     if (run->comm->rank != 0) return TALLY_OK;
     report_estimates(e, run, 0);
     supervision_report(&e->supervisor, "training", run->step);
+    supervision_report(&e->supervisor, "saved", e->restored_step);
     return TALLY_OK;
 }
 
@@ -218,19 +280,20 @@ tally_status elastic_end(elastic_run *e, tally_run *run, tally_status trained)
     } first = {trained, supervision_poll(&e->supervisor)};
 
     tally_error stop;
-    bool found;
+    int64_t step;
 
     tally_error_save(&stop);
-    TALLY_TRY(set_option(run, "keep", e->keep));
-    TALLY_TRY(set_option(run, "checkpoint_every", e->checkpoint_every));
+    comm_usage_switch(run->comm, COMM_CHECKPOINTS);
     TALLY_TRY(copies_finish(&e->copies));
     TALLY_TRY(tally_broadcast(run->comm, 0, &first, sizeof first));
     e->restarts = first.status && (first.request == SUPERVISION_RESTART ||
                                    first.request == SUPERVISION_SHRINK);
     /* If all hosts stay, the next launch makes the copies. */
     if (!first.status || first.request != SUPERVISION_RESTART)
-        TALLY_TRY(restore_disks(&e->disks, true, e->keep, &found));
-    if (!first.status) return TALLY_OK;
+        TALLY_TRY(
+            restore_disks(&e->disks, &e->restoration, true, run->options->keep, &step));
+    comm_usage_switch(run->comm, COMM_SETUP);
+    if (!first.status) return run->crew ? run_usage_complete(run) : TALLY_OK;
     return tally_error_adopt(TALLY_STOPPED, stop.sentence);
 }
 
@@ -244,6 +307,7 @@ void elastic_report(tally_status status)
 
 void elastic_close(elastic_run *e)
 {
+    transfer_close(&e->restoration);
     copies_close(&e->copies);
     disks_close(&e->disks);
 }

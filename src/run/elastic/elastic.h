@@ -15,10 +15,13 @@
 typedef struct elastic_run {
     supervision supervisor;
     disks disks;
+    file_transfer restoration;
     copies copies;
     step_hook hook;
-    bool adapts;                     /* the checkpoint interval follows from its cost */
-    uint64_t keep, checkpoint_every; /* as the user gave them */
+    bool adapts;                    /* the checkpoint interval follows from its cost */
+    bool in_background;             /* training does not wait for copies */
+    double link_seconds, copy_time; /* what a copy takes, and when the last one began */
+    uint64_t restored_step;
     uint64_t last_step; /* of the last checkpoint, or the first of this launch */
     double last_time, first_time;
     bool restarts; /* the run has stopped because its hosts change */

@@ -51,7 +51,7 @@ static uint64_t last_metrics_step(const char *path)
     return last;
 }
 
-tally_status inventory_take(inventory *v, const char *out)
+tally_status inventory_take(inventory *v, const char *out, uint64_t max_step)
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
@@ -63,9 +63,14 @@ tally_status inventory_take(inventory *v, const char *out)
     TALLY_TRY(tally_path(path, "%s/best", out));
     list_folder(&v->folders[INVENTORY_BEST], path, true);
     TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
-    for (size_t i = 0; i < count && i + 1 < INVENTORY_FOLDERS; i++) {
+    for (size_t i = 0, listed = 0; i < count; i++) {
+        if (steps[i] > max_step) continue;
+        if (++listed == INVENTORY_FOLDERS) {
+            v->unlisted_step = steps[i];
+            break;
+        }
         TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
-        list_folder(&v->folders[i + 1], path, i < VERIFIED_CHECKPOINTS);
+        list_folder(&v->folders[listed], path, listed <= VERIFIED_CHECKPOINTS);
     }
     tally_error_clear();
     return TALLY_OK;

@@ -18,11 +18,13 @@ typedef struct held_folder {
 } held_folder;
 
 typedef struct inventory {
-    uint64_t metrics_step; /* of the last line of the metrics */
+    uint64_t metrics_step;  /* of the last line of the metrics */
+    uint64_t unlisted_step; /* of the newest checkpoint that did not fit; 0: none */
     held_folder folders[INVENTORY_FOLDERS];
 } inventory;
 
-tally_status inventory_take(inventory *v, const char *out);
+/* Leaves out the checkpoints after max_step. */
+tally_status inventory_take(inventory *v, const char *out, uint64_t max_step);
 
 /* The disk's copy of this checkpoint, or of this OUT/best; NULL if it has none. */
 const held_folder *inventory_find(const inventory *v, uint64_t id, bool best);

@@ -3,7 +3,7 @@
  *     keepers    list what they hold, and gather the lists
  *                choose the same checkpoint, OUT/best and copy of the metrics from them
  *                set aside what is newer or of the same step but different
- *                send each other one parcel; one of the disks that have a file sends it
+ *                send each other what is missing; one of the disks that have a file sends it
  *     all        wait for that
  *     keepers    prune
  *
@@ -17,14 +17,16 @@
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/description.h"
 #include "run/elastic/inventory.h"
-#include "run/elastic/parcel.h"
 #include "run/metrics/metrics.h"
 
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { WHOLE_DISKS = 2 }; /* the first so many keep the metrics, and a finished run */
+enum { TAG = TALLY_TAG(TALLY_STATE, 120), MIN_WINDOW = 4, TOTAL_WINDOW = 128 };
+
+static const char incomplete[] = ".incomplete";
 
 typedef struct restoration {
     const disks *d;
@@ -32,7 +34,7 @@ typedef struct restoration {
     bool whole;
     const inventory *all;
     const held_folder *checkpoint, *best; /* best may be NULL */
-    parcel *parcels;                      /* one for each disk */
+    file_transfer *transfer;              /* with all other disks, in their order */
 } restoration;
 
 /* ---- what to remove ---- */
@@ -40,7 +42,7 @@ typedef struct restoration {
 /* All checkpoints from this step on, except the one with this id. */
 static tally_status set_aside_from(const char *out, uint64_t step, uint64_t id)
 {
-    char path[TALLY_PATH_MOST];
+    char path[TALLY_PATH_MOST], aside[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count;
 
@@ -49,11 +51,30 @@ static tally_status set_aside_from(const char *out, uint64_t step, uint64_t id)
         TALLY_SCOPED_MANIFEST m = {0};
 
         TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
-        if (tally_manifest_read(&m, path) || m.xxh3 != id)
+        TALLY_TRY(tally_checkpoint_path(aside, out, steps[i], incomplete));
+        if (tally_manifest_read(&m, path) || (m.xxh3 != id && rename(path, aside) != 0))
             tally_checkpoint_set_aside(out, steps[i], path);
     }
     tally_error_clear();
     return TALLY_OK;
+}
+
+/* Those that were set aside, once the run has passed their step. */
+static void remove_incomplete(const char *out, uint64_t max_step)
+{
+    char path[TALLY_PATH_MOST], *end;
+    DIR *directory = tally_path(path, "%s/checkpoints", out) ? NULL : opendir(path);
+    const struct dirent *entry;
+
+    while (directory && (entry = readdir(directory))) {
+        if (strncmp(entry->d_name, "step-", 5) != 0) continue;
+        const uint64_t step = strtoull(entry->d_name + 5, &end, 10);
+
+        if (step <= max_step && strcmp(end, incomplete) == 0 &&
+            !tally_checkpoint_path(path, out, step, incomplete))
+            tally_directory_remove(path);
+    }
+    if (directory) closedir(directory);
 }
 
 static tally_status remove_outdated(const restoration *r)
@@ -61,6 +82,7 @@ static tally_status remove_outdated(const restoration *r)
     char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_lock_check_launch(r->d->path));
+    remove_incomplete(r->d->path, r->checkpoint->step);
     TALLY_TRY(tally_path(path, "%s/best", r->d->path));
     if (r->best && !inventory_find(&r->all[r->me], r->best->id, true))
         tally_directory_remove(path);
@@ -68,6 +90,17 @@ static tally_status remove_outdated(const restoration *r)
 }
 
 /* ---- what to send ---- */
+
+/* Two disks keep the metrics, and all of a finished run. */
+static bool keeps_records(const disks *d, int disk)
+{
+    return disk == 0 || disk == d->second[0];
+}
+
+static file_sender *sender_to(const restoration *r, int disk)
+{
+    return &r->transfer->senders[disk - (disk > r->me)];
+}
 
 static int first_with_folder(const restoration *r, uint64_t id, bool best)
 {
@@ -82,20 +115,20 @@ static tally_status pack_for(const restoration *r, int to, const char *folder,
                              const tally_manifest *m, bool best)
 {
     const held_folder *theirs = inventory_find(&r->all[to], m->xxh3, best);
-    const char *out = r->d->path;
-    parcel *p = &r->parcels[to];
+    file_sender *sender = sender_to(r, to);
 
     if (!theirs && first_with_folder(r, m->xxh3, best) == r->me) {
-        TALLY_TRY(parcel_add(p, out, folder, "score.json", NULL));
-        TALLY_TRY(parcel_add(p, out, folder, "manifest.json", NULL));
+        TALLY_TRY(file_sender_add(sender, folder, "score.json", NULL));
+        TALLY_TRY(file_sender_add(sender, folder, "manifest.json", NULL));
     }
     for (size_t i = 0; i < m->count; i++) {
         const char *name = m->files[i].name;
 
         if (!inventory_has(theirs, i) &&
-            ((r->whole && to < WHOLE_DISKS) || disks_keeps(r->d, to, m, name)) &&
+            ((r->whole && keeps_records(r->d, to)) ||
+             disks_keeps(r->d, to, &m->files[i])) &&
             inventory_holder(r->all, r->d->count, m->xxh3, best, i) == r->me)
-            TALLY_TRY(parcel_add(p, out, folder, name, NULL));
+            TALLY_TRY(file_sender_add(sender, folder, name, NULL));
     }
     return TALLY_OK;
 }
@@ -129,33 +162,35 @@ static int disk_of_metrics(const restoration *r)
 
 static tally_status pack_records(const restoration *r, int to)
 {
-    const char *out = r->d->path;
-    parcel *p = &r->parcels[to];
+    file_sender *sender = sender_to(r, to);
 
-    TALLY_TRY(parcel_add(p, out, ".", "metrics.jsonl", NULL));
-    TALLY_TRY(parcel_add_folder(p, out, "probes", 0));
+    TALLY_TRY(file_sender_add(sender, ".", "metrics.jsonl", NULL));
+    TALLY_TRY(file_sender_add_folder(sender, "probes", 0));
     if (!r->whole) return TALLY_OK;
-    TALLY_TRY(parcel_add(p, out, ".", "verdict.json", NULL));
-    TALLY_TRY(parcel_add(p, out, ".", "shards.csv", NULL));
-    return parcel_add_folder(p, out, "model", 0);
+    TALLY_TRY(file_sender_add(sender, ".", "verdict.json", NULL));
+    TALLY_TRY(file_sender_add(sender, ".", "shards.csv", NULL));
+    return file_sender_add_folder(sender, "model", 0);
 }
 
 static tally_status exchange(const restoration *r)
 {
-    tally_comm *c = r->d->keepers;
+    const disks *d = r->d;
+    const size_t window = tally_min(
+        tally_max(TOTAL_WINDOW / (size_t)d->count, MIN_WINDOW), TRANSFER_MAX_WINDOW);
 
+    TALLY_TRY(
+        transfer_open(r->transfer, (transfer_link){d->keepers, d->path, .tag = TAG,
+                                                   .window = window}));
+    for (int disk = 0; disk < d->count; disk++) {
+        if (disk == r->me) continue;
+        transfer_send_to(r->transfer, disk);
+        TALLY_TRY(transfer_receive_from(r->transfer, disk));
+        if (keeps_records(d, disk) && disk_of_metrics(r) == r->me)
+            TALLY_TRY(pack_records(r, disk));
+    }
     TALLY_TRY(pack_folder(r, r->checkpoint, false));
     TALLY_TRY(pack_folder(r, r->best, true));
-    for (int to = 0; to < c->size; to++) {
-        if (to == r->me) continue;
-        if (to < WHOLE_DISKS && disk_of_metrics(r) == r->me)
-            TALLY_TRY(pack_records(r, to));
-        TALLY_TRY(parcel_send(&r->parcels[to], c, to));
-    }
-    TALLY_TRY(parcel_receive_from_all(c, r->d->path));
-    for (int to = 0; to < c->size; to++)
-        TALLY_TRY(parcel_wait(&r->parcels[to]));
-    return TALLY_OK;
+    return transfer_finish(r->transfer, false);
 }
 
 /* ---- the files beside the checkpoints ---- */
@@ -197,40 +232,51 @@ static tally_status truncate_metrics(const char *out, uint64_t step)
 
 /* ---- all of it ---- */
 
+/* The last checkpoint with copies may be older than those of a first inventory. */
+static tally_status choose_checkpoint(restoration *r, inventory *mine, inventory *all)
+{
+    const disks *d = r->d;
+
+    for (uint64_t max_step = UINT64_MAX; max_step && !r->checkpoint;) {
+        TALLY_TRY(inventory_take(mine, d->path, max_step));
+        TALLY_TRY(tally_gather_all(d->keepers, mine, sizeof *mine, all));
+        r->checkpoint = inventory_choose(all, d->count, false, max_step);
+        max_step = 0;
+        for (int disk = 0; disk < d->count; disk++)
+            max_step = tally_max(max_step, all[disk].unlisted_step);
+        if (r->checkpoint && r->checkpoint->step < max_step) r->checkpoint = NULL;
+    }
+    return TALLY_OK;
+}
+
 /* *step <- that of the chosen checkpoint, if there is one. */
-static tally_status restore_keeper(const disks *d, bool whole, int64_t *step)
+static tally_status restore_keeper(const disks *d, file_transfer *transfer, bool whole,
+                                   int64_t *step)
 {
     TALLY_SCOPED_ARENA arena = {0};
     inventory *mine = tally_arena_allocate(&arena, 1, sizeof *mine);
     inventory *all = tally_arena_allocate(&arena, (size_t)d->count, sizeof *all);
-    restoration r = {d, d->keepers->rank, whole, all};
+    restoration r = {d, d->keepers->rank, whole, all, .transfer = transfer};
 
-    r.parcels = tally_arena_allocate(&arena, (size_t)d->count, sizeof *r.parcels);
     TALLY_TRY(tally_arena_check(&arena, "the checkpoints of %d disks", d->count));
-    TALLY_TRY(inventory_take(mine, d->path));
-    TALLY_TRY(tally_gather_all(d->keepers, mine, sizeof *mine, all));
-    r.checkpoint = inventory_choose(all, d->count, false, UINT64_MAX);
+    TALLY_TRY(choose_checkpoint(&r, mine, all));
     if (!r.checkpoint) return TALLY_OK;
     r.best = inventory_choose(all, d->count, true, r.checkpoint->step);
     *step = (int64_t)r.checkpoint->step;
     TALLY_TRY(remove_outdated(&r));
-    tally_status status = exchange(&r);
-
-    for (int to = 0; to < d->count; to++)
-        parcel_close(&r.parcels[to]);
-    TALLY_TRY(status);
+    TALLY_TRY(exchange(&r));
     TALLY_TRY(restore_manifest(d->path, r.checkpoint->step));
     return r.me == 0 ? truncate_metrics(d->path, r.checkpoint->step) : TALLY_OK;
 }
 
-tally_status restore_disks(const disks *d, bool whole, uint64_t keep, bool *found)
+tally_status restore_disks(const disks *d, file_transfer *transfer, bool whole,
+                           uint64_t keep, int64_t *step)
 {
-    int64_t step = -1;
-
-    if (d->keepers) TALLY_TRY(restore_keeper(d, whole, &step));
-    TALLY_TRY(tally_all_reduce(d->comm, &step, 1, TALLY_INT64, TALLY_LARGEST));
-    *found = step >= 0;
-    if (*found && d->keepers) tally_checkpoint_prune(d->path, (uint64_t)step, keep);
+    *step = -1;
+    if (d->keepers) TALLY_TRY(restore_keeper(d, transfer, whole, step));
+    TALLY_TRY(tally_all_reduce(d->comm, step, 1, TALLY_INT64, TALLY_LARGEST));
+    if (*step >= 0 && d->keepers)
+        tally_checkpoint_prune(d->path, (uint64_t)*step, keep);
     return TALLY_OK;
 }
 

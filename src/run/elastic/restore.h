@@ -4,10 +4,13 @@
 #define TALLY_RUN_ELASTIC_RESTORE_H
 
 #include "run/elastic/disks.h"
+#include "run/elastic/transfer/transfer.h"
 
-/* *found <- whether the disks hold a complete checkpoint between them; if not, nothing is
- * changed.  With `whole`, the first two disks get all of the run folder.  Collective. */
-tally_status restore_disks(const disks *d, bool whole, uint64_t keep, bool *found);
+/* *step <- that of the checkpoint; -1 if the disks hold no complete one, and then nothing is
+ * changed.  With `whole`, two disks get all of the run folder.  transfer: {0}, which stays open
+ * after a failure.  Collective. */
+tally_status restore_disks(const disks *d, file_transfer *transfer, bool whole,
+                           uint64_t keep, int64_t *step);
 
 /* For a run that starts from step 0: sets aside incomplete checkpoints, and removes the
  * metrics and, unless the run is resumed, the manifest.  Collective. */
