@@ -125,7 +125,7 @@ static tally_status open(tally_store *s)
 static const char declaration[] =
     "provides overlapped_pushes predicted_weights\n"
     "rejects trainer.damp trainer.compensate: the replies already account for staleness; use --consistency async\n"
-    "rejects plain_sgd: without momentum, one step does not predict the next; use --recipe derived, or --consistency async";
+    "rejects plain_sgd: without momentum, one step does not predict the next (the derived recipe has momentum); use --consistency async";
 
 const tally_consistency_ops tally_consistency_lookahead = {
     .about = {.name = "lookahead",
