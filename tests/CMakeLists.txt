@@ -218,6 +218,7 @@ tally_test(trainer train/batch.c parallel/buckets/plan.c parallel/buckets/gradie
 tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
 tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
   train/admm/loops.c train/admm/small.c IN double)
+tally_test(stages train/stages/stages.c IN double)
 tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c train/task/rl/trial.c train/task/rl/action.c
   train/task/rl/games.c train/task/rl/mixed_derivatives.c train/task/rl/quadrature.c
   train/task/rl/gaussian_process.c IN double)
