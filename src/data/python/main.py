@@ -7,7 +7,9 @@ import sys
 
 sys.path[:] = [folder for folder in sys.path if folder] + sys.argv[1:]  # a downloaded folder must not supply modules
 
+import contextlib  # noqa: E402
 import json  # noqa: E402
+import os  # noqa: E402
 import signal  # noqa: E402
 
 
@@ -18,6 +20,11 @@ def reply(message: object) -> None:
 
 signal.signal(signal.SIGINT, signal.SIG_DFL)
 signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+# mpirun sends these to the rank's process group, which this process joins so that it is killed with the rank.
+signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+signal.signal(signal.SIGUSR2, signal.SIG_IGN)
+with contextlib.suppress(OSError):
+    os.setpgid(0, os.getpgid(os.getppid()))
 requests, replies = open(0, "rb", closefd=False), open(0, "wb", closefd=False)
 script: dict = {"__name__": "script"}
 try:
