@@ -13,7 +13,7 @@ static int (*count)(void); /* NULL: there is no OpenMP */
 static void (*set)(int threads);
 
 /* POSIX guarantees that a function's address fits in void *; ISO C does not. */
-static void look_up(const char *name, void *function)
+void tally_openmp_look_up(const char *name, void *function)
 {
     void *found = dlsym(RTLD_DEFAULT, name);
 
@@ -24,8 +24,8 @@ static void look_up(const char *name, void *function)
  * such as PyTorch's, would be found first. */
 __attribute__((constructor)) static void find_runtime(void)
 {
-    look_up("omp_set_num_threads", &set);
-    if (set) look_up("omp_get_max_threads", &count);
+    tally_openmp_look_up("omp_set_num_threads", &set);
+    if (set) tally_openmp_look_up("omp_get_max_threads", &count);
 }
 
 int tally_openmp_threads(int threads)

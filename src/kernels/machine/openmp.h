@@ -7,4 +7,7 @@
  * Does nothing and returns 0 if threads is 0 or the process has no OpenMP. */
 int tally_openmp_threads(int threads);
 
+/* *function <- a function of that runtime, or NULL. */
+void tally_openmp_look_up(const char *name, void *function);
+
 #endif

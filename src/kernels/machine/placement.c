@@ -14,6 +14,7 @@
 #include "base/scalar.h"
 #include "kernels/machine/quota.h"
 #include "kernels/machine/team.h"
+#include "kernels/machine/topology.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -210,7 +211,8 @@ static tally_status take(hwloc_topology_t topology, size_t rank, size_t ranks,
     if (hwloc_get_cpubind(topology, allowed, HWLOC_CPUBIND_THREAD) != 0)
         hwloc_bitmap_fill(allowed);
     hwloc_bitmap_and(allowed, allowed, hwloc_topology_get_allowed_cpuset(topology));
-    TALLY_TRY(tally_placement_plan(topology, allowed, tally_quota(), rank, own, plan));
+    TALLY_TRY(tally_placement_plan(
+        topology, allowed, tally_topology_allocated(tally_quota()), rank, own, plan));
     if (!plan->binds || plan->ranks != ranks) return TALLY_OK;
     if (hwloc_set_cpubind(topology, own, HWLOC_CPUBIND_THREAD) != 0)
         return TALLY_FAIL(UNSUPPORTED,

@@ -6,6 +6,7 @@
 #include "kernels/machine/topology.h"
 
 #include "base/text.h"
+#include "kernels/machine/affinity.h"
 #include "kernels/machine/quota.h"
 
 #include <hwloc.h>
@@ -13,6 +14,7 @@
 #include <ctype.h>
 #include <math.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -24,9 +26,10 @@
 enum { DOMAINS_MOST = 64 };
 
 typedef struct machine {
-    size_t units;     /* that this process may run on */
-    size_t all_units; /* of the machine */
-    size_t cores;
+    size_t units;              /* that this process may run on */
+    size_t all_units;          /* of the machine */
+    size_t cores, bound_cores; /* of the machine; with one of those units */
+    bool knows_cores;
     tally_units bound, allowed; /* empty when they cannot be told */
     double quota;               /* processors whose time may be used; INFINITY: all */
     uint64_t memory;            /* bytes */
@@ -69,6 +72,16 @@ static tally_units copy_units(hwloc_const_bitmap_t from)
     return to;
 }
 
+static size_t count_cores(hwloc_topology_t topology, hwloc_const_bitmap_t units)
+{
+    size_t count = 0;
+
+    for (hwloc_obj_t core = NULL; (core = hwloc_get_next_obj_covering_cpuset_by_type(
+                                       topology, units, HWLOC_OBJ_CORE, core));)
+        count++;
+    return count ? count : (size_t)hwloc_bitmap_weight(units);
+}
+
 /* The binding of this thread: helper threads that a library started before the process
  * was bound may still roam, and do not count. */
 static void read_binding(hwloc_topology_t topology)
@@ -77,11 +90,13 @@ static void read_binding(hwloc_topology_t topology)
     hwloc_bitmap_t bound = hwloc_bitmap_alloc();
 
     seen.units = seen.all_units;
+    seen.bound_cores = seen.cores;
     if (bound && hwloc_get_cpubind(topology, bound, HWLOC_CPUBIND_THREAD) == 0) {
         hwloc_bitmap_and(bound, bound, allowed);
         int weight = hwloc_bitmap_weight(bound);
 
         if (weight > 0) seen.units = (size_t)weight;
+        if (weight > 0) seen.bound_cores = count_cores(topology, bound);
         seen.bound = copy_units(bound);
         seen.allowed = copy_units(allowed);
     }
@@ -109,6 +124,7 @@ static void read_topology(hwloc_topology_t topology)
 
     if (units > 0) seen.all_units = (size_t)units;
     seen.cores = cores > 0 ? (size_t)cores : seen.all_units;
+    seen.knows_cores = cores > 0;
     read_binding(topology);
     read_domains(topology);
     seen.memory = root->total_memory;
@@ -121,7 +137,8 @@ static void look(void)
     long online = sysconf(_SC_NPROCESSORS_ONLN);
 
     seen.all_units = online > 0 ? (size_t)online : 1;
-    seen.units = seen.cores = seen.all_units;
+    seen.units = seen.cores = seen.bound_cores = seen.all_units;
+    tally_affinity_restore();
     seen.quota = tally_quota();
     if (hwloc_topology_init(&topology) != 0) return;
     hwloc_topology_set_io_types_filter(topology, HWLOC_TYPE_FILTER_KEEP_NONE);
@@ -272,12 +289,46 @@ size_t tally_topology_divide(const tally_cpu_place *mine, const tally_cpu_place 
 /* Per process, because communicators split from the job's share the same CPUs. */
 static atomic_size_t job_share = SIZE_MAX;
 
+double tally_topology_allocated(double quota)
+{
+    const size_t allocated = read_environment("SLURM_CPUS_ON_NODE");
+
+    return allocated > 0 ? fmin(quota, (double)allocated) : quota;
+}
+
+/* The cores that so many hardware threads amount to, where this process runs. */
+static size_t cores_of(size_t units)
+{
+    const machine *m = look_once();
+    const size_t cores =
+        (units < m->units ? units : m->units) * m->bound_cores / m->units;
+
+    return cores > 0 ? cores : 1;
+}
+
+bool tally_topology_has_all_cores(void)
+{
+    const machine *m = look_once();
+
+    return m->knows_cores && tally_topology_cpus(1) == m->cores;
+}
+
+size_t tally_topology_share_of(pid_t daemon, size_t ranks)
+{
+    const size_t own = tally_topology_cpus((int)ranks);
+    cpu_set_t all;
+
+    if (sched_getaffinity(daemon, sizeof all, &all) != 0) return own;
+    const size_t share = cores_of((size_t)CPU_COUNT(&all) / ranks);
+
+    return share < own ? share : own;
+}
+
 size_t tally_topology_cpus(int ranks_on_node)
 {
     const machine *m = look_once();
-    size_t allocated = read_environment("SLURM_CPUS_ON_NODE");
-    double quota = allocated > 0 ? fmin(m->quota, (double)allocated) : m->quota;
-    size_t share = tally_topology_share(m->units, m->all_units, quota, ranks_on_node);
+    size_t share = tally_topology_share(
+        m->bound_cores, m->cores, tally_topology_allocated(m->quota), ranks_on_node);
     size_t limit = atomic_load(&job_share);
 
     return share < limit ? share : limit;
@@ -288,7 +339,7 @@ void tally_topology_share_with(const tally_cpu_place *all, int count, int ranks_
     tally_cpu_place mine;
 
     tally_topology_place(&mine);
-    size_t divided = tally_topology_divide(&mine, all, count);
+    size_t divided = cores_of(tally_topology_divide(&mine, all, count));
     size_t share = tally_topology_cpus(ranks_on_node);
     atomic_store(&job_share, divided < share ? divided : share);
 }

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* Processing units (hardware threads) that this process may run on: the binding that
  * mpirun, taskset or a container gave it is respected.  At least 1. */
@@ -56,9 +57,18 @@ bool tally_topology_describe(char *text, size_t most);
  * OPENBLAS_NUM_THREADS, else OMP_NUM_THREADS, else tally_topology_cpus. */
 size_t tally_topology_threads(int ranks_on_node);
 
-/* This process's share of the CPUs: of those it may run on, of a quota, and of a Slurm
- * allocation.  At least 1, and at most what tally_topology_share_with has found. */
+/* This process's share of the physical cores: of those it may run on, and of the
+ * quota.  At least 1, and at most what tally_topology_share_with has found. */
 size_t tally_topology_cpus(int ranks_on_node);
+
+/* The same before MPI has started, for one of the ranks that share the CPUs of a daemon. */
+size_t tally_topology_share_of(pid_t daemon, size_t ranks);
+
+/* A quota (quota.h), limited to the CPUs that Slurm has allocated on this host. */
+double tally_topology_allocated(double quota);
+
+/* Whether the machine's cores are known, and neither a binding nor the quota withholds any. */
+bool tally_topology_has_all_cores(void);
 
 /* Limits tally_topology_cpus, for the rest of the process, to its share in a job whose
  * processes, this one included, are at these places. */
