@@ -31,7 +31,7 @@ static bool parse_subnet(const char *text, const char *slash, subnet *s)
     return inet_pton(AF_INET, address, &s->address) == 1;
 }
 
-static bool read_interface(const struct ifaddrs *from, tally_interface *to)
+bool tally_interface_read(const struct ifaddrs *from, tally_interface *to)
 {
     struct sockaddr_in in;
 
@@ -64,7 +64,7 @@ tally_status tally_interface_find(const char *text, tally_interface *found)
         return TALLY_FAIL(OPTION, "cannot list the network interfaces: %s",
                           strerror(errno));
     for (const struct ifaddrs *a = all; a && !found->name[0]; a = a->ifa_next) {
-        if (!read_interface(a, &each)) continue;
+        if (!tally_interface_read(a, &each)) continue;
         if (slash ? ((each.address.s_addr ^ s.address) & s.mask) == 0
                   : strcmp(each.name, text) == 0)
             *found = each;

@@ -5,7 +5,9 @@
 
 #include "tally/status.h"
 
+#include <ifaddrs.h>
 #include <netinet/in.h>
+#include <stdbool.h>
 
 /* The environment variable in which the user, or `tally launch --interface`, names it. */
 #define TALLY_INTERFACE "TALLY_INTERFACE"
@@ -21,5 +23,8 @@ tally_status tally_interface_find(const char *text, tally_interface *found);
 
 /* The same, for the address alone. */
 tally_status tally_interface_address(const char *text, struct in_addr *address);
+
+/* Of an entry of getifaddrs; false unless it is up and has an IPv4 address. */
+bool tally_interface_read(const struct ifaddrs *from, tally_interface *to);
 
 #endif

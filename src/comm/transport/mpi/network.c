@@ -1,15 +1,20 @@
-/* network.c — confines MPI and PyTorch's gloo to the interface in TALLY_INTERFACE, and
- * raises the eager limit of MPICH between hosts.
+/* network.c — selects the interfaces of MPI and of PyTorch's gloo, and raises the eager limit of
+ * MPICH between hosts.
  *
- * launch/network.sh and launch/rank do the same for programs that start MPI themselves. */
+ *     TALLY_INTERFACE    all traffic is confined to it; other settings must agree
+ *     TALLY_PEERS        TCP follows the routes to them, unless other settings exist
+ *     neither            Open MPI leaves out the bridges that lead to no other host */
 
 #include "comm/transport/mpi/network.h"
 
 #include "base/system/interface.h"
+#include "base/system/route.h"
+#include "base/text.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/settings.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -39,9 +44,17 @@ static tally_status check_same(const tally_interface *chosen, const char *settin
                       setting, value, getenv(TALLY_INTERFACE));
 }
 
+static void publish_address(const tally_interface *chosen)
+{
+    char address[INET_ADDRSTRLEN];
+
+    inet_ntop(AF_INET, &chosen->address, address, sizeof address);
+    setenv(TALLY_INTERFACE_ADDRESS, address, 1);
+}
+
 static tally_status confine(const tally_interface *chosen, bool started)
 {
-    char value[256], address[INET_ADDRSTRLEN];
+    char value[256];
     bool was_told = tally_setting_read(open_mpi_setting, value, sizeof value) ||
                     getenv(variables[0]);
 
@@ -61,10 +74,67 @@ static tally_status confine(const tally_interface *chosen, bool started)
     tally_setting_exclude("pml", "ucx,cm");
     tally_setting_exclude("btl", "openib,ofi,uct,usnic");
     setenv("FI_PROVIDER", "tcp", 0);
-    /* The Python package makes it PyTorch's MASTER_ADDR. */
-    inet_ntop(AF_INET, &chosen->address, address, sizeof address);
-    setenv("TALLY_INTERFACE_ADDRESS", address, 1);
+    publish_address(chosen);
     return TALLY_OK;
+}
+
+static bool has_rdma(void)
+{
+    return access("/sys/class/infiniband", F_OK) == 0;
+}
+
+/* names <- ",a,b,": the interfaces of the routes to the peers.  Returns their number. */
+static int find_routes(char *names, size_t capacity, tally_interface *first)
+{
+    const char *peers = getenv(TALLY_PEERS);
+    char text[32];
+    size_t length = (size_t)snprintf(names, capacity, ",");
+    int count = 0;
+
+    for (int used; peers && sscanf(peers, "%31[^,]%n", text, &used) == 1;) {
+        struct in_addr peer;
+        tally_route route;
+
+        peers += used + (peers[used] == ',');
+        if (inet_pton(AF_INET, text, &peer) != 1 || !tally_route_to(peer, &route))
+            continue;
+        snprintf(text, sizeof text, ",%s,", route.interface.name);
+        if (strstr(names, text)) continue;
+        tally_text_append(names, capacity, &length, "%s", text + 1);
+        if (count++ == 0) *first = route.interface;
+    }
+    return count;
+}
+
+static void follow_routes(void)
+{
+    char names[320], excluded[8];
+    tally_interface first;
+    const int count = find_routes(names, sizeof names, &first);
+
+    if (count == 0) return;
+    names[strlen(names) - 1] = '\0';
+    if (!tally_setting_read("btl_tcp_if_exclude", excluded, sizeof excluded))
+        tally_setting_default(open_mpi_setting, names + 1);
+    if (!has_rdma()) setenv(variables[0], names + 1, 0);
+    for (int k = 1; count == 1 && k < VARIABLES; k++)
+        setenv(variables[k], first.name, 0);
+    publish_address(&first);
+}
+
+/* docker0 has the same address on each host, so that Open MPI would connect to the wrong one. */
+static void exclude_local_bridges(void)
+{
+    char names[1024];
+    tally_interface other;
+
+    if (tally_setting_read(open_mpi_setting, names, sizeof names)) return;
+    if (!tally_setting_read("btl_tcp_if_exclude", names, sizeof names))
+        snprintf(names, sizeof names, "lo,sppp"); /* as by default */
+    const size_t before = strlen(names);
+
+    if (tally_route_local_bridges(names, sizeof names, &other) && names[before])
+        setenv("OMPI_MCA_btl_tcp_if_exclude", names, 1);
 }
 
 /* UCX's rendezvous takes several round trips: 148 ms instead of 31 for 128 KiB at a
@@ -75,7 +145,7 @@ static void raise_ucx_eager_limit(bool confined)
     const char *local = getenv("MPI_LOCALNRANKS");
 
     if (local && strtoull(local, NULL, 10) < tally_launcher_count(getenv) &&
-        (confined || access("/sys/class/infiniband", F_OK) != 0))
+        (confined || !has_rdma()))
         setenv("UCX_RNDV_THRESH", "128k", 0);
 }
 
@@ -85,6 +155,9 @@ tally_status tally_network_configure(bool started)
 
     TALLY_TRY(tally_interface_find(getenv(TALLY_INTERFACE), &chosen));
     if (chosen.name[0]) TALLY_TRY(confine(&chosen, started));
-    if (!started) raise_ucx_eager_limit(chosen.name[0]);
+    if (started) return TALLY_OK;
+    if (!chosen.name[0]) follow_routes();
+    exclude_local_bridges();
+    raise_ucx_eager_limit(chosen.name[0]);
     return TALLY_OK;
 }

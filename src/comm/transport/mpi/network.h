@@ -7,6 +7,9 @@
 
 #include <stdbool.h>
 
+/* The variable with this host's address on the selected interface, for PyTorch's MASTER_ADDR. */
+#define TALLY_INTERFACE_ADDRESS "TALLY_INTERFACE_ADDRESS"
+
 /* Sets the environment variables that MPI_Init reads.  If the program has `started` MPI
  * itself, checks that they were set.  Returns TALLY_OPTION if this host lacks the
  * interface in TALLY_INTERFACE, or MPI would use another. */
