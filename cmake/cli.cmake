@@ -21,15 +21,15 @@ endif()
 set_source_files_properties(src/cli/info.c PROPERTIES
   COMPILE_DEFINITIONS "TALLY_BUILT_MPI=\"${built_mpi}\"")
 
-# `tally launch` and others are scripts: src/cli/script.c.
-set(installed_scripts launch/run launch/rank launch/network.sh launch/cluster launch/get-data)
+# `tally cluster` and others are scripts: src/cli/script.c.
+set(installed_scripts launch/run launch/cluster launch/get-data)
 file(RELATIVE_PATH scripts ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_DATADIR}/tally)
 file(CREATE_LINK ${PROJECT_SOURCE_DIR}/launch ${PROJECT_BINARY_DIR}/launch SYMBOLIC)
 set(launcher "${TALLY_LAUNCHER}") # a toolchain file may name one that is not on PATH
 if(NOT launcher AND MPI_C_FOUND AND MPIEXEC_EXECUTABLE MATCHES "([^/]+\\.[^/]+)$") # mpiexec.mpich
   set(launcher ${CMAKE_MATCH_1})
 endif()
-set_source_files_properties(src/cli/script.c PROPERTIES
+set_source_files_properties(src/cli/script.c src/cli/launch/command.c PROPERTIES
   COMPILE_DEFINITIONS "TALLY_SCRIPTS=\"${scripts}\";TALLY_LAUNCHER=\"${launcher}\"")
 set_target_properties(tally_cli_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 foreach(target tally_cli_objects tally_cli)

@@ -442,7 +442,8 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
 endif()
 
 # ---- launch ----
-tally_check(launch_run TIER quick COMMAND ${tests_dir}/launch/run.sh ${PROJECT_SOURCE_DIR}/launch/run)
+tally_check(launch_run TIER quick COMMAND ${tests_dir}/launch/run.sh ${PROJECT_SOURCE_DIR}/launch/run
+  $<TARGET_FILE:tally_cli> NEEDS tally_cli)
 tally_check(launch_test TIER quick COMMAND ${tests_dir}/launch/test.sh ${PROJECT_SOURCE_DIR})
 if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
   tally_check(launch_leaks TIER ci USES clang COMMAND ${tests_dir}/launch/leaks.sh ${PROJECT_SOURCE_DIR})

@@ -5,8 +5,10 @@
 
 #include "tally/tally.h"
 
+#include "base/system/rank_report.h"
 #include "base/text.h"
-#include "tools/console/command.h"
+#include "cli/commands.h"
+#include "kernels/machine/affinity.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -15,18 +17,11 @@
 #include <string.h>
 #include <unistd.h>
 
-static const cli_command *const commands[] = {
-    &cli_train,    &cli_eval,   &cli_probe,   &cli_hvp,     &cli_predict, &cli_export,
-    &cli_generate, &cli_play,   &cli_report,  &cli_tune,    &cli_bench,   &cli_info,
-    &cli_doctor,   &cli_launch, &cli_cluster, &cli_get_data};
-
-enum { COMMANDS = sizeof commands / sizeof *commands };
-
 static void print_help(void)
 {
     puts("Tally: distributed training of neural networks over MPI.\n");
-    for (int i = 0; i < COMMANDS; i++)
-        printf("  tally %-8s  %s\n", commands[i]->name, commands[i]->brief);
+    for (int i = 0; cli_commands[i]; i++)
+        printf("  tally %-8s  %s\n", cli_commands[i]->name, cli_commands[i]->brief);
     puts(
         "  tally help      show this page, or the help of a command\n\n"
         "  tally train --data digits --epochs 5\n"
@@ -41,10 +36,10 @@ static tally_status find(const char *name, const cli_command **command)
 {
     const char *nearest = NULL;
 
-    for (int i = 0; i < COMMANDS; i++) {
-        *command = commands[i];
-        if (strcmp(commands[i]->name, name) == 0) return TALLY_OK;
-        tally_text_nearer(name, commands[i]->name, &nearest);
+    for (int i = 0; cli_commands[i]; i++) {
+        *command = cli_commands[i];
+        if (strcmp(cli_commands[i]->name, name) == 0) return TALLY_OK;
+        tally_text_nearer(name, cli_commands[i]->name, &nearest);
     }
     tally_text_nearer(name, "help", &nearest);
     if (nearest)
@@ -102,26 +97,15 @@ static void fill_standard_streams(void)
             return; /* there is no /dev/null */
 }
 
-/* Under recovery mpirun always returns 0, so `tally launch` reads the code from a file
- * or, if this rank is on another host, from standard error. */
-static void leave_code(tally_status status)
-{
-    const char *path = getenv("TALLY_CODES");
-
-    if (!path) return;
-    int file = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
-    bool written = file >= 0 && dprintf(file, "%d\n", (int)status) > 0;
-
-    if (file >= 0) close(file);
-    if (!written) fprintf(stderr, "tally launch: rank exit code %d\n", (int)status);
-}
-
 int main(int count, char **words)
 {
     const char *backtrace = getenv("TALLY_BACKTRACE");
     cli_failure failure = {.backtrace = backtrace && strcmp(backtrace, "1") == 0};
 
     fill_standard_streams();
+    tally_affinity_restore();
+    /* mpirun also calls `tally launch` as its remote shell, which is no rank. */
+    if (count < 2 || strcmp(words[1], "launch") != 0) tally_rank_report_start();
     /* Before anything is read, so that a backtrace of reading words is shown too. */
     for (int i = 1; i < count; i++)
         failure.backtrace |= strcmp(words[i], "--backtrace") == 0;
@@ -130,6 +114,6 @@ int main(int count, char **words)
     if (!status && (fflush(stdout) != 0 || ferror(stdout)))
         status = TALLY_FAIL(FILE, "cannot write to standard output");
     if (status) cli_failure_print(&failure);
-    leave_code(status);
+    if (tally_rank_reports_exit()) tally_rank_report(RANK_EXITED, (int)status);
     return (int)status;
 }

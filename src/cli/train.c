@@ -6,6 +6,7 @@
  * A mistake in the words is carried to the ranks and agreed on there, so that a job of
  * many ranks says it once. */
 
+#include "cli/elastic/roles.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
 #include "run/auto/options.h"
@@ -255,6 +256,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
         cli_help_train(stdout, grammar->flags, j->help_all);
         return TALLY_OK;
     }
+    elastic_warn_if_hidden();
     if (!j->asked) j->asked = resolve(j, &run);
     if (!j->asked) j->asked = check_outputs(j, run.options);
     if (!j->asked) j->asked = count_ranks(&run);

@@ -61,20 +61,28 @@ launched() {
     got=$("${words[@]}" printenv OMP_NUM_THREADS 2>"$work/err" | sort -u)
     [ "$got" = "$expected" ] || fail "OMP_NUM_THREADS=$got, expected $expected: $(<"$work/err")"
 }
-read -r usable _ < <("$(dirname "$0")/../../launch/rank" --cores)
+# planned KEY OPTIONS...
+planned() {
+    env -u OPENBLAS_NUM_THREADS -u OMP_NUM_THREADS MPIEXEC="$launcher" "$TALLY" launch --dry-run "${@:2}" true |
+        sed -n "s/^$1  *//p"
+}
+usable=$(planned ranks)
 if [ -n "$launcher" ] && [ "$usable" = "$cores" ]; then # no hyperthreads and no quota
     launched "$cores" -- -n 1
     launched "$cores" -- -n 1 -host localhost
     launched $((cores / 2)) -- -n 2 -host localhost:2
     launched 3 OMP_NUM_THREADS=3 -- -n 1
-    read -r _ threads _ < <("$TALLY" launch --place)
+    launched "$cores" OMP_PLACES=cores -- -n 1
+    launched "$cores" OMP_PROC_BIND=spread -- -n 1 -host localhost
+    threads=$(planned threads -n auto)
+    launched "$threads" OMPI_MCA_hwloc_base_binding_policy=core -- -n auto
     launched "$threads" -- -n auto
     launched "$threads" -- -n auto -host "localhost:$cores"
 fi
 
 # -n auto on two NUMA nodes of one core each: the ranks get a CPU each.
 if [ -n "$launcher" ] && [ "$usable" = "$cores" ] && taskset -c 0,1 true 2>/dev/null; then
-    printf '#!/bin/sh\nexec env HWLOC_THISSYSTEM=1 HWLOC_SYNTHETIC="package:2 [numa] core:1 pu:1" "%s" "$@"\n' "$TALLY" \
+    printf '#!/bin/sh\nexec env -u OPENBLAS_NUM_THREADS HWLOC_THISSYSTEM=1 HWLOC_SYNTHETIC="package:2 [numa] core:1 pu:1" "%s" "$@"\n' "$TALLY" \
         >"$work/tally"
     chmod +x "$work/tally"
     got=$(TALLY_PROGRAM=$work/tally MPIEXEC=$launcher "$(dirname "$0")/../../launch/run" -n auto \

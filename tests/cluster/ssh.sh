@@ -56,12 +56,12 @@ grep -q "^ok  *folder .*local to each host" "$work/out" || fail "doctor: $(cat "
 
 # from_one HOSTS RANKS: launch/run, started on host 1.
 from_one() {
-    timeout 60 "$cluster" exec 1 env -u MPIEXEC "$top/launch/run" -n "$2" --host "$1" \
-        --mca plm_rsh_agent "$("$cluster" ssh)" --mca oob_tcp_if_include 10.77.0.0/24 "$TALLY" info machine
+    timeout 60 "$cluster" exec 1 env -u MPIEXEC TALLY_PROGRAM="$TALLY" "$top/launch/run" -n "$2" --host "$1" \
+        --mca plm_rsh_agent "$("$cluster" ssh)" "$TALLY" info machine
 }
-expect 255 "launch/run: host 10.77.0.9 cannot be reached: No route to host; try: ssh 10.77.0.9 true" \
+expect 255 "tally launch: host 10.77.0.9 cannot be reached: No route to host; try: ssh 10.77.0.9 true" \
     from_one 10.77.0.1,10.77.0.9 2
-expect 1 "launch/run: the hosts offer fewer slots than -n 5" from_one 10.77.0.1,10.77.0.2 5
+expect 1 "tally launch: the hosts offer fewer slots than -n 5" from_one 10.77.0.1,10.77.0.2 5
 from_one 10.77.0.1,10.77.0.2 2 >"$work/out" 2>"$work/err" || fail "both hosts: $(cat "$work/err")"
-! grep -q "launch/run: [th]" "$work/err" || fail "nothing was wrong: $(cat "$work/err")"
+! grep -q "tally launch: [th]" "$work/err" || fail "nothing was wrong: $(cat "$work/err")"
 finish

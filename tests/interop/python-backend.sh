@@ -74,6 +74,6 @@ says "instead of torchrun"
 expect_failure 2
 says "needs --exchange gather"
 
-MPIEXEC=true "$root/launch/run" -n 2 python3 "$programs/gpu_program.py" >"$work/out" 2>&1
+MPIEXEC=true "$TALLY" launch -n 2 python3 "$programs/gpu_program.py" >"$work/out" 2>&1
 says "each process may train alone"
 finish

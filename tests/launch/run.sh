@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# run.sh RUN — the lines that launch/run makes of its words, told by an mpirun that only
+# run.sh RUN TALLY — the lines that launch/run makes of its words, told by an mpirun that only
 # repeats what it was given.
 set -u
 run=${1:?say where launch/run is}
+TALLY_PROGRAM=$(realpath "${2:?say where tally is}")
+export TALLY_PROGRAM
+two=127.0.0.2,127.0.0.3
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 failures=0
@@ -38,15 +41,15 @@ makes open "--cpu-set 0" "--bind-to" -n 1 --cpu-set 0 true
 makes open "--map-by node" "--oversubscribe" -n "$more" --map-by node true
 makes open "--bind-to none *--hostfile h" "--oversubscribe" -n "$more" --hostfile h true
 for mapping in socket ppr:1:numa node:PE=2; do makes open "$mapping" "--bind-to" -n 2 --map-by "$mapping" true; done
-makes open "ConnectTimeout=20" "" -n 2 --host a,b true
-makes open "--host a,b" "ConnectTimeout" -n 2 --host a,b --mca plm_rsh_agent rsh true
+makes open "ConnectTimeout=20" "" -n 2 --host $two true
+makes open "--host $two" "ConnectTimeout" -n 2 --host $two --mca plm_rsh_agent rsh true
 makes open "true" "ConnectTimeout" -n 1 true
 makes open "true a --bind-to b" "" -n 1 -- true a --bind-to b
 fake five "mpirun (Open MPI) 5.0.7"
 makes open "btl_tcp_if_include lo --mca oob_tcp_if_include lo *-x TALLY_INTERFACE=lo" "--interface" -n 1 --interface lo true
 makes five "--prtemca prte_if_include 127.0.0.0/8" "oob_tcp" -n 1 --interface=127.0.0.0/8 true
 TALLY_INTERFACE=lo makes hydra "-localhost 127.0.0.1 *-genv TALLY_INTERFACE lo" "" -n 1 true
-makes open "-x TALLY_LINK=1gbit,5ms true" "--link" -n 1 --link 1gbit,5ms true
+makes open "-x TALLY_LINK=1gbit,5ms *true" "--link" -n 1 --link 1gbit,5ms true
 makes open "" true -n 1 --link fast true
 makes five "--output :raw" "" -n 1 true
 makes five "--output tag" ":raw" -n 1 --output tag true
@@ -60,29 +63,23 @@ makes hydra "-genv OMP_NUM_THREADS 1 " "-x" -n "$more" true
 if ((cores == allowed)) && ! grep -qs '^[1-9]' /sys/fs/cgroup/{,cpu/}cpu.{max,cfs_quota_us}; then
     makes open "--bind-to core --map-by slot:PE=$cores" "" -n 1 true
     makes hydra "-bind-to core:$cores" "" -n 1 true
-    makes open "-x OMP_NUM_THREADS=$cores true" "OPENBLAS" -n 1 true
+    makes open "-x OMP_NUM_THREADS=$cores *true" "OPENBLAS" -n 1 true
 fi
 
 # Where there is no /sys, as in a bare chroot.
-mkdir "$work/bare"
-printf '#!/bin/sh\necho "lscpu: failed to determine number of CPUs" >&2\nexit 1\n' >"$work/bare/lscpu"
-chmod +x "$work/bare/lscpu"
-PATH=$work/bare:$PATH makes open "--bind-to none" "core" -n 1 true
+HWLOC_SYNTHETIC=pu:2 makes open "--bind-to none" "core" -n 1 true
 
 # The name of a command of Tally is that command, of the tally that called; anything else is a program.
-printf '#!/bin/sh\n[ "$1 $2" = "help train" ]\n' >"$work/tally"
-chmod +x "$work/tally"
-export TALLY_PROGRAM=$work/tally
-makes open "$work/tally train --data d" "" -n 1 train --data d
+makes open "$TALLY_PROGRAM train --data d" "" -n 1 train --data d
 makes open "train" "OPENBLAS_NUM_THREADS" -n 1 train
-makes open "train" "OMP_NUM_THREADS" -n 1 --host a train
-OMP_NUM_THREADS=3 makes open "-x OMP_NUM_THREADS=3" "OPENBLAS_NUM_THREADS" -n 1 --host a train
+makes open "train" "OMP_NUM_THREADS" -n 1 --host 127.0.0.2 train
+OMP_NUM_THREADS=3 makes open "-x OMP_NUM_THREADS=3" "OPENBLAS_NUM_THREADS" -n 1 --host 127.0.0.2 train
 OPENBLAS_NUM_THREADS=3 makes hydra "-genv OPENBLAS_NUM_THREADS 3" "" -n 1 train
 OMP_NUM_THREADS=3 makes open "-x OMP_NUM_THREADS=2" "=3" -n 1 -x OMP_NUM_THREADS=2 train
-makes open "$work/tally eval" "" -n 1 tally eval
-makes open " ./train a" "$work/tally" -n 1 ./train a
-makes open " true train" "$work/tally" -n 1 true train
-PATH=$work:$PATH makes open " tally train" "$work/tally" -n 1 train
+makes open "$TALLY_PROGRAM eval" "" -n 1 tally eval
+makes open " ./train a" "$TALLY_PROGRAM" -n 1 ./train a
+makes open " true train" "$TALLY_PROGRAM" -n 1 true train
+PATH=${TALLY_PROGRAM%/*}:$PATH makes open " $TALLY_PROGRAM train" "" -n 1 train
 MPIEXEC=$work/open "$run" -n 2 2>&1 | grep -q "^tally launch: no program is given; see tally launch --help" || {
     echo "FAIL: called by tally, launch/run does not go by the name tally launch" >&2
     failures=$((failures + 1))
@@ -93,23 +90,22 @@ for words in "--prtemca plm_base_verbose 0" "--pmixmca a true" "--with-ft true" 
     "--runtime-options a,b" "--tag-output" "--new-option value" "--new-flag --output tag" "-outfile-pattern out.%r" \
     "-genv A=1" "-genv A true" "-hosts localhost"; do
     # shellcheck disable=SC2086
-    makes open "$words $work/tally train --data d" "" -n 1 $words train --data d
+    makes open "$words $TALLY_PROGRAM train --data d" "" -n 1 $words train --data d
 done
 makes open "--new-flag /on/another/host -n 3" "" -n 1 --new-flag /on/another/host -n 3
-makes open "-n 1 *--new-flag true train" "$work/tally" --np=1 --new-flag true train
+makes open "-n 1 *--new-flag true train" "$TALLY_PROGRAM" --np=1 --new-flag true train
 makes open "--map-by=node" "--bind-to core" -n 1 --map-by=node train
-makes hydra "-hosts a,b" "-bind-to" -n 1 -hosts a,b train
+makes hydra "-hosts $two" "-bind-to" -n 1 -hosts $two train
 makes open "-n 1" "--map-by" -n 1 --prtemca rmaps_default_mapping_policy package train
 PRTE_MCA_rmaps_default_mapping_policy=package makes open "-n 1" "--bind-to" -n 1 train
-unset TALLY_PROGRAM
 
 # What the user has set for Open MPI wins, by a variable or in a parameter file.
 mkdir -p "$work/home/.openmpi"
 printf '%s\n' "mpi_yield_when_idle = 0" "plm_rsh_agent=rsh" " hwloc_base_binding_policy = socket" "# plm_rsh_args = a" \
     >"$work/home/.openmpi/mca-params.conf"
 HOME=$work/home makes open "-n 1" "--bind-to" -n 1 true
-HOME=$work/home makes open "--host a,b" "ConnectTimeout" -n 2 --host a,b true
-PRTE_MCA_plm_ssh_args=-v makes open "--host a,b" "ConnectTimeout" -n 2 --host a,b true
+HOME=$work/home makes open "--host $two" "ConnectTimeout" -n 2 --host $two true
+PRTE_MCA_plm_ssh_args=-v makes open "--host $two" "ConnectTimeout" -n 2 --host $two true
 yields() { MPIEXEC=$work/open "$run" -n "$more" true 2>&1 >/dev/null | grep -q OMPI_MCA_mpi_yield_when_idle=1; }
 if ! HOME=$work yields || HOME=$work/home yields; then
     echo "FAIL: launch/run does not heed mpi_yield_when_idle of the user's parameter file" >&2
@@ -152,21 +148,21 @@ recovers() {
     local said
     printf '#!/bin/sh\n[ "$1" = --version ] && { echo "mpirun (Open MPI) 4.1.4"; exit; }\n%s\nexit 0\n' "$2" >"$work/zero"
     chmod +x "$work/zero"
-    said=$(RANK=${run%/*}/rank MPIEXEC=$work/zero "$run" -n 2 --host a,b "${3:---survive}" true 2>&1)
-    [[ $? == "$1" && $said != *"rank exit code"* ]] || {
+    said=$(MPIEXEC=$work/zero "$run" -n 2 --host $two "${3:---survive}" true 2>&1)
+    [[ $? == "$1" && $said != *$'\n'*@tally-report* ]] || {
         echo "FAIL: expected code $1 after $2: $said" >&2
         failures=$((failures + 1))
     }
 }
-remote='TALLY_CODES=/nowhere "$RANK"'
+remote='TALLY_REPORT_FILE=/nowhere "$TALLY_PROGRAM" launch --rank'
 killed="sh -c 'kill -9 \$\$'"
 recovers 137 ":"
 recovers 137 ":" --enable-recovery
 recovers 137 "$remote $killed"
 recovers 0 "$remote $killed; $remote true"
-recovers 1 "\"\$RANK\" true; $remote false"
+recovers 1 "\"\$TALLY_PROGRAM\" launch --rank true; $remote false"
 recovers 127 "$remote no-such-program"
-recovers 6 "echo 'tally: process 0 exits (--snapshot-every): no quorum' >&2"
+recovers 6 "echo @tally-report:x6 >&2"
 
 MPIEXEC=$work/none "$run" -n 1 true 2>&1 | grep -q "was not found" || failures=$((failures + 1))
 
@@ -176,8 +172,8 @@ explains() {
     local said
     printf '#!/bin/sh\n[ "$1" = --version ] && { echo "mpirun (Open MPI) 4.1.4"; exit; }\nprintf "%%s\\n" "%s" >&2\nexit 213\n' "$2" >"$work/bad"
     chmod +x "$work/bad"
-    said=$(env -u SLURM_JOB_ID ${3:-} MPIEXEC="$work/bad" "$run" -n 4 --host a,b true 2>&1)
-    if [[ $? != 213 || $(tail -n 1 <<<"$said") != "launch/run: "*"$1"* || $said != *"$2"* ]]; then
+    said=$(env -u SLURM_JOB_ID ${3:-} MPIEXEC="$work/bad" "$run" -n 4 --host $two true 2>&1)
+    if [[ $? != 213 || $(tail -n 1 <<<"$said") != "tally launch: "*"$1"* || $said != *"$2"* ]]; then
         echo "FAIL: \"$2\" is explained so: $said" >&2
         failures=$((failures + 1))
     fi
@@ -208,7 +204,7 @@ while :; do sleep 0.1; done
 END
 chmod +x "$work/waits"
 : >"$work/err"
-MPIEXEC=$work/waits "$run" --host a,b true 2>"$work/err" &
+MPIEXEC=$work/waits "$run" --host $two true 2>"$work/err" &
 for ((i = 0; i < 200; i++)); do
     ! grep -q ready "$work/err" || break
     sleep 0.05
@@ -236,7 +232,7 @@ END
 chmod +x "$work/counts"
 : >"$work/err" # or the last case's "ready" sends the signal before the launcher runs
 set -m
-MPIEXEC=$work/counts "$run" --host a,b true 2>"$work/err" &
+MPIEXEC=$work/counts "$run" --host $two true 2>"$work/err" &
 set +m
 for ((i = 0; i < 200; i++)); do
     ! grep -q ready "$work/err" || break
@@ -255,18 +251,18 @@ cat >"$work/stays" <<'END'
 #!/bin/bash
 [ "$1" = --version ] && { echo "mpirun (Open MPI) 4.1.4"; exit; }
 trap '' TERM
-echo "tally: rank 1 does not respond; the run ends (--timeout)" >&2
+echo @tally-report:a6 >&2
 sleep 50
 END
 chmod +x "$work/stays"
-said=$(LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host a,b true 2>&1)
+said=$(LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host $two true 2>&1)
 code=$?
 [[ $code == 6 && $said == *"mpirun is still waiting for a lost host"* ]] || {
     echo "FAIL: of an mpirun that stays: $code, $said" >&2
     failures=$((failures + 1))
 }
-sed -i 's/^echo "tally: rank 1.*/echo "tally launch: rank exit code 0" >\&2/' "$work/stays"
-said=$(TALLY_PROGRAM=$work/tally LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host a,b train --snapshot-every 5 2>&1)
+sed -i 's/:a6/:e0/' "$work/stays"
+said=$(LAUNCH_GRACE=1 MPIEXEC=$work/stays timeout 30 "$run" --host $two train --snapshot-every 5 2>&1)
 code=$?
 [[ $code == 0 && $said == *"mpirun is still waiting for a lost host"* ]] || {
     echo "FAIL: of an mpirun that stays after a finished run: $code, $said" >&2

@@ -81,6 +81,16 @@ static bool fill(channel *c)
     return true;
 }
 
+/* A login may have printed something before the message, without a newline. */
+static json_t *parse_line(const char *line, const char *end)
+{
+    json_t *message = NULL;
+
+    for (; !message && (line = memchr(line, '{', (size_t)(end - line))); line++)
+        message = json_loadb(line, (size_t)(end - line), 0, NULL);
+    return message;
+}
+
 json_t *channel_receive(channel *c)
 {
     while (c->open) {
@@ -90,8 +100,7 @@ json_t *channel_receive(channel *c)
         if (!end && !fill(c)) return NULL;
         if (!end) continue;
         const int length = (int)strcspn(line, "\r\n");
-        json_t *message =
-            *line == '{' ? json_loadb(line, (size_t)(end - line), 0, NULL) : NULL;
+        json_t *message = parse_line(line, end);
 
         if (!message && length)
             snprintf(c->other, sizeof c->other, "%.*s", length, line);

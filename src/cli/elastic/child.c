@@ -82,9 +82,11 @@ static _Noreturn void become(char *const *words, const pipes *p, child_streams s
     child_reset_signals();
     prctl(PR_SET_PDEATHSIG, death_signal);
     if (getppid() != parent) _exit(1);
-    dup2(streams == CHILD_DIALOG ? p->in[0] : open("/dev/null", O_RDONLY | O_CLOEXEC),
-         STDIN_FILENO);
-    dup2(p->out[1], STDOUT_FILENO);
+    if (streams != CHILD_ERROR)
+        dup2(streams == CHILD_DIALOG ? p->in[0]
+                                     : open("/dev/null", O_RDONLY | O_CLOEXEC),
+             STDIN_FILENO);
+    if (streams != CHILD_ERROR) dup2(p->out[1], STDOUT_FILENO);
     if (streams != CHILD_OUTPUT)
         dup2(streams == CHILD_DIALOG ? p->out[1] : p->error[1], STDERR_FILENO);
     execvp(words[0], words);
@@ -104,9 +106,9 @@ tally_status child_start(child *c, const command_line *command, child_streams st
     pid_t pid = -1;
 
     TALLY_TRY(tally_arena_check(&command->memory, "a command"));
-    if (pipe2(p.out, O_CLOEXEC) == 0 &&
+    if ((streams == CHILD_ERROR || pipe2(p.out, O_CLOEXEC) == 0) &&
         (streams != CHILD_DIALOG || pipe2(p.in, O_CLOEXEC) == 0) &&
-        (streams != CHILD_BOTH_OUTPUTS || pipe2(p.error, O_CLOEXEC) == 0))
+        (streams < CHILD_ERROR || pipe2(p.error, O_CLOEXEC) == 0))
         pid = fork();
     if (pid == 0) become(command->words, &p, streams, death_signal, parent);
     const int error = errno;

@@ -24,6 +24,7 @@ void command_close(command_line *c);
 typedef enum child_streams {
     CHILD_DIALOG,      /* in and out; standard error goes to out */
     CHILD_OUTPUT,      /* out; standard error is ours */
+    CHILD_ERROR,       /* error; standard input and output are ours */
     CHILD_BOTH_OUTPUTS /* out and error */
 } child_streams;
 

@@ -1,9 +1,7 @@
 /* discovery.c — the list of hosts that a job may use.
  *
- *     NAME    NAME slots=K    NAME:K    # a comment
- *
- * These lines come from a file, a script, --host or Slurm; without any, the list is this
- * host.  A name that is repeated adds its slots, as in PBS's node file. */
+ * A host file is read again, and a script is run again.  Other lists are those of the plan;
+ * without any, the list is this host. */
 
 #include "cli/elastic/discovery.h"
 
@@ -20,95 +18,14 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { SCRIPT_SECONDS = 60, MAX_LIST_BYTES = 1 << 24, MAX_SLOTS = 4096 };
-
-bool discovery_in_slurm(void)
-{
-    return getenv("SLURM_JOB_ID") && getenv("SLURM_JOB_NODELIST");
-}
-
-static bool lists_allocation(const elastic_job *job)
-{
-    return !job->host_file && !job->host_names && !job->discovery_script &&
-           discovery_in_slurm();
-}
+enum { SCRIPT_SECONDS = 60 };
 
 static const char *source_of(const elastic_job *job)
 {
-    return job->host_file          ? job->host_file
-           : job->discovery_script ? job->discovery_script
-           : job->host_names       ? "--host"
-                                   : "scontrol show hostnames";
+    return job->host_file ? job->host_file : job->discovery_script;
 }
 
 /* ---- the text ---- */
-
-static tally_status add_host(host_list *list, const char *name, uint64_t slots)
-{
-    for (listed_host *h = list->hosts; h && h < list->hosts + list->count; h++)
-        if (strcmp(h->name, name) == 0) {
-            h->slots = (h->slots ? h->slots : 1) + (slots ? slots : 1);
-            return TALLY_OK;
-        }
-    TALLY_TRY(tally_array_reserve(&list->hosts, &list->capacity, list->count + 1,
-                                  sizeof *list->hosts));
-    snprintf(list->hosts[list->count].name, HOST_NAME_BYTES, "%s", name);
-    list->hosts[list->count++].slots = slots;
-    return TALLY_OK;
-}
-
-/* It becomes an argument of ssh. */
-static bool is_host_name(const char *name)
-{
-    static const char allowed[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@";
-
-    return *name && *name != '-' && !name[strspn(name, allowed)] &&
-           strlen(name) < HOST_NAME_BYTES;
-}
-
-static tally_status parse_line(host_list *list, char *line, const char *source,
-                               int number)
-{
-    const char *slots_text = NULL;
-    uint64_t slots = 0;
-    char *rest;
-
-    line[strcspn(line, "#")] = '\0';
-    char *name = strtok_r(line, " \t\r", &rest);
-
-    if (!name) return TALLY_OK;
-    char *colon = strchr(name, ':');
-    bool valid = true;
-
-    if (colon) *colon = '\0';
-    if (colon) slots_text = colon + 1;
-    for (const char *word; (word = strtok_r(NULL, " \t\r", &rest));)
-        if (strncmp(word, "slots=", 6) == 0)
-            slots_text = word + 6;
-        else
-            valid &= strncmp(word, "max", 3) == 0; /* Open MPI's max_slots */
-    if (slots_text)
-        valid &= tally_text_count(slots_text, &slots) && slots && slots <= MAX_SLOTS;
-    if (valid && is_host_name(name)) return add_host(list, name, slots);
-    return TALLY_FAIL(FORMAT, "%s:%d: expected NAME, NAME slots=K or NAME:K", source,
-                      number);
-}
-
-/* SLURM_TASKS_PER_NODE is "2(x3),1" for 2, 2, 2 and 1 tasks. */
-static void take_slots_of_slurm(host_list *list)
-{
-    char *text = getenv("SLURM_TASKS_PER_NODE");
-
-    for (size_t i = 0; text; text = strchr(text, ',')) {
-        const uint64_t tasks = strtoull(text + (*text == ','), &text, 10);
-        uint64_t nodes =
-            strncmp(text, "(x", 2) == 0 ? strtoull(text + 2, &text, 10) : 1;
-
-        while (nodes-- > 0 && i < list->count)
-            list->hosts[i++].slots = tasks;
-    }
-}
 
 static bool same_text(const tally_strbuf *a, const tally_strbuf *b)
 {
@@ -118,20 +35,15 @@ static bool same_text(const tally_strbuf *a, const tally_strbuf *b)
 /* d->list <- d->latest. */
 static tally_status accept_latest(discovery *d, bool *changed)
 {
-    TALLY_SCOPED_ARENA arena = {0};
-    char *copy = tally_arena_adopt(&arena, strdup(d->latest.n ? d->latest.at : ""));
-    char *rest = copy;
     host_list list = {0};
     tally_status status = tally_strbuf_status(&d->latest);
 
-    if (!copy) return TALLY_FAIL(MEMORY, "no memory for the list of hosts");
     d->failing &= !same_text(&d->latest, &d->accepted);
     if (same_text(&d->latest, &d->accepted)) return status;
-    for (int number = 1; !status && rest; number++)
-        status = parse_line(&list, strsep(&rest, "\n"), source_of(d->job), number);
+    if (!status && d->latest.n)
+        status = host_list_parse(&list, d->latest.at, source_of(d->job));
     free(status ? list.hosts : d->list.hosts);
     TALLY_TRY(status);
-    if (lists_allocation(d->job)) take_slots_of_slurm(&list);
     d->list = list;
     tally_strbuf_close(&d->accepted);
     if (d->latest.n) tally_strbuf_add(&d->accepted, d->latest.at, d->latest.n);
@@ -148,7 +60,7 @@ static tally_status read_file(discovery *d, bool *changed)
     size_t n;
 
     d->due = tally_monotonic_seconds() + d->job->timeout / 10;
-    TALLY_TRY(tally_file_read(d->job->host_file, MAX_LIST_BYTES, &text, &n));
+    TALLY_TRY(tally_file_read(d->job->host_file, MAX_HOST_LIST_BYTES, &text, &n));
     if (same_text(&d->latest, &(tally_strbuf){text, n}))
         return accept_latest(d, changed);
     tally_strbuf_close(&d->latest);
@@ -161,12 +73,8 @@ static tally_status start_script(discovery *d)
     SCOPED_COMMAND command = {0};
     const char *script = d->job->discovery_script;
 
-    if (script)
-        command_add(&command, "%s%s",
-                    !strchr(script, '/') && tally_file_exists(script) ? "./" : "",
-                    script);
-    else
-        command_add_split(&command, source_of(d->job));
+    command_add(&command, "%s%s",
+                !strchr(script, '/') && tally_file_exists(script) ? "./" : "", script);
     tally_strbuf_close(&d->latest);
     d->due = tally_monotonic_seconds() + SCRIPT_SECONDS;
     TALLY_TRY(child_start(&d->script, &command, CHILD_OUTPUT, SIGKILL));
@@ -187,7 +95,7 @@ static tally_status read_script(discovery *d, bool *changed)
     char bytes[4096];
     ssize_t n;
 
-    while (d->latest.n < MAX_LIST_BYTES &&
+    while (d->latest.n < MAX_HOST_LIST_BYTES &&
            (n = read(d->script.out, bytes, sizeof bytes)) > 0)
         tally_strbuf_add(&d->latest, bytes, (size_t)n);
     if (!ended && tally_monotonic_seconds() < d->due) return TALLY_OK;
@@ -203,19 +111,18 @@ static tally_status read_script(discovery *d, bool *changed)
 static tally_status read_first(discovery *d)
 {
     const elastic_job *job = d->job;
+    const host_list *fixed = &job->plan->hosts.list;
     bool changed;
 
     if (job->host_file) {
         TALLY_TRY(read_file(d, &changed));
         return accept_latest(d, &changed);
     }
-    if (job->host_names) {
-        tally_strbuf_add_replacing(&d->latest, tally_passage_of(job->host_names), ",",
-                                   "\n");
-        return accept_latest(d, &changed);
-    }
-    if (!job->discovery_script && !lists_allocation(job))
-        return add_host(&d->list, "localhost", job->max_processes);
+    for (size_t i = 0; i < fixed->count; i++)
+        TALLY_TRY(host_list_add(&d->list, fixed->hosts[i].name, fixed->hosts[i].slots));
+    if (fixed->count) return TALLY_OK;
+    if (!job->discovery_script)
+        return host_list_add(&d->list, "localhost", job->max_processes);
     TALLY_TRY(start_script(d));
     while (d->script.pid) {
         poll(NULL, 0, 10);

@@ -6,18 +6,6 @@
 #include "base/strbuf.h"
 #include "cli/elastic/job.h"
 
-enum { HOST_NAME_BYTES = 256 };
-
-typedef struct listed_host {
-    char name[HOST_NAME_BYTES];
-    uint64_t slots; /* 0: one per core */
-} listed_host;
-
-typedef struct host_list {
-    listed_host *hosts;
-    size_t count, capacity;
-} host_list;
-
 /* Starts as {job}. */
 typedef struct discovery {
     const elastic_job *job;
@@ -35,8 +23,5 @@ void discovery_close(discovery *d);
 /* Reads it again when that is due, and returns whether it has changed.  After a failure it
  * warns and keeps the list. */
 bool discovery_update(discovery *d);
-
-/* Whether the hosts are those of a Slurm allocation. */
-bool discovery_in_slurm(void);
 
 #endif

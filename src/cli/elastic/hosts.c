@@ -11,9 +11,8 @@
 
 #include "base/file.h"
 #include "base/system/clock.h"
+#include "base/text.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <inttypes.h>
 #include <math.h>
 #include <poll.h>
@@ -26,17 +25,6 @@
 
 static const double min_connect_seconds = 20;
 
-static bool uses_ssh(const elastic_job *job)
-{
-    SCOPED_COMMAND c = {0};
-
-    if (!job->remote_shell) return !discovery_in_slurm();
-    command_add_split(&c, job->remote_shell);
-    const char *slash = c.count ? strrchr(c.words[0], '/') : NULL;
-
-    return c.count && strcmp(slash ? slash + 1 : c.words[0], "ssh") == 0;
-}
-
 /* Two supervisors of one run folder get the same key, and so exclude each other. */
 void hosts_open(host_table *t, const elastic_job *job, history *h)
 {
@@ -47,7 +35,8 @@ void hosts_open(host_table *t, const elastic_job *job, history *h)
     random_name(t->key);
     /* TMPDIR may be too long for the name of a socket. */
     snprintf(t->sockets, sizeof t->sockets, "/tmp/tally-ssh-XXXXXX");
-    if (!uses_ssh(job) || !mkdtemp(t->sockets)) t->sockets[0] = '\0';
+    if (job->uses_srun || !job->plan->shell.is_ssh || !mkdtemp(t->sockets))
+        t->sockets[0] = '\0';
     if (!job->folder || (job->folder[0] != '/' && !getcwd(here, sizeof here))) return;
     snprintf(t->key, sizeof t->key, "%016" PRIx64,
              (uint64_t)XXH3_64bits_withSeed(job->folder, strlen(job->folder),
@@ -81,42 +70,11 @@ uint64_t host_slots(const host *h)
                           : (uint64_t)message_number(h->hello, "cores");
 }
 
-const char *host_address(const host *h)
-{
-    const char *at = strchr(h->entry.name, '@');
-
-    return at ? at + 1 : h->entry.name;
-}
-
 /* ---- connecting ---- */
-
-static bool is_own_address(const char *name)
-{
-    struct ifaddrs *all = NULL;
-    struct in_addr address;
-    bool found = false;
-
-    if (inet_pton(AF_INET, name, &address) != 1 || getifaddrs(&all) != 0) return false;
-    for (const struct ifaddrs *each = all; each; each = each->ifa_next) {
-        struct sockaddr_in own;
-
-        if (!each->ifa_addr || each->ifa_addr->sa_family != AF_INET) continue;
-        memcpy(&own, each->ifa_addr, sizeof own);
-        found |= own.sin_addr.s_addr == address.s_addr;
-    }
-    freeifaddrs(all);
-    return found;
-}
 
 bool host_is_local(const host *h)
 {
-    char own[HOST_NAME_BYTES] = "";
-
-    gethostname(own, sizeof own - 1);
-    if (strcmp(h->entry.name, own) == 0) return true;
-    own[strcspn(own, ".")] = '\0';
-    return strcmp(h->entry.name, own) == 0 || strcmp(h->entry.name, "localhost") == 0 ||
-           is_own_address(h->entry.name);
+    return host_name_is_local(h->entry.name);
 }
 
 /* A remote shell joins its arguments and gives them to sh. */
@@ -131,21 +89,19 @@ static void add_word(command_line *c, bool quoted, const char *prefix, const cha
         command_add(c, "%s%s", prefix, word);
 }
 
-void hosts_remote_shell(const host_table *t, command_line *c)
-{
-    command_add_split(c, t->job->remote_shell ? t->job->remote_shell : "ssh");
-    if (t->sockets[0]) command_add(c, "-oControlPath=%s/%%C", t->sockets);
-}
-
 static void add_remote_shell(command_line *c, const host_table *t, const char *name)
 {
-    hosts_remote_shell(t, c);
-    if (t->sockets[0]) command_add_split(c, "-oControlMaster=auto -oControlPersist=no");
-    if (uses_ssh(t->job)) {
-        command_add_split(c, "-T -x -o BatchMode=yes -o");
-        command_add(c, "ConnectTimeout=%.0f", fmax(ceil(t->job->timeout), 5));
-    }
-    command_add(c, "%s", name);
+    char options[192];
+    size_t used = 0;
+
+    tally_text_append(options, sizeof options, &used, "-oConnectTimeout=%.0f",
+                      fmax(ceil(t->job->timeout), 5));
+    if (t->sockets[0])
+        tally_text_append(
+            options, sizeof options, &used,
+            " -oControlPath=%s/%%C -oControlMaster=auto -oControlPersist=no",
+            t->sockets);
+    shell_command(&t->job->plan->shell, name, options, c);
 }
 
 static void compose(command_line *c, const host_table *t, const host *h)
@@ -154,7 +110,7 @@ static void compose(command_line *c, const host_table *t, const host *h)
     const char *libraries = getenv("LD_LIBRARY_PATH"),
                *mpi = getenv("TALLY_MPI_LIBRARY");
     const bool remote = !host_is_local(h);
-    const bool by_shell = remote && (job->remote_shell || !discovery_in_slurm());
+    const bool by_shell = remote && !job->uses_srun;
 
     if (by_shell) {
         add_remote_shell(c, t, h->entry.name);
@@ -196,7 +152,9 @@ const char *host_tend(const host_table *t, host *h)
 {
     const double timeout = t->job->timeout;
 
-    if (h->state == HOST_ABSENT || channel_tend(&h->agent, timeout)) return NULL;
+    if (h->state == HOST_ABSENT) return NULL;
+    /* Output of a login is no sign of an agent. */
+    if (channel_tend(&h->agent, timeout) && h->state != HOST_CONNECTING) return NULL;
     if (h->agent.ended)
         return h->agent.other[0] ? h->agent.other : "the connection was closed";
     if (h->state == HOST_CONNECTING &&

@@ -60,11 +60,7 @@ void host_fail(host_table *t, host *h, const char *reason);
 /* Sends heartbeats.  Returns why the host has failed, or NULL. */
 const char *host_tend(const host_table *t, host *h);
 
-/* What mpirun runs to reach a host, with its options. */
-void hosts_remote_shell(const host_table *t, command_line *c);
-
 uint64_t host_slots(const host *h);
-const char *host_address(const host *h); /* its name without a user */
 bool host_is_local(const host *h);
 
 #endif

@@ -1,11 +1,10 @@
-/* job.c — what `tally launch --elastic` was asked to do.
- *
- * launch/run has found where the program begins, and lists the options in its help. */
+/* job.c — what `tally launch --elastic` was asked to do. */
 
 #include "cli/elastic/job.h"
 
 #include "base/declaration.h"
 #include "base/text.h"
+#include "cli/elastic/roles.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/setup/inheritance.h"
@@ -22,91 +21,29 @@ enum { MAX_RANKS = 4096 };
 
 /* ---- the options of the launcher ---- */
 
-typedef struct launch_option {
-    const char *names; /* each between blanks */
-    const char **text;
-    uint64_t *count, minimum;
-    double *seconds;
-} launch_option;
-
-static bool is_named(const char *word, const char *names)
+static tally_status pass_options_on(elastic_job *job, const launch_request *r)
 {
-    char name[64];
+    for (size_t i = 0; i < r->option_count; i++) {
+        const mpirun_option *o = &r->options[i];
 
-    if (*word != '-') return false;
-    word += strspn(word, "-");
-    snprintf(name, sizeof name, " %.*s ", (int)strcspn(word, "="), word);
-    return strstr(names, name) != NULL;
-}
-
-static tally_status set_option(const launch_option *o, const char *word,
-                               const char *value)
-{
-    const int length = (int)strcspn(word, "=");
-
-    if (o->text && !value[strspn(value, " \t")])
-        return TALLY_FAIL(OPTION, "%.*s needs a value", length, word);
-    if (o->text) *o->text = value;
-    if (o->count && (!tally_text_count(value, o->count) || *o->count < o->minimum))
-        return TALLY_FAIL(OPTION, "%.*s %s: expected a whole number from %" PRIu64,
-                          length, word, value, o->minimum);
-    if (o->seconds && (!tally_text_real(value, o->seconds) || !(*o->seconds >= 0.1) ||
-                       *o->seconds > 1e9))
-        return TALLY_FAIL(OPTION, "%.*s %s: expected seconds, at least 0.1", length,
-                          word, value);
-    return TALLY_OK;
-}
-
-static tally_status read_options(elastic_job *job, size_t count, char *const *words)
-{
-    const launch_option options[] = {
-        {" hostfile machinefile f ",  .text = &job->host_file},
-        {" host hosts hostlist H ",                           .text = &job->host_names},
-        {" host-discovery-script ",.text = &job->discovery_script},
-        {" remote-shell ",   .text = &job->remote_shell},
-        {" n ",                           .count = &job->max_processes, .minimum = 1},
-        {" min-hosts ",.count = &job->min_hosts, .minimum = 1},
-        {" max-restarts ",                       .count = &job->max_restarts},
-        {" host-timeout ",               .seconds = &job->timeout},
-        {" host-wait ",               .seconds = &job->wait},
-        {NULL              },
-    };
-
-    for (size_t i = 0; i < count; i++) {
-        const char *word = words[i], *equals = strchr(word, '=');
-        const launch_option *o = options;
-
-        while (o->names && !is_named(word, o->names))
-            o++;
-        if (is_named(word, " N npernode pernode ppn ppr perhost rankfile rf add-host "
-                           "add-hostfile nolocal "))
+        if (word_is_option(o->words[0],
+                           PER_HOST_OPTIONS " rankfile rf add-host* nolocal"))
             return TALLY_FAIL(OPTION,
                               "--elastic places the processes itself: instead of %s, "
                               "give each host slots=K",
-                              word);
-        if (!o->names)
-            command_add(&job->mpirun, "%s", word);
-        else
-            TALLY_TRY(set_option(o, word, equals ? equals + 1 : words[++i]));
+                              o->words[0]);
+        if (!word_is_option(o->words[0],
+                            HOST_OPTIONS " " HOST_FILE_OPTIONS " max-restarts"))
+            command_add_all(&job->mpirun, o->words, o->count);
     }
-    if (!!job->host_file + !!job->host_names + !!job->discovery_script <= 1)
+    if (r->interface) command_add(&job->mpirun, "--interface=%s", r->interface);
+    if (r->link) command_add(&job->mpirun, "--link=%s", r->link);
+    if (!!request_option(r, HOST_FILE_OPTIONS) + !!request_option(r, HOST_OPTIONS) +
+            !!r->discovery_script <=
+        1)
         return TALLY_OK;
     return TALLY_FAIL(
         OPTION, "give only one of --hostfile, --host and --host-discovery-script");
-}
-
-/* The agents are started in the way that mpirun has been told to use. */
-static const char *remote_shell_of_mpirun(const command_line *mpirun)
-{
-    for (size_t i = 0; i + 1 < mpirun->count; i++)
-        if (strcmp(mpirun->words[i], "plm_rsh_agent") == 0 ||
-            strcmp(mpirun->words[i], "plm_ssh_agent") == 0 ||
-            is_named(mpirun->words[i], " launcher-exec "))
-            return mpirun->words[i + 1];
-    const char *shell = getenv("OMPI_MCA_plm_rsh_agent");
-
-    if (!shell) shell = getenv("PRTE_MCA_plm_ssh_agent");
-    return shell && shell[strspn(shell, " \t")] ? shell : NULL;
 }
 
 /* ---- the options of tally train ---- */
@@ -148,10 +85,10 @@ static void hash_command(elastic_job *job)
 {
     uint64_t hash = 0;
 
-    for (size_t i = 1; i < job->program.count; i++) {
+    for (size_t i = job->plan->request->train_index; i < job->program.count; i++) {
         const char *word = job->program.words[i];
 
-        if (!is_named(word, " quiet json backtrace "))
+        if (!word_is_option(word, "quiet json backtrace"))
             hash = XXH3_64bits_withSeed(word, strlen(word), hash);
     }
     snprintf(job->command_hash, sizeof job->command_hash, "%016" PRIx64, hash);
@@ -171,9 +108,10 @@ static tally_status read_training(elastic_job *job)
     };
     const cli_grammar grammar = {
         .command = "tally train", .flags = flags, .file = true};
+    const size_t first = job->plan->request->train_index + 1;
 
-    TALLY_TRY(cli_arguments_read(&grammar, (int)job->program.count - 2,
-                                 job->program.words + 2, &job->settings));
+    TALLY_TRY(cli_arguments_read(&grammar, (int)(job->program.count - first),
+                                 job->program.words + first, &job->settings));
     if (help)
         return TALLY_FAIL(OPTION, "see tally train --help and tally launch --help");
     hash_command(job);
@@ -222,25 +160,29 @@ void job_choose_ranks(elastic_job *job, uint64_t earlier, uint64_t slots)
 
 /* ---- open and close ---- */
 
-tally_status job_open(elastic_job *job, int count, char *const *words)
+tally_status job_open(elastic_job *job, const launch_plan *plan)
 {
-    uint64_t options;
+    const launch_request *r = plan->request;
 
-    job->min_hosts = 1;
-    job->max_restarts = 100;
-    job->timeout = 5;
-    job->wait = 600;
-    if (count < 2 || !tally_text_count(words[0], &options) ||
-        options > (uint64_t)count - 2)
-        return TALLY_FAIL(OPTION,
-                          "--supervise is internal; use tally launch --elastic");
-    TALLY_TRY(read_options(job, options, words + 1));
-    if (!job->remote_shell) job->remote_shell = remote_shell_of_mpirun(&job->mpirun);
-    command_add_all(&job->program, words + 1 + options, (size_t)count - 1 - options);
+    *job = (elastic_job){
+        .plan = plan,
+        .tally = r->tally,
+        .host_file = plan->hosts.file[0] ? plan->hosts.file : NULL,
+        .discovery_script = r->discovery_script,
+        .uses_srun = allocation_in_slurm() && !plan->shell.is_chosen,
+        .max_processes = r->ranks,
+        .min_hosts = r->min_hosts,
+        .max_restarts = r->max_restarts,
+        .timeout = r->host_timeout,
+        .wait = r->host_wait,
+        .trains = r->train_index > 0,
+    };
+    if (r->automatic)
+        return TALLY_FAIL(
+            OPTION, "-n auto does not work with --elastic; give each host slots=K");
+    TALLY_TRY(pass_options_on(job, r));
+    command_add_all(&job->program, r->program.words, r->program.count);
     TALLY_TRY(tally_arena_check(&job->program.memory, "the command"));
-    job->trains = job->program.count > 1 &&
-                  strcmp(job->program.words[0], job->tally) == 0 &&
-                  strcmp(job->program.words[1], "train") == 0;
     return job->trains ? read_training(job) : TALLY_OK;
 }
 
@@ -250,4 +192,13 @@ void job_close(elastic_job *job)
     command_close(&job->program);
     tally_config_close(&job->settings);
     free(job->out);
+}
+
+tally_status elastic_check(const launch_plan *plan)
+{
+    elastic_job job;
+    const tally_status status = job_open(&job, plan);
+
+    job_close(&job);
+    return status;
 }

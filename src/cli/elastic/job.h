@@ -5,14 +5,15 @@
 
 #include "tally/run.h"
 
-#include "cli/elastic/child.h"
+#include "cli/launch/plan.h"
 
 typedef struct elastic_job {
-    const char *tally, *script; /* the paths of this program and of launch/run */
+    const launch_plan *plan; /* with the first list of hosts, and the remote shell */
+    const char *tally;       /* the path of this program */
 
-    const char *host_file, *discovery_script, *host_names; /* at most one */
-    const char *remote_shell; /* NULL: ssh, or Slurm's srun */
-    uint64_t max_processes;   /* -n; 0: no limit */
+    const char *host_file, *discovery_script; /* at most one */
+    bool uses_srun;                           /* in place of the remote shell */
+    uint64_t max_processes;                   /* -n; 0: no limit */
     uint64_t min_hosts, max_restarts;
     double timeout, wait;
     command_line mpirun; /* the options that are passed on */
@@ -31,9 +32,8 @@ typedef struct elastic_job {
     char *out;
 } elastic_job;
 
-/* words: the number of options before the program, these, and the program with its
- * arguments.  Close the job after a failure too. */
-tally_status job_open(elastic_job *job, int count, char *const *words);
+/* Close the job after a failure too. */
+tally_status job_open(elastic_job *job, const launch_plan *plan);
 void job_close(elastic_job *job);
 
 /* Takes the options of a resumed run from the text of its manifest. */

@@ -107,16 +107,15 @@ static json_t *torchrun_variables(const supervisor *s, const host *h, json_int_t
     const json_int_t world = (json_int_t)s->launch.outcome.processes;
     const json_int_t groups = (json_int_t)count_members(s);
 
-    return json_pack(
-        "{s:I, s:I, s:I, s:I, s:I, s:s, s:s, s:I, s:I, s:I, s:s, s:s}", "WORLD_SIZE",
-        world, "ROLE_WORLD_SIZE", world, "LOCAL_WORLD_SIZE", (json_int_t)h->processes,
-        "GROUP_RANK", group, "GROUP_WORLD_SIZE", groups, "ROLE_NAME", "default",
-        "MASTER_ADDR",
-        groups > 1 ? host_address(&s->hosts.at[s->launch.first_host]) : "127.0.0.1",
-        "MASTER_PORT", (json_int_t)s->launch.port, "TORCHELASTIC_RESTART_COUNT",
-        (json_int_t)s->restarts, "TORCHELASTIC_MAX_RESTARTS",
-        (json_int_t)s->job.max_restarts, "TORCHELASTIC_RUN_ID", s->history.id,
-        "TORCHELASTIC_USE_AGENT_STORE", "False");
+    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:s, s:s, s:I, s:I, s:I, s:s, s:s}",
+                     "WORLD_SIZE", world, "ROLE_WORLD_SIZE", world, "LOCAL_WORLD_SIZE",
+                     (json_int_t)h->processes, "GROUP_RANK", group, "GROUP_WORLD_SIZE",
+                     groups, "ROLE_NAME", "default", "MASTER_ADDR",
+                     groups > 1 ? s->launch.address : "127.0.0.1", "MASTER_PORT",
+                     (json_int_t)s->launch.port, "TORCHELASTIC_RESTART_COUNT",
+                     (json_int_t)s->restarts, "TORCHELASTIC_MAX_RESTARTS",
+                     (json_int_t)s->job.max_restarts, "TORCHELASTIC_RUN_ID",
+                     s->history.id, "TORCHELASTIC_USE_AGENT_STORE", "False");
 }
 
 static json_int_t group_of(const supervisor *s, const host *member)
@@ -132,6 +131,8 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
     joined->some_rank = message_number(message, "rank");
     if (joined->some_rank == 0) {
         s->launch.first_host = (size_t)(joined - s->hosts.at);
+        snprintf(s->launch.address, sizeof s->launch.address, "%s",
+                 message_text(message, "address"));
         s->launch.port = message_number(message, "port");
     }
     if (++s->launch.joined < s->launch.outcome.processes) return;
@@ -178,7 +179,7 @@ tally_status launch_take(supervisor *s, host *h, const json_t *message)
     return TALLY_OK;
 }
 
-void launch_request(supervisor *s, supervision_request request)
+void launch_request_stop(supervisor *s, supervision_request request)
 {
     if (!s->launch.request) {
         launch_tell(s, "stop", (int)request);
@@ -194,7 +195,7 @@ void launch_request(supervisor *s, supervision_request request)
 static void watch_mpirun(supervisor *s, double now)
 {
     launch *l = &s->launch;
-    const double limit = fmax(12 * s->job.timeout, min_start_seconds);
+    const double limit = fmax(12 * s->job.timeout, s->job.plan->request->start_timeout);
 
     if (l->phase <= LAUNCH_JOINING && now - l->since > limit)
         outcome_fail(&l->outcome, TALLY_NETWORK,

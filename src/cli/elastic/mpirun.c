@@ -1,7 +1,6 @@
 /* mpirun.c — the mpirun of one launch, and its output.
  *
- * launch/run adds the options that it always adds, puts `tally launch --rank` before the
- * program, and replaces itself with mpirun. */
+ * A further `tally launch` makes the plan for these hosts, and replaces itself with mpirun. */
 
 #include "cli/elastic/mpirun.h"
 
@@ -41,45 +40,27 @@ static void add_hosts(command_line *c, const host_table *t)
     command_add(c, "%s", list.n ? (const char *)list.at : "");
 }
 
-/* Each MPI ignores the variables of the others.  The control sockets of ssh exist on this host
- * alone, so no other host starts daemons. */
-static void set_remote_shell(const host_table *t)
+static void add_remote_shell(command_line *c, const host_table *t)
 {
-    SCOPED_COMMAND c = {0};
-    TALLY_SCOPED_STRBUF shell = {0};
+    const command_line *chosen = &t->job->plan->shell.command;
+    SCOPED_COMMAND shell = {0};
+    TALLY_SCOPED_STRBUF text = {0};
 
-    hosts_remote_shell(t, &c);
-    for (size_t i = 0; i < c.count; i++) {
-        tally_strbuf_add_text(&shell, i ? " " : "");
-        tally_strbuf_add_text(&shell, c.words[i]);
-    }
-    if (!shell.n) return;
-    const char *all = (const char *)shell.at;
-
-    setenv("OMPI_MCA_plm_rsh_agent", all, 1);
-    setenv("PRTE_MCA_plm_ssh_agent", all, 1);
-    setenv("HYDRA_LAUNCHER", "ssh", 1);
-    setenv("HYDRA_LAUNCHER_EXEC", c.words[0], 1);
-    if (c.count > 1) setenv("HYDRA_LAUNCHER_EXTRA_ARGS", strchr(all, ' ') + 1, 1);
-    if (!t->sockets[0]) return;
-    setenv("OMPI_MCA_plm_rsh_no_tree_spawn", "1", 1);
-    setenv("PRTE_MCA_plm_ssh_no_tree_spawn", "1", 1);
+    command_add_all(&shell, chosen->words, chosen->count);
+    if (t->sockets[0]) command_add(&shell, "-oControlPath=%s/%%C", t->sockets);
+    command_add(c, "--remote-shell=%s", command_quote(&shell, &text));
 }
 
 static void set_variables(const host_table *t)
 {
     char text[128];
-    bool remote = false;
 
     snprintf(text, sizeof text, "%s %s %" PRId64 " %.0f", t->key, t->token,
              history_launch_id(t->history), 1000 * t->job->timeout);
     setenv(ELASTIC_LAUNCH, text, 1);
-    setenv("TALLY_PROGRAM", t->job->tally, 1);
-    if (t->job->survives) setenv("TALLY_ELASTIC_SURVIVES", "1", 1);
-    EACH_HOST(h, t) remote |= h->processes && !host_is_local(h);
-    if (t->job->remote_shell || (remote && t->sockets[0])) set_remote_shell(t);
+    if (t->job->survives) setenv(ELASTIC_SURVIVES, "1", 1);
     /* The agents are steps of the same allocation. */
-    if (discovery_in_slurm()) setenv("SLURM_OVERLAP", "1", 1);
+    if (allocation_in_slurm()) setenv("SLURM_OVERLAP", "1", 1);
 }
 
 tally_status mpirun_start(mpirun *m, const host_table *t)
@@ -87,7 +68,9 @@ tally_status mpirun_start(mpirun *m, const host_table *t)
     const elastic_job *job = t->job;
     SCOPED_COMMAND c = {0};
 
-    command_add(&c, "%s", job->script);
+    command_add(&c, "%s", job->tally);
+    command_add(&c, "launch");
+    if (!job->uses_srun) add_remote_shell(&c, t);
     add_hosts(&c, t);
     command_add_all(&c, job->mpirun.words, job->mpirun.count);
     command_add(&c, "--");

@@ -75,7 +75,7 @@ void outcome_take_mpirun(outcome *o, int code)
     char reason[64];
 
     snprintf(reason, sizeof reason, "mpirun has exited with code %d", code);
-    if (code == TALLY_OPTION && o->exited == 0) /* launch/run has refused */
+    if (code == TALLY_OPTION && o->exited == 0) /* tally launch has refused */
         conclude(o, OUTCOME_PERMANENT, code, reason);
     else
         conclude(o, OUTCOME_FAILED, code ? code : TALLY_NETWORK, reason);

@@ -1,4 +1,4 @@
-/* rank.c — `tally launch --rank PROGRAM`: what mpirun starts in place of the program.
+/* rank.c — what the rank wrapper does in an elastic job.
  *
  * It joins the launch at its host's agent, starts the program once all have joined, and reports
  * how it ends.  If the agent refuses it or falls silent, it kills its process group.
@@ -6,15 +6,19 @@
  * `tally train` gets a socket (run/elastic/supervision.h).  Other programs get the variables of
  * torchrun, and SIGTERM before a restart. */
 
+#include "base/system/route.h"
 #include "cli/elastic/channel.h"
-#include "cli/elastic/child.h"
 #include "cli/elastic/roles.h"
+#include "cli/launch/words.h"
 #include "comm/transport/mpi/launcher.h"
+#include "comm/transport/mpi/network.h"
 #include "run/elastic/supervision.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
@@ -53,9 +57,24 @@ static int free_port(void)
     return ntohs(address.sin_port);
 }
 
+/* For MASTER_ADDR: where the other hosts reach this one.  text has HOST_NAME_MAX + 1 bytes. */
+static const char *own_address(char *text)
+{
+    const char *selected = getenv(TALLY_INTERFACE_ADDRESS);
+    tally_interface first;
+
+    if (selected) return selected;
+    text[0] = '\0';
+    if (!getenv("SLURM_JOB_ID") &&
+        tally_route_local_bridges(text, HOST_NAME_MAX, &first))
+        return inet_ntop(AF_INET, &first.address, text, HOST_NAME_MAX);
+    gethostname(text, HOST_NAME_MAX + 1);
+    return text;
+}
+
 static tally_status join(rank *r)
 {
-    char key[17], token[17], *rest = getenv(ELASTIC_LAUNCH);
+    char key[17], token[17], host[HOST_NAME_MAX + 1], *rest = getenv(ELASTIC_LAUNCH);
     struct sockaddr_un address;
     int used = 0;
 
@@ -72,9 +91,10 @@ static tally_status join(rank *r)
     if (!connected || !agent_peer(link))
         return TALLY_FAIL(NETWORK, "this host has no agent of the job's supervisor");
     tally_launcher_rank(getenv, &r->number);
-    channel_send(&r->agent, "{s:s, s:s, s:I, s:I, s:i}", "type", "joined", "token",
+    channel_send(&r->agent, "{s:s, s:s, s:I, s:I, s:i, s:s}", "type", "joined", "token",
                  token, "launch", (json_int_t)r->launch, "rank", (json_int_t)r->number,
-                 "port", r->number == 0 ? free_port() : 0);
+                 "port", r->number == 0 ? free_port() : 0, "address",
+                 own_address(host));
     return TALLY_OK;
 }
 
@@ -124,11 +144,7 @@ static _Noreturn void become(char *const *words, pid_t parent)
     child_reset_signals();
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(1);
-    execvp(words[0], words);
-    if (errno == ENOENT) execv(words[0], words); /* in this folder, as mpirun does */
-    dprintf(STDERR_FILENO, "tally launch: cannot start %s: %s\n", words[0],
-            strerror(errno));
-    _exit(127);
+    program_exec(words);
 }
 
 static tally_status start_program(rank *r, json_t *start, char *const *words)
@@ -220,4 +236,16 @@ tally_status elastic_rank(char *const *words, int *code)
     channel_close(&r.agent);
     channel_close(&r.training);
     return status;
+}
+
+void elastic_warn_if_hidden(void)
+{
+    const char *number = getenv("RANK");
+
+    if (getenv("TORCHELASTIC_RUN_ID") && tally_launcher_present(getenv) && number &&
+        strcmp(number, "0") == 0)
+        fputs(
+            "tally launch: warning: --elastic does not see tally train inside a script, and will not resume it; "
+            "write: tally launch --elastic [WRAPPER] tally train ...\n",
+            stderr);
 }

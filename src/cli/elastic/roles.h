@@ -19,10 +19,19 @@
 /* The variable that mpirun passes to the wrappers: key, token, launch, timeout in ms. */
 #define ELASTIC_LAUNCH "TALLY_ELASTIC_LAUNCH"
 
-/* tally and script: the paths of this program and of launch/run.  *code <- the exit code,
- * unless it fails. */
-tally_status elastic_supervise(const char *tally, const char *script, int count,
-                               char *const *words, int *code);
+/* Set for a launch whose run takes snapshots. */
+#define ELASTIC_SURVIVES "TALLY_ELASTIC_SURVIVES"
+
+struct launch_plan;
+
+/* The plan is open, but not made.  *code <- the exit code, unless it fails. */
+tally_status elastic_supervise(const struct launch_plan *plan, int *code);
+
+/* Whether the job's options and command are valid. */
+tally_status elastic_check(const struct launch_plan *plan);
+
+/* For tally train: warns if the supervisor has taken it for another program. */
+void elastic_warn_if_hidden(void);
 
 tally_status elastic_agent(void);
 

@@ -278,7 +278,7 @@ static void follow_launch(supervisor *s)
     if (stop_signals > 1 || (request && s->launch.phase != LAUNCH_TRAINING))
         launch_end(s);
     else if (request)
-        launch_request(s, request);
+        launch_request_stop(s, request);
 }
 
 /* ---- the loop ---- */
@@ -314,13 +314,10 @@ static tally_status supervise(supervisor *s)
     return TALLY_OK;
 }
 
-tally_status elastic_supervise(const char *tally, const char *script, int count,
-                               char *const *words, int *code)
+tally_status elastic_supervise(const launch_plan *plan, int *code)
 {
-    supervisor s = {
-        .job = {.tally = tally, .script = script}
-    };
-    tally_status status = job_open(&s.job, count, words);
+    supervisor s = {0};
+    tally_status status = job_open(&s.job, plan);
 
     s.discovery.job = &s.job;
     history_open(&s.history, s.job.command_hash);

@@ -19,8 +19,9 @@ typedef struct launch {
     launch_phase phase;
     double since; /* it has been in this phase */
     uint64_t joined;
-    size_t first_host; /* the index of the host of rank 0 */
-    int64_t port;      /* that is free there */
+    size_t first_host;             /* the index of the host of rank 0 */
+    char address[HOST_NAME_BYTES]; /* at which the others reach it */
+    int64_t port;                  /* that is free there */
     supervision_request request;
     double request_time;
     double mpirun_end; /* 0 while it runs */
@@ -60,7 +61,7 @@ tally_status launch_take(supervisor *s, host *h, const json_t *message);
 void launch_tell(supervisor *s, const char *type, int value);
 void launch_share_history(supervisor *s);
 
-void launch_request(supervisor *s, supervision_request request);
+void launch_request_stop(supervisor *s, supervision_request request);
 
 /* Whether its outcome is known, and mpirun has had time to pass on the last output. */
 bool launch_is_over(supervisor *s);

@@ -21,6 +21,7 @@
 #include "base/allocation.h"
 #include "base/status.h"
 #include "base/stop.h"
+#include "base/system/rank_report.h"
 #include "base/system/thread.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
@@ -437,6 +438,7 @@ static void end_all(tally_watch *w, tally_status status)
 {
     int code = status == TALLY_MISMATCH ? TALLY_MISMATCH : TALLY_NETWORK;
 
+    tally_rank_report(RANK_ABORTED, code);
     for (int k = 0; k < 3; k++) {
         for (int r = 0; r < w->size; r++)
             if (r != w->rank) post(w, r, EXIT, (purpose)code);

@@ -14,6 +14,7 @@
 
 #include "comm/recovery/recovery.h"
 
+#include "base/system/rank_report.h"
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/virtual/mux.h"
 
@@ -314,14 +315,14 @@ static void record_loss(void *context, int process)
     pthread_mutex_unlock(&rec->lock);
 }
 
-/* Nothing is flushed or closed: the run folder may belong to other processes by now.
- * launch/run recognizes the message. */
+/* Nothing is flushed or closed: the run folder may belong to other processes by now. */
 static void stop(void *context, tally_status status, const char *message)
 {
     const tally_recovery *rec = context;
 
     dprintf(STDERR_FILENO, "tally: process %d exits (--snapshot-every): %s\n",
             rec->base->rank, message);
+    tally_rank_report(RANK_EXCLUDED, (int)status);
     _exit((int)status);
 }
 

@@ -14,6 +14,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/status.h"
+#include "base/system/rank_report.h"
 #include "comm/recovery/snapshots.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/folder.h"
@@ -138,14 +139,16 @@ static void report_recovery(const tally_run *run)
     unsigned long long step = run->step;
     tally_recovery_stats stats;
 
-    if (tally_snapshots_is_leader(run->comm) &&
-        tally_snapshots_record_step(run->comm, run->step, &stats))
-        run_say(run,
-                "%d of %d processes are left and have taken over all ranks: "
-                "continuing from step %llu after reaching %llu, %.2f s after "
-                "the loss",
-                stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
-                stats.seconds);
+    if (!tally_snapshots_is_leader(run->comm) ||
+        !tally_snapshots_record_step(run->comm, run->step, &stats))
+        return;
+    tally_rank_report(RANK_RECOVERED, 0);
+    run_say(run,
+            "%d of %d processes are left and have taken over all ranks: "
+            "continuing from step %llu after reaching %llu, %.2f s after "
+            "the loss",
+            stats.alive, stats.total, step - 1, (unsigned long long)stats.last_step,
+            stats.seconds);
 }
 
 static tally_status collect_and_save(tally_run *run)

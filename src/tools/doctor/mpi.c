@@ -60,8 +60,9 @@ static tally_launcher ask_mpirun(void)
     tally_launcher kind = TALLY_NO_LAUNCHER;
 
     while (said && fgets(line, sizeof line, said)) {
-        if (strstr(line, "Open MPI") || strstr(line, "OpenRTE")) kind = TALLY_OPEN_MPI;
-        if (strstr(line, "HYDRA") || strstr(line, "MPICH")) kind = TALLY_HYDRA;
+        const tally_launcher named = tally_launcher_of_version(line);
+
+        if (named != TALLY_OTHER_LAUNCHER) kind = named;
     }
     if (said) pclose(said);
     return kind;

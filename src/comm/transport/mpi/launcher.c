@@ -164,3 +164,13 @@ tally_status tally_launcher_check(tally_variables get, const char *comm,
                       "single process: launch one process, or use --comm mpi",
                       more, n, comm);
 }
+
+tally_launcher tally_launcher_of_version(const char *text)
+{
+    if (strstr(text, "Open MPI") || strstr(text, "OpenRTE") ||
+        strstr(text, "Spectrum MPI"))
+        return TALLY_OPEN_MPI;
+    if (strstr(text, "HYDRA") || strstr(text, "MPICH") || strstr(text, "Intel(R) MPI"))
+        return TALLY_HYDRA;
+    return TALLY_OTHER_LAUNCHER;
+}

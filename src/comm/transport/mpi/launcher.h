@@ -40,4 +40,7 @@ bool tally_launcher_rank(tally_variables get, uint64_t *rank);
 tally_status tally_launcher_check(tally_variables get, const char *comm,
                                   uint64_t processes);
 
+/* From what `mpirun --version` prints. */
+tally_launcher tally_launcher_of_version(const char *text);
+
 #endif

@@ -21,7 +21,7 @@ typedef struct search {
     size_t capacity;
 } search;
 
-/* If the line has the name, stores the word that follows it. */
+/* If the line has the name, stores the value that follows it. */
 static bool read_line(const search *s, char *line)
 {
     static const char blanks[] = " \t=\n";
@@ -33,8 +33,13 @@ static bool read_line(const search *s, char *line)
         size_t n = strcspn(word, blanks);
 
         if (n == length && strncmp(word, s->name, n) == 0) {
+            const bool is_assignment = word == line + strspn(line, blanks);
+
             word += n + strspn(word + n, blanks);
-            snprintf(s->value, s->capacity, "%.*s", (int)strcspn(word, " \t\n"), word);
+            n = strcspn(word, is_assignment ? "\n" : " \t\n");
+            while (n > 0 && strchr(" \t\r", word[n - 1]))
+                n--;
+            snprintf(s->value, s->capacity, "%.*s", (int)n, word);
             return true;
         }
         word += n;
@@ -91,6 +96,13 @@ static bool read_default_files(const search *s)
     return (dl_iterate_phdr(find_config_near_library, path) && read_file(s, path)) ||
            read_file(s, "/etc/openmpi/openmpi-mca-params.conf") ||
            read_file(s, "/etc/openmpi-x86_64/openmpi-mca-params.conf");
+}
+
+bool tally_setting_read_files(const char *files, const char *name, char *value,
+                              size_t capacity)
+{
+    value[0] = '\0';
+    return read_files(&(search){name, value, capacity}, files);
 }
 
 bool tally_setting_read(const char *name, char *value, size_t capacity)

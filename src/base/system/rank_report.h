@@ -1,0 +1,31 @@
+/* rank_report.h — how a rank tells `tally launch` what mpirun does not. */
+
+#ifndef TALLY_BASE_SYSTEM_RANK_REPORT_H
+#define TALLY_BASE_SYSTEM_RANK_REPORT_H
+
+#include <stdbool.h>
+
+/* A report is a line: the mark, the letter of an event, and an exit code.  It goes to a file, or on
+ * other hosts to standard error, from which the launcher removes it. */
+#define TALLY_REPORT_MARK "@tally-report:"
+
+/* Variables: that file, and the letters of those of the first two events that are wanted. */
+#define TALLY_REPORT_FILE   "TALLY_REPORT_FILE"
+#define TALLY_REPORT_EVENTS "TALLY_REPORT_EVENTS"
+
+typedef enum tally_rank_event {
+    RANK_STARTED = 's',
+    RANK_EXITED = 'e',
+    RANK_ABORTED = 'a',  /* it ends all ranks */
+    RANK_EXCLUDED = 'x', /* its failure detector ends it */
+    RANK_RECOVERED = 'r' /* the run goes on without a process */
+} tally_rank_event;
+
+/* Does nothing under another launcher. */
+void tally_rank_report(tally_rank_event event, int code);
+
+/* Reports the start if that is wanted.  Children will report neither start nor exit. */
+void tally_rank_report_start(void);
+bool tally_rank_reports_exit(void);
+
+#endif

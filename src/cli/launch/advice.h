@@ -1,0 +1,15 @@
+/* advice.h — the launcher's warnings, and its advice when mpirun fails. */
+
+#ifndef TALLY_CLI_LAUNCH_ADVICE_H
+#define TALLY_CLI_LAUNCH_ADVICE_H
+
+#include "cli/launch/plan.h"
+
+/* All print to standard error. */
+void advise_on_plan(const launch_plan *p);
+void advise_on_slow_start(const launch_plan *p);
+
+/* errors: what mpirun and ssh have printed. */
+void advise_on_failure(const launch_plan *p, const char *errors);
+
+#endif

@@ -1,0 +1,197 @@
+/* allocation.c — the hosts of a job: those that options name, else those of a scheduler.
+ *
+ * Open MPI is often built without support for PBS, LSF or Grid Engine, and then ignores their
+ * allocations.  It therefore gets their hosts as a list. */
+
+#include "cli/launch/allocation.h"
+
+#include "base/text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const double scontrol_seconds = 60;
+
+/* ---- the formats ---- */
+
+/* SLURM_TASKS_PER_NODE is "2(x3),1" for 2, 2, 2 and 1 tasks. */
+static tally_status read_slurm(host_list *list, const char *job)
+{
+    SCOPED_COMMAND command = {0};
+    TALLY_SCOPED_STRBUF names = {0};
+    char *text = getenv("SLURM_TASKS_PER_NODE");
+
+    if (!allocation_in_slurm())
+        return TALLY_FAIL(OPTION, "Slurm job %s has no SLURM_JOB_NODELIST", job);
+    command_add_parsed(&command, "sh -c 'scontrol show hostnames 2>/dev/null'");
+    if (command_capture(&command, scontrol_seconds, &names))
+        return TALLY_FAIL(
+            FILE, "scontrol show hostnames has failed, or has not ended within %g s",
+            scontrol_seconds);
+    TALLY_TRY(host_list_parse(list, names.at, "scontrol show hostnames"));
+    for (size_t i = 0; text; text = strchr(text, ',')) {
+        const uint64_t tasks = strtoull(text + (*text == ','), &text, 10);
+        uint64_t nodes =
+            strncmp(text, "(x", 2) == 0 ? strtoull(text + 2, &text, 10) : 1;
+
+        while (nodes-- > 0 && i < list->count)
+            list->hosts[i++].slots = tasks;
+    }
+    return TALLY_OK;
+}
+
+/* A name for each slot. */
+static tally_status read_names(host_list *list, const char *text)
+{
+    char name[HOST_NAME_BYTES];
+
+    for (int used; sscanf(text, "%255s%n", name, &used) == 1; text += used)
+        TALLY_TRY(host_list_add(list, name, 1));
+    return TALLY_OK;
+}
+
+/* NAME SLOTS; `separators` end what follows each pair. */
+static tally_status read_counted(host_list *list, const char *text,
+                                 const char *separators)
+{
+    char name[HOST_NAME_BYTES], count[24];
+    uint64_t slots;
+
+    for (int used = 0, n; (n = sscanf(text, "%255s %23s%n", name, count, &used)) > 0;) {
+        if (n < 2 || !tally_text_count(count, &slots) || !slots)
+            return TALLY_FAIL(FORMAT, "expected a number of slots after %s", name);
+        TALLY_TRY(host_list_add(list, name, slots));
+        text += used;
+        text += strcspn(text, separators);
+    }
+    return TALLY_OK;
+}
+
+static tally_status read_pairs(host_list *list, const char *text)
+{
+    return read_counted(list, text, " ");
+}
+
+static tally_status read_rows(host_list *list, const char *text)
+{
+    return read_counted(list, text, "\n");
+}
+
+/* ---- the schedulers ---- */
+
+/* Where a row finds the hosts.  mpirun reads the last three itself. */
+typedef enum origin {
+    VARIABLE,
+    FILE_OF_VARIABLE,
+    JOB,
+    OPEN_MPI_FILE,
+    HYDRA_FILE
+} origin;
+
+typedef struct scheduler {
+    const char *name, *setting;
+    origin origin;
+    tally_status (*read)(host_list *list, const char *text);
+} scheduler;
+
+static const char default_file[] = "the MPI Operator or mpirun's default host file";
+
+static const scheduler schedulers[] = {
+    {"Slurm",       "SLURM_JOB_ID",          JOB,              read_slurm    },
+    {"PBS",         "PBS_NODEFILE",          FILE_OF_VARIABLE, read_names    },
+    {"LSF",         "LSB_MCPU_HOSTS",        VARIABLE,         read_pairs    },
+    {"LSF",         "LSB_DJOB_HOSTFILE",     FILE_OF_VARIABLE, read_names    },
+    {"LSF",         "LSB_HOSTS",             VARIABLE,         read_names    },
+    {"Grid Engine", "PE_HOSTFILE",           FILE_OF_VARIABLE, read_rows     },
+    {default_file,  "orte_default_hostfile", OPEN_MPI_FILE,    host_list_read},
+    {default_file,  "prte_default_hostfile", OPEN_MPI_FILE,    host_list_read},
+    {default_file,  "HYDRA_HOST_FILE",       HYDRA_FILE,       host_list_read},
+    {default_file,  "I_MPI_HYDRA_HOST_FILE", HYDRA_FILE,       host_list_read},
+};
+
+static const char *find_setting(const scheduler *s, const mpi_launcher *l, char *buffer)
+{
+    if (s->origin == HYDRA_FILE && l->kind != LAUNCHER_HYDRA) return NULL;
+    if (s->origin != OPEN_MPI_FILE) return variable_text(s->setting);
+    return launcher_is_open_mpi(l) && launcher_parameter(l, s->setting, buffer) &&
+                   *buffer && strcmp(buffer, "none") != 0
+               ? buffer
+               : NULL;
+}
+
+static tally_status read_scheduler(allocation *a, const scheduler *s, const char *value)
+{
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    a->source = s->name;
+    a->needs_list = s->origin < JOB;
+    if (s->origin > JOB) TALLY_TRY(tally_path(a->file, "%s", value));
+    if (s->origin == FILE_OF_VARIABLE)
+        TALLY_TRY(tally_file_read(value, MAX_HOST_LIST_BYTES, &text, &n));
+    TALLY_TRY(s->read(&a->list, text ? text : value));
+    if (a->list.count) return TALLY_OK;
+    a->source = NULL;
+    a->file[0] = '\0';
+    return a->needs_list ? TALLY_FAIL(FORMAT, "it lists no host") : TALLY_OK;
+}
+
+static tally_status read_schedulers(allocation *a, const mpi_launcher *l)
+{
+    char buffer[TALLY_PATH_MOST];
+
+    for (size_t k = 0; !a->source && k < sizeof schedulers / sizeof *schedulers; k++) {
+        const scheduler *s = &schedulers[k];
+        const char *value = find_setting(s, l, buffer);
+
+        if (!value || !read_scheduler(a, s, value)) continue;
+        snprintf(buffer, sizeof buffer, "%s", tally_error_sentence());
+        return TALLY_FAIL(FILE, "%s of %s: %s", s->setting, s->name, buffer);
+    }
+    return TALLY_OK;
+}
+
+/* ---- the options ---- */
+
+static tally_status read_options(allocation *a, const launch_request *r)
+{
+    const char *file = request_option(r, HOST_FILE_OPTIONS " default-hostfile");
+    bool has_user = false;
+
+    for (size_t i = 0; i < r->option_count; i++) {
+        if (!word_is_option(r->options[i].words[0], HOST_OPTIONS)) continue;
+        a->source = "--host";
+        has_user |= strchr(r->options[i].value, '@') != NULL;
+        TALLY_TRY(host_list_parse(&a->list, r->options[i].value, a->source));
+    }
+    a->needs_list = has_user; /* Open MPI 4 understands USER@ only in a file */
+    if (a->source || !file) return TALLY_OK;
+    a->source = "--hostfile";
+    TALLY_TRY(tally_path(a->file, "%s", file));
+    return host_list_read(&a->list, file);
+}
+
+tally_status allocation_read(allocation *a, const mpi_launcher *l)
+{
+    const launch_request *r = l->request;
+
+    *a = (allocation){r->discovery_script ? "--host-discovery-script" : NULL};
+    tally_status status = read_options(a, r);
+
+    if (!status) status = read_schedulers(a, l);
+    a->is_complete = !status && !r->discovery_script &&
+                     !request_option(r, "add-host add-hostfile rankfile rf");
+    /* mpirun knows more forms than these, and reports its own errors. */
+    return a->needs_list || r->elastic ? status : TALLY_OK;
+}
+
+void allocation_close(allocation *a)
+{
+    free(a->list.hosts);
+}
+
+bool allocation_in_slurm(void)
+{
+    return getenv("SLURM_JOB_ID") && getenv("SLURM_JOB_NODELIST");
+}

@@ -1,0 +1,23 @@
+/* allocation.h — the hosts of a job: those that options name, else those of a scheduler. */
+
+#ifndef TALLY_CLI_LAUNCH_ALLOCATION_H
+#define TALLY_CLI_LAUNCH_ALLOCATION_H
+
+#include "cli/launch/host_list.h"
+#include "cli/launch/launcher.h"
+
+typedef struct allocation {
+    const char *source;         /* such as "--host" or "PBS"; NULL: this host alone */
+    host_list list;             /* incomplete if only mpirun understands the source */
+    char file[TALLY_PATH_MOST]; /* a host file that has the list, or "" */
+    bool needs_list;            /* mpirun does not read the source, and gets the list */
+    bool is_complete;
+} allocation;
+
+/* Close it after a failure too. */
+tally_status allocation_read(allocation *a, const mpi_launcher *l);
+void allocation_close(allocation *a);
+
+bool allocation_in_slurm(void);
+
+#endif

@@ -1,0 +1,217 @@
+/* monitor.c — runs mpirun, forwards signals to it, limits its waits and explains its failures.
+ *
+ * mpirun waits without a limit for a daemon that does not call back.  When a host is lost, it waits
+ * for as long as TCP tries, 15 minutes, although the ranks have ended. */
+
+#include "cli/launch/monitor.h"
+
+#include "base/system/clock.h"
+#include "base/system/rank_report.h"
+#include "base/text.h"
+#include "cli/launch/advice.h"
+#include "cli/launch/reports.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { TICK_MS = 50, MAX_LOG_BYTES = 1 << 16 };
+
+static const double repeat_seconds = 0.3, drain_seconds = 2;
+static const int forwarded[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGTSTP};
+static atomic_bool pending[NSIG];
+
+typedef struct monitor {
+    const launch_plan *plan;
+    child mpirun;
+    int file; /* of the reports from this host */
+    report_stream from_file, from_mpirun;
+    rank_reports reports;
+    tally_strbuf log; /* the beginning of mpirun's standard error */
+    double start, ranks_end, grace;
+    double last_sent[NSIG];
+    bool has_warned;
+} monitor;
+
+/* ---- signals ---- */
+
+static void note_signal(int number)
+{
+    atomic_store(&pending[number], true);
+}
+
+static void catch_signals(void)
+{
+    for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
+        if (signal(forwarded[i], note_signal) == SIG_IGN && forwarded[i] == SIGHUP)
+            signal(SIGHUP, SIG_IGN); /* nohup */
+    signal(SIGPIPE, SIG_IGN);
+}
+
+/* Once of those that come together, as from `timeout`: a second one makes mpirun leave at once,
+ * without its ranks. */
+static void forward_signals(monitor *m)
+{
+    const double now = tally_monotonic_seconds();
+
+    for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++) {
+        const int number = forwarded[i];
+
+        if (!atomic_exchange(&pending[number], false) ||
+            now - m->last_sent[number] < repeat_seconds)
+            continue;
+        m->last_sent[number] = now;
+        kill(m->mpirun.pid, number);
+        if (number != SIGTSTP) continue;
+        raise(SIGSTOP);
+        kill(m->mpirun.pid, SIGCONT);
+        m->start = tally_monotonic_seconds();
+    }
+}
+
+/* ---- output ---- */
+
+/* Returns whether there was any. */
+static bool copy_errors(monitor *m, int timeout_ms)
+{
+    TALLY_SCOPED_STRBUF text = {0};
+    char bytes[1 << 14];
+
+    if (poll(&(struct pollfd){m->mpirun.error, POLLIN}, 1, timeout_ms) != 1)
+        return false;
+    const ssize_t n = read(m->mpirun.error, bytes, sizeof bytes);
+
+    if (n == 0) {
+        close(m->mpirun.error);
+        m->mpirun.error = -1;
+    }
+    if (n <= 0) return false;
+    reports_read(&m->reports, &m->from_mpirun, (tally_passage){bytes, (size_t)n},
+                 &text);
+    if (text.n) fwrite(text.at, 1, text.n, stderr);
+    if (text.n && m->log.n < MAX_LOG_BYTES) tally_strbuf_add(&m->log, text.at, text.n);
+    return true;
+}
+
+static void read_file(monitor *m)
+{
+    TALLY_SCOPED_STRBUF other = {0};
+    char bytes[1024];
+
+    for (ssize_t n; m->file >= 0 && (n = read(m->file, bytes, sizeof bytes)) > 0;)
+        reports_read(&m->reports, &m->from_file, (tally_passage){bytes, (size_t)n},
+                     &other);
+}
+
+/* ---- limits ---- */
+
+static bool has_start_expired(monitor *m)
+{
+    const double limit = m->plan->request->start_timeout;
+    const double waited = tally_monotonic_seconds() - m->start;
+
+    if (!m->plan->reports_start || m->reports.started || waited < limit / 4)
+        return false;
+    if (!m->has_warned) advise_on_slow_start(m->plan);
+    m->has_warned = true;
+    if (waited < limit) return false;
+    fprintf(stderr, "tally launch: no rank has started within %g s (--start-timeout)\n",
+            limit);
+    return true;
+}
+
+/* The processes of a run with --snapshot-every end together. */
+static bool has_end_expired(monitor *m)
+{
+    const rank_reports *r = &m->reports;
+    const bool finished = m->plan->request->is_tally &&
+                          (m->plan->takes_snapshots || r->recovered) &&
+                          (r->exited[TALLY_OK] || r->exited[TALLY_STOPPED]);
+    const double now = tally_monotonic_seconds();
+
+    if (!finished && !r->aborted) m->ranks_end = now;
+    if (now - m->ranks_end <= m->grace) return false;
+    fputs(
+        "tally launch: the ranks have ended, but mpirun is still waiting for a lost host: killing it\n",
+        stderr);
+    return true;
+}
+
+/* ---- the run ---- */
+
+static int reported_code(const monitor *m)
+{
+    const int code = reports_exit_code(&m->reports);
+
+    if (code >= 0) return code;
+    fprintf(
+        stderr,
+        "tally launch: no rank reported the end of the run: all were killed, perhaps for lack of memory%s\n",
+        m->plan->request->is_tally ? "" : ", or their hosts lack Tally");
+    return 128 + SIGKILL;
+}
+
+static int await_end(monitor *m)
+{
+    m->start = m->ranks_end = tally_monotonic_seconds();
+    while (!child_has_ended(&m->mpirun)) {
+        copy_errors(m, m->mpirun.error < 0 ? 2 : TICK_MS);
+        read_file(m);
+        forward_signals(m);
+        if (has_start_expired(m)) return TALLY_NETWORK;
+        if (has_end_expired(m)) return reported_code(m);
+    }
+    /* An ssh to a lost host may keep the pipe open. */
+    const double deadline = tally_monotonic_seconds() + drain_seconds;
+
+    for (int pieces = 0; copy_errors(m, 0); pieces++)
+        if (pieces > 4 && tally_monotonic_seconds() > deadline) break;
+    fwrite(m->from_mpirun.held, 1, m->from_mpirun.count, stderr);
+    read_file(m);
+    return m->mpirun.code == 0 && m->plan->reports_exit ? reported_code(m)
+                                                        : m->mpirun.code;
+}
+
+/* Without the file, the ranks of this host report on standard error too. */
+static int request_reports(const launch_plan *p, char *path)
+{
+    const char *folder = variable_text("TMPDIR");
+    const char events[] = {p->reports_start ? RANK_STARTED : '_',
+                           p->reports_exit ? RANK_EXITED : '_', '\0'};
+
+    snprintf(path, TALLY_PATH_MOST, "%s/tally-reports-XXXXXX",
+             folder ? folder : "/tmp");
+    const int file = mkostemp(path, O_CLOEXEC);
+
+    setenv(TALLY_REPORT_FILE, path, 1);
+    setenv(TALLY_REPORT_EVENTS, events, 1);
+    return file;
+}
+
+tally_status monitor_run(const launch_plan *p, const command_line *command, int *code)
+{
+    const char *grace = getenv("LAUNCH_GRACE");
+    char path[TALLY_PATH_MOST];
+    monitor m = {p, .file = request_reports(p, path)};
+
+    if (!grace || !tally_text_real(grace, &m.grace) || !(m.grace >= 0)) m.grace = 20;
+    catch_signals();
+    const tally_status status = child_start(&m.mpirun, command, CHILD_ERROR, SIGTERM);
+
+    if (!status) {
+        *code = await_end(&m);
+        if (!m.mpirun.ended) child_kill(&m.mpirun);
+        if (m.mpirun.error >= 0) close(m.mpirun.error);
+        if (*code && m.log.n) advise_on_failure(p, m.log.at);
+    }
+    if (m.file >= 0) close(m.file);
+    if (m.file >= 0) unlink(path);
+    tally_strbuf_close(&m.log);
+    return status;
+}

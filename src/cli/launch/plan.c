@@ -1,0 +1,292 @@
+/* plan.c — what a launch will do, whichever mpirun carries it out. */
+
+#include "cli/launch/plan.h"
+
+#include "base/system/rank_report.h"
+#include "base/system/route.h"
+#include "base/text.h"
+#include "cli/elastic/roles.h"
+#include "cli/launch/wrapper.h"
+#include "kernels/machine/affinity.h"
+#include "kernels/machine/topology.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The variables that ranks on other hosts get.  mpirun's connections are not encrypted, so
+ * credentials stay here. */
+static const char forwarded[] =
+    "PATH LD_LIBRARY_PATH VIRTUAL_ENV CONDA_PREFIX PYTHON* XDG_CACHE_HOME NO_COLOR "
+    "TALLY_* HF_* HUGGINGFACE_* TRANSFORMERS_* TOKENIZERS_* ACCELERATE_* TORCH_* "
+    "PYTORCH_* MASTER_ADDR MASTER_PORT OMP_* OPENBLAS_* MKL_* DNNL_* ONEDNN_* "
+    "*SAN_OPTIONS";
+static const char withheld[] =
+    "*_TOKEN *_KEY *SECRET* *PASSWORD* TALLY_LAUNCH_* TALLY_PROGRAM";
+
+/* ---- ranks and cores ---- */
+
+static void choose_hosts(launch_plan *p)
+{
+    const allocation *a = &p->hosts;
+    char agent[TALLY_PATH_MOST];
+
+    p->is_placed = p->request->places || a->source || p->is_supervised;
+    p->has_remote = !a->is_complete;
+    p->uses_proxy = p->request->remote_shell ||
+                    (launcher_parameter(&p->launcher, SHELL_PARAMETERS, agent) &&
+                     word_matches(agent, "*:[0-9]*"));
+    for (size_t i = 0; i < a->list.count; i++) {
+        p->has_remote = p->has_remote || !host_name_is_local(a->list.hosts[i].name);
+        p->uses_proxy |= a->needs_list && strchr(a->list.hosts[i].name, '@');
+    }
+    p->uses_proxy &= p->has_remote;
+}
+
+static uint64_t default_ranks(const launch_plan *p)
+{
+    const char *tasks = getenv("SLURM_NTASKS");
+    uint64_t n = 0;
+
+    if (p->request->places) return 0;
+    if (tasks && tally_text_count(tasks, &n)) return n;
+    for (size_t i = 0; p->hosts.needs_list && i < p->hosts.list.count; i++)
+        n += p->hosts.list.hosts[i].slots;
+    return p->is_placed ? n : p->cores;
+}
+
+/* The other hosts are taken to be like this one. */
+static tally_status place_automatically(launch_plan *p)
+{
+    if (p->launcher.kind == LAUNCHER_OTHER && p->is_placed)
+        return TALLY_FAIL(
+            OPTION,
+            "-n auto on named hosts needs the mpirun of Open MPI or MPICH, not %s",
+            p->launcher.command);
+    TALLY_TRY(tally_placement_take(0, 0, &p->placement));
+    p->binding = BINDING_DOMAINS;
+    p->ranks = p->is_placed ? 0 : p->placement.ranks;
+    p->threads = p->is_placed ? 0 : p->placement.threads;
+    return TALLY_OK;
+}
+
+static tally_status choose_binding(launch_plan *p)
+{
+    const launch_request *r = p->request;
+    const mpi_launcher *l = &p->launcher;
+    const bool has_policy =
+        launcher_is_open_mpi(l)
+            ? launcher_parameter(
+                  l,
+                  "hwloc_base_binding_policy hwloc_default_binding_policy "
+                  "rmaps_base_mapping_policy rmaps_default_mapping_policy "
+                  "hwloc_base_cpu_list hwloc_base_cpu_set hwloc_default_cpu_list",
+                  NULL)
+            : variable_text("HYDRA_BINDING") != NULL;
+
+    if (r->automatic) return place_automatically(p);
+    p->ranks = r->ranks ? r->ranks : default_ranks(p);
+    if (r->binds || has_policy) p->binding = BINDING_USER;
+    /* A rank cannot tell how many others share a set of CPUs. */
+    if (request_option(r, "cpu-set cpu-list")) p->threads = 1;
+    if (p->is_placed || p->binding == BINDING_USER || !p->ranks) return TALLY_OK;
+    p->threads = p->ranks <= p->cores ? p->cores / p->ranks : 1;
+    if (p->has_all_cores && p->ranks <= p->cores && l->kind != LAUNCHER_OTHER)
+        p->binding = BINDING_CORES;
+    return TALLY_OK;
+}
+
+/* ---- failures ---- */
+
+static bool has_argument(const launch_request *r, const char *patterns)
+{
+    for (size_t i = 1; i < r->program.count; i++)
+        if (word_matches(r->program.words[i], patterns)) return true;
+    return false;
+}
+
+/* Under recovery mpirun returns 0, whatever becomes of the ranks. */
+static bool is_recovering(const launch_plan *p)
+{
+    const char *runtime = request_option(p->request, "runtime-options");
+
+    return p->survives ||
+           request_option(p->request, "enable-recovery continuous with-ft") ||
+           (runtime && strstr(runtime, "recoverable")) ||
+           launcher_parameter(&p->launcher,
+                              "orte_enable_recovery orte_abort_on_non_zero_status",
+                              NULL);
+}
+
+static tally_status choose_recovery(launch_plan *p)
+{
+    const launch_request *r = p->request;
+    const char *obstacle = p->launcher.kind == LAUNCHER_HYDRA
+                               ? "MPICH ends all ranks when one dies"
+                               : "this mpirun may end all ranks when one dies";
+
+    p->takes_snapshots =
+        getenv(ELASTIC_SURVIVES) ||
+        (r->train_index && has_argument(r, "--guard --guard=* --snapshot[-_]every*"));
+    if (launcher_is_open_mpi(&p->launcher)) {
+        p->survives = r->survive || p->takes_snapshots;
+        p->reports_exit = !p->is_supervised && is_recovering(p);
+    } else if (r->survive) {
+        return TALLY_FAIL(OPTION, "--survive: %s; use Open MPI", obstacle);
+    } else if (p->takes_snapshots) {
+        fprintf(
+            stderr,
+            "tally launch: WARNING: --snapshot-every cannot keep the run going: %s\n",
+            obstacle);
+    }
+    p->is_monitored = !p->is_supervised && (p->is_placed || p->reports_exit);
+    return TALLY_OK;
+}
+
+/* ---- the program ---- */
+
+/* The wrapper cannot start a program that mpirun has to find or copy, nor several programs. */
+static bool can_wrap(const launch_request *r)
+{
+    return !request_option(r, "s preload-binary path") && !has_argument(r, ":");
+}
+
+/* The report must arrive unchanged on mpirun's standard error.  A Slurm step may have to queue. */
+static bool can_report_start(const launch_plan *p)
+{
+    const launch_request *r = p->request;
+
+    return p->is_monitored && p->has_remote && (r->is_tally || can_wrap(r)) &&
+           p->launcher.kind != LAUNCHER_OTHER && !allocation_in_slurm() &&
+           !request_option(
+               r,
+               "*output* xml* xterm merge-std* errfile* prepend-* l *envnone *envlist") &&
+           !launcher_parameter(
+               &p->launcher,
+               "orte_tag_output orte_timestamp_output orte_xml_output "
+               "orte_output_filename iof_base_redirect_app_stderr_to_stdout prte_output",
+               NULL);
+}
+
+/* Tally's own commands do the wrapper's work themselves, except for binding and joining. */
+static void choose_program(launch_plan *p)
+{
+    const launch_request *r = p->request;
+    char path[TALLY_PATH_MOST];
+    const bool is_needed = p->is_supervised || p->binding == BINDING_DOMAINS;
+    const bool is_useful =
+        !r->is_tally && can_wrap(r) &&
+        (p->is_monitored || !p->threads || r->interface || tally_openmp_binds());
+    const bool is_resolved = p->has_remote && !request_option(r, "path") &&
+                             program_find(r->program.words[0], path);
+
+    if (is_needed || is_useful)
+        wrapper_command(&p->program, r->tally,
+                        p->binding == BINDING_DOMAINS ? p->placement.ranks : 0,
+                        !is_needed && p->has_remote);
+    else if (!r->is_tally && !p->threads)
+        p->threads = 1;
+    command_add(&p->program, "%s", is_resolved ? path : r->program.words[0]);
+    command_add_all(&p->program, r->program.words + 1, r->program.count - 1);
+}
+
+/* ---- the environment ---- */
+
+static bool assigns(const char *word, const char *name)
+{
+    return strcspn(word, "=") == strlen(name) && strncmp(word, name, strlen(name)) == 0;
+}
+
+/* An option of mpirun wins. */
+static bool has_variable(const launch_plan *p, const char *name)
+{
+    for (size_t i = 0; i < p->request->option_count; i++) {
+        const mpirun_option *o = &p->request->options[i];
+
+        if (word_is_option(o->words[0], "x genv env") && assigns(o->value, name))
+            return true;
+    }
+    for (size_t i = 0; i < p->variables.count; i++)
+        if (assigns(p->variables.words[i], name)) return true;
+    return false;
+}
+
+static void set_variable(launch_plan *p, const char *name, const char *value)
+{
+    if (value && *value && !has_variable(p, name))
+        command_add(&p->variables, "%s=%s", name, value);
+}
+
+static void choose_thread_variables(launch_plan *p)
+{
+    char threads[24];
+
+    set_variable(p, "OPENBLAS_NUM_THREADS", getenv("OPENBLAS_NUM_THREADS"));
+    set_variable(p, "OMP_NUM_THREADS", getenv("OMP_NUM_THREADS"));
+    if (p->request->is_tally) {
+        /* Keeps OpenBLAS from starting a thread pool that Tally does not use. */
+        set_variable(p, "GOTO_NUM_THREADS", getenv("GOTO_NUM_THREADS"));
+        set_variable(p, "GOTO_NUM_THREADS", "1");
+        return;
+    }
+    snprintf(threads, sizeof threads, "%zu", p->threads);
+    set_variable(p, "OMP_NUM_THREADS", getenv("OPENBLAS_NUM_THREADS"));
+    if (p->threads) set_variable(p, "OMP_NUM_THREADS", threads);
+}
+
+static void choose_variables(launch_plan *p)
+{
+    char name[128];
+
+    choose_thread_variables(p);
+    set_variable(p, TALLY_INTERFACE, p->request->interface);
+    set_variable(p, TALLY_PEERS, p->network.peers);
+    set_variable(p, "TALLY_LINK", p->request->link);
+    if (p->is_monitored)
+        command_add_split(&p->variables, TALLY_REPORT_FILE " " TALLY_REPORT_EVENTS);
+    for (char **each = environ; *each; each++) {
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(*each, "="), *each);
+        if (word_matches(name, p->has_remote ? forwarded : "TALLY_*") &&
+            !word_matches(name, withheld) && !has_variable(p, name))
+            command_add(&p->variables, "%s", name);
+    }
+}
+
+/* ---- open, make and close ---- */
+
+tally_status plan_open(launch_plan *p, const launch_request *r)
+{
+    *p = (launch_plan){r, .cores = tally_topology_cpus(1),
+                       .is_supervised = getenv(ELASTIC_LAUNCH) != NULL};
+    p->has_all_cores = tally_topology_has_all_cores();
+    TALLY_TRY(launcher_find(&p->launcher, r));
+    TALLY_TRY(allocation_read(&p->hosts, &p->launcher));
+    return shell_choose(&p->shell, &p->launcher);
+}
+
+tally_status plan_make(launch_plan *p)
+{
+    choose_hosts(p);
+    if (p->uses_proxy && p->launcher.kind == LAUNCHER_OTHER &&
+        p->request->remote_shell && !p->is_supervised)
+        return TALLY_FAIL(
+            OPTION, "--remote-shell needs the mpirun of Open MPI or MPICH, not %s",
+            p->launcher.command);
+    TALLY_TRY(choose_binding(p));
+    TALLY_TRY(choose_recovery(p));
+    TALLY_TRY(network_choose(&p->network, &p->launcher, &p->hosts, &p->shell));
+    p->reports_start = can_report_start(p);
+    choose_program(p);
+    choose_variables(p);
+    TALLY_TRY(tally_arena_check(&p->variables.memory, "the environment"));
+    return tally_arena_check(&p->program.memory, "the command");
+}
+
+void plan_close(launch_plan *p)
+{
+    allocation_close(&p->hosts);
+    command_close(&p->shell.command);
+    command_close(&p->variables);
+    command_close(&p->program);
+}

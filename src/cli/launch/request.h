@@ -1,0 +1,55 @@
+/* request.h — the command line of `tally launch`. */
+
+#ifndef TALLY_CLI_LAUNCH_REQUEST_H
+#define TALLY_CLI_LAUNCH_REQUEST_H
+
+#include "cli/launch/words.h"
+
+#include <stdint.h>
+
+/* Names of mpirun's options, for word_is_option. */
+#define HOST_OPTIONS      "host hosts hostlist H"
+#define HOST_FILE_OPTIONS "hostfile machinefile f"
+#define PER_HOST_OPTIONS  "N npernode pernode ppn ppr perhost grr"
+#define PARAMETER_OPTIONS "mca gmca omca gomca prtemca pmixmca gpmixmca"
+
+typedef struct mpirun_option {
+    char *const *words;
+    size_t count;
+    const char *value; /* behind "=", or the second word, or "" */
+} mpirun_option;
+
+/* It refers to the words that it was read from. */
+typedef struct launch_request {
+    const char *tally; /* the path of this executable */
+    uint64_t ranks;    /* -n; 0: not given, or auto */
+    bool automatic;    /* -n auto */
+    bool help, dry_run, survive, elastic;
+    const char *interface, *link, *remote_shell;
+    double start_timeout;
+
+    /* Of --elastic: */
+    const char *discovery_script;
+    uint64_t min_hosts, max_restarts;
+    double host_timeout, host_wait;
+
+    mpirun_option *options;
+    size_t option_count, option_capacity;
+    bool places,
+        binds; /* these options choose the ranks' hosts or slots; their cores */
+
+    command_line program; /* with its arguments */
+    bool is_tally;
+    size_t
+        train_index; /* of "train" in [WRAPPER ...] tally train; 0 for other programs */
+} launch_request;
+
+/* Close the request after a failure too. */
+tally_status request_read(launch_request *r, const char *tally, size_t count,
+                          char *const *words);
+void request_close(launch_request *r);
+
+/* The value of the last option for mpirun that has one of the names, or NULL. */
+const char *request_option(const launch_request *r, const char *names);
+
+#endif

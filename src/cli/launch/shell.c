@@ -1,0 +1,135 @@
+/* shell.c — the remote shell, by which the launcher and mpirun reach other hosts.
+ *
+ * Open MPI splits the shell's command at colons and blanks, and version 4 cuts USER@10.0.0.2 at
+ * the first dot.  Where that matters mpirun calls a proxy, `tally launch --shell`, which takes the
+ * command and the users from its environment. */
+
+#include "cli/launch/shell.h"
+
+#include "cli/elastic/roles.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PROXY_COMMAND "TALLY_LAUNCH_SHELL"
+#define PROXY_LOGINS  "TALLY_LAUNCH_LOGINS"
+
+/* Open MPI takes the first that exists of alternatives such as "ssh : rsh". */
+static void add_first_alternative(command_line *c, const char *text)
+{
+    SCOPED_COMMAND all = {0};
+    char path[TALLY_PATH_MOST];
+
+    command_add_parsed(&all, text);
+    for (size_t i = 0; i < all.count; i++)
+        if (strcmp(all.words[i], ":") != 0)
+            command_add(c, "%s", all.words[i]);
+        else if (c->count && program_find(c->words[0], path))
+            return;
+        else
+            command_close(c);
+}
+
+static const char *find_program(const mpi_launcher *l, char *buffer)
+{
+    const char *option = request_option(l->request, SHELL_OPTIONS);
+
+    if (l->request->remote_shell) return l->request->remote_shell;
+    if (option) return option;
+    if (l->kind == LAUNCHER_HYDRA && variable_text("HYDRA_LAUNCHER_EXEC"))
+        return variable_text("HYDRA_LAUNCHER_EXEC");
+    return launcher_parameter(l, SHELL_PARAMETERS, buffer) ? buffer : NULL;
+}
+
+static const char *find_arguments(const mpi_launcher *l, char *buffer)
+{
+    if (getenv(ELASTIC_LAUNCH)) return NULL; /* the supervisor has added them */
+    if (l->kind == LAUNCHER_HYDRA) return variable_text("HYDRA_LAUNCHER_EXTRA_ARGS");
+    return launcher_parameter(l, SHELL_ARGUMENT_PARAMETERS, buffer) ? buffer : NULL;
+}
+
+tally_status shell_choose(remote_shell *s, const mpi_launcher *l)
+{
+    char buffer[TALLY_PATH_MOST];
+    const char *text = find_program(l, buffer);
+
+    *s = (remote_shell){0};
+    if (text) add_first_alternative(&s->command, text);
+    s->is_chosen = s->command.count > 0;
+    if (!s->is_chosen) command_add(&s->command, "ssh");
+    text = find_arguments(l, buffer);
+    if (text) command_add_parsed(&s->command, text);
+    s->has_arguments = text != NULL;
+    s->is_ssh = s->command.count && word_matches(s->command.words[0], "ssh */ssh");
+    return tally_arena_check(&s->command.memory, "the remote shell");
+}
+
+/* Of an option that is given twice, ssh takes the first. */
+void shell_command(const remote_shell *s, const char *host, const char *ssh_options,
+                   command_line *c)
+{
+    command_add_all(c, s->command.words, s->command.count);
+    if (s->is_ssh && ssh_options) command_add_parsed(c, ssh_options);
+    if (s->is_ssh) command_add_split(c, "-T -x -o BatchMode=yes -o ConnectTimeout=20");
+    if (host) command_add(c, "%s", host);
+}
+
+/* Open MPI's daemons insist that the program exists on their hosts too, so it is env. */
+void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
+                           const host_list *hosts, command_line *variables)
+{
+    const char *prefix =
+        l->kind == LAUNCHER_OPEN_MPI_5 ? "PRTE_MCA_plm_ssh" : "OMPI_MCA_plm_rsh";
+    const char *tally = l->request->tally;
+    SCOPED_COMMAND command = {0};
+    SCOPED_COMMAND logins = {0};
+    TALLY_SCOPED_STRBUF text = {0};
+    char link[TALLY_PATH_MOST];
+
+    shell_command(s, NULL, NULL, &command);
+    command_add(variables, PROXY_COMMAND "=%s", command_quote(&command, &text));
+    for (size_t i = 0; i < hosts->count; i++)
+        if (strchr(hosts->hosts[i].name, '@'))
+            command_add(&logins, "%s", hosts->hosts[i].name);
+    tally_strbuf_close(&text);
+    if (logins.count)
+        command_add(variables, PROXY_LOGINS "=%s", command_quote(&logins, &text));
+    if (strpbrk(tally, " =") &&
+        !tally_path(link, "/proc/%d/exe",
+                    (int)(getenv(ELASTIC_LAUNCH) ? getppid() : getpid())))
+        tally = link;
+    if (l->kind == LAUNCHER_HYDRA) {
+        command_add_split(variables,
+                          "HYDRA_LAUNCHER=ssh HYDRA_LAUNCHER_EXEC=/usr/bin/env");
+        command_add(variables, "HYDRA_LAUNCHER_EXTRA_ARGS=%s launch --shell", tally);
+        return;
+    }
+    command_add(variables, "%s_agent=env", prefix);
+    command_add(variables, "%s_args=%s launch --shell", prefix, tally);
+    command_add(variables, "%s_no_tree_spawn=1", prefix);
+}
+
+tally_status shell_proxy(size_t count, char *const *words)
+{
+    const char *shell = getenv(PROXY_COMMAND), *users = getenv(PROXY_LOGINS);
+    SCOPED_COMMAND command = {0};
+    SCOPED_COMMAND logins = {0};
+    size_t at = 0;
+
+    while (at < count && words[at][0] == '-')
+        at++;
+    if (!shell || at == count)
+        return TALLY_FAIL(OPTION, "--shell is internal; did you mean --remote-shell?");
+    const char *host = words[at];
+
+    command_add_parsed(&logins, users ? users : "");
+    for (size_t i = 0; i < logins.count; i++)
+        if (strcmp(host_without_user(logins.words[i]), host) == 0)
+            host = logins.words[i];
+    command_add_parsed(&command, shell);
+    command_add(&command, "%s", host);
+    command_add_all(&command, words + at + 1, count - at - 1);
+    TALLY_TRY(tally_arena_check(&command.memory, "the remote shell"));
+    program_exec(command.words);
+}

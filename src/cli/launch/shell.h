@@ -1,0 +1,34 @@
+/* shell.h — the remote shell, by which the launcher and mpirun reach other hosts. */
+
+#ifndef TALLY_CLI_LAUNCH_SHELL_H
+#define TALLY_CLI_LAUNCH_SHELL_H
+
+#include "cli/launch/allocation.h"
+
+#define SHELL_PARAMETERS          "plm_rsh_agent plm_ssh_agent orte_rsh_agent"
+#define SHELL_ARGUMENT_PARAMETERS "plm_rsh_args plm_ssh_args"
+#define SHELL_OPTIONS             "launcher-exec bootstrap-exec"
+
+typedef struct remote_shell {
+    command_line command; /* without the host */
+    bool is_chosen;       /* the user or the site has named the program */
+    bool has_arguments;   /* from mpirun's settings */
+    bool is_ssh;
+} remote_shell;
+
+/* --remote-shell, else what mpirun has been told to use, else ssh. */
+tally_status shell_choose(remote_shell *s, const mpi_launcher *l);
+
+/* Appends the command that reaches a host without a prompt, up to its name; the remote command
+ * follows.  ssh_options, which may be NULL, are added if the shell is ssh. */
+void shell_command(const remote_shell *s, const char *host, const char *ssh_options,
+                   command_line *c);
+
+/* Appends the variables, as NAME=VALUE, with which mpirun calls `tally launch --shell`. */
+void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
+                           const host_list *hosts, command_line *variables);
+
+/* `tally launch --shell [FLAGS] HOST COMMAND`; returns only after a failure. */
+tally_status shell_proxy(size_t count, char *const *words);
+
+#endif

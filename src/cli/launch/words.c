@@ -1,0 +1,154 @@
+/* words.c — the words of command lines: matching, quoting, and finding and running programs. */
+
+#include "cli/launch/words.h"
+
+#include "base/file.h"
+#include "base/system/clock.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool word_matches(const char *word, const char *patterns)
+{
+    char pattern[96];
+
+    for (int used; sscanf(patterns, "%95s%n", pattern, &used) == 1; patterns += used)
+        if (fnmatch(pattern, word, 0) == 0) return true;
+    return false;
+}
+
+bool word_is_option(const char *word, const char *patterns)
+{
+    char name[64];
+
+    if (*word != '-') return false;
+    word += strspn(word, "-");
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
+    return word_matches(name, patterns);
+}
+
+const char *word_basename(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
+const char *variable_text(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value && *value ? value : NULL;
+}
+
+void command_add_parsed(command_line *c, const char *text)
+{
+    while (*(text += strspn(text, " \t"))) {
+        TALLY_SCOPED_STRBUF word = {0};
+
+        for (char quote = 0; *text && (quote || !strchr(" \t", *text)); text++)
+            if (*text == quote)
+                quote = 0;
+            else if (!quote && strchr("'\"", *text))
+                quote = *text;
+            else if (*text == '\\' && quote != '\'' && text[1])
+                tally_strbuf_add(&word, ++text, 1);
+            else
+                tally_strbuf_add(&word, text, 1);
+        command_add(c, "%s", word.n ? (const char *)word.at : "");
+    }
+}
+
+const char *command_quote(const command_line *c, tally_strbuf *text)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        const char *word = c->words[i];
+        const char *quote =
+            !*word || word_matches(word, "*[![:alnum:]_./:=,+@%^-]*") ? "'" : "";
+
+        if (text->n) tally_strbuf_add_text(text, " ");
+        tally_strbuf_add_text(text, quote);
+        tally_strbuf_add_replacing(text, tally_passage_of(word), "'", "'\\''");
+        tally_strbuf_add_text(text, quote);
+    }
+    return text->n ? text->at : "";
+}
+
+static bool is_executable(const char *path)
+{
+    struct stat file;
+
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, X_OK) == 0;
+}
+
+bool program_find(const char *name, char *path)
+{
+    if (strchr(name, '/')) return !tally_path(path, "%s", name) && is_executable(path);
+    for (const char *folders = getenv("PATH"); folders && *folders;) {
+        const int n = (int)strcspn(folders, ":");
+
+        if (!tally_path(path, "%.*s%s/%s", n, folders, n ? "" : ".", name) &&
+            is_executable(path))
+            return true;
+        folders += n + (folders[n] == ':');
+    }
+    return false;
+}
+
+tally_status command_capture(const command_line *c, double seconds,
+                             tally_strbuf *output)
+{
+    const double deadline = tally_monotonic_seconds() + seconds;
+    char bytes[4096];
+    child process;
+
+    TALLY_TRY(child_start(&process, c, CHILD_DIALOG, SIGKILL));
+    close(process.in);
+    tally_strbuf_add_text(output, "");
+    while (tally_monotonic_seconds() < deadline) {
+        const bool ended = child_has_ended(&process);
+        const bool ready = poll(&(struct pollfd){process.out, POLLIN}, 1, 20) == 1;
+        const ssize_t n = ready ? read(process.out, bytes, sizeof bytes) : 0;
+
+        if (n > 0)
+            tally_strbuf_add(output, bytes, (size_t)n);
+        else if (ended)
+            break;
+        else
+            poll(NULL, 0, 1);
+    }
+    close(process.out);
+    child_kill(&process);
+    TALLY_TRY(tally_strbuf_status(output));
+    if (!process.ended)
+        return TALLY_FAIL(OPTION, "%s %s has not ended within %g s", c->words[0],
+                          c->words[1], seconds);
+    if (process.code == 0) return TALLY_OK;
+    return TALLY_FAIL(OPTION, "%s %s failed with code %d: %.*s", c->words[0],
+                      c->words[1], process.code, (int)strcspn(output->at, "\n"),
+                      (const char *)output->at);
+}
+
+_Noreturn void program_exec(char *const *words)
+{
+    char host[256] = "";
+
+    signal(SIGXFSZ, SIG_DFL);
+    execvp(words[0], words);
+    if (errno == ENOENT) execv(words[0], words); /* in this folder, as mpirun does */
+    const char *reason = strerror(errno);
+
+    gethostname(host, sizeof host - 1);
+    dprintf(
+        STDERR_FILENO,
+        "tally launch: %s cannot be started on %s: %s; install it at the same path on every host\n",
+        words[0], host, reason);
+    _exit(127);
+}

@@ -1,0 +1,36 @@
+/* words.h — the words of command lines: matching, quoting, and finding and running programs. */
+
+#ifndef TALLY_CLI_LAUNCH_WORDS_H
+#define TALLY_CLI_LAUNCH_WORDS_H
+
+#include "base/strbuf.h"
+#include "cli/elastic/child.h"
+
+/* Whether one of the shell patterns, which blanks separate, matches. */
+bool word_matches(const char *word, const char *patterns);
+
+/* The same for the name of an option: with one dash or two, and perhaps "=VALUE". */
+bool word_is_option(const char *word, const char *patterns);
+
+const char *word_basename(const char *path);
+
+/* The value of an environment variable, or NULL if it is empty. */
+const char *variable_text(const char *name);
+
+/* Splits at blanks as a shell does, with quotes and backslashes but without expansion. */
+void command_add_parsed(command_line *c, const char *text);
+
+/* Appends the words so that a shell reads them back, and returns the whole text. */
+const char *command_quote(const command_line *c, tally_strbuf *text);
+
+/* path[TALLY_PATH_MOST] <- the program that a shell would run.  Links are not followed. */
+bool program_find(const char *name, char *path);
+
+/* output <- what the command prints on both streams.  Fails unless it exits with 0 in time. */
+tally_status command_capture(const command_line *c, double seconds,
+                             tally_strbuf *output);
+
+/* Replaces this process, or ends it with a message and code 127. */
+_Noreturn void program_exec(char *const *words);
+
+#endif
