@@ -14,6 +14,7 @@
 
 #include "comm/recovery/recovery.h"
 
+#include "base/shares/shares.h"
 #include "base/system/rank_report.h"
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/virtual/mux.h"
@@ -43,12 +44,37 @@ typedef struct inventory {
 
 int tally_recovery_first_rank(const tally_recovery *rec, int index)
 {
-    return (int)((long)index * rec->ranks / rec->count);
+    return rec->first[index];
 }
 
 int tally_recovery_index_of_rank(const tally_recovery *rec, int rank)
 {
-    return (int)((((long)rank + 1) * rec->count - 1) / rec->ranks);
+    int low = 0, high = rec->count;
+
+    while (high - low > 1) {
+        const int middle = (low + high) / 2;
+
+        if (rec->first[middle] <= rank)
+            low = middle;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static void place_ranks(tally_recovery *rec)
+{
+    const tally_items ranks = {(uint64_t)rec->ranks, (size_t)rec->count, .min = 1};
+
+    for (int p = 1; p <= rec->count; p++)
+        rec->first[p] = (int)((long)p * rec->ranks / rec->count);
+    if (!rec->speeds) return;
+    tally_shares_parse(rec->speeds, rec->live_speeds);
+    for (int p = 0; p < rec->count; p++)
+        rec->live_speeds[p] = rec->live_speeds[rec->alive[p]];
+    tally_shares_divide(&ranks, rec->live_speeds, rec->rank_counts);
+    for (int p = 0; p < rec->count; p++)
+        rec->first[p + 1] = rec->first[p] + (int)rec->rank_counts[p];
 }
 
 static void take_inventory(const tally_recovery *rec, inventory *r)
@@ -235,6 +261,7 @@ static void begin_epoch(tally_recovery *rec)
         if (p == rec->base->rank) rec->me = rec->count;
         rec->alive[rec->count++] = p;
     }
+    place_ranks(rec);
     pthread_mutex_unlock(&rec->lock);
 }
 
@@ -336,22 +363,34 @@ void tally_recovery_on_loss(tally_recovery *rec,
     pthread_mutex_unlock(&rec->lock);
 }
 
-tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base, int ranks,
-                                 bool fault_tolerant, double timeout)
+tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base,
+                                 tally_recovery_config config)
 {
+    const int ranks = config.ranks;
     size_t size = (size_t)base->size;
 
     *rec = (tally_recovery){.base = base,
                             .ranks = ranks,
+                            .speeds = config.speeds,
+                            .first = calloc(size + 1, sizeof *rec->first),
+                            .live_speeds = calloc(size, sizeof *rec->live_speeds),
+                            .rank_counts = calloc(size, sizeof *rec->rank_counts),
                             .alive = calloc(size, sizeof *rec->alive),
                             .lost = calloc(size, sizeof *rec->lost)};
     pthread_mutex_init(&rec->lock, NULL);
     TALLY_TRY(tally_agree(
-        base, rec->alive && rec->lost
-                  ? TALLY_OK
-                  : TALLY_FAIL(MEMORY, "no memory for %d processes", base->size)));
+        base,
+        rec->alive && rec->lost && rec->first && rec->live_speeds && rec->rank_counts
+            ? TALLY_OK
+            : TALLY_FAIL(MEMORY, "no memory for %d processes", base->size)));
+    if (rec->speeds && tally_shares_parse(rec->speeds, NULL) != size)
+        return tally_agree(
+            base, TALLY_FAIL(
+                      OPTION,
+                      "speeds=%s: expected a positive number for each of %zu processes",
+                      rec->speeds, size));
     begin_epoch(rec);
-    if (!fault_tolerant || base->size == 1) return TALLY_OK;
+    if (!config.fault_tolerant || base->size == 1) return TALLY_OK;
     if (ranks > MAX_RANKS)
         return tally_agree(
             base,
@@ -359,8 +398,9 @@ tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base, int rank
                        MAX_RANKS, ranks));
     rec->max_tag = tally_library_max_tag();
     TALLY_TRY(tally_agree(base, tally_mux_check_tags(1, rec->max_tag)));
-    const tally_failure_detector_config config = {timeout, record_loss, stop, rec};
-    return tally_failure_detector_open(&rec->detector, base, &config);
+    const tally_failure_detector_config detector = {config.timeout, record_loss, stop,
+                                                    rec};
+    return tally_failure_detector_open(&rec->detector, base, &detector);
 }
 
 void tally_recovery_close(tally_recovery *rec)
@@ -370,4 +410,7 @@ void tally_recovery_close(tally_recovery *rec)
     pthread_mutex_destroy(&rec->lock);
     free(rec->alive);
     free(rec->lost);
+    free(rec->first);
+    free(rec->live_speeds);
+    free(rec->rank_counts);
 }

@@ -12,9 +12,13 @@
 #include <pthread.h>
 
 typedef struct tally_recovery {
-    tally_comm *base;   /* borrowed: one rank per process */
-    int ranks;          /* virtual ranks of the job */
-    int *alive;         /* owned: base ranks of live processes, ascending */
+    tally_comm *base; /* borrowed: one rank per process */
+    int ranks;        /* virtual ranks of the job */
+    int *alive;       /* owned: base ranks of live processes, ascending */
+    int *first;       /* owned: the first rank of each live process, and then `ranks` */
+    const char *speeds;  /* borrowed */
+    double *live_speeds; /* owned: workspace of the placement, as is the next */
+    uint64_t *rank_counts;
     int count, me;      /* length of alive; the index of this process */
     int epoch;          /* number of losses agreed on */
     int max_tag;        /* largest tag that base accepts */
@@ -37,9 +41,16 @@ typedef struct tally_recovery {
 int tally_recovery_first_rank(const tally_recovery *rec, int index);
 int tally_recovery_index_of_rank(const tally_recovery *rec, int rank);
 
-/* Starts a failure detector with that timeout if fault_tolerant.  Collective. */
-tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base, int ranks,
-                                 bool fault_tolerant, double timeout);
+typedef struct tally_recovery_config {
+    int ranks;
+    const char *speeds; /* of the base ranks, as in base/shares/shares.h; NULL: equal */
+    bool fault_tolerant;
+    double timeout; /* of the failure detector, which only then is started */
+} tally_recovery_config;
+
+/* Collective. */
+tally_status tally_recovery_open(tally_recovery *rec, tally_comm *base,
+                                 tally_recovery_config config);
 void tally_recovery_close(tally_recovery *rec);
 
 /* Sets the callback for a lost process, or clears it with NULL.  It runs with rec->lock

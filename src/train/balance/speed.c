@@ -8,6 +8,7 @@
 #include "tally/collective.h"
 
 #include "base/allocation.h"
+#include "base/system/clock.h"
 #include "kernels/gemm/gemm.h"
 
 #include <math.h>
@@ -28,7 +29,7 @@ static double simulated_speed(tally_comm *c)
 }
 
 /* The first multiplication starts the threads, and is not timed. */
-static double real_speed(tally_comm *c, tally_real *matrices)
+static double real_speed(tally_real *matrices)
 {
     const tally_product shape = {SIDE, SIDE, SIDE};
     double seconds, count = 0;
@@ -36,14 +37,23 @@ static double real_speed(tally_comm *c, tally_real *matrices)
     for (size_t i = 0; i < VALUES; i++)
         matrices[i] = 1;
     tally_gemm_nt(shape, matrices, matrices, false, matrices + VALUES);
-    const double begin = tally_now(c);
+    const double begin = tally_monotonic_seconds();
 
     do {
         tally_gemm_nt(shape, matrices, matrices, false, matrices + VALUES);
         count++;
-        seconds = tally_now(c) - begin;
+        seconds = tally_monotonic_seconds() - begin;
     } while (seconds < duration);
     return count / seconds;
+}
+
+tally_status balance_measure_own_speed(double *speed)
+{
+    TALLY_SCOPED tally_real *matrices = tally_allocate(VALUES, 2 * sizeof *matrices);
+
+    if (!matrices) return TALLY_FAIL(MEMORY, "no memory for two matrices");
+    *speed = real_speed(matrices);
+    return TALLY_OK;
 }
 
 tally_status balance_measure_speeds(tally_comm *c, double *speeds)
@@ -53,7 +63,7 @@ tally_status balance_measure_speeds(tally_comm *c, double *speeds)
     double fastest = 0;
 
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "two matrices")));
-    const double own = c->ops->spend ? simulated_speed(c) : real_speed(c, matrices);
+    const double own = c->ops->spend ? simulated_speed(c) : real_speed(matrices);
 
     TALLY_TRY(tally_gather_all(c, &own, sizeof own, speeds));
     for (int r = 0; r < c->size; r++)

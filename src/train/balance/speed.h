@@ -9,4 +9,7 @@
  * input of base/shares/shares.h.  Takes 0.3 s.  Collective. */
 tally_status balance_measure_speeds(tally_comm *c, double *speeds);
 
+/* The same measurement in this process alone, in a unit that all hosts have in common. */
+tally_status balance_measure_own_speed(double *speed);
+
 #endif

@@ -32,6 +32,11 @@ static const tally_option options_table[] = {
     TALLY_OPTION(REAL, tally_hosted_options, patience, "5", "(0, inf)",
                  "heartbeat timeout: seconds of silence after which a process counts "
                  "as lost"),
+    TALLY_OPTION(
+        TEXT, tally_hosted_options, speeds, NULL, NULL,
+        "relative speed of each process, such as 2x1x1, by which the ranks are divided"),
+    TALLY_OPTION(COUNT, tally_hosted_options, threads, "1", "[1, 4096]",
+                 "cores that a running rank occupies"),
     TALLY_END,
 };
 

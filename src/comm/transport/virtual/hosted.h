@@ -51,6 +51,8 @@ typedef struct tally_hosted_options {
     uint64_t ranks;
     bool guard;
     double patience;
+    const char *speeds;
+    uint64_t threads;
 } tally_hosted_options;
 
 typedef struct tally_host_process tally_host_process;

@@ -1,12 +1,13 @@
 /* placement.c — places virtual ranks on processes; starts and restarts them.
  *
- *     process p of P hosts the ranks in [p N / P, (p + 1) N / P)
+ *     process p of P hosts the ranks in [p N / P, (p + 1) N / P), unless speeds are given
  *
  * Each rank is a thread that runs the job's body.  A rank that fails without the
  * agreement of the others aborts its process, and the launcher then ends the other
  * processes.  With fault tolerance, the loss of a process ends an epoch: the survivors
  * abort their ranks, agree on a new placement (recovery.c) and run the body again. */
 
+#include "base/scalar.h"
 #include "base/text.h"
 #include "comm/transport/mpi/settings.h"
 #include "comm/transport/mpi/slice.h"
@@ -68,8 +69,9 @@ static tally_status open_process(tally_host_process *proc)
     proc->first_rank = tally_recovery_first_rank(recovery, recovery->me);
     proc->rank_count =
         tally_recovery_first_rank(recovery, recovery->me + 1) - proc->first_rank;
-    proc->tickets_granted = proc->cores =
-        tally_topology_cpus(recovery->base->node_size);
+    proc->tickets_granted = proc->cores = tally_max(
+        tally_topology_cpus(recovery->base->node_size) / proc->job->options->threads,
+        1);
     proc->ranks = calloc((size_t)proc->rank_count, sizeof *proc->ranks);
     if (!proc->ranks)
         return TALLY_FAIL(MEMORY, "no memory for %d ranks", proc->rank_count);
@@ -172,8 +174,9 @@ static tally_status process_main(tally_comm *base, void *context)
 
     if (ranks < base->size) return too_few_ranks(ranks, base->size);
     base->limit = STARTUP_TIMEOUT; /* the failure detector is not running yet */
-    tally_status status =
-                     tally_recovery_open(&recovery, base, ranks, o->guard, o->patience),
+    tally_status status = tally_recovery_open(
+                     &recovery, base,
+                     (tally_recovery_config){ranks, o->speeds, o->guard, o->patience}),
                  agreed = status;
     while (!agreed && restart) {
         status = run_epoch(job, &recovery);

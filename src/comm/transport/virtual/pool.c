@@ -30,9 +30,12 @@ pool_placement tally_pool_placement(const tally_comm *c)
     const tally_host_process *proc = tally_hosted_process(c);
 
     if (!proc) return (pool_placement){(size_t)c->size, 1, 1};
-    const size_t processes = (size_t)proc->recovery->count,
-                 ranks = tally_divide_up((size_t)c->size, processes);
+    const size_t processes = (size_t)proc->recovery->count;
+    const int *first = proc->recovery->first;
+    size_t ranks = 0;
 
+    for (size_t p = 0; p < processes; p++)
+        ranks = tally_max(ranks, (size_t)(first[p + 1] - first[p]));
     return (pool_placement){processes, ranks, tally_min(proc->cores, ranks)};
 }
 
