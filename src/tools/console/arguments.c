@@ -154,17 +154,22 @@ static tally_status read_pairs(reader *r, const char *bytes, size_t n)
     return tally_config_from(r->run, TALLY_FROM_COMMAND, NULL);
 }
 
-tally_status cli_arguments_read_file(const char *path, tally_run *run)
+static tally_status read_file(const char *path, cli_run_file *kept, tally_run *run)
 {
     reader r = {.path = path, .run = run};
-    char *bytes = NULL;
-    size_t n = 0;
-    tally_status status = read_bytes(path, &bytes, &n);
+    cli_run_file own = {0}, *file = kept ? kept : &own;
+    tally_status status =
+        file->bytes ? TALLY_OK : read_bytes(path, &file->bytes, &file->n);
 
-    if (!status) status = read_pairs(&r, bytes, n);
+    if (!status) status = read_pairs(&r, file->bytes, file->n);
     tally_stream_close(&r.file);
-    free(bytes);
+    free(own.bytes);
     return status;
+}
+
+tally_status cli_arguments_read_file(const char *path, tally_run *run)
+{
+    return read_file(path, NULL, run);
 }
 
 static const cli_flag *own_flag(const cli_flag *flags, const char *name)
@@ -302,9 +307,10 @@ static tally_status unknown_short(const cli_grammar *g, const char *word)
 }
 
 /* An argument that is neither a valid run file nor named like one is probably data. */
-static tally_status read_file_argument(const char *path, tally_run *run)
+static tally_status read_file_argument(const char *path, cli_run_file *kept,
+                                       tally_run *run)
 {
-    tally_status status = cli_arguments_read_file(path, run);
+    tally_status status = read_file(path, kept, run);
     char cause[512];
 
     if (status != TALLY_FORMAT || strstr(path, ".ini")) return status;
@@ -332,7 +338,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
             return TALLY_FAIL(OPTION, "%s takes one run file; %s is a second",
                               grammar->command, words[i]);
         } else {
-            TALLY_TRY(read_file_argument(words[i], run));
+            TALLY_TRY(read_file_argument(words[i], grammar->contents, run));
             file = true;
         }
     }

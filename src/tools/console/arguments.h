@@ -27,11 +27,18 @@ typedef struct cli_flag {
         .name = NULL                                                                   \
     }
 
+/* The contents of a run file.  Once it has them, the file is not read again. */
+typedef struct cli_run_file {
+    char *bytes; /* owned; NULL: not read yet */
+    size_t n;
+} cli_run_file;
+
 typedef struct cli_grammar {
     const char *command; /* "tally train", for sentences */
     const cli_flag *flags;
     bool (*takes)(const char *name); /* which options of a run; NULL: all */
     bool file;                       /* whether one word may name a run file */
+    cli_run_file *contents;          /* keeps those of that file; may be NULL */
 } cli_grammar;
 
 /* Reads all words: own flags into their places, options into the run.  Returns
