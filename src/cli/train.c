@@ -6,6 +6,7 @@
  * A mistake in the words is carried to the ranks and agreed on there, so that a job of
  * many ranks says it once. */
 
+#include "cli/elastic/environment.h"
 #include "cli/elastic/roles.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
@@ -180,7 +181,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     tally_status status = train(j, &run, c, &progress, &elastic);
 
     cli_progress_release(&progress);
-    elastic_report(status);
+    elastic_report(c, status);
     if (status == TALLY_STOPPED && elastic.restarts)
         j->failure->handled = true; /* the supervisor says what happens */
     else
@@ -218,7 +219,7 @@ static tally_status count_ranks(tally_run *run)
  * gets as many as it had ranks, or replicas of each stage; they do not become one of its options. */
 static tally_status launch(job *j, const tally_config *o)
 {
-    char spec[128];
+    char spec[TALLY_SPEC_MOST];
 
     if (j->asked) return tally_launch("auto", on_rank, j);
     const uint64_t staged = tally_micro_batches_ranks(&j->stored_batch, o);
@@ -236,8 +237,9 @@ static tally_status launch(job *j, const tally_config *o)
     }
     if ((!ranks && !o->guard) || strcmp(o->comm, "auto") != 0)
         return tally_launch(o->comm, on_rank, j);
-    snprintf(spec, sizeof spec, "hosted:ranks=%llu,guard=%s,patience=%.17g",
-             (unsigned long long)ranks, o->guard ? "true" : "false", o->patience);
+    snprintf(spec, sizeof spec, "hosted:ranks=%llu,guard=%s,patience=%.17g%s",
+             (unsigned long long)ranks, o->guard ? "true" : "false", o->patience,
+             elastic_placement());
     return tally_launch(spec, on_rank, j);
 }
 
@@ -282,10 +284,13 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
         {"help-all", NULL,      &j.help_all, NULL,  "show all options"              },
         CLI_LAST_FLAGS(&j.help),
     };
+    cli_run_file file = elastic_run_file();
     const cli_grammar grammar = {
-        .command = "tally train", .flags = flags, .file = true};
+        .command = "tally train", .flags = flags, .file = true, .contents = &file};
+    const tally_status status = start(&j, &grammar, count, words);
 
-    return start(&j, &grammar, count, words);
+    free(file.bytes);
+    return status;
 }
 
 const cli_command cli_train = {"train", "train a model on one or many ranks",

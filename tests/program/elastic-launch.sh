@@ -31,7 +31,8 @@ expect 9 "already holds the run of another command" "${elastic[@]}" -n 2 train "
 printf '#!/bin/sh\ncat listed\n' >discover
 chmod +x discover
 : >listed
-training=(train "${tiny[@]}" --strategy vote --steps 60)
+echo "seed = 2" >run.ini
+training=(train run.ini "${tiny[@]}" --strategy vote --steps 60)
 hash=$("$TALLY" "${training[@]}" --ranks 2 | field final_weights_xxh3)
 mark
 timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover "${training[@]}" \
@@ -40,11 +41,18 @@ job=$!
 await grep -q "0 hosts are available, and --min-hosts is 1: waiting" err
 echo localhost:2 >listed
 await grep -qs '"saved": [1-9]' run/elastic.json
+echo "seed = 3" >run.ini
 kill -KILL "$(rank_process 1)"
 wait $job || fail "after a killed process: $(cat err)"
 [ "$(field final_weights_xxh3 <out)" = "$hash" ] || fail "other weights after a killed process"
 grep -q "launch 2 runs on 1 host with 2 ranks from step [1-9]" run/elastic.json || fail "no resume: $(cat err)"
 grep -q "was killed by signal 9" err || fail "--quiet hides the change: $(cat err)"
+
+# ---- a run is known by its resolved options ----
+
+expect 9 "seed is 2 there and 3 here" "${elastic[@]}" "${training[@]}" --trainer.nap 0.05 --output run
+"${elastic[@]}" -n auto "${training[@]}" --output run --trainer.nap=0.05 --seed 2 >out
+[ "$(field final_weights_xxh3 <out)" = "$hash" ] || fail "the same options in other words"
 
 # ---- a rank of an older launch cannot write ----
 

@@ -2,6 +2,9 @@
 
 #include "cli/elastic/admission.h"
 
+#include "cli/elastic/policy/identity.h"
+#include "cli/elastic/policy/placement.h"
+
 #include <string.h>
 
 /* ---- the run ---- */
@@ -16,9 +19,14 @@ static bool holds_run(const host *h)
     return json_is_true(json_object_get(h->hello, "holds"));
 }
 
-static bool has_our_command(const host_table *t, const host *h)
+static int64_t step_on(const host *h)
 {
-    return strcmp(message_text(stored_on(h), "command"), t->job->command_hash) == 0;
+    return message_number(h->hello, "step");
+}
+
+static const char *id_on(const host *h)
+{
+    return message_text(stored_on(h), "id");
 }
 
 static bool is_newer(const host *a, const host *b)
@@ -34,51 +42,73 @@ static bool is_newer(const host *a, const host *b)
     return !b;
 }
 
-/* A host that joined just before the others were lost has the history, but no run yet. */
-static const host *newest_run(const host_table *t)
+static bool is_source(const host_table *t, const host *h)
 {
-    const host *newest = NULL;
-
-    EACH_HOST(h, t)
-    {
-        const bool counts = t->job->resumes
-                                ? *message_text(h->hello, "manifest") != '\0'
-                                : holds_run(h) || has_our_command(t, h);
-
-        if (h->state == HOST_READY && counts && is_newer(h, newest)) newest = h;
-    }
-    return newest;
+    return h->state == HOST_READY &&
+           (!t->job->resumes || *message_text(h->hello, "manifest"));
 }
 
-/* A host that has not answered is assumed to be like one that has. */
-static uint64_t listed_slots(const host_table *t)
+/* The host with the latest history of the run that this one holds. */
+static const host *latest_of_run(const host_table *t, const host *holder)
 {
-    uint64_t typical = 1, sum = 0;
+    EACH_HOST(h, t)
+    {
+        if (is_source(t, h) && strcmp(id_on(h), id_on(holder)) == 0 &&
+            is_newer(h, holder))
+            holder = h;
+    }
+    return holder;
+}
+
+/* A host that joined just before the others were lost has the history, but no checkpoint. */
+static int64_t progress_on(const host *h)
+{
+    const int64_t saved = message_number(stored_on(h), "saved");
+
+    return step_on(h) > saved ? step_on(h) : saved;
+}
+
+static const host *furthest_run(const host_table *t)
+{
+    char difference[MAX_DIFFERENCE_BYTES];
+    const host *furthest = NULL;
 
     EACH_HOST(h, t)
     {
-        if (h->state == HOST_READY) typical = host_slots(h);
+        if (!is_source(t, h) || (furthest && progress_on(h) <= progress_on(furthest)))
+            continue;
+        if (t->job->resumes ||
+            identity_matches(t->history, stored_on(latest_of_run(t, h)), difference))
+            furthest = h;
     }
+    return furthest ? latest_of_run(t, furthest) : NULL;
+}
+
+static tally_status check_folders_empty(const host_table *t)
+{
+    char difference[MAX_DIFFERENCE_BYTES];
+
     EACH_HOST(h, t)
     {
-        if (h->listed) sum += host_slots(h) ? host_slots(h) : typical;
+        if (!holds_run(h)) continue;
+        identity_matches(t->history, stored_on(h), difference);
+        return TALLY_FAIL(BUSY,
+                          "%s on host %s already holds the run of another command%s: "
+                          "continue it with --resume %s, or choose another --output",
+                          t->job->folder, h->entry.name, difference, t->job->folder);
     }
-    return t->job->needs_one_host ? typical : sum;
+    return TALLY_OK;
 }
 
 tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manifest)
 {
-    const host *source = job->folder ? newest_run(t) : NULL;
+    const host *source = job->folder ? furthest_run(t) : NULL;
 
     if (job->resumes && !source)
         return TALLY_FAIL(FILE,
                           "cannot resume %s: none of the hosts has its manifest.json",
                           job->folder);
-    if (source && !job->resumes && !has_our_command(t, source))
-        return TALLY_FAIL(BUSY,
-                          "%s on host %s already holds the run of another command: "
-                          "continue it with --resume %s, or choose another --output",
-                          job->folder, source->entry.name, job->folder);
+    if (!source) TALLY_TRY(check_folders_empty(t));
     if (source) history_adopt(t->history, stored_on(source));
     if (job->resumes) {
         *manifest = json_incref(json_object_get(source->hello, "manifest"));
@@ -86,8 +116,7 @@ tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manife
     }
     EACH_HOST(h, t)
     history_raise_term(t->history, message_number(stored_on(h), "term"));
-    job_choose_ranks(job, (uint64_t)t->history->ranks, listed_slots(t));
-    t->history->ranks = (int64_t)job->ranks;
+    placement_choose(t, job);
     return TALLY_OK;
 }
 
@@ -100,11 +129,16 @@ static bool describe_same_run(const json_t *a, const json_t *b)
     return x && y && strcmp(message_text(x, "run"), message_text(y, "run")) == 0;
 }
 
-bool admission_accepts(const host_table *t, const host *h, const json_t *manifest)
+held_run admission_compare(const host_table *t, const host *h, const json_t *manifest)
 {
-    return !holds_run(h) ||
-           strcmp(message_text(stored_on(h), "id"), t->history->id) == 0 ||
-           describe_same_run(manifest, json_object_get(h->hello, "manifest"));
+    char difference[MAX_DIFFERENCE_BYTES];
+
+    if (!holds_run(h) || strcmp(id_on(h), t->history->id) == 0 ||
+        describe_same_run(manifest, json_object_get(h->hello, "manifest")))
+        return HELD_THIS_RUN;
+    if (t->job->resumes || !identity_matches(t->history, stored_on(h), difference))
+        return HELD_OTHER_OPTIONS;
+    return step_on(h) > t->history->saved ? HELD_FURTHER_RUN : HELD_SHORTER_RUN;
 }
 
 /* ---- the members ---- */
@@ -118,12 +152,13 @@ uint64_t admission_available(const host_table *t)
 }
 
 /* With more hosts than ranks, those that may have parts of the checkpoint come first. */
-enum { PRIORITIES = 4 };
+enum { PRIORITIES = 5 };
 
-static int priority_of(const host *h)
+static int priority_of(const host_table *t, const host *h)
 {
     if (h->processes && h->proven) return 0;
-    return holds_run(h) ? 1 : h->processes ? 2 : 3;
+    if (holds_run(h)) return step_on(h) >= t->history->saved ? 1 : 2;
+    return h->processes ? 3 : 4;
 }
 
 /* Only one host leaves per launch: two might hold the only copies of a part. */
@@ -149,12 +184,29 @@ static uint64_t choose_members(host_table *t, uint64_t max_hosts, bool redundant
             const bool stays = h->processes && h != leaving && t->job->folder;
 
             if (h->state != HOST_READY || !(h->listed || stays) ||
-                priority_of(h) != priority || count == max_hosts)
+                priority_of(t, h) != priority || count == max_hosts)
                 continue;
             h->planned = 1;
             count++;
         }
     return count;
+}
+
+/* The fastest member with a free slot; in a tie, the one with the fewest processes. */
+static host *next_free_slot(const host_table *t)
+{
+    host *next = NULL;
+
+    EACH_HOST(h, t)
+    {
+        if (!h->planned ||
+            (h->planned >= placement_slots(t, h) && !t->job->needs_one_host))
+            continue;
+        if (!next || h->relative_speed > next->relative_speed ||
+            (h->relative_speed >= next->relative_speed && h->planned < next->planned))
+            next = h;
+    }
+    return next;
 }
 
 bool admission_plan(host_table *t, bool redundant)
@@ -170,17 +222,9 @@ bool admission_plan(host_table *t, bool redundant)
     uint64_t count =
         choose_members(t, max_hosts, (redundant && members > 1) || max_hosts == 1);
 
-    for (uint64_t before = 0; count > before;) {
-        before = count;
-        EACH_HOST(h, t)
-        {
-            if (!h->planned || count == limit ||
-                (h->planned >= host_slots(h) && !job->needs_one_host))
-                continue;
-            h->planned++;
-            count++;
-        }
-    }
+    placement_compare_speeds(t);
+    for (host *next; count < limit && (next = next_free_slot(t)); count++)
+        next->planned++;
     EACH_HOST(h, t) differs |= h->planned != h->processes;
     return differs;
 }

@@ -5,13 +5,20 @@
 
 #include "cli/elastic/hosts.h"
 
-/* Before the first launch: continues the newest run that the ready hosts hold, or begins one,
+/* Before the first launch: continues the furthest run that the ready hosts hold, or begins one,
  * and fixes the number of ranks.  *manifest <- that of a run with --resume, owned by the
  * caller.  TALLY_BUSY if the folder holds the run of another command. */
 tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manifest);
 
-/* Whether the folder of a ready host is empty or holds this run. */
-bool admission_accepts(const host_table *t, const host *h, const json_t *manifest);
+typedef enum held_run {
+    HELD_THIS_RUN,    /* or none */
+    HELD_SHORTER_RUN, /* one with the same options that was started separately */
+    HELD_FURTHER_RUN,
+    HELD_OTHER_OPTIONS
+} held_run;
+
+/* What the folder of a host holds that has answered. */
+held_run admission_compare(const host_table *t, const host *h, const json_t *manifest);
 
 /* Ready hosts of the latest list. */
 uint64_t admission_available(const host_table *t);

@@ -15,10 +15,13 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/system/clock.h"
+#include "cli/elastic/agent/peers.h"
+#include "cli/elastic/agent/storage.h"
 #include "cli/elastic/channel.h"
-#include "cli/elastic/history.h"
 #include "cli/elastic/roles.h"
+#include "kernels/machine/placement.h"
 #include "kernels/machine/topology.h"
+#include "train/balance/speed.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -29,7 +32,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { HELLO_SECONDS = 60, MAX_FILE_BYTES = 64 << 20, TICK_MS = 100 };
+enum { HELLO_SECONDS = 60, TICK_MS = 100 };
 
 typedef struct wrapper {
     channel link;
@@ -42,6 +45,8 @@ typedef struct agent {
     channel supervisor;
     json_t *hello;
     json_t *pending; /* a prepare that waits for ranks to end */
+    agent_storage storage;
+    agent_peers peers;
     double timeout;
     int listener;
     int64_t launch; /* whose ranks are admitted; 0: none */
@@ -71,86 +76,23 @@ pid_t agent_peer(int socket)
     return peer.uid == geteuid() ? peer.pid : 0;
 }
 
-/* ---- the run folder ---- */
-
-/* NULL if there is no such file. */
-static json_t *read_text(const char *folder, const char *name)
+/* threads: those of a rank under -n auto.  speed: of one core. */
+static tally_status describe_host(agent *a)
 {
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED char *text = NULL;
-    size_t n;
+    tally_placement placement;
+    double speed = 1;
 
-    if (!*folder || tally_path(path, "%s/%s", folder, name) ||
-        tally_file_read(path, MAX_FILE_BYTES, &text, &n))
-        return NULL;
-    return json_stringn(text, n);
-}
+    TALLY_TRY(tally_placement_take(0, 0, &placement));
+    if (*a->storage.folder) TALLY_TRY(balance_measure_own_speed(&speed));
+    json_auto_t *hello = json_pack("{s:s, s:I, s:I, s:I, s:f}", "type", "hello",
+                                   "cores", (json_int_t)tally_topology_cpus(1),
+                                   "domains", (json_int_t)placement.ranks, "threads",
+                                   (json_int_t)placement.threads, "speed", speed);
 
-static json_t *read_history(const char *folder)
-{
-    json_auto_t *text = read_text(folder, "elastic.json");
-
-    return text ? json_loads(json_string_value(text), 0, NULL) : NULL;
-}
-
-/* Without fsync, which may take longer than the timeout beside a large checkpoint.  The agents
- * of hosts that share the folder write at the same time. */
-static tally_status write_text(const char *folder, const char *name, const char *text)
-{
-    char path[TALLY_PATH_MOST], fresh[TALLY_PATH_MOST], unique[17];
-
-    random_name(unique);
-    TALLY_TRY(tally_directory_make(folder));
-    TALLY_TRY(tally_path(path, "%s/%s", folder, name));
-    TALLY_TRY(tally_path(fresh, "%s.%s", path, unique));
-    FILE *file = fopen(fresh, "we");
-    bool written = file && fputs(text, file) >= 0;
-
-    if (file) written &= fclose(file) == 0;
-    if (written && rename(fresh, path) == 0) return TALLY_OK;
-    const int error = errno;
-
-    unlink(fresh);
-    return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(error));
-}
-
-static tally_status store(const agent *a, const json_t *message)
-{
-    const char *folder = message_text(a->hello, "folder");
-    const json_t *given = json_object_get(message, "history"),
-                 *manifest = json_object_get(message, "manifest");
-
-    if (!*folder) return TALLY_OK;
-    json_auto_t *stored = read_history(folder);
-    json_auto_t *present = manifest ? read_text(folder, "manifest.json") : NULL;
-    TALLY_SCOPED char *text =
-        json_dumps(given, JSON_INDENT(1) | JSON_REAL_PRECISION(14));
-
-    if (message_number(stored, "term") > message_number(given, "term"))
-        return TALLY_FAIL(BUSY, "a later tally launch --elastic has taken over %s",
-                          folder);
-    if (!text) return TALLY_FAIL(MEMORY, "no memory for the history of %s", folder);
-    TALLY_TRY(write_text(folder, "elastic.json", text));
-    if (!manifest || json_equal(manifest, present)) return TALLY_OK;
-    return write_text(folder, "manifest.json", json_string_value(manifest));
-}
-
-static void describe_host(agent *a)
-{
-    const char *folder = message_text(a->hello, "folder");
-    const bool resumes = json_is_true(json_object_get(a->hello, "resumes"));
-    json_auto_t *manifest = read_text(folder, "manifest.json");
-    char checkpoints[TALLY_PATH_MOST];
-
-    /* Removing the folder of checkpoints succeeds only if it is empty. */
-    const bool has_checkpoints = *folder && !manifest &&
-                                 !tally_path(checkpoints, "%s/checkpoints", folder) &&
-                                 rmdir(checkpoints) != 0 && errno == ENOTEMPTY;
-
-    channel_send(&a->supervisor, "{s:s, s:I, s:b, s:o*, s:O*}", "type", "hello",
-                 "cores", (json_int_t)tally_topology_cpus(1), "holds",
-                 manifest || has_checkpoints, "history", read_history(folder),
-                 "manifest", resumes ? manifest : NULL);
+    storage_describe(&a->storage, json_is_true(json_object_get(a->hello, "resumes")),
+                     hello);
+    channel_send(&a->supervisor, "O", hello);
+    return TALLY_OK;
 }
 
 /* ---- the ranks ---- */
@@ -158,6 +100,7 @@ static void describe_host(agent *a)
 static void kill_ranks(agent *a)
 {
     a->launch = 0;
+    peers_close(&a->peers);
     for (size_t i = 0; i < a->count; i++)
         if (a->wrappers[i].launch)
             kill(-a->wrappers[i].pid, SIGKILL);
@@ -219,25 +162,26 @@ static void serve_wrappers(agent *a)
 
 /* ---- the supervisor ---- */
 
-static tally_status take_from_supervisor(agent *a, json_t *message)
+static void take_from_supervisor(agent *a, json_t *message)
 {
-    if (message_is(message, "history")) return store(a, message);
+    if (json_object_get(message, "history")) storage_queue(&a->storage, message);
+    if (message_is(message, "history") ||
+        peers_take(&a->peers, message, &a->supervisor))
+        return;
     a->exits |= message_is(message, "exit");
     if (message_is(message, "prepare") || message_is(message, "kill")) {
         kill_ranks(a);
         json_decref(a->pending);
         a->pending = message_is(message, "prepare") ? json_incref(message) : NULL;
-        return a->pending ? store(a, message) : TALLY_OK;
     }
     for (size_t i = 0; i < a->count; i++)
         if (a->launch && a->wrappers[i].launch == a->launch)
             channel_send(&a->wrappers[i].link, "O", message);
-    return TALLY_OK;
 }
 
 static void finish_preparing(agent *a)
 {
-    if (!a->pending || a->count > 0) return;
+    if (!a->pending || a->count > 0 || !storage_is_idle(&a->storage)) return;
     a->launch = message_number(a->pending, "launch");
     channel_send(&a->supervisor, "{s:s, s:I}", "type", "prepared", "launch",
                  (json_int_t)a->launch);
@@ -254,7 +198,8 @@ static void await_input(const agent *a)
                                  : i == a->count ? a->supervisor.in
                                                  : a->listener,
                                  POLLIN};
-    poll(all, all ? a->count + 2 : 0, a->timeout < 1 ? TICK_MS / 10 : TICK_MS);
+    poll(all, all ? a->count + 2 : 0,
+         a->timeout < 1 || a->pending ? TICK_MS / 10 : TICK_MS);
 }
 
 static tally_status serve(agent *a)
@@ -264,8 +209,10 @@ static tally_status serve(agent *a)
         for (json_t *next; (next = channel_receive(&a->supervisor));) {
             json_auto_t *message = next;
 
-            TALLY_TRY(take_from_supervisor(a, message));
+            take_from_supervisor(a, message);
         }
+        TALLY_TRY(storage_advance(&a->storage));
+        peers_advance(&a->peers, a->timeout, &a->supervisor);
         TALLY_TRY(accept_wrappers(a));
         serve_wrappers(a);
         finish_preparing(a);
@@ -312,8 +259,8 @@ static tally_status greet(agent *a)
     if (chdir(directory) != 0)
         return TALLY_FAIL(FILE, "cannot enter %s: %s", directory, strerror(errno));
     TALLY_TRY(take_socket(a));
-    describe_host(a);
-    return TALLY_OK;
+    a->storage.folder = message_text(a->hello, "folder");
+    return describe_host(a);
 }
 
 tally_status elastic_agent(void)
@@ -321,7 +268,11 @@ tally_status elastic_agent(void)
     agent a = {.listener = -1};
 
     signal(SIGPIPE, SIG_IGN);
-    signal(SIGUSR1, SIG_IGN); /* Slurm's warning goes to all steps */
+    /* A scheduler sends these to all processes of a job, and the ranks have yet to save. */
+    signal(SIGUSR1, SIG_IGN);
+    signal(SIGUSR2, SIG_IGN);
+    signal(SIGTERM, SIG_IGN);
+    signal(SIGINT, SIG_IGN);
     channel_open(&a.supervisor, dup(STDIN_FILENO), dup(STDOUT_FILENO));
     tally_status status = greet(&a);
 
@@ -331,6 +282,7 @@ tally_status elastic_agent(void)
                      (int)status, "text", tally_error_sentence());
     for (kill_ranks(&a); a.count > 0; poll(NULL, 0, 1))
         serve_wrappers(&a);
+    storage_close(&a.storage);
     if (a.listener >= 0) close(a.listener);
     channel_close(&a.supervisor);
     json_decref(a.hello);

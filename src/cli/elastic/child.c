@@ -127,6 +127,25 @@ tally_status child_start(child *c, const command_line *command, child_streams st
                       strerror(error));
 }
 
+void child_mask_sigterm(int how)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    pthread_sigmask(how, &set, NULL);
+}
+
+tally_status child_start_protected(child *c, const command_line *command,
+                                   child_streams streams, int death_signal)
+{
+    child_mask_sigterm(SIG_BLOCK);
+    const tally_status status = child_start(c, command, streams, death_signal);
+
+    child_mask_sigterm(SIG_UNBLOCK);
+    return status;
+}
+
 /* It stays a zombie until child_kill, so that no other session gets its id. */
 bool child_has_ended(child *c)
 {

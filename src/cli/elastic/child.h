@@ -40,6 +40,14 @@ typedef struct child {
 tally_status child_start(child *c, const command_line *command, child_streams streams,
                          int death_signal);
 
+/* The same with SIGTERM blocked.  A scheduler sends it to all processes of a job, and this one
+ * must stay until the ranks have saved. */
+tally_status child_start_protected(child *c, const command_line *command,
+                                   child_streams streams, int death_signal);
+
+/* how: SIG_BLOCK or SIG_UNBLOCK. */
+void child_mask_sigterm(int how);
+
 bool child_has_ended(child *c);
 
 /* Kills all processes of its session. */

@@ -53,14 +53,27 @@ static tally_status accept_latest(discovery *d, bool *changed)
 
 /* ---- its sources ---- */
 
-/* A text counts once it has been read twice, since an editor may have been writing it. */
-static tally_status read_file(discovery *d, bool *changed)
+static void *read_file(void *context)
 {
-    TALLY_SCOPED char *text = NULL;
-    size_t n;
+    discovery *d = context;
 
+    d->file.status = tally_file_read(d->job->host_file, MAX_HOST_LIST_BYTES,
+                                     &d->file.text, &d->file.n);
+    tally_error_save(&d->file.error);
+    return NULL;
+}
+
+/* A text counts once it has been read twice, since an editor may have been writing it. */
+static tally_status take_file(discovery *d, bool *changed)
+{
+    TALLY_SCOPED char *text = d->file.text;
+    const size_t n = d->file.n;
+
+    d->file.text = NULL;
+    d->file.is_running = false;
     d->due = tally_monotonic_seconds() + d->job->timeout / 10;
-    TALLY_TRY(tally_file_read(d->job->host_file, MAX_HOST_LIST_BYTES, &text, &n));
+    tally_error_restore(&d->file.error);
+    TALLY_TRY(d->file.status);
     if (same_text(&d->latest, &(tally_strbuf){text, n}))
         return accept_latest(d, changed);
     tally_strbuf_close(&d->latest);
@@ -115,7 +128,8 @@ static tally_status read_first(discovery *d)
     bool changed;
 
     if (job->host_file) {
-        TALLY_TRY(read_file(d, &changed));
+        read_file(d);
+        TALLY_TRY(take_file(d, &changed));
         return accept_latest(d, &changed);
     }
     for (size_t i = 0; i < fixed->count; i++)
@@ -155,8 +169,10 @@ bool discovery_update(discovery *d)
 
     if (d->script.pid)
         status = read_script(d, &changed);
-    else if (due && d->job->host_file)
-        status = read_file(d, &changed);
+    else if (due && d->job->host_file && !d->file.is_running)
+        d->file.is_running = pthread_create(&d->file.thread, NULL, read_file, d) == 0;
+    else if (d->file.is_running && pthread_tryjoin_np(d->file.thread, NULL) == 0)
+        status = take_file(d, &changed);
     else if (due && d->job->discovery_script)
         status = start_script(d);
     if (status && !d->failing)
@@ -169,6 +185,8 @@ bool discovery_update(discovery *d)
 void discovery_close(discovery *d)
 {
     end_script(d);
+    if (d->file.is_running) pthread_join(d->file.thread, NULL);
+    free(d->file.text);
     free(d->list.hosts);
     tally_strbuf_close(&d->accepted);
     tally_strbuf_close(&d->latest);

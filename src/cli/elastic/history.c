@@ -41,6 +41,7 @@ void history_open(history *h, const char *command)
 void history_close(history *h)
 {
     json_decref(h->events);
+    json_decref(h->options);
 }
 
 void history_adopt(history *h, const json_t *stored)
@@ -51,6 +52,8 @@ void history_adopt(history *h, const json_t *stored)
     snprintf(h->id, sizeof h->id, "%s", message_text(stored, "id"));
     h->launch = message_number(stored, "launch");
     h->ranks = message_number(stored, "ranks");
+    h->threads = message_number(stored, "threads");
+    snprintf(h->kernels, sizeof h->kernels, "%s", message_text(stored, "kernels"));
     h->saved = message_number(stored, "saved");
     json_array_extend(events, h->events);
     json_decref(h->events);
@@ -87,8 +90,10 @@ void history_add(history *h, bool prints, const char *format, ...)
 
 json_t *history_json(const history *h)
 {
-    return json_pack("{s:i, s:s, s:s, s:I, s:I, s:I, s:I, s:O}", "format", 1, "id",
-                     h->id, "command", h->command, "term", (json_int_t)h->term,
-                     "launch", (json_int_t)h->launch, "ranks", (json_int_t)h->ranks,
-                     "saved", (json_int_t)h->saved, "events", h->events);
+    return json_pack("{s:i, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:s, s:O*, s:O}",
+                     "format", 1, "id", h->id, "command", h->command, "term",
+                     (json_int_t)h->term, "launch", (json_int_t)h->launch, "ranks",
+                     (json_int_t)h->ranks, "saved", (json_int_t)h->saved, "threads",
+                     (json_int_t)h->threads, "kernels", h->kernels, "options",
+                     h->options, "events", h->events);
 }

@@ -6,6 +6,8 @@
 
 #include "tally/status.h"
 
+#include "run/elastic/supervision.h"
+
 #include <jansson.h>
 #include <stdint.h>
 
@@ -15,6 +17,9 @@ typedef struct history {
     int64_t term; /* of the supervisor; each one has a higher term than those before */
     int64_t launch; /* launches so far */
     int64_t ranks;
+    int64_t threads; /* of a rank, as -n auto has chosen them; else 0 */
+    json_t *options; /* resolved, of a command without --resume; else NULL */
+    char kernels[MAX_KERNELS_BYTES]; /* of the host on which the run began */
     int64_t saved; /* the step of the last checkpoint that had its copies */
     json_t *events;
     bool changed; /* since the hosts were told */

@@ -5,7 +5,8 @@
  * trips in each restart.  With T = --host-timeout, the pause before the next attempt is
  *
  *     T / 5 * 2^attempts, at most 3 T     for a host that cannot be reached
- *     T / 5 * 2^losses, at most 60 T      for one that is lost within 6 T of each return */
+ *     T / 5 * 2^losses, at most 60 T      for one that is lost within 6 T of each return
+ *     12 T * 2^exclusions, at most 720 T  for one that makes the job fail */
 
 #include "cli/elastic/hosts.h"
 
@@ -49,7 +50,7 @@ tally_status hosts_take_list(host_table *t, const host_list *list)
                                   sizeof *t->at));
     EACH_HOST(h, t)
     {
-        if (!h->listed) h->retry = h->attempts = h->losses = 0;
+        if (!h->listed) h->retry = h->attempts = h->losses = h->exclusions = 0;
         h->listed = false;
     }
     for (size_t i = 0; i < list->count; i++) {
@@ -62,12 +63,6 @@ tally_status hosts_take_list(host_table *t, const host_list *list)
         t->at[k].listed = true;
     }
     return TALLY_OK;
-}
-
-uint64_t host_slots(const host *h)
-{
-    return h->entry.slots ? h->entry.slots
-                          : (uint64_t)message_number(h->hello, "cores");
 }
 
 /* ---- connecting ---- */
@@ -135,13 +130,14 @@ tally_status host_connect(host_table *t, host *h)
     if (!getcwd(here, sizeof here))
         return TALLY_FAIL(FILE, "the working directory no longer exists");
     compose(&command, t, h);
-    TALLY_TRY(child_start(&h->shell, &command, CHILD_DIALOG, SIGTERM));
+    TALLY_TRY(child_start_protected(&h->shell, &command, CHILD_DIALOG, SIGHUP));
     channel_open(&h->agent, h->shell.out, h->shell.in);
     channel_send(&h->agent, "{s:s, s:s, s:s, s:s, s:s?, s:b, s:f}", "type", "hello",
                  "key", t->key, "token", t->token, "directory", here, "folder",
                  t->job->folder, "resumes", t->job->resumes, "timeout",
                  t->job->timeout);
     h->state = HOST_CONNECTING;
+    h->is_excluded = false;
     h->since = tally_monotonic_seconds();
     return TALLY_OK;
 }
@@ -192,6 +188,21 @@ void host_fail(host_table *t, host *h, const char *reason)
                         h->entry.name, reason);
         h->retry = now + fmin(ldexp(first_pause, h->attempts), 3 * timeout);
     }
+    h->attempts++;
+    host_disconnect(h);
+}
+
+void host_exclude(host_table *t, host *h, const char *reason)
+{
+    const double now = tally_monotonic_seconds(), max_pause = 720 * t->job->timeout;
+
+    if (now - h->since > max_pause) h->exclusions = 0;
+    const double pause = fmin(ldexp(12 * t->job->timeout, h->exclusions++), max_pause);
+
+    history_add(t->history, true, "host %s is excluded: %s; next attempt in %.0f s",
+                h->entry.name, reason, pause);
+    h->retry = now + pause;
+    h->is_excluded = true;
     h->attempts++;
     host_disconnect(h);
 }

@@ -21,11 +21,20 @@ typedef struct host {
     int attempts;  /* that have failed in a row */
     int losses;    /* in a row, each soon after it had returned */
 
-    uint64_t processes; /* in the current or last launch; 0: it is no member */
-    uint64_t planned;   /* for the next one */
-    int64_t some_rank;  /* of the current launch that runs there */
-    bool prepared;      /* for the current launch */
-    bool proven;        /* it has trained since it connected */
+    uint64_t processes;    /* in the current or last launch; 0: it is no member */
+    uint64_t planned;      /* for the next one */
+    int64_t some_rank;     /* of the current launch that runs there */
+    bool prepared;         /* for the current launch */
+    bool proven;           /* it has trained since it connected */
+    double speed;          /* of a core: the highest that it has measured */
+    double relative_speed; /* 1 for the fastest member */
+    char kernels[MAX_KERNELS_BYTES]; /* that its ranks have reported last */
+
+    int charges; /* for failures in quick succession; see policy/blame.c */
+    double charge_time;
+    int exclusions;   /* in a row */
+    bool is_excluded; /* until `retry` */
+    bool was_partitioned;
 } host;
 
 typedef struct host_table {
@@ -57,10 +66,12 @@ void host_disconnect(host *h);
 /* Disconnects a host, reports why, and sets the pause before it is tried again. */
 void host_fail(host_table *t, host *h, const char *reason);
 
+/* The same with a long pause, for a host that is reachable but makes the job fail. */
+void host_exclude(host_table *t, host *h, const char *reason);
+
 /* Sends heartbeats.  Returns why the host has failed, or NULL. */
 const char *host_tend(const host_table *t, host *h);
 
-uint64_t host_slots(const host *h);
 bool host_is_local(const host *h);
 
 #endif

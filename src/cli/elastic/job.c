@@ -17,8 +17,6 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { MAX_RANKS = 4096 };
-
 /* ---- the options of the launcher ---- */
 
 static tally_status pass_options_on(elastic_job *job, const launch_request *r)
@@ -106,14 +104,19 @@ static tally_status read_training(elastic_job *job)
         {"help-all",       .set = &help},
         CLI_LAST_FLAGS(&help),
     };
-    const cli_grammar grammar = {
-        .command = "tally train", .flags = flags, .file = true};
+    const cli_grammar grammar = {.command = "tally train",
+                                 .flags = flags,
+                                 .file = true,
+                                 .contents = &job->run_file};
     const size_t first = job->plan->request->train_index + 1;
 
     TALLY_TRY(cli_arguments_read(&grammar, (int)(job->program.count - first),
                                  job->program.words + first, &job->settings));
     if (help)
         return TALLY_FAIL(OPTION, "see tally train --help and tally launch --help");
+    if (job->run_file.n > MAX_RUN_FILE_BYTES)
+        return TALLY_FAIL(OPTION, "--elastic takes a run file of at most %d bytes",
+                          MAX_RUN_FILE_BYTES);
     hash_command(job);
     job->resumes = resume && !dry;
     job->folder = resume;
@@ -147,17 +150,6 @@ tally_status job_take_manifest(elastic_job *job, const char *manifest)
     return TALLY_OK;
 }
 
-/* A single rank could not keep a copy on a second host. */
-void job_choose_ranks(elastic_job *job, uint64_t earlier, uint64_t slots)
-{
-    if (!job->trains || job->ranks) return;
-    job->ranks = earlier ? earlier : job->max_processes;
-    if (job->ranks) return;
-    if (slots > MAX_RANKS) slots = MAX_RANKS / job->rank_unit * job->rank_unit;
-    if (slots < 2) slots = 2;
-    job->ranks = (slots + job->rank_unit - 1) / job->rank_unit * job->rank_unit;
-}
-
 /* ---- open and close ---- */
 
 tally_status job_open(elastic_job *job, const launch_plan *plan)
@@ -171,15 +163,13 @@ tally_status job_open(elastic_job *job, const launch_plan *plan)
         .discovery_script = r->discovery_script,
         .uses_srun = allocation_in_slurm() && !plan->shell.is_chosen,
         .max_processes = r->ranks,
+        .automatic = r->automatic,
         .min_hosts = r->min_hosts,
         .max_restarts = r->max_restarts,
         .timeout = r->host_timeout,
         .wait = r->host_wait,
         .trains = r->train_index > 0,
     };
-    if (r->automatic)
-        return TALLY_FAIL(
-            OPTION, "-n auto does not work with --elastic; give each host slots=K");
     TALLY_TRY(pass_options_on(job, r));
     command_add_all(&job->program, r->program.words, r->program.count);
     TALLY_TRY(tally_arena_check(&job->program.memory, "the command"));
@@ -192,6 +182,7 @@ void job_close(elastic_job *job)
     command_close(&job->program);
     tally_config_close(&job->settings);
     free(job->out);
+    free(job->run_file.bytes);
 }
 
 tally_status elastic_check(const launch_plan *plan)

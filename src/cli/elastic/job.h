@@ -5,6 +5,7 @@
 
 #include "tally/run.h"
 
+#include "cli/elastic/environment.h"
 #include "cli/launch/plan.h"
 
 typedef struct elastic_job {
@@ -14,6 +15,7 @@ typedef struct elastic_job {
     const char *host_file, *discovery_script; /* at most one */
     bool uses_srun;                           /* in place of the remote shell */
     uint64_t max_processes;                   /* -n; 0: no limit */
+    bool automatic;                           /* -n auto */
     uint64_t min_hosts, max_restarts;
     double timeout, wait;
     command_line mpirun; /* the options that are passed on */
@@ -23,11 +25,13 @@ typedef struct elastic_job {
     bool trains, quiet, resumes;
     const char *folder; /* NULL in a dry run */
     char command_hash[17];
-    uint64_t ranks;      /* 0: not chosen yet */
-    uint64_t rank_unit;  /* of which that must be a multiple */
-    bool adds_ranks;     /* the command does not give them */
-    bool survives;       /* --snapshot-every */
-    bool needs_one_host; /* its ranks share memory */
+    uint64_t ranks;         /* 0: not chosen yet */
+    uint64_t rank_unit;     /* of which that must be a multiple */
+    bool adds_ranks;        /* the command does not give them */
+    bool survives;          /* --snapshot-every */
+    bool needs_one_host;    /* its ranks share memory */
+    uint64_t added_threads; /* to the command; 0: none */
+    cli_run_file run_file;
     tally_run settings;
     char *out;
 } elastic_job;
@@ -38,9 +42,5 @@ void job_close(elastic_job *job);
 
 /* Takes the options of a resumed run from the text of its manifest. */
 tally_status job_take_manifest(elastic_job *job, const char *manifest);
-
-/* Fixes the number of virtual ranks, unless the command or the manifest has: that of the run's
- * earlier launches (0: none), else -n, else one for each of the hosts' slots. */
-void job_choose_ranks(elastic_job *job, uint64_t earlier, uint64_t slots);
 
 #endif

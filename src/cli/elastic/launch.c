@@ -2,6 +2,7 @@
 
 #include "base/system/clock.h"
 #include "base/text.h"
+#include "cli/elastic/policy/placement.h"
 #include "cli/elastic/supervisor.h"
 
 #include <inttypes.h>
@@ -136,13 +137,20 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
         s->launch.port = message_number(message, "port");
     }
     if (++s->launch.joined < s->launch.outcome.processes) return;
+    TALLY_SCOPED_STRBUF placement = {0};
+    json_auto_t *environment =
+        s->job.trains ? elastic_environment(&s->job.run_file,
+                                            placement_options(&s->hosts, &placement))
+                      : NULL;
+
     EACH_HOST(h, &s->hosts)
     {
         if (!h->processes) continue;
-        channel_send(&h->agent, "{s:s, s:I, s:I, s:I, s:s, s:o*}", "type", "start",
-                     "saved", (json_int_t)s->history.saved, "seconds",
+        channel_send(&h->agent, "{s:s, s:I, s:I, s:I, s:s, s:O*, s:o*}", "type",
+                     "start", "saved", (json_int_t)s->history.saved, "seconds",
                      (json_int_t)(tally_monotonic_seconds() - s->begun), "failures",
-                     (json_int_t)s->restarts, "estimates", s->estimates, "variables",
+                     (json_int_t)s->restarts, "estimates", s->estimates, "environment",
+                     environment, "variables",
                      s->job.trains ? NULL : torchrun_variables(s, h, group_of(s, h)));
     }
     enter(s, LAUNCH_OPENING);

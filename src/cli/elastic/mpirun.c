@@ -76,8 +76,9 @@ tally_status mpirun_start(mpirun *m, const host_table *t)
     command_add(&c, "--");
     command_add_all(&c, job->program.words, job->program.count);
     if (job->adds_ranks) command_add(&c, "--ranks=%" PRIu64, job->ranks);
+    if (job->added_threads) command_add(&c, "--threads=%" PRIu64, job->added_threads);
     set_variables(t);
-    return child_start(&m->current, &c, CHILD_BOTH_OUTPUTS, SIGKILL);
+    return child_start_protected(&m->current, &c, CHILD_BOTH_OUTPUTS, SIGKILL);
 }
 
 static bool is_ready(int descriptor, short events)
@@ -129,7 +130,7 @@ void mpirun_abandon(mpirun *m)
     if (!m->current.pid) return;
     close_stream(&m->current.out);
     close_stream(&m->current.error);
-    kill(m->current.pid, SIGTERM);
+    kill(m->current.pid, SIGINT);
     child_kill(&m->abandoned);
     m->abandoned = m->current;
     m->deadline = tally_monotonic_seconds() + cleanup_seconds;

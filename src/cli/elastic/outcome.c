@@ -13,6 +13,7 @@ static void conclude(outcome *o, outcome_kind kind, int code, const char *reason
     if (kind <= o->kind) return;
     if (o->kind == OUTCOME_OPEN) o->since = tally_monotonic_seconds();
     o->kind = kind;
+    o->culprit[0] = '\0';
     o->code = code;
     snprintf(o->reason, sizeof o->reason, "%s", reason);
 }
@@ -38,17 +39,38 @@ static void take_code(outcome *o, int code, const char *reason)
         conclude(o, OUTCOME_FAILED, code, reason);
 }
 
+/* Whether a failure may lie with the host that reports it.  The ranks of Tally all exit with
+ * the code of the one that has caused it. */
+static bool is_local(const elastic_job *job, int code, bool caused)
+{
+    if (!job->trains || code < TALLY_OPTION || code >= 126) return code != TALLY_OPTION;
+    return caused && (code == TALLY_FILE || code == TALLY_FORMAT ||
+                      code == TALLY_MEMORY || code == TALLY_CORRUPT);
+}
+
+/* The first host that explains the outcome is charged with it. */
+static void charge(outcome *o, const char *host_name, int code, const char *reason)
+{
+    if (o->culprit[0] ||
+        o->kind != (would_repeat(o->job, code) ? OUTCOME_PERMANENT : OUTCOME_FAILED))
+        return;
+    o->code = code;
+    snprintf(o->culprit, sizeof o->culprit, "%s", host_name);
+    snprintf(o->reason, sizeof o->reason, "%s", reason);
+}
+
 void outcome_take(outcome *o, const char *host_name, const json_t *message)
 {
     const int number = (int)message_number(message, "signal");
     const int code = number ? 128 + number : (int)message_number(message, "value");
     const bool exited = message_is(message, "exited"), open = o->kind == OUTCOME_OPEN;
+    const bool caused = message_is(message, "caused");
     char reason[sizeof o->reason];
 
     if (message_is(message, "incomplete"))
         conclude(o, OUTCOME_INCOMPLETE, TALLY_FILE,
                  "parts of the checkpoint are missing");
-    if (!exited && !message_is(message, "failed")) return;
+    if (!exited && !caused && !message_is(message, "failed")) return;
     o->exited += exited;
     o->succeeded += exited && code == 0;
     snprintf(reason, sizeof reason, "a process on host %s %s %d", host_name,
@@ -58,6 +80,7 @@ void outcome_take(outcome *o, const char *host_name, const json_t *message)
         if (o->exited == o->processes) conclude(o, OUTCOME_STOPPED, code, "");
     } else if (code) {
         take_code(o, code, reason);
+        if (is_local(o->job, code, caused)) charge(o, host_name, code, reason);
         if (open) o->killed = number != 0;
     } else if (o->job->trains || o->succeeded == o->processes) {
         /* A rank of Tally succeeds only after all have done their part. */

@@ -25,7 +25,8 @@ typedef struct outcome {
     outcome_kind kind;
     double since; /* it is not open */
     int code;
-    bool killed; /* the first failure was a signal */
+    bool killed;                   /* the first failure was a signal */
+    char culprit[HOST_NAME_BYTES]; /* the host that has caused it; "": not known */
     char reason[HOST_NAME_BYTES + 128];
 } outcome;
 

@@ -108,22 +108,29 @@ static void set_number(const char *name, int64_t value)
     setenv(name, text, 1);
 }
 
-static void set_torchrun_variables(const rank *r, json_t *start)
+static void set_variables(json_t *variables)
 {
-    const char *local = getenv("OMPI_COMM_WORLD_LOCAL_RANK"), *name;
+    const char *name;
     json_t *value;
 
-    if (!local) local = getenv("MPI_LOCALRANKID");
-    setenv("LOCAL_RANK", local ? local : "0", 1);
-    set_number("RANK", (int64_t)r->number);
-    set_number("ROLE_RANK", (int64_t)r->number);
-    json_object_foreach(json_object_get(start, "variables"), name, value)
+    json_object_foreach(variables, name, value)
     {
         if (json_is_string(value))
             setenv(name, json_string_value(value), 1);
         else
             set_number(name, json_integer_value(value));
     }
+}
+
+static void set_torchrun_variables(const rank *r, json_t *start)
+{
+    const char *local = getenv("OMPI_COMM_WORLD_LOCAL_RANK");
+
+    if (!local) local = getenv("MPI_LOCALRANKID");
+    setenv("LOCAL_RANK", local ? local : "0", 1);
+    set_number("RANK", (int64_t)r->number);
+    set_number("ROLE_RANK", (int64_t)r->number);
+    set_variables(json_object_get(start, "variables"));
 }
 
 static void set_supervision(const rank *r, const json_t *start, int socket)
@@ -135,6 +142,7 @@ static void set_supervision(const rank *r, const json_t *start, int socket)
              message_number(start, "seconds"), message_number(start, "failures"),
              message_text(start, "estimates"));
     setenv(TALLY_SUPERVISION, text, 1);
+    set_variables(json_object_get(start, "environment"));
     setenv(TALLY_PRECONNECT, "1", 1);
     fcntl(socket, F_SETFD, 0);
 }
@@ -142,6 +150,7 @@ static void set_supervision(const rank *r, const json_t *start, int socket)
 static _Noreturn void become(char *const *words, pid_t parent)
 {
     child_reset_signals();
+    child_mask_sigterm(SIG_UNBLOCK);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(1);
     program_exec(words);

@@ -2,6 +2,7 @@
  *
  *     a host is lost, a process fails    kill the launch; the next one resumes
  *     a host arrives or is unlisted      ask for a checkpoint first, so that no step is lost
+ *     a host makes the job fail          exclude it (policy/blame.c, policy/partition.c)
  *     a failure that would repeat        exit with its code
  *     too few hosts                      wait for more
  *
@@ -14,6 +15,8 @@
 #include "base/system/clock.h"
 #include "base/text.h"
 #include "cli/elastic/admission.h"
+#include "cli/elastic/policy/blame.h"
+#include "cli/elastic/policy/identity.h"
 #include "cli/elastic/roles.h"
 
 #include <inttypes.h>
@@ -59,22 +62,70 @@ static void finish(supervisor *s, int code)
 
 /* ---- hosts ---- */
 
-static void lose_host(supervisor *s, host *h, const char *reason)
+static void remove_member(supervisor *s, const host *h)
 {
     if (h->processes) s->redundant = false;
     if (h->processes && s->launch.phase != LAUNCH_NONE) s->launch.lost_host = true;
+}
+
+static void lose_host(supervisor *s, host *h, const char *reason)
+{
+    remove_member(s, h);
     host_fail(&s->hosts, h, reason);
 }
 
-static const char another_run[] = "its run folder holds another run; remove that";
+static void exclude_host(supervisor *s, host *h, const char *reason)
+{
+    remove_member(s, h);
+    host_exclude(&s->hosts, h, reason);
+}
+
+/* The other hosts connect again, and so report what they hold by now. */
+static void find_run_again(supervisor *s, const host *holder)
+{
+    history_add(&s->history, true,
+                "host %s holds step %" PRId64
+                " of a run with the same options; the job changes to the furthest run",
+                holder->entry.name, message_number(holder->hello, "step"));
+    if (s->launch.phase != LAUNCH_NONE) launch_end(s);
+    EACH_HOST(h, &s->hosts)
+    {
+        if (h != holder) host_disconnect(h);
+        h->retry = h->attempts = 0;
+    }
+    if (s->job.adds_ranks) s->job.ranks = 0;
+    s->knows_run = s->redundant = s->incomplete = false;
+}
+
+/* Returns false if the host is excluded for what its folder holds. */
+static bool check_folder(supervisor *s, host *h, bool may_change_run)
+{
+    const held_run held = admission_compare(&s->hosts, h, s->manifest);
+    const int64_t step = message_number(h->hello, "step");
+    char reason[128];
+
+    snprintf(reason, sizeof reason,
+             "its run folder holds step %" PRId64
+             " of another run, which stays as it is",
+             step);
+    if (held == HELD_OTHER_OPTIONS)
+        exclude_host(s, h, reason);
+    else if (held == HELD_FURTHER_RUN && may_change_run)
+        find_run_again(s, h);
+    else if (held != HELD_THIS_RUN)
+        history_add(
+            &s->history, true,
+            "host %s holds step %" PRId64
+            " of a shorter run with the same options, which moves to %s/superseded-*",
+            h->entry.name, step, s->job.folder);
+    return held != HELD_OTHER_OPTIONS;
+}
 
 static void take_hello(supervisor *s, host *h, json_t *message)
 {
     h->hello = json_incref(message);
-    if (s->knows_run && !admission_accepts(&s->hosts, h, s->manifest)) {
-        lose_host(s, h, another_run);
-        return;
-    }
+    h->speed = fmax(h->speed, json_number_value(json_object_get(message, "speed")));
+    if (s->knows_run && !check_folder(s, h, true)) return;
     if (s->knows_run || s->announced)
         history_add(&s->history, true, "host %s has arrived", h->entry.name);
     h->state = HOST_READY;
@@ -82,19 +133,36 @@ static void take_hello(supervisor *s, host *h, json_t *message)
     h->attempts = 0;
 }
 
-/* What a host refuses would repeat, unless the job has done without that host so far. */
+/* What a host refuses would repeat.  Another supervisor ends the job, unless it has only a host
+ * that was about to join. */
 static tally_status take_refusal(supervisor *s, host *h, const json_t *message)
 {
     const tally_status status = (tally_status)message_number(message, "value");
-    bool trained = false;
+    const char *reason = message_text(message, "text");
+    uint64_t others = 0;
 
-    EACH_HOST(other, &s->hosts) trained |= other->proven;
-    if (h->state == HOST_READY ? status == TALLY_BUSY || h->proven || !trained
-                               : !s->knows_run)
+    EACH_HOST(other, &s->hosts) others += other != h && other->state != HOST_ABSENT;
+    if (s->knows_run && h->state != HOST_READY)
+        lose_host(s, h, reason);
+    else if (status != TALLY_BUSY && others >= s->job.min_hosts)
+        exclude_host(s, h, reason);
+    else
         return tally_fail(status, __FILE__, __LINE__, __func__, "host %s: %s",
-                          h->entry.name, message_text(message, "text"));
-    lose_host(s, h, message_text(message, "text"));
+                          h->entry.name, reason);
     return TALLY_OK;
+}
+
+/* Ranks report their kernels as soon as they are connected. */
+static tally_status take_report(supervisor *s, host *h, json_t *message)
+{
+    if (message_number(message, "launch") != history_launch_id(&s->history))
+        return TALLY_OK;
+    if (message_is(message, "kernels")) {
+        blame_take_kernels(&s->hosts, h, message_text(message, "text"));
+        s->partitions.is_connected = true;
+    }
+    partition_take(&s->partitions, &s->hosts, h, message);
+    return launch_take(s, h, message);
 }
 
 static tally_status serve_host(supervisor *s, host *h)
@@ -114,7 +182,7 @@ static tally_status serve_host(supervisor *s, host *h)
         else if (message_is(message, "refused"))
             TALLY_TRY(take_refusal(s, h, message));
         else
-            TALLY_TRY(launch_take(s, h, message));
+            TALLY_TRY(take_report(s, h, message));
     }
     const char *failure = host_tend(&s->hosts, h);
 
@@ -129,6 +197,7 @@ static bool expects_host(const supervisor *s)
 
     EACH_HOST(h, &s->hosts)
     {
+        if (h->listed && h->state == HOST_ABSENT && h->attempts == 0) return true;
         if (h->state == HOST_CONNECTING && h->attempts == 0 &&
             tally_monotonic_seconds() - h->since < patience)
             return true;
@@ -149,6 +218,10 @@ static tally_status wait_for_hosts(supervisor *s)
                  available == 1 ? " is" : "s are", s->job.min_hosts);
     if (!s->announced)
         history_add(&s->history, true, "%s: waiting up to %g s", lack, s->job.wait);
+    EACH_HOST(h, &s->hosts)
+    {
+        if (h->is_excluded && !s->announced) h->retry = 0; /* it is needed now */
+    }
     s->announced = true;
     if (tally_monotonic_seconds() - s->launch.since < s->job.wait) return TALLY_OK;
     return TALLY_FAIL(NETWORK, "%s after %g s (--host-wait)%s", lack, s->job.wait,
@@ -162,8 +235,7 @@ static tally_status find_run(supervisor *s)
     s->max_saved = s->history.saved;
     EACH_HOST(h, &s->hosts)
     {
-        if (h->state == HOST_READY && !admission_accepts(&s->hosts, h, s->manifest))
-            lose_host(s, h, another_run);
+        if (h->state == HOST_READY) check_folder(s, h, false);
     }
     return TALLY_OK;
 }
@@ -178,7 +250,7 @@ static tally_status try_to_launch(supervisor *s)
         return wait_for_hosts(s);
     s->incomplete = s->announced = false;
     launch_prepare(s);
-    return TALLY_OK;
+    return partition_open(&s->partitions, &s->hosts);
 }
 
 /* ---- with a launch ---- */
@@ -208,6 +280,23 @@ static void count_restart(supervisor *s, int code)
     finish(s, code);
 }
 
+static bool exclude_culprits(supervisor *s, const launch *l, bool is_last)
+{
+    const outcome *o = &l->outcome;
+    host *culprit = blame_charge(&s->hosts, o, is_last);
+
+    if (!blame_may_exclude(&s->hosts, s->exclusions)) return false;
+    if (culprit)
+        host_exclude(&s->hosts, culprit, o->reason);
+    else if (o->code != TALLY_MISMATCH || l->phase != LAUNCH_TRAINING ||
+             !blame_kernels(&s->hosts))
+        return false;
+    s->exclusions++;
+    s->repeats = 0;
+    s->redundant = false;
+    return true;
+}
+
 /* A lock that an older launch has only just taken does not stay. */
 static void take_failure(supervisor *s, const launch *l)
 {
@@ -215,6 +304,10 @@ static void take_failure(supervisor *s, const launch *l)
     const bool permanent =
         o->kind == OUTCOME_PERMANENT && (o->code != TALLY_BUSY || s->restarts == 0);
 
+    if (exclude_culprits(s, l, permanent || s->repeats + 1 >= MAX_REPEATS)) {
+        if (l->phase == LAUNCH_TRAINING) count_restart(s, o->code);
+        return;
+    }
     if (l->phase != LAUNCH_TRAINING && !o->killed && blame_new_hosts(s)) return;
     if (!permanent && ++s->repeats < MAX_REPEATS) {
         history_add(&s->history, true, "%s", o->reason);
@@ -233,8 +326,10 @@ static void conclude(supervisor *s)
     const outcome_kind kind = l.outcome.kind;
 
     if (l.progressed || (!s->job.trains && l.phase == LAUNCH_TRAINING &&
-                         tally_monotonic_seconds() - l.since > progress_seconds))
+                         tally_monotonic_seconds() - l.since > progress_seconds)) {
         s->repeats = 0;
+        s->exclusions = 0;
+    }
     launch_end(s);
     if (kind == OUTCOME_FINISHED && s->job.folder)
         history_add(&s->history, !s->job.quiet,
@@ -263,11 +358,24 @@ static supervision_request wanted_change(supervisor *s)
     return SUPERVISION_RESTART;
 }
 
+static void check_partitions(supervisor *s)
+{
+    const host *other = NULL;
+    host *h = partition_find(&s->partitions, &s->hosts, &other);
+    char reason[HOST_NAME_BYTES + 32];
+
+    if (!h || s->launch.lost_host || s->launch.outcome.kind != OUTCOME_OPEN) return;
+    snprintf(reason, sizeof reason, "it is cut off from host %s", other->entry.name);
+    h->was_partitioned = true;
+    exclude_host(s, h, reason);
+}
+
 /* A launch that has not begun to train has nothing to save. */
 static void follow_launch(supervisor *s)
 {
     if (status_signal) launch_tell(s, "status", 0);
     status_signal = 0;
+    check_partitions(s);
     if (launch_is_over(s)) {
         conclude(s);
         return;
@@ -297,6 +405,7 @@ static void await_input(const supervisor *s)
 
 static tally_status supervise(supervisor *s)
 {
+    TALLY_TRY(identity_resolve(&s->history, &s->job));
     TALLY_TRY(discovery_open(&s->discovery));
     TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
     catch_signals();
@@ -327,6 +436,7 @@ tally_status elastic_supervise(const launch_plan *plan, int *code)
     hosts_close(&s.hosts);
     mpirun_close(&s.mpirun);
     discovery_close(&s.discovery);
+    partition_close(&s.partitions);
     history_close(&s.history);
     json_decref(s.manifest);
     job_close(&s.job);

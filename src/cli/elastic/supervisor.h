@@ -5,6 +5,7 @@
 
 #include "cli/elastic/mpirun.h"
 #include "cli/elastic/outcome.h"
+#include "cli/elastic/policy/partition.h"
 #include "run/elastic/supervision.h"
 
 typedef enum launch_phase {
@@ -36,16 +37,18 @@ typedef struct supervisor {
     host_table hosts;
     mpirun mpirun;
     launch launch;
+    partition_detector partitions;
     json_t *manifest; /* of a run with --resume */
     bool knows_run;   /* the first hosts have been asked what they hold */
     bool redundant;   /* the members have trained together since the last loss */
     bool incomplete;  /* they lack parts of the checkpoint */
     bool announced;   /* that the job waits */
     uint64_t restarts;
-    int repeats;        /* failures in a row without progress or a lost host */
-    int64_t max_saved;  /* the highest step of any checkpoint */
-    double begun;       /* when the supervisor started */
-    double interrupted; /* when training last stopped */
+    uint64_t exclusions; /* of hosts, since the last progress */
+    int repeats;         /* failures in a row without progress or a lost host */
+    int64_t max_saved;   /* the highest step of any checkpoint */
+    double begun;        /* when the supervisor started */
+    double interrupted;  /* when training last stopped */
     char estimates[MAX_ESTIMATES_BYTES]; /* of the last launch that has trained */
     bool done;
     int code;

@@ -8,6 +8,7 @@
 
 #include "cli/elastic/roles.h"
 
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -110,6 +111,31 @@ void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
     command_add(variables, "%s_no_tree_spawn=1", prefix);
 }
 
+/* Blocks SIGTERM in the remote shell and, where env can, in MPI's daemon, which would kill the
+ * ranks of an elastic job before they have saved.  first: the index of the remote command. */
+static void protect_daemon(command_line *c, size_t first)
+{
+    static const char script[] =
+        "run=\"env --block-signal=TERM bash --norc -c\"; "
+        "case $SHELL in *csh) ;; *) $run : 2>/dev/null && exec $run \"$0\" ;; esac; "
+        "exec \"${SHELL:-sh}\" -c \"$0\"";
+    SCOPED_COMMAND outer = {0};
+    TALLY_SCOPED_STRBUF inner = {0};
+    TALLY_SCOPED_STRBUF text = {0};
+
+    for (size_t i = first; i < c->count; i++) {
+        tally_strbuf_add_text(&inner, " ");
+        tally_strbuf_add_text(&inner, c->words[i]);
+    }
+    command_add_split(&outer, "sh -c");
+    command_add(&outer, "%s", script);
+    command_add(&outer, "%s", tally_strbuf_text(&inner).at);
+    while (c->count > first)
+        c->words[--c->count] = NULL;
+    command_add(c, "%s", command_quote(&outer, &text));
+    child_mask_sigterm(SIG_BLOCK);
+}
+
 tally_status shell_proxy(size_t count, char *const *words)
 {
     const char *shell = getenv(PROXY_COMMAND), *users = getenv(PROXY_LOGINS);
@@ -129,7 +155,10 @@ tally_status shell_proxy(size_t count, char *const *words)
             host = logins.words[i];
     command_add_parsed(&command, shell);
     command_add(&command, "%s", host);
+    const size_t first = command.count;
+
     command_add_all(&command, words + at + 1, count - at - 1);
+    if (getenv(ELASTIC_LAUNCH)) protect_daemon(&command, first);
     TALLY_TRY(tally_arena_check(&command.memory, "the remote shell"));
     program_exec(command.words);
 }

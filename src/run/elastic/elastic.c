@@ -13,6 +13,8 @@
 #include "comm/measurement.h"
 #include "comm/recovery/snapshots.h"
 #include "comm/usage.h"
+#include "kernels/gemm/gemm.h"
+#include "kernels/machine/isa.h"
 #include "run/config/config.h"
 #include "run/elastic/interval.h"
 #include "run/elastic/restore.h"
@@ -23,7 +25,10 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 enum { COPIED, COPYING }; /* the pinned checkpoints */
 
@@ -63,6 +68,16 @@ static tally_status restore(elastic_run *e, tally_run *run, const tally_config *
     return restore_empty(&e->disks, run->resume != NULL);
 }
 
+/* What decides the bits of this host's matrix multiplications. */
+static void report_kernels(const elastic_run *e)
+{
+    char libraries[160], text[MAX_KERNELS_BYTES];
+
+    tally_gemm_describe(libraries, sizeof libraries);
+    snprintf(text, sizeof text, "%s, %s", tally_isa_name(tally_isa_used()), libraries);
+    supervision_report_text(&e->supervisor, "kernels", text);
+}
+
 tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config *o,
                              tally_comm *c)
 {
@@ -72,6 +87,7 @@ tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config 
     if (!e->supervisor.launch) return TALLY_OK;
     c->limit = o->timeout;
     TALLY_TRY(tally_network_confirm(c, &e->supervisor.previous.link));
+    report_kernels(e);
     TALLY_TRY(tally_folder_take(&folder, c, o->out));
     tally_status status = restore(e, run, o, folder);
 
@@ -243,9 +259,20 @@ static void count_traffic(const elastic_run *e, tally_run *run)
     comm_usage_inherit(e->disks.keepers, run->comm);
 }
 
+/* A rank may get SIGTERM from a scheduler and again from mpirun; the second must not end it. */
+static void keep_stop_handler(void)
+{
+    struct sigaction action;
+
+    sigaction(SIGTERM, NULL, &action);
+    action.sa_flags &= (int)~SA_RESETHAND;
+    sigaction(SIGTERM, &action, NULL);
+}
+
 tally_status elastic_begin(elastic_run *e, tally_run *run)
 {
     if (!e->supervisor.launch) return TALLY_OK;
+    keep_stop_handler();
     if (e->disks.keepers) count_traffic(e, run);
     if (run->folder) run->folder->pinned[COPIED] = e->restored_step;
     e->adapts = !run->options->checkpoint_every && can_adapt(run);
@@ -297,12 +324,24 @@ tally_status elastic_end(elastic_run *e, tally_run *run, tally_status trained)
     return tally_error_adopt(TALLY_STOPPED, stop.sentence);
 }
 
-void elastic_report(tally_status status)
+/* tally_agree puts the number of the rank that failed before its message. */
+static bool has_caused_failure(const tally_comm *c)
+{
+    const char *message = tally_error_sentence();
+    char *end = NULL;
+    const long rank =
+        strncmp(message, "rank ", 5) == 0 ? strtol(message + 5, &end, 10) : 0;
+
+    return end && *end == ':' ? rank == c->rank : c->size == 1 || !tally_error_agreed();
+}
+
+void elastic_report(const tally_comm *c, tally_status status)
 {
     const supervision supervisor = supervision_find();
 
     if (status && status != TALLY_ABORTED)
-        supervision_report(&supervisor, "failed", (uint64_t)status);
+        supervision_report(&supervisor, has_caused_failure(c) ? "caused" : "failed",
+                           (uint64_t)status);
 }
 
 void elastic_close(elastic_run *e)

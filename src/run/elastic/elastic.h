@@ -39,7 +39,7 @@ tally_status elastic_begin(elastic_run *e, tally_run *run);
 tally_status elastic_end(elastic_run *e, tally_run *run, tally_status trained);
 
 /* Tells the supervisor of a failure, which MPI_Abort might hide from it. */
-void elastic_report(tally_status status);
+void elastic_report(const tally_comm *c, tally_status status);
 
 void elastic_close(elastic_run *e);
 

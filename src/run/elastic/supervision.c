@@ -48,14 +48,21 @@ void supervision_report(const supervision *s, const char *type, uint64_t value)
     if (s->launch) send(s->socket, line, (size_t)n, MSG_NOSIGNAL);
 }
 
-void supervision_report_estimates(const supervision *s, launch_estimates e)
+void supervision_report_text(const supervision *s, const char *type, const char *text)
 {
-    char line[MAX_ESTIMATES_BYTES + 64];
-    int n =
-        snprintf(line, sizeof line,
-                 "{\"type\":\"estimates\",\"text\":\"%" PRIu64 " %.0f %.0f %.0f\"}\n",
-                 e.interval, e.link.alpha * femtoseconds, e.link.beta * femtoseconds,
-                 e.link.gap * femtoseconds);
+    char line[512];
+    int n = snprintf(line, sizeof line, "{\"type\":\"%s\",\"text\":\"%.400s\"}\n", type,
+                     text);
 
     if (s->launch) send(s->socket, line, (size_t)n, MSG_NOSIGNAL);
+}
+
+void supervision_report_estimates(const supervision *s, launch_estimates e)
+{
+    char text[MAX_ESTIMATES_BYTES];
+
+    snprintf(text, sizeof text, "%" PRIu64 " %.0f %.0f %.0f", e.interval,
+             e.link.alpha * femtoseconds, e.link.beta * femtoseconds,
+             e.link.gap * femtoseconds);
+    supervision_report_text(s, "estimates", text);
 }

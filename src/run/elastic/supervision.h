@@ -17,7 +17,7 @@ typedef struct launch_estimates {
     tally_link_cost link; /* between the hosts of a site; alpha 0: not known */
 } launch_estimates;
 
-enum { MAX_ESTIMATES_BYTES = 96 };
+enum { MAX_ESTIMATES_BYTES = 96, MAX_KERNELS_BYTES = 192 };
 
 typedef struct supervision {
     int socket;      /* to the supervisor, through this host's agent */
@@ -40,6 +40,7 @@ typedef enum supervision_request {
 supervision supervision_find(void);
 supervision_request supervision_poll(const supervision *s);
 void supervision_report(const supervision *s, const char *type, uint64_t value);
+void supervision_report_text(const supervision *s, const char *type, const char *text);
 void supervision_report_estimates(const supervision *s, launch_estimates e);
 
 #endif

@@ -53,3 +53,23 @@ Test(outcome, with_snapshots_fails_only_with_the_last_process)
     report_exit(&o, "signal", 9);
     cr_assert(o.kind == OUTCOME_FAILED);
 }
+
+static outcome after_cause(int code)
+{
+    outcome o = {.job = &training, .processes = 2};
+    json_auto_t *cause = json_pack("{sssi}", "type", "caused", "value", code);
+
+    report_exit(&o, "value", code);
+    outcome_take(&o, "b", cause);
+    report_exit(&o, "signal", 9);
+    return o;
+}
+
+Test(outcome, charges_a_full_disk_to_its_host_and_divergence_to_none)
+{
+    outcome full = after_cause(TALLY_FILE), diverged = after_cause(TALLY_DIVERGED);
+
+    cr_assert(eq(str, full.culprit, "b"));
+    cr_assert(eq(str, full.reason, "a process on host b has failed with code 3"));
+    cr_assert(eq(str, diverged.culprit, ""));
+}

@@ -1,0 +1,169 @@
+/* storage.c — an agent's access to the run folder.
+ *
+ * A thread writes, so that a stalled file system does not stop the heartbeats. */
+
+#include "cli/elastic/agent/storage.h"
+
+#include "base/allocation.h"
+#include "cli/elastic/channel.h"
+#include "cli/elastic/history.h"
+#include "run/checkpoint/checkpoint.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { MAX_FILE_BYTES = 64 << 20 };
+
+/* NULL if there is no such file. */
+static json_t *read_text(const char *folder, const char *name)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    size_t n;
+
+    if (!*folder || tally_path(path, "%s/%s", folder, name) ||
+        tally_file_read(path, MAX_FILE_BYTES, &text, &n))
+        return NULL;
+    return json_stringn(text, n);
+}
+
+static json_t *read_history(const char *folder)
+{
+    json_auto_t *text = read_text(folder, "elastic.json");
+
+    return text ? json_loads(json_string_value(text), 0, NULL) : NULL;
+}
+
+/* The agents of hosts that share the folder write at the same time. */
+static tally_status write_text(const char *folder, const char *name, const char *text)
+{
+    char path[TALLY_PATH_MOST], fresh[TALLY_PATH_MOST], unique[17];
+
+    random_name(unique);
+    TALLY_TRY(tally_directory_make(folder));
+    TALLY_TRY(tally_path(path, "%s/%s", folder, name));
+    TALLY_TRY(tally_path(fresh, "%s.%s", path, unique));
+    FILE *file = fopen(fresh, "we");
+    bool written = file && fputs(text, file) >= 0;
+
+    if (file) written &= fclose(file) == 0;
+    if (written && rename(fresh, path) == 0) return TALLY_OK;
+    const int error = errno;
+
+    unlink(fresh);
+    return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(error));
+}
+
+void storage_describe(const agent_storage *s, bool resumes, json_t *hello)
+{
+    json_auto_t *manifest = read_text(s->folder, "manifest.json");
+    TALLY_SCOPED uint64_t *steps = NULL;
+    size_t count = 0;
+
+    if (*s->folder && tally_checkpoint_list(s->folder, &steps, &count)) count = 0;
+    json_auto_t *fields =
+        json_pack("{s:b, s:I, s:o*, s:O*}", "holds", manifest || count, "step",
+                  (json_int_t)(count ? steps[0] : 0), "history",
+                  read_history(s->folder), "manifest", resumes ? manifest : NULL);
+
+    json_object_update(hello, fields);
+}
+
+/* Moves another run with the same options to OUT/superseded-TERM. */
+static tally_status supersede(const char *folder, int64_t term)
+{
+    static const char *const names[] = {
+        "checkpoints",   "best",         "model",      "probes",
+        "metrics.jsonl", "verdict.json", "shards.csv", "reference.safetensors",
+        "manifest.json"};
+    char aside[TALLY_PATH_MOST], from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(aside, "%s/superseded-%" PRId64, folder, term));
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        TALLY_TRY(tally_path(from, "%s/%s", folder, names[i]));
+        TALLY_TRY(tally_path(to, "%s/%s", aside, names[i]));
+        if (!tally_file_exists(from)) continue;
+        TALLY_TRY(tally_directory_make(aside));
+        if (rename(from, to) != 0 && errno != ENOENT)
+            return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", from, to,
+                              strerror(errno));
+    }
+    return TALLY_OK;
+}
+
+static tally_status store(const char *folder, const json_t *message)
+{
+    const json_t *given = json_object_get(message, "history"),
+                 *manifest = json_object_get(message, "manifest");
+    json_auto_t *stored = read_history(folder);
+    json_auto_t *present = manifest ? read_text(folder, "manifest.json") : NULL;
+    TALLY_SCOPED char *text =
+        json_dumps(given, JSON_INDENT(1) | JSON_REAL_PRECISION(14));
+
+    if (message_number(stored, "term") > message_number(given, "term"))
+        return TALLY_FAIL(BUSY, "a later tally launch --elastic has taken over %s",
+                          folder);
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for the history of %s", folder);
+    if (stored && !manifest &&
+        strcmp(message_text(stored, "id"), message_text(given, "id")) != 0)
+        TALLY_TRY(supersede(folder, message_number(stored, "term")));
+    TALLY_TRY(write_text(folder, "elastic.json", text));
+    if (!manifest || json_equal(manifest, present)) return TALLY_OK;
+    return write_text(folder, "manifest.json", json_string_value(manifest));
+}
+
+/* ---- the thread ---- */
+
+static void *store_current(void *storage)
+{
+    agent_storage *s = storage;
+
+    s->status = store(s->folder, s->current);
+    tally_error_save(&s->error);
+    s->is_done = true;
+    return NULL;
+}
+
+void storage_queue(agent_storage *s, const json_t *message)
+{
+    if (!*s->folder) return;
+    json_auto_t *copy = json_deep_copy(message);
+
+    if (!s->queued) s->queued = json_object();
+    json_object_update(s->queued, copy);
+}
+
+tally_status storage_advance(agent_storage *s)
+{
+    if (s->current && s->is_done) {
+        pthread_join(s->thread, NULL);
+        json_decref(s->current);
+        s->current = NULL;
+        tally_error_restore(&s->error);
+        TALLY_TRY(s->status);
+    }
+    if (s->current || !s->queued) return TALLY_OK;
+    s->current = s->queued;
+    s->queued = NULL;
+    s->is_done = false;
+    if (pthread_create(&s->thread, NULL, store_current, s) == 0) return TALLY_OK;
+    json_decref(s->current);
+    s->current = NULL;
+    return TALLY_FAIL(MEMORY, "cannot start a thread to write into %s", s->folder);
+}
+
+bool storage_is_idle(const agent_storage *s)
+{
+    return !s->current && !s->queued;
+}
+
+void storage_close(agent_storage *s)
+{
+    while (!storage_is_idle(s) && storage_advance(s) == TALLY_OK)
+        poll(NULL, 0, 1);
+    json_decref(s->queued);
+}
