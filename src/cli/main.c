@@ -7,8 +7,8 @@
 
 #include "base/system/rank_report.h"
 #include "base/text.h"
-#include "cli/commands.h"
 #include "kernels/machine/affinity.h"
+#include "tools/console/command.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -17,11 +17,19 @@
 #include <string.h>
 #include <unistd.h>
 
+static const cli_command *const commands[] = {
+#define COMMAND(command, name) &(command),
+#include "cli/commands.def"
+#undef COMMAND
+};
+
+enum { COMMANDS = sizeof commands / sizeof *commands };
+
 static void print_help(void)
 {
     puts("Tally: distributed training of neural networks over MPI.\n");
-    for (int i = 0; cli_commands[i]; i++)
-        printf("  tally %-8s  %s\n", cli_commands[i]->name, cli_commands[i]->brief);
+    for (int i = 0; i < COMMANDS; i++)
+        printf("  tally %-8s  %s\n", commands[i]->name, commands[i]->brief);
     puts(
         "  tally help      show this page, or the help of a command\n\n"
         "  tally train --data digits --epochs 5\n"
@@ -36,10 +44,10 @@ static tally_status find(const char *name, const cli_command **command)
 {
     const char *nearest = NULL;
 
-    for (int i = 0; cli_commands[i]; i++) {
-        *command = cli_commands[i];
-        if (strcmp(cli_commands[i]->name, name) == 0) return TALLY_OK;
-        tally_text_nearer(name, cli_commands[i]->name, &nearest);
+    for (int i = 0; i < COMMANDS; i++) {
+        *command = commands[i];
+        if (strcmp(commands[i]->name, name) == 0) return TALLY_OK;
+        tally_text_nearer(name, commands[i]->name, &nearest);
     }
     tally_text_nearer(name, "help", &nearest);
     if (nearest)

@@ -5,7 +5,8 @@
  * build folder. TALLY_PROGRAM gives them the path of the executable. */
 
 #include "base/file.h"
-#include "cli/commands.h"
+#include "cli/launch/words.h"
+#include "tools/console/command.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -28,7 +29,7 @@ static tally_status exec_script(const char *name, int count, char *const *words)
 {
     char program[TALLY_PATH_MOST], script[TALLY_PATH_MOST];
 
-    TALLY_TRY(cli_find_executable(program));
+    TALLY_TRY(program_find_self(program));
     TALLY_TRY(find_script(program, name, script));
     char **all = calloc((size_t)count + 2, sizeof *all);
     if (!all) return TALLY_FAIL(MEMORY, "no memory for %d arguments", count);

@@ -95,6 +95,7 @@ typedef struct scheduler {
     tally_status (*read)(host_list *list, const char *text);
 } scheduler;
 
+static const char open_mpi_file[] = "orte_default_hostfile prte_default_hostfile";
 static const char default_file[] = "the MPI Operator or mpirun's default host file";
 
 static const scheduler schedulers[] = {
@@ -104,20 +105,32 @@ static const scheduler schedulers[] = {
     {"LSF",         "LSB_DJOB_HOSTFILE",     FILE_OF_VARIABLE, read_names    },
     {"LSF",         "LSB_HOSTS",             VARIABLE,         read_names    },
     {"Grid Engine", "PE_HOSTFILE",           FILE_OF_VARIABLE, read_rows     },
-    {default_file,  "orte_default_hostfile", OPEN_MPI_FILE,    host_list_read},
-    {default_file,  "prte_default_hostfile", OPEN_MPI_FILE,    host_list_read},
+    {default_file,  open_mpi_file,           OPEN_MPI_FILE,    host_list_read},
     {default_file,  "HYDRA_HOST_FILE",       HYDRA_FILE,       host_list_read},
     {default_file,  "I_MPI_HYDRA_HOST_FILE", HYDRA_FILE,       host_list_read},
 };
+
+/* As it is installed, it lists no host. */
+static const char *find_site_file(const mpi_launcher *l, char *path)
+{
+    const char *name = l->kind == LAUNCHER_OPEN_MPI_5 ? "prte" : "openmpi";
+    const bool is_system = word_matches(l->prefix, "/usr/bin/* /bin/*");
+
+    return !tally_path(path, "%s/%s/%s-default-hostfile",
+                       is_system ? "/etc" : l->prefix, is_system ? name : "etc",
+                       name) &&
+                   tally_file_exists(path)
+               ? path
+               : NULL;
+}
 
 static const char *find_setting(const scheduler *s, const mpi_launcher *l, char *buffer)
 {
     if (s->origin == HYDRA_FILE && l->kind != LAUNCHER_HYDRA) return NULL;
     if (s->origin != OPEN_MPI_FILE) return variable_text(s->setting);
-    return launcher_is_open_mpi(l) && launcher_parameter(l, s->setting, buffer) &&
-                   *buffer && strcmp(buffer, "none") != 0
-               ? buffer
-               : NULL;
+    if (!launcher_is_open_mpi(l)) return NULL;
+    if (!launcher_parameter(l, s->setting, buffer)) return find_site_file(l, buffer);
+    return *buffer && strcmp(buffer, "none") != 0 ? buffer : NULL;
 }
 
 static tally_status read_scheduler(allocation *a, const scheduler *s, const char *value)
@@ -147,7 +160,8 @@ static tally_status read_schedulers(allocation *a, const mpi_launcher *l)
 
         if (!value || !read_scheduler(a, s, value)) continue;
         snprintf(buffer, sizeof buffer, "%s", tally_error_sentence());
-        return TALLY_FAIL(FILE, "%s of %s: %s", s->setting, s->name, buffer);
+        return TALLY_FAIL(FILE, "%.*s of %s: %s", (int)strcspn(s->setting, " "),
+                          s->setting, s->name, buffer);
     }
     return TALLY_OK;
 }

@@ -5,7 +5,8 @@
  * With --elastic the supervisor takes over after the allocation.  It calls this command again for
  * each set of hosts, so that no name lookup holds up its heartbeats. */
 
-#include "cli/commands.h"
+#include "tools/console/command.h"
+
 #include "cli/elastic/roles.h"
 #include "cli/launch/advice.h"
 #include "cli/launch/describe.h"
@@ -116,7 +117,7 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
     if (strcmp(role, "--shell") == 0) return shell_proxy(count - 1, words + 1);
     /* The launcher of the MPI that Tally was built with, if that is known. */
     if (TALLY_LAUNCHER[0]) setenv("MPIEXEC", TALLY_LAUNCHER, 0);
-    TALLY_TRY(cli_find_executable(tally));
+    TALLY_TRY(program_find_self(tally));
     tally_status status = request_read(&request, tally, count, words);
 
     if (request.help)

@@ -111,17 +111,33 @@ static void read_file(monitor *m)
 
 /* ---- limits ---- */
 
+/* Open MPI starts no rank before all its daemons run.  Hydra starts each host on its own. */
+static uint64_t min_started(const launch_plan *p)
+{
+    const host_list *list = &p->hosts.list;
+    uint64_t slots = 0;
+
+    if (p->launcher.kind != LAUNCHER_HYDRA) return 1;
+    if (p->ranks) return p->ranks;
+    if (p->request->automatic || request_option(p->request, PER_HOST_OPTIONS)) return 1;
+    for (size_t i = 0; i < list->count; i++)
+        slots += list->hosts[i].slots ? list->hosts[i].slots : 1;
+    return slots;
+}
+
 static bool has_start_expired(monitor *m)
 {
     const double limit = m->plan->request->start_timeout;
     const double waited = tally_monotonic_seconds() - m->start;
 
-    if (!m->plan->reports_start || m->reports.started || waited < limit / 4)
+    if (!m->plan->reports_start || m->reports.started >= min_started(m->plan) ||
+        waited < limit / 4)
         return false;
     if (!m->has_warned) advise_on_slow_start(m->plan);
     m->has_warned = true;
     if (waited < limit) return false;
-    fprintf(stderr, "tally launch: no rank has started within %g s (--start-timeout)\n",
+    fprintf(stderr,
+            "tally launch: the ranks have not started within %g s (--start-timeout)\n",
             limit);
     return true;
 }

@@ -71,29 +71,44 @@ static tally_status place_automatically(launch_plan *p)
     return TALLY_OK;
 }
 
+/* What the options and the site's parameters allow: BINDING_CORES needs a mapping of its own. */
+static launch_binding allowed_binding(const mpi_launcher *l)
+{
+    char mapping[TALLY_PATH_MOST];
+
+    if (l->request->binds) return BINDING_USER;
+    if (l->kind == LAUNCHER_HYDRA)
+        return variable_text("HYDRA_BINDING") ? BINDING_USER : BINDING_CORES;
+    if (!launcher_is_open_mpi(l)) return BINDING_NONE;
+    if (launcher_parameter(l,
+                           "hwloc_base_binding_policy hwloc_default_binding_policy "
+                           "hwloc_base_cpu_list hwloc_base_cpu_set "
+                           "hwloc_default_cpu_list",
+                           NULL))
+        return BINDING_USER;
+    if (launcher_parameter(l, "rmaps_base_mapping_policy rmaps_default_mapping_policy",
+                           mapping))
+        return mapping_binds(mapping) ? BINDING_USER : BINDING_NONE;
+    const bool counts_threads =
+        request_option(l->request, "use-hwthread-cpus") ||
+        launcher_parameter(l, "hwloc_base_use_hwthreads_as_cpus", NULL);
+
+    return counts_threads ? BINDING_NONE : BINDING_CORES;
+}
+
 static tally_status choose_binding(launch_plan *p)
 {
     const launch_request *r = p->request;
-    const mpi_launcher *l = &p->launcher;
-    const bool has_policy =
-        launcher_is_open_mpi(l)
-            ? launcher_parameter(
-                  l,
-                  "hwloc_base_binding_policy hwloc_default_binding_policy "
-                  "rmaps_base_mapping_policy rmaps_default_mapping_policy "
-                  "hwloc_base_cpu_list hwloc_base_cpu_set hwloc_default_cpu_list",
-                  NULL)
-            : variable_text("HYDRA_BINDING") != NULL;
+    const launch_binding allowed = allowed_binding(&p->launcher);
 
     if (r->automatic) return place_automatically(p);
     p->ranks = r->ranks ? r->ranks : default_ranks(p);
-    if (r->binds || has_policy) p->binding = BINDING_USER;
+    if (allowed == BINDING_USER) p->binding = BINDING_USER;
     /* A rank cannot tell how many others share a set of CPUs. */
     if (request_option(r, "cpu-set cpu-list")) p->threads = 1;
-    if (p->is_placed || p->binding == BINDING_USER || !p->ranks) return TALLY_OK;
+    if (p->is_placed || allowed == BINDING_USER || !p->ranks) return TALLY_OK;
     p->threads = p->ranks <= p->cores ? p->cores / p->ranks : 1;
-    if (p->has_all_cores && p->ranks <= p->cores && l->kind != LAUNCHER_OTHER)
-        p->binding = BINDING_CORES;
+    if (p->has_all_cores && p->ranks <= p->cores) p->binding = allowed;
     return TALLY_OK;
 }
 

@@ -190,6 +190,8 @@ static bool is_replaced(const launch_plan *p, const mpirun_option *o)
     if (p->launcher.kind == LAUNCHER_OTHER) return false;
     if (word_is_option(o->words[0], HOST_OPTIONS)) return p->hosts.needs_list;
     if (word_is_option(o->words[0], SHELL_OPTIONS)) return p->uses_proxy;
+    if (word_is_option(o->words[0], "launcher bootstrap"))
+        return p->uses_proxy && strcmp(o->value, "ssh") == 0;
     if (!word_is_option(o->words[0], PARAMETER_OPTIONS)) return false;
     return strcmp(o->value, "mca_base_env_list") == 0 ||
            (p->uses_proxy &&

@@ -13,7 +13,7 @@ enum { EVENT_AT = sizeof mark - 1, MAX_DIGITS = 3 };
 
 static void take(rank_reports *r, char event, int code)
 {
-    r->started = true;
+    r->started += event == RANK_STARTED;
     r->recovered |= event == RANK_RECOVERED;
     r->excluded |= event == RANK_EXCLUDED;
     if (event == RANK_ABORTED) r->aborted = code;

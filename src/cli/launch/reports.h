@@ -7,7 +7,8 @@
 
 /* Starts as {0}. */
 typedef struct rank_reports {
-    bool started, recovered, excluded;
+    uint64_t started; /* ranks */
+    bool recovered, excluded;
     int aborted;      /* the code with which a rank has ended all; 0: none has */
     bool exited[256]; /* by exit code */
 } rank_reports;

@@ -9,7 +9,6 @@
 #include "base/file.h"
 #include "base/system/interface.h"
 #include "base/text.h"
-#include "cli/commands.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -45,9 +44,13 @@ static const struct {
 
 static bool is_command(const char *word)
 {
-    for (const cli_command *const *c = cli_commands; *c; c++)
-        if (strcmp((*c)->name, word) == 0) return true;
-    return strcmp(word, "help") == 0;
+    static const char names[] =
+#define COMMAND(command, name) name " "
+#include "cli/commands.def"
+#undef COMMAND
+        "help";
+
+    return word_matches(word, names);
 }
 
 static bool can_start(const char *word)
@@ -66,7 +69,7 @@ static size_t guess_values(size_t count, char *const *words)
     return 0;
 }
 
-static bool mapping_binds(const char *mapping)
+bool mapping_binds(const char *mapping)
 {
     char lower[128] = ":";
 
@@ -155,22 +158,24 @@ static tally_status read_option(launch_request *r, size_t count, char *const *wo
                                 size_t *used)
 {
     const char *ranks = NULL, *equals = strchr(words[0], '=');
+    /* clang-format off */
     const own_option options[] = {
-        {"h help",                .flag = &r->help            },
-        {"dry-run",               .flag = &r->dry_run         },
-        {"survive",               .flag = &r->survive         },
-        {"elastic",               .flag = &r->elastic         },
-        {"n np c",                .text = &ranks              },
-        {"interface",             .text = &r->interface       },
-        {"link",                  .text = &r->link            },
-        {"remote-shell",          .text = &r->remote_shell    },
-        {"start-timeout",         .seconds = &r->start_timeout},
+        {"h help", .flag = &r->help},
+        {"dry-run", .flag = &r->dry_run},
+        {"survive", .flag = &r->survive},
+        {"elastic", .flag = &r->elastic},
+        {"n np c", .text = &ranks},
+        {"interface", .text = &r->interface},
+        {"link", .text = &r->link},
+        {"remote-shell", .text = &r->remote_shell},
+        {"start-timeout", .seconds = &r->start_timeout},
         {"host-discovery-script", .text = &r->discovery_script},
-        {"min-hosts",             .count = &r->min_hosts      },
-        {"host-timeout",          .seconds = &r->host_timeout },
-        {"host-wait",             .seconds = &r->host_wait    },
-        {NULL,                    NULL                        },
+        {"min-hosts", .count = &r->min_hosts},
+        {"host-timeout", .seconds = &r->host_timeout},
+        {"host-wait", .seconds = &r->host_wait},
+        {NULL},
     };
+    /* clang-format on */
     const own_option *o = options;
 
     while (o->names && !word_is_option(words[0], o->names))

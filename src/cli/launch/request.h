@@ -52,4 +52,7 @@ void request_close(launch_request *r);
 /* The value of the last option for mpirun that has one of the names, or NULL. */
 const char *request_option(const launch_request *r, const char *names);
 
+/* Whether a value of --map-by names a part of a host, to which mpirun then binds. */
+bool mapping_binds(const char *mapping);
+
 #endif

@@ -101,8 +101,9 @@ void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
                     (int)(getenv(ELASTIC_LAUNCH) ? getppid() : getpid())))
         tally = link;
     if (l->kind == LAUNCHER_HYDRA) {
+        /* For ssh, Hydra would put -x before the arguments. */
         command_add_split(variables,
-                          "HYDRA_LAUNCHER=ssh HYDRA_LAUNCHER_EXEC=/usr/bin/env");
+                          "HYDRA_LAUNCHER=rsh HYDRA_LAUNCHER_EXEC=/usr/bin/env");
         command_add(variables, "HYDRA_LAUNCHER_EXTRA_ARGS=%s launch --shell", tally);
         return;
     }

@@ -152,3 +152,14 @@ _Noreturn void program_exec(char *const *words)
         words[0], host, reason);
     _exit(127);
 }
+
+tally_status program_find_self(char *program)
+{
+    ssize_t n = readlink("/proc/self/exe", program, TALLY_PATH_MOST - 1);
+
+    if (n < 0)
+        return TALLY_FAIL(FILE, "cannot locate the tally executable: %s",
+                          strerror(errno));
+    program[n] = '\0';
+    return TALLY_OK;
+}

@@ -26,6 +26,9 @@ const char *command_quote(const command_line *c, tally_strbuf *text);
 /* path[TALLY_PATH_MOST] <- the program that a shell would run.  Links are not followed. */
 bool program_find(const char *name, char *path);
 
+/* program[TALLY_PATH_MOST] <- the path of this executable. */
+tally_status program_find_self(char *program);
+
 /* output <- what the command prints on both streams.  Fails unless it exits with 0 in time. */
 tally_status command_capture(const command_line *c, double seconds,
                              tally_strbuf *output);
