@@ -41,10 +41,11 @@ enter() {
 
 has_ssh() { [[ -f $state/ssh/config ]]; }
 
-# Keys that only this cluster knows, and no passwords.
+# Keys that only this cluster knows, and no passwords.  As on real hosts, a login inherits no variables, except
+# for the sanitizers' options.
 write_ssh_settings() {
     local ssh=$state/ssh
-    local environment="OPENBLAS_* OMP_* OMPI_* TALLY_* *SAN_OPTIONS PYTHONPATH LD_LIBRARY_PATH PATH"
+    local environment="*SAN_OPTIONS"
 
     [[ -x /usr/sbin/sshd ]] && command -v ssh >/dev/null ||
         fail "CLUSTER_SSH=yes: there is no ssh or sshd: install openssh-server"

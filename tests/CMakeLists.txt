@@ -46,7 +46,7 @@ tally_test(data data/source.c data/sampler.c data/loader.c data/io/file.c data/i
   data/io/archive.c data/io/npy.c data/io/npz.c data/tabular/matrix.c data/graph/graph.c
   data/text/text.c data/text/tokens.c data/shared_source.c data/augment/conformance.c IN double)
 target_link_libraries(test_data PRIVATE PkgConfig::TALLY_NEEDS)
-tally_test(jsonl data/jsonl/jsonl.c data/text/tokenizer.c data/scratch.c)
+tally_test(jsonl data/jsonl/jsonl.c data/text/tokenizer.c data/python/python.c data/scratch.c)
 target_link_libraries(test_jsonl PRIVATE PkgConfig::TALLY_NEEDS)
 if(TALLY_png_FOUND AND TALLY_jpeg_FOUND)
   tally_test(pictures data/image/pictures.c data/image/layouts.c data/image/decode/decode.c data/image/cifar.c data/image/image_writer.c data/scratch.c IN double)
@@ -298,6 +298,8 @@ tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json
   tools/bench/kernel/machine.c tools/bench/values.c tools/bench/exchange.c tools/bench/links.c tools/bench/predict/cost.c tools/bench/predict/step.c tools/bench/predict/pipeline_step.c tools/bench/predict/goodput.c tools/bench/ranking.c tools/report/text.c
   tools/doctor/conformance.c tools/report/metrics.c tools/report/options.c tools/report/sheet.c IN double)
 target_link_libraries(test_cli PRIVATE tally_cli_objects)
+tally_test(launcher cli/launch/plan.c cli/launch/reports.c cli/launch/words.c)
+target_link_libraries(test_launcher PRIVATE tally_cli_objects)
 tally_test(elastic cli/elastic/admission.c cli/elastic/channel.c cli/elastic/outcome.c run/elastic/disks.c)
 target_link_libraries(test_elastic PRIVATE tally_cli_objects)
 tally_check(cli_program TIER quick COMMAND ${tests_dir}/cli/program $<TARGET_FILE:tally_cli> NEEDS tally_cli
@@ -374,6 +376,7 @@ foreach(name ledger nodes ssh)
 endforeach()
 tally_program_test(partition TIER all USES hosts ALONE NEEDS mpi_cases)
 tally_program_test(slurm TIER all USES slurm ALONE NEEDS mpi_cases)
+tally_program_test(launcher TIER ci USES hosts mpich IN sanitize SECONDS 30)
 tally_program_test(elastic-launch TIER ci ALONE IN sanitize mpich)
 tally_program_test(elastic TIER ci USES hosts ALONE IN sanitize)
 tally_program_test(elastic-faults TIER all USES hosts ALONE PROPERTIES TIMEOUT 900)

@@ -8,7 +8,6 @@ make_cluster 2
 cat >train.py <<'END'
 import os, sys, time, torch, torch.distributed as dist
 
-os.environ["GLOO_SOCKET_IFNAME"] = "eth0"
 dist.init_process_group("gloo")
 model, first = torch.nn.Linear(2, 1), 0
 if os.path.exists("saved.pt"):

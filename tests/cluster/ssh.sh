@@ -30,8 +30,11 @@ options() {
         --schedule constant --threads 1 --exchange ordered --quiet --json"
 }
 
-on_two="timeout 100 $cluster mpirun -n 2 $TALLY"
-half=$($on_two train $(options "$work/own") --epochs 2 --out "$work/own/run" 2>"$work/err" | field hosts)
+launch_on_two() {
+    timeout 100 "$cluster" exec 1 env -u MPIEXEC OMPI_MCA_mpi_yield_when_idle=1 "$TALLY" launch \
+        --host 10.77.0.1,10.77.0.2 --remote-shell "$("$cluster" ssh)" "$@"
+}
+half=$(launch_on_two train $(options "$work/own") --epochs 2 --out "$work/own/run" 2>"$work/err" | field hosts)
 [ "$half" = 2 ] || fail "on two hosts: $(cat "$work/err")"
 grep -q "Accepted publickey for root from 10.77.0.1 " "/tmp/cluster-$CLUSTER/ssh/log.2" || fail "not by ssh"
 # A login reads no ~/.bashrc, which bash skips from the second shell level on.
@@ -39,16 +42,16 @@ level=$("$cluster" exec 1 $("$cluster" ssh) 10.77.0.2 'echo $SHLVL')
 [ "$level" = 2 ] || fail "the shell level of a login is $level"
 on_hosts test -d "$work/own/run/checkpoints"
 [ -z "$(ls "$work/own")" ] || fail "the folder is not private: $(ls "$work/own")"
-apart=$($on_two train --resume "$work/own/run" --epochs 4 --quiet --json 2>"$work/err" | field final_weights_xxh3)
+apart=$(launch_on_two train --resume "$work/own/run" --epochs 4 --quiet --json 2>"$work/err" | field final_weights_xxh3)
 near=$(ranks 2 train $(options "$work") --epochs 4 | field final_weights_xxh3)
 [ -n "$apart" ] && [ "$apart" = "$near" ] || fail "two hosts, resumed, $apart, one host $near: $(cat "$work/err")"
 
 # ---- one host is not like the other ----
 
 "$cluster" exec 2 sed -i '1s/c0/c1/' "$work/own/points.csv"
-expect 8 "rank 1 on $CLUSTER-2 has different data .* than rank 0 on $CLUSTER-1" $on_two train $(options "$work/own")
+expect 8 "rank 1 on $CLUSTER-2 has different data .* than rank 0 on $CLUSTER-1" launch_on_two train $(options "$work/own")
 "$cluster" exec 2 rm "$work/own/points.csv"
-expect 3 "cannot open $work/own/points.csv: No such file" $on_two train $(options "$work/own")
+expect 3 "cannot open $work/own/points.csv: No such file" launch_on_two train $(options "$work/own")
 timeout 60 "$cluster" mpirun -n 2 "$TALLY" doctor --out "$work/own/runs" >"$work/out" 2>"$work/err"
 grep -q "^ok  *folder .*local to each host" "$work/out" || fail "doctor: $(cat "$work/out" "$work/err")"
 

@@ -26,7 +26,7 @@ expect 3 "none of the hosts has its manifest" "${elastic[@]}" train --resume now
 expect 7 "code 7; that would repeat" "${elastic[@]}" -n 2 train "${tiny[@]}" --lr 1e30 --output diverged
 expect 9 "already holds the run of another command" "${elastic[@]}" -n 2 train "${tiny[@]}" --output diverged
 
-# ---- a killed process; the discovery script lists the host only later ----
+# ---- a killed process, under a wrapper; the discovery script lists the host only later ----
 
 printf '#!/bin/sh\ncat listed\n' >discover
 chmod +x discover
@@ -35,7 +35,7 @@ echo "seed = 2" >run.ini
 training=(train run.ini "${tiny[@]}" --strategy vote --steps 60)
 hash=$("$TALLY" "${training[@]}" --ranks 2 | field final_weights_xxh3)
 mark
-timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover "${training[@]}" \
+timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover env "$TALLY" "${training[@]}" \
     --trainer.nap 0.05 --output run >out 2>err &
 job=$!
 await grep -q "0 hosts are available, and --min-hosts is 1: waiting" err
@@ -77,6 +77,7 @@ expect 0 "has failed with code 1$" "${elastic[@]}" -n 2 --max-restarts 3 ./progr
 [ "$(cat seen.1)" = "0/3 1/2 1/2 0 127.0.0.1:port
 1/3 1/2 1/2 0 127.0.0.1:port" ] || fail "torchrun's variables: $(cat seen.1)"
 expect 1 "ends after 0 restarts" "${elastic[@]}" -n 2 --max-restarts 0 ./program
+expect 0 "does not see tally train" "${elastic[@]}" -n 1 sh -c "$TALLY train ${tiny[*]} --steps 1"
 : >empty
 expect 6 "after 0.1 s (--host-wait)" "${elastic[@]}" --hostfile empty --host-wait 0.1 true
 finish

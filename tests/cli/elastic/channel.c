@@ -72,3 +72,11 @@ Test(channel, ends_when_the_peer_closes)
     cr_assert(channel_receive(&b) == NULL);
     cr_assert(not(channel_tend(&b, TIMEOUT)));
 }
+
+Test(channel, finds_a_message_behind_the_output_of_a_login)
+{
+    dprintf(a.out, "\033]0;{title}\007{\"value\":7,\"inner\":{}}\n");
+    json_auto_t *message = channel_receive(&b);
+
+    cr_assert(message_number(message, "value") == 7);
+}

@@ -207,3 +207,11 @@ Test(topology, domains_of_memory_are_those_of_the_system)
     in = tally_topology_numa(&none);
     cr_assert(eq(sz, tally_units_count(&in), 0));
 }
+
+Test(topology, hardware_threads_of_a_core_count_once)
+{
+    forget_environment();
+    setenv("HWLOC_SYNTHETIC", "pack:1 core:1 pu:2", 1);
+    cr_assert(eq(sz, tally_topology_units(), 2));
+    cr_assert(eq(sz, tally_topology_threads(1), 1));
+}

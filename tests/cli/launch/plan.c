@@ -1,0 +1,166 @@
+/* From the words and the environment to mpirun's command, on a host of 8 cores. */
+
+#include "cli/launch/render.h"
+#include "support/expect.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#define A "127.0.0.2"
+#define B "127.0.0.3"
+
+static char line[8192];
+
+static void forget_environment(void)
+{
+    clearenv();
+    setenv("PATH", "/bin", 1);
+    setenv("OMPI_MCA_mca_base_param_files", "/dev/null", 1);
+}
+
+TestSuite(plan, .init = forget_environment);
+
+static void set_file(const char *variable, const char *text)
+{
+    char path[32];
+    const int file = memfd_create(variable, 0);
+
+    cr_assert(dprintf(file, "%s", text) >= 0);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", file);
+    setenv(variable, path, 1);
+}
+
+static tally_status render(launcher_kind kind, const char *arguments)
+{
+    SCOPED_COMMAND words = {0};
+    SCOPED_COMMAND command = {0};
+    TALLY_SCOPED_STRBUF text = {0};
+    launch_request r;
+    launch_plan p = {.request = &r, .cores = 8, .has_all_cores = true};
+
+    p.launcher = (mpi_launcher){&r, kind, "mpirun", "/nonexistent"};
+    command_add_parsed(&words, arguments);
+    tally_status status = request_read(&r, "/opt/tally", words.count, words.words);
+
+    if (!status) status = allocation_read(&p.hosts, &p.launcher);
+    if (!status) status = shell_choose(&p.shell, &p.launcher);
+    if (!status) status = plan_make(&p);
+    if (!status) status = plan_render(&p, &command);
+    snprintf(line, sizeof line, "%s", command_quote(&command, &text));
+    plan_close(&p);
+    request_close(&r);
+    return status;
+}
+
+static void has(const char *part)
+{
+    cr_assert(strstr(line, part) != NULL, "%s lacks %s", line, part);
+}
+
+static void lacks(const char *part)
+{
+    cr_assert(strstr(line, part) == NULL, "%s has %s", line, part);
+}
+
+Test(plan, ranks_share_the_cores)
+{
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "-n 3 ./a"));
+    has("--bind-to core --map-by slot:PE=2 -x OMP_NUM_THREADS=2 ./a");
+    expect_ok(render(LAUNCHER_HYDRA, "train"));
+    has("-n 8 -bind-to core:1");
+}
+
+static void expect_allocation(const char *variable)
+{
+    for (launcher_kind k = LAUNCHER_OPEN_MPI_4; k <= LAUNCHER_HYDRA; k++) {
+        expect_ok(render(k, "train"));
+        has("-n 3 ");
+        has("--host " A ":2," B ":1 ");
+        expect_ok(render(k, "--host " B " train"));
+        lacks(A);
+    }
+    unsetenv(variable);
+}
+
+Test(plan, each_scheduler_gives_its_hosts_unless_an_option_does)
+{
+    set_file("PBS_NODEFILE", A "\n" B "\n" A "\n");
+    expect_allocation("PBS_NODEFILE");
+    setenv("LSB_MCPU_HOSTS", A " 2 " B " 1 ", 1);
+    expect_allocation("LSB_MCPU_HOSTS");
+    setenv("LSB_HOSTS", A " " A " " B, 1);
+    expect_allocation("LSB_HOSTS");
+    set_file("PE_HOSTFILE", A " 2 all.q@a UNDEFINED\n" B " 1 all.q@b 0,1\n");
+    expect_allocation("PE_HOSTFILE");
+}
+
+Test(plan, a_broken_allocation_is_named)
+{
+    setenv("LSB_MCPU_HOSTS", A " 2 " B, 1);
+    expect_fail(render(LAUNCHER_HYDRA, "train"), FILE,
+                "LSB_MCPU_HOSTS of LSF: expected");
+    set_file("PBS_NODEFILE", "");
+    expect_fail(render(LAUNCHER_HYDRA, "train"), FILE, "PBS: it lists no host");
+    set_file("PBS_NODEFILE", "-v\n");
+    expect_fail(render(LAUNCHER_HYDRA, "train"), FILE, "-v is not a host name");
+}
+
+Test(plan, mpirun_counts_the_slots_of_its_default_host_file)
+{
+    set_file("HYDRA_HOST_FILE", A ":2\n");
+    expect_ok(render(LAUNCHER_HYDRA, "train"));
+    lacks("-n ");
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "train"));
+    has("-n 8");
+    set_file("OMPI_MCA_orte_default_hostfile", A " slots=2\n");
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "train"));
+    lacks("-n ");
+    has("PRTE_MCA_prte_default_hostfile=");
+}
+
+Test(plan, other_hosts_get_absolute_paths_and_variables_but_no_credentials)
+{
+    setenv("HF_HOME", "/scratch", 1);
+    setenv("HF_TOKEN", "secret", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " ls -l"));
+    has("-x PATH -x HF_HOME ");
+    has("/opt/tally /bin/ls -l");
+    lacks("TOKEN");
+    set_file("OMPI_MCA_mca_base_param_files", "mca_base_env_list = SITE=1\n");
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A " train"));
+    has(";HF_HOME;SITE=1");
+    lacks("-x ");
+}
+
+Test(plan, the_remote_shell_has_the_arguments_of_the_site)
+{
+    set_file("OMPI_MCA_mca_base_param_files",
+             "plm_rsh_args = -p 2222 # port\nplm_rsh_agent = absent : ssh\n");
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host me@" A " train"));
+    has("SHELL=ssh -p 2222 -T");
+    has("LOGINS=me@" A);
+    has("--host " A ":1 ");
+    lacks("--host me@");
+}
+
+Test(plan, the_site_binds_unless_the_placement_is_automatic)
+{
+    setenv("PRTE_MCA_rmaps_default_mapping_policy", ":oversubscribe", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "-n 2 train"));
+    has("--bind-to none");
+    setenv("OMPI_MCA_hwloc_base_binding_policy", "core", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "-n 2 train"));
+    lacks("--bind-to");
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "-n auto train"));
+    has("--bind-to none --map-by ppr:");
+    expect_ok(render(LAUNCHER_OTHER, "-n auto train"));
+    has("launch --rank --domains=");
+}
+
+Test(plan, training_is_recognized_behind_a_wrapper)
+{
+    expect_ok(render(LAUNCHER_OPEN_MPI_5,
+                     "apptainer exec a.sif tally train --snapshot-every 5"));
+    has("--enable-recovery --with-ft ulfm");
+}
