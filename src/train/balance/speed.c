@@ -13,7 +13,7 @@
 
 #include <math.h>
 
-enum { SIDE = 384, VALUES = SIDE * SIDE };
+enum { SIDE = 384, VALUES = SIDE * SIDE, MAX_ATTEMPTS = 5 };
 
 static const double duration = 0.3; /* three periods of a usual CPU quota */
 
@@ -52,7 +52,13 @@ tally_status balance_measure_own_speed(double *speed)
     TALLY_SCOPED tally_real *matrices = tally_allocate(VALUES, 2 * sizeof *matrices);
 
     if (!matrices) return TALLY_FAIL(MEMORY, "no memory for two matrices");
-    *speed = real_speed(matrices);
+    *speed = 0;
+    for (int i = 0; i < MAX_ATTEMPTS; i++) {
+        const double busy = tally_thread_seconds();
+
+        *speed = fmax(*speed, real_speed(matrices));
+        if (tally_thread_seconds() - busy >= equal_speed * duration) break;
+    }
     return TALLY_OK;
 }
 
