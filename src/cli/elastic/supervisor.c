@@ -26,7 +26,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { MAX_REPEATS = 5, TICK_MS = 50 };
+enum { MAX_REPEATS = 5, MAX_EARLY_RETRIES = 2, TICK_MS = 50 };
 
 /* A program without checkpoints of Tally's has made progress if it has run so long. */
 static const double progress_seconds = 60;
@@ -197,7 +197,8 @@ static bool expects_host(const supervisor *s)
 
     EACH_HOST(h, &s->hosts)
     {
-        if (h->listed && h->state == HOST_ABSENT && h->attempts == 0) return true;
+        if (!s->knows_run && h->listed && h->state == HOST_ABSENT && h->attempts == 0)
+            return true;
         if (h->state == HOST_CONNECTING && h->attempts == 0 &&
             tally_monotonic_seconds() - h->since < patience)
             return true;
@@ -220,7 +221,8 @@ static tally_status wait_for_hosts(supervisor *s)
         history_add(&s->history, true, "%s: waiting up to %g s", lack, s->job.wait);
     EACH_HOST(h, &s->hosts)
     {
-        if (h->is_excluded && !s->announced) h->retry = 0; /* it is needed now */
+        if (h->is_excluded && h->exclusions <= MAX_EARLY_RETRIES)
+            h->retry = 0; /* it is needed now */
     }
     s->announced = true;
     if (tally_monotonic_seconds() - s->launch.since < s->job.wait) return TALLY_OK;
