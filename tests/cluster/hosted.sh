@@ -31,6 +31,15 @@ for options in "4 --model mlp:hidden=1024" "41 --model mlp:hidden=1024" "24 --da
     done
 done
 
+# Processes of unequal speed get 7, 1 and 4 ranks.
+for algorithm in ${MPIEXEC:+auto ring}; do
+    unequal="$run --steps 5 --exchange allreduce:algorithm=$algorithm"
+    wanted=$("$TALLY" train $unequal --comm sim:ranks=12 | field final_weights_xxh3)
+    hash=$(ranks 3 train $unequal --comm hosted:ranks=12,speeds=7x0.1x4 | field final_weights_xxh3)
+    [ "$hash" = "${wanted:-none}" ] || fail "$algorithm with speeds: sim $wanted, hosted $hash"
+done
+expect 2 "expected a positive number for each" "$TALLY" train $run --comm hosted:ranks=4,speeds=1x2
+
 # Errors of each rank's own are part of what goes on.
 topk="--exchange gather --codec topk --ranks 12"
 whole=$("$TALLY" train $run $topk | field final_weights_xxh3)

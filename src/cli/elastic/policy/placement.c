@@ -182,14 +182,29 @@ static const host *next_member(const host_table *t, const host *previous)
     return next;
 }
 
+static bool have_equal_speeds(const host_table *t)
+{
+    double slowest = (double)INFINITY, fastest = 0;
+
+    EACH_HOST(h, t)
+    {
+        if (!h->processes) continue;
+        slowest = fmin(slowest, process_speed(t, h));
+        fastest = fmax(fastest, process_speed(t, h));
+    }
+    return slowest >= fastest;
+}
+
+/* Without speeds, the ranks that do not divide evenly are spread over all hosts. */
 const char *placement_options(const host_table *t, tally_strbuf *text)
 {
     const char *separator = ",speeds=";
+    const bool equal = have_equal_speeds(t);
     char number[40];
 
     snprintf(number, sizeof number, ",threads=%" PRIu64, threads_of(t));
     tally_strbuf_add_text(text, number);
-    for (const host *h = NULL; (h = next_member(t, h));) {
+    for (const host *h = NULL; !equal && (h = next_member(t, h));) {
         snprintf(number, sizeof number, "%.3g", process_speed(t, h));
         for (uint64_t i = 0; i < h->processes; i++, separator = "x") {
             tally_strbuf_add_text(text, separator);
