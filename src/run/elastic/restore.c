@@ -125,8 +125,8 @@ static tally_status pack_for(const restoration *r, int to, const char *folder,
         const char *name = m->files[i].name;
 
         if (!inventory_has(theirs, i) &&
-            ((r->whole && keeps_records(r->d, to)) ||
-             disks_keeps(r->d, to, &m->files[i])) &&
+            (r->whole ? keeps_records(r->d, to)
+                      : disks_keeps(r->d, to, &m->files[i])) &&
             inventory_holder(r->all, r->d->count, m->xxh3, best, i) == r->me)
             TALLY_TRY(file_sender_add(sender, folder, name, NULL));
     }
