@@ -14,6 +14,7 @@
 typedef struct tally_array_name {
     char name[2 * TALLY_NAME_MOST];
     size_t length; /* the shape */
+    bool is_sharded;
 } tally_array_name;
 
 static void add_tensors(tally_arrays *a, const tally_layout *layout, tally_real *w)
@@ -58,6 +59,7 @@ static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
                            slot->name))
         return TALLY_FAIL(OPTION, "the name of state %s.%s is longer than %zu",
                           part->name, slot->name, sizeof own->name - 1);
+    own->is_sharded = slot->sharing == TALLY_SHARDED;
     own->length = part->state->bytes[k] / size;
     a->to[a->count] = part->state->at[k];
     a->at[a->count] = (tally_array){
@@ -150,6 +152,11 @@ void tally_arrays_close(tally_arrays *a)
     free(a->to);
     free(a->own);
     *a = (tally_arrays){0};
+}
+
+bool tally_arrays_is_sharded(const tally_arrays *a, size_t i)
+{
+    return a->own[i].is_sharded;
 }
 
 /* "[10, 512]" */

@@ -40,6 +40,8 @@ void tally_arrays_close(tally_arrays *a);
 /* A local variable that is closed on every return; it starts as {0}. */
 #define TALLY_SCOPED_ARRAYS __attribute__((cleanup(tally_arrays_close))) tally_arrays
 
+bool tally_arrays_is_sharded(const tally_arrays *a, size_t i);
+
 /* The file of a checkpoint that holds a slot. */
 typedef enum tally_slot_file {
     TALLY_IN_STATE, /* the same on all ranks */

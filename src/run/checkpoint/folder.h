@@ -46,6 +46,7 @@ typedef struct tally_checkpoint {
     uint64_t ranks;     /* load: of the run that wrote it; 0: nothing was loaded */
     uint64_t data_hash; /* 0: not checked */
     bool keeps_ranks; /* load: refuse one of another number of ranks, whatever it has */
+    bool reshards;    /* load: per-rank state may be divided anew, as in reshard.h */
     const tally_layout *layout;
     tally_real *w;
     const tally_layout *kept; /* of the objective's buffers; NULL: it has none */

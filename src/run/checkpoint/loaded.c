@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/reshard.h"
 #include "run/checkpoint/split/reader.h"
 
 #include <errno.h>
@@ -266,10 +267,10 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
                           " was trained on different data (hash %016" PRIx64
                           ", this run has %016" PRIx64 ")",
                           l->manifest.step, l->manifest.data_hash, what->data_hash);
-    TALLY_TRY(match_ranks(l, what->keeps_ranks, &t->own, c->size));
+    if (!what->reshards) TALLY_TRY(match_ranks(l, what->keeps_ranks, &t->own, c->size));
     if (!l->in_parts)
         TALLY_TRY(tally_arrays_match(&t->state, l->state.path, &l->state.tensors));
-    TALLY_TRY(match_own(l, &t->own, c->rank));
+    if (!what->reshards) TALLY_TRY(match_own(l, &t->own, c->rank));
     if (!l->buffers.stream) return TALLY_OK;
     return tally_arrays_match(&t->buffers, l->buffers.path, &l->buffers.tensors);
 }
@@ -278,8 +279,19 @@ static tally_status fill_target(const target *t, const loaded *l)
 {
     TALLY_TRY(fill(&t->weights, &l->weights));
     TALLY_TRY(fill(&t->state, &l->state));
-    TALLY_TRY(fill(&t->own, &l->own));
     return fill(&t->buffers, &l->buffers); /* over those of `weights` */
+}
+
+static tally_status fill_own(const tally_arrays *own, const loaded *l, bool reshards,
+                             tally_comm *c)
+{
+    int32_t differs = reshards && match_own(l, own, c->rank) != TALLY_OK;
+
+    if (differs) tally_error_clear();
+    if (reshards)
+        TALLY_TRY(tally_all_reduce(c, &differs, 1, TALLY_INT32, TALLY_LARGEST));
+    return differs ? checkpoint_reshard(loaded_folder(l), c, own)
+                   : tally_agree(c, fill(own, &l->own));
 }
 
 tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_folder *f)
@@ -288,6 +300,7 @@ tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_fo
 
     TALLY_TRY(tally_agree(f->comm, match(&t, l, what, f)));
     if (l->in_parts) TALLY_TRY(split_read(loaded_folder(l), f, what));
+    TALLY_TRY(fill_own(&t.own, l, what->reshards, f->comm));
     TALLY_TRY(tally_agree(f->comm, fill_target(&t, l)));
     what->step = l->manifest.step;
     what->ranks = l->manifest.ranks;

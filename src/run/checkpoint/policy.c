@@ -7,6 +7,7 @@
 #include "run/checkpoint/policy.h"
 
 #include "base/allocation.h"
+#include "base/declaration.h"
 #include "base/digits.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
@@ -238,7 +239,8 @@ static tally_status check_position(const tally_run *run, uint64_t ranks)
     double expected = step_samples(run), held_out = holdout_size(run);
 
     if (!run->f->source) return TALLY_OK;
-    if (samples < expected || samples > expected)
+    if ((samples < expected || samples > expected) &&
+        !tally_provides(&run->trainer->about, NULL, "full_batch"))
         return fail_batch_size(run, samples, ranks);
     if (validate < held_out || validate > held_out)
         return TALLY_FAIL(
@@ -305,6 +307,7 @@ tally_status tally_policy_resume(tally_run *run)
      * step. */
     bool reports = !tally_snapshots_restarted(run->comm);
 
+    what.reshards = tally_provides(&run->trainer->about, NULL, "resharding");
     what.keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
     TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
     TALLY_TRY(tally_agree(run->crew, check_recorded(run, what.ranks ? what.step : 0)));
