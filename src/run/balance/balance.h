@@ -22,6 +22,9 @@ typedef struct run_balance {
  * setup of this rank has ended so far.  Collective. */
 tally_status run_balance_stages(tally_run *run, tally_status earlier);
 
+/* Whether the trainer assigns layers to ranks itself, by one pipeline share per rank. */
+bool run_trainer_cuts_layers(const tally_run *run);
+
 /* Once the data is open: whether --balance could be added, and would divide the batch.  Local. */
 bool run_can_balance(const tally_run *run);
 

@@ -54,6 +54,7 @@ static const char *find_obstacle(const tally_run *run)
 
 bool run_can_balance(const tally_run *run)
 {
+    if (run_trainer_cuts_layers(run)) return false;
     const tally_remedy remedy = {.added = " --balance true"};
     tally_conflict conflict;
     tally_run changed;
@@ -103,7 +104,8 @@ tally_status run_plan_shares(tally_run *run)
     const tally_config *o = run->options;
     run_balance *b = &run_internals_of(run)->balance;
 
-    if (!o->balance && !has_given_shares(o)) return TALLY_OK;
+    if ((!o->balance && !has_given_shares(o)) || run_trainer_cuts_layers(run))
+        return TALLY_OK;
     const char *obstacle = find_obstacle(run);
 
     if (obstacle) return keep_equal_batches(run, obstacle);

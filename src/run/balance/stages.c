@@ -23,6 +23,23 @@ enum { MAX_REDUCTIONS = 20 };
 
 static const double reduction = 0.8;
 
+bool run_trainer_cuts_layers(const tally_run *run)
+{
+    return tally_spec_provides(&tally_trainer_family, run->options->trainer,
+                               "layer_stages");
+}
+
+static size_t count_stages(const tally_run *run)
+{
+    return run_trainer_cuts_layers(run) ? (size_t)run->comm->size
+                                        : (size_t)run->options->pipeline;
+}
+
+static size_t count_replicas(const tally_run *run)
+{
+    return (size_t)run->comm->size / count_stages(run);
+}
+
 /* As whole percentages of the largest. */
 static tally_status record_shares(tally_run *run, const double *shares)
 {
@@ -30,9 +47,9 @@ static tally_status record_shares(tally_run *run, const double *shares)
     double largest = 0;
     size_t used = 0;
 
-    for (size_t s = 0; s < run->options->pipeline; s++)
+    for (size_t s = 0; s < count_stages(run); s++)
         largest = fmax(largest, shares[s]);
-    for (size_t s = 0; s < run->options->pipeline; s++)
+    for (size_t s = 0; s < count_stages(run); s++)
         tally_text_append(text, sizeof text, &used, "%s%.0f", s ? "x" : "",
                           fmax(100 * shares[s] / largest, 1));
     return tally_agree(run->comm, tally_config_record(run, "pipeline_shares", text));
@@ -41,10 +58,10 @@ static tally_status record_shares(tally_run *run, const double *shares)
 /* exceeds: of each rank.  Returns whether any stage was too large. */
 static bool reduce_shares(const tally_run *run, const bool *exceeds, double *shares)
 {
-    const size_t replicas = (size_t)run->workers;
+    const size_t replicas = count_replicas(run);
     bool reduced = false;
 
-    for (size_t s = 0; s < run->options->pipeline; s++) {
+    for (size_t s = 0; s < count_stages(run); s++) {
         if (!memchr(exceeds + s * replicas, true, replicas)) continue;
         shares[s] *= reduction;
         reduced = true;
@@ -58,14 +75,13 @@ static tally_status cut_by_speed(tally_run *run)
     tally_comm *c = run->comm;
     TALLY_SCOPED_ARENA arena = {0};
     double *speeds = tally_arena_allocate(&arena, (size_t)c->size, sizeof *speeds);
-    double *shares =
-        tally_arena_allocate(&arena, run->options->pipeline, sizeof *shares);
+    double *shares = tally_arena_allocate(&arena, count_stages(run), sizeof *shares);
     bool *exceeds = tally_arena_allocate(&arena, (size_t)c->size, sizeof *exceeds);
 
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "%d speeds", c->size)));
     TALLY_TRY(balance_measure_speeds(c, speeds));
     for (int r = 0; r < c->size; r++)
-        shares[r / run->workers] += speeds[r];
+        shares[(size_t)r / count_replicas(run)] += speeds[r];
     for (int i = 0; i <= MAX_REDUCTIONS; i++) {
         TALLY_TRY(record_shares(run, shares));
         const bool own = tally_footprint_exceeds(run, run->options);
@@ -90,11 +106,17 @@ static tally_status check_shares(tally_run *run)
 {
     const tally_config *o = run->options;
 
-    if (!has_shares(o) || (o->pipeline > 1 &&
-                           tally_shares_parse(o->pipeline_shares, NULL) == o->pipeline))
+    if (!has_shares(o) ||
+        (count_stages(run) > 1 &&
+         tally_shares_parse(o->pipeline_shares, NULL) == count_stages(run)))
         return TALLY_OK;
     if (run->resume && o->balance && tally_shares_parse(o->pipeline_shares, NULL))
         return tally_config_record(run, "pipeline_shares", "none");
+    if (run_trainer_cuts_layers(run))
+        return TALLY_FAIL(
+            OPTION,
+            "--pipeline-shares %.200s does not suit this run: expected a positive number for each of several ranks, of which it has %d, or none",
+            o->pipeline_shares, run->comm->size);
     return TALLY_FAIL(
         OPTION,
         "--pipeline-shares %.200s does not suit --pipeline %llu: expected a positive "
@@ -107,7 +129,7 @@ tally_status run_balance_stages(tally_run *run, tally_status earlier)
     const tally_config *o = run->options;
     const tally_status status = earlier ? earlier : check_shares(run);
 
-    if (!o || !o->balance || o->pipeline == 1) return status;
+    if (!o || !o->balance || count_stages(run) == 1) return status;
     TALLY_TRY(tally_agree(run->comm, status));
     if (has_shares(o)) return TALLY_OK;
     if (!tally_provides(&run->comm->ops->about, NULL, "virtual_ranks"))
