@@ -361,6 +361,7 @@ tally_program_test(auto TIER quick IN sanitize nompi)
 tally_program_test(doctor TIER ci USES mpich IN nompi)
 tally_program_test(learns TIER quick SECONDS 300 PROPERTIES TIMEOUT 1200)
 tally_program_test(admm TIER quick SECONDS 50)
+tally_program_test(admm-recipe TIER quick SECONDS 50)
 tally_program_test(tune TIER ci SECONDS 50)
 tally_program_test(report-page TIER ci USES browser torch SECONDS 50) # that Python downloads axe-core
 tally_program_test(bench TIER all ALONE)

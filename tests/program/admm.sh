@@ -49,8 +49,7 @@ done
 kill -9 "$(pgrep -f "^[^ ]*tally train.*$work/killed" | tail -n 1)" 2>/dev/null
 reap $job "train.*$work/killed"
 grep -q final_weights "$work/out" && fail "the run was over before it was killed"
-same "whole and killed" "$whole" "$(hash_of 2 train --resume "$work/killed" --quiet --json)"
-expect 8 "resume with 2" ranks 3 train --resume "$work/killed"
+same "whole and killed" "$whole" "$(hash_of 3 train --resume "$work/killed" --quiet --json)"
 
 # An ordinary net's weights: eval's score, and a gradient goes on from them.
 done=$(ranks 2 train $few --trainer admm:iterations=60 --out "$work/net" 2>"$work/err" | tail -n 1)
@@ -74,7 +73,7 @@ expect 0 "not read by this trainer: --optimizer, --lr, --epochs\$" "$TALLY" trai
     --rule.beta 0.5 --rate 0.3 --epochs 3 --out "$work/unread"
 grep -q "; trainer admm:method=pdadmm\$" "$work/err" || fail "no trainer: $(cat "$work/err")"
 grep -q "rate" "$work/unread/metrics.jsonl" && fail "a rate"
-grep -q '{"step":2,"name":"admm/rho","value":0.05' "$work/unread/metrics.jsonl" || fail "no rho"
+grep -q '{"step":2,"name":"admm/rho","value":0.042' "$work/unread/metrics.jsonl" || fail "no rho"
 
 # Refused, with what was expected.
 refuse() { # CODE WORDS OPTIONS...
@@ -90,6 +89,6 @@ refuse 2 "low=4 is not below high" --trainer admm:quantize=p,low=4
 refuse 2 "1 levels, expected 2" --trainer admm:quantize=q,levels=1
 refuse 2 "9 ranks share a layer, but there are only 7" --strategy mdlam --validate 1430 --comm sim:ranks=9
 refuse 10 "layer tanh1 has no closed-form update" --model mlp:activation=tanh
-refuse 2 "loss mse cannot be used with --trainer admm" --loss squared
+refuse 2 "ADMM solves for the plain loss" --loss cross_entropy:smoothing=0.1
 refuse 2 "ADMM has its own, mu" --penalty l2
 finish

@@ -85,7 +85,6 @@ LISTED = f"""
 {TEXT} --estimator local --freeze bias
 --adapter lora
 --data table.csv --target y --loss cross_entropy:smoothing=0.1
---data table.csv --target y --trainer admm
 --resume stored --batch-size 3
 --resume stored --ranks 3
 --resume stored --validate 7

@@ -39,6 +39,7 @@ compare(rows["gather"], f"{RUN} --compression topk")
 compare(rows["async"], f"{MLP} --strategy async --batch-size 1 --steps 240 --trainer.nap 0.02")
 compare(rows["server, asynchronous"], f"{RUN} --strategy async")
 compare(rows["server:servers=all"], f"{RUN} --trainer server:servers=all")
+compare(rows["pdadmm"], f"{MLP} --strategy pdadmm")
 for name in ("dladmm", "mdlam", "altmin"):
     compare(rows[name], f"{MLP} --strategy {name} --steps 10")
 
@@ -52,7 +53,7 @@ for options in ("--trainer server --consistency bsp", "--trainer server --consis
     compare(predict(f"{MLP} {options}")["server, custom"], f"{RUN} {options}")
 for options in ("--trainer server --consistency lookahead --optimizer adamw", "--trainer server --consistency local_sgd"):
     compare(predict(f"{MLP} {options}")["server, asynchronous" if "lookahead" in options else "server, custom"], f"{RUN} {options}", 0.15)
-for ranks, keys in ((4, ""), (3, ",quantize=pq")):
+for ranks, keys in ((4, ""), (3, ",quantize=pq"), (3, ",quantize=change,bits=4"), (4, ",nu=0.01")):
     options = f"{MLP} --trainer admm:iterations=40{keys}"
     compare(predict(options, ranks)["custom"], options, 0.1)  # a new stage sends its first values
 

@@ -12,7 +12,7 @@ fast="--comm sim:ranks=3,alpha=1e-9,beta=1e-13"
 "$TALLY" train $small $sim --steps 30 --trace "$work/short.json" --trace-spans 100 >/dev/null || fail "a short trace"
 "$TALLY" train $small --comm self --steps 5 --trace "$work/self.json" >/dev/null || fail "one rank"
 "$TALLY" train $small $sim --steps 8 --strategy async --out "$work/async" --trace "$work/async.json" >/dev/null || fail "a server"
-"$TALLY" train $small $sim --steps 8 --strategy pdadmm --model mlp:hidden=24x24 --out "$work/admm" --trace "$work/admm.json" >/dev/null ||
+"$TALLY" train $small $sim --steps 8 --strategy pdadmm --recipe fixed --model mlp:hidden=24x24 --out "$work/admm" --trace "$work/admm.json" >/dev/null ||
     fail "layers on many ranks"
 ranks 3 train $small --steps 4 --strategy async --trainer server:servers=all --trace "$work/all.json" >/dev/null || fail "servers that work"
 ranks 2 train $small --steps 30 --trace "$work/two.json" >/dev/null 2>"$work/err" || fail "two ranks: $(cat "$work/err")"

@@ -85,8 +85,9 @@ static const tally_option options[] = {
     TALLY_OPTION(
         TEXT, tally_config, batch_shares, "none", NULL,
         "each rank's part of the global batch, as in 1x1x2x4, or a run folder whose shares are repeated"),
-    TALLY_OPTION(TEXT, tally_config, pipeline_shares, "none", NULL,
-                 "each stage's part of the model's work, as in 1x3"),
+    TALLY_OPTION(
+        TEXT, tally_config, pipeline_shares, "none", NULL,
+        "each stage's part of the model's work, as in 1x3; for pdADMM, each rank's speed"),
     TALLY_OPTION(TEXT, tally_config, shards, "dealt", NULL,
                  "partition of the training data over the ranks"),
     TALLY_OPTION(TEXT, tally_config, attack, "none", NULL,

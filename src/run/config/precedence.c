@@ -54,6 +54,7 @@ static const char *row_says(const settings *s, const char *name)
     const tally_about *row =
         chosen ? tally_spec_member(&tally_strategy_family, chosen->value) : NULL;
 
+    if (s->recipe.trainer && strcmp(name, "trainer") == 0) return s->recipe.trainer;
     return row ? tally_strategy_value_in(&s->recipe, row, name) : NULL;
 }
 

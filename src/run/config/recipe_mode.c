@@ -92,6 +92,7 @@ recipe_mode recipe_mode_choose(const settings *s)
     const tally_choice *rate = tally_selection_option(chosen, "rate");
     recipe_mode mode = {0};
 
+    if (s->resolved->recipe != RECIPE_FIXED) mode.trainer = recipe_admm_trainer(s);
     if (s->resolved->recipe == RECIPE_FIXED || !trains_model_on_data(chosen))
         return mode;
     const bool is_named = tally_settings_winner(s, "rule") != NULL;

@@ -187,8 +187,8 @@ static tally_status report_no_change(const run_outcome *o, const tally_run *run)
     return TALLY_OK;
 }
 
-/* The losses of games and of reinforcement learning need not fall, and ADMM reports that of
- * its auxiliary variables, which is not comparable with the network's. */
+/* The losses of games and of reinforcement learning need not fall, and ADMM's first loss is
+ * already that of a fitted network. */
 static bool expects_lower_loss(const run_outcome *o, const tally_run *run)
 {
     return o->first_step == 0 && run->step >= MIN_STEPS_FOR_LOSSES &&

@@ -136,7 +136,14 @@ static bool has_members_of(const settings *s, const tally_about *strategy)
     return true;
 }
 
-/* The presets of ADMM differ only in a key, and have nothing derived. */
+/* The presets of ADMM differ only in a key. */
+static bool has_method_of(const char *trainer, const char *strategy)
+{
+    const char *method = strstr(trainer, "admm:method=");
+
+    return method && strncmp(strchr(method, '=') + 1, strategy, strlen(strategy)) == 0;
+}
+
 void recipe_keep_stored(tally_run *run)
 {
     settings *s = run->config;
@@ -144,9 +151,10 @@ void recipe_keep_stored(tally_run *run)
     const char *trainer = stored_value(s, "trainer");
 
     if (!given || !trainer || !stored_value(s, "recipe") ||
-        !tally_trainer_has(
-            (const void *)tally_spec_member(&tally_trainer_family, trainer),
-            TALLY_STEPS_BY_RULE) ||
+        !(has_method_of(trainer, given->value) ||
+          tally_trainer_has(
+              (const void *)tally_spec_member(&tally_trainer_family, trainer),
+              TALLY_STEPS_BY_RULE)) ||
         !has_members_of(s, tally_spec_member(&tally_strategy_family, given->value)))
         return;
     for (size_t i = 0; i < s->count; i++)

@@ -408,6 +408,8 @@ void recipe_warn(const tally_run *run)
 
     if (run->resume || run->like) return;
     if (run->options->recipe == RECIPE_DERIVED &&
+        !tally_selection_has(&((const settings *)run->config)->selection,
+                             "parallel_admm") &&
         !((const settings *)run->config)->recipe.derives)
         run_warn(
             run,

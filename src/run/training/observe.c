@@ -5,6 +5,7 @@
 
 #include "run/training/observe.h"
 
+#include "base/declaration.h"
 #include "base/status.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
@@ -163,6 +164,13 @@ static bool checkpoint_is_due(const tally_run *run)
                      : tally_observe_due(run, run->options->checkpoint_every);
 }
 
+/* Such a loss is not averaged over the steps of an epoch. */
+static bool reports_whole_loss(const tally_run *run)
+{
+    return !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) &&
+           tally_provides(&run->trainer->about, NULL, "full_batch");
+}
+
 tally_status tally_observe_hook(void *context, const step_event *event)
 {
     tally_run *run = event->run;
@@ -177,6 +185,7 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     (void)context;
     tally_watch_step(run->comm, run->step + 1);
     run->result.samples += score->count;
+    if (reports_whole_loss(run)) *loss_sum = *count = 0;
     *loss_sum += score->loss_sum;
     *count += (double)score->count;
     run->result.train_loss = mean(*loss_sum, *count);

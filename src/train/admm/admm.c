@@ -17,10 +17,12 @@
 
 #include "train/admm/admm.h"
 
+#include "base/declaration.h"
 #include "base/status.h"
 #include "base/stop.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
+#include "model/net.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"
 #include "train/pace.h"
@@ -28,6 +30,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, admm_options, method, "pdadmm", "pdadmm|dladmm|mdlam|altmin",
@@ -46,10 +49,11 @@ static const tally_option options[] = {
                  "no stages"),
     TALLY_OPTION(SIZES, admm_options, iterations, "100x50x100", "[1, 1000000000]",
                  "iterations per stage; the last value applies to all later stages"),
-    TALLY_OPTION(CHOICE, admm_options, quantize, "none", "none|p|pq|q",
-                 "pdadmm: which variables are quantized and sent as codes"),
+    TALLY_OPTION(
+        CHOICE, admm_options, quantize, "none", "none|p|pq|q|change",
+        "pdadmm: which variables are sent as codes of a fixed grid; change: the changes of p and q, scaled by their own range"),
     TALLY_OPTION(COUNT, admm_options, bits, "8", "[1, 16]",
-                 "bits per quantized value, for 2^bits levels"),
+                 "bits per quantized value, for 2^bits levels; a change has 8, 4 or 2"),
     TALLY_OPTION(COUNT, admm_options, levels, "0", "[0, 65536]",
                  "number of levels, instead of bits, such as 22 from -1 to 20; 0: "
                  "use bits"),
@@ -63,6 +67,15 @@ static const tally_option options[] = {
                  "standard deviation of the initial W of layer 1; 0: use deviation; "
                  "default 0.01, for dladmm and mdlam 0"),
     TALLY_OPTION(
+        CHOICE, admm_options, init, "normal", "normal|mirrored",
+        "mirrored: orthogonal blocks with both signs, so that the network starts as a linear map; deviation then scales the last layer"),
+    TALLY_OPTION(
+        REAL, admm_options, input_norm, "0", "[0, inf)",
+        "pdadmm: mu and first apply as if the samples were centered and scaled to this RMS norm; 0: as they are"),
+    TALLY_OPTION(
+        FLAG, admm_options, precondition, "false", NULL,
+        "pdadmm: precondition the step of W by the inverse covariance of the layer's inputs"),
+    TALLY_OPTION(
         CHOICE, admm_options, step, "exact", "exact|double",
         "step size: from the curvature along the gradient, or by backtracking"),
     TALLY_OPTION(CHOICE, admm_options, variant, "spec", "spec|released",
@@ -73,8 +86,9 @@ static const tally_option options[] = {
         "mdlam: bound on |a - f(z)|, halved every iteration down to eps_least"),
     TALLY_OPTION(REAL, admm_options, eps_least, "0.001", "(0, inf)",
                  "mdlam: the smallest eps"),
-    TALLY_OPTION(COUNT, admm_options, refresh, "50", "[1, 1000000000]",
-                 "iterations between full recomputations of W p"),
+    TALLY_OPTION(
+        COUNT, admm_options, refresh, "50", "[1, 1000000000]",
+        "iterations between full recomputations of W p and of the preconditioners"),
     TALLY_OPTION(COUNT, admm_options, every, "10", "[1, 1000000000]",
                  "iterations per epoch, after which come metrics, evaluation and a "
                  "checkpoint"),
@@ -96,7 +110,9 @@ typedef struct loop {
     trainer_pace pace;
     /* The run's own, before a program may have replaced it. */
     tally_status (*after_step)(tally_run *, const tally_score *, double, bool);
-    bool may_lag; /* an iteration may be reported after the next */
+    bool may_lag;      /* an iteration may be reported after the next */
+    double loss;       /* of the network, when it was last measured; NAN: not yet */
+    uint64_t max_rows; /* of an evaluation */
 } loop;
 
 static const admm_method *const methods[] = {&admm_pdadmm, &admm_dladmm, &admm_mdlam,
@@ -180,12 +196,16 @@ static tally_status open_solver(loop *l, tally_run *run)
     a->state = &run->trainer_state;
     a->total = (size_t)run->sampler.train_count;
     TALLY_TRY(admm_read_net(a, shapes, &count));
+    a->squared_error =
+        tally_provides(&tally_net_loss(a->net)->ops->about, NULL, "squared_error");
     TALLY_TRY(deal_ranks(a, run, count));
     admm_plan_growth(&l->plan, a->o, shapes, count);
     tally_span share = tally_shard(run->sampler.train_count,
                                    run->comm->rank % a->team_size, a->team_size);
 
-    admm_partition(shapes, count, share.count, a->groups);
+    /* All ranks must cut for the same number of rows. */
+    TALLY_TRY(admm_partition(a, run->options->pipeline_shares, shapes, count,
+                             tally_shard(a->total, 0, a->team_size).count));
     int32_t *label = tally_arena_allocate(&a->arena, share.count, sizeof *label);
     if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", share.count);
     TALLY_TRY(admm_open(a, shapes, count, share.count, label));
@@ -197,7 +217,7 @@ static tally_status score(tally_run *run, tally_split split, tally_score *to)
 {
     loop *l = run->held;
 
-    return admm_evaluate(&l->a, split, to);
+    return admm_evaluate(&l->a, split, l->max_rows, to);
 }
 
 /* Weights that are drawn, or grow layer by layer, are not those of --start. */
@@ -213,6 +233,17 @@ static tally_status check_start(const loop *l, const tally_run *run)
         start);
 }
 
+static tally_status check_method(const admm_options *o)
+{
+    if (o->method == ADMM_PDADMM ||
+        !(o->precondition || o->input_norm > 0 || o->quantize == ADMM_CHANGE))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "trainer admm: precondition, input_norm and quantize=change need method pdadmm, not %s",
+        methods[o->method]->name);
+}
+
 static tally_status open(tally_run *run)
 {
     loop *l = calloc(1, sizeof *l);
@@ -220,6 +251,9 @@ static tally_status open(tally_run *run)
     run->held = l;
     if (!l) return TALLY_FAIL(MEMORY, "no memory for trainer admm");
     l->options = options_of(run);
+    l->loss = (double)NAN;
+    l->max_rows = UINT64_MAX;
+    TALLY_TRY(check_method(&l->options));
     TALLY_TRY(open_solver(l, run));
     TALLY_TRY(check_start(l, run));
     TALLY_TRY(trainer_pace_open(&l->pace));
@@ -260,7 +294,7 @@ static tally_status begin_stage(loop *l, const tally_run *run)
     a->scalars->lagrangian = (double)INFINITY;
     a->scalars->cost[0] = a->scalars->cost[1] = (double)INFINITY;
     admm_link(a, plan->depth[l->stage]);
-    admm_start_weights(a, run->options->seed, l->stage, last);
+    TALLY_TRY(admm_start_weights(a, run->options->seed, l->stage, last));
     return admm_begin(a, kept, last ? ADMM_SIGNS : ADMM_ZERO);
 }
 
@@ -291,6 +325,7 @@ static tally_status tell(tally_run *run, const admm *a, const admm_verdict *v)
     TALLY_TRY(run->metric(run, "admm/rho", a->scalars->rho));
     TALLY_TRY(run->metric(run, "admm/lagrangian", v->lagrangian));
     TALLY_TRY(run->metric(run, "admm/objective", v->objective));
+    TALLY_TRY(run->metric(run, "admm/auxiliary_loss", v->risk / (double)a->total));
     return run->metric(run, "admm/residual", v->residual);
 }
 
@@ -322,6 +357,26 @@ static tally_status wait_for_all(void *context)
     return TALLY_OK;
 }
 
+/* A forward pass sends unquantized activations, so only the last one takes all rows. */
+static tally_status measure_loss(loop *l, tally_run *run)
+{
+    enum { PROGRESS_ROWS = 256 };
+
+    tally_score sum;
+
+    if (run->step < run->steps) l->max_rows = PROGRESS_ROWS;
+    const tally_status status = tally_run_score(run, TALLY_TRAIN, &sum);
+
+    l->max_rows = UINT64_MAX;
+    if (!status) l->loss = sum.loss_sum / (double)sum.count;
+    return status;
+}
+
+static bool needs_loss(const loop *l, const tally_run *run, uint64_t step)
+{
+    return isnan(l->loss) || tally_trainer_shows(run, step);
+}
+
 /* The run takes its next step. */
 static tally_status report(loop *l, tally_run *run, const admm_verdict *v, bool stop)
 {
@@ -331,7 +386,8 @@ static tally_status report(loop *l, tally_run *run, const admm_verdict *v, bool 
     TALLY_TRY(tell(run, a, v));
     if (a->o->variant == ADMM_RELEASED && a->method == &admm_pdadmm)
         TALLY_TRY(raise_weights(a, run, run->step - l->plan.begins[l->stage]));
-    tally_score sum = {.loss_sum = v->risk, .count = a->total};
+    if (stop || needs_loss(l, run, run->step)) TALLY_TRY(measure_loss(l, run));
+    tally_score sum = {.loss_sum = l->loss * (double)a->total, .count = a->total};
 
     return run->after_step(run, &sum, (double)NAN, stop);
 }
@@ -356,7 +412,7 @@ static bool lags(const loop *l, const tally_run *run, uint64_t step)
 {
     const uint64_t snapshot_every = run->options->guard;
 
-    return l->may_lag && !tally_trainer_shows(run, step) &&
+    return l->may_lag && !needs_loss(l, run, step) &&
            step != l->plan.begins[l->stage + 1] &&
            !(snapshot_every && step % snapshot_every == 0);
 }
@@ -406,6 +462,11 @@ static tally_status connect(loop *l, tally_run *run)
             run_warn(run, "ranks that share a layer sum by messages: there is no "
                           "room in shared memory (/dev/shm)");
     }
+    if (a->groups == 1 && a->team && strcmp(run->options->pipeline_shares, "none") != 0)
+        run_warn(
+            run,
+            "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer",
+            a->team_size, a->count);
     TALLY_TRY(admm_open_reports(&l->reports, a));
     l->stage = admm_stage_at(&l->plan, run->step);
     admm_link(a, l->plan.depth[l->stage]);
@@ -458,7 +519,15 @@ static tally_status train(tally_run *run)
 
 static const char declaration[] =
     "gamlp.init=uniform\n"
-    "if quantize=p|pq|q uses bits levels low high\n"
+    "provides full_batch resharding\n"
+    "reads loss\n"
+    "if !squared_error !log_likelihood rejects loss: ADMM solves for cross_entropy and mse\n"
+    "rejects loss.*: ADMM solves for the plain loss\n"
+    "if method=pdadmm provides parallel_admm layer_stages\n"
+    "if method=pdadmm reads balance pipeline_shares\n"
+    "if quantize=p|pq|q provides fixed_grid\n"
+    "if quantize=p|pq|q|change uses bits\n"
+    "if quantize=p|pq|q uses levels low high\n"
     "if method=pdadmm|dladmm|mdlam uses rho\n"
     "if method=mdlam uses eps eps_least\n"
     "rejects sequences: ADMM needs samples of one size\n"
@@ -472,7 +541,7 @@ const tally_trainer_ops tally_trainer_admm = {
               .options = options,
               .options_size = sizeof(admm_options),
               .brings = declaration},
-    .traits = TALLY_KEEPS_RANKS, /* each has its layers and rows */
+    .no_exchange = true,
     .open = open,
     .train = train,
     .close = close,

@@ -16,6 +16,7 @@
 #include "base/allocation.h"
 #include "train/admm/loops.h"
 #include "train/pipeline/message.h"
+#include "train/stages/quantizer.h"
 
 enum { ADMM_LAYERS_MOST = 1024 };
 
@@ -25,20 +26,28 @@ typedef enum admm_step_kind { ADMM_EXACT, ADMM_DOUBLE } admm_step_kind;
 
 typedef enum admm_variant { ADMM_SPEC, ADMM_RELEASED } admm_variant;
 
-typedef enum admm_quantize { ADMM_NONE, ADMM_P, ADMM_PQ, ADMM_Q } admm_quantize;
+typedef enum admm_quantize {
+    ADMM_NONE,
+    ADMM_P,
+    ADMM_PQ,
+    ADMM_Q,
+    ADMM_CHANGE
+} admm_quantize;
+
+typedef enum admm_init { ADMM_NORMAL, ADMM_MIRRORED } admm_init;
 
 /* The options of the trainer: src/train/admm/admm.c documents each.  nu, rho, mu,
  * deviation and first are NAN until set: the method has its own. */
 typedef struct admm_options {
-    int method, step, variant, quantize;
+    int method, step, variant, quantize, init;
     double nu, rho, mu;
     tally_sizes grow, iterations;
-    double deviation, first;
+    double deviation, first, input_norm;
     uint64_t bits, levels;
     double low, high;
     double eps, eps_least;
     uint64_t refresh, every;
-    bool check;
+    bool check, precondition;
     double flops;
 } admm_options;
 
@@ -74,6 +83,9 @@ typedef struct admm_layer {
     /* Workspace of its steps: those of the admm, unless layers step together. */
     tally_real *g, *gw, *gradient, *trial;
     admm_phase phase;
+
+    /* preconditioner.c: m, H (NULL: the identity), D and D m. */
+    tally_real *mean, *inverse, *direction, *bias_direction;
 
     /* The neighbours' side of its two cuts: theirs, or the copies of remote ones. */
     tally_real *q_below, *u_below, *p_above;
@@ -161,8 +173,12 @@ struct admm {
     size_t n;             /* rows here */
     size_t total;         /* rows of the whole team */
     const int32_t *label; /* n */
-    tally_real *x;        /* n × layers[0].in; NULL without layer 1 */
-    tally_real *gram;     /* X X^T: n × n; NULL where it would not pay */
+    bool squared_error;   /* R; otherwise cross-entropy */
+    /* With input_norm, layer 1 starts and is penalized as if it read (x - mean) / scale. */
+    tally_real *input_mean; /* NULL: as it is */
+    double input_scale;
+    tally_real *x;    /* n × layers[0].in; NULL without layer 1 */
+    tally_real *gram; /* X X^T: n × n; NULL where it would not pay */
 
     admm_layer *layers;   /* owned */
     size_t count, widest; /* the latter: the most outputs that one has */
@@ -179,6 +195,8 @@ struct admm {
     tally_real *gradient;   /* room: the longest W */
     tally_real *trial;      /* room: n × the widest */
     double *column;         /* room of the last z, and of sums over the team */
+    tally_real *centered;   /* workspaces of preconditioner.c */
+    double *factor;
     uint64_t iteration;
     /* check: the layer before its step, and how large the terms of the sum were. */
     double before, size;
@@ -222,12 +240,34 @@ void admm_close(admm *a);
 /* Zeroed memory that a checkpoint does not hold; freed by admm_close.  Here and in
  * admm_keep, a failure gives NULL and is noted in a->arena. */
 tally_real *admm_room(admm *a, size_t count);
+void *admm_workspace(admm *a, size_t count, size_t size);
 
 /* Once a->x is filled: what can be computed of it beforehand.  Local. */
 tally_status admm_take_samples(admm *a);
 
 /* Zeroed memory that a checkpoint holds: `count` values, named "z3". */
 tally_real *admm_keep(admm *a, const char *name, size_t index, size_t count);
+
+/* The same for values that belong to no sample, and are equal within a team. */
+tally_real *admm_keep_replicated(admm *a, const char *name, size_t index, size_t count);
+
+/* The factor of a layer's |W|^2 in the ridge. */
+static inline double admm_ridge_factor(const admm *a, const admm_layer *l)
+{
+    return l->index == 1 ? a->input_scale * a->input_scale : 1;
+}
+
+static inline double admm_mu(const admm *a, const admm_layer *l)
+{
+    return a->o->mu * admm_ridge_factor(a, l);
+}
+
+/* Of quantize=change. */
+static inline stage_quantizer admm_quantizer(const admm_options *o, size_t rows,
+                                             size_t width)
+{
+    return (stage_quantizer){.rows = rows, .width = width, .bits = (unsigned)o->bits};
+}
 
 /* f(z) of a layer, one by one. */
 static inline tally_real admm_apply(const admm_layer *l, tally_real z)
@@ -263,7 +303,7 @@ size_t admm_stage_at(const admm_growth *plan, uint64_t step);
 
 /* Stage 0 draws all that train and makes the others the identity; a later stage draws
  * the last layer again, and the last stage makes it the first rows of the identity. */
-void admm_start_weights(admm *a, uint64_t seed, size_t stage, bool last_stage);
+tally_status admm_start_weights(admm *a, uint64_t seed, size_t stage, bool last_stage);
 
 /* ---- stage.c: the variables of layers that begin to train ---- */
 
@@ -293,6 +333,23 @@ void admm_close_team(admm *a);
 tally_status admm_sum_team(admm *a, double *sums, size_t count);
 /* The gradient of each layer's W <- its sum over the team. */
 tally_status admm_sum_gradients(admm *a, admm_layers layers);
+/* count: at most the length of a W or of a preconditioner. */
+tally_status admm_sum_values(admm *a, tally_real *v, size_t count);
+
+/* ---- preconditioner.c ---- */
+
+/* The values in H; 0 if such a layer has none. */
+size_t admm_preconditioner_size(const admm_options *o, size_t inputs);
+void admm_open_preconditioners(admm *a);
+
+/* Collective over the team. */
+tally_status admm_update_preconditioner(admm *a, const admm_layer *l);
+
+/* D from l->gradient, and l->gw <- D p.  Returns |D (p - m)|^2 of this rank's rows. */
+double admm_precondition(const admm *a, const admm_layer *l);
+
+/* fit: that, summed over the team.  b must be at its minimum. */
+void admm_take_preconditioned_step(const admm *a, admm_layer *l, double fit);
 
 /* ---- blocks.c: updates along one block; double sums, the same bits everywhere ---- */
 
@@ -365,6 +422,10 @@ void admm_solve_rows(admm_layer *l, const tally_real *q, admm_prox prox,
 /* v <- the nearest levels of the grid. */
 tally_status admm_round(admm *a, tally_real *v, size_t count);
 
+/* v <- v + Q(next - v), of n × width.  The codes stay in the wire, if one is given. */
+void admm_round_change(admm *a, const admm_wire *wire, size_t width,
+                       const tally_real *next, tally_real *v);
+
 /* |W p + b - z|^2, whose terms stay in a->r;  |v - f(z)|^2;  |W|^2, or 0 where mu is. */
 double admm_fit(admm *a, const admm_layer *l);
 double admm_activation_gap(const admm *a, const admm_layer *l, const tally_real *v);
@@ -380,6 +441,9 @@ double admm_lagrangian(const admm *a, const admm_terms *t);
  * starts from z.  minus: n × out or NULL. */
 void admm_solve_output(admm *a, admm_layer *l, double scale, const tally_real *minus);
 double admm_risk(const admm *a, const admm_layer *l);
+
+/* Y of a row: the one-hot label, or with one output the regression target. */
+double admm_label(const admm *a, const admm_layer *l, size_t row_index, size_t column);
 
 /* ---- check.c: with check=true; else each does nothing ---- */
 
@@ -430,18 +494,24 @@ tally_status admm_share_weights(const admm *a);
 
 /* ---- evaluate.c ---- */
 
-/* The exact score of a split by the weights of each layer's owner.  Collective. */
-tally_status admm_evaluate(admm *a, tally_split split, tally_score *score);
+/* The score of a split by the weights of each layer's owner; of evenly spaced rows if it has
+ * more than max_rows.  Collective. */
+tally_status admm_evaluate(admm *a, tally_split split, uint64_t max_rows,
+                           tally_score *score);
 
 /* ---- cost.c: who has which layer ---- */
 
 /* FLOPs of one iteration of a layer with n rows. */
-double admm_layer_flops(const admm_shape *shape, size_t index, size_t n);
+double admm_layer_flops(const admm_options *o, const admm_shape *shape, size_t index,
+                        size_t n);
 
 /* Charges a simulated rank for an iteration of a sequential method. */
 void admm_charge_sweeps(const admm *a);
-/* owner of each layer <- contiguous blocks, the heaviest as light as can be. */
-void admm_partition(admm_shape *shapes, size_t count, size_t n, int ranks);
+
+/* owner of each layer <- contiguous blocks for a->groups, the slowest as fast as can be.
+ * shares: the speed of each rank, as in --pipeline-shares, or "none". */
+tally_status admm_partition(const admm *a, const char *shares, admm_shape *shapes,
+                            size_t count, size_t n);
 
 /* ---- pipeline.c: what crosses the cuts ---- */
 

@@ -61,6 +61,16 @@ tally_status admm_round(admm *a, tally_real *v, size_t count)
     return tally_codec_round(&a->grid, (tally_piece){.count = count}, v, a->codes);
 }
 
+void admm_round_change(admm *a, const admm_wire *wire, size_t width,
+                       const tally_real *next, tally_real *v)
+{
+    const stage_quantizer q = admm_quantizer(a->o, a->n, width);
+    void *codes = wire ? wire->codes : a->codes;
+
+    stage_quantize(&q, a->iteration, next, v, codes);
+    stage_dequantize(&q, codes, v, v);
+}
+
 /* ---- the step ---- */
 
 double admm_step(const admm *a, double ratio)
@@ -117,12 +127,26 @@ static tally_status measure_move(admm *a, const admm_layer *l, const admm_bound 
     return TALLY_OK;
 }
 
+/* p <- p + Q(-g / tau).  A step of length 0 has codes too. */
+static void take_quantized_step(admm *a, admm_layer *l)
+{
+    memcpy(l->trial, l->p, a->n * l->in * sizeof *l->p);
+    add(a->n * l->in, -1 / l->tau, l->g, l->trial);
+    admm_round_change(a, l == a->chain[a->first] ? &a->p_down : NULL, l->in, l->trial,
+                      l->p);
+    admm_product(a, l);
+}
+
 /* square: |g|^2; curvature: Q(g).  With a bound, that step is the first trial. */
 static void take_gradient_step(admm *a, admm_layer *l, bool bounded, double square,
                                double curvature)
 {
     l->tau = admm_step(a, square > 0 ? curvature / square : 0);
     l->phase = bounded && !isinf(l->tau) ? ADMM_TRIAL : ADMM_MOVED;
+    if (a->o->quantize == ADMM_CHANGE) {
+        take_quantized_step(a, l);
+        return;
+    }
     if (bounded || isinf(l->tau)) return;
     l->moved = square / (l->tau * l->tau);
     add(a->n * l->in, -1 / l->tau, l->g, l->p);
@@ -231,7 +255,7 @@ static void take_weights_step(admm *a, admm_layer *l, double scale, double fit,
                               bool proximal)
 {
     size_t length = l->out * l->in;
-    double mu = a->o->mu, norm = admm_dot(l->gradient, l->gradient, length);
+    double mu = admm_mu(a, l), norm = admm_dot(l->gradient, l->gradient, length);
     double ratio = norm > 0 ? scale * fit / norm : 0, more = norm > 0 ? mu : 0;
 
     l->theta = admm_step(a, proximal ? ratio : ratio + more);
@@ -246,7 +270,7 @@ static void take_weights_step(admm *a, admm_layer *l, double scale, double fit,
 static tally_status move_weights(admm *a, admm_layers layers, double scale,
                                  const tally_real *minus, bool proximal)
 {
-    double *fits = a->column, mu = a->o->mu;
+    double *fits = a->column;
 
     for (size_t i = 0; i < layers.count; i++) {
         const admm_layer *l = layers.at[i];
@@ -258,14 +282,19 @@ static tally_status move_weights(admm *a, admm_layers layers, double scale,
     TALLY_TRY(admm_sum_gradients(a, layers));
     for (size_t i = 0; i < layers.count; i++) {
         const admm_layer *l = layers.at[i];
+        const double mu = admm_mu(a, l);
 
         if (mu > 0) add(l->out * l->in, mu, l->w, l->gradient);
-        weights_product(a, l, mu);
-        fits[i] = admm_dot(l->gw, l->gw, a->n * l->out);
+        if (!a->o->precondition) weights_product(a, l, mu);
+        fits[i] = a->o->precondition ? admm_precondition(a, l)
+                                     : admm_dot(l->gw, l->gw, a->n * l->out);
     }
     TALLY_TRY(admm_sum_team(a, fits, layers.count));
     for (size_t i = 0; i < layers.count; i++)
-        take_weights_step(a, layers.at[i], scale, fits[i], proximal);
+        if (a->o->precondition)
+            admm_take_preconditioned_step(a, layers.at[i], fits[i]);
+        else
+            take_weights_step(a, layers.at[i], scale, fits[i], proximal);
     return TALLY_OK;
 }
 
@@ -354,7 +383,8 @@ double admm_activation_gap(const admm *a, const admm_layer *l, const tally_real 
 
 double admm_ridge(const admm *a, const admm_layer *l)
 {
-    return a->o->mu > 0 ? admm_dot(l->w, l->w, l->in * l->out) : 0;
+    return a->o->mu > 0 ? admm_ridge_factor(a, l) * admm_dot(l->w, l->w, l->in * l->out)
+                        : 0;
 }
 
 double admm_objective(const admm *a, const admm_terms *t)

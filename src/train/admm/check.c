@@ -37,7 +37,7 @@ static double energy(admm *a, const admm_layer *l, double *size)
     }
     double squares = nu / 2 * (fit + away) + a->scalars->rho / 2 * gap;
 
-    squares += a->o->mu / 2 * admm_dot(l->w, l->w, l->in * l->out);
+    squares += admm_mu(a, l) / 2 * admm_dot(l->w, l->w, l->in * l->out);
     if (!l->q) squares += admm_risk(a, l);
     /* What rounds in y + b - z is as large as z, however small the difference. */
     double z = nu / 2 * admm_dot(l->z, l->z, out);
@@ -90,6 +90,8 @@ tally_status admm_check_step(admm *a, const admm_layer *l, char block)
     double before = a->before, size = a->size, less = owed(a, l, block);
 
     admm_check_begin(a, l);
+    if (block == 'p' && a->o->quantize == ADMM_CHANGE)
+        return TALLY_OK; /* it need not descend */
     if (a->before <= before - less + room_for_rounding() * (size + a->size))
         return TALLY_OK;
     return TALLY_FAIL(DIVERGED,
@@ -154,14 +156,16 @@ tally_status admm_check_output(const admm *a, const admm_layer *l, double scale,
         for (size_t j = 0; j < l->out; j++) {
             size_t k = i * l->out + j;
             double m = (double)l->y[k] + (double)l->b[j];
-            double should = ((size_t)a->label[i] == j) - s[j];
+            double should =
+                a->squared_error
+                    ? 2 * (admm_label(a, l, i, j) - (double)z[j]) / (double)l->out
+                    : admm_label(a, l, i, j) - s[j];
             double is = scale * ((double)z[j] - m) + (minus ? (double)minus[k] : 0);
 
             if (fabs(is - should) >
                 room * (1 + fabs(most) + scale * (fabs((double)z[j]) + fabs(m))))
-                return no_identity(a, l,
-                                   "scale (z - m), which should equal Y - softmax(z),",
-                                   is, should);
+                return no_identity(
+                    a, l, "scale (z - m), which should equal -grad R(z),", is, should);
         }
     }
     return TALLY_OK;
@@ -175,7 +179,7 @@ tally_status admm_check_layer(admm *a, const admm_layer *l)
     if (p && l->index > 1)
         TALLY_TRY(
             check_grid(a, l, "p, which should lie on the grid,", l->p, a->n * l->in));
-    if (!l->q) return TALLY_OK;
+    if (!l->q || a->o->quantize == ADMM_CHANGE) return TALLY_OK;
     if (!q) return check_dual(a, l);
     return check_grid(a, l, "q, which should lie on the grid,", l->q, a->n * l->out);
 }

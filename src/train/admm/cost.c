@@ -2,10 +2,12 @@
  *
  * Contiguous blocks, so that only the cuts between blocks need messages; the heaviest
  * block is as light as can be.  Costs are counted, not timed: every rank finds the same
- * blocks, and so does the next run.  Layer 1 of a graph is n_0 / h times as heavy as
+ * blocks.  Layer 1 of a graph is n_0 / h times as heavy as
  * the others. */
 
+#include "base/shares/shares.h"
 #include "train/admm/admm.h"
+#include "train/stages/cut.h"
 
 #include <math.h>
 
@@ -14,57 +16,57 @@
  * value of the last z the iterations of Newton. */
 static const double elementwise = 1000, newton = 9000;
 
-double admm_layer_flops(const admm_shape *s, size_t index, size_t n)
+double admm_layer_flops(const admm_options *o, const admm_shape *s, size_t index,
+                        size_t n)
 {
     double product = 2 * (double)n * (double)s->in * (double)s->out;
     double gram = 2 * (double)n * (double)n * (double)s->out;
     double rest = (elementwise + (s->last ? newton : 0)) * (double)n * (double)s->out;
 
+    const double size = (double)admm_preconditioner_size(o, s->in);
+
+    rest += 2 * size * (double)s->out;
+    if (index > 1 && size > 0)
+        rest += 2 * size * (double)(n + s->in) / (double)o->refresh;
+    if (index > 1 && o->quantize == ADMM_CHANGE) rest += product;
     if (index > 1) return 4 * product + rest;
-    return product + (gram < product ? gram : product) + rest;
+    return product + (gram < product && !o->precondition ? gram : product) + rest;
 }
 
-static double block_cost(const double *cost, size_t first, size_t end)
+/* The ranks of a team have equal shares of the rows, so the slowest decides. */
+static tally_status read_group_speeds(const admm *a, const char *shares, double *speeds)
 {
-    double sum = 0;
+    const size_t ranks = tally_shares_parse(shares, NULL), team = (size_t)a->team_size;
+    TALLY_SCOPED double *of_rank = tally_allocate(ranks, sizeof *of_rank);
 
-    for (size_t i = first; i < end; i++)
-        sum += cost[i];
-    return sum;
+    if (!of_rank) return TALLY_FAIL(MEMORY, "no memory for %zu speeds", ranks);
+    if (ranks != team * (size_t)a->groups)
+        return TALLY_FAIL(
+            OPTION,
+            "--pipeline-shares %.200s: expected a positive number for each of %d ranks, or none",
+            shares, a->team_size * a->groups);
+    tally_shares_parse(shares, of_rank);
+    for (size_t r = 0; r < ranks; r++)
+        speeds[r / team] = r % team ? fmin(speeds[r / team], of_rank[r]) : of_rank[r];
+    return TALLY_OK;
 }
 
-/* Whether `ranks` blocks of at most `most` hold all layers; fills from the front, but
- * leaves a layer for every rank to come. */
-static bool deal(admm_shape *shapes, const double *cost, size_t count, int ranks,
-                 double most)
+tally_status admm_partition(const admm *a, const char *shares, admm_shape *shapes,
+                            size_t count, size_t n)
 {
-    size_t at = 0;
-
-    for (int r = 0; r < ranks; r++) {
-        size_t first = at, left = (size_t)(ranks - r - 1);
-
-        while (at < count - left &&
-               (at == first || block_cost(cost, first, at + 1) <= most))
-            shapes[at++].owner = r;
-        if (block_cost(cost, first, at) > most) return false;
-    }
-    return at == count;
-}
-
-void admm_partition(admm_shape *shapes, size_t count, size_t n, int ranks)
-{
-    double cost[ADMM_LAYERS_MOST], best = (double)INFINITY;
+    const bool has_speeds = tally_shares_parse(shares, NULL) > 0;
+    double costs[ADMM_LAYERS_MOST] = {0}, speeds[ADMM_LAYERS_MOST] = {0};
+    size_t first[ADMM_LAYERS_MOST + 1];
 
     for (size_t i = 0; i < count; i++)
-        cost[i] = admm_layer_flops(&shapes[i], i + 1, n);
-    /* The heaviest block of the best division is one of these sums. */
-    for (size_t first = 0; first < count; first++)
-        for (size_t end = first + 1; end <= count; end++) {
-            double most = block_cost(cost, first, end);
-
-            if (most < best && deal(shapes, cost, count, ranks, most)) best = most;
-        }
-    deal(shapes, cost, count, ranks, best);
+        costs[i] = admm_layer_flops(a->o, &shapes[i], i + 1, n);
+    if (has_speeds) TALLY_TRY(read_group_speeds(a, shares, speeds));
+    TALLY_TRY(
+        stage_cut(costs, count, has_speeds ? speeds : NULL, (size_t)a->groups, first));
+    for (int group = 0; group < a->groups; group++)
+        for (size_t i = first[group]; i < first[group + 1]; i++)
+            shapes[i].owner = group;
+    return TALLY_OK;
 }
 
 void admm_charge_sweeps(const admm *a)
@@ -75,7 +77,7 @@ void admm_charge_sweeps(const admm *a)
             .in = l->in, .out = l->out, .last = i + 1 == a->count};
 
         tally_spend(a->comm, a->method->sweeps *
-                                 admm_layer_flops(&shape, l->index, a->n) /
+                                 admm_layer_flops(a->o, &shape, l->index, a->n) /
                                  a->o->flops);
     }
 }

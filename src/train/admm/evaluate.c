@@ -12,6 +12,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "model/loss/loss.h"
+#include "model/net.h"
 #include "model/score.h"
 #include "train/admm/admm.h"
 
@@ -25,7 +26,8 @@ typedef struct pass {
     tally_real *out[2]; /* what leaves */
     int32_t *label[2];
     tally_request sent[4]; /* values and labels of each */
-    tally_loss loss;
+    const tally_loss *loss;
+    uint64_t max_rows;
 } pass;
 
 static tally_status open_pass(pass *p, tally_arena *arena, const admm *a)
@@ -38,8 +40,7 @@ static tally_status open_pass(pass *p, tally_arena *arena, const admm *a)
         p->out[k] = tally_arena_allocate(arena, values, sizeof *p->x);
         p->label[k] = tally_arena_allocate(arena, ROWS_AT_A_TIME, sizeof(int32_t));
     }
-    TALLY_TRY(tally_arena_check(arena, "the evaluation of %d samples", ROWS_AT_A_TIME));
-    return tally_loss_open(&p->loss, "cross_entropy");
+    return tally_arena_check(arena, "the evaluation of %d samples", ROWS_AT_A_TIME);
 }
 
 /* p->x <- the layers of the model that are this rank's, of p->x.  A layer with weights is
@@ -119,34 +120,39 @@ static tally_status run_pass(pass *p, admm *a, tally_split split, tally_score *s
     int member = a->comm->rank % a->team_size, k = 0;
 
     sampler.size = a->team_size;
-    uint64_t share = tally_sampler_share(&sampler, split, member);
+    const uint64_t all = tally_sampler_share(&sampler, split, member);
+    const uint64_t share =
+        tally_min(all, (p->max_rows - 1) / (uint64_t)a->team_size + 1);
+
     for (uint64_t first = 0; first < share; first += ROWS_AT_A_TIME, k = !k) {
         size_t n = tally_min(share - first, ROWS_AT_A_TIME);
 
-        tally_sampler_rows(&sampler, split, member, first, n, rows);
+        for (size_t i = 0; i < n; i++)
+            tally_sampler_rows(&sampler, split, member, (first + i) * all / share, 1,
+                               &rows[i]);
         TALLY_TRY(await_sent(p, a, k));
         TALLY_TRY(take(p, a, split, rows, n, k));
         forward(p, a, n);
         if (a->group + 1 < a->groups)
             TALLY_TRY(give(p, a, n, k));
         else
-            p->loss.ops->score(&p->loss, p->x, p->label[k], n, width_of(a, false), 1,
-                               NULL, score);
+            p->loss->ops->score(p->loss, p->x, p->label[k], n, width_of(a, false), 1,
+                                NULL, score);
     }
     TALLY_TRY(await_sent(p, a, 0));
     return await_sent(p, a, 1);
 }
 
-tally_status admm_evaluate(admm *a, tally_split split, tally_score *score)
+tally_status admm_evaluate(admm *a, tally_split split, uint64_t max_rows,
+                           tally_score *score)
 {
     TALLY_SCOPED_ARENA arena = {0};
     TALLY_SCOPED tally_score *all = NULL;
-    pass p = {0};
+    pass p = {.loss = tally_net_loss(a->net), .max_rows = max_rows};
     tally_score mine = {0};
     tally_status status = tally_agree(a->comm, open_pass(&p, &arena, a));
 
     if (!status) status = run_pass(&p, a, split, &mine);
-    tally_loss_close(&p.loss);
     TALLY_TRY(status);
     /* In the order of ranks: the same bits on each. */
     TALLY_TRY(tally_gather_new(a->comm, &mine, sizeof mine, &all));

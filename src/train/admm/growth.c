@@ -5,9 +5,12 @@
  *
  * Wang et al. 2021, section V.  stage.c then gives new layers their p, z and q. */
 
+#include "base/scalar.h"
 #include "model/layer/init.h"
 #include "train/admm/admm.h"
+#include "train/stages/mirrored.h"
 
+#include <math.h>
 #include <string.h>
 
 static bool same_widths(const admm_shape *shapes, size_t count)
@@ -56,32 +59,72 @@ static void set_identity(const admm_layer *l)
         l->w[i * l->in + i] = 1;
 }
 
+static void scale_weights(const admm_layer *l, double factor)
+{
+    for (size_t i = 0; i < l->in * l->out; i++)
+        l->w[i] *= (tally_real)factor;
+}
+
+/* Hidden layers preserve the norm: f(z) - f(-z) = (1 + slope) z. */
+static tally_status draw_mirrored(const admm *a, uint64_t seed, size_t tensor,
+                                  const admm_layer *l, double deviation)
+{
+    const bool is_first = l->index == 1, is_last = l->index == a->count;
+    const tally_fans block = {is_first ? l->in : tally_divide_up(l->in, 2),
+                              is_last ? l->out : tally_divide_up(l->out, 2)};
+
+    TALLY_TRY(
+        stage_init_mirrored(seed, tensor, (tally_fans){l->in, l->out}, block, l->w));
+    memset(l->b, 0, l->out * sizeof *l->b);
+    if (is_first)
+        scale_weights(l, deviation * sqrt((double)tally_max(block.in, block.out)));
+    else
+        scale_weights(l, is_last ? deviation : 1 / (1 + (double)l[-1].f.slope));
+    return TALLY_OK;
+}
+
+/* W x + b <- W (x - mean) / scale + b */
+static void fold_input_scaling(const admm *a)
+{
+    const admm_layer *l = a->layers;
+
+    scale_weights(l, 1 / a->input_scale);
+    for (size_t j = 0; j < l->out; j++)
+        l->b[j] -= (tally_real)admm_dot(l->w + j * l->in, a->input_mean, l->in);
+}
+
 /* Numbers of their own for each stage, tensor and value. */
-static void draw(const admm *a, uint64_t seed, const admm_layer *l, size_t stage)
+static tally_status draw(const admm *a, uint64_t seed, const admm_layer *l,
+                         size_t stage)
 {
     const admm_options *o = a->o;
     size_t tensors = a->net->layout.count, tensor = 2 * (l->index - 1);
     double first = o->first > 0 ? o->first : o->deviation;
     double deviation = l->index == 1 ? first : o->deviation;
 
-    if (o->deviation <= 0 && stage == 0) return;
+    if (o->deviation <= 0 && stage == 0) return TALLY_OK;
     if (o->deviation <= 0) deviation = 0.1;
+    if (o->init == ADMM_MIRRORED)
+        return draw_mirrored(a, seed, stage * tensors + tensor, l, deviation);
     tally_init_normal(seed, stage * tensors + tensor, deviation, l->in * l->out, l->w);
     tally_init_normal(seed, stage * tensors + tensor + 1,
                       o->deviation > 0 ? o->deviation : 0.1, l->out, l->b);
+    return TALLY_OK;
 }
 
-void admm_start_weights(admm *a, uint64_t seed, size_t stage, bool last_stage)
+tally_status admm_start_weights(admm *a, uint64_t seed, size_t stage, bool last_stage)
 {
     admm_layer *last = &a->layers[a->count - 1];
 
     for (size_t i = 0; stage == 0 && i + 1 < a->count; i++)
         if (i + 1 < a->depth)
-            draw(a, seed, &a->layers[i], 0);
+            TALLY_TRY(draw(a, seed, &a->layers[i], 0));
         else
             set_identity(&a->layers[i]);
     if (stage > 0 && last_stage)
         set_identity(last);
     else
-        draw(a, seed, last, stage);
+        TALLY_TRY(draw(a, seed, last, stage));
+    if (stage == 0 && a->input_mean && a->o->deviation > 0) fold_input_scaling(a);
+    return TALLY_OK;
 }

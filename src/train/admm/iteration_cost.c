@@ -18,6 +18,7 @@ typedef struct layout {
     admm_shape shapes[ADMM_LAYERS_MOST];
     size_t count, samples; /* layers; samples of a rank */
     int groups;
+    admm_growth growth;
     tally_network team;
     tally_all_reduce_cost *sum; /* of a gradient over the team */
 } layout;
@@ -35,7 +36,9 @@ static tally_all_reduce_cost *choose_sum(const layout *l)
     size_t longest = 0;
 
     for (size_t i = 0; i < l->count; i++)
-        longest = tally_max(longest, l->shapes[i].in * l->shapes[i].out);
+        longest = tally_max(longest,
+                            tally_max(l->shapes[i].in * l->shapes[i].out,
+                                      admm_preconditioner_size(l->o, l->shapes[i].in)));
     const butterfly_shape shape =
         butterfly_choose(&l->team, BUTTERFLY_ANY, longest * sizeof(tally_real), 1);
 
@@ -53,25 +56,60 @@ static tally_transfer team_sums(const layout *l, size_t weights, size_t outputs)
     return tally_transfer_scale(t, l->method->weight_updates);
 }
 
+/* How often a stage begins, per iteration. */
+static double stage_frequency(const layout *l)
+{
+    return (double)l->growth.stages / (double)l->growth.begins[l->growth.stages];
+}
+
+/* The inputs of layer 1 never change. */
+static tally_transfer preconditioner_sums(const layout *l, size_t layer)
+{
+    const size_t in = l->shapes[layer].in, size = admm_preconditioner_size(l->o, in);
+    tally_transfer t = l->sum(&l->team, in * sizeof(tally_real), 1);
+
+    if (size) t = tally_transfer_add(t, l->sum(&l->team, size * sizeof(tally_real), 1));
+    return tally_transfer_scale(
+        t, fmax(layer ? 1 / (double)l->o->refresh : 0, stage_frequency(l)));
+}
+
 /* A stage trains the first depth - 1 layers and the last one. */
 static block block_of(const layout *l, size_t depth, int group)
 {
     block b = {0};
+    tally_transfer covariances = {0};
 
     for (size_t i = 0; i < l->count; i++) {
         const admm_shape *s = &l->shapes[i];
 
         if (s->owner != group || (i + 1 >= depth && !s->last)) continue;
         if (b.weights == 0) b.inputs = s->in;
+        if (l->o->precondition)
+            covariances = tally_transfer_add(covariances, preconditioner_sums(l, i));
         b.weights += s->in * s->out;
         b.outputs += s->out;
-        b.compute +=
-            l->method->sweeps * admm_layer_flops(s, i + 1, l->samples) / l->job->flops;
+        b.compute += l->method->sweeps * admm_layer_flops(l->o, s, i + 1, l->samples) /
+                     l->job->flops;
         b.sums = tally_transfer_add(b.sums, team_sums(l, s->in * s->out, s->out));
     }
     if (b.weights && l->job->network.nodes > 1 && !l->method->sequential)
         b.sums = team_sums(l, b.weights, b.outputs);
+    b.sums = tally_transfer_add(b.sums, covariances);
     return b;
+}
+
+/* Of p and q together. */
+static double cut_bytes(const layout *l, size_t width)
+{
+    const stage_quantizer changes = admm_quantizer(l->o, l->samples, width);
+    const double coded = l->o->quantize == ADMM_PQ ? 2 : l->o->quantize != ADMM_NONE;
+    const double bits =
+        l->o->levels ? ceil(log2((double)l->o->levels)) : (double)l->o->bits;
+
+    if (l->o->quantize == ADMM_CHANGE)
+        return 2 * (double)stage_quantizer_bytes(&changes);
+    return (double)(l->samples * width) *
+           (coded * bits / 8 + (2 - coded) * sizeof(tally_real));
 }
 
 /* Between a group and the one below it. */
@@ -81,15 +119,16 @@ static tally_transfer cut_cost(const layout *l, int group, size_t width)
     const int node = tally_ranks_per_node(net), team = l->team.ranks;
     const bool leaves_node =
         (group - 1) * team / node != ((group + 1) * team - 1) / node;
-    const double coded = l->o->quantize == ADMM_PQ ? 2 : l->o->quantize != ADMM_NONE;
-    const double bits =
-        l->o->levels ? ceil(log2((double)l->o->levels)) : (double)l->o->bits;
-    const double bytes = (double)(l->samples * width) *
-                         (coded * bits / 8 + (2 - coded) * sizeof(tally_real));
+    const double bytes = cut_bytes(l, width);
     tally_link_cost link = tally_link_at(net, leaves_node ? node : 0);
 
     if (leaves_node && !net->own_links) link.beta *= fmin(team, node);
-    return (tally_transfer){2 * tally_message_seconds(link, bytes / 2), bytes};
+    /* A stage begins with an unquantized q, which is accounted as state. */
+    const double start =
+        tally_message_seconds(link, (double)(l->samples * width * sizeof(tally_real)));
+
+    return (tally_transfer){
+        2 * tally_message_seconds(link, bytes / 2) + stage_frequency(l) * start, bytes};
 }
 
 /* share: of the run's iterations.  A quarter of a block's work lies between q and the next p. */
@@ -117,7 +156,6 @@ static void add_stage(const layout *l, size_t depth, double share, step_cost *co
 tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
 {
     layout l = {.job = job, .o = chosen, .method = admm_method_of(chosen)};
-    admm_growth growth;
 
     if (!job->net)
         return TALLY_FAIL(UNSUPPORTED,
@@ -130,16 +168,17 @@ tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
                           l.team.ranks, job->samples);
     l.sum = choose_sum(&l);
     l.samples = tally_divide_up(job->samples, (size_t)l.team.ranks);
-    admm_partition(l.shapes, l.count, l.samples, l.groups);
-    admm_plan_growth(&growth, l.o, l.shapes, l.count);
+    TALLY_TRY(admm_partition(&(admm){.o = l.o, .groups = l.groups}, "none", l.shapes,
+                             l.count, l.samples));
+    admm_plan_growth(&l.growth, l.o, l.shapes, l.count);
     *cost =
         (step_cost){.control = tally_cost_gather(
                         &job->network, sizeof(double) + l.count * sizeof(admm_terms))};
     cost->control.seconds /= (double)l.o->every;
-    for (size_t s = 0; s < growth.stages; s++)
-        add_stage(&l, growth.depth[s],
-                  (double)(growth.begins[s + 1] - growth.begins[s]) /
-                      (double)growth.begins[growth.stages],
+    for (size_t s = 0; s < l.growth.stages; s++)
+        add_stage(&l, l.growth.depth[s],
+                  (double)(l.growth.begins[s + 1] - l.growth.begins[s]) /
+                      (double)l.growth.begins[l.growth.stages],
                   cost);
     return TALLY_OK;
 }

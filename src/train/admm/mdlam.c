@@ -36,7 +36,7 @@ static void open(admm *a)
     for (size_t i = 0; i < a->count; i++) {
         admm_layer *l = &a->layers[i];
 
-        l->old_w = admm_keep(a, "old_w", l->index, l->in * l->out);
+        l->old_w = admm_keep_replicated(a, "old_w", l->index, l->in * l->out);
         l->last_w = admm_room(a, l->in * l->out);
         l->last_y = admm_room(a, a->n * l->out);
         if (i == 0) continue;

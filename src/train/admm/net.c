@@ -28,11 +28,6 @@ static tally_status check_source(const tally_source *s)
             UNSUPPORTED,
             "trainer admm supports one label per sample, not the %zu of data %s",
             s->labels, s->ops->about.name);
-    if (s->classes == 1)
-        return TALLY_FAIL(UNSUPPORTED,
-                          "trainer admm needs classes, but data %s has a regression "
-                          "target; use --trainer lockstep",
-                          s->ops->about.name);
     return TALLY_OK;
 }
 

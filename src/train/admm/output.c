@@ -8,6 +8,8 @@
  * 20 of them at nu = 1e-6, from the z before; halved until the objective falls
  * (Armijo), with slack for rounding.  In double in either build.
  *
+ * The squared error |z - y|^2 / classes has z = (c y + nu m) / (c + nu), c = 2 / classes.
+ *
  * The released code (variant=released) takes 50 iterations of FISTA with the step 4,
  * twice the safe one, and stops when the objective of all rows changes by less than
  * 1e-3: Beck and Teboulle, A Fast Iterative Shrinkage-Thresholding Algorithm, 2009. */
@@ -154,9 +156,47 @@ static void solve_as_released(admm *a, admm_layer *l, double scale,
     }
 }
 
+/* ---- squared error ---- */
+
+double admm_label(const admm *a, const admm_layer *l, size_t row_index, size_t column)
+{
+    const int32_t label = a->label[row_index];
+
+    return l->out == 1 ? label * TALLY_TARGET_UNIT : (size_t)label == column;
+}
+
+static void solve_squared_error(admm *a, admm_layer *l, double scale,
+                                const tally_real *minus)
+{
+    const double c = 2 / (double)l->out;
+    double *m = a->column;
+
+    for (size_t i = 0; i < a->n; i++) {
+        target(l, i, scale, minus, m);
+        for (size_t j = 0; j < l->out; j++)
+            l->z[i * l->out + j] =
+                (tally_real)((c * admm_label(a, l, i, j) + scale * m[j]) / (c + scale));
+    }
+}
+
+static double squared_error(const admm *a, const admm_layer *l)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < a->n; i++)
+        for (size_t j = 0; j < l->out; j++) {
+            const double error = (double)l->z[i * l->out + j] - admm_label(a, l, i, j);
+
+            sum += error * error;
+        }
+    return sum / (double)l->out;
+}
+
 void admm_solve_output(admm *a, admm_layer *l, double scale, const tally_real *minus)
 {
-    if (a->o->variant == ADMM_RELEASED)
+    if (a->squared_error)
+        solve_squared_error(a, l, scale, minus);
+    else if (a->o->variant == ADMM_RELEASED)
         solve_as_released(a, l, scale, minus);
     else
         solve_exactly(a, l, scale, minus);
@@ -166,6 +206,7 @@ double admm_risk(const admm *a, const admm_layer *l)
 {
     double risk = 0;
 
+    if (a->squared_error) return squared_error(a, l);
     for (size_t i = 0; i < a->n; i++) {
         for (size_t j = 0; j < l->out; j++)
             a->column[j] = (double)l->z[i * l->out + j];

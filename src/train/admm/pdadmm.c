@@ -16,9 +16,9 @@
  * MLPs Based on Gradient-Free ADMM Framework, 2021, arXiv:2105.09837; Wang et al.,
  * Toward Model Parallelism for Deep Neural Network based on Gradient-free ADMM
  * Framework, 2020, arXiv:2009.02868.  With quantize=p each p is the nearest point of a
- * grid, with pq each q too.  docs/distributed/admm.md says where we depart: the bias,
- * the branch of
- * z, the last z, u that is never sent.
+ * grid, with pq each q too; with quantize=change each update is x <- x + Q(x_new - x).
+ * docs/distributed/admm.md says where we depart: the bias, the branch of z, the last z, u that
+ * is never sent.
  *
  * A rank has a block of layers, and goes through it from the last to the first, since
  * q and u of a layer wait for p of the layer above.  Half way it updates p of its first
@@ -38,6 +38,7 @@ enum { VALUES_AT_A_TIME = 1 << 14 };
 
 static void open(admm *a)
 {
+    if (a->o->precondition) admm_open_preconditioners(a);
     for (size_t i = 0; i + 1 < a->count; i++) {
         admm_layer *l = &a->layers[i];
 
@@ -65,7 +66,7 @@ static void spend(const admm *a, const admm_layer *l, double share)
     admm_shape shape = {.in = l->in, .out = l->out, .last = !l->q};
 
     tally_spend(a->comm,
-                share * admm_layer_flops(&shape, l->index, a->n) / a->o->flops);
+                share * admm_layer_flops(a->o, &shape, l->index, a->n) / a->o->flops);
 }
 
 /* Waits for q of the layer below and brings the copy of u up to date. */
@@ -110,19 +111,30 @@ static tally_status update_p(admm *a, admm_layers layers)
     return admm_check_step(a, layers.at[0], 'p');
 }
 
+static tally_status update_w(admm *a, admm_layers layers)
+{
+    TALLY_TRY(admm_move_all_weights(a, layers, a->scalars->nu));
+    return admm_check_step(a, layers.at[0], 'W');
+}
+
+static tally_status update_b(admm *a, admm_layers layers)
+{
+    TALLY_TRY(admm_move_all_biases(a, layers));
+    return admm_check_step(a, layers.at[0], 'b');
+}
+
+/* The preconditioned step starts from the best b, and moves b with W. */
 static tally_status update_w_b(admm *a, admm_layers layers)
 {
-    const admm_layer *l = layers.at[0];
-
-    admm_solve_for(a, "W, b", l);
-    admm_check_begin(a, l);
-    TALLY_TRY(admm_move_all_weights(a, layers, a->scalars->nu));
-    TALLY_TRY(admm_check_step(a, l, 'W'));
+    admm_solve_for(a, "W, b", layers.at[0]);
+    admm_check_begin(a, layers.at[0]);
+    if (a->o->precondition) TALLY_TRY(update_b(a, layers));
+    TALLY_TRY(update_w(a, layers));
     TALLY_TRY(admm_poll(a));
-    TALLY_TRY(admm_move_all_biases(a, layers));
+    if (!a->o->precondition) TALLY_TRY(update_b(a, layers));
     for (size_t i = 0; i < layers.count; i++)
         spend(a, layers.at[i], layers.at[i]->index > 1 ? 0.5 : 1);
-    return admm_check_step(a, l, 'b');
+    return TALLY_OK;
 }
 
 static tally_status update_last_z(admm *a, admm_layer *l)
@@ -157,11 +169,14 @@ static tally_status update_rows(admm *a, admm_layer *l, tally_span rows)
     size_t at = rows.first * l->out, n = rows.count * l->out;
     const tally_real *p = l->p_above + at;
     tally_real *q = l->q + at, *u = l->u + at, *f = a->r;
+    const bool sends_change = a->o->quantize == ADMM_CHANGE;
 
     admm_solve_rows(l, l->q, prox, rows);
     TALLY_TRY(admm_check_step(a, l, 'z'));
     loops->activate(n, l->f, l->z + at, f);
-    loops->agree(n, w, (admm_sides){p, u, f}, q);
+    loops->agree(n, w, (admm_sides){p, u, f}, sends_change ? a->trial : q);
+    if (sends_change)
+        admm_round_change(a, is_cut(a, l) ? &a->q_up : NULL, l->out, a->trial, q);
     if (a->o->quantize == ADMM_Q || a->o->quantize == ADMM_PQ)
         TALLY_TRY(admm_round(a, q, n));
     loops->climb(n, w.rho, p, q, u); /* as the rank above does, with the same p and q */
@@ -170,11 +185,12 @@ static tally_status update_rows(admm *a, admm_layer *l, tally_span rows)
 }
 
 /* So many rows at a time that a cache holds the six matrices' share; all of them when
- * each step is checked by itself. */
+ * each step is checked by itself, or their codes form a message. */
 static tally_status update_z_q_u(admm *a, admm_layer *l)
 {
     size_t some = l->out < VALUES_AT_A_TIME ? VALUES_AT_A_TIME / l->out : 1;
-    size_t each = a->o->check || some > a->n ? a->n : some;
+    size_t each =
+        a->o->check || a->o->quantize == ADMM_CHANGE || some > a->n ? a->n : some;
 
     admm_solve_for(a, "z, q, u", l);
     l->terms = (admm_terms){0};
@@ -257,6 +273,14 @@ static tally_status finish_cut(admm *a)
     return admm_send(a, &a->q_up, a->chain[a->end]->owner, Q_TAG, l->q, a->n * l->out);
 }
 
+/* A stage begins with new preconditioners, and the inputs of layer 1 never change. */
+static tally_status refresh(admm *a, const admm_layer *l, uint64_t iteration)
+{
+    admm_product(a, l);
+    if (!a->o->precondition || l->index == 1 || iteration == 0) return TALLY_OK;
+    return admm_update_preconditioner(a, l);
+}
+
 static tally_status iterate(admm *a, uint64_t iteration)
 {
     bool top = a->end == a->depth;
@@ -264,7 +288,8 @@ static tally_status iterate(admm *a, uint64_t iteration)
     if (a->first == a->end) return TALLY_OK;
     admm_begin_looking(a);
     for (size_t i = a->first; i < a->end; i++)
-        if (iteration % a->o->refresh == 0) admm_product(a, a->chain[i]);
+        if (iteration % a->o->refresh == 0)
+            TALLY_TRY(refresh(a, a->chain[i], iteration));
     if (!top)
         TALLY_TRY(admm_await(a, &a->p_up, a->chain[a->end]->owner, P_TAG,
                              a->chain[a->end - 1]->p_copy,

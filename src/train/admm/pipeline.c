@@ -1,9 +1,11 @@
-/* pipeline.c — p goes down a cut and q goes up, as values or as codes of the grid.
+/* pipeline.c — p goes down a cut and q goes up, as values or as codes of the grid or of changes.
  *
  * Per iteration and cut exactly n n_l (b_p + b_q) / 8 bytes, b = 8 sizeof(tally_real)
  * or the bits of a code (the last byte of a message is full).  Nothing else crosses:
  * both sides of a cut know p and q, so each applies u += rho (p - q) itself, to the
  * same bits.  A value on the grid comes back as the same value.
+ *
+ * The codes of a change are made by the update, in admm_round_change, and add a range per row.
  *
  * A message is under way from its sending until its sender notices that it has left.
  * That time is hidden while this rank computes, and exposed while it waits. */
@@ -63,6 +65,9 @@ tally_status admm_poll(admm *a)
 
 static size_t max_bytes(const admm *a, const admm_wire *wire, size_t count)
 {
+    const stage_quantizer changes = admm_quantizer(a->o, a->n, count / a->n);
+
+    if (a->o->quantize == ADMM_CHANGE) return stage_quantizer_bytes(&changes);
     return wire->codes ? tally_codec_bound(&a->grid, count)
                        : count * sizeof(tally_real);
 }
@@ -70,16 +75,15 @@ static size_t max_bytes(const admm *a, const admm_wire *wire, size_t count)
 tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_real *v,
                        size_t count)
 {
-    size_t bytes = count * sizeof *v;
-    const void *p = v;
+    size_t bytes = max_bytes(a, wire, count);
+    const void *p = wire->codes ? wire->codes : v;
 
     look(a, false);
     double begin = a->seen;
-    if (wire->codes) {
+    if (wire->codes && a->o->quantize != ADMM_CHANGE) {
         tally_piece piece = {.count = count};
 
         TALLY_TRY(tally_codec_encode(&a->grid, piece, v, wire->codes, &bytes));
-        p = wire->codes;
     }
     TALLY_TRY(pipeline_message_send(&wire->message, a->comm, admm_peer(a, to), tag, p,
                                     bytes, max_bytes(a, wire, count)));
@@ -108,8 +112,14 @@ tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
     TALLY_TRY(wait_for(a, wire));
     if (!wire->codes) return TALLY_OK;
     double begin = a->seen;
-    TALLY_TRY(tally_codec_decode(&a->grid, (tally_piece){.count = count}, wire->codes,
-                                 pipeline_message_bytes(&wire->message), v));
+    const stage_quantizer changes = admm_quantizer(a->o, a->n, count / a->n);
+
+    if (a->o->quantize == ADMM_CHANGE)
+        stage_dequantize(&changes, wire->codes, v, v);
+    else
+        TALLY_TRY(tally_codec_decode(&a->grid, (tally_piece){.count = count},
+                                     wire->codes,
+                                     pipeline_message_bytes(&wire->message), v));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "decode", begin, end);
     a->spent.decode += end - begin;

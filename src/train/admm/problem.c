@@ -53,11 +53,24 @@ tally_real *admm_keep(admm *a, const char *name, size_t index, size_t count)
     return s->at[k];
 }
 
+tally_real *admm_keep_replicated(admm *a, const char *name, size_t index, size_t count)
+{
+    tally_real *values = admm_keep(a, name, index, count);
+
+    if (values) a->slots[a->state->count - 1].sharing = TALLY_PRIVATE;
+    return values;
+}
+
+void *admm_workspace(admm *a, size_t count, size_t size)
+{
+    if (a->counted) a->counted->workspace += (double)count * (double)size;
+    if (a->counted || a->arena.failed) return NULL;
+    return tally_arena_allocate(&a->arena, count, size);
+}
+
 tally_real *admm_room(admm *a, size_t count)
 {
-    if (a->counted) a->counted->workspace += (double)count * sizeof(tally_real);
-    if (a->counted || a->arena.failed) return NULL;
-    return tally_arena_allocate(&a->arena, count, sizeof(tally_real));
+    return admm_workspace(a, count, sizeof(tally_real));
 }
 
 /* The neighbours of a layer change from stage to stage, and with them whether they are
@@ -119,6 +132,27 @@ static void open_room(admm *a)
     a->before_grid = admm_room(a, a->n * tally_max(in, out));
 }
 
+static void open_codes(admm *a, size_t bytes, bool p, bool q)
+{
+    a->codes = admm_workspace(a, bytes, 1);
+    if (p) a->p_down.codes = admm_workspace(a, bytes, 1);
+    if (p) a->p_up.codes = admm_workspace(a, bytes, 1);
+    if (q) a->q_up.codes = admm_workspace(a, bytes, 1);
+    if (q) a->q_down.codes = admm_workspace(a, bytes, 1);
+}
+
+static tally_status open_changes(admm *a)
+{
+    const stage_quantizer q = admm_quantizer(a->o, a->n, a->widest);
+
+    if (q.bits != 8 && q.bits != 4 && q.bits != 2)
+        return TALLY_FAIL(OPTION,
+                          "trainer admm: quantize=change takes bits=8, 4 or 2, not %u",
+                          q.bits);
+    open_codes(a, stage_quantizer_bytes(&q), a->groups > 1, a->groups > 1);
+    return TALLY_OK;
+}
+
 static tally_status open_grid(admm *a)
 {
     const admm_options *o = a->o;
@@ -133,21 +167,13 @@ static tally_status open_grid(admm *a)
     TALLY_TRY(tally_codec_open(&a->grid, spec, a->n * a->widest, 0, 0));
     size_t bytes = tally_codec_bound(&a->grid, a->n * a->widest);
 
-    if (a->counted) {
-        a->counted->workspace += (double)bytes * (1 + 2 * p + 2 * q);
-        return TALLY_OK;
-    }
-    a->codes = tally_arena_allocate(&a->arena, bytes, 1);
-    if (p) a->p_down.codes = tally_arena_allocate(&a->arena, bytes, 1);
-    if (p) a->p_up.codes = tally_arena_allocate(&a->arena, bytes, 1);
-    if (q) a->q_up.codes = tally_arena_allocate(&a->arena, bytes, 1);
-    if (q) a->q_down.codes = tally_arena_allocate(&a->arena, bytes, 1);
+    open_codes(a, bytes, p, q);
     return TALLY_OK;
 }
 
 static tally_status open_wires(admm *a)
 {
-    if (a->groups == 1 || a->counted) return TALLY_OK;
+    if (a->counted || a->comm->size == 1) return TALLY_OK;
     a->weight_requests = tally_arena_allocate(&a->arena, 2 * (size_t)a->comm->size,
                                               sizeof(tally_request));
     TALLY_TRY(pipeline_message_open(&a->p_down.message, a->comm));
@@ -162,6 +188,7 @@ tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n
     a->count = count;
     a->n = n;
     a->label = label;
+    a->input_scale = 1;
     a->together =
         a->between_hosts && a->team_size > 1 && !a->method->sequential && !a->o->check;
     if (!a->total) a->total = n;
@@ -180,7 +207,7 @@ tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n
         if (shapes[i].owner == a->group) open_layer(a, &a->layers[i]);
     }
     open_room(a);
-    TALLY_TRY(open_grid(a));
+    TALLY_TRY(a->o->quantize == ADMM_CHANGE ? open_changes(a) : open_grid(a));
     TALLY_TRY(open_wires(a));
     if (a->method->open) a->method->open(a);
     if (a->arena.failed) return no_memory(a);
@@ -194,7 +221,8 @@ tally_status admm_take_samples(admm *a)
 {
     const admm_layer *l = &a->layers[0];
 
-    if (!a->x || a->n >= l->in || a->n < a->total) return TALLY_OK;
+    if (!a->x || a->n >= l->in || a->n < a->total || a->o->precondition)
+        return TALLY_OK;
     a->gram = admm_room(a, a->n * a->n);
     if (!a->gram) return no_memory(a);
     tally_gemm_nt((tally_product){a->n, a->n, l->in}, a->x, a->x, false, a->gram);

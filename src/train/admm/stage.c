@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-enum { Q_NUMBER = 1, U_NUMBER = 2 }; /* of the state channel */
+enum { Q_NUMBER = 1, U_NUMBER = 2, P_NUMBER = 3 }; /* of the state channel */
 
 void admm_link(admm *a, size_t depth)
 {
@@ -68,6 +68,24 @@ static tally_status take(admm *a, int from, int number, tally_real *v, size_t co
                          count * sizeof *v);
 }
 
+/* The changes of p are added to a copy in the layer below.  From layer `kept` on, p = q. */
+static tally_status copy_p_down(admm *a, size_t kept)
+{
+    if (a->o->quantize != ADMM_CHANGE) return TALLY_OK;
+    for (size_t i = a->end; i-- > a->first;) {
+        admm_layer *l = a->chain[i];
+
+        if (remote_above(a, i) && i + 1 < kept)
+            TALLY_TRY(
+                take(a, a->chain[i + 1]->owner, P_NUMBER, l->p_copy, a->n * l->out));
+        else if (remote_above(a, i))
+            memcpy(l->p_copy, l->q, a->n * l->out * sizeof *l->q);
+        if (remote_below(a, i) && i < kept)
+            TALLY_TRY(pass(a, a->chain[i - 1]->owner, P_NUMBER, l->p, a->n * l->in));
+    }
+    return TALLY_OK;
+}
+
 tally_status admm_meet(admm *a)
 {
     for (size_t i = a->first; i < a->end; i++) {
@@ -86,7 +104,7 @@ tally_status admm_meet(admm *a)
             TALLY_TRY(pass(a, to, U_NUMBER, l->u, a->n * l->out));
         }
     }
-    return TALLY_OK;
+    return copy_p_down(a, a->depth);
 }
 
 /* ---- the start of a stage ---- */
@@ -103,6 +121,7 @@ static void start_output(const admm *a, admm_layer *l, admm_output output)
                 break;
             case ADMM_SIGNS:
                 *z = j == (size_t)a->label[i] ? 1 : -1;
+                if (a->squared_error) *z = (tally_real)admm_label(a, l, i, j);
                 break;
             case ADMM_FORWARD:
                 *z = l->y[i * l->out + j] + l->b[j];
@@ -150,5 +169,7 @@ tally_status admm_begin(admm *a, size_t kept, admm_output output)
         if (remote_above(a, i))
             TALLY_TRY(pass(a, a->chain[i + 1]->owner, Q_NUMBER, l->q, a->n * l->out));
     }
-    return TALLY_OK;
+    for (size_t i = a->first; a->o->precondition && i < a->end; i++)
+        TALLY_TRY(admm_update_preconditioner(a, a->chain[i]));
+    return copy_p_down(a, kept);
 }

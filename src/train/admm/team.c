@@ -26,6 +26,7 @@ tally_status admm_open_team(admm *a)
     if (!a->team) return TALLY_OK;
     for (const admm_layer *l = a->layers; l < a->layers + a->count; l++) {
         longest = tally_max(longest, l->in * l->out);
+        longest = tally_max(longest, admm_preconditioner_size(a->o, l->in));
         own += l->owner == a->group;
         outputs += l->owner == a->group ? l->out : 0;
     }
@@ -67,6 +68,16 @@ tally_status admm_sum_gradients(admm *a, admm_layers layers)
     }
     for (size_t i = 0; i < layers.count; i++)
         TALLY_TRY(tally_sum_wait(&a->sums[i]));
+    a->spent.wait += tally_now(a->comm) - begin;
+    return TALLY_OK;
+}
+
+tally_status admm_sum_values(admm *a, tally_real *v, size_t count)
+{
+    if (!a->team) return TALLY_OK;
+    double begin = tally_now(a->comm);
+    TALLY_TRY(tally_sum_start(&a->sums[0], v, count));
+    TALLY_TRY(tally_sum_wait(&a->sums[0]));
     a->spent.wait += tally_now(a->comm) - begin;
     return TALLY_OK;
 }

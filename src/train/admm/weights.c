@@ -55,7 +55,8 @@ static tally_status share(const admm *a, tally_request *requests)
 
 tally_status admm_share_weights(const admm *a)
 {
-    if (a->groups == 1) return TALLY_OK;
+    /* Members of a team with unlike processors round a preconditioned step differently. */
+    if (a->groups == 1 && !(a->team && a->o->precondition)) return TALLY_OK;
     const tally_status status = share(a, a->weight_requests);
 
     for (int i = 0; i < 2 * a->comm->size; i++)

@@ -48,7 +48,9 @@ static tally_status plan(const trainer_memory_job *job, const admm_options *o,
     a.team_size = job->ranks / a.groups;
     const size_t samples = tally_divide_up((size_t)job->samples, (size_t)a.team_size);
 
-    admm_partition(shapes, count, samples, a.groups);
+    shapes[count - 1].last = true;
+    TALLY_TRY(
+        admm_partition(&a, job->options->pipeline_shares, shapes, count, samples));
     for (a.group = 0; a.group < a.groups; a.group++) {
         admm_bytes bytes = {0};
 

@@ -342,7 +342,8 @@ static double heaviest(const admm_shape *shapes, size_t count, size_t n, int ran
     double cost[16] = {0}, most = 0;
 
     for (size_t i = 0; i < count; i++)
-        cost[shapes[i].owner] += admm_layer_flops(&shapes[i], i + 1, n);
+        cost[shapes[i].owner] +=
+            admm_layer_flops(&(admm_options){0}, &shapes[i], i + 1, n);
     for (int r = 0; r < ranks; r++)
         most = fmax(most, cost[r]);
     return most;
@@ -379,7 +380,9 @@ Test(admm_blocks, the_heaviest_block_is_as_light_as_can_be)
         for (int ranks = 1; ranks <= 10; ranks++) {
             double best = best_cut(shapes, 10, 140, ranks);
 
-            admm_partition(shapes, 10, 140, ranks);
+            const admm a = {.o = &(admm_options){0}, .groups = ranks};
+
+            cr_assert(admm_partition(&a, "none", shapes, 10, 140) == TALLY_OK);
             cr_assert(heaviest(shapes, 10, 140, ranks) <= best * (1 + 1e-12));
             for (size_t i = 1; i < 10; i++)
                 cr_assert(shapes[i].owner - shapes[i - 1].owner == 0 ||

@@ -91,7 +91,6 @@ tally_status small_open(small *s, const admm_method *method, tally_comm *comm,
     s->rows = rows;
     for (size_t i = 0; i < rows; i++)
         s->label[i] = (int32_t)(i % widths[layers]);
-    admm_partition(shapes, layers, rows, comm->size);
     s->a = (admm){.o = &s->o,
                   .method = method,
                   .comm = comm,
@@ -99,6 +98,7 @@ tally_status small_open(small *s, const admm_method *method, tally_comm *comm,
                   .group = comm->rank,
                   .groups = comm->size,
                   .team_size = 1};
+    TALLY_TRY(admm_partition(&s->a, "none", shapes, layers, rows));
     TALLY_TRY(admm_open(&s->a, shapes, layers, rows, s->label));
     admm_link(&s->a, layers);
     return TALLY_OK;

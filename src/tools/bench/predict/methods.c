@@ -59,6 +59,8 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
     TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
     if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
     if (p.consistency) TALLY_TRY(tally_run_set(run, "consistency", p.consistency));
+    if (!m->has_recipe && strcmp(p.name, "pdadmm") == 0)
+        TALLY_TRY(tally_run_set(run, "recipe", "auto"));
     return tally_config_resolve(run);
 }
 
@@ -116,9 +118,11 @@ static tally_status add_all(bench_methods *m, const json_t *options, bool has_st
 }
 
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                bool has_strategy)
+                                bool has_strategy, bool has_recipe)
 {
     tally_run given = {0};
+
+    m->has_recipe = has_recipe;
     const tally_status status = add_all(m, options, has_strategy, &given);
 
     tally_config_close(&given);

@@ -20,12 +20,13 @@ typedef struct bench_method {
 typedef struct bench_methods {
     bench_method at[BENCH_METHODS_MAX];
     size_t count;
+    bool has_recipe; /* --recipe was given; otherwise pdADMM has that of tally train */
 } bench_methods;
 
 /* options: of a run.  has_strategy: they come from a --strategy.  *m is zeroed, and must be closed
  * after a failure too.  Returns TALLY_OPTION if they conflict or have no cost model. */
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                bool has_strategy);
+                                bool has_strategy, bool has_recipe);
 void bench_methods_close(bench_methods *m);
 
 /* NULL if the options select none. */

@@ -10,6 +10,7 @@
 
 #include "tools/bench/predict/predict.h"
 
+#include "base/declaration.h"
 #include "base/digits.h"
 #include "base/text.h"
 #include "comm/measurement.h"
@@ -140,8 +141,9 @@ static tally_status run(bench_predictor *b)
 
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, check_ranks(b)));
-    TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
-                                                b->job->has_strategy)));
+    TALLY_TRY(
+        tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
+                                          b->job->has_strategy, b->job->has_recipe)));
     if (b->job->stages > 1) return bench_predict_pipeline(b);
     TALLY_TRY(bench_plan_measure(c, b->job->options, &b->job->given, &b->plan));
     TALLY_TRY(tally_agree(c, check_given_method(b)));
@@ -199,10 +201,15 @@ static tally_status take_derived_defaults(const tally_run *given, json_t *option
 
     tally_config_close(&run);
     TALLY_TRY(status);
+    if (!all) return TALLY_FAIL(MEMORY, "no memory for the options");
     const bool has_other_server = !json_equal(json_object_get(options, "consistency"),
                                               json_object_get(all, "consistency"));
 
     if (!copy_option(options, all, "batch_norm") ||
+        (tally_spec_provides(&tally_trainer_family,
+                             json_string_value(json_object_get(all, "trainer")),
+                             "parallel_admm") &&
+         !copy_option(options, all, "trainer")) ||
         (has_other_server && !(copy_option(options, all, "consistency") &&
                                copy_option(options, all, "rule"))))
         return TALLY_FAIL(MEMORY, "no memory for the options");
@@ -219,6 +226,7 @@ static tally_status read_values(void *context, const tally_run *given)
             OPTION,
             "--strategy auto chooses when a run starts; see its choice with tally train --dry-run --comm sim");
     j->has_strategy = given->config && tally_config_says(given, "strategy");
+    j->has_recipe = given->config && tally_config_says(given, "recipe");
     TALLY_TRY(bench_run_options(&j->call, "10", &j->options));
     TALLY_TRY(take_derived_defaults(given, j->options));
     if (given->config && tally_config_says(given, "global_batch")) {

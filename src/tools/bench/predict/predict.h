@@ -21,6 +21,7 @@ typedef struct bench_request {
     bench_failures failure_model; /* between is 0 without --failures */
     json_t *options;              /* of the run; owned */
     bench_call call;
+    bool has_recipe; /* --recipe was given */
 } bench_request;
 
 /* On one rank. */
