@@ -71,10 +71,10 @@ static tally_status parse_line(host_list *list, char *line, const char *source,
 
 tally_status host_list_parse(host_list *list, const char *text, const char *source)
 {
-    TALLY_SCOPED char *copy = strdup(text);
-    char *rest = copy;
+    TALLY_SCOPED_ARENA arena = {0};
+    char *rest = tally_arena_adopt(&arena, strdup(text));
 
-    if (!copy) return TALLY_FAIL(MEMORY, "no memory for the list of hosts");
+    if (!rest) return TALLY_FAIL(MEMORY, "no memory for the list of hosts");
     for (int number = 1; rest; number++) {
         char *line = strsep(&rest, "\n");
 
