@@ -6,6 +6,7 @@
 #include "base/option.h"
 
 #include "base/aliases.h"
+#include "base/mirror.h"
 #include "base/text.h"
 
 #include <math.h>
@@ -109,7 +110,7 @@ static tally_status set_text(const char *who, const tally_option *o, char **to,
     bool spec = o->range && strcmp(o->range, TALLY_RANGE_MODEL) == 0;
     char *copy = spec && n > 2 && value[0] == '(' && value[n - 1] == ')'
                      ? strndup(value + 1, n - 2)
-                     : strdup(value);
+                     : strdup(tally_mirror_path(value, (char[TALLY_PATH_MOST]){0}));
     if (!copy) return TALLY_FAIL(MEMORY, "%s: no memory for %s", who, o->name);
     free(*to);
     *to = copy;
@@ -350,7 +351,8 @@ static bool print(const tally_option *o, const void *options, char *text, size_t
         return tally_text_append(text, most, used, "%.*s", (int)length, word);
     }
     case TALLY_TEXT:
-        return tally_text_append(text, most, used, "%s", *(char *const *)p);
+        return tally_text_append(text, most, used, "%s",
+                                 tally_mirror_original(*(char *const *)p));
     case TALLY_SIZES:
         return print_sizes(p, text, most, used);
     }

@@ -13,6 +13,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/mirror.h"
 #include "data/text/gpt2.h"
 #include "data/text/tokenizer/classes.h"
 #include "data/text/tokenizer/definition.h"
@@ -179,7 +180,7 @@ static json_t *published_to_json(const tally_tokens *t)
         return json_pack("{s:s, s:O, s:O*}", "tokens", "published", "definition",
                          k->definition, "settings", k->settings);
     json_t *json = json_pack("{s:s, s:s, s:s}", "tokens", "published", "folder",
-                             t->folder, "xxh3", hash);
+                             tally_mirror_original(t->folder), "xxh3", hash);
 
     if (!tally_settings_are_complete(k->settings)) return json;
     json_t *settings = json_copy(k->settings);
@@ -237,10 +238,11 @@ static tally_status read_reference(tally_tokens *t, const json_t *schema,
 {
     const char *folder = json_string_value(json_object_get(schema, "folder"));
     const char *hash = json_string_value(json_object_get(schema, "xxh3"));
+    char mirrored[TALLY_PATH_MOST];
 
     if (!folder || !hash)
         return TALLY_FAIL(FORMAT, "schema: the tokenizer lacks its hash");
-    if (!path || !tally_file_exists(path)) path = folder;
+    if (!path || !tally_file_exists(path)) path = tally_mirror_path(folder, mirrored);
     TALLY_TRY(read_with_recorded(t, schema, path));
     if (t->tokenizer && t->tokenizer->hash == strtoull(hash, NULL, 16)) return TALLY_OK;
     return TALLY_FAIL(

@@ -10,6 +10,7 @@
 
 #include "run/config/config.h"
 
+#include "base/mirror.h"
 #include "base/option.h"
 #include "base/text.h"
 #include "data/holdout.h"
@@ -89,12 +90,13 @@ static tally_status at_place(const char *where, tally_status status)
 
 tally_status tally_run_set(tally_run *run, const char *name, const char *value)
 {
-    char field[NAME_MOST], canonical[TALLY_SPEC_MOST];
+    char field[NAME_MOST], canonical[TALLY_SPEC_MOST], mirrored[TALLY_PATH_MOST];
 
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
     tally_config_field(name, field);
-    value = tally_config_canonical(field, value, canonical);
+    value =
+        tally_config_canonical(field, tally_mirror_path(value, mirrored), canonical);
     if (strcmp(field, "model") == 0)
         TALLY_TRY(at_place(s->where, tally_config_detect_model(&value, canonical)));
     if (strcmp(field, "adapter") == 0)

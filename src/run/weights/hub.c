@@ -10,6 +10,7 @@
 #include "run/weights/hub.h"
 
 #include "base/allocation.h"
+#include "base/mirror.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
@@ -56,7 +57,7 @@ static tally_status expand_variables(char to[TALLY_PATH_MOST], const char *path)
     return TALLY_OK;
 }
 
-static tally_status find_cache(char cache[TALLY_PATH_MOST])
+tally_status tally_hub_cache(char cache[TALLY_PATH_MOST])
 {
     static const char *const places[][2] = {
         {"HF_HUB_CACHE",          ""                       },
@@ -88,7 +89,7 @@ static tally_status path_in_cache(char to[TALLY_PATH_MOST], const tally_hub_mode
     char cache[TALLY_PATH_MOST];
     const int owner = (int)strcspn(m->name, "/");
 
-    TALLY_TRY(find_cache(cache));
+    TALLY_TRY(tally_hub_cache(cache));
     return tally_path(to, "%s/%smodels--%.*s%s%s/%s", cache, locks, owner, m->name,
                       m->name[owner] ? "--" : "",
                       m->name + owner + (m->name[owner] != '\0'), below);
@@ -141,10 +142,11 @@ void tally_hub_remove_cache_path(char *text)
 {
     char cache[TALLY_PATH_MOST];
     TALLY_SCOPED char *real =
-        find_cache(cache) == TALLY_OK ? realpath(cache, NULL) : NULL;
-    const size_t n = real ? strlen(real) : 0;
+        tally_hub_cache(cache) == TALLY_OK ? realpath(cache, NULL) : NULL;
+    const char *printed = tally_mirror_original(real);
+    const size_t n = printed ? strlen(printed) : 0;
 
-    for (char *p = text; real && (p = strstr(p, real)); p++)
+    for (char *p = text; printed && (p = strstr(p, printed)); p++)
         if (strncmp(p + n, "/models--", 9) == 0) memmove(p, p + n, strlen(p + n) + 1);
 }
 
@@ -241,7 +243,7 @@ static tally_status fail_download(const tally_hub_model *m, const char *why)
 {
     char cache[TALLY_PATH_MOST];
 
-    TALLY_TRY(find_cache(cache));
+    TALLY_TRY(tally_hub_cache(cache));
     return TALLY_FAIL(
         FILE,
         "%s is neither a folder nor in Hugging Face's cache %.200s, and cannot be "
@@ -257,7 +259,7 @@ static tally_status fetch(tally_python *client, tally_hub_model *m, json_t *patt
     char cache[TALLY_PATH_MOST] = "";
     json_auto_t *reply = NULL;
 
-    find_cache(cache);
+    tally_hub_cache(cache);
     if (tally_python_call(client,
                           json_pack("{s:s, s:s, s:s, s:o}", "name", m->name, "revision",
                                     m->revision, "cache", cache, "files", patterns),
@@ -364,8 +366,10 @@ static bool is_meant_as_path(const tally_hub_model *m)
 
 tally_status tally_hub_find(const char *path, char dir[TALLY_PATH_MOST])
 {
+    char mirrored[TALLY_PATH_MOST];
     tally_hub_model m;
 
+    path = tally_mirror_path(path, mirrored);
     if (access(path, F_OK) != 0) {
         const bool is_snapshot = tally_hub_model_of(path, &m);
         const bool is_name = !is_snapshot && parse_name(path, &m);

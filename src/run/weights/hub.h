@@ -21,6 +21,9 @@ typedef struct tally_hub_model {
  * Any other path is copied.  Returns TALLY_FILE, or fails as reading config.json does.  Local. */
 tally_status tally_hub_find(const char *path, char dir[TALLY_PATH_MOST]);
 
+/* cache <- the folder of this host's cache, which need not exist.  Returns TALLY_FILE. */
+tally_status tally_hub_cache(char cache[TALLY_PATH_MOST]);
+
 /* Whether a folder is a snapshot in a cache; *m <- its name and commit. */
 bool tally_hub_model_of(const char *dir, tally_hub_model *m);
 
