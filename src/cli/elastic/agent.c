@@ -14,6 +14,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/mirror.h"
 #include "base/system/clock.h"
 #include "cli/elastic/agent/peers.h"
 #include "cli/elastic/agent/storage.h"
@@ -252,7 +253,13 @@ static tally_status greet(agent *a)
                               "--agent is internal; use tally launch --elastic");
         poll(&(struct pollfd){a->supervisor.in, POLLIN}, 1, TICK_MS);
     }
-    const char *directory = message_text(a->hello, "directory");
+    char path[TALLY_PATH_MOST];
+
+    json_object_set_new(
+        a->hello, "folder",
+        json_string(tally_mirror_path(message_text(a->hello, "folder"), path)));
+    const char *directory =
+        tally_mirror_path(message_text(a->hello, "directory"), path);
 
     a->timeout = json_number_value(json_object_get(a->hello, "timeout"));
     TALLY_TRY(tally_directory_make(directory));

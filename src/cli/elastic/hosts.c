@@ -115,11 +115,33 @@ static void compose(command_line *c, const host_table *t, const host *h)
                "--job-name=tally-agent --nodelist");
         command_add(c, "%s", h->entry.name);
     }
+    const size_t first = c->count;
+
     command_add_split(c, "env OPENBLAS_NUM_THREADS=1");
     if (libraries) add_word(c, by_shell, "LD_LIBRARY_PATH=", libraries);
     if (mpi) add_word(c, by_shell, "TALLY_MPI_LIBRARY=", mpi);
     add_word(c, by_shell, "", job->tally);
     command_add_split(c, "launch --agent");
+    if (by_shell) sync_redirect(c, first);
+}
+
+static bool is_prepared(host_table *t, host *h)
+{
+    sync_job *sync = t->job->plan->sync;
+    bool ended = false;
+
+    if (!sync || host_is_local(h)) return true;
+    if (!h->preparation.pid) h->since = tally_monotonic_seconds();
+    const tally_status status =
+        h->preparation.pid
+            ? sync_task_poll(&h->preparation, &ended)
+            : sync_task_start(&h->preparation, sync, h->entry.name, !t->has_launched);
+
+    if (status && status != h->unprepared)
+        h->attempts = 0; /* a new cause is reported */
+    if (status || ended) h->unprepared = status;
+    if (status) host_fail(t, h, tally_error_sentence());
+    return ended && !status;
 }
 
 tally_status host_connect(host_table *t, host *h)
@@ -127,6 +149,7 @@ tally_status host_connect(host_table *t, host *h)
     SCOPED_COMMAND command = {0};
     char here[TALLY_PATH_MOST];
 
+    if (!is_prepared(t, h)) return TALLY_OK;
     if (!getcwd(here, sizeof here))
         return TALLY_FAIL(FILE, "the working directory no longer exists");
     compose(&command, t, h);
@@ -163,6 +186,7 @@ void host_disconnect(host *h)
 {
     channel_close(&h->agent);
     child_kill(&h->shell);
+    sync_task_close(&h->preparation);
     json_decref(h->hello);
     h->hello = NULL;
     h->state = HOST_ABSENT;

@@ -6,6 +6,7 @@
 #include "cli/elastic/channel.h"
 #include "cli/elastic/discovery.h"
 #include "cli/elastic/history.h"
+#include "cli/sync/sync.h"
 
 typedef enum host_state { HOST_ABSENT, HOST_CONNECTING, HOST_READY } host_state;
 
@@ -13,6 +14,8 @@ typedef struct host {
     listed_host entry;
     bool listed; /* by the latest list */
     host_state state;
+    sync_task preparation;   /* by --sync, while it is absent */
+    tally_status unprepared; /* why that has last failed */
     child shell;
     channel agent;
     json_t *hello; /* the agent's first message; NULL unless it is ready */
@@ -43,6 +46,7 @@ typedef struct host_table {
     char key[17];     /* names the job's socket on each host */
     char token[17];   /* which that socket asks for */
     char sockets[48]; /* a private folder for ssh's control sockets; "" without ssh */
+    bool has_launched;
     host *at;
     size_t count, capacity;
 } host_table;
@@ -58,7 +62,7 @@ void hosts_close(host_table *t);
 /* Hosts may move in memory. */
 tally_status hosts_take_list(host_table *t, const host_list *list);
 
-/* Starts the agent of an absent host. */
+/* Starts the agent of an absent host.  With --sync it is called until the host is prepared. */
 tally_status host_connect(host_table *t, host *h);
 
 void host_disconnect(host *h);

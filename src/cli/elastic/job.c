@@ -35,6 +35,7 @@ static tally_status pass_options_on(elastic_job *job, const launch_request *r)
             command_add_all(&job->mpirun, o->words, o->count);
     }
     if (r->interface) command_add(&job->mpirun, "--interface=%s", r->interface);
+    if (r->sync) command_add(&job->mpirun, "--sync");
     if (r->link) command_add(&job->mpirun, "--link=%s", r->link);
     if (!!request_option(r, HOST_FILE_OPTIONS) + !!request_option(r, HOST_OPTIONS) +
             !!r->discovery_script <=
@@ -161,7 +162,7 @@ tally_status job_open(elastic_job *job, const launch_plan *plan)
         .tally = r->tally,
         .host_file = plan->hosts.file[0] ? plan->hosts.file : NULL,
         .discovery_script = r->discovery_script,
-        .uses_srun = allocation_in_slurm() && !plan->shell.is_chosen,
+        .uses_srun = allocation_in_slurm() && !plan->shell.is_chosen && !r->sync,
         .max_processes = r->ranks,
         .automatic = r->automatic,
         .min_hosts = r->min_hosts,

@@ -55,6 +55,7 @@ void launch_prepare(supervisor *s)
 {
     s->launch = (launch){.outcome.job = &s->job};
     s->history.launch++;
+    s->hosts.has_launched = true;
     s->history.changed = s->redundant = false;
     enter(s, LAUNCH_PREPARING);
     json_auto_t *stored = history_json(&s->history);

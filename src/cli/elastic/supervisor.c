@@ -167,7 +167,8 @@ static tally_status take_report(supervisor *s, host *h, json_t *message)
 
 static tally_status serve_host(supervisor *s, host *h)
 {
-    if (!h->listed && !h->processes && h->state != HOST_ABSENT) {
+    if (!h->listed && !h->processes &&
+        (h->state != HOST_ABSENT || h->preparation.pid)) {
         if (h->state == HOST_READY)
             history_add(&s->history, true, "host %s has left", h->entry.name);
         host_disconnect(h);
@@ -199,7 +200,7 @@ static bool expects_host(const supervisor *s)
     {
         if (!s->knows_run && h->listed && h->state == HOST_ABSENT && h->attempts == 0)
             return true;
-        if (h->state == HOST_CONNECTING && h->attempts == 0 &&
+        if ((h->state == HOST_CONNECTING || h->preparation.pid) && h->attempts == 0 &&
             tally_monotonic_seconds() - h->since < patience)
             return true;
     }
@@ -425,6 +426,30 @@ static tally_status supervise(supervisor *s)
     return TALLY_OK;
 }
 
+/* The agents end their ranks before the results are fetched. */
+static tally_status close_hosts(supervisor *s, tally_status status)
+{
+    SCOPED_COMMAND ready = {0};
+    char first[HOST_NAME_BYTES] = "", reason[1024];
+
+    snprintf(reason, sizeof reason, "%s", status ? tally_error_sentence() : "");
+    EACH_HOST(h, &s->hosts)
+    {
+        if (h->state == HOST_READY && !host_is_local(h))
+            command_add(&ready, "%s", h->entry.name);
+    }
+    if (s->done && !s->code)
+        memcpy(first, s->hosts.at[s->launch.first_host].entry.name, sizeof first);
+    hosts_close(&s->hosts);
+    if (!s->job.plan->sync) return status;
+    const tally_status fetched =
+        sync_finish(s->job.plan->sync, &ready, *first ? first : NULL,
+                    status ? (int)status : s->code);
+
+    return status ? tally_fail(status, __FILE__, __LINE__, __func__, "%s", reason)
+                  : fetched;
+}
+
 tally_status elastic_supervise(const launch_plan *plan, int *code)
 {
     supervisor s = {0};
@@ -435,7 +460,7 @@ tally_status elastic_supervise(const launch_plan *plan, int *code)
     hosts_open(&s.hosts, &s.job, &s.history);
     if (!status) status = supervise(&s);
     mpirun_abandon(&s.mpirun);
-    hosts_close(&s.hosts);
+    status = close_hosts(&s, status);
     mpirun_close(&s.mpirun);
     discovery_close(&s.discovery);
     partition_close(&s.partitions);

@@ -13,6 +13,7 @@
 #include "cli/launch/monitor.h"
 #include "cli/launch/render.h"
 #include "cli/launch/wrapper.h"
+#include "cli/sync/sync.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +34,8 @@ static const char usage[] =
     "The hosts are those of --host or --hostfile, else those of Slurm, PBS, LSF, Grid Engine or\n"
     "the MPI Operator.  They get the program's absolute path, PATH, and variables such as HF_HOME.\n"
     "\n"
+    "    --sync                        copies Tally, its MPI and the job's files to hosts that have\n"
+    "                                  only ssh and rsync, and fetches the results\n"
     "    --dry-run                     prints the plan and the command, and starts nothing\n"
     "    --remote-shell COMMAND        how hosts are reached (default: ssh; under Slurm, srun)\n"
     "    --start-timeout SECONDS       how long mpirun may take to start ranks (default: 60)\n"
@@ -75,13 +78,15 @@ static tally_status carry_out(launch_plan *p, int *code)
         printf("command      %s\n", command_quote(&command, &text));
         return TALLY_OK;
     }
+    if (p->sync) TALLY_TRY(sync_prepare(p->sync));
     if (p->binding == BINDING_DOMAINS) {
         fputs("tally launch: -n auto: ", stderr);
         describe_placement(stderr, p);
     }
     fprintf(stderr, "tally launch: %s\n", command_quote(&command, &text));
     if (!p->is_monitored) program_exec(command.words);
-    return monitor_run(p, &command, code);
+    TALLY_TRY(monitor_run(p, &command, code));
+    return p->sync ? sync_finish(p->sync, NULL, NULL, *code) : TALLY_OK;
 }
 
 static tally_status describe_elastic(launch_plan *p)
@@ -99,10 +104,13 @@ static tally_status launch(const launch_request *r, int *code)
     launch_plan plan;
     tally_status status = plan_open(&plan, r);
 
+    if (!status && r->sync && !plan.is_supervised)
+        status = sync_open(&plan.sync, &plan);
     if (!status && !r->elastic)
         status = carry_out(&plan, code);
     else if (!status)
         status = r->dry_run ? describe_elastic(&plan) : elastic_supervise(&plan, code);
+    sync_close(plan.sync);
     plan_close(&plan);
     return status;
 }
@@ -115,6 +123,8 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
 
     if (strcmp(role, "--rank") == 0) return wrapper_run(words + 1, code);
     if (strcmp(role, "--shell") == 0) return shell_proxy(count - 1, words + 1);
+    if (strcmp(role, "--sync-pipe") == 0) return sync_pipe(words + 1, code);
+    if (strcmp(role, "--sync-rank") == 0) return sync_rank(words + 1);
     /* The launcher of the MPI that Tally was built with, if that is known. */
     if (TALLY_LAUNCHER[0]) setenv("MPIEXEC", TALLY_LAUNCHER, 0);
     TALLY_TRY(program_find_self(tally));

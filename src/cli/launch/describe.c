@@ -3,6 +3,7 @@
 #include "cli/launch/describe.h"
 
 #include "base/text.h"
+#include "cli/sync/sync.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -102,5 +103,6 @@ void describe_plan(const launch_plan *p)
     describe_ranks(p);
     if (p->has_remote || p->request->interface)
         printf("interface    %s\n", describe_network(&p->network));
+    if (p->sync) sync_describe(p->sync);
     printf("environment  %s\n", command_quote(&p->variables, &variables));
 }

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/elastic/roles.h"
 #include "cli/launch/wrapper.h"
+#include "cli/sync/sync.h"
 #include "kernels/machine/affinity.h"
 #include "kernels/machine/topology.h"
 
@@ -34,7 +35,7 @@ static void choose_hosts(launch_plan *p)
 
     p->is_placed = p->request->places || a->source || p->is_supervised;
     p->has_remote = !a->is_complete;
-    p->uses_proxy = p->request->remote_shell ||
+    p->uses_proxy = p->request->remote_shell || p->request->sync ||
                     (launcher_parameter(&p->launcher, SHELL_PARAMETERS, agent) &&
                      word_matches(agent, "*:[0-9]*"));
     for (size_t i = 0; i < a->list.count; i++) {
@@ -196,6 +197,7 @@ static void choose_program(launch_plan *p)
     const bool is_resolved = p->has_remote && !request_option(r, "path") &&
                              program_find(r->program.words[0], path);
 
+    if (r->sync) sync_rank_command(&p->program, r->tally);
     if (is_needed || is_useful)
         wrapper_command(&p->program, r->tally,
                         p->binding == BINDING_DOMAINS ? p->placement.ranks : 0,

@@ -24,6 +24,8 @@ typedef struct launch_plan {
         has_all_cores; /* mpirun binds to the first cores, whatever taskset or a quota allows */
     bool is_supervised; /* it is one launch of an elastic job */
 
+    struct sync_job *sync; /* of --sync, or NULL; borrowed */
+
     /* What plan_make decides: */
     bool is_placed;  /* hosts or options decide where the ranks run */
     bool has_remote; /* some may run on other hosts */

@@ -164,6 +164,7 @@ static tally_status read_option(launch_request *r, size_t count, char *const *wo
         {"dry-run", .flag = &r->dry_run},
         {"survive", .flag = &r->survive},
         {"elastic", .flag = &r->elastic},
+        {"sync", .flag = &r->sync},
         {"n np c", .text = &ranks},
         {"interface", .text = &r->interface},
         {"link", .text = &r->link},

@@ -24,7 +24,7 @@ typedef struct launch_request {
     const char *tally; /* the path of this executable */
     uint64_t ranks;    /* -n; 0: not given, or auto */
     bool automatic;    /* -n auto */
-    bool help, dry_run, survive, elastic;
+    bool help, dry_run, survive, elastic, sync;
     const char *interface, *link, *remote_shell;
     double start_timeout;
 

@@ -7,6 +7,7 @@
 #include "cli/launch/shell.h"
 
 #include "cli/elastic/roles.h"
+#include "cli/sync/sync.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -160,6 +161,9 @@ tally_status shell_proxy(size_t count, char *const *words)
 
     command_add_all(&command, words + at + 1, count - at - 1);
     if (getenv(ELASTIC_LAUNCH)) protect_daemon(&command, first);
+    sync_redirect(&command, first);
     TALLY_TRY(tally_arena_check(&command.memory, "the remote shell"));
+    /* What a login prints is not the job's output. */
+    dup2(STDERR_FILENO, STDOUT_FILENO);
     program_exec(command.words);
 }

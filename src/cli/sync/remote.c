@@ -1,0 +1,248 @@
+/* remote.c — runs the functions of host.sh, and rsync, and reads what they print. */
+
+#include "base/system/clock.h"
+#include "cli/sync/job.h"
+#include "tools/console/words.h"
+
+#include <limits.h>
+#include <math.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define INCLUDE_TEXT(symbol, file)                                                     \
+    ".global " symbol "\n.hidden " symbol "\n" symbol                                  \
+    ":\n.incbin \"" TALLY_SYNC_SCRIPTS "/" file "\"\n.byte 0\n"
+__asm__(".pushsection .rodata\n" INCLUDE_TEXT("sync_host_script", "host.sh")
+            INCLUDE_TEXT("sync_requirements_script",
+                         "requirements.py") ".popsection\n");
+
+extern const char sync_host_script[];
+
+enum { TICK_MS = 100 };
+
+static const double answer_seconds = 90, progress_seconds = 5;
+
+void sync_say(const char *format, ...)
+{
+    char text[1024];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    fprintf(stderr, "tally launch: %s\n", text);
+}
+
+/* ---- a child's output, line by line ---- */
+
+typedef struct dialog {
+    tally_passage input;
+    double deadline;
+    void (*take)(struct dialog *d, char *line);
+    json_t *replies;
+    sync_transfer *transfer;
+    double reported; /* when progress was last printed */
+    char line[2 * TALLY_PATH_MOST], error[400];
+    size_t used;
+    int code; /* -1: the deadline has passed */
+} dialog;
+
+static bool read_lines(dialog *d, int from)
+{
+    char bytes[PIPE_BUF];
+    const ssize_t n = read(from, bytes, sizeof bytes);
+
+    for (ssize_t i = 0; i < n; i++) {
+        if (bytes[i] != '\n' && bytes[i] != '\r') {
+            if (d->used + 1 < sizeof d->line) d->line[d->used++] = bytes[i];
+        } else if (d->used) {
+            d->line[d->used] = '\0';
+            d->used = 0;
+            d->take(d, d->line);
+        }
+    }
+    return n > 0;
+}
+
+static void write_input(dialog *d, int to)
+{
+    const ssize_t n =
+        write(to, d->input.at, d->input.n < PIPE_BUF ? d->input.n : PIPE_BUF);
+
+    d->input = n < 0 ? (tally_passage){0}
+                     : (tally_passage){d->input.at + n, d->input.n - (size_t)n};
+}
+
+/* The control master of ssh may keep the pipe open after the child has ended. */
+static tally_status converse(dialog *d, const command_line *command)
+{
+    child c;
+    bool is_open = true;
+
+    TALLY_TRY(child_start(&c, command, CHILD_DIALOG, SIGTERM));
+    void (*before)(int) = signal(SIGPIPE, SIG_IGN);
+
+    while (tally_monotonic_seconds() < d->deadline) {
+        const bool ended = child_has_ended(&c);
+        struct pollfd streams[2] = {
+            {.fd = is_open ? c.out : -1, .events = POLLIN}
+        };
+
+        streams[1] = (struct pollfd){d->input.n ? c.in : -1, POLLOUT};
+        if (poll(streams, 2, ended ? 0 : is_open ? TICK_MS : 1) == 0 && ended) break;
+        if (streams[0].revents) is_open = read_lines(d, c.out);
+        if (streams[1].revents) write_input(d, c.in);
+    }
+    signal(SIGPIPE, before);
+    d->code = c.ended ? c.code : -1;
+    close(c.in);
+    close(c.out);
+    if (c.ended)
+        waitpid(c.pid, NULL, 0);
+    else
+        child_kill(&c);
+    return TALLY_OK;
+}
+
+/* The rest of a line that starts so, or NULL. */
+static char *after(char *line, const char *start)
+{
+    return strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
+}
+
+/* ---- host.sh ---- */
+
+void sync_quote(tally_strbuf *text, const char *word)
+{
+    tally_strbuf_add_text(text, "'");
+    tally_strbuf_add_replacing(text, tally_passage_of(word), "'", "'\\''");
+    tally_strbuf_add_text(text, "'");
+}
+
+void sync_call(tally_strbuf *calls, const char *function, ...)
+{
+    va_list arguments;
+
+    tally_strbuf_add_text(calls, "\n");
+    tally_strbuf_add_text(calls, function);
+    va_start(arguments, function);
+    for (const char *word; (word = va_arg(arguments, const char *));) {
+        tally_strbuf_add_text(calls, " ");
+        sync_quote(calls, word);
+    }
+    va_end(arguments);
+}
+
+static void take_reply(dialog *d, char *line)
+{
+    char *value = after(line, "tally-sync ");
+    const char *name = strsep(&value, " ");
+
+    if (!value) {
+        snprintf(d->error, sizeof d->error, "%s", line);
+        return;
+    }
+    if (!json_object_get(d->replies, name))
+        json_object_set_new(d->replies, name, json_array());
+    json_array_append_new(json_object_get(d->replies, name),
+                          json_string_nocheck(value));
+}
+
+tally_status sync_ask(const sync_job *job, const char *host, const tally_strbuf *calls,
+                      json_t **replies)
+{
+    TALLY_SCOPED_STRBUF script = {0};
+    SCOPED_COMMAND command = {0};
+    dialog d = {.deadline = tally_monotonic_seconds() + answer_seconds,
+                .take = take_reply};
+    const char *parts[] = {" key=",
+                           job->key,
+                           " cache=",
+                           job->cache,
+                           "\n",
+                           sync_host_script,
+                           "{",
+                           tally_strbuf_text(calls).at,
+                           "\nreply done yes; exit; } </dev/null\n"};
+
+    tally_strbuf_add_text(&script, "folder=");
+    sync_quote(&script, job->inputs.folder);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        tally_strbuf_add_text(&script, parts[i]);
+    TALLY_TRY(tally_strbuf_status(calls));
+    TALLY_TRY(tally_strbuf_status(&script));
+    if (host) sync_add_connection(&command, host);
+    command_add(&command, "sh");
+    d.input = tally_strbuf_text(&script);
+    d.replies = *replies = json_object();
+    TALLY_TRY(converse(&d, &command));
+    if (*sync_reply(*replies, "done")) return TALLY_OK;
+    if (d.code < 0)
+        snprintf(d.error, sizeof d.error, "no answer within %g s", answer_seconds);
+    if (host && (d.code <= 0 || d.code == 255))
+        return TALLY_FAIL(NETWORK, "it cannot be reached: %s; try: ssh %s true",
+                          d.error, host);
+    return TALLY_FAIL(FILE, "%s", d.error);
+}
+
+const char *sync_reply(const json_t *replies, const char *name)
+{
+    const json_t *all = json_object_get(replies, name);
+    const char *last = json_string_value(json_array_get(all, json_array_size(all) - 1));
+
+    return last ? last : "";
+}
+
+/* ---- rsync ---- */
+
+/* A progress line is "  1238099  45%  146.38MB/s  0:00:08".  The first error is the cause. */
+static void take_of_rsync(dialog *d, char *line)
+{
+    const char *files = after(line, "Number of regular files transferred: "),
+               *bytes = after(line, "Total transferred file size: ");
+    char done[24], percent[4], speed[24], size[CLI_QUANTITY_MOST];
+    const double now = tally_monotonic_seconds();
+
+    if (files) d->transfer->files += strtoull(files, NULL, 10);
+    if (bytes) d->transfer->bytes += strtoull(bytes, NULL, 10);
+    if (!*d->error &&
+        (after(line, "rsync") || after(line, "ssh") || after(line, "tally")))
+        snprintf(d->error, sizeof d->error, "%s", line);
+    if (now - d->reported < progress_seconds ||
+        sscanf(line, " %23[0-9] %3[0-9]%% %23s", done, percent, speed) != 3)
+        return;
+    d->reported = now;
+    sync_say("host %s: %s: %s, %s%%, %s", d->transfer->host, d->transfer->activity,
+             cli_words_bytes(strtod(done, NULL), size), percent, speed);
+}
+
+/* Times are compared to the nanosecond, or an edit within the same second would be missed. */
+tally_status sync_rsync(const sync_job *job, const command_line *arguments,
+                        sync_transfer *transfer)
+{
+    enum { VANISHED = 24 };
+
+    SCOPED_COMMAND c = {0};
+    dialog d = {.deadline = (double)INFINITY,
+                .take = take_of_rsync,
+                .transfer = transfer,
+                .reported = tally_monotonic_seconds()};
+
+    TALLY_TRY(tally_arena_check(&arguments->memory, "the arguments of rsync"));
+    command_add_split(
+        &c,
+        "rsync --recursive --times --omit-dir-times --modify-window=-1 --protect-args "
+        "--timeout=300 --no-inc-recursive --no-human-readable --info=progress2,stats2 --outbuf=N");
+    command_add(&c, "--rsh=\"%s\" launch --sync-pipe %s", job->installation.tally,
+                transfer->host);
+    command_add_all(&c, arguments->words, arguments->count);
+    TALLY_TRY(converse(&d, &c));
+    if (d.code == 0 || d.code == VANISHED) return TALLY_OK;
+    return TALLY_FAIL(FILE, "%s failed with code %d: %s", transfer->activity, d.code,
+                      d.error);
+}
