@@ -23,10 +23,11 @@ tally_check(install_compat-python TIER ci USES torch debian-torch NEEDS tally_pr
 
 set(wheels ${PROJECT_BINARY_DIR}/dist/${PROJECT_VERSION})
 function(tally_wheel_test name fixture)
-  tally_check(wheel_${name} STEP wheel TIER all USES wheel mpich torch ALONE COMMAND ${ARGN}
+  tally_check(wheel_${name} STEP wheel TIER all USES wheel mpich torch hosts ALONE COMMAND ${ARGN}
     ENVIRONMENT TALLY_TEST_QUICK_PYTHON=0 PROPERTIES TIMEOUT 2400 FIXTURES_${fixture} wheel)
 endfunction()
 tally_wheel_test(build SETUP ${PROJECT_SOURCE_DIR}/launch/wheel ${wheels})
 tally_wheel_test(install REQUIRED ${here}/check-wheel ${wheels})
 tally_wheel_test(debian REQUIRED ${here}/check-wheel-root ${wheels})
+tally_wheel_test(sync REQUIRED ${here}/check-wheel-sync ${wheels})
 tally_wheel_test(from_source REQUIRED ${here}/check-from-source)
