@@ -34,7 +34,7 @@ bool file_set_contains(const file_set *set, const char *real)
     return is_within_any(real, &set->paths) && !is_within_any(real, &set->excluded);
 }
 
-bool list_contains(const command_line *list, const char *path)
+bool command_has_word(const command_line *list, const char *path)
 {
     for (size_t i = 0; i < list->count; i++)
         if (strcmp(list->words[i], path) == 0) return true;
@@ -52,14 +52,15 @@ tally_status file_set_add_parents(file_set *set, const char *path,
     while (*(path += strspn(path, "/"))) {
         const int n = (int)strcspn(path, "/");
 
-        if (!list_contains(&set->folders, real)) command_add(&set->folders, "%s", real);
+        if (!command_has_word(&set->folders, real))
+            command_add(&set->folders, "%s", real);
         TALLY_TRY(tally_path(next, "%s/%.*s", real[1] ? real : "", n, path));
         if (!realpath(next, real)) {
             if (n == 2 && strncmp(path, "..", 2) == 0)
                 return TALLY_FAIL(FILE, "cannot open %s: %s", next, strerror(errno));
             TALLY_TRY(tally_path(real, "%s", next));
         } else if (lstat(next, &info) == 0 && S_ISLNK(info.st_mode) &&
-                   !list_contains(&set->links, next)) {
+                   !command_has_word(&set->links, next)) {
             command_add(&set->links, "%s", next);
             command_add(&set->links, "%s", real);
         }

@@ -30,7 +30,7 @@ tally_status file_set_add_empty(file_set *set, const char *path);
 bool file_set_contains(const file_set *set, const char *real);
 void file_set_close(file_set *set);
 
-bool list_contains(const command_line *list, const char *path);
+bool command_has_word(const command_line *list, const char *path);
 
 /* Whether the path is the folder or lies in it. */
 bool path_is_within(const char *path, const char *folder);

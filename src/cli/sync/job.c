@@ -69,7 +69,7 @@ static tally_status fetch_interrupted(sync_job *job, const char *journal)
 
     TALLY_TRY(tally_file_read(journal, MAX_JOURNAL_BYTES, &text, &n));
     for (char *rest = text, *name; (name = strsep(&rest, "\n"));)
-        if (*name && !list_contains(&hosts, name)) command_add(&hosts, "%s", name);
+        if (*name && !command_has_word(&hosts, name)) command_add(&hosts, "%s", name);
     if (!hosts.count || (job->inputs.trains && !*job->inputs.folder)) return TALLY_OK;
     sync_say("the last launch of this job was interrupted: fetching its results");
     if (sync_fetch(job, &hosts, NULL))
@@ -106,7 +106,7 @@ static tally_status check_plan(const launch_plan *p)
     if (!launcher_is_open_mpi(&p->launcher) && p->launcher.kind != LAUNCHER_HYDRA)
         return TALLY_FAIL(OPTION, "--sync needs the mpirun of Open MPI or MPICH");
     if (request_option(r, "wd wdir path prefix s preload-*") ||
-        list_contains(&r->program, ":"))
+        command_has_word(&r->program, ":"))
         return TALLY_FAIL(
             OPTION,
             "--sync starts one program and chooses its paths: it excludes --wdir, --path, --prefix, --preload-* and \":\"");
@@ -137,6 +137,18 @@ static tally_status read_plan(sync_job *job, const launch_plan *p)
     return tally_arena_check(&job->program.memory, "the command");
 }
 
+/* A scheduler's own way to start MPI's daemons would bypass the mirror. */
+static void export_remote_shell(const launch_plan *p)
+{
+    TALLY_SCOPED_STRBUF text = {0};
+    SCOPED_COMMAND shell = {0};
+
+    shell_command(&p->shell, NULL, "-oServerAliveInterval=20", &shell);
+    setenv(REMOTE_SHELL, command_quote(&shell, &text), 1);
+    if (p->launcher.kind == LAUNCHER_OPEN_MPI_4) setenv("OMPI_MCA_plm", "rsh", 1);
+    if (p->launcher.kind == LAUNCHER_OPEN_MPI_5) setenv("PRTE_MCA_plm", "ssh", 1);
+}
+
 tally_status sync_open(sync_job **opened, const launch_plan *plan)
 {
     sync_job *job = *opened = calloc(1, sizeof *job);
@@ -150,6 +162,7 @@ tally_status sync_open(sync_job **opened, const launch_plan *plan)
     TALLY_TRY(sync_inputs_open(&job->inputs, plan->request->tally, job->program.words));
     if (plan->request->dry_run) return list_files(job);
     TALLY_TRY(name_job(job));
+    export_remote_shell(plan);
     TALLY_TRY(sync_export(job));
     TALLY_TRY(open_journal(job, journal));
     TALLY_TRY(fetch_interrupted(job, journal));

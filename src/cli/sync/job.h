@@ -37,6 +37,11 @@ extern const char sync_requirements_script[];
 
 void sync_say(const char *format, ...) TALLY_PRINTF(1, 2);
 
+#define REMOTE_SHELL "TALLY_LAUNCH_SYNC_SHELL"
+
+/* Appends the user's remote shell, with limits on its waits, and the host. */
+void sync_add_connection(command_line *c, const char *host);
+
 /* Appends a word in the quotes of sh. */
 void sync_quote(tally_strbuf *text, const char *word);
 
@@ -94,8 +99,5 @@ tally_status sync_fetch(sync_job *job, const command_line *hosts, const char *fi
 
 /* Sets the variables from which the internal commands know the job. */
 tally_status sync_export(const sync_job *job);
-
-/* Appends the user's remote shell, with limits on its waits, and the host. */
-void sync_add_connection(command_line *c, const char *host);
 
 #endif

@@ -38,6 +38,14 @@ void sync_say(const char *format, ...)
     fprintf(stderr, "tally launch: %s\n", text);
 }
 
+void sync_add_connection(command_line *c, const char *host)
+{
+    const char *shell = getenv(REMOTE_SHELL);
+
+    if (shell) command_add_parsed(c, shell);
+    command_add(c, "%s", host);
+}
+
 /* ---- a child's output, line by line ---- */
 
 typedef struct dialog {

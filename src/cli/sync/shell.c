@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 /* On the launching host: */
-#define REMOTE_SHELL "TALLY_LAUNCH_SYNC_SHELL"
 #define PROLOGUE     "TALLY_LAUNCH_SYNC_PROLOGUE" /* a script that runs $1 in the mirror */
 #define INSTALLATION "TALLY_LAUNCH_SYNC_INSTALLATION"
 
@@ -45,18 +44,6 @@ static void export_path(tally_strbuf *script, const char *name, const char *path
     tally_strbuf_add_text(script, *path == '/' ? "=$TALLY_SYNC_ROOT" : "=");
     sync_quote(script, path);
     tally_strbuf_add_text(script, "; ");
-}
-
-/* A scheduler's own way to start MPI's daemons would bypass the prologue. */
-static void export_remote_shell(const launch_plan *p)
-{
-    TALLY_SCOPED_STRBUF text = {0};
-    SCOPED_COMMAND shell = {0};
-
-    shell_command(&p->shell, NULL, "-oServerAliveInterval=20", &shell);
-    setenv(REMOTE_SHELL, command_quote(&shell, &text), 1);
-    if (p->launcher.kind == LAUNCHER_OPEN_MPI_4) setenv("OMPI_MCA_plm", "rsh", 1);
-    if (p->launcher.kind == LAUNCHER_OPEN_MPI_5) setenv("PRTE_MCA_plm", "ssh", 1);
 }
 
 /* The script is a single line, since csh may be the login shell. */
@@ -90,15 +77,8 @@ tally_status sync_export(const sync_job *job)
                           "|$TALLY_SYNC_ROOT|g\")\"");
     TALLY_TRY(tally_strbuf_status(&script));
     setenv(PROLOGUE, script.at, 1);
-    export_remote_shell(job->plan);
     setenv(INSTALLATION, *in->mpi_prefix ? in->mpi_prefix : in->tally, 1);
     return TALLY_OK;
-}
-
-void sync_add_connection(command_line *c, const char *host)
-{
-    command_add_parsed(c, variable(REMOTE_SHELL));
-    command_add(c, "%s", host);
 }
 
 static tally_status execute(const command_line *c)

@@ -140,7 +140,7 @@ static tally_status run_on_all(sync_job *job, const command_line *hosts,
 tally_status sync_prepare(sync_job *job)
 {
     const command_line *hosts = &job->hosts;
-    TALLY_SCOPED sync_task *tasks = calloc(hosts->count + 1, sizeof *tasks);
+    sync_task *tasks = calloc(hosts->count + 1, sizeof *tasks);
 
     if (!tasks) return TALLY_FAIL(MEMORY, "no memory for %zu hosts", hosts->count);
     tally_status status = run_on_all(job, hosts, tasks, (steps){.checks = true});
@@ -150,5 +150,6 @@ tally_status sync_prepare(sync_job *job)
                             (steps){.copies = true, .policy = SYNC_RUN_REPLACE});
     for (size_t i = 0; i < hosts->count; i++)
         sync_task_close(&tasks[i]);
+    free(tasks);
     return status;
 }
