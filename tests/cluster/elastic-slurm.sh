@@ -14,13 +14,13 @@ trap '"$slurm" down; rm -rf "$work"' EXIT
 cd "$work" || exit 1
 
 training=(--data digits --model mlp:hidden=8 --exchange gather --compression topk --steps 80 --json)
-hash=$("$TALLY" train "${training[@]}" --ranks 6 --quiet | field final_weights_xxh3)
+hash=$("$TALLY" train "${training[@]}" --ranks 3 --quiet | field final_weights_xxh3)
 TALLY=$TALLY RUN=run "$slurm" run sbatch --nodes=3 --output=out --error=err "$top/launch/examples/elastic.sbatch" \
     "${training[@]}" --trainer.nap 0.05 >/dev/null
 await grep -qs '"saved": [1-9]' run/elastic.json
 "$slurm" run scontrol update NodeName=n3 State=DOWN Reason=failed
 job_has_ended() { [ -z "$("$slurm" run squeue -h)" ]; }
 await job_has_ended
-grep -q "runs on 2 hosts with 6 ranks from step [1-9]" err || fail "no launch without n3: $(cat err)"
+grep -q "runs on 2 hosts with 3 ranks from step [1-9]" err || fail "no launch without n3: $(cat err)"
 [ "$(field final_weights_xxh3 <out)" = "$hash" ] || fail "other weights: $(cat err)"
 finish
