@@ -14,7 +14,7 @@ static const char file_variable[] = "TALLY_ELASTIC_RUN_FILE",
 /* The file is in hexadecimal, since it may have any encoding. */
 json_t *elastic_environment(const cli_run_file *file, const char *placement)
 {
-    TALLY_SCOPED char *digits = file->bytes ? calloc(2 * file->n + 1, 1) : NULL;
+    TALLY_SCOPED char *digits = file->bytes ? tally_allocate(2 * file->n + 1, 1) : NULL;
 
     for (size_t i = 0; digits && i < file->n; i++)
         snprintf(digits + 2 * i, 3, "%02x", (unsigned char)file->bytes[i]);

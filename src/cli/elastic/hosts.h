@@ -24,20 +24,20 @@ typedef struct host {
     int attempts;  /* that have failed in a row */
     int losses;    /* in a row, each soon after it had returned */
 
-    uint64_t processes;    /* in the current or last launch; 0: it is no member */
-    uint64_t planned;      /* for the next one */
-    int64_t some_rank;     /* of the current launch that runs there */
-    bool prepared;         /* for the current launch */
-    bool proven;           /* it has trained since it connected */
-    double speed;          /* of a core: the highest that it has measured */
-    double relative_speed; /* 1 for the fastest member */
+    uint64_t processes; /* in the current or last launch; 0: it is no member */
+    uint64_t planned;   /* for the next one */
+    int64_t some_rank;  /* of the current launch that runs there */
+    bool prepared;      /* for the current launch */
+    bool proven;        /* it has trained since it connected */
+    bool is_excluded;   /* until `retry` */
+    bool was_partitioned;
+    double speed;                    /* of a core: the highest that it has measured */
+    double relative_speed;           /* 1 for the fastest member */
     char kernels[MAX_KERNELS_BYTES]; /* that its ranks have reported last */
 
-    int charges; /* for failures in quick succession; see policy/blame.c */
+    int charges;    /* for failures in quick succession; see policy/blame.c */
+    int exclusions; /* in a row */
     double charge_time;
-    int exclusions;   /* in a row */
-    bool is_excluded; /* until `retry` */
-    bool was_partitioned;
 } host;
 
 typedef struct host_table {
