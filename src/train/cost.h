@@ -29,7 +29,7 @@ typedef struct cost_job {
     double compute; /* of a step */
     double work;    /* of an exchange: encoding and decoding */
     double pass;    /* to read and write all weights */
-    /* Only for trainer admm. */
+    /* Only for the trainers admm and layerwise. */
     tally_objective *net;
     size_t samples;
     double flops; /* per second */
@@ -63,7 +63,7 @@ tally_status train_cost(const cost_job *job, step_cost *cost);
 typedef tally_status cost_function(const void *chosen, const cost_job *job,
                                    step_cost *cost);
 
-cost_function lockstep_cost, server_cost, admm_cost;
+cost_function lockstep_cost, server_cost, admm_cost, layerwise_cost;
 
 #define MIX(name) cost_function mix_cost_##name;
 #include "train/local/list.def"

@@ -34,7 +34,7 @@ awk -v s="$(nested seconds <out)" 'BEGIN { exit !(s >= 6) }' || fail "transfers 
 
 # ---- every trainer is charged for its computation ----
 
-for method in --strategy={allreduce,async,pdadmm,dladmm,mdlam,altmin} --trainer={hogwild,policy}; do
+for method in --strategy={allreduce,async,pdadmm,dladmm,mdlam,altmin,layerwise} --trainer={hogwild,policy}; do
     seconds=()
     for speed in 1 2; do
         seconds+=("$("$TALLY" train "$method" --steps 4 --threads 1 --json \

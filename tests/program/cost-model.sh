@@ -42,6 +42,9 @@ compare(rows["server:servers=all"], f"{RUN} --trainer server:servers=all")
 compare(rows["pdadmm"], f"{MLP} --strategy pdadmm")
 for name in ("dladmm", "mdlam", "altmin"):
     compare(rows[name], f"{MLP} --strategy {name} --steps 10")
+for keys in ("delay=0", "delay=1", "delay=4,bits=32"):
+    options = f"{MLP} --batch-size 4 --trainer layerwise:{keys}"
+    compare(predict(options, 3)["custom"], f"{options} --steps 340")
 
 for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer --groups 2", "--mix streaming:every=6",
                 "--mix gossip", "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",

@@ -27,7 +27,7 @@ for strategy in $(members strategy); do
     messages=()
     case $strategy in
     pdadmm) models=("$mlp") messages=(--trainer.grow none) ;;
-    dladmm | mdlam | altmin) models=("$mlp") ;;
+    dladmm | mdlam | altmin | layerwise) models=("$mlp") ;;
     allreduce | diloco) messages=(--exchange.algorithm ring) ;;
     async) messages=(--trainer.near messages) ;;
     esac

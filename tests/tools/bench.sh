@@ -239,6 +239,8 @@ assert 0.999 < seen["vote"] / rows["vote"]["exchange_ms"] < 2.1, seen["vote"]   
 assert "vote:form=hier" not in rows and "gather" in rows
 for name in ("pdadmm", "dladmm", "mdlam", "altmin"):   # a step takes all samples, so they are not ranked
     assert rows.pop(name)["behind"] is None
+row = rows.pop("layerwise")   # all ranks share one batch
+assert abs(row["samples_per_s"] * row["step_ms"] / (1e3 * formula["batch"]) - 1) < 1e-9, row
 for row in rows.values():
     assert abs(row["step_ms"] - 1 - row["work_ms"] - row["exchange_ms"]) < 1e-9, row
     workers = 15 if row["exchange"] == "server, asynchronous" else 16
@@ -277,7 +279,7 @@ awk -F, '$2 ~ /ring/ { compute[$1] = $5 } END {
 grep -q "warning: 65 ranks share 8 samples: 57 of them have none" "$work/out" || fail "no warning: $(cat "$work/out")"
 "$TALLY" bench predict --net sim:alpha=1e-5,beta=1e-9,node=4 --data digits --steps 3 --codec topk:k=0.01 --ranks 8 \
     --csv >"$work/out" || fail "bench predict"
-[ "$(wc -l <"$work/out")" -eq 20 ] || fail "not a head and 19 methods: $(cat "$work/out")"
+[ "$(wc -l <"$work/out")" -eq 21 ] || fail "not a head and 20 methods: $(cat "$work/out")"
 
 # Where products are slow a quarter of a batch takes a quarter of its time; where memory is, the weights still move.
 for rates in "1e-3 1e6" "1e6 1e-3"; do

@@ -11,6 +11,7 @@
  *     dladmm      admm        -            -            -
  *     mdlam       admm        -            -            -
  *     altmin      admm        -            -            -
+ *     layerwise   layerwise   -            -            as the trainer implies
  *     auto        chosen when the run opens: run/auto
  *
  * Whatever the user sets by its own name (--rule lion) wins over the row; see config.h.
@@ -122,10 +123,26 @@ static const tally_strategy_ops altmin = {
     .trainer = "admm:method=altmin",
 };
 
-static const tally_about *const members[] = {
-    &allreduce.about,  &vote.about,   &powersgd.about,  &diloco.about,
-    &sparseloco.about, &async.about,  &pdadmm.about,    &dladmm.about,
-    &mdlam.about,      &altmin.about, &automatic.about, NULL};
+static const tally_strategy_ops layerwise = {
+    .about = {.name = "layerwise",
+              .brief = "delayed pipelined backpropagation with 4-bit messages",
+              .paper = "after Frerix et al. 2018, arXiv:1706.04638"},
+    .trainer = "layerwise",
+};
+
+static const tally_about *const members[] = {&allreduce.about,
+                                             &vote.about,
+                                             &powersgd.about,
+                                             &diloco.about,
+                                             &sparseloco.about,
+                                             &async.about,
+                                             &pdadmm.about,
+                                             &dladmm.about,
+                                             &mdlam.about,
+                                             &altmin.about,
+                                             &layerwise.about,
+                                             &automatic.about,
+                                             NULL};
 
 const tally_family tally_strategy_family = {
     .name = "strategy",

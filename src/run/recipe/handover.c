@@ -35,6 +35,8 @@ static bool depends_on(const settings *s, const char *name)
     return tally_config_field_is_of(name, by_kind[recipe_kind_of(s)]) ||
            (mode->derives &&
             tally_config_field_is_of(name, "rule rate schedule warmup batch epochs")) ||
+           (tally_selection_has(&s->selection, "proximal_layers") &&
+            strcmp(name, "epochs") == 0) ||
            (mode->limits_rate && strcmp(name, "rate") == 0) ||
            (resizes && strcmp(name, "batch") == 0);
 }

@@ -71,7 +71,9 @@ static void set_epochs(recipe_job *j, double batch)
     const bool tunes = j->kind == RECIPE_CLASSIFIER;
     const double min = recipe_get(j, "epochs"),
                  max = tunes ? MAX_TUNING_EPOCHS : MAX_EPOCHS;
-    const double steps = tunes ? TUNING_STEPS : MIN_STEPS;
+    const double steps = tunes                       ? TUNING_STEPS
+                         : has(j, "proximal_layers") ? NEEDED_STEPS
+                                                     : MIN_STEPS;
 
     if (j->run->options->steps || j->kind == RECIPE_LANGUAGE_MODEL) return;
     if (is_tabular(j))
@@ -370,7 +372,8 @@ static void derive(recipe_job *j)
 static void apply_fixed(recipe_job *j)
 {
     if (is_tabular(j) || j->kind == RECIPE_CLASSIFIER) set_batch(j);
-    if (j->kind != RECIPE_GENERAL) set_epochs(j, recipe_global_batch(j));
+    if (j->kind != RECIPE_GENERAL || has(j, "proximal_layers"))
+        set_epochs(j, recipe_global_batch(j));
     if (tally_selection_option(j->selection, "rule")->is_fallback) set_table_rate(j);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "train/memory/admm.h"
+#include "train/memory/layerwise.h"
 #include "train/memory/server.h"
 #include "train/server/store/store.h"
 #include "train/trainer.h"
@@ -15,7 +16,8 @@ bool trainer_memory_is_known(const char *spec)
 
     if (!ops || ops->objective) return false;
     return tally_trainer_has(ops, TALLY_LEARNS) || ops == &tally_trainer_server ||
-           ops == &tally_trainer_hogwild || ops == &tally_trainer_admm;
+           ops == &tally_trainer_hogwild || ops == &tally_trainer_admm ||
+           ops == &tally_trainer_layerwise;
 }
 
 /* A consistency model may hand the run to another trainer. */
@@ -39,6 +41,7 @@ tally_status trainer_memory_plan(const trainer_memory_job *job, trainer_memory *
     *m = (trainer_memory){0};
     if (ops == &tally_trainer_server) return server_memory_plan(job, m);
     if (ops == &tally_trainer_admm) return admm_memory_plan(job, m);
+    if (ops == &tally_trainer_layerwise) return layerwise_memory_plan(job, m);
     m->gradients = vector;
     if (ops != &tally_trainer_hogwild) return TALLY_OK;
     m->buffers =

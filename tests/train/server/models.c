@@ -25,7 +25,7 @@ typedef struct recipe {
     const char *model;
     double sgd_rate;
     data_kind data;
-    bool dense; /* trainer admm must accept it */
+    bool dense; /* the trainers admm and layerwise must accept it */
 } recipe;
 
 static const recipe recipes[] = {
@@ -175,7 +175,8 @@ static void expect_resumed(const trial *t, const session *whole, bool exact)
               resumed.loss);
 }
 
-static void expect_learns(const trial *t, const char *method, bool admm, bool exact)
+static void expect_learns(const trial *t, const char *method, bool needs_dense,
+                          bool exact)
 {
     char out[300], settings[512];
     session s = {.model = t->recipe->model,
@@ -190,7 +191,7 @@ static void expect_learns(const trial *t, const char *method, bool admm, bool ex
     tally_status status = session_run(&s);
     bool refused = !s.opened && (status == TALLY_OPTION || status == TALLY_UNSUPPORTED);
 
-    if (!(admm && refused && !t->recipe->dense)) {
+    if (!(needs_dense && refused && !t->recipe->dense)) {
         cr_assert(eq(int, status, TALLY_OK), "%s, %s: %s", s.model, method,
                   tally_error_sentence());
         cr_expect(lt(dbl, s.loss, 0.9 * t->first_loss), "%s, %s: loss %g, at first %g",
@@ -206,18 +207,21 @@ static void try_strategy(const trial *t, const tally_strategy_ops *strategy)
 {
     if (!strategy->trainer) return; /* it chooses one of the others */
     bool admm = strncmp(strategy->trainer, "admm", 4) == 0;
+    bool layerwise = strcmp(strategy->trainer, "layerwise") == 0;
     char method[128];
 
     if (strcmp(strategy->trainer, "server") == 0) return; /* a consistency, below */
     if (admm)
         snprintf(method, sizeof method, "strategy=%s trainer.deviation=0",
                  strategy->about.name);
+    else if (layerwise)
+        snprintf(method, sizeof method, "strategy=layerwise");
     else if (strategy->rate) /* it takes steps of a fixed length, and has few here */
         snprintf(method, sizeof method, "strategy=%s rate=0.003", strategy->about.name);
     else
         snprintf(method, sizeof method, "strategy=%s rule=sgd rate=%g",
                  strategy->about.name, t->recipe->sgd_rate);
-    expect_learns(t, method, admm, true);
+    expect_learns(t, method, admm || layerwise, true);
 }
 
 /* Short turns, so that workers with local steps push often in so short a run. */

@@ -34,6 +34,7 @@ static const struct preset {
     {"dladmm",                      "strategy", NULL,          false                           },
     {"mdlam",                       "strategy", NULL,          false                           },
     {"altmin",                      "strategy", NULL,          false                           },
+    {"layerwise",                   "strategy", NULL,          false                           },
     {"server:servers=all",          "trainer",  NULL,          false                           },
     {"async",                       "strategy", NULL,          false,                            "lookahead"},
     {default_server,                             "strategy",                          "async", false},
