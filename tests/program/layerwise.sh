@@ -27,6 +27,14 @@ for keys in bits=4 bits=2,delay=3 bits=32,delay=0; do
     same $keys resumed
 done
 
+# --balance moves layers off a slow rank.
+unequal=(--comm "sim:ranks=2,alpha=0,speeds=1x0.2")
+train "${unequal[@]}"
+expected=$(weights) seconds=$(nested seconds <out)
+train "${unequal[@]}" --balance
+same with --balance
+holds "$(nested seconds <out) < 0.7 * $seconds" with --balance
+
 # A signal to the first rank stops all of them at one step.
 if [ -n "$MPIEXEC" ]; then
     mark

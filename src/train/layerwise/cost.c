@@ -55,7 +55,8 @@ static double round_trip_bound(const layerwise_plan *plan, const cost_job *job,
 
 tally_status layerwise_cost(const void *chosen, const cost_job *job, step_cost *cost)
 {
-    layerwise_plan plan = {chosen, tally_min(job->options->batch, job->samples)};
+    layerwise_plan plan = {chosen, tally_min(job->options->batch, job->samples),
+                           job->options->pipeline_shares};
     TALLY_SCOPED_ARENA arena = {0};
     double seconds = 0;
 

@@ -44,17 +44,15 @@ typedef struct layerwise_layer {
 typedef struct layerwise_plan {
     const layerwise_options *options;
     size_t batch;
+    const char *shares; /* the speed of each rank, as in "1x3", or "none" */
     layerwise_layer *layers;
     size_t count, max_in, max_out, state_length;
     size_t stages, *first; /* rank s has the layers [first[s], first[s + 1]) */
 } layerwise_plan;
 
-/* plan->options and batch are set.  Refuses what the trainer cannot train. */
+/* plan->options, batch and shares are set.  Refuses what the trainer cannot train. */
 tally_status layerwise_plan_open(layerwise_plan *plan, tally_arena *arena,
                                  const tally_objective *net, int ranks);
-
-/* Cuts the stages again.  speeds: of each rank; NULL: equal. */
-tally_status layerwise_plan_cut(layerwise_plan *plan, const double *speeds);
 
 /* The sizes of the messages between layer i and the next. */
 layerwise_link layerwise_plan_link(const layerwise_plan *plan, size_t i);

@@ -2,6 +2,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "base/shares/shares.h"
 #include "train/layerwise/layerwise.h"
 #include "train/stages/cut.h"
 
@@ -80,14 +81,19 @@ static tally_status check_batches(const layerwise_plan *plan,
     return TALLY_OK;
 }
 
-tally_status layerwise_plan_cut(layerwise_plan *plan, const double *speeds)
+static tally_status cut(layerwise_plan *plan)
 {
+    const size_t given = tally_shares_parse(plan->shares, NULL);
+    TALLY_SCOPED double *speeds = tally_allocate(given, sizeof *speeds);
     TALLY_SCOPED double *costs = tally_allocate(plan->count, sizeof *costs);
 
-    if (!costs) return TALLY_FAIL(MEMORY, "no memory for %zu layers", plan->count);
+    if (!costs || !speeds)
+        return TALLY_FAIL(MEMORY, "no memory for %zu layers", plan->count);
     for (size_t i = 0; i < plan->count; i++)
         costs[i] = plan->layers[i].forward_flops + plan->layers[i].backward_flops;
-    return stage_cut(costs, plan->count, speeds, plan->stages, plan->first);
+    if (given) tally_shares_parse(plan->shares, speeds);
+    return stage_cut(costs, plan->count, given >= plan->stages ? speeds : NULL,
+                     plan->stages, plan->first);
 }
 
 tally_status layerwise_plan_open(layerwise_plan *plan, tally_arena *arena,
@@ -105,7 +111,7 @@ tally_status layerwise_plan_open(layerwise_plan *plan, tally_arena *arena,
     for (size_t i = 0; i < plan->count; i++)
         measure_layer(plan, i);
     plan->stages = tally_min((size_t)ranks, plan->count);
-    return layerwise_plan_cut(plan, NULL);
+    return cut(plan);
 }
 
 /* Gradients are rounded at random, so that small ones are right on average. */

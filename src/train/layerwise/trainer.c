@@ -184,6 +184,7 @@ static tally_status open(tally_run *run)
 
     if (!t) return TALLY_FAIL(MEMORY, "no memory for trainer layerwise");
     t->plan.options = run->trainer_options;
+    t->plan.shares = run->options->pipeline_shares;
     t->plan.batch = tally_min(run->sampler.batch, run->sampler.train_count);
     TALLY_TRY(layerwise_plan_open(&t->plan, &t->arena, &run->net, run->comm->size));
     if (t->plan.stages < (size_t)run->comm->size && !run->like)
@@ -208,7 +209,8 @@ static void close(tally_run *run)
 }
 
 static const char declaration[] =
-    "provides proximal_layers\n"
+    "provides proximal_layers layer_stages\n"
+    "reads balance pipeline_shares\n"
     "reads loss class_weights rate schedule warmup batch global_batch epochs sampling\n"
     "rate=1.2 schedule=cosine batch=64 epochs=8\n"
     "if init=orthogonal ignores model.init: without --trainer.init model\n"

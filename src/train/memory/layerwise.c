@@ -46,7 +46,8 @@ tally_status layerwise_memory_plan(const trainer_memory_job *job, trainer_memory
 
     TALLY_TRY(tally_family_open(&tally_trainer_family, job->options->trainer, &about,
                                 &options));
-    layerwise_plan plan = {options, tally_min(job->options->batch, job->samples)};
+    layerwise_plan plan = {options, tally_min(job->options->batch, job->samples),
+                           job->options->pipeline_shares};
 
     if (layerwise_plan_open(&plan, &arena, job->net, job->ranks))
         tally_error_clear();
