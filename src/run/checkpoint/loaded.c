@@ -10,8 +10,8 @@
 #include "base/text.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/reshard.h"
 #include "run/checkpoint/split/reader.h"
+#include "run/checkpoint/split/reshard.h"
 
 #include <errno.h>
 #include <inttypes.h>

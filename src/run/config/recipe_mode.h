@@ -29,9 +29,6 @@ struct settings;
 /* s: resolved with the fixed defaults. */
 recipe_mode recipe_mode_choose(const struct settings *s);
 
-/* The trainer of the mode, or NULL if the run has no derived recipe of pdADMM. */
-const char *recipe_admm_trainer(const struct settings *s);
-
 /* The default that the mode gives to an option, or NULL. */
 const char *recipe_mode_default(const recipe_mode *mode, const char *option);
 

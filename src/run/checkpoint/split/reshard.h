@@ -3,8 +3,8 @@
  * The sharded arrays of one name, in the order of their ranks, form one vector.  Private arrays
  * of one name are copies of each other.  A rank need not have all names. */
 
-#ifndef TALLY_RUN_CHECKPOINT_RESHARD_H
-#define TALLY_RUN_CHECKPOINT_RESHARD_H
+#ifndef TALLY_RUN_CHECKPOINT_SPLIT_RESHARD_H
+#define TALLY_RUN_CHECKPOINT_SPLIT_RESHARD_H
 
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/split/files.h"

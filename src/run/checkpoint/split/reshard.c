@@ -3,7 +3,7 @@
  *     all ranks        gather the names and lengths of their arrays, which gives the offsets
  *     for each file    read it, or receive it from a rank that can; copy what overlaps */
 
-#include "run/checkpoint/reshard.h"
+#include "run/checkpoint/split/reshard.h"
 
 #include "base/allocation.h"
 #include "base/scalar.h"
