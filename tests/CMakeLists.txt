@@ -272,7 +272,8 @@ tally_mpi_test(allocations_thread RANKS 3 COMMAND allocations mpi:progress=threa
 set(layers model=mlp:hidden=12x12x12)
 set(options 1 ${layers} trainer=admm:grow=none,quantize=pq)
 tally_allocations_test(pdadmm_self self ${options})
-tally_allocations_test(pdadmm_sim sim:ranks=3 ${options} IN tsan)
+# The simulator's pool of messages grows until the first epoch has ended.
+tally_allocations_test(pdadmm_sim sim:ranks=3 11 ${layers} trainer=admm:grow=none,quantize=pq IN tsan)
 tally_mpi_test(allocations_pdadmm_mpi RANKS 3 COMMAND allocations mpi ${options})
 tally_allocations_test(layerwise_sim sim:ranks=3 5 ${layers} trainer=layerwise IN tsan)
 tally_allocations_test(dladmm_sim sim:ranks=3 1 ${layers} trainer=admm:method=dladmm IN tsan)

@@ -32,6 +32,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { TIMES_NUMBER = 24 };
+
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, admm_options, method, "pdadmm", "pdadmm|dladmm|mdlam|altmin",
                  "update all layers in parallel, or sweep through them in turn"),
@@ -108,6 +110,7 @@ typedef struct loop {
     size_t stage; /* of the plan */
     admm_reports reports;
     trainer_pace pace;
+    tally_gather times; /* of all ranks at a barrier, which must not allocate */
     /* The run's own, before a program may have replaced it. */
     tally_status (*after_step)(tally_run *, const tally_score *, double, bool);
     bool may_lag;      /* an iteration may be reported after the next */
@@ -271,6 +274,7 @@ static void close(tally_run *run)
     loop *l = run->held;
 
     if (!l) return;
+    tally_gather_close(&l->times);
     admm_close_reports(&l->reports);
     admm_close_team(&l->a);
     admm_close(&l->a);
@@ -347,12 +351,17 @@ static tally_status wait_for_all(void *context)
     tally_run *run = context;
     loop *l = run->held;
     const double began = tally_now(run->comm);
-    double wait;
 
     if (l->a.method->settle) TALLY_TRY(l->a.method->settle(&l->a));
-    TALLY_TRY(
-        trainer_pace_align(&l->pace, run->comm, tally_now(run->comm) - began, &wait));
-    l->a.spent.wait += wait;
+    const double own = l->pace.seconds + (tally_now(run->comm) - began);
+
+    TALLY_TRY(tally_gather_start(&l->times, &own));
+    TALLY_TRY(tally_gather_wait(&l->times));
+    const double *all = (const void *)l->times.all;
+
+    for (int r = 0; r < run->comm->size; r++)
+        l->pace.seconds = fmax(l->pace.seconds, all[r]);
+    l->a.spent.wait += l->pace.seconds - own;
     account(l, run);
     return TALLY_OK;
 }
@@ -467,6 +476,8 @@ static tally_status connect(loop *l, tally_run *run)
             run,
             "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer",
             a->team_size, a->count);
+    TALLY_TRY(tally_gather_open(&l->times, run->comm, TALLY_CONTROL, TIMES_NUMBER,
+                                sizeof(double)));
     TALLY_TRY(admm_open_reports(&l->reports, a));
     l->stage = admm_stage_at(&l->plan, run->step);
     admm_link(a, l->plan.depth[l->stage]);

@@ -197,6 +197,8 @@ struct admm {
     double *column;         /* room of the last z, and of sums over the team */
     tally_real *centered;   /* workspaces of preconditioner.c */
     double *factor;
+    struct admm_pass *pass; /* of evaluate.c */
+    tally_gather scores;
     uint64_t iteration;
     /* check: the layer before its step, and how large the terms of the sum were. */
     double before, size;

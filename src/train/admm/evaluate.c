@@ -10,7 +10,6 @@
  * labels. */
 
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
 #include "model/loss/loss.h"
 #include "model/net.h"
 #include "model/score.h"
@@ -18,10 +17,15 @@
 
 #include <string.h>
 
-enum { ROWS_AT_A_TIME = 256, VALUES_NUMBER = 20, LABELS_NUMBER = 21 /* of STATE */ };
+enum {
+    ROWS_AT_A_TIME = 256,
+    VALUES_NUMBER = 20,
+    LABELS_NUMBER = 21,
+    SCORES_NUMBER = 23 /* of STATE */
+};
 
 /* Two of each: one is being sent while the other is being filled. */
-typedef struct pass {
+typedef struct admm_pass {
     tally_real *x, *y;  /* rows × the widest, of a layer's input and output */
     tally_real *out[2]; /* what leaves */
     int32_t *label[2];
@@ -143,19 +147,35 @@ static tally_status run_pass(pass *p, admm *a, tally_split split, tally_score *s
     return await_sent(p, a, 1);
 }
 
+static tally_status allocate_pass(admm *a)
+{
+    a->pass = tally_arena_allocate(&a->arena, 1, sizeof *a->pass);
+    if (!a->pass) return TALLY_FAIL(MEMORY, "no memory for an evaluation");
+    a->pass->loss = tally_net_loss(a->net);
+    return open_pass(a->pass, &a->arena, a);
+}
+
+/* The first evaluation, which all ranks enter, allocates for all later ones. */
+static tally_status open_evaluation(admm *a)
+{
+    TALLY_TRY(tally_agree(a->comm, allocate_pass(a)));
+    return tally_gather_open(&a->scores, a->comm, TALLY_STATE, SCORES_NUMBER,
+                             sizeof(tally_score));
+}
+
 tally_status admm_evaluate(admm *a, tally_split split, uint64_t max_rows,
                            tally_score *score)
 {
-    TALLY_SCOPED_ARENA arena = {0};
-    TALLY_SCOPED tally_score *all = NULL;
-    pass p = {.loss = tally_net_loss(a->net), .max_rows = max_rows};
     tally_score mine = {0};
-    tally_status status = tally_agree(a->comm, open_pass(&p, &arena, a));
 
-    if (!status) status = run_pass(&p, a, split, &mine);
-    TALLY_TRY(status);
+    if (!a->scores.all) TALLY_TRY(open_evaluation(a));
+    a->pass->max_rows = max_rows;
+    TALLY_TRY(run_pass(a->pass, a, split, &mine));
+    TALLY_TRY(tally_gather_start(&a->scores, &mine));
+    TALLY_TRY(tally_gather_wait(&a->scores));
+    const tally_score *all = (const void *)a->scores.all;
+
     /* In the order of ranks: the same bits on each. */
-    TALLY_TRY(tally_gather_new(a->comm, &mine, sizeof mine, &all));
     *score = (tally_score){0};
     for (int r = 0; r < a->comm->size; r++)
         tally_score_add(score, &all[r]);

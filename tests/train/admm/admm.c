@@ -310,7 +310,8 @@ Test(admm, what_has_no_closed_form_is_refused)
 {
     expect_refused("mlp:hidden=8,activation=tanh", "admm", NULL,
                    "layer tanh1 has no closed-form update");
-    expect_refused("mlp:hidden=8", "admm", "loss=squared", "--loss mse cannot be used");
+    expect_refused("mlp:hidden=8", "admm", "loss.smoothing=0.1",
+                   "ADMM solves for the plain loss");
     expect_refused("mlp:hidden=8", "admm", "penalty=l2", "ADMM has its own, mu");
     expect_refused("mlp:hidden=8", "admm:quantize=p,low=4", NULL, "low=4");
     expect_refused("mlp:hidden=8", "admm:nu=0", NULL, "nu=0 is not in (0, inf)");
