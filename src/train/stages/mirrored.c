@@ -10,6 +10,7 @@
 #include "base/scalar.h"
 #include "kernels/linalg/orthogonalize.h"
 
+#include <assert.h>
 #include <math.h>
 
 static void orthonormalize(tally_real *u, size_t count, size_t length,
@@ -39,6 +40,7 @@ tally_status stage_init_mirrored(uint64_t seed, size_t tensor, tally_fans all,
     TALLY_TRY(tally_arena_check(&arena, "%zu initial weights", count * length));
     tally_init_normal(seed, tensor, 1, count * length, u);
     orthonormalize(u, count, length, workspace);
+    assert(rows > 0 && columns > 0);
     for (size_t i = 0; i < all.out; i++)
         for (size_t j = 0; j < all.in; j++) {
             const size_t r = i % rows, c = j % columns;
