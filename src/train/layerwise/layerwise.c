@@ -1,227 +1,235 @@
-/* layerwise.c — delayed pipelined backpropagation with a proximal step.
+/* layerwise.c — trainer layerwise in a run: options, the loop, accounting and checkpoints.
  *
- * In step k, layer l of L passes batch k + 2 delay (L - l) forward, and batch k backward:
- *
- *     forward    p from below;  z = p W' + b;  keep z;  send Q(f(z)) up
- *     backward   u from above, or from the loss;  g = u f'(z);  send Q(g W) down
- *                t = (lr / L) |z of the first batch| / sqrt(running mean of |g|^2)
- *                e = t g + (p W' + b - z) f'(z)^2
- *                P = p - mean(p);  S = P P'
- *                dW = (e - mean(e))' (S + damping trace(S) / n I)^-1 P
- *                W <- W - dW;  b <- b - mean(e) / (1 + damping) + mean(p) dW'
- *
- * This is a damped least-squares fit of the layer's output to the target z - t g.  The second
- * term of e subtracts what the updates since the forward pass have already achieved, which keeps
- * long delays stable.  There is no dual variable and no guarantee of descent.
- *
- * The step follows Frerix et al., Proximal Backpropagation, 2018, arXiv:1706.04638, and the
- * schedule Harlap et al., PipeDream, 2018, arXiv:1806.03377, without weight stashing. */
+ * After step k every layer has been updated with k batches.  A checkpoint holds the batches in
+ * flight of all layers, so a run resumes with the same bits on any number of ranks. */
 
 #include "train/layerwise/layerwise.h"
 
+#include "base/scalar.h"
+#include "base/status.h"
+#include "base/stop.h"
+#include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
-#include "kernels/gemm/gemm.h"
-#include "kernels/linalg/symmetric.h"
-#include "model/net.h"
+#include "train/learner/learner.h"
+#include "train/observer.h"
+#include "train/pace.h"
+#include "train/trainer.h"
 
+#include <inttypes.h>
 #include <math.h>
-#include <string.h>
+#include <stdlib.h>
 
-static const double running_mean_weight = 0.05;
+typedef struct trainer {
+    tally_arena arena;
+    layerwise_plan plan;
+    layerwise_stage stage; /* open during training */
+    trainer_pace pace;
+    bool has_unshared_updates;
+} trainer;
 
-/* Relative to |mean(p)|^2.  Inputs that differ only by rounding must not be fitted. */
-static const double min_variance = 1e-6;
+static const tally_option options[] = {
+    TALLY_OPTION(
+        CHOICE, layerwise_options, bits, "4", LAYERWISE_BITS_WORDS,
+        "bits per activation and gradient between layers; 32: no quantization"),
+    TALLY_OPTION(
+        COUNT, layerwise_options, delay, "1", "[0, 64]",
+        "steps that a message may take to the next layer; 0: no stale gradients"),
+    TALLY_OPTION(
+        REAL, layerwise_options, damping, "6", "[0.001, inf)",
+        "weight of the proximal term, relative to the variance of a layer's input"),
+    TALLY_OPTION(
+        CHOICE, layerwise_options, init, "orthogonal", "orthogonal|model",
+        "initial weights without --init-from: mirrored orthogonal, or the model's own"),
+    TALLY_OPTION(REAL, layerwise_options, flops, "1e11", "(0, inf)",
+                 "speed of a rank in FLOP/s; used only with simulated ranks"),
+    TALLY_END,
+};
 
-static double sum_of_squares(const tally_real *x, size_t count)
+static const tally_slot slots[] = {
+    {"in_flight", TALLY_SHARED, TALLY_OWN_LENGTH},
+    TALLY_END
+};
+
+/* ---- what the run calls between steps ---- */
+
+static tally_status share(tally_comm *c, size_t root, tally_real *v, tally_span first,
+                          tally_span last)
 {
-    double sum = 0;
-
-    for (size_t i = 0; i < count; i++)
-        sum += (double)x[i] * (double)x[i];
-    return sum;
+    return tally_broadcast(c, (int)root, v + first.first,
+                           (last.first + last.count - first.first) * sizeof *v);
 }
 
-static void center(tally_real *x, size_t n, size_t width, tally_real *mean)
+static tally_status snapshot(tally_run *run)
 {
-    const tally_real share = 1 / (tally_real)n;
+    trainer *t = run->held;
+    const layerwise_plan *plan = &t->plan;
 
-    memset(mean, 0, width * sizeof *mean);
-    for (size_t i = 0; i < n; i++)
-        for (size_t j = 0; j < width; j++)
-            mean[j] += share * x[i * width + j];
-    for (size_t i = 0; i < n; i++)
-        for (size_t j = 0; j < width; j++)
-            x[i * width + j] -= mean[j];
-}
+    for (size_t s = 0; t->has_unshared_updates && s < plan->stages; s++) {
+        const layerwise_layer *first = &plan->layers[plan->first[s]],
+                              *last = &plan->layers[plan->first[s + 1] - 1];
 
-/* ---- the proximal step ---- */
-
-/* s->gram <- -(S + damping trace(S) / n I)^-1.  After an overflow it is NaN, which all ranks
- * then see in the loss. */
-static void invert_gram(layerwise_stage *s, const layerwise_layer *l)
-{
-    const size_t n = s->plan->batch;
-    double variance = min_variance * sum_of_squares(s->p_mean, l->in) + 1e-12;
-    bool is_definite;
-
-    tally_gemm_nt((tally_product){n, n, l->in}, s->p, s->p, false, s->gram);
-    for (size_t i = 0; i < n * n; i++)
-        s->factor[i] = (double)s->gram[i];
-    for (size_t i = 0; i < n; i++)
-        variance += s->factor[i * n + i] / (double)n;
-    for (size_t i = 0; i < n; i++)
-        s->factor[i * n + i] += s->plan->options->damping * variance;
-    if (tally_cholesky(n, s->factor, &is_definite)) tally_error_clear();
-    if (is_definite) tally_invert_factored(n, s->factor);
-    for (size_t i = 0; i < n * n; i++)
-        s->gram[i] = is_definite ? (tally_real)-s->factor[i] : (tally_real)NAN;
-}
-
-/* With y = gram e, dW is -y' P and need not be stored. */
-static void take_proximal_step(layerwise_stage *s, const layerwise_layer *l)
-{
-    const size_t n = s->plan->batch;
-    tally_real *w = s->w + l->dense->span.first, *b = w + l->out * l->in;
-
-    center(s->p, n, l->in, s->p_mean);
-    center(s->e, n, l->out, s->e_mean);
-    invert_gram(s, l);
-    tally_gemm_nn((tally_product){n, l->out, n}, s->gram, s->e, false, s->y);
-    tally_gemm_tn((tally_product){l->out, l->in, n}, s->y, s->p, true, w);
-    tally_gemm_nt((tally_product){1, n, l->in}, s->p_mean, s->p, false, s->overlap);
-    tally_gemm_nn((tally_product){1, l->out, n}, s->overlap, s->y, false, s->e);
-    for (size_t j = 0; j < l->out; j++)
-        b[j] -= s->e_mean[j] / (tally_real)(1 + s->plan->options->damping) + s->e[j];
-}
-
-/* ---- the two passes of a layer ---- */
-
-static tally_real *z_of(const layerwise_stage *s, const layerwise_layer *l, uint64_t k)
-{
-    return s->state + l->state.first + LAYERWISE_SCALARS +
-           k % (l->lag + 1) * s->plan->batch * l->out;
-}
-
-/* s->p <- the input.  Its message stays in the link until the backward pass. */
-static tally_status read_input(layerwise_stage *s, const layerwise_layer *l, uint64_t k)
-{
-    bool stop;
-
-    if (!l->below) return layerwise_fetch(s, k, s->p);
-    TALLY_TRY(stage_boundary_receive(&l->below->activations, k, &stop, NULL, s->p));
-    s->wants_stop |= stop;
-    return TALLY_OK;
-}
-
-static const tally_real *activate(layerwise_stage *s, const layerwise_layer *l,
-                                  const tally_real *z)
-{
-    if (!l->activation) return z;
-    l->activation->ops->forward(l->activation, s->w, z, s->plan->batch, s->y);
-    return s->y;
-}
-
-/* A checkpoint has z of the batches in flight, from which their messages are sent again. */
-static tally_status forward(layerwise_stage *s, const layerwise_layer *l, uint64_t k)
-{
-    const bool is_restored = s->first_step > 0 && k < s->first_step + l->lag;
-    tally_real *z = z_of(s, l, k);
-
-    if (!is_restored) {
-        TALLY_TRY(read_input(s, l, k));
-        l->dense->ops->forward(l->dense, s->w, s->p, s->plan->batch, z);
-        tally_spend(s->comm, l->forward_flops / s->plan->options->flops);
+        TALLY_TRY(share(run->comm, s, run->w, first->dense->span, last->dense->span));
+        if (run->folder || run->options->guard)
+            TALLY_TRY(share(run->comm, s, t->stage.state, first->state, last->state));
     }
-    if (!l->above) return TALLY_OK;
-    return stage_boundary_send(&l->above->activations, k, &s->wants_stop,
-                               activate(s, l, z), NULL);
-}
-
-/* s->e <- u. */
-static tally_status read_gradient(layerwise_stage *s, const layerwise_layer *l,
-                                  uint64_t k)
-{
-    const tally_loss *loss = tally_net_loss(s->net);
-
-    if (l->above)
-        return stage_boundary_receive(&l->above->gradients, k, &s->report, NULL, s->e);
-    TALLY_TRY(layerwise_fetch(s, k, s->p));
-    s->report = (layerwise_report){.stop = s->wants_stop};
-    loss->ops->score(loss, activate(s, l, z_of(s, l, k)), s->labels, s->plan->batch,
-                     l->out, 1, s->e, &s->report.score);
+    t->has_unshared_updates = false;
     return TALLY_OK;
 }
 
-/* s->slope <- f'(z), and s->e <- g. */
-static void apply_slope(layerwise_stage *s, const layerwise_layer *l,
-                        const tally_real *z)
+/* Transfers count as waiting, and updates as gradients. */
+static void account(const trainer *t, tally_spent *s)
 {
-    const size_t count = s->plan->batch * l->out;
-
-    for (size_t i = 0; i < count; i++)
-        s->slope[i] = 1;
-    if (!l->activation) return;
-    l->activation->ops->backward(l->activation, s->w, z, activate(s, l, z), s->slope,
-                                 s->plan->batch, s->slope, NULL);
-    for (size_t i = 0; i < count; i++)
-        s->e[i] *= s->slope[i];
+    s->steps = t->pace.seconds;
+    s->wire = s->apply = (double)NAN;
+    s->exchange = s->encode + s->wait + s->decode;
+    s->gradient = s->steps - s->exchange;
 }
 
-/* Returns t / lr.  The changes of all layers add up in the output, so each takes a share. */
-static double update_scale(layerwise_stage *s, const layerwise_layer *l, uint64_t k)
+static tally_status wait_for_all(void *context)
 {
-    const size_t count = s->plan->batch * l->out;
-    const double weight = fmax(running_mean_weight, 1 / (double)(k + 1));
-    tally_real *z_norm = s->state + l->state.first + LAYERWISE_Z_NORM;
-    tally_real *g_squared = s->state + l->state.first + LAYERWISE_G_SQUARED;
+    tally_run *run = context;
+    trainer *t = run->held;
+    const double begin = tally_now(run->comm);
+    double wait;
 
-    if (*z_norm == 0) *z_norm = (tally_real)sqrt(sum_of_squares(z_of(s, l, k), count));
-    *g_squared +=
-        (tally_real)(weight * (sum_of_squares(s->e, count) - (double)*g_squared));
-    return (double)*z_norm / sqrt((double)*g_squared + 1e-20) / (double)s->plan->count;
-}
-
-/* s->e <- e, from g. */
-static void find_residual(layerwise_stage *s, const layerwise_layer *l,
-                          const tally_real *z, tally_real t)
-{
-    const tally_real *current = l->lag ? s->y : z;
-
-    if (l->lag) l->dense->ops->forward(l->dense, s->w, s->p, s->plan->batch, s->y);
-    for (size_t i = 0; i < s->plan->batch * l->out; i++)
-        s->e[i] = t * s->e[i] + (current[i] - z[i]) * s->slope[i] * s->slope[i];
-}
-
-static tally_status backward(layerwise_stage *s, const layerwise_layer *l, uint64_t k,
-                             double learning_rate)
-{
-    const tally_real *z = z_of(s, l, k);
-
-    TALLY_TRY(read_gradient(s, l, k));
-    apply_slope(s, l, z);
-    if (l->below) {
-        l->dense->ops->backward(l->dense, s->w, NULL, NULL, s->e, s->plan->batch,
-                                s->p_gradient, NULL);
-        TALLY_TRY(stage_boundary_send(&l->below->gradients, k, &s->report,
-                                      s->p_gradient, NULL));
-    }
-    TALLY_TRY(read_input(s, l, k));
-    find_residual(s, l, z, (tally_real)(learning_rate * update_scale(s, l, k)));
-    take_proximal_step(s, l);
-    tally_spend(s->comm, l->backward_flops / s->plan->options->flops);
+    TALLY_TRY(layerwise_flush(&t->stage));
+    TALLY_TRY(
+        trainer_pace_align(&t->pace, run->comm, tally_now(run->comm) - begin, &wait));
+    run->spent.wait += wait;
+    account(t, &run->spent);
     return TALLY_OK;
 }
 
-/* The first step fills the pipeline. */
-tally_status layerwise_step(layerwise_stage *s, uint64_t k, double learning_rate)
+/* ---- the loop ---- */
+
+/* All ranks get the same report, so they fail together. */
+static tally_status diverged(trainer *t, uint64_t step)
 {
-    TALLY_TRY(layerwise_expect(s, k));
-    tally_trace_do(s->comm, "forward");
-    for (const layerwise_layer *l = s->begin; l < s->end; l++)
-        for (size_t i = k == s->first_step ? 0 : l->lag; i <= l->lag; i++)
-            TALLY_TRY(forward(s, l, k + i));
-    tally_trace_do(s->comm, "backward");
-    for (const layerwise_layer *l = s->end; l > s->begin; l--)
-        TALLY_TRY(backward(s, l - 1, k, learning_rate));
-    return layerwise_pass_report(s, k);
+    TALLY_TRY(layerwise_flush(&t->stage));
+    return tally_agree(t->stage.comm,
+                       TALLY_FAIL(DIVERGED,
+                                  "the loss of step %" PRIu64
+                                  " is not finite; lower --lr or --trainer.delay",
+                                  step));
 }
+
+static tally_status take_step(trainer *t, tally_run *run)
+{
+    tally_comm *c = run->comm;
+    const layerwise_report *report = &t->stage.report;
+    const double begin = tally_now(c);
+    const double rate = tally_schedule_rate(&run->schedule, run->step);
+
+    tally_trace_turn(c->trace, "start", begin);
+    tally_trace_step(c->trace, run->step + 1);
+    t->stage.wants_stop |= tally_stop_requested() || run->enough;
+    t->has_unshared_updates = true;
+    TALLY_TRY(layerwise_step(&t->stage, run->step, rate));
+    const double end = tally_now(c);
+
+    tally_trace_turn(c->trace, NULL, end);
+    tally_trace_add(c->trace, "step", begin, end);
+    trainer_pace_add(&t->pace, end - begin);
+    account(t, &run->spent);
+    if (!isfinite(report->score.loss_sum)) return diverged(t, run->step + 1);
+    run->step++;
+    return run->after_step(run, &report->score, rate, report->stop != 0);
+}
+
+static tally_status open_stage(trainer *t, tally_run *run, tally_arena *arena)
+{
+    t->stage = (layerwise_stage){.plan = &t->plan,
+                                 .comm = run->comm,
+                                 .net = &run->net,
+                                 .sampler = &run->sampler,
+                                 .w = run->w,
+                                 .state = run->trainer_state.at[0],
+                                 .spent = &run->spent,
+                                 .first_step = run->step};
+    TALLY_TRY(layerwise_stage_open(&t->stage, arena));
+    if (run->step || run->options->start ||
+        t->plan.options->init == LAYERWISE_MODEL_INIT)
+        return TALLY_OK;
+    return layerwise_initialize(&t->stage);
+}
+
+static tally_status train(tally_run *run)
+{
+    trainer *t = run->held;
+    TALLY_SCOPED_ARENA arena = {0};
+    tally_status status = tally_agree(run->comm, open_stage(t, run, &arena));
+
+    run->learner->barrier = (trainer_barrier){wait_for_all, run};
+    while (!status && run->step < run->steps)
+        status = take_step(t, run);
+    if (!status) status = layerwise_flush(&t->stage);
+    if (!status) status = snapshot(run);
+    trainer_pace_tell(&t->pace, &run->result);
+    layerwise_stage_close(&t->stage);
+    return status;
+}
+
+/* ---- open and close ---- */
+
+/* All ranks work on the same batches. */
+static tally_status roles(tally_run *run)
+{
+    run->workers = 1;
+    return TALLY_OK;
+}
+
+static tally_status open(tally_run *run)
+{
+    trainer *t = run->held = calloc(1, sizeof *t);
+
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for trainer layerwise");
+    t->plan.options = run->trainer_options;
+    t->plan.shares = run->options->pipeline_shares;
+    t->plan.batch = tally_min(run->sampler.batch, run->sampler.train_count);
+    TALLY_TRY(layerwise_plan_open(&t->plan, &t->arena, &run->net, run->comm->size));
+    if (t->plan.stages < (size_t)run->comm->size && !run->like)
+        run_warn(run,
+                 "trainer layerwise uses only %zu of the %d ranks: one per dense layer",
+                 t->plan.stages, run->comm->size);
+    run->snapshot = snapshot;
+    TALLY_TRY(tally_state_open(&run->trainer_state, slots, &run->f->layout));
+    TALLY_TRY(tally_state_resize(&run->trainer_state, 0, t->plan.state_length));
+    return trainer_pace_open(&t->pace);
+}
+
+static void close(tally_run *run)
+{
+    trainer *t = run->held;
+
+    if (!t) return;
+    trainer_pace_close(&t->pace);
+    tally_arena_free(&t->arena);
+    free(t);
+    run->held = NULL;
+}
+
+static const char declaration[] =
+    "provides proximal_layers layer_stages\n"
+    "reads balance pipeline_shares\n"
+    "reads loss class_weights rate schedule warmup batch global_batch epochs sampling\n"
+    "rate=1.2 schedule=cosine batch=64 epochs=8\n"
+    "if init=orthogonal ignores model.init: without --trainer.init model\n"
+    "rejects rule: the proximal step replaces the optimizer\n"
+    "rejects accumulate: a layer is fitted to one batch at a time\n"
+    "rejects sequences: the layers need samples of one size\n"
+    "rejects own_objective: the trainer updates the layers of --model\n"
+    "rejects penalty: the proximal step has no penalty term";
+
+const tally_trainer_ops tally_trainer_layerwise = {
+    .about = {.name = "layerwise",
+              .brief = "delayed pipelined backpropagation with a proximal step",
+              .paper = "after Frerix et al. 2018, arXiv:1706.04638",
+              .options = options,
+              .options_size = sizeof(layerwise_options),
+              .brings = declaration},
+    .roles = roles,
+    .no_exchange = true,
+    .open = open,
+    .train = train,
+    .close = close,
+};

@@ -1,4 +1,4 @@
-/* layerwise.h — the parts of trainer layerwise, whose algorithm is in layerwise.c.
+/* layerwise.h — the parts of trainer layerwise, whose algorithm is in step.c.
  *
  * Samples are rows, and W is out × in.  Functions are local unless they say otherwise. */
 
@@ -103,7 +103,7 @@ tally_status layerwise_flush(layerwise_stage *s);
 /* Replaces the weights of the stage's layers. */
 tally_status layerwise_initialize(const layerwise_stage *s);
 
-/* ---- layerwise.c ---- */
+/* ---- step.c ---- */
 
 /* Updates the stage's layers with batch k, and sets s->report. */
 tally_status layerwise_step(layerwise_stage *s, uint64_t k, double learning_rate);
