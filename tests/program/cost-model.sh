@@ -44,7 +44,7 @@ for name in ("dladmm", "mdlam", "altmin"):
     compare(rows[name], f"{MLP} --strategy {name} --steps 10")
 for keys in ("delay=0", "delay=1", "delay=4,bits=32"):
     options = f"{MLP} --batch-size 4 --trainer layerwise:{keys}"
-    compare(predict(options, 3)["custom"], f"{options} --steps 340")
+    compare(predict(options, 3)["custom"], f"{options} --steps 340 --trainer.flops 8.96e6")  # 179,200 FLOPs in 0.02 s
 
 for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer --groups 2", "--mix streaming:every=6",
                 "--mix gossip", "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",

@@ -10,13 +10,23 @@
 
 #include <math.h>
 
+/* From the job's time for backpropagation, so that the methods compare at one speed. */
+static double flop_seconds(const layerwise_plan *plan, const cost_job *job)
+{
+    double flops = 0;
+
+    for (const layerwise_layer *l = plan->layers; l < plan->layers + plan->count; l++)
+        flops += l->dense->ops->flops(l->dense, plan->batch);
+    return job->compute / flops;
+}
+
 static double stage_seconds(const layerwise_plan *plan, const cost_job *job, size_t s)
 {
     double flops = 0;
 
     for (size_t i = plan->first[s]; i < plan->first[s + 1]; i++)
         flops += plan->layers[i].forward_flops + plan->layers[i].backward_flops;
-    return flops / job->flops;
+    return flops * flop_seconds(plan, job);
 }
 
 /* The mean of the two messages between stage s and the one below it. */
@@ -46,7 +56,7 @@ static double round_trip_bound(const layerwise_plan *plan, const cost_job *job,
         seconds +=
             2 * tally_message_seconds(link_below(job, top), message_bytes(plan, top)) +
             stage_seconds(plan, job, top) -
-            plan->layers[plan->first[top]].backward_flops / job->flops;
+            plan->layers[plan->first[top]].backward_flops * flop_seconds(plan, job);
         bound =
             fmax(bound, seconds / (double)(2 * plan->options->delay * (top - s) + 1));
     }

@@ -97,9 +97,12 @@ static tally_status predict(const bench_plan *p, const bench_cluster *c, int ran
     s->overlapped = step_cost_seconds(&s->cost);
     s->samples = samples_of(p, s->cost.workers) / s->step;
     s->speedup = s->samples * p->compute / p->batch;
-    if (s->cost.workers) return TALLY_OK;
+    if (s->cost.workers &&
+        !tally_spec_provides(&tally_trainer_family, o->trainer, "layer_stages"))
+        return TALLY_OK;
+    /* These methods do other arithmetic, so they are compared with themselves on one rank. */
     TALLY_TRY(cost_of(p, c, 1, m, &alone));
-    s->samples = (double)p->job.samples / s->step;
+    if (!s->cost.workers) s->samples = (double)p->job.samples / s->step;
     s->speedup = alone.compute / s->step;
     return TALLY_OK;
 }
