@@ -57,7 +57,7 @@ for options in ("--trainer server --consistency bsp", "--trainer server --consis
 for options in ("--trainer server --consistency lookahead --optimizer adamw", "--trainer server --consistency local_sgd"):
     compare(predict(f"{MLP} {options}")["server, asynchronous" if "lookahead" in options else "server, custom"], f"{RUN} {options}", 0.15)
 for ranks, keys in ((4, ""), (3, ",quantize=pq"), (3, ",quantize=change,bits=4"), (4, ",nu=0.01")):
-    options = f"{MLP} --trainer admm:iterations=40{keys}"
+    options = f"{MLP} --strategy pdadmm --trainer admm:iterations=40{keys}"
     compare(predict(options, ranks)["custom"], options, 0.1)  # a new stage sends its first values
 
 for options in ("", "--batch-norm sync"):

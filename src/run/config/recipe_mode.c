@@ -126,14 +126,15 @@ static bool is_hand_tuned(const settings *s)
            (iterations && iterations[strcspn(iterations, "x,")] == 'x');
 }
 
-static bool was_stored_with_fixed_defaults(const settings *s)
+/* A run that was stored with them, or a new one that names the trainer but no strategy. */
+static bool has_fixed_defaults(const settings *s)
 {
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin == TALLY_FROM_MANIFEST &&
             strcmp(s->at[i].name, "trainer") == 0)
             return !strstr(s->at[i].value, "input_norm=") ||
                    strstr(s->at[i].value, "input_norm=0,");
-    return false;
+    return s->resolved->recipe == RECIPE_AUTO && !tally_settings_winner(s, "strategy");
 }
 
 /* A resolved spec always names its variant, and so stays as it is. */
@@ -142,7 +143,7 @@ static const char *choose_admm_trainer(const settings *s)
     const tally_selection *chosen = &s->selection;
 
     if (!tally_selection_has(chosen, "parallel_admm") || given_key(s, "variant") ||
-        was_stored_with_fixed_defaults(s))
+        has_fixed_defaults(s))
         return NULL;
     if (s->resolved->recipe == RECIPE_AUTO &&
         (tally_selection_has(chosen, "graph_nodes") || is_hand_tuned(s)))
