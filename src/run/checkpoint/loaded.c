@@ -275,23 +275,21 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     return tally_arrays_match(&t->buffers, l->buffers.path, &l->buffers.tensors);
 }
 
-static tally_status fill_target(const target *t, const loaded *l)
+static tally_status fill_target(const target *t, const loaded *l, bool is_resharded)
 {
     TALLY_TRY(fill(&t->weights, &l->weights));
     TALLY_TRY(fill(&t->state, &l->state));
+    if (!is_resharded) TALLY_TRY(fill(&t->own, &l->own));
     return fill(&t->buffers, &l->buffers); /* over those of `weights` */
 }
 
-static tally_status fill_own(const tally_arrays *own, const loaded *l, bool reshards,
-                             tally_comm *c)
+/* *differs <- whether the file of any rank does not fit its arrays. */
+static tally_status compare_own(const loaded *l, const tally_arrays *own, tally_comm *c,
+                                int32_t *differs)
 {
-    int32_t differs = reshards && match_own(l, own, c->rank) != TALLY_OK;
-
-    if (differs) tally_error_clear();
-    if (reshards)
-        TALLY_TRY(tally_all_reduce(c, &differs, 1, TALLY_INT32, TALLY_LARGEST));
-    return differs ? checkpoint_reshard(loaded_folder(l), c, own)
-                   : tally_agree(c, fill(own, &l->own));
+    *differs = match_own(l, own, c->rank) != TALLY_OK;
+    tally_error_clear();
+    return tally_all_reduce(c, differs, 1, TALLY_INT32, TALLY_LARGEST);
 }
 
 tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_folder *f)
@@ -300,8 +298,11 @@ tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_fo
 
     TALLY_TRY(tally_agree(f->comm, match(&t, l, what, f)));
     if (l->in_parts) TALLY_TRY(split_read(loaded_folder(l), f, what));
-    TALLY_TRY(fill_own(&t.own, l, what->reshards, f->comm));
-    TALLY_TRY(tally_agree(f->comm, fill_target(&t, l)));
+    int32_t differs = 0;
+
+    if (what->reshards) TALLY_TRY(compare_own(l, &t.own, f->comm, &differs));
+    if (differs) TALLY_TRY(checkpoint_reshard(loaded_folder(l), f->comm, &t.own));
+    TALLY_TRY(tally_agree(f->comm, fill_target(&t, l, differs)));
     what->step = l->manifest.step;
     what->ranks = l->manifest.ranks;
     return TALLY_OK;
