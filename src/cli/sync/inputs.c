@@ -4,6 +4,7 @@
  *     other commands    arguments that are paths; for a run folder, also its model and data
  *     other programs    the program or its script's folder, and arguments that are paths */
 
+#include "base/declaration.h"
 #include "cli/sync/contents.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
@@ -194,7 +195,9 @@ bool sync_inputs_need_jinja(sync_inputs *in)
 {
     __attribute__((cleanup(tally_source_close))) tally_source source = {0};
 
-    if (!in->trains || strncmp(in->run.options->data, "jsonl:", 6) != 0) return false;
+    if (!in->trains ||
+        !tally_spec_provides(&tally_source_family, in->run.options->data, "sequences"))
+        return false;
     setenv("TALLY_PYTHON", "/dev/null", 1);
     return !tally_config_fit(&in->run) &&
            tally_source_open(&source, in->run.options->data) == TALLY_UNSUPPORTED;

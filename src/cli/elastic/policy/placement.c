@@ -2,6 +2,7 @@
 
 #include "cli/elastic/policy/placement.h"
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
@@ -79,7 +80,7 @@ static bool has_cheap_ranks(const elastic_job *job)
     const tally_config *o = job->settings.options;
 
     return job->rank_unit == 1 && !o->zero && !auto_is_requested(&job->settings) &&
-           strncmp(o->trainer, "lockstep", 8) == 0 &&
+           tally_spec_provides(&tally_trainer_family, o->trainer, "synchronous") &&
            tally_config_is_default("mix", o->mix) &&
            tally_config_is_default("exchange", o->exchange) &&
            tally_config_is_default("aggregate", o->aggregate);
