@@ -141,7 +141,7 @@ static bool has_members_of(const settings *s, const tally_about *strategy)
 /* The presets of ADMM differ only in a key. */
 static bool has_method_of(const char *trainer, const char *strategy)
 {
-    const char *method = strstr(trainer, "admm:method=");
+    const char *method = strstr(trainer, ":method=");
 
     return method && strncmp(strchr(method, '=') + 1, strategy, strlen(strategy)) == 0;
 }

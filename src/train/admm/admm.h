@@ -341,7 +341,13 @@ tally_status admm_sum_values(admm *a, tally_real *v, size_t count);
 /* ---- preconditioner.c ---- */
 
 /* The values in H; 0 if such a layer has none. */
-size_t admm_preconditioner_size(const admm_options *o, size_t inputs);
+static inline size_t admm_preconditioner_size(const admm_options *o, size_t inputs)
+{
+    enum { MAX_INPUTS = 2048 };
+
+    return o->precondition && inputs <= MAX_INPUTS ? inputs * inputs : 0;
+}
+
 void admm_open_preconditioners(admm *a);
 
 /* Collective over the team. */

@@ -19,23 +19,10 @@
  * layers' ranks.  With a team the lanes' sums are added in the order of its ranks. */
 
 #include "kernels/gemm/gemm.h"
-#include "kernels/machine/isa.h"
 #include "train/admm/admm.h"
 
 #include <math.h>
 #include <string.h>
-
-const admm_loops *admm_loops_used(void)
-{
-    static const admm_loops *const tables[] = TALLY_EACH_ISA(&admm_loops_table);
-
-    return tables[tally_isa_used()];
-}
-
-double admm_dot(const tally_real *a, const tally_real *b, size_t n)
-{
-    return admm_loops_used()->dot(n, a, b);
-}
 
 void admm_residual(admm *a, const admm_layer *l, double scale, const tally_real *minus)
 {
@@ -69,22 +56,6 @@ void admm_round_change(admm *a, const admm_wire *wire, size_t width,
 
     stage_quantize(&q, a->iteration, next, v, codes);
     stage_dequantize(&q, codes, v, v);
-}
-
-/* ---- the step ---- */
-
-double admm_step(const admm *a, double ratio)
-{
-    bool released = a->o->variant == ADMM_RELEASED;
-    double tau = released ? 20 : 0x1p-10;
-
-    if (!released && a->o->step == ADMM_EXACT)
-        return ratio > 0 ? ratio : (double)INFINITY;
-    for (int doublings = 0; ratio > tau; doublings++) {
-        if (released && doublings == 11) return (double)INFINITY;
-        tau *= 2;
-    }
-    return tau;
 }
 
 /* x <- x + factor d */

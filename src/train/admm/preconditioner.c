@@ -15,14 +15,9 @@
 
 #include <string.h>
 
-enum { MAX_INPUTS = 2048, BLOCK_ROWS = 256 };
+enum { BLOCK_ROWS = 256 };
 
 static const double damping = 0.01;
-
-size_t admm_preconditioner_size(const admm_options *o, size_t inputs)
-{
-    return o->precondition && inputs <= MAX_INPUTS ? inputs * inputs : 0;
-}
 
 void admm_open_preconditioners(admm *a)
 {

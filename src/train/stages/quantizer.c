@@ -46,7 +46,7 @@ static float max_code(const stage_quantizer *q)
 static levels levels_of(const stage_quantizer *q, const tally_real *x,
                         const tally_real *base)
 {
-    float low = INFINITY, high = -INFINITY;
+    float low = HUGE_VALF, high = -HUGE_VALF;
     bool has_nan = false;
 
     for (size_t i = 0; i < q->width; i++) {
