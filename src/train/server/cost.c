@@ -128,6 +128,10 @@ static double mean_period(const traffic *t, double *remote)
     const double period = period_of_others(t), own = own_pushes(t, period);
     const double others = t->workers - t->server_computes;
 
+    if (isinf(own)) { /* no other worker ever pushes */
+        *remote = 0;
+        return t->compute * t->workers;
+    }
     if (t->adapts_turns && t->server_computes) {
         const double turns = fmax(t->workers, own * t->workers + others / t->gradients);
 

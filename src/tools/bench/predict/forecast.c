@@ -62,7 +62,7 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
     char slower[384] = "";
     size_t used = 0;
 
-    if (!(rows[0].samples > 0 && rows[1].samples > 0)) {
+    if (!isfinite(rows[0].samples / rows[1].samples)) {
         note(b,
              "warning: %d ranks give no speedup: the predicted step time is infinite",
              ranks);
@@ -78,10 +78,12 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
         if (rows[k].speedup <= 1)
             tally_text_append(slower, sizeof slower, &used, "%s%s", used ? ", " : "",
                               rows[k].name);
-    if (rows[0].speedup <= 1)
-        note(b,
-             "warning: %d ranks give no speedup: a single rank has higher throughput",
-             ranks);
+    if (rows[0].speedup <=
+        1.05) /* a server that computes is never slower than one rank */
+        note(
+            b,
+            "warning: %d ranks give no speedup: a single rank is about as fast, or faster",
+            ranks);
     else if (used)
         note(b, "warning: on %d rank%s, slower than a single rank: %s", ranks,
              tally_text_plural((uint64_t)ranks), slower);
