@@ -68,7 +68,7 @@ Test(trainer, has_the_traits_that_its_table_says)
     cr_assert(tally_trainer_has(&said, TALLY_LEARNS));
     cr_assert(tally_trainer_spec_has("server:servers=2", TALLY_HAS_CONSISTENCY));
     cr_assert(not(tally_trainer_spec_has("serve", TALLY_HAS_CONSISTENCY)));
-    cr_assert(!tally_trainer_spec_has("admm", TALLY_KEEPS_RANKS));
+    cr_assert(not(tally_trainer_spec_has("admm", TALLY_KEEPS_RANKS)));
     cr_assert(not(tally_trainer_spec_has("lockstep", TALLY_KEEPS_RANKS)));
     cr_assert(not(tally_trainer_has(&walker, TALLY_KEEPS_RANKS)));
 }
