@@ -202,13 +202,12 @@ static tally_status take_derived_defaults(const tally_run *given, json_t *option
     tally_config_close(&run);
     TALLY_TRY(status);
     if (!all) return TALLY_FAIL(MEMORY, "no memory for the options");
+    const char *trainer = json_string_value(json_object_get(all, "trainer"));
     const bool has_other_server = !json_equal(json_object_get(options, "consistency"),
                                               json_object_get(all, "consistency"));
 
     if (!copy_option(options, all, "batch_norm") ||
-        (tally_spec_provides(&tally_trainer_family,
-                             json_string_value(json_object_get(all, "trainer")),
-                             "parallel_admm") &&
+        (tally_spec_provides(&tally_trainer_family, trainer, "parallel_admm") &&
          !copy_option(options, all, "trainer")) ||
         (has_other_server && !(copy_option(options, all, "consistency") &&
                                copy_option(options, all, "rule"))))
