@@ -32,7 +32,7 @@ Test(settings, a_parameter_file_wins_over_our_default)
     tally_setting_default("tally_b", "ours");
     cr_assert(eq(str, getenv("OMPI_MCA_tally_a"), "ours"));
     cr_assert(getenv("OMPI_MCA_tally_b") == NULL);
-    expect_set("tally_b", "two");
+    expect_set("tally_b", "two words");
     expect_set("tally_bc", "3");
     system_remove();
 }
