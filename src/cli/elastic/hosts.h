@@ -12,10 +12,9 @@ typedef enum host_state { HOST_ABSENT, HOST_CONNECTING, HOST_READY } host_state;
 
 typedef struct host {
     listed_host entry;
-    bool listed; /* by the latest list */
     host_state state;
+    tally_status unprepared; /* why its preparation has last failed */
     sync_task preparation;   /* by --sync, while it is absent */
-    tally_status unprepared; /* why that has last failed */
     child shell;
     channel agent;
     json_t *hello; /* the agent's first message; NULL unless it is ready */
@@ -27,6 +26,7 @@ typedef struct host {
     uint64_t processes; /* in the current or last launch; 0: it is no member */
     uint64_t planned;   /* for the next one */
     int64_t some_rank;  /* of the current launch that runs there */
+    bool listed;        /* by the latest list */
     bool prepared;      /* for the current launch */
     bool proven;        /* it has trained since it connected */
     bool is_excluded;   /* until `retry` */

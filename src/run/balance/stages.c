@@ -8,6 +8,7 @@
 #include "tally/collective.h"
 
 #include "base/declaration.h"
+#include "base/scalar.h"
 #include "base/text.h"
 #include "run/balance/balance.h"
 #include "run/config/config.h"
@@ -37,7 +38,7 @@ static size_t count_stages(const tally_run *run)
 
 static size_t count_replicas(const tally_run *run)
 {
-    return (size_t)run->comm->size / count_stages(run);
+    return (size_t)run->comm->size / tally_max(count_stages(run), 1);
 }
 
 /* As whole percentages of the largest. */

@@ -10,7 +10,6 @@
 #include "base/scalar.h"
 #include "kernels/linalg/orthogonalize.h"
 
-#include <assert.h>
 #include <math.h>
 
 static void orthonormalize(tally_real *u, size_t count, size_t length,
@@ -31,7 +30,7 @@ static void orthonormalize(tally_real *u, size_t count, size_t length,
 tally_status stage_init_mirrored(uint64_t seed, size_t tensor, tally_fans all,
                                  tally_fans block, tally_real *w)
 {
-    const size_t rows = block.out, columns = block.in;
+    const size_t rows = tally_max(block.out, 1), columns = tally_max(block.in, 1);
     const size_t count = tally_min(rows, columns), length = tally_max(rows, columns);
     TALLY_SCOPED_ARENA arena = {0};
     tally_real *u = tally_arena_allocate(&arena, count * length, sizeof *u);
@@ -40,7 +39,6 @@ tally_status stage_init_mirrored(uint64_t seed, size_t tensor, tally_fans all,
     TALLY_TRY(tally_arena_check(&arena, "%zu initial weights", count * length));
     tally_init_normal(seed, tensor, 1, count * length, u);
     orthonormalize(u, count, length, workspace);
-    assert(rows > 0 && columns > 0);
     for (size_t i = 0; i < all.out; i++)
         for (size_t j = 0; j < all.in; j++) {
             const size_t r = i % rows, c = j % columns;
