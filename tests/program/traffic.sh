@@ -16,6 +16,7 @@ agrees() {
         '($1 == "E" || $1 == "I") && $2 != $3 { sum += $4 } END { printf "%.0f", sum }' monitor.*)
     echo "$reported of $seen bytes, $(nested time other <out) of $(nested time total <out) s unattributed: $*"
     within 0.03 "$reported" "$seen" || fail "$*: reported $reported bytes, Open MPI $seen"
+    ((seen - reported < 64000)) || fail "$*: $((seen - reported)) bytes are more than MPI's own setup"
 }
 
 seq 4000 >numbers.txt
@@ -29,6 +30,7 @@ for strategy in $(members strategy); do
     pdadmm) models=("$mlp") messages=(--trainer.grow none) ;;
     dladmm | mdlam | altmin | layerwise) models=("$mlp") ;;
     allreduce | diloco) messages=(--exchange.algorithm ring) ;;
+    sparseloco) messages=(--steps 120) ;; # in 40 steps, the 17 kB of MPI's setup are 3 %
     async) messages=(--trainer.near messages) ;;
     esac
     for model in "${models[@]}"; do
