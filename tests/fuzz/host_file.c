@@ -10,7 +10,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
-    const elastic_job job = {.host_file = input_file(bytes, count)};
+    static const launch_plan plan;
+    const elastic_job job = {.plan = &plan, .host_file = input_file(bytes, count)};
     discovery d = {.job = &job};
 
     if (discovery_open(&d)) assert(d.list.count == 0);
