@@ -11,12 +11,11 @@ Each method passes the addresses of its tensors to the library and returns at on
 
 from __future__ import annotations
 
-import inspect
 import itertools
 import os
 import threading
 import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import timedelta
 from typing import Any
 
@@ -24,11 +23,10 @@ import torch
 import torch.distributed as dist
 from torch import Tensor
 from torch.distributed.algorithms.join import Join
-from torch.distributed.distributed_c10d import _world
-from torch.distributed.rendezvous import _rendezvous_handlers
 
 from tally import _comm, _torchrun
 from tally._library import TallyError
+from tally.torch import _torch_internals
 from tally.torch._pending import THREAD_NAME, pending
 from tally.torch._work import Transfer, Work, is_in_backward
 
@@ -132,7 +130,8 @@ class ProcessGroup(dist.ProcessGroup):
         With a backend for each device, programs let another thread communicate CPU tensors during
         training, as ``async_save`` does.  Its collectives then have an order of their own.
         """
-        _world.pg_map[self] = dist.Backend(backend), _world.pg_map[self][1]
+        groups = _torch_internals.private("world").pg_map
+        groups[self] = dist.Backend(backend), groups[self][1]
         if "," in backend:
             self._background = self._pending.world.open_group(self._ranks)
 
@@ -166,7 +165,7 @@ class ProcessGroup(dist.ProcessGroup):
         """Gathers the nonzero entries of all ranks and adds them up.  Blocks."""
         mine = tensor.detach().coalesce()
         counts = torch.empty(self._size, dtype=torch.int64)
-        self._allgather_base(counts, torch.tensor([mine._nnz()])).wait()
+        self._allgather_base(counts, torch.tensor([len(mine.values())])).wait()
         gathered = []
         for part in (mine.indices().t(), mine.values()):
             gathered.append(part.new_empty((int(counts.sum()), *part.shape[1:])))
@@ -370,7 +369,7 @@ class ProcessGroup(dist.ProcessGroup):
     def _device_types(self) -> list[torch.device]:
         """Empty while the group is created, or PyTorch would attach a flight recorder to a C++
         backend that does not exist."""
-        return [torch.device("cpu")] if self in _world.pg_map else []
+        return [torch.device("cpu")] if self in _torch_internals.private("world").pg_map else []
 
 
 # C++ objects such as DDP's reducer refer to a group without keeping its Python half alive.
@@ -378,6 +377,7 @@ _groups: list[ProcessGroup] = []
 
 
 def _create(options: Any, _: object) -> ProcessGroup:
+    _torch_internals.check()
     ranks = list(options.global_ranks_in_group)
     if not ranks:
         check_rank(options.group_rank, options.group_size)
@@ -399,22 +399,12 @@ def check_rank(rank: int, size: int) -> None:
             f"torchrun: use `tally launch -n {size if size > 0 else 'N'} python3 ...`")
 
 
-def _is_initializing_tally() -> bool:
-    """PyTorch does not tell a rendezvous handler which backend it serves."""
-    frame = inspect.currentframe()
-    while frame is not None:
-        if frame.f_code.co_name == "init_process_group" and "backend" in frame.f_locals:
-            return NAME in str(frame.f_locals["backend"])
-        frame = frame.f_back
-    return False
-
-
-def _rendezvous(url: str, **options: Any) -> Iterator[tuple[Any, int, int]]:
+def _rendezvous(original: Callable[..., Any], url: str, **options: Any) -> Iterator[tuple[Any, int, int]]:
     """Handles ``env://``.  MPI has connected the ranks, so this backend needs no master address."""
-    if not _is_initializing_tally():
+    if NAME not in _torch_internals.initializing_backend():
         if "MASTER_ADDR" not in os.environ and _torchrun.has_launcher():
             _comm.default()  # chooses a master address, for gloo
-        return _env_rendezvous(url, **options)  # type: ignore[no-any-return]
+        return original(url, **options)  # type: ignore[no-any-return]
     query = dict(pair.split("=", 1) for pair in url.partition("?")[2].split("&") if pair)
     check_rank(int(query.get("rank", os.environ.get("RANK", -1))),
                int(query.get("world_size", os.environ.get("WORLD_SIZE", -1))))
@@ -425,14 +415,13 @@ def _rendezvous(url: str, **options: Any) -> Iterator[tuple[Any, int, int]]:
 _join_works: weakref.WeakKeyDictionary[Any, Work] = weakref.WeakKeyDictionary()
 
 
-def _notify_join_context(joinable: Any) -> Any:
-    work = _original_notify(joinable)
+def _notify_join_context(original: Callable[..., Any], joinable: Any) -> Any:
+    work = original(joinable)
     if isinstance(work, Work):
         _join_works[joinable] = work
     return work
 
 
-_original_notify: Any = Join.notify_join_context
-setattr(Join, "notify_join_context", staticmethod(_notify_join_context))
-_env_rendezvous, _rendezvous_handlers["env"] = _rendezvous_handlers["env"], _rendezvous
+_torch_internals.patch(Join, "notify_join_context", _notify_join_context)
+_torch_internals.patch_env_rendezvous(_rendezvous)
 dist.Backend.register_backend(NAME, _create, extended_api=True, devices=["cpu", "cuda"])

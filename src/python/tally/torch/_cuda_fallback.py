@@ -19,6 +19,8 @@ from torch.distributed.device_mesh import DeviceMesh
 from torch.nn.parallel import DistributedDataParallel
 from torch.overrides import TorchFunctionMode
 
+from tally.torch._torch_internals import patch, patch_private, private
+
 _warn: Callable[[str], None] | None = None  # set while the fallback is armed but not active
 _is_watching = False
 _thread = threading.local()  # PyTorch's modes belong to a thread
@@ -73,7 +75,7 @@ def stop_watching() -> None:
     global _is_watching
     if _warn is None or not _is_watching or getattr(_thread, "mode", None) is None:
         return
-    if torch.overrides._get_current_function_mode() is _thread.mode:  # type: ignore[no-untyped-call]
+    if private("current_function_mode")() is _thread.mode:
         _thread.mode.__exit__(None, None, None)
         _thread.mode, _is_watching = None, False
 
@@ -99,16 +101,16 @@ def activate() -> None:
     torch.serialization.register_package(
         0, lambda _: None, lambda storage, location: storage if _is_gpu(location) else None)
     for name in ("synchronize", "reset_peak_memory_stats"):
-        for module in _modules_with(name):
-            _wrap(module, name, _ignore)  # torch.compile needs a distinct function for each name
+        _patch_device_modules(name, _ignore)
     for name, answer in (("current_device", 0), ("current_device_index", 0), ("get_device_name", "CPU"),
                          ("current_accelerator", torch.device("cpu"))):
-        for module in _modules_with(name):
-            _wrap(module, name, functools.partial(_answer_program, answer))
+        _patch_device_modules(name, functools.partial(_answer_program, answer))
 
 
-def _modules_with(name: str) -> list[object]:
-    return [module for module in (torch.cuda, getattr(torch, "accelerator", None)) if hasattr(module, name)]
+def _patch_device_modules(name: str, replacement: Callable[..., Any]) -> None:
+    for module in torch.cuda, getattr(torch, "accelerator", None):
+        if hasattr(module, name):
+            patch(module, name, replacement)
 
 
 def _answer_program(answer: object, original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
@@ -124,16 +126,6 @@ def _count_devices(count: int, original: Callable[[], int]) -> int:
         return original()
     activate()
     return count
-
-
-def _wrap(owner: object, name: str, replacement: Callable[..., Any]) -> None:
-    original = getattr(owner, name)
-
-    @functools.wraps(original)
-    def wrapper(*args: Any, **kwargs: Any) -> Any:
-        return replacement(original, *args, **kwargs)
-
-    setattr(owner, name, wrapper)
 
 
 def _move_module(original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
@@ -162,13 +154,11 @@ def arm(warn: Callable[[str], None], local_size: int) -> None:
     global _warn, _is_watching
     _warn, _is_watching = warn, True
     _enter_mode()
-    _wrap(threading.Thread, "_bootstrap_inner", _run_thread)  # subclasses override run()
-    torch.cuda.set_device = _ignore
-    if hasattr(torch, "accelerator"):
-        torch.accelerator.set_device_index = _ignore
-    for module in _modules_with("device_count"):
-        _wrap(module, "device_count", functools.partial(_count_devices, local_size))
-    _wrap(torch.nn.Module, "to", _move_module)
-    _wrap(torch.nn.Module, "cuda", _keep_module)
-    _wrap(DistributedDataParallel, "__init__", _create_ddp)
-    _wrap(DeviceMesh, "__init__", _create_mesh)
+    patch_private("run_thread", _run_thread)  # subclasses override run()
+    patch(torch.cuda, "set_device", _ignore)
+    _patch_device_modules("set_device_index", _ignore)
+    _patch_device_modules("device_count", functools.partial(_count_devices, local_size))
+    patch(torch.nn.Module, "to", _move_module)
+    patch(torch.nn.Module, "cuda", _keep_module)
+    patch(DistributedDataParallel, "__init__", _create_ddp)
+    patch(DeviceMesh, "__init__", _create_mesh)

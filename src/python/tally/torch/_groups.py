@@ -21,6 +21,7 @@ from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch import _backend, _cuda_fallback, _staging
 from tally.torch._consensus import compare
+from tally.torch._torch_internals import private
 
 _BROADCAST_BYTES = 250 << 20  # of one message inside a group, as in DDP
 
@@ -135,8 +136,8 @@ class Groups:
     def share(self, tensors: Sequence[torch.Tensor], owners: Sequence[int | None]) -> None:
         """Gives all ranks of this group the values that the owner of each tensor has.  A shard has no owner."""
         for owner in sorted({owner for owner in owners if owner is not None}) if self.size > 1 else ():
-            dist._broadcast_coalesced(self.inside, [t for t, own in zip(tensors, owners) if own == owner],
-                                      _BROADCAST_BYTES, owner)
+            private("broadcast_coalesced")(self.inside, [t for t, own in zip(tensors, owners) if own == owner],
+                                           _BROADCAST_BYTES, owner)
 
     def copy_from_first_group(self, tensors: Sequence[torch.Tensor], owners: Sequence[int | None]) -> None:
         """Gives all groups the values of the first.  If they have them already, only a hash is sent."""

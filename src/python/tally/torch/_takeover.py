@@ -22,33 +22,25 @@ from tally.torch._models import Models
 from tally.torch._groups import Groups
 from tally.torch._pending import pending
 from tally.torch._strategy import Spec, Strategy
+from tally.torch._torch_internals import check, patch, patch_private
 
 if TYPE_CHECKING:
     from tally.torch._two_levels import TwoLevels
 
 
-def _replace(name: str, adjust: Callable[[dict[str, Any]], None]) -> None:
-    """Wraps a function that creates a process group, so that ``adjust`` can change its arguments."""
-    original = getattr(distributed_c10d, name)
-    signature = inspect.signature(original)
-
-    @functools.wraps(original)
-    def wrapper(*args: Any, **kwargs: Any) -> Any:
-        arguments = signature.bind(*args, **kwargs).arguments
-        requested = str(arguments.get("backend") or "undefined").lower()
-        adjust(arguments)
-        result = original(**arguments)
-        group = result[0] if result else dist.group.WORLD
-        if isinstance(group, _backend.ProcessGroup):
-            group.stand_in_for(requested)
-        return result
-
-    setattr(distributed_c10d, name, wrapper)
-    if hasattr(dist, name):
-        setattr(dist, name, wrapper)
+def _create_group(adjust: Callable[[dict[str, Any]], None], original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    """Calls a function that creates a process group, after ``adjust`` has changed its arguments."""
+    arguments = inspect.signature(original).bind(*args, **kwargs).arguments
+    requested = str(arguments.get("backend") or "undefined").lower()
+    adjust(arguments)
+    result = original(**arguments)
+    group = result[0] if result else dist.group.WORLD
+    if isinstance(group, _backend.ProcessGroup):
+        group.stand_in_for(requested)
+    return result
 
 
-def _monitored_barrier(group: Any = None, timeout: Any = None, wait_all_ranks: bool = False) -> None:
+def _monitored_barrier(_: object, group: Any = None, timeout: Any = None, wait_all_ranks: bool = False) -> None:
     """PyTorch's own function refuses every backend but gloo."""
     if group != dist.GroupMember.NON_GROUP_MEMBER:
         (group or dist.group.WORLD).monitored_barrier(timeout, wait_all_ranks)
@@ -58,6 +50,7 @@ class Takeover:
     """Makes the program use the tally backend and the hook, and watches that it does."""
 
     def __init__(self, flags: argparse.Namespace, options: dict[str, Any]) -> None:
+        check()
         self._comm, self._pending = default(), pending()
         self._pending.timeout = float("inf") if flags.timeout == 0 else flags.timeout
         self._flags, self._has_warned = flags, False
@@ -65,10 +58,10 @@ class Takeover:
         self._two_levels: TwoLevels | None = None
         self._models = Models(flags, options, self._warn) if options else None
 
-        _replace("init_process_group", self._adjust_init)
-        _replace("_new_process_group_helper", self._adjust_group)
-        dist.monitored_barrier = distributed_c10d.monitored_barrier = _monitored_barrier
-        self._replace_spawn()
+        patch(distributed_c10d, "init_process_group", functools.partial(_create_group, self._adjust_init), dist)
+        patch_private("new_process_group", functools.partial(_create_group, self._adjust_group))
+        patch(distributed_c10d, "monitored_barrier", _monitored_barrier, dist)
+        patch(torch.multiprocessing, "spawn", self._spawn)
         if not _cuda_fallback.has_accelerator():
             # Otherwise accelerate and Trainer fall back to one process without a GPU.
             os.environ.setdefault("ACCELERATE_USE_CPU", "true")
@@ -112,24 +105,18 @@ class Takeover:
         arguments["backend"] = dist.Backend(_backend.NAME)
         arguments.pop("device_id", None)
 
-    def _replace_spawn(self) -> None:
+    def _spawn(self, original: Callable[..., Any], fn: Callable[..., Any], args: tuple[Any, ...] = (), nprocs: int = 1,
+               join: bool = True, *more: Any, **options: Any) -> Any:
         """A program that starts one process per rank finds that they are already running."""
-        original = torch.multiprocessing.spawn
-
-        @functools.wraps(original)
-        def spawn(fn: Callable[..., Any], args: tuple[Any, ...] = (), nprocs: int = 1,
-                  join: bool = True, *more: Any, **options: Any) -> Any:
-            if join and not dist.is_initialized() and nprocs in (1, self._comm.local_size):
-                fn(self._comm.local_rank % nprocs, *args)
-                return None
-            if nprocs < 1:
-                raise TallyError(f"the program starts {nprocs} processes, so it would train nothing")
-            if not dist.is_initialized():
-                self._warn(f"the program starts {nprocs} processes of its own on each rank, and "
-                           f"they do not use Tally; launch it with {nprocs} ranks per host")
-            return original(fn, args, nprocs, join, *more, **options)
-
-        torch.multiprocessing.spawn = spawn  # type: ignore[assignment]
+        if join and not dist.is_initialized() and nprocs in (1, self._comm.local_size):
+            fn(self._comm.local_rank % nprocs, *args)
+            return None
+        if nprocs < 1:
+            raise TallyError(f"the program starts {nprocs} processes, so it would train nothing")
+        if not dist.is_initialized():
+            self._warn(f"the program starts {nprocs} processes of its own on each rank, and "
+                       f"they do not use Tally; launch it with {nprocs} ranks per host")
+        return original(fn, args, nprocs, join, *more, **options)
 
     # ---- programs that do not train together ----
 

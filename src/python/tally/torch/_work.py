@@ -24,6 +24,7 @@ import torch.distributed as dist
 from tally._library import LIBRARY, TallyError
 from tally.torch import _staging
 from tally.torch._pending import Pending
+from tally.torch._torch_internals import private
 
 _SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait
 # C++ code may block on a future before the backward pass ends.  The background thread takes over
@@ -34,17 +35,15 @@ _KINDS = ("barrier", "broadcast", "all_reduce", "reduce", "reduce_scatter", "all
           "all_to_all", "send", "recv")  # tally_pg_kind
 _UNPROFILED = contextlib.nullcontext()
 
-_current_autograd_node = getattr(torch._C, "_current_autograd_node", lambda: None)
-
 
 def is_in_backward() -> bool:
     """Returns whether this thread is running a backward pass."""
-    return _current_autograd_node() is not None
+    return private("current_autograd_node")() is not None
 
 
 def _profiled(name: str) -> Any:
     """Returns a context that appears in ``torch.profiler``."""
-    return torch.profiler.record_function(f"tally:{name}") if torch.autograd._profiler_enabled() else _UNPROFILED
+    return torch.profiler.record_function(f"tally:{name}") if private("profiler_enabled")() else _UNPROFILED
 
 
 class _Future(torch.futures.Future):  # type: ignore[type-arg]
@@ -236,7 +235,7 @@ class Work(dist.Work):
             self._resolve(future)
             return future
         if in_backward:
-            torch.autograd.Variable._execution_engine.queue_callback(self.synchronize)
+            private("queue_callback")(self.synchronize)
         self._pending.complete_futures(now=not in_backward)
         return future
 

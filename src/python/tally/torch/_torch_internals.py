@@ -1,0 +1,121 @@
+"""The only module that patches PyTorch or uses its private names, and the version that these are tested with.
+
+A name that a release has removed is an error at start-up: ``check`` looks up every private name, and ``patch``
+refuses to replace what does not exist.  Importing this module works with any PyTorch.
+"""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import os
+import pkgutil
+import sys
+from collections.abc import Callable
+from typing import Any
+
+import torch
+
+from tally._library import TallyError
+
+TESTED_VERSION = "2.16"
+
+_C10D = "torch.distributed.distributed_c10d"
+_PRIVATE = {
+    "broadcast_coalesced": "torch.distributed:_broadcast_coalesced",
+    "check_default_group": "torch.nn.parallel:DistributedDataParallel._check_default_group",
+    "current_autograd_node": "torch:_C._current_autograd_node",
+    "current_function_mode": "torch.overrides:_get_current_function_mode",
+    "new_process_group": f"{_C10D}:_new_process_group_helper",
+    "profiler_enabled": "torch.autograd:_profiler_enabled",
+    "queue_callback": "torch.autograd:Variable._execution_engine.queue_callback",
+    "register_comm_hook": "torch.distributed:_register_comm_hook",
+    "rendezvous_handlers": "torch.distributed.rendezvous:_rendezvous_handlers",
+    "run_module_as_main": "runpy:_run_module_as_main",
+    "run_thread": "threading:Thread._bootstrap_inner",
+    "world": f"{_C10D}:_world",
+}
+
+
+def _missing(name: str) -> TallyError:
+    return TallyError(f"Tally needs {name}, which is missing with PyTorch {torch.__version__}; install the tested "
+                      f"version: pip install 'torch=={TESTED_VERSION}.*'")
+
+
+@functools.cache
+def private(key: str) -> Any:
+    """Returns the object that has this key in the table of private names."""
+    try:
+        return pkgutil.resolve_name(_PRIVATE[key])
+    except (ImportError, AttributeError):
+        raise _missing(_PRIVATE[key].replace(":", ".")) from None
+
+
+def attribute(owner: object, name: str) -> Any:
+    """Returns an undocumented attribute, such as the ``reducer`` of a DDP model."""
+    if not hasattr(owner, name):
+        raise _missing(f"{getattr(owner, '__name__', type(owner).__name__)}.{name}")
+    return getattr(owner, name)
+
+
+def check_arguments(function: Callable[..., Any], *names: str) -> None:
+    """Raises unless ``function`` has arguments of these names."""
+    for name in names:
+        if name not in inspect.signature(function).parameters:
+            raise _missing(f"the argument {name} of {function.__qualname__}")
+
+
+@functools.cache
+def check() -> None:
+    """Raises if a private name is missing, and warns once if PyTorch is newer than the tested version."""
+    found, tested = ([int(part) for part in version.split(".")[:2]] for version in (torch.__version__, TESTED_VERSION))
+    if found > tested and os.environ.get("RANK", "0") == "0":
+        print(f"tally: WARNING: Tally relies on internals of PyTorch and is tested up to version {TESTED_VERSION}, but "
+              f"this is {torch.__version__}; compare a short run with one under torchrun", file=sys.stderr, flush=True)
+    for key in _PRIVATE:
+        private(key)
+    attribute(private("world"), "pg_map")
+    check_arguments(private("new_process_group"), "global_ranks_in_group", "backend", "store", "timeout")
+
+
+def patch(owner: object, name: str, replacement: Callable[..., Any], *exporters: object) -> None:
+    """Makes the function or method ``owner.name`` call ``replacement(original, *args, **kwargs)``.
+
+    Args:
+        exporters: Modules that have imported the function under the same name.
+    """
+    original = attribute(owner, name)
+
+    @functools.wraps(original)
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
+        return replacement(original, *args, **kwargs)
+
+    is_static = isinstance(inspect.getattr_static(owner, name, None), staticmethod)
+    for target in owner, *exporters:
+        setattr(target, name, staticmethod(wrapper) if is_static else wrapper)
+
+
+def patch_private(key: str, replacement: Callable[..., Any]) -> None:
+    """Like ``patch``, for a function in the table of private names."""
+    module, _, path = _PRIVATE[key].partition(":")
+    owner, _, name = path.rpartition(".")
+    patch(pkgutil.resolve_name(f"{module}:{owner}"), name, replacement)
+
+
+def local_tensor(tensor: torch.Tensor) -> Any:
+    """Returns the shard of a DTensor, and any other tensor itself."""
+    return attribute(tensor, "_local_tensor") if hasattr(tensor, "device_mesh") else tensor
+
+
+def initializing_backend() -> str:
+    """Returns the backend argument of the running ``init_process_group``, which a rendezvous handler is not given."""
+    frame = inspect.currentframe()
+    while frame is not None and not (frame.f_code.co_name == "init_process_group" and "backend" in frame.f_locals):
+        frame = frame.f_back
+    return str(frame.f_locals["backend"]) if frame else ""
+
+
+def patch_env_rendezvous(replacement: Callable[..., Any]) -> None:
+    """Like ``patch``, for the handler of ``env://``."""
+    handlers = private("rendezvous_handlers")
+    handlers["env"] = functools.partial(replacement, handlers["env"])
