@@ -58,6 +58,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
   endforeach()
   # Convolutions are products, which may be fused with their sums.
   set_property(SOURCE src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
+    src/kernels/conv/winograd_wide.c
     src/graph/op/attend.c src/graph/op/attend_back.c PROPERTY COMPILE_OPTIONS
     $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_avx2>:-mfma>)
   # Every CPU with AVX2 and FMA also converts halves.

@@ -18,6 +18,7 @@
 #include "base/digits.h"
 #include "base/system/memory.h"
 #include "graph/op/op.h"
+#include "kernels/machine/reproducible.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -354,8 +355,8 @@ static size_t add_targets(const planner *d, tally_graph_plan *plan, plan_step *s
 static const tally_values **add_step(const planner *d, tally_graph_plan *plan,
                                      tally_node *first, const tally_values **list)
 {
-    const tally_operation *op =
-        (const tally_operation *)tally_isa_twin(&first->op->about, compiled);
+    const tally_operation *op = (const tally_operation *)tally_isa_twin_in(
+        tally_fma_isa(tally_isa_used()), &first->op->about, compiled);
     plan_step *step = &plan->steps[plan->step_count++];
 
     *step = (plan_step){

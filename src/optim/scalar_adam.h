@@ -6,6 +6,8 @@
 
 #include "tally/layout.h"
 
+#include "kernels/vector/elementary.h"
+
 #include <math.h>
 
 typedef struct scalar_adam {
@@ -15,7 +17,8 @@ typedef struct scalar_adam {
 /* step: from 1. */
 static inline scalar_adam scalar_adam_at(double rate, double step)
 {
-    return (scalar_adam){rate / (1 - pow(0.9, step)), 1 / (1 - pow(0.999, step))};
+    return (scalar_adam){rate / (1 - tally_math_pow(0.9, step)),
+                         1 / (1 - tally_math_pow(0.999, step))};
 }
 
 /* Updates the moments of a parameter with gradient g; returns what to subtract from it. */

@@ -2,8 +2,7 @@
 
 #include "data/augment/augment.h"
 #include "kernels/random/gamma.h"
-
-#include <math.h>
+#include "kernels/vector/elementary.h"
 
 static const uint64_t beta_from = UINT64_C(1) << 32;
 
@@ -20,5 +19,5 @@ double tally_augment_rng_beta(const tally_augment_rng *l, double a)
     double log_y =
         tally_random_log_gamma(l->key, TALLY_FOR_SAMPLES, l->row, beta_from + 64, a);
 
-    return 1 / (1 + exp(log_y - log_x));
+    return 1 / (1 + tally_math_exp(log_y - log_x));
 }

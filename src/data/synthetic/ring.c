@@ -7,6 +7,7 @@
 
 #include "data/source.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/elementary.h"
 
 #include <math.h>
 #include <xxhash.h>
@@ -59,8 +60,10 @@ static tally_status fetch(const tally_source *s, tally_split split,
         label[i] = (int32_t)(angle * (double)o->modes);
         angle = 2 * M_PI * label[i] / (double)o->modes;
         tally_random_normal(o->seed, TALLY_FOR_RING, step, 0, e);
-        x[2 * i] = (tally_real)(o->radius * cos(angle) + o->deviation * e[0]);
-        x[2 * i + 1] = (tally_real)(o->radius * sin(angle) + o->deviation * e[1]);
+        x[2 * i] =
+            (tally_real)(o->radius * tally_math_cos(angle) + o->deviation * e[0]);
+        x[2 * i + 1] =
+            (tally_real)(o->radius * tally_math_sin(angle) + o->deviation * e[1]);
     }
     return TALLY_OK;
 }

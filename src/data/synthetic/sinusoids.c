@@ -13,6 +13,7 @@
 
 #include "data/source.h"
 #include "kernels/random/random.h"
+#include "kernels/vector/elementary.h"
 
 #include <math.h>
 #include <xxhash.h>
@@ -66,7 +67,8 @@ static tally_status fetch(const tally_source *s, tally_split split,
                p = uniform(o, task, PHASE, 0, 3.14159265358979323846);
 
         x[i] = (tally_real)uniform(o, task, SAMPLES + rows[i] % o->per_task, -5, 5);
-        label[i] = (int32_t)lrint(a * sin((double)x[i] - p) / TALLY_TARGET_UNIT);
+        label[i] =
+            (int32_t)lrint(a * tally_math_sin((double)x[i] - p) / TALLY_TARGET_UNIT);
     }
     return TALLY_OK;
 }

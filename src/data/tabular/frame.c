@@ -15,6 +15,7 @@
 
 #include "base/allocation.h"
 #include "data/tabular/heavy_tails.h"
+#include "kernels/vector/elementary.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -267,7 +268,7 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
                 isnan(stored) ? c->empty : (double)stored + f->base[f->place[k]];
 
             value = (value - c->from) / c->by;
-            *x++ = (tally_real)(c->asinh ? asinh(value) : value);
+            *x++ = (tally_real)(c->asinh ? tally_math_asinh(value) : value);
         }
     }
     *label = label_of(f, &schema->target, row[f->width - 1]);

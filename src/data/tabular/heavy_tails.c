@@ -9,6 +9,8 @@
 
 #include "data/tabular/heavy_tails.h"
 
+#include "kernels/vector/elementary.h"
+
 #include <math.h>
 #include <stdlib.h>
 
@@ -33,7 +35,7 @@ static bool correlates_better(const tally_column_values *v, double median,
     for (size_t r = 0; r < v->count; r++) {
         const double z = ((double)v->x[r * v->stride] - median) / spread;
         const double y = (double)v->target[r * v->stride] - v->target_mean;
-        const double scaled[2] = {z, asinh(z)};
+        const double scaled[2] = {z, tally_math_asinh(z)};
 
         if (isnan(z)) continue;
         n++;

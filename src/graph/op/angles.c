@@ -9,6 +9,7 @@
 
 #include "graph/op/op.h"
 #include "graph/op/rope.h"
+#include "kernels/vector/elementary.h"
 #include "kernels/vector/ranges.h"
 
 static void shape(tally_graph *g, tally_node *y)
@@ -41,9 +42,11 @@ static void compute_pairs(const void *call, size_t first, size_t end)
             if (is_packed && (t + 1 == rows || !(c->x[0]->at[t + 1] > 0)))
                 length = position + 1;
             const double u = position * frequency[length > o->rope.context];
+            double sine, cosine;
 
-            y[0] = (tally_real)(magnitude * cos(u));
-            y[half] = (tally_real)(magnitude * sin(u));
+            tally_math_sincos(u, &sine, &cosine);
+            y[0] = (tally_real)(magnitude * cosine);
+            y[half] = (tally_real)(magnitude * sine);
         }
     }
 }

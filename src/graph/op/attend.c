@@ -21,6 +21,7 @@
 #include "graph/op/attend.h"
 
 #include "graph/op/heads.h"
+#include "kernels/vector/elementary.h"
 
 enum { QKV, POSITIONS, CACHE };
 
@@ -175,7 +176,7 @@ static void attend(const tally_heads *h, const tally_head_task *t, workspace *r,
                           y + i * heads * h->width, 0);
         if (c->y[1]->at)
             c->y[1]->at[at + i * heads] =
-                (tally_real)((double)most[i] + log((double)sum));
+                (tally_real)((double)most[i] + tally_math_log((double)sum));
     }
 }
 

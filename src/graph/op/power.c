@@ -2,6 +2,7 @@
 
 #include "graph/op/op.h"
 #include "graph/op/rows.h"
+#include "kernels/vector/elementary.h"
 
 #include <math.h>
 
@@ -11,7 +12,7 @@ static double power_of(double x, double p)
     if (p == 2) return x * x;
     if (p == 0.5) return sqrt(x);
     if (p == -0.5) return 1 / sqrt(x);
-    return pow(x, p);
+    return tally_math_pow(x, p);
 }
 
 static void compute_values(const tally_call *c, size_t first, size_t end)

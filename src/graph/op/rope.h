@@ -16,6 +16,8 @@
 #ifndef TALLY_GRAPH_OP_ROPE_H
 #define TALLY_GRAPH_OP_ROPE_H
 
+#include "kernels/vector/elementary.h"
+
 #include <math.h>
 #include <stddef.h>
 
@@ -83,14 +85,14 @@ typedef struct tally_rotate_options {
 /* YaRN's magnitude for a factor, where the config gives none. */
 static inline double tally_yarn_magnitude(double factor, double slope)
 {
-    return factor > 1 ? 1 + 0.1 * slope * log(factor) : 1;
+    return factor > 1 ? 1 + 0.1 * slope * tally_math_log(factor) : 1;
 }
 
 static inline double tally_yarn_kept(const tally_rope *r, size_t i, size_t width)
 {
-    const double pairs = (double)width / (2 * log(r->theta));
-    double first = pairs * log(r->context / (TALLY_ROPE_TURN * r->high));
-    double last = pairs * log(r->context / (TALLY_ROPE_TURN * r->low));
+    const double pairs = (double)width / (2 * tally_math_log(r->theta));
+    double first = pairs * tally_math_log(r->context / (TALLY_ROPE_TURN * r->high));
+    double last = pairs * tally_math_log(r->context / (TALLY_ROPE_TURN * r->low));
 
     first = fmax(r->unrounded ? first : floor(first), 0);
     last = fmin(r->unrounded ? last : ceil(last), (double)width - 1);
@@ -101,7 +103,7 @@ static inline double tally_yarn_kept(const tally_rope *r, size_t i, size_t width
 static inline double tally_rope_frequency(const tally_rope *r, size_t i, size_t width,
                                           double length)
 {
-    const double f = pow(r->theta, -2.0 * (double)i / (double)width);
+    const double f = tally_math_pow(r->theta, -2.0 * (double)i / (double)width);
 
     if (r->scaling == TALLY_ROPE_UNSCALED) return f;
     if (r->scaling == TALLY_ROPE_LINEAR) return f / r->factor;

@@ -9,7 +9,8 @@
  *
  * 3 x 3 kernels over many channels use kernels/conv/winograd.c, and other large ones lowered.c.
  *
- * Threads split the images, or bands of their rows if there are too few.  Their dw are added in a fixed order. */
+ * Threads split the images, or bands of their rows if there are too few.  Their dw are added in a fixed order.
+ * In reproducible mode the parts of dw follow from the shape, and the threads take them in rounds. */
 
 #include "kernels/conv/conv.h"
 
@@ -20,14 +21,17 @@
 #include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
+#include "kernels/machine/reproducible.h"
 #include "kernels/machine/team.h"
 #include "kernels/vector/arrays.h"
 
 #include <string.h>
 
 enum {
-    LINE = 16,                   /* maximum values per cache line */
-    VIEWS = 4,                   /* views of dy per pass: all four of stride 2 */
+    LINE = 16, /* maximum values per cache line */
+    VIEWS = 4, /* views of dy per pass: all four of stride 2 */
+    REPRODUCIBLE_LANES = 8,
+    MIN_PART_POSITIONS = 1024,   /* that repay unpacking and adding a part's dw */
     PARALLEL_THRESHOLD = 1 << 20 /* multiplications that repay waking a thread */
 };
 
@@ -40,11 +44,15 @@ static const tally_conv_method *const winograds[] =
 static const tally_conv_method *const wide_winograds[] =
     TALLY_EACH_ISA(&tally_winograd_wide);
 
+static tally_isa isa(void)
+{
+    return tally_fma_isa(tally_isa_best());
+}
+
 /* The first that suits the shape; NULL: direct convolution. */
 static const tally_conv_method *method_of(const tally_conv *c)
 {
-    const tally_conv_method *const methods[] = {winograds[tally_isa_best()],
-                                                wide_winograds[tally_isa_best()],
+    const tally_conv_method *const methods[] = {winograds[isa()], wide_winograds[isa()],
                                                 &tally_conv_lowered};
 
     for (size_t i = 0; i < sizeof methods / sizeof(tally_conv_method *); i++)
@@ -136,7 +144,13 @@ size_t tally_conv_workspace(const tally_conv *c)
 
 static const tally_direct_table *loops(void)
 {
-    return tables[tally_isa_best()];
+    return tables[isa()];
+}
+
+/* Fusing positions changes the order of the sums. */
+static size_t fused_lanes(void)
+{
+    return tally_is_reproducible() ? REPRODUCIBLE_LANES : loops()->lanes;
 }
 
 static bool has_native_bf16(void)
@@ -159,14 +173,14 @@ static const tally_direct_table *loops_of(tally_conv_mode form)
 #ifdef TALLY_BF16_LOOPS
     if (has_native_bf16()) return &tally_direct_bf16_native;
 #endif
-    return bf16_tables[tally_isa_best()];
+    return bf16_tables[isa()];
 }
 
 static void choose_mode(const tally_conv *c, tally_conv_mode form, tally_conv_view *v)
 {
     if (form == TALLY_CONV_PAIRED && tally_conv_pair(c, v)) return;
     v->form = form == TALLY_CONV_PLAIN ? form : TALLY_CONV_ROUNDED;
-    tally_conv_fuse_positions(c, loops()->lanes, v);
+    tally_conv_fuse_positions(c, fused_lanes(), v);
 }
 
 /* The image after image i, of `count` images with n values each. */
@@ -319,7 +333,7 @@ static void compute_dw(const tally_conv *c, size_t count, const scratch *s,
 
     v.loops.ahead = ahead;
     if (s->form != TALLY_CONV_PLAIN) v.form = TALLY_CONV_ROUNDED;
-    if (!paired) tally_conv_fuse_positions(c, loops()->lanes, &v);
+    if (!paired) tally_conv_fuse_positions(c, fused_lanes(), &v);
     tally_conv_clear_padding(&v, s->image);
     memset(s->panels, 0, tally_conv_panels(&v, c->groups) * sizeof *s->panels);
     for (size_t i = 0; i < count; i++) {
@@ -358,30 +372,32 @@ typedef struct job {
     const tally_real *x, *w, *bias, *dy;
     tally_real *y, *dx, *dw, *dbias;
     size_t parts, bands; /* of each image */
+    size_t first_part;   /* of this round */
 } job;
 
-static scratch scratch_of(const job *j, size_t p)
+static scratch scratch_of(const job *j, size_t thread)
 {
     scratch s;
     size_t each = lay_out_scratch(j->c, NULL, NULL);
 
-    lay_out_scratch(j->c, j->all.workspace + p * each, &s);
+    lay_out_scratch(j->c, j->all.workspace + thread * each, &s);
     s.form = j->all.form == TALLY_CONV_INT16 ? TALLY_CONV_PLAIN : j->all.form;
-    s.band = p % j->bands;
+    s.band = (j->first_part + thread) % j->bands;
     s.bands = j->bands;
     return s;
 }
 
 /* Part 0 writes its gradients to the output, the others to their scratch. */
-static void do_part(void *context, size_t p)
+static void do_part(void *context, size_t thread)
 {
     const job *j = context;
     const tally_conv *c = j->c;
+    const size_t p = j->first_part + thread;
     const size_t share = p / j->bands, shares = j->parts / j->bands;
     const size_t first = j->all.count * share / shares;
     const size_t count = j->all.count * (share + 1) / shares - first;
     const size_t in = first * count_in(c), out = first * count_out(c);
-    const scratch s = scratch_of(j, p);
+    const scratch s = scratch_of(j, thread);
 
     if (j->y) compute_y(c, count, &s, j->x + in, j->w, j->bias, j->y + out);
     if (j->dx) compute_dx(c, count, &s, j->w, j->dy + out, j->dx + in);
@@ -392,16 +408,47 @@ static void do_part(void *context, size_t p)
                       p > 0 ? s.gradients + count_weights(c) : j->dbias);
 }
 
+static size_t count_parts(const job *j)
+{
+    const size_t outputs = j->all.count * count_out(j->c);
+
+    if ((double)outputs * (double)tally_conv_fan_in(j->c) < PARALLEL_THRESHOLD)
+        return 1;
+    if (tally_is_reproducible() && (j->dw || j->dbias))
+        return tally_reproducible_parts(outputs / j->c->out, MIN_PART_POSITIONS);
+    return tally_gemm_thread_count();
+}
+
+/* Adds the gradients that a round on so many threads has left in their scratch. */
+static void add_gradients(const job *j, size_t threads)
+{
+    const size_t first = j->first_part == 0;
+
+    if (first == threads) return;
+    const tally_real *parts = scratch_of(j, first).gradients;
+    const size_t each = lay_out_scratch(j->c, NULL, NULL),
+                 weights = count_weights(j->c);
+
+    if (j->dw) tally_vector_add_each(parts, threads - first, each, weights, j->dw);
+    if (j->dbias)
+        tally_vector_add_each(parts + weights, threads - first, each, j->c->out,
+                              j->dbias);
+}
+
 static void run_parallel(job *j)
 {
-    const size_t count = j->all.count;
-    double terms =
-        (double)count * (double)count_out(j->c) * (double)tally_conv_fan_in(j->c);
-    size_t threads = terms < PARALLEL_THRESHOLD ? 1 : tally_gemm_thread_count();
+    const size_t count = j->all.count, parts = count_parts(j);
 
-    j->bands = count > 0 && count < threads ? threads / count : 1;
-    j->parts = count > 0 && count < threads ? count * j->bands : threads;
-    tally_team_share(j->parts, do_part, j);
+    j->bands = count > 0 && count < parts ? parts / count : 1;
+    j->parts = count > 0 && count < parts ? count * j->bands : parts;
+    while (j->first_part < j->parts) {
+        const size_t threads =
+            tally_min(tally_gemm_thread_count(), j->parts - j->first_part);
+
+        tally_team_share(threads, do_part, j);
+        add_gradients(j, threads);
+        j->first_part += threads;
+    }
 }
 
 /* Only the direct loops multiply in bf16. */
@@ -443,11 +490,4 @@ void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_rea
         j.dw = NULL;
     }
     if (j.dw || dbias) run_parallel(&j);
-    if (j.parts < 2) return;
-    const tally_real *others = scratch_of(&j, 1).gradients;
-    const size_t each = lay_out_scratch(c, NULL, NULL), weights = count_weights(c);
-
-    if (j.dw) tally_vector_add_each(others, j.parts - 1, each, weights, dw);
-    if (dbias)
-        tally_vector_add_each(others + weights, j.parts - 1, each, c->out, dbias);
 }

@@ -13,6 +13,7 @@
 #define TALLY_KERNELS_CONV_DIRECT_LOOPS_H
 
 #include "kernels/conv/direct.h"
+#include "kernels/machine/reproducible.h"
 #include "kernels/vector/fma.h"
 
 enum {
@@ -445,11 +446,14 @@ static void gradient_rows(const tally_direct *d, const tally_real *x,
     }
 }
 
-/* Every tile reads all positions, so rows are processed in blocks that fit in L1. */
+/* Every tile reads all positions, so rows are processed in blocks that fit in L1.  The bits
+ * depend on the blocks. */
 static void weight_gradient(const tally_direct *d, const tally_real *x,
                             const tally_real *dy, tally_real *dw)
 {
-    size_t each = least(d->x[1], OUTS_MOST) + least(d->y[1], OUTS_MOST);
+    const size_t outs =
+        tally_is_reproducible() ? (size_t)TALLY_PANEL : (size_t)OUTS_MOST;
+    size_t each = least(d->x[1], outs) + least(d->y[1], outs);
     size_t parts = 1 + d->positions[0] * d->positions[1] * each * sizeof *x / L1_BYTES;
     size_t lines = (d->positions[0] + parts - 1) / parts;
     tally_direct part = *d;

@@ -12,13 +12,16 @@
  *     tiles      panels of channels × 36 × TILES × PANEL
  *     windows    36 × panels of outputs × channels × PANEL
  *
- * Threads share U and split the tiles; their dw are added in a fixed order.
+ * Threads share U and split the tiles; their dw are added in a fixed order.  In reproducible mode
+ * the parts of dw follow from the shape, and the threads take them in rounds.
  * A non-finite value spreads to all outputs of its tile. */
 
 #include "kernels/conv/winograd.h"
 
 #include "kernels/conv/winograd_tiles.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/machine/reproducible.h"
+#include "kernels/machine/team.h"
 #include "kernels/vector/prefetch.h"
 #include "kernels/vector/ranges.h"
 
@@ -28,6 +31,7 @@ enum {
     ROWS = WIDE == 1 ? 12 : 12 / WIDE + (WIDE > 12),       /* tiles held in registers */
     GRADIENT_ROWS = WIDE == 1 ? 8 : 8 / WIDE + (WIDE > 8), /* channels, likewise */
     TILES = 24,
+    MIN_PART_TILES = 2 * TILES,  /* that repay transforming and adding a part's dw */
     PLANE = (TILES + 1) * PANEL, /* padded by one to avoid cache-set conflicts */
     STACK = PLANES * PLANE,
 };
@@ -246,7 +250,8 @@ static size_t workspace(const tally_conv *c)
     const tiling t = tiling_of(c, 1, false);
 
     if (!suits_winograd(c) || count_windows(&t) > WINDOWS_MOST) return 0;
-    return tally_gemm_thread_count() * values_per_thread(&t);
+    return tally_gemm_thread_count() * values_per_thread(&t) +
+           WINDOW * count_windows(&t);
 }
 
 /* Arrays that the computation does not use are NULL. */
@@ -256,7 +261,8 @@ typedef struct job {
     bool back;
     const tally_real *x, *w, *bias, *dy;
     tally_real *y, *dw;
-    size_t parts; /* that have summed tiles for dw */
+    size_t parts;     /* of the tiles, each with its own sum for dw */
+    tally_span round; /* the current parts, one per thread */
 } job;
 
 static stage stage_of(const job *j, size_t part)
@@ -331,11 +337,19 @@ static tally_real *own_taps(const job *j, size_t part)
     return stage_of(j, part).m + in_tiles(j->t.y.channels);
 }
 
-static void sum_tiles(const void *context, size_t part, size_t first, size_t end)
+/* The taps of the earlier rounds, behind the workspaces of the threads. */
+static tally_real *summed_taps(const job *j)
+{
+    return j->workspace + tally_gemm_thread_count() * values_per_thread(&j->t);
+}
+
+static void sum_tiles(void *context, size_t thread)
 {
     const job *j = context;
     const tiling *t = &j->t;
-    stage g = stage_of(j, part);
+    const size_t part = j->round.first + thread, end = t->all * (part + 1) / j->parts;
+    size_t first = t->all * part / j->parts;
+    stage g = stage_of(j, thread);
 
     if (first == end) memset(g.u, 0, POINTS * in_planes(t).down * sizeof *g.u);
     for (; first < end; first += TILES, g.adds = true) {
@@ -346,13 +360,15 @@ static void sum_tiles(const void *context, size_t part, size_t first, size_t end
         transform_dy(t, (tally_span){first, g.tiles}, j->dy, g.m);
         each_point(&g, true);
     }
-    output_taps(t, g.u, own_taps(j, part));
+    output_taps(t, g.u, own_taps(j, thread));
 }
 
 static void add_taps(const void *context, size_t first, size_t end)
 {
     const job *j = context;
     const size_t channels = j->t.x.channels, each = values_per_thread(&j->t);
+    const bool is_last = j->round.first + j->round.count == j->parts;
+    tally_real *total = summed_taps(j) + first * WINDOW * TALLY_LANES;
 
     for (size_t item = first; item < end; item++) {
         const tally_real *taps = own_taps(j, 0) + item * WINDOW * TALLY_LANES;
@@ -360,12 +376,13 @@ static void add_taps(const void *context, size_t first, size_t end)
             j->dw +
             (item / channels * TALLY_LANES * channels + item % channels) * WINDOW;
 
-        for (size_t i = 0; i < WINDOW; i++, taps += TALLY_LANES) {
-            tally_lanes sum = load(taps);
+        for (size_t i = 0; i < WINDOW; i++, taps += TALLY_LANES, total += TALLY_LANES) {
+            tally_lanes sum = j->round.first ? load(total) + load(taps) : load(taps);
 
-            for (size_t part = 1; part < j->parts; part++)
+            for (size_t part = 1; part < j->round.count; part++)
                 sum += load(taps + part * each);
-            for (size_t l = 0; l < TALLY_LANES; l++)
+            if (!is_last) store(sum, total);
+            for (size_t l = 0; is_last && l < TALLY_LANES; l++)
                 dw[l * channels * WINDOW + i] = sum[l];
         }
     }
@@ -376,10 +393,15 @@ static void weights(const tally_conv *c, tally_conv_batch b, const tally_real *x
 {
     job j = {tiling_of(c, b.count, false), b.workspace, .x = x, .dy = dy, .dw = dw};
 
-    j.parts = count_parts(&j.t);
-    tally_share_parts(j.t.all, j.parts, sum_tiles, &j);
-    tally_share_range(count_windows(&j.t) / TALLY_LANES, WINDOW * TALLY_LANES * j.parts,
-                      add_taps, &j);
+    j.parts = tally_is_reproducible()
+                  ? tally_reproducible_parts(j.t.all, MIN_PART_TILES)
+                  : count_parts(&j.t);
+    for (; j.round.first < j.parts; j.round.first += j.round.count) {
+        j.round.count = least(tally_gemm_thread_count(), j.parts - j.round.first);
+        tally_team_share(j.round.count, sum_tiles, &j);
+        tally_share_range(count_windows(&j.t) / TALLY_LANES,
+                          WINDOW * TALLY_LANES * j.round.count, add_taps, &j);
+    }
 }
 
 const tally_conv_method tally_winograd_loops = {workspace, forward, data, weights};

@@ -10,7 +10,7 @@
  *
  * Without `add` the old c is never read, so it may hold anything, NaN included.  Bits
  * depend on the library, on the kernel it picks for the processor, and on the number of
- * threads. */
+ * threads, except in the mode of kernels/machine/reproducible.h, which uses no library. */
 
 #include "kernels/gemm/gemm.h"
 
@@ -19,12 +19,14 @@
 #include "kernels/gemm/streaming.h"
 #include "kernels/machine/isa.h"
 #include "kernels/machine/openmp.h"
+#include "kernels/machine/reproducible.h"
 
 #include <cblas.h>
 
 #include <assert.h>
 #include <limits.h>
 #include <math.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -169,10 +171,16 @@ static tally_way way_of_avx2(tally_turn turn, tally_product p)
     return count_terms(p) > 1e6 && ahead ? TALLY_SGEMM : TALLY_BLAS;
 }
 
+static tally_way own_way(tally_turn turn, tally_product p)
+{
+    return has_few_rows(turn, p) ? TALLY_DOTS : TALLY_PACKED;
+}
+
 tally_way tally_gemm_way(tally_turn turn, tally_product p)
 {
     const choice *row = table;
 
+    if (tally_is_reproducible()) return own_way(turn, p);
     if (tally_isa_best() == TALLY_AVX2 && tally_onednn_there())
         return way_of_avx2(turn, p);
     while (!holds(row, turn, p))
@@ -193,7 +201,7 @@ tally_way tally_gemm_way_of(const tally_gemm *g)
     if (g->half_a) return TALLY_MATMUL;
     if (g->int16 && tally_gemm_int16_pays(g->p)) return TALLY_INT16;
     if (!g->stored_b.at) return tally_gemm_way(g->turn, g->p);
-    return has_few_rows(g->turn, g->p) ? TALLY_DOTS : TALLY_PACKED;
+    return own_way(g->turn, g->p);
 }
 
 static size_t at_least_1(size_t n)
@@ -263,15 +271,34 @@ tally_gemm tally_gemm_start_from_bias(tally_gemm g)
     return g;
 }
 
+bool tally_gemm_reserve_workspace(void)
+{
+    const tally_real one = 1;
+    tally_real result;
+    const tally_gemm g =
+        tally_gemm_of(TALLY_NN, (tally_product){1, 1, 1}, &one, &one, &result);
+
+    return tally_packed_multiply(tally_packed_float(), &g);
+}
+
+/* BLAS would give other bits, so without memory a reproducible multiplication waits for the
+ * reserved workspace. */
+static bool by_packing(const tally_packed_kernel *kernel, const tally_gemm *g)
+{
+    while (!tally_packed_multiply(kernel, g)) {
+        if (!tally_is_reproducible() || count_terms(g->p) < 1) return false;
+        sched_yield();
+    }
+    return true;
+}
+
 bool tally_gemm_by(tally_way way, const tally_gemm *g)
 {
     assert(g->p.rows <= INT_MAX && g->p.columns <= INT_MAX && g->p.inner <= INT_MAX);
     assert(!g->panels);
     assert(!g->stored_b.at || way == TALLY_BLAS || way >= TALLY_PACKED);
-    if (way == TALLY_INT16 && tally_packed_multiply(tally_packed_int16(0), g))
-        return true;
-    if (way == TALLY_PACKED && is_float() &&
-        tally_packed_multiply(tally_packed_float(), g))
+    if (way == TALLY_INT16 && by_packing(tally_packed_int16(0), g)) return true;
+    if (way == TALLY_PACKED && is_float() && by_packing(tally_packed_float(), g))
         return true;
     const tally_gemm plain = tally_gemm_start_from_bias(*g);
     bool done = false;

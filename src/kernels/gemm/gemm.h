@@ -110,6 +110,9 @@ void tally_gemm_share(const tally_gemm *g);
 void tally_gemm_in(bool int16, tally_turn turn, tally_product p, const tally_real *a,
                    const tally_real *b, bool add, tally_real *c);
 
+/* Allocates a workspace of the packed kernels, which stays; false without memory. */
+bool tally_gemm_reserve_workspace(void);
+
 /* Turns off OpenBLAS's own threads, which would spin against ours. */
 void tally_gemm_serialize_blas(void);
 

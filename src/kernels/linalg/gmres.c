@@ -12,6 +12,7 @@
  * are used up, it restarts from x. */
 
 #include "kernels/linalg/solver.h"
+#include "kernels/vector/elementary.h"
 
 #include <assert.h>
 #include <math.h>
@@ -73,7 +74,7 @@ static void apply_givens(arnoldi *a, size_t k)
         h[i] = a->cosine[i] * above + a->sine[i] * h[i + 1];
         h[i + 1] = a->cosine[i] * h[i + 1] - a->sine[i] * above;
     }
-    double length = hypot(h[k], h[k + 1]);
+    double length = tally_math_hypot(h[k], h[k + 1]);
 
     a->cosine[k] = length > 0 ? h[k] / length : 1;
     a->sine[k] = length > 0 ? h[k + 1] / length : 0;

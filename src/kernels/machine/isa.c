@@ -94,10 +94,16 @@ void tally_isa_use(tally_isa isa)
     used = isa;
 }
 
+const tally_about *tally_isa_twin_in(tally_isa isa, const tally_about *about,
+                                     const tally_about *const *const *members)
+{
+    for (size_t i = 0; members[TALLY_PORTABLE][i]; i++)
+        if (members[TALLY_PORTABLE][i] == about) return members[isa][i];
+    return about;
+}
+
 const tally_about *tally_isa_twin(const tally_about *about,
                                   const tally_about *const *const *members)
 {
-    for (size_t i = 0; members[TALLY_PORTABLE][i]; i++)
-        if (members[TALLY_PORTABLE][i] == about) return members[tally_isa_used()][i];
-    return about;
+    return tally_isa_twin_in(tally_isa_used(), about, members);
 }

@@ -65,4 +65,8 @@ void tally_isa_use(tally_isa isa);
 const tally_about *tally_isa_twin(const tally_about *about,
                                   const tally_about *const *const *members);
 
+/* The same for a given instruction set. */
+const tally_about *tally_isa_twin_in(tally_isa isa, const tally_about *about,
+                                     const tally_about *const *const *members);
+
 #endif

@@ -8,6 +8,8 @@
 
 #include "kernels/random/gamma.h"
 
+#include "kernels/vector/elementary.h"
+
 #include <math.h>
 
 enum { TRIES = 31 }; /* random numbers repeat after this many, in practice never */
@@ -23,11 +25,12 @@ double tally_random_log_gamma(uint64_t seed, tally_purpose purpose, uint64_t ste
 
         tally_random_normal(seed, purpose, step, index, normal);
         u = tally_random_uniform(seed, purpose, step, index + 1);
-        v = pow(1 + c * normal[0], 3);
-        if (1 + c * normal[0] <= 0 ||
-            log(u) >= normal[0] * normal[0] / 2 + d - d * v + d * log(v))
+        v = tally_math_pow(1 + c * normal[0], 3);
+        if (1 + c * normal[0] <= 0 || tally_math_log(u) >= normal[0] * normal[0] / 2 +
+                                                               d - d * v +
+                                                               d * tally_math_log(v))
             continue;
         u = tally_random_uniform(seed, purpose, step, first + 63);
-        return log(d * v) + (alpha < 1 ? log(1 - u) / alpha : 0);
+        return tally_math_log(d * v) + (alpha < 1 ? tally_math_log(1 - u) / alpha : 0);
     }
 }

@@ -3,6 +3,8 @@
 
 #include "kernels/random/random.h"
 
+#include "kernels/vector/elementary.h"
+
 #include <math.h>
 
 /* Philox 4x32-10, whose round is written out in random_run.c. */
@@ -43,10 +45,11 @@ void tally_random_normal(uint64_t seed, tally_purpose purpose, uint64_t step,
     uint64_t random = tally_random(seed, purpose, step, index);
     double u = ((double)(random >> 32) + 1) * 0x1p-32;
     double v = (double)(random & 0xffffffff) * 0x1p-32;
-    double radius = sqrt(-2 * log(u));
+    double radius = sqrt(-2 * tally_math_log(u)), sine, cosine;
 
-    pair[0] = radius * cos(turn * v);
-    pair[1] = radius * sin(turn * v);
+    tally_math_sincos(turn * v, &sine, &cosine);
+    pair[0] = radius * cosine;
+    pair[1] = radius * sine;
 }
 
 /* A mixing function of 64 bits (the finaliser of MurmurHash3, Appleby). */

@@ -19,6 +19,7 @@
 
 #include "model/loss/cross_entropy.h"
 
+#include "kernels/vector/elementary.h"
 #include "kernels/vector/exp_negative.h"
 #include "model/loss/loss.h"
 
@@ -118,10 +119,10 @@ static double soften(const cross_entropy *o, const tally_real *z, size_t right,
             all += (double)away[k];
         }
     }
-    double entropy = log(sum) - hot / sum;
+    double entropy = tally_math_log(sum) - hot / sum;
     tally_real factor = (tally_real)(weight / sum), even = (tally_real)(weight * share);
     tally_real worth = (tally_real)o->confidence,
-               from = (tally_real)(1 + o->confidence * (entropy - log(sum)));
+               from = (tally_real)(1 + o->confidence * (entropy - tally_math_log(sum)));
 
     for (size_t j = 0; j < classes; j += TALLY_LANES) {
         tally_lanes away = tally_lanes_load(z + j, classes - j) - m;
@@ -130,7 +131,7 @@ static double soften(const cross_entropy *o, const tally_real *z, size_t right,
         tally_lanes_store(p * (from + worth * away) - even, dz + j, classes - j);
     }
     dz[right] -= (tally_real)(weight * (1 - o->smoothing));
-    return log(sum) - (1 - o->smoothing) * at_right - share * all -
+    return tally_math_log(sum) - (1 - o->smoothing) * at_right - share * all -
            o->confidence * entropy;
 }
 
@@ -139,7 +140,8 @@ static double weigh(const cross_entropy *o, const tally_real *z, size_t right,
                     size_t classes, tally_real m, double weight, tally_real *dz)
 {
     const double *w = o->weights->of_class, share = o->smoothing / (double)classes;
-    const double log_sum = (double)m + log(exponentials(z, classes, m, NULL));
+    const double log_sum =
+        (double)m + tally_math_log(exponentials(z, classes, m, NULL));
     const double hot = (1 - o->smoothing) * w[right];
     double mass = hot, entropy = 0, loss = -hot * ((double)z[right] - log_sum);
 
@@ -148,15 +150,15 @@ static double weigh(const cross_entropy *o, const tally_real *z, size_t right,
 
         mass += share * w[j];
         loss -= share * w[j] * log_p;
-        entropy -= exp(log_p) * log_p;
+        entropy -= tally_math_exp(log_p) * log_p;
     }
     for (size_t j = 0; j < classes; j++) {
         double log_p = (double)z[j] - log_sum;
         double t = share * w[j] + (j == right ? hot : 0);
 
-        dz[j] =
-            (tally_real)(weight *
-                         (exp(log_p) * (mass + o->confidence * (log_p + entropy)) - t));
+        dz[j] = (tally_real)(weight * (tally_math_exp(log_p) *
+                                           (mass + o->confidence * (log_p + entropy)) -
+                                       t));
     }
     return loss - o->confidence * entropy;
 }
@@ -188,7 +190,7 @@ static void score(const tally_loss *l, const tally_real *z, const int32_t *label
         double sum =
             (many ? exponentials_of_many : exponentials)(z, classes, z[choice], dz);
 
-        total->loss_sum += log(sum) - (at_right - m);
+        total->loss_sum += tally_math_log(sum) - (at_right - m);
         total->correct += choice == right && isfinite(sum);
         if (!dz) continue;
         tally_real factor = (tally_real)(weight / sum);

@@ -10,6 +10,8 @@
 #ifndef TALLY_MODEL_LOSS_DPO_H
 #define TALLY_MODEL_LOSS_DPO_H
 
+#include "kernels/vector/elementary.h"
+
 #include <math.h>
 
 typedef struct dpo {
@@ -21,8 +23,8 @@ static inline double tally_dpo_loss(const dpo *o, double log_ratio, double *slop
 {
     const double margin = o->beta * log_ratio;
 
-    *slope = -o->beta / (1 + exp(margin));
-    return log1p(exp(-fabs(margin))) - (margin < 0 ? margin : 0);
+    *slope = -o->beta / (1 + tally_math_exp(margin));
+    return tally_math_log1p(tally_math_exp(-fabs(margin))) - (margin < 0 ? margin : 0);
 }
 
 #endif

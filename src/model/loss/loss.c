@@ -2,7 +2,7 @@
 
 #include "model/loss/loss.h"
 
-#include <math.h>
+#include "kernels/vector/elementary.h"
 
 static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_loss_members);
 
@@ -74,12 +74,12 @@ double tally_softmax(const double *z, size_t classes, double *s)
     for (size_t j = 1; j < classes; j++)
         most = z[j] > most ? z[j] : most;
     for (size_t j = 0; j < classes; j++) {
-        double power = exp(z[j] - most);
+        double power = tally_math_exp(z[j] - most);
 
         if (s) s[j] = power;
         sum += power;
     }
     for (size_t j = 0; s && j < classes; j++)
         s[j] /= sum;
-    return log(sum) + most;
+    return tally_math_log(sum) + most;
 }

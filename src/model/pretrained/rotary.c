@@ -3,6 +3,7 @@
  * Version 4 of transformers has rope_theta and rope_scaling; version 5 has all in
  * rope_parameters. */
 
+#include "kernels/vector/elementary.h"
 #include "model/pretrained/settings.h"
 
 #include <float.h>
@@ -81,9 +82,10 @@ static void read_longrope(tally_keys *r, const tally_decoder *d, tally_rope *rop
         tally_key_positive(r, "factor", (double)d->context / rope->context);
 
     rope->scaling = TALLY_ROPE_LONGROPE;
-    rope->magnitude =
-        tally_key_positive(r, "attention_factor",
-                           factor > 1 ? sqrt(1 + log(factor) / log(rope->context)) : 1);
+    rope->magnitude = tally_key_positive(
+        r, "attention_factor",
+        factor > 1 ? sqrt(1 + tally_math_log(factor) / tally_math_log(rope->context))
+                   : 1);
     read_divisors(r, "short_factor", pairs, rope->divisors[0]);
     read_divisors(r, "long_factor", pairs, rope->divisors[1]);
 }

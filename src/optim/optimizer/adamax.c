@@ -9,6 +9,7 @@
  * Algorithm 2; epsilon, which the paper leaves out, keeps u from zero as in PyTorch.
  * State: 2 vectors.  Elementwise, without a root. */
 
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -42,7 +43,8 @@ static weights weights_of(const adamax *o, const tally_step *t)
         .rest1 = (tally_real)(1 - o->beta1),
         .beta2 = (tally_real)o->beta2,
         .epsilon = (tally_real)o->epsilon,
-        .step = (tally_real)(t->rate / (1 - pow(o->beta1, (double)t->number))),
+        .step =
+            (tally_real)(t->rate / (1 - tally_math_pow(o->beta1, (double)t->number))),
     };
 }
 

@@ -14,6 +14,7 @@
 
 #include "optim/optimizer/bounds.h"
 
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 
 #include <tgmath.h>
@@ -51,8 +52,8 @@ static weights weights_of(const tally_rule *r, const tally_step *t)
         .rest2 = (tally_real)(1 - o->beta2),
         .epsilon = (tally_real)o->epsilon,
         .rate = (tally_real)t->rate,
-        .scale =
-            (tally_real)(sqrt(1 - pow(o->beta2, number)) / (1 - pow(o->beta1, number))),
+        .scale = (tally_real)(sqrt(1 - tally_math_pow(o->beta2, number)) /
+                              (1 - tally_math_pow(o->beta1, number))),
         .low = (tally_real)(o->final * (1 - 1 / (o->gamma * number + 1))),
         .high = (tally_real)(o->final * (1 + 1 / (o->gamma * number))),
         .greatest = r->state.count == 3,

@@ -21,6 +21,7 @@
  * Methods in Training Deep Neural Networks, 2018, arXiv:1806.06763, is padam.
  * State: 3 vectors, of which u is touched when greatest.  Elementwise. */
 
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -70,15 +71,15 @@ static weights weights_of(const moments *o, const tally_step *t)
 {
     double number = (double)t->number, first = 1, second = 1;
 
-    if (o->corrected && o->mean == EMA) first = 1 - pow(o->beta1, number);
-    if (o->corrected && o->square == EMA) second = 1 - pow(o->beta2, number);
+    if (o->corrected && o->mean == EMA) first = 1 - tally_math_pow(o->beta1, number);
+    if (o->corrected && o->square == EMA) second = 1 - tally_math_pow(o->beta2, number);
     return (weights){
         .keep1 = (tally_real)o->beta1,
         .gain1 = o->mean == SUM ? 1 : (tally_real)(1 - o->beta1),
         .keep2 = o->square == SUM ? 1 : (tally_real)o->beta2,
         .gain2 = o->square == SUM ? 1 : (tally_real)(1 - o->beta2),
         .step = (tally_real)(t->rate / first),
-        .scale = (tally_real)(1 / pow(second, o->power)),
+        .scale = (tally_real)(1 / tally_math_pow(second, o->power)),
         .power = (tally_real)o->power,
         .epsilon = (tally_real)o->epsilon,
         .greatest = o->greatest,
@@ -102,7 +103,7 @@ static void move(const tally_stretch *p, weights a, const tally_real *restrict g
             u[i] = u[i] > square ? u[i] : square;
             square = u[i];
         }
-        tally_real size = a.root ? sqrt(square) : pow(square, a.power);
+        tally_real size = a.root ? sqrt(square) : tally_math_pow_real(square, a.power);
         w[i] -= p->shrink * w[i] + a.step * m[i] / (size * a.scale + a.epsilon);
     }
 }

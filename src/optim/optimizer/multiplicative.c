@@ -12,6 +12,7 @@
 #include "optim/optimizer/multiplicative.h"
 
 #include "kernels/vector/dot.h"
+#include "kernels/vector/elementary.h"
 #include "kernels/vector/lanes.h"
 
 #include <tgmath.h>
@@ -63,9 +64,10 @@ void tally_multiplicative_walk(tally_rule *r, const tally_step *t, tally_span s,
     const tally_multiplicative *o = r->options;
     const tally_real *most = r->state.at[1];
     tally_real *v = r->state.at[0];
-    coefficients a = {(tally_real)o->beta, (tally_real)(1 - o->beta),
-                      (tally_real)(1 / sqrt(1 - pow(o->beta, (double)t->number))),
-                      (tally_real)o->clip};
+    coefficients a = {
+        (tally_real)o->beta, (tally_real)(1 - o->beta),
+        (tally_real)(1 / sqrt(1 - tally_math_pow(o->beta, (double)t->number))),
+        (tally_real)o->clip};
     tally_multiplicative_piece p;
     size_t end = s.first + s.count;
 

@@ -13,6 +13,7 @@
  * the rule keeps of it is a cache, so that spans may come in any order.
  * State: 2 vectors.  Elementwise. */
 
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/two_moments.h"
@@ -45,7 +46,7 @@ typedef struct sequence {
 
 static double momentum_at(const nadam *o, uint64_t t)
 {
-    return o->beta1 * (1 - pow(0.96, (double)t * o->psi) / 2);
+    return o->beta1 * (1 - tally_math_pow(0.96, (double)t * o->psi) / 2);
 }
 
 /* Always multiplied from 1 up: the same bits after a resume. */
@@ -87,7 +88,7 @@ static weights weights_of(const tally_rule *r, const tally_step *t)
         .epsilon = (tally_real)o->epsilon,
         .now = (tally_real)(t->rate * (1 - mu) / (1 - product)),
         .ahead = (tally_real)(t->rate * next / (1 - product * next)),
-        .root = (tally_real)(1 / sqrt(1 - pow(o->beta2, (double)t->number))),
+        .root = (tally_real)(1 / sqrt(1 - tally_math_pow(o->beta2, (double)t->number))),
     };
 }
 

@@ -19,6 +19,7 @@
  * of v. */
 
 #include "kernels/vector/arrays.h"
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -101,11 +102,12 @@ static void move(const tally_rule *r, const tally_step *t, tally_span s, tally_r
     const tally_real *m = r->state.at[MEAN], *v = r->state.at[SQUARE];
     bool frozen = t->number > o->warmup;
     double number = (double)(frozen ? o->warmup : t->number);
-    const tally_real correct = (tally_real)(1 / sqrt(1 - pow(o->beta2, number)));
+    const tally_real correct =
+        (tally_real)(1 / sqrt(1 - tally_math_pow(o->beta2, number)));
     const tally_real least =
         frozen ? (tally_real)(o->floor * *(const double *)r->state.at[ROOT]) : 0;
     const tally_real step =
-        (tally_real)(t->rate / (1 - pow(o->beta1, (double)t->number)));
+        (tally_real)(t->rate / (1 - tally_math_pow(o->beta1, (double)t->number)));
     const tally_real epsilon = (tally_real)o->epsilon;
     tally_stretches all = tally_stretches_of(r->layout, s, 0, t->rate * o->decay);
     tally_stretch p;

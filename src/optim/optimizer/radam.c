@@ -14,6 +14,7 @@
  * momentum: as long as the gradient says.
  * State: 2 vectors.  Elementwise. */
 
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/two_moments.h"
@@ -37,7 +38,7 @@ static const tally_option options[] = {
 /* What the rate is multiplied by for m / (sqrt(v) + epsilon); 0: m alone, for now. */
 static double rectify(const tally_two_moments *o, const tally_step *t)
 {
-    double number = (double)t->number, power = pow(o->beta2, number);
+    double number = (double)t->number, power = tally_math_pow(o->beta2, number);
     double most = 2 / (1 - o->beta2) - 1;
     double rho = most - 2 * number * power / (1 - power);
 

@@ -15,6 +15,7 @@
  * elementwise: its dot products span all weights. */
 
 #include "kernels/vector/dot.h"
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/two_moments.h"
 
@@ -104,7 +105,7 @@ static double move_as_adam(tally_rule *r, const tally_step *t, const tally_real 
                  groups = tally_sum_blocks(blocks, BLOCK);
     double sizes[TALLY_SUM_BLOCKS_MOST], slopes[TALLY_SUM_BLOCKS_MOST];
     double number = (double)t->number, size = 0, slope = 0;
-    double root = sqrt(1 - pow(o->beta2, number));
+    double root = sqrt(1 - tally_math_pow(o->beta2, number));
     /* The bias correction of v is part of the learning rate. */
     const tally_two_moments_weights a = tally_two_moments_weights_of(
         &(tally_two_moments){
@@ -126,7 +127,7 @@ static void consider_switch(tally_rule *r, const tally_step *t, double rate)
     double *mean = r->state.at[RATE], *sgd = r->state.at[SGD];
 
     *mean = o->beta2 * *mean + (1 - o->beta2) * rate;
-    double corrected = *mean / (1 - pow(o->beta2, (double)t->number));
+    double corrected = *mean / (1 - tally_math_pow(o->beta2, (double)t->number));
     const bool is_relative = isnan(o->close);
     const double tolerance = is_relative ? o->relative * corrected : o->close;
 

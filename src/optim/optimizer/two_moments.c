@@ -11,6 +11,7 @@
 
 #include "optim/optimizer/two_moments.h"
 
+#include "kernels/vector/elementary.h"
 #include "optim/optimizer/decay.h"
 
 #include <tgmath.h>
@@ -32,8 +33,8 @@ tally_two_moments_weights tally_two_moments_weights_of(const tally_two_moments *
         .beta2 = (tally_real)o->beta2,
         .rest2 = (tally_real)(1 - o->beta2),
         .epsilon = (tally_real)o->epsilon,
-        .step = (tally_real)(t->rate / (1 - pow(o->beta1, number))),
-        .root = (tally_real)(1 / sqrt(1 - pow(o->beta2, number))),
+        .step = (tally_real)(t->rate / (1 - tally_math_pow(o->beta1, number))),
+        .root = (tally_real)(1 / sqrt(1 - tally_math_pow(o->beta2, number))),
     };
 }
 

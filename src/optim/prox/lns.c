@@ -10,6 +10,7 @@
  * weights than matrix multiplications do.  An update below half the grid spacing is
  * lost; lns_madam has none at learning rate 1 / factor.  0 stays 0. */
 
+#include "kernels/vector/elementary.h"
 #include "kernels/vector/lanes.h"
 #include "optim/prox/prox.h"
 
@@ -63,7 +64,8 @@ static void each(const void *opened, double rate, size_t count, tally_real *w)
     for (size_t i = 0; i < count; i++)
         most = fmax(most, fabs((double)w[i]));
     if (!(most > 0) || !isfinite(most)) return;
-    const tally_real top = (tally_real)((double)o->factor * ceil(log2(most)));
+    const tally_real top =
+        (tally_real)((double)o->factor * ceil(tally_math_log2(most)));
 
     for (size_t first = 0; first < count; first += BLOCK)
         round_block(o, top, count - first < BLOCK ? count - first : BLOCK, w + first);

@@ -6,6 +6,7 @@
  * arXiv:1608.03983, equation 5, without restarts.  t = 0 has the base rate; t = steps,
  * one past the last step, would have least. */
 
+#include "kernels/vector/elementary.h"
 #include "optim/schedule/schedule.h"
 
 #include <math.h>
@@ -26,7 +27,8 @@ static double factor(const void *opened, uint64_t t, uint64_t steps)
     const double pi = acos(-1.0);
 
     if (t >= steps) return o->least;
-    return o->least + (1 - o->least) * (1 + cos(pi * (double)t / (double)steps)) / 2;
+    return o->least +
+           (1 - o->least) * (1 + tally_math_cos(pi * (double)t / (double)steps)) / 2;
 }
 
 const tally_schedule_ops tally_schedule_cosine = {

@@ -2,9 +2,9 @@
  *
  *     rate_t = rate factor^floor(t / every)                      t = 0, 1, ... */
 
+#include "kernels/vector/elementary.h"
 #include "optim/schedule/schedule.h"
 
-#include <math.h>
 #include <stddef.h>
 
 typedef struct step {
@@ -23,7 +23,7 @@ static double factor(const void *opened, uint64_t t, uint64_t steps)
     const step *o = opened;
 
     (void)steps;
-    return pow(o->factor, (double)(t / o->every));
+    return tally_math_pow(o->factor, (double)(t / o->every));
 }
 
 const tally_schedule_ops tally_schedule_step = {

@@ -7,6 +7,7 @@
  * Learning, 2019, arXiv:1902.06156, Algorithm 3.  All liars say the same; so near to
  * the mean, a liar is often nearer to it than most of the honest. */
 
+#include "kernels/vector/elementary.h"
 #include "parallel/attack/attack.h"
 
 #include <math.h>
@@ -32,7 +33,7 @@ static double normal_quantile(double p)
     for (int i = 0; i < 60; i++) {
         double middle = (low + high) / 2;
 
-        if (erfc(-middle / sqrt(2)) / 2 < p)
+        if (tally_math_erfc(-middle / sqrt(2)) / 2 < p)
             low = middle;
         else
             high = middle;

@@ -14,6 +14,7 @@
  * lies on the grid travels exactly.  Within [low, high] the error is at most step / 2;
  * there is no bound relative to a value, so no contraction. */
 
+#include "kernels/vector/elementary.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/pack.h"
 
@@ -91,7 +92,7 @@ static tally_status list_levels(levels *l, const char *set)
  * high. */
 static void raise_to_power(levels *l, double low, double high)
 {
-    double step = exp2(ceil(log2(l->step)));
+    double step = exp2(ceil(tally_math_log2(l->step)));
 
     while (step * (floor(low / step) + (double)(l->count - 1)) < high)
         step *= 2;

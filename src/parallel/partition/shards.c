@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "data/sequences.h"
 #include "kernels/random/gamma.h"
+#include "kernels/vector/elementary.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -42,7 +43,7 @@ void shards_sample_dirichlet(uint64_t seed, uint64_t which, double alpha, size_t
         limit = fmax(limit, share[i]);
     }
     for (size_t i = 0; i < n; i++)
-        sum += share[i] = exp(share[i] - limit);
+        sum += share[i] = tally_math_exp(share[i] - limit);
     for (size_t i = 0; i < n; i++)
         share[i] /= sum;
 }

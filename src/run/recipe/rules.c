@@ -7,6 +7,7 @@
  * docs/training/defaults.md states them, and bench/defaults measures the result. */
 
 #include "base/text.h"
+#include "kernels/vector/elementary.h"
 #include "run/internals.h"
 #include "run/recipe/job.h"
 #include "run/recipe/recipe.h"
@@ -279,7 +280,7 @@ static void adapt_to_lookahead(recipe_job *j)
                       (uint64_t)recipe_get(j, "consistency.pushes"), (uint64_t)batches);
 
     if (updates <= 1) return;
-    scale_rate(j, pow(updates, has(j, "pretrained_weights") ? -0.5 : -0.75),
+    scale_rate(j, tally_math_pow(updates, has(j, "pretrained_weights") ? -0.5 : -0.75),
                "several stale updates per step");
     recipe_set(j, "rule.beta1", 1 - 0.1 / updates,
                "more momentum for %.2g updates per step", updates);

@@ -15,6 +15,15 @@ INLINE octet add_product(octet sum, octet a, octet b)
 {
 #ifdef __FMA__
     return _mm256_fmadd_ps(a, b, sum);
+#elif defined(__aarch64__)
+    union {
+        octet all;
+        float32x4_t half[2];
+    } s = {sum}, x = {a}, y = {b};
+
+    s.half[0] = vfmaq_f32(s.half[0], x.half[0], y.half[0]);
+    s.half[1] = vfmaq_f32(s.half[1], x.half[1], y.half[1]);
+    return s.all;
 #else
     return sum + a * b;
 #endif

@@ -14,6 +14,7 @@
 
 #include "kernels/gemm/packed/blocks.h"
 #include "kernels/gemm/workspace.h"
+#include "kernels/machine/reproducible.h"
 #include "kernels/quantized/quantized.h"
 #include "kernels/vector/prefetcher.h"
 
@@ -190,7 +191,7 @@ void tally_packed_dots(const tally_gemm *g)
 {
     static tally_dots_loop *const loops[] = TALLY_EACH_ISA(tally_dots);
 
-    loops[tally_isa_best()](g, tally_gemm_b(g));
+    loops[tally_fma_isa(tally_isa_best())](g, tally_gemm_b(g));
 }
 
 const tally_packed_kernel *tally_packed_float(void)
@@ -198,7 +199,7 @@ const tally_packed_kernel *tally_packed_float(void)
     static const tally_packed_kernel *const kernels[] =
         TALLY_EACH_ISA(&tally_float_kernel);
 
-    return kernels[tally_isa_best()];
+    return kernels[tally_fma_isa(tally_isa_best())];
 }
 
 const tally_packed_kernel *tally_packed_int16(size_t i)

@@ -12,6 +12,7 @@
  *
  * State: w, L(0) and Adam's two moments for each task, and the number of updates. */
 
+#include "kernels/vector/elementary.h"
 #include "optim/scalar_adam.h"
 #include "train/task/multitask/combine.h"
 
@@ -47,8 +48,8 @@ static void update(const multitask_step *s, double step)
         mean_r += r[i] / (double)n;
     }
     for (size_t i = 0; i < n; i++) {
-        double excess =
-            (double)w[i] * norm[i] - mean_norm * pow(r[i] / mean_r, s->alpha);
+        double excess = (double)w[i] * norm[i] -
+                        mean_norm * tally_math_pow(r[i] / mean_r, s->alpha);
 
         w[i] -= scalar_adam_step(adam, ((excess > 0) - (excess < 0)) * norm[i],
                                  &s->state[MOMENT * n + i], &s->state[SQUARE * n + i]);

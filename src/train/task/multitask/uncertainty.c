@@ -9,12 +9,11 @@
  *
  * State: s, a weight of the run for each task. */
 
+#include "kernels/vector/elementary.h"
 #include "train/task/multitask/combine.h"
-
-#include <math.h>
 
 void multitask_uncertainty(const multitask_step *s, double *factor)
 {
     for (size_t i = 0; i < s->count; i++)
-        factor[i] = exp(-s->learned[i]) / (double)s->count;
+        factor[i] = tally_math_exp(-s->learned[i]) / (double)s->count;
 }
