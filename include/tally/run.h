@@ -91,6 +91,7 @@ typedef struct tally_config {
     bool balance;       /* work is divided by measured speed */
     char *batch_shares; /* of each replica, or a run folder; "none" */
     char *pipeline_shares; /* of each stage; "none" */
+    bool reproducible;     /* the same bits on every CPU and number of threads */
 } tally_config;
 
 extern TALLY_API const tally_about tally_config_about;

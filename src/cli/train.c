@@ -18,6 +18,7 @@
 #include "run/config/validation.h"
 #include "run/elastic/elastic.h"
 #include "run/footprint.h"
+#include "run/health/reproducibility.h"
 #include "run/recipe/recipe.h"
 #include "run/setup/default_precision.h"
 #include "run/setup/inheritance.h"
@@ -150,6 +151,7 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     tally_micro_batches_inherit(run, j->given);
     run->resume = j->resume;
     TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
+    TALLY_TRY(elastic_choose_kernels(elastic, run, j->given));
     if (run->resume && !j->resume)
         TALLY_TRY(tally_agree(c, recipe_recall(run, j->options)));
     run->observer = cli_progress_observer(p);
@@ -261,6 +263,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     elastic_warn_if_hidden();
     if (!j->asked) j->asked = resolve(j, &run);
     if (!j->asked) j->asked = check_outputs(j, run.options);
+    if (!j->asked) j->asked = run_check_reproducible(&run);
     if (!j->asked) j->asked = count_ranks(&run);
     if (!j->asked) j->asked = recipe_hand_over(&run, &j->options);
     if (!j->asked) j->asked = auto_leave_open(&run, j->options);

@@ -26,6 +26,7 @@
 #include "run/dry_run.h"
 #include "run/health/binding.h"
 #include "run/health/identity.h"
+#include "run/health/reproducibility.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
 #include "run/metrics/probes.h"
@@ -107,6 +108,7 @@ static tally_status open_roles(tally_run *run)
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
 {
     TALLY_TRY(open_roles(run));
+    TALLY_TRY(run_open_reproducible(run));
     TALLY_TRY(run_open_sum_order(run));
     TALLY_TRY(tally_base_model_find(run));
     /* The data needs the folder of such a model, whose errors should come first. */
@@ -294,6 +296,7 @@ void tally_run_close(tally_run *run)
     run_close_sum_order(run);
     run_close_optimization(run);
     run_close_objective(run);
+    run_close_reproducible(run);
     run_usage_close(run);
     free(run_internals_of(run));
     tally_source_close(&run->source);

@@ -116,7 +116,8 @@ done
 exec $remote_shell "\${words[@]}"
 END
     chmod +x ssh
-    training=(--data digits --model mlp:hidden=64 --batch-size 8 --schedule constant --strategy powersgd)
+    training=(--data digits --model mlp:hidden=64 --batch-size 8 --schedule constant --strategy powersgd
+        --reproducible=false)
     remote_shell=$work/ssh start 1 2
     grep -q "warning: host .* may not be bit-identical" "$work/err" || fail "no warning about the kernels"
     grep -q "10.77.0.3 is excluded: its matrix kernels" "$work/err" || fail "no cause: $(tail -n 8 "$work/err")"

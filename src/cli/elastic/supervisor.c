@@ -152,15 +152,13 @@ static tally_status take_refusal(supervisor *s, host *h, const json_t *message)
     return TALLY_OK;
 }
 
-/* Ranks report their kernels as soon as they are connected. */
 static tally_status take_report(supervisor *s, host *h, json_t *message)
 {
     if (message_number(message, "launch") != history_launch_id(&s->history))
         return TALLY_OK;
-    if (message_is(message, "kernels")) {
+    if (message_is(message, "kernels"))
         blame_take_kernels(&s->hosts, h, message_text(message, "text"));
-        s->partitions.is_connected = true;
-    }
+    if (message_is(message, "connected")) s->partitions.is_connected = true;
     partition_take(&s->partitions, &s->hosts, h, message);
     return launch_take(s, h, message);
 }

@@ -13,6 +13,7 @@
 const tally_precision_ops tally_precision_bf16 = {
     .about = {.name = "bf16",
               .brief = "matrix multiplications in bfloat16",
-              .paper = "arXiv:1905.12322"},
+              .paper = "arXiv:1905.12322",
+              .brings = "provides native_bf16"},
     .compute = TALLY_COMPUTE_BF16,
 };

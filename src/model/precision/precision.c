@@ -4,6 +4,7 @@
 
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
+#include "kernels/machine/reproducible.h"
 
 static const tally_about *const *const compiled[] =
     TALLY_EACH_ISA(tally_precision_members);
@@ -24,6 +25,7 @@ tally_status tally_register_precision(const tally_precision_ops *ops)
 
 unsigned tally_precision_faster(void)
 {
+    if (tally_is_reproducible()) return 1u << TALLY_COMPUTE_INT16; /* on every CPU */
     return (unsigned)tally_onednn_has_amx() << TALLY_COMPUTE_BF16 |
            (unsigned)tally_packed_int16_is_fast() << TALLY_COMPUTE_INT16;
 }

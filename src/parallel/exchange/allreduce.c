@@ -174,7 +174,8 @@ const tally_exchange_ops tally_exchange_allreduce = {
               .paper = "Patarasuk and Yuan 2009; Rabenseifner 2004; Thakur et al. 2005",
               .options = options,
               .options_size = sizeof(allreduce),
-              .brings = "provides exact_mean in_place_reduction"},
+              .brings = "provides exact_mean in_place_reduction\n"
+                        "if algorithm=native provides native_reduction"},
     .bytes =
         "ring, halving   2 (n - 1) / n 4 d, in whole values; halving: n = 2^k\n"
         "tree            4 d to each child, and once to the parent\n"

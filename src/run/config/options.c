@@ -133,6 +133,9 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, tally_config, early_stop, "0", "[0, 1e9]",
                  "early stopping: epochs without a lower validation loss; 0: off"),
     TALLY_OPTION(COUNT, tally_config, seed, "1", NULL, "random seed"),
+    TALLY_OPTION(
+        FLAG, tally_config, reproducible, "false", NULL,
+        "bit-identical results on every CPU and number of threads; the default of new elastic runs"),
     TALLY_OPTION(COUNT, tally_config, threads, "0", "[0, 4096]",
                  "compute threads per rank; 0: automatic"),
     TALLY_OPTION(COUNT, tally_config, bucket, "1024", "[1, 1e9]",

@@ -15,6 +15,8 @@
 #include "comm/usage.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
+#include "kernels/machine/reproducible.h"
+#include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/elastic/interval.h"
 #include "run/elastic/restore.h"
@@ -69,13 +71,14 @@ static tally_status restore(elastic_run *e, tally_run *run, const tally_config *
 }
 
 /* What decides the bits of this host's matrix multiplications. */
-static void report_kernels(const elastic_run *e)
+static void report_kernels(const elastic_run *e, bool is_reproducible)
 {
     char libraries[160], text[MAX_KERNELS_BYTES];
 
     tally_gemm_describe(libraries, sizeof libraries);
     snprintf(text, sizeof text, "%s, %s", tally_isa_name(tally_isa_used()), libraries);
-    supervision_report_text(&e->supervisor, "kernels", text);
+    supervision_report_text(&e->supervisor, "kernels",
+                            is_reproducible ? "reproducible" : text);
 }
 
 tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config *o,
@@ -87,12 +90,38 @@ tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config 
     if (!e->supervisor.launch) return TALLY_OK;
     c->limit = o->timeout;
     TALLY_TRY(tally_network_confirm(c, &e->supervisor.previous.link));
-    report_kernels(e);
+    supervision_report(&e->supervisor, "connected", 1);
     TALLY_TRY(tally_folder_take(&folder, c, o->out));
     tally_status status = restore(e, run, o, folder);
 
     tally_folder_close(folder);
     return status;
+}
+
+/* The same command resumes a run, which may be older than the option. */
+static tally_status default_reproducible(const tally_run *run, bool *is_on)
+{
+    json_auto_t *description = NULL;
+
+    if (run->resume) TALLY_TRY(tally_description_find(&description, run->resume));
+    const char *stored = json_string_value(
+        json_object_get(json_object_get(description, "options"), "reproducible"));
+
+    *is_on = description ? stored && strcmp(stored, "true") == 0
+                         : sizeof(tally_real) == sizeof(float);
+    return TALLY_OK;
+}
+
+tally_status elastic_choose_kernels(const elastic_run *e, tally_run *run,
+                                    const tally_run *given)
+{
+    bool is_on = given->options->reproducible;
+
+    if (!e->supervisor.launch) return TALLY_OK;
+    if (!tally_config_says(given, "reproducible"))
+        TALLY_TRY(tally_agree(e->disks.comm, default_reproducible(run, &is_on)));
+    report_kernels(e, is_on && tally_reproducible_is_supported());
+    return tally_run_set(run, "reproducible", is_on ? "true" : "false");
 }
 
 /* ---- during training ---- */

@@ -32,6 +32,11 @@ typedef struct elastic_run {
 tally_status elastic_restore(elastic_run *e, tally_run *run, const tally_config *o,
                              tally_comm *c);
 
+/* Then turns on --reproducible in a new run, unless `given` has that option, and tells the
+ * supervisor what decides the bits on this host. */
+tally_status elastic_choose_kernels(const elastic_run *e, tally_run *run,
+                                    const tally_run *given);
+
 tally_status elastic_begin(elastic_run *e, tally_run *run);
 
 /* trained: the result of tally_run_train.  Returns it, or TALLY_STOPPED on all ranks if the

@@ -45,6 +45,9 @@ static void describe_program(identity *mine)
 static tally_status describe(const job_outline *job, const tally_real *initial,
                              identity *mine, char options[OPTIONS_MOST])
 {
+    tally_config compared = *job->options;
+
+    if (compared.reproducible) compared.threads = 0; /* they change no result */
     describe_program(mine);
     mine->layout = tally_layout_hash(job->model);
     mine->weights = job->model->length;
@@ -53,7 +56,7 @@ static tally_status describe(const job_outline *job, const tally_real *initial,
         mine->rows = job->sampler->train_count;
     }
     if (initial) mine->start = XXH3_64bits(initial, mine->weights * sizeof *initial);
-    TALLY_TRY(tally_config_print(job->options, options, OPTIONS_MOST));
+    TALLY_TRY(tally_config_print(&compared, options, OPTIONS_MOST));
     tally_hub_remove_cache_path(options);
     mine->options = XXH3_64bits(options, strlen(options));
     return TALLY_OK;

@@ -23,7 +23,7 @@ static const struct {
     {"Data and model",
      {"task", "data", "validate", "shards", "augment", "model", "adapter", "freeze",
       "base_hash", "loss", "class_weights", "compute", "recompute", "batch_norm",
-      "start", "seed"}},
+      "start", "seed", "reproducible"}},
     {"Optimization",
      {"recipe", "rule", "rate", "rate_scaling", "rate_reference", "schedule", "warmup", "clip",
       "penalty", "prox", "batch", "global_batch", "accumulate", "batch_schedule", "sampling", "epochs",
