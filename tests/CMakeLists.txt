@@ -439,11 +439,11 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50 ${ARGN}
       PROPERTIES TIMEOUT 1200)
   endfunction()
-  foreach(name inference python-frameworks)
+  foreach(name inference python-frameworks python-accelerator)
     tally_package_test(${name} TIER ci USES torch)
   endforeach()
   tally_package_test(rows TIER ci USES torch)
-  foreach(name python python-strategies transformers python-groups python-suite)
+  foreach(name python python-strategies transformers python-groups python-settings python-suite)
     tally_package_test(${name} TIER all USES torch)
   endforeach()
   tally_package_test(python-debian TIER all USES debian-torch)

@@ -44,6 +44,7 @@ class World:
     Attributes:
         everyone: The handle of a group of all ranks, whose collectives the watchdog compares.
         before_leaving: Functions that stop other users of the world.
+        before_barrier: Functions that start the collectives which were requested earlier.
     """
 
     def __init__(self, comm: int | None, size: int, stall_seconds: float, report: Any) -> None:
@@ -52,6 +53,7 @@ class World:
         self.handle: int | None = handle.value
         self.everyone = self.open_group(range(size))
         self.before_leaving: list[Callable[[], None]] = []
+        self.before_barrier: list[Callable[[], None]] = []
         self._comm = comm
         os.register_at_fork(after_in_child=self._forget)
 
@@ -75,6 +77,8 @@ class World:
     def barrier(self) -> None:
         """Waits for all ranks; raises :class:`TallyError` if one of them has exited."""
         self.check_open()
+        for start in self.before_barrier:
+            start()
         work, done = ctypes.c_void_p(), ctypes.c_bool()
         LIBRARY.tally_pg_start(self.everyone, _BARRIER, None, None, ctypes.byref(work))
         try:

@@ -26,7 +26,7 @@ from torch.distributed.algorithms.join import Join
 
 from tally import _comm, _torchrun
 from tally._library import TallyError
-from tally.torch import _torch_internals
+from tally.torch import _staging, _torch_internals
 from tally.torch._pending import THREAD_NAME, pending
 from tally.torch._work import Transfer, Work, is_in_backward
 
@@ -96,7 +96,7 @@ def _reducible(work: Work, tensor: Tensor, reduction: int, factor: Any, write: b
     if factor is not None:
         values.mul_(torch.as_tensor(factor).cpu().reshape(()))
     if write:
-        work.copy_backs.append(lambda: tensor.detach().copy_(values))
+        work.copy_backs.append((tensor, values))
     return values
 
 
@@ -122,16 +122,19 @@ class ProcessGroup(dist.ProcessGroup):
         self._background: int | None = None
         self._ranks, self._creator = ranks, threading.get_ident()
         self._rank, self._size, self._name, self._description = rank, len(ranks), name, ""
+        self._devices = [torch.device("cpu")]
         self.set_timeout(timeout)
 
-    def stand_in_for(self, backend: str) -> None:
-        """Makes ``get_backend`` return the name that the program has asked for.
+    def stand_in_for(self, backend: str, has_accelerator: bool) -> None:
+        """Reports the name and the devices of the backend that the program has asked for.
 
         With a backend for each device, programs let another thread communicate CPU tensors during
         training, as ``async_save`` does.  Its collectives then have an order of their own.
         """
         groups = _torch_internals.private("world").pg_map
         groups[self] = dist.Backend(backend), groups[self][1]
+        if has_accelerator and backend != NAME:
+            self._devices = [*map(torch.device, dist.BackendConfig(dist.Backend(backend)).get_device_backend_map())]
         if "," in backend:
             self._background = self._pending.world.open_group(self._ranks)
 
@@ -145,7 +148,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def _work(self, result: list[Tensor], kind: type[Work] = Work) -> Work:
         self._pending.has_communicated |= bool(result)
-        return kind(self._pending, self._channel(kind), self._timeout, result)
+        return kind(self._pending, self._channel(kind), self._timeout, result, self._pending.collectives.count(self._ranks))
 
     # ---- reductions ----
 
@@ -290,6 +293,7 @@ class ProcessGroup(dist.ProcessGroup):
             _split(work.buffer(output, False, True), self._row_counts(output, output_sizes)))
 
     def barrier(self, opts: Any = None) -> Work:
+        _staging.synchronize(getattr(opts, "device", None))
         return self._work([]).start((_BARRIER, 0, 0, 0, 0), (), ())
 
     def monitored_barrier(self, timeout: timedelta | float | None = None,
@@ -345,7 +349,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def shutdown(self) -> None:
         """Finishes the group's collectives, for ``destroy_process_group``."""
-        self._work([]).finish_earlier()
+        Work(self._pending, self._handle, self._timeout, []).finish_earlier()
 
     def getBackendName(self) -> str:  # noqa: N802 (called from C++)
         return NAME
@@ -369,7 +373,7 @@ class ProcessGroup(dist.ProcessGroup):
     def _device_types(self) -> list[torch.device]:
         """Empty while the group is created, or PyTorch would attach a flight recorder to a C++
         backend that does not exist."""
-        return [torch.device("cpu")] if self in _torch_internals.private("world").pg_map else []
+        return self._devices if self in _torch_internals.private("world").pg_map else []
 
 
 # C++ objects such as DDP's reducer refer to a group without keeping its Python half alive.

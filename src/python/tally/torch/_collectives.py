@@ -160,6 +160,7 @@ def broadcast_object_list(object_list: MutableSequence[Any], src: int = 0,
 
 def barrier(group: Comm | None = None, async_op: bool = False, device_ids: Any = None) -> Work | None:
     """Waits for all ranks."""
+    _staging.synchronize()
     comm_of(group).barrier()
     return Work() if async_op else None
 

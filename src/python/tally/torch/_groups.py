@@ -10,6 +10,7 @@ import hashlib
 import os
 import socket
 from collections.abc import Callable, Mapping, Sequence
+from datetime import timedelta
 from typing import Any
 
 import numpy as np
@@ -21,9 +22,11 @@ from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch import _backend, _cuda_fallback, _staging
 from tally.torch._consensus import compare
+from tally.torch._pending import pending
 from tally.torch._torch_internals import private
 
 _BROADCAST_BYTES = 250 << 20  # of one message inside a group, as in DDP
+_MAX_TIMEOUT_SECONDS = 2**31 // 1000  # backends count milliseconds
 
 
 def _identity(text: str) -> int:
@@ -72,22 +75,24 @@ class Groups:
                              "that divides the ranks of every host")
         self.index = next(i for i, ranks in enumerate(self.members) if comm.rank in ranks)
         self.position = self.members[self.index].index(comm.rank)
-        self._store = self._connect(comm, len({hosts[rank] for rank in self.members[self.index]}) == 1)
+        self._is_one_host = len({hosts[rank] for rank in self.members[self.index]}) == 1
+        self._store = self._connect(comm)
         self.peer_comm = comm.split(self.position)
         self._generation = 0  # of the default process group
+        self._timeout, self._options = dist.default_pg_timeout, None
         self._process_groups: tuple[Any, Any] | None = None
 
-    def _connect(self, comm: Comm, is_one_host: bool) -> Any:
+    def _connect(self, comm: Comm) -> Any:
         """Returns the store in which the backend of this group finds its ranks."""
-        interface = "lo" if is_one_host else os.environ.get("TALLY_INTERFACE", "")
-        if interface in (name for _, name in socket.if_nameindex()):
+        interface = os.environ.get("TALLY_INTERFACE")
+        if not self._is_one_host and interface in (name for _, name in socket.if_nameindex()):
             for variable in "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME":
                 os.environ.setdefault(variable, interface)
         inside = comm.split(self.index)
         try:
             if self.position > 0:
                 return dist.TCPStore(*inside.broadcast_object(None))
-            address = "127.0.0.1" if is_one_host else _torchrun.interface_address()
+            address = "127.0.0.1" if self._is_one_host else _torchrun.interface_address()
             listener = socket.create_server((address or "", 0))
             endpoint = address or socket.gethostname(), listener.getsockname()[1]
             store = dist.TCPStore(*endpoint, is_master=True, wait_for_workers=False,
@@ -99,26 +104,38 @@ class Groups:
 
     # ---- process groups ----
 
-    def begin_world(self) -> None:
-        """The program creates a default process group, which may not be its first."""
+    def begin_world(self, timeout: timedelta | None, options: Any) -> None:
+        """The program creates a default process group, which may not be its first, with these arguments."""
         self._generation += 1
         self._process_groups = None
+        self._timeout, self._options = timeout or dist.default_pg_timeout, options
+        self._store.set_timeout(self._timeout)
 
-    def keep_backend(self, arguments: dict[str, Any]) -> bool:
-        """Gives a new process group the program's backend if its ranks are in one group, and returns whether they are."""
-        ranks = set(arguments["global_ranks_in_group"])
-        if not ranks or arguments["backend"] == _backend.NAME or not any(ranks <= set(g) for g in self.members):
-            return False
+    def are_in_one(self, ranks: Sequence[int]) -> bool:
+        """Returns whether one group has all these ranks."""
+        return any(set(ranks) <= set(members) for members in self.members)
+
+    def keep_backend(self, create: Callable[..., Any], arguments: dict[str, Any]) -> Any:
+        """Creates a process group inside a group, on the backend that the program asks for."""
         if not _cuda_fallback.has_accelerator():
-            arguments.update(backend=dist.Backend("gloo"), backend_options=None, device_id=None)
+            arguments.update(backend=dist.Backend("gloo"), backend_options=None)
+        if seconds := pending().timeout:
+            arguments["timeout"] = timedelta(seconds=min(seconds, _MAX_TIMEOUT_SECONDS))
         arguments["store"] = dist.PrefixStore(str(self._generation), self._store)
-        return True
+        if not self._is_one_host or "GLOO_SOCKET_IFNAME" in os.environ:
+            return create(**arguments)
+        # Only for this call, and not for NCCL, which reads its variable once: the program may connect to other hosts.
+        os.environ["GLOO_SOCKET_IFNAME"] = "lo"
+        try:
+            return create(**arguments)
+        finally:
+            del os.environ["GLOO_SOCKET_IFNAME"]
 
     def _open(self) -> tuple[Any, Any]:
         if self._process_groups is None:
-            self._process_groups = (dist.new_subgroups_by_enumeration(self.members)[0],
-                                    dist.new_subgroups_by_enumeration([list(ranks) for ranks in zip(*self.members)],
-                                                                      backend=_backend.NAME)[0])
+            create, peers = dist.new_subgroups_by_enumeration, [list(ranks) for ranks in zip(*self.members)]
+            self._process_groups = (create(self.members, self._timeout, pg_options=self._options)[0],
+                                    create(peers, self._timeout, _backend.NAME)[0])
         return self._process_groups
 
     @property

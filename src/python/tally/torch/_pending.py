@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import collections
 import threading
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from tally._comm import default
 from tally._library import LIBRARY
 from tally._world import World
+from tally.torch._program_collectives import ProgramCollectives
 
 if TYPE_CHECKING:
     from tally.torch._work import Work
@@ -23,6 +26,7 @@ class Pending:
         timeout: Seconds that replace the timeout of every group, or ``None``.
         unfinished: Operations whose tensors the library may still use, oldest first.
         has_communicated: Whether any operation other than a barrier was started.
+        deferred: Operations that have not started, each with the events of its copies to the host.
     """
 
     def __init__(self, world: World) -> None:
@@ -30,12 +34,16 @@ class Pending:
         self.timeout: float | None = None
         self.unfinished: dict[Work, None] = {}
         self.has_communicated = False
+        self.deferred: collections.deque[tuple[list[Any], Callable[[], None]]] = collections.deque()
+        self.collectives = ProgramCollectives()
+        self._starting = threading.Lock()
         self._reap_above = 16
         self._wake = threading.Event()
         self._thread: threading.Thread | None = None
         self._stopping = False
         LIBRARY.tally_pg_world_start_thread(world.handle)
         world.before_leaving.append(self._stop)
+        world.before_barrier.append(self.start_deferred)
 
     def track(self, work: Work) -> None:
         """Keeps an operation alive until it finishes, even if the program drops its handle."""
@@ -46,8 +54,18 @@ class Pending:
             self._reap_above = 2 * len(self.unfinished) + 16
         self.unfinished[work] = None
 
+    def start_deferred(self) -> None:
+        """Waits for the copies of the deferred operations, and starts them in the order of their calls."""
+        with self._starting:
+            while self.deferred:
+                events, start = self.deferred[0]
+                for event in events:
+                    event.synchronize()
+                start()
+                self.deferred.popleft()  # only now may a later call start directly
+
     def complete_futures(self, now: bool) -> None:
-        """Makes sure that a thread completes the futures of operations that nobody waits for."""
+        """Makes sure that a thread starts deferred operations, and completes futures that nobody waits for."""
         if self._thread is None:
             self._thread = threading.Thread(target=self._complete, name=THREAD_NAME, daemon=True)
             self._thread.start()
@@ -57,6 +75,7 @@ class Pending:
     def _complete(self) -> None:
         while not self._stopping:
             self._wake.clear()
+            self.start_deferred()
             now = time.monotonic()
             due = [work for work in list(self.unfinished)
                    if work.due is not None and work.due <= now]
@@ -66,6 +85,7 @@ class Pending:
                 self._wake.wait(0.1)
 
     def _stop(self) -> None:
+        self.start_deferred()
         self._stopping = True
         self._wake.set()
         if self._thread is not None:

@@ -2,14 +2,15 @@
 
 A dense CPU tensor is used in place.  Any other tensor (on a GPU, not contiguous, or a lazily
 conjugated or negated view) is copied to the host before a collective and copied back after it.
-The copies are blocking and run on the current stream, so they are ordered after the kernels that
-produced the tensor and before those that consume it.
+The copies run on the current stream, so they are ordered after the kernels that produced the tensor
+and before those that consume it.  Only ``start_copy`` does not block.
 """
 
 from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
+from typing import Any
 
 import torch
 
@@ -32,20 +33,41 @@ def check_dense(tensor: torch.Tensor, name: str = "the tensor") -> None:
 
 
 def to_host(tensor: torch.Tensor, read: bool = True) -> torch.Tensor:
-    """Returns a contiguous CPU tensor with the shape and dtype of ``tensor``.
-
-    Args:
-        tensor: A dense tensor on any device.
-        read: If ``False``, the result is only an output buffer and its values are undefined.
-
-    Returns:
-        A detached tensor that shares the memory of ``tensor`` where possible, otherwise a copy.
-    """
+    """Returns ``tensor`` as a detached contiguous CPU tensor, which shares its memory where possible.  Without
+    ``read`` the result is only an output buffer, whose values are undefined."""
     check_dense(tensor)
     if is_host_memory(tensor):
         return tensor.detach()
+    if tensor.is_cuda and torch.cuda.is_current_stream_capturing():
+        raise TallyError("Tally communicates through host memory, which a CUDA graph cannot capture")
     host = torch.empty(tensor.shape, dtype=tensor.dtype, device="cpu", pin_memory=tensor.is_cuda)
     return host.copy_(tensor.detach()) if read else host
+
+
+def current_stream(device: torch.device) -> Any:
+    """Returns this thread's stream, or ``None`` if the device has no streams."""
+    module: Any = None if device.type == "cpu" else getattr(torch, device.type, None)
+    return module.current_stream(device) if hasattr(module, "current_stream") else None
+
+
+def on_stream(stream: Any) -> Any:
+    """Returns a context in which a result of :func:`current_stream` and its device are current."""
+    return contextlib.nullcontext() if stream is None else getattr(torch, stream.device.type).stream(stream)
+
+
+def synchronize(device: torch.device | None = None) -> None:
+    """Waits for the current stream of an accelerator; by default for that of CUDA, if it is in use."""
+    if device is None or device.type == "cpu":
+        device = torch.device("cuda" if torch.cuda.is_initialized() else "cpu")  # type: ignore[no-untyped-call]
+    if (stream := current_stream(device)) is not None:
+        stream.synchronize()
+
+
+def start_copy(tensor: torch.Tensor, host: torch.Tensor) -> Any:
+    """Copies ``tensor`` to ``host``, and returns the event that ends the copy; ``None`` if it is complete."""
+    stream = current_stream(tensor.device)
+    host.copy_(tensor.detach().resolve_conj().resolve_neg(), non_blocking=stream is not None)
+    return None if stream is None else stream.record_event()
 
 
 def from_host(tensor: torch.Tensor, host: torch.Tensor) -> None:

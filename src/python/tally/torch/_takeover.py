@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import functools
 import inspect
 import os
 import sys
@@ -22,22 +21,32 @@ from tally.torch._models import Models
 from tally.torch._groups import Groups
 from tally.torch._pending import pending
 from tally.torch._strategy import Spec, Strategy
-from tally.torch._torch_internals import check, patch, patch_private
+from tally.torch._torch_internals import check, patch, patch_private, private
 
 if TYPE_CHECKING:
     from tally.torch._two_levels import TwoLevels
 
 
-def _create_group(adjust: Callable[[dict[str, Any]], None], original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-    """Calls a function that creates a process group, after ``adjust`` has changed its arguments."""
-    arguments = inspect.signature(original).bind(*args, **kwargs).arguments
-    requested = str(arguments.get("backend") or "undefined").lower()
-    adjust(arguments)
-    result = original(**arguments)
-    group = result[0] if result else dist.group.WORLD
-    if isinstance(group, _backend.ProcessGroup):
-        group.stand_in_for(requested)
-    return result
+def _named_arguments(function: Callable[..., Any], args: Any, kwargs: Any) -> dict[str, Any]:
+    arguments = inspect.signature(function).bind(*args, **kwargs).arguments
+    if not _cuda_fallback.has_accelerator():
+        arguments.pop("device_id", None)
+    return arguments
+
+
+def _split_group(original: Callable[..., Any], parent_pg: Any = None, split_ranks: Any = None, *args: Any, **kwargs: Any) -> Any:
+    """PyTorch splits only C++ backends, so the parts become new groups."""
+    parent, mine = parent_pg or dist.group.WORLD, dist.GroupMember.NON_GROUP_MEMBER
+    if not isinstance(parent, _backend.ProcessGroup) or not split_ranks:
+        return original(parent_pg, split_ranks, *args, **kwargs)
+    options = dict(zip(("timeout", "pg_options", "group_desc", "backend"), args), **kwargs)
+    options.update(backend=options.get("backend") or dist.get_backend(parent),
+                   use_local_synchronization=parent.size() < dist.get_world_size())
+    for part in split_ranks:
+        ranks = [dist.get_global_rank(parent, rank) for rank in part]
+        group = dist.new_group(ranks, **(options if ranks == sorted(ranks) else {**options, "sort_ranks": False}))
+        mine = group if parent.rank() in part else mine
+    return mine
 
 
 def _monitored_barrier(_: object, group: Any = None, timeout: Any = None, wait_all_ranks: bool = False) -> None:
@@ -58,8 +67,10 @@ class Takeover:
         self._two_levels: TwoLevels | None = None
         self._models = Models(flags, options, self._warn) if options else None
 
-        patch(distributed_c10d, "init_process_group", functools.partial(_create_group, self._adjust_init), dist)
-        patch_private("new_process_group", functools.partial(_create_group, self._adjust_group))
+        patch(distributed_c10d, "init_process_group", self._init_process_group, dist)
+        patch_private("new_process_group", self._new_process_group)
+        if hasattr(dist, "split_group"):
+            patch(distributed_c10d, "split_group", _split_group, dist)
         patch(distributed_c10d, "monitored_barrier", _monitored_barrier, dist)
         patch(torch.multiprocessing, "spawn", self._spawn)
         if not _cuda_fallback.has_accelerator():
@@ -67,7 +78,8 @@ class Takeover:
             os.environ.setdefault("ACCELERATE_USE_CPU", "true")
             _cuda_fallback.arm(self._warn, self._comm.local_size)
         self._steps = 0
-        register_optimizer_step_pre_hook(self._before_step)
+        self._has_split_batch_norm = False
+        register_optimizer_step_pre_hook(private("disable_compiler")(lambda *args: self._before_step(*args)))
 
     def _warn(self, message: str) -> None:
         if self._comm.rank == 0:
@@ -81,6 +93,9 @@ class Takeover:
         for name, hosts in self._flags.group or ():
             named.setdefault(name, []).extend(hosts)
         self._groups = Groups(self._flags.group_size, named, self._warn)
+        if self._comm.rank == 0:
+            self._pending.collectives.is_local = self._groups.are_in_one
+        patch(torch.nn.SyncBatchNorm, "forward", self._sync_batch_norm)
         if self._groups.count == 1:
             self._warn("all ranks are in one group, so the strategy between groups has no effect; on a single host, "
                        "form several with --group-size")
@@ -88,22 +103,47 @@ class Takeover:
 
     # ---- process groups ----
 
-    def _adjust_init(self, arguments: dict[str, Any]) -> None:
+    def _init_process_group(self, original: Callable[..., None], *args: Any, **kwargs: Any) -> None:
+        arguments = _named_arguments(original, args, kwargs)
         _backend.check_rank(arguments.get("rank", -1), arguments.get("world_size", -1))
         if arguments.get("backend") == "nccl":
             _cuda_fallback.activate()
         if self._groups is not None:
-            self._groups.begin_world()
-        for name in ("init_method", "pg_options", "device_id"):
-            arguments.pop(name, None)
-        arguments.update(backend=_backend.NAME, store=arguments.get("store") or dist.HashStore(),
-                         rank=self._comm.rank, world_size=self._comm.size)
+            self._groups.begin_world(arguments.get("timeout"), arguments.get("pg_options"))
+        elif arguments.get("pg_options") is not None:
+            self._warn("pg_options has no effect, since Tally replaces the program's backend; --strategy keeps it inside each host")
+        original(**{**arguments, "backend": _backend.NAME, "store": arguments.get("store") or dist.HashStore(),
+                    "init_method": None, "rank": self._comm.rank, "world_size": self._comm.size})
+        world: Any = dist.group.WORLD
+        world.stand_in_for(str(arguments.get("backend") or "undefined").lower(), _cuda_fallback.has_accelerator())
 
-    def _adjust_group(self, arguments: dict[str, Any]) -> None:
-        if self._groups is not None and self._groups.keep_backend(arguments):
-            return
-        arguments["backend"] = dist.Backend(_backend.NAME)
-        arguments.pop("device_id", None)
+    def _new_process_group(self, original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+        arguments = _named_arguments(original, args, kwargs)
+        ranks, backend = arguments["global_ranks_in_group"], str(arguments["backend"])
+        if self._groups is not None and backend != _backend.NAME and ranks and self._groups.are_in_one(ranks):
+            return self._groups.keep_backend(original, arguments)
+        device = arguments.pop("device_id", None)
+        group, store = original(**{**arguments, "backend": dist.Backend(_backend.NAME)})
+        if isinstance(group, _backend.ProcessGroup):
+            group.stand_in_for(backend, _cuda_fallback.has_accelerator())
+            group.bound_device_id = device  # new groups inherit that of the default group
+        return group, store
+
+    def _sync_batch_norm(self, original: Callable[..., Any], layer: Any, *args: Any, **kwargs: Any) -> Any:
+        """Under local steps the groups have different weights, so each has its own batch statistics."""
+        own = layer.process_group
+        if (self._groups and self._has_local_steps() and layer.training and dist.is_initialized()
+                and dist.get_world_size(own) == self._comm.size > self._groups.size):
+            if not self._has_split_batch_norm:
+                self._warn("under local steps SyncBatchNorm shares its batch statistics only inside each group")
+            layer.process_group, self._has_split_batch_norm = self._groups.inside, True
+        try:
+            return original(layer, *args, **kwargs)
+        finally:
+            layer.process_group = own  # a layer with a process group cannot be copied
+
+    def _has_local_steps(self) -> bool:
+        return self._two_levels is not None and bool(self._two_levels.strategy.every)
 
     def _spawn(self, original: Callable[..., Any], fn: Callable[..., Any], args: tuple[Any, ...] = (), nprocs: int = 1,
                join: bool = True, *more: Any, **options: Any) -> Any:
@@ -144,8 +184,7 @@ class Takeover:
     def _check_compressor(self, optimizer: torch.optim.Optimizer) -> None:
         """Error feedback sends a coordinate rarely and in bursts, which Adam's second moment then damps."""
         codec = Spec(self._flags.codec or "")
-        has_rounds = self._two_levels is not None and self._two_levels.strategy.every
-        if (codec.name in ("topk", "chunk_topk") and float(codec.options.get("k", 0)) < 0.1 and not has_rounds
+        if (codec.name in ("topk", "chunk_topk") and float(codec.options.get("k", 0)) < 0.1 and not self._has_local_steps()
                 and "Adam" in type(optimizer).__name__):
             self._warn(f"{type(optimizer).__name__} learns much more slowly from top-k gradients; --strategy sparseloco "
                        "applies top-k to the optimizer's updates instead")
@@ -153,6 +192,7 @@ class Takeover:
     def _before_step(self, optimizer: torch.optim.Optimizer, *_: Any) -> None:
         """Checks early, so that a long job does not warn only when it is over."""
         self._steps += 1
+        self._pending.collectives.before_step()
         _cuda_fallback.stop_watching()
         if self._steps == 2:
             self._check_use()
@@ -160,6 +200,7 @@ class Takeover:
 
     def finish(self) -> None:
         """Saves the hooks' state after the program has ended without an error."""
+        self._pending.collectives.report()
         self._check_use()
         if self._models is not None:
             self._models.save()

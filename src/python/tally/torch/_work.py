@@ -24,6 +24,7 @@ import torch.distributed as dist
 from tally._library import LIBRARY, TallyError
 from tally.torch import _staging
 from tally.torch._pending import Pending
+from tally.torch._program_collectives import CallSite
 from tally.torch._torch_internals import private
 
 _SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait
@@ -49,9 +50,9 @@ def _profiled(name: str) -> Any:
 class _Future(torch.futures.Future):  # type: ignore[type-arg]
     """A future whose ``wait`` advances the operation instead of sleeping."""
 
-    def __init__(self, work: Work | None) -> None:
-        super().__init__()
-        self.work = work
+    def __init__(self, work: Work | None, devices: list[Any]) -> None:
+        super().__init__(devices=devices)
+        self.work, self._devices = work, devices
 
     def wait(self) -> Any:
         work = self.work
@@ -66,7 +67,7 @@ class _Future(torch.futures.Future):  # type: ignore[type-arg]
         super().add_done_callback(callback)
 
     def then(self, callback: Callable[[Any], Any]) -> Any:
-        chained = _Future(self.work)
+        chained = _Future(self.work, self._devices)
 
         def run(done: Any) -> None:
             chained.work = None
@@ -86,25 +87,30 @@ class Work(dist.Work):
 
     Attributes:
         due: When the background thread starts to poll it, or ``None`` if it has no future.
-        copy_backs: Functions that write the results to staged tensors.
+        copy_backs: Staged outputs, each with its buffer on the host.
     """
 
     _is_collective = True
 
     def __init__(self, pending: Pending, group: int | None, timeout: float,
-                 result: list[torch.Tensor]) -> None:
+                 result: list[torch.Tensor], site: CallSite | None = None) -> None:
         super().__init__()
         self._handle: int | None = None
         self._pending, self._world = pending, pending.world
         self._group, self._timeout, self._result = group, timeout, result
         self._tensors: list[torch.Tensor] = []
+        self._site = site
+        # Another thread may finish the call, and must use the caller's stream.
+        self._stream = _staging.current_stream(result[0].device) if result and not result[0].is_cpu else None
+        self._copies: list[Any] = []  # the events of copies to the host
+        self._requested = self._started = 0  # operations
         self._lock = threading.Lock()
         self._future: _Future | None = None
         self._error: TallyError | None = None
         self._finished = False
         self._waited = 0.0
         self.due: float | None = None
-        self.copy_backs: list[Callable[[], object]] = []
+        self.copy_backs: list[tuple[torch.Tensor, torch.Tensor]] = []
 
     def __del__(self) -> None:
         if self._world.handle is not None:
@@ -112,12 +118,14 @@ class Work(dist.Work):
 
     # ---- starting ----
 
-    def finish_earlier(self) -> None:
-        """Waits for the earlier collectives of the group, whose results a copy may read."""
+    def finish_earlier(self, tensor: torch.Tensor | None = None) -> None:
+        """Waits for the earlier collectives of the group, or for those that may write to ``tensor``."""
         for work in list(self._pending.unfinished):
             if work is self:
                 break
-            if work._group == self._group and work._is_collective and not work._finished:
+            if work._group == self._group and work._is_collective and not work._finished and (
+                    tensor is None or tensor.is_cpu
+                    or any(private("is_alias_of")(tensor, output) for output, _ in work.copy_backs)):
                 work.wait()
 
     def buffer(self, tensor: torch.Tensor, read: bool, write: bool) -> tuple[int, int]:
@@ -126,11 +134,13 @@ class Work(dist.Work):
             tensor = tensor.trigger_wait()
         host = tensor
         if not _staging.is_host_memory(tensor):
-            if read and self._is_collective:
-                self.finish_earlier()
-            host = _staging.to_host(tensor, read)
+            host = _staging.to_host(tensor, read=False)
+            if self._is_collective and (read or not tensor.is_cpu):
+                self.finish_earlier(tensor)
+            if read and (event := _staging.start_copy(tensor, host)) is not None:
+                self._copies.append(event)
             if write:
-                self.copy_backs.append(lambda: _staging.from_host(tensor, host))
+                self.copy_backs.append((tensor, host))
         address, size = host.data_ptr(), host.numel() * host.element_size()
         if size and not address:
             raise TallyError(f"a {type(tensor).__name__} without storage cannot be communicated; "
@@ -142,16 +152,34 @@ class Work(dist.Work):
               outputs: Sequence[tuple[int, int]]) -> Work:
         """Starts an operation: ``call`` holds the first five fields of ``tally_pg_call``."""
         self._world.check_open()
-        handle = ctypes.c_void_p()
+        packed = struct.pack("7i", *call, len(inputs), len(outputs)), _pack(inputs), _pack(outputs)
+        if self._site is not None:
+            self._site.kind = _KINDS[call[0]]
         with _profiled(_KINDS[call[0]]):
-            LIBRARY.tally_pg_start(self._group, struct.pack("7i", *call, len(inputs), len(outputs)),
-                                   _pack(inputs), _pack(outputs), ctypes.byref(handle))
-        if self._handle is None:
+            if self._copies or self._pending.deferred:
+                self._pending.deferred.append((self._copies, lambda: self._start(packed)))
+                self._copies = []
+                self._pending.complete_futures(now=True)
+            else:
+                self._start(packed)
+                if self._error is not None:
+                    raise self._error
+        self._requested += 1
+        if self._requested == 1:
             self._pending.track(self)
-        else:  # collectives finish in order, so the last one stands for all
-            LIBRARY.tally_pg_release(self._handle)
-        self._handle = handle.value
         return self
+
+    def _start(self, packed: tuple[bytes, bytes, bytes]) -> None:
+        handle = ctypes.c_void_p()
+        try:
+            LIBRARY.tally_pg_start(self._group, *packed, ctypes.byref(handle))
+        except TallyError as error:
+            self._error = error
+        else:
+            if self._handle is not None:  # collectives finish in order, so the last one stands for all
+                LIBRARY.tally_pg_release(self._handle)
+            self._handle = handle.value
+        self._started += 1
 
     # ---- finishing ----
 
@@ -165,8 +193,9 @@ class Work(dist.Work):
             if self._finished:
                 return
             if error is None:  # after a failure the library may still write to the tensors
-                for copy_back in self.copy_backs:
-                    copy_back()
+                for tensor, host in self.copy_backs:
+                    with _staging.on_stream(self._stream):
+                        _staging.from_host(tensor, host)
                 self.copy_backs, self._tensors = [], []
                 self._pending.unfinished.pop(self, None)
             self._error, self._finished, self.due = error, True, None
@@ -177,14 +206,19 @@ class Work(dist.Work):
     def _resolve(self, future: _Future) -> None:
         future.work = None
         if self._error is None:
-            future.set_result(self._result)
+            with _staging.on_stream(self._stream):
+                future.set_result(self._result)
         else:
             future.set_exception(self._error)
 
     def poll(self, seconds: float) -> bool:
         """Waits for at most ``seconds`` and returns whether the call has finished or failed."""
-        if self._finished or self._handle is None:
-            self._finish(None)
+        if self._started < self._requested:
+            if not seconds:
+                return False
+            self._pending.start_deferred()
+        if self._finished or self._handle is None or self._error is not None:
+            self._finish(self._error)
             return True
         self._world.check_open()
         done = ctypes.c_bool()
@@ -208,11 +242,14 @@ class Work(dist.Work):
         """Blocks until the call has finished.  If ``timeout`` passes first, this raises and the
         call continues; if the group's timeout passes, the job fails on all ranks."""
         left = timeout.total_seconds() if timeout and timeout > timedelta(0) else float("inf")
+        begin = time.monotonic()
         with _profiled("wait"):
             while not self.poll(min(left, _SLICE_SECONDS)):
                 left -= _SLICE_SECONDS
                 if left <= 0:
                     raise TallyError(f"wait() timed out: {self._describe()}", _NETWORK)
+        if self._site is not None:
+            self._site.seconds += time.monotonic() - begin
         if self._error is not None:
             raise self._error
         if self._is_collective:  # earlier collectives have finished too: copy their results back
@@ -222,12 +259,12 @@ class Work(dist.Work):
         return True
 
     def get_future(self) -> Any:
-        if self._handle is None:
+        if not self._requested:
             self._finish(None)
         with self._lock:
             if self._future is not None:
                 return self._future
-            future = self._future = _Future(self)
+            future = self._future = _Future(self, list({tensor.device for tensor in self._result if tensor.is_cuda}))
             finished, in_backward = self._finished, is_in_backward()
             if not finished:
                 self.due = time.monotonic() + _TAKE_OVER_SECONDS if in_backward else 0.0
