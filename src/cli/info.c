@@ -38,7 +38,8 @@ static void print_machine(void)
     printf("MPI        %s\n", TALLY_BUILT_MPI);
     tally_gemm_describe(line, sizeof line);
     printf("matmul     %s\n", line);
-    printf("precision  auto is %s; int16 runs on the %s kernel\n",
+    printf("precision  auto is %s; %s if pretrained; int16 runs on the %s kernel\n",
+           tally_precision_fastest(tally_precision_never_slower())->about.name,
            tally_precision_fastest(tally_precision_faster())->about.name,
            tally_packed_name(tally_packed_int16(0)));
     tally_topology_describe(line, sizeof line);

@@ -20,7 +20,6 @@
 #include "run/footprint.h"
 #include "run/health/reproducibility.h"
 #include "run/recipe/recipe.h"
-#include "run/setup/default_precision.h"
 #include "run/setup/inheritance.h"
 #include "run/usage.h"
 #include "tools/console/arguments.h"
@@ -83,7 +82,7 @@ static tally_status resolve(job *j, tally_run *run)
     TALLY_TRY(j->resume ? read_manifest(j, run) : recipe_set_default(run));
     if (!j->resume) {
         TALLY_TRY(tally_config_resolve_inheriting(run));
-        return tally_precision_set_default(run);
+        return recipe_set_precision(run);
     }
     TALLY_TRY(tally_config_resolve(run));
     if (run->options->out && strcmp(run->options->out, j->resume) != 0)

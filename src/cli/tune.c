@@ -8,7 +8,6 @@
 #include "run/config/config.h"
 #include "run/config/precedence.h"
 #include "run/recipe/recipe.h"
-#include "run/setup/default_precision.h"
 #include "run/setup/inheritance.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -119,6 +118,7 @@ static tally_status read_plan(arguments *a)
         TALLY_TRY(read_record(a));
     } else {
         plan->together = 1;
+        plan->derives_precision = true;
         TALLY_TRY(read_count("together", a->together, 1 << 20, &plan->together));
         TALLY_TRY(read_ranges(a));
         if (!plan->trials) plan->trials = 32;
@@ -127,8 +127,7 @@ static tally_status read_plan(arguments *a)
     }
     TALLY_TRY(check_search(plan->search));
     if (a->resume) return tally_config_resolve(&plan->asked);
-    TALLY_TRY(tally_config_resolve_inheriting(&plan->asked));
-    return tally_precision_set_default(&plan->asked);
+    return tally_config_resolve_inheriting(&plan->asked);
 }
 
 /* Rejects the options that make no sense for many short runs. */

@@ -17,8 +17,9 @@ typedef struct history {
     int64_t term; /* of the supervisor; each one has a higher term than those before */
     int64_t launch; /* launches so far */
     int64_t ranks;
-    int64_t threads; /* of a rank, as -n auto has chosen them; else 0 */
-    json_t *options; /* resolved, of a command without --resume; else NULL */
+    int64_t threads;        /* of a rank, as -n auto has chosen them; else 0 */
+    json_t *options;        /* resolved, of a command without --resume; else NULL */
+    bool derives_precision; /* that command names none, so a stored run keeps its own */
     char kernels[MAX_KERNELS_BYTES]; /* of the host on which the run began */
     int64_t saved; /* the step of the last checkpoint that had its copies */
     json_t *events;

@@ -56,7 +56,9 @@ const tally_source_ops tally_source_libsvm = {
               .paper = "Chang and Lin, LIBSVM, 2011",
               .options = options,
               .options_size = sizeof(tally_libsvm),
-              .brings = TALLY_HOLDS_OUT "provides tabular sparse_features"},
+              .brings = TALLY_HOLDS_OUT
+              "provides tabular sparse_features\n"
+              "if !scale=standard !scale=unit provides unscaled_features"},
     .open = open,
     .fetch = tally_table_fetch,
     .close = tally_table_close,

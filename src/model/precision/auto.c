@@ -5,8 +5,10 @@
 #include "model/precision/precision.h"
 
 const tally_precision_ops tally_precision_auto = {
-    .about = {.name = "auto",
-              .brief = "bf16 if all CPUs have AMX, else int16 with AVX2, else float",
-              .paper = "",
-              .brings = "provides automatic_precision"},
+    .about =
+        {.name = "auto",
+                .brief =
+             "int16 where all CPUs gain from it, else float; bf16 for pretrained models with AMX",
+                .paper = "",
+                .brings = "provides automatic_precision"},
 };

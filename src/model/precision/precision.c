@@ -6,6 +6,8 @@
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/machine/reproducible.h"
 
+#include <string.h>
+
 static const tally_about *const *const compiled[] =
     TALLY_EACH_ISA(tally_precision_members);
 
@@ -28,6 +30,16 @@ unsigned tally_precision_faster(void)
     if (tally_is_reproducible()) return 1u << TALLY_COMPUTE_INT16; /* on every CPU */
     return (unsigned)tally_onednn_has_amx() << TALLY_COMPUTE_BF16 |
            (unsigned)tally_packed_int16_is_fast() << TALLY_COMPUTE_INT16;
+}
+
+/* bf16 converts the operands of small multiplications too.  With AVX-512 but without VNNI,
+ * integers multiply only as fast as floats, and their conversion is extra. */
+unsigned tally_precision_never_slower(void)
+{
+    const bool gains = tally_isa_used() == TALLY_AVX2 ||
+                       strstr(tally_packed_name(tally_packed_int16(0)), "VNNI");
+
+    return (unsigned)gains << TALLY_COMPUTE_INT16;
 }
 
 /* Without AMX, int16 is as fast as bf16 on wide models, with a tenth of the error and the same

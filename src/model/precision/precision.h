@@ -18,6 +18,9 @@ extern tally_members tally_precision_members, tally_precision_members_avx2,
  * tally_real. */
 unsigned tally_precision_faster(void);
 
+/* Those of these bits that no model is slower with, however small. */
+unsigned tally_precision_never_slower(void);
+
 /* The fastest precision among such bits; float if there is none. */
 const tally_precision_ops *tally_precision_fastest(unsigned faster);
 

@@ -26,6 +26,7 @@ typedef struct settings {
     bool shares;                 /* run/footprint.h allows it */
     bool inherits_micro_batches; /* from defaults: see micro_batches.h */
     recipe_mode recipe;
+    const char *precision_reason; /* if the recipe has chosen the precision */
 } settings;
 
 /* A copy of text that lives as long as s; NULL, and s->texts has failed, without memory. */

@@ -37,12 +37,19 @@ void tally_precision_settle(const settings *s, char spec[TALLY_SPEC_MOST])
     if (settled && is_automatic(spec)) snprintf(spec, TALLY_SPEC_MOST, "%s", settled);
 }
 
-/* *faster <- the bits of tally_precision_faster that all ranks have. */
+/* Pretrained models are wide; others can have any size. */
+static unsigned candidates(const settings *s)
+{
+    return tally_selection_has(&s->selection, "pretrained_weights")
+               ? tally_precision_faster()
+               : tally_precision_never_slower();
+}
+
+/* Keeps the bits of *faster that all ranks have. */
 static tally_status intersect(tally_comm *c, unsigned *faster)
 {
     TALLY_SCOPED unsigned *all = NULL;
 
-    *faster = tally_precision_faster();
     TALLY_TRY(tally_gather_new(c, faster, sizeof *faster, &all));
     for (int r = 0; r < c->size; r++)
         *faster &= all[r];
@@ -54,11 +61,12 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
     /* A rank whose options failed to resolve takes part too, so the setting decides. */
     settings *s = run->config;
     const setting *given = s ? tally_settings_winner(s, "compute") : NULL;
-    unsigned faster;
 
     if (!given || !is_automatic(given->value)) return earlier;
     if (earlier)
         return tally_agree(run->comm, earlier); /* as the others do in the gather */
+    unsigned faster = candidates(s);
+
     TALLY_TRY(intersect(run->comm, &faster));
     if (!is_automatic(run->options->compute)) return TALLY_OK;
     const char *name = tally_precision_fastest(faster)->about.name;

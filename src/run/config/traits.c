@@ -231,6 +231,7 @@ static void of_optimizer(parts *p, const void *member)
         "the point at which the gradient is taken");
     add(p, rule->propose && shares_state(&rule->about), "provides shared_proposal");
     add(p, rule->asks,
+        "provides compares_gradients\n"
         "needs learner: the optimizer evaluates each batch more than once\n"
         "rejects groups: the optimizer evaluates each batch more than once\n"
         "rejects class_weights: the optimizer compares unweighted means of the loss\n"

@@ -106,9 +106,9 @@ tally_status recipe_recall(tally_run *run, const json_t *options)
         const char *value = json_string_value(json_object_get(stored, o->name));
         const json_t *own = json_object_get(options, o->name);
 
-        if (value &&
-            (json_is_null(own) ||
-             tally_config_field_is_of(o->name, "rule schedule mix consistency")))
+        if (value && (json_is_null(own) ||
+                      tally_config_field_is_of(
+                          o->name, "rule schedule mix consistency compute")))
             TALLY_TRY(tally_run_set(run, o->name, value));
     }
     return TALLY_OK;

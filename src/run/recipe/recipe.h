@@ -3,6 +3,7 @@
  *     run/config/recipe_mode.c   what is derived, the optimizer and the schedule
  *     job.c                      the facts that the rules read, and how they set a value
  *     rules.c                    the rules, as in docs/training/defaults.md
+ *     precision.c                whether the precision is auto or float
  *     handover.c                 from a command, or a stored run, to the ranks
  *
  * A run stores these values like any other option.  All functions are local. */
@@ -25,6 +26,13 @@ const char *recipe_reason(const tally_run *run, const char *option);
 
 /* For a new run of the program, before it is resolved: --recipe auto, unless one is given. */
 tally_status recipe_set_default(tally_run *run);
+
+/* For the same run once it is resolved: --precision auto, unless one is given or the run needs
+ * float.  Resolves it again. */
+tally_status recipe_set_precision(tally_run *run);
+
+/* Why that function has chosen auto or float; NULL if it has not chosen. */
+const char *recipe_precision_reason(const tally_run *given);
 
 /* Prepares the resolved options of `given` for another run that will open the data: those that
  * the recipe may set become null, followed by the keys that were given for them. */

@@ -10,7 +10,6 @@
 #include "run/config/micro_batches.h"
 #include "run/config/validation.h"
 #include "run/recipe/recipe.h"
-#include "run/setup/default_precision.h"
 #include "run/setup/inheritance.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/rounds.h"
@@ -38,7 +37,7 @@ static tally_status resolve(bench_candidate *x, bool has_target)
     TALLY_TRY(recipe_set_default(run));
     TALLY_TRY(tally_config_resolve_inheriting(run));
     if (!has_target) TALLY_TRY(skip_growth(run));
-    TALLY_TRY(tally_precision_set_default(run));
+    TALLY_TRY(recipe_set_precision(run));
     return recipe_hand_over(run, &x->options);
 }
 

@@ -32,6 +32,7 @@ static tally_status resolve(tally_run *run, const bench_call *call, const char *
     TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, run));
     TALLY_TRY(tally_config_resolve(run));
+    TALLY_TRY(recipe_set_precision(run));
     return bench_check_steps(run->options);
 }
 

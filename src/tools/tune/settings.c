@@ -6,6 +6,7 @@
 #include "base/option.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
+#include "run/recipe/recipe.h"
 #include "run/config/precedence.h"
 #include "tools/tune/tune.h"
 
@@ -24,6 +25,14 @@ static tally_status take_setting(tally_run *run, const setting *x)
     return tally_run_set(run, x->name, x->value);
 }
 
+/* Invalid options are reported when the ranks open the run together. */
+static tally_status set_precision(tally_run *run)
+{
+    if (!tally_config_resolve(run)) return recipe_set_precision(run);
+    tally_error_clear();
+    return TALLY_OK;
+}
+
 tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
                                 uint64_t validate)
 {
@@ -37,6 +46,7 @@ tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const dou
         tally_range_print(&plan->ranges[d], at[d], text);
         TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
     }
+    if (plan->derives_precision) TALLY_TRY(set_precision(run));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
     return tally_run_set(run, "validate", text);

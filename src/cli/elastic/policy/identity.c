@@ -11,7 +11,6 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/recipe/recipe.h"
-#include "run/setup/default_precision.h"
 #include "run/setup/inheritance.h"
 #include "run/weights/hub.h"
 
@@ -26,7 +25,8 @@ tally_status identity_resolve(history *h, elastic_job *job)
     if (!job->folder || job->resumes) return TALLY_OK;
     TALLY_TRY(recipe_set_default(run));
     TALLY_TRY(tally_config_resolve_inheriting(run));
-    TALLY_TRY(tally_precision_set_default(run));
+    TALLY_TRY(recipe_set_precision(run));
+    h->derives_precision = recipe_precision_reason(run) != NULL;
     TALLY_TRY(recipe_hand_over(run, &options));
     TALLY_TRY(auto_leave_open(run, options));
     json_object_del(options, "out");
@@ -47,11 +47,12 @@ static const char *value_of(const json_t *options, const char *name)
     return !value && o && o->initial ? o->initial : "not given";
 }
 
-static const char *first_difference(json_t *a, const json_t *b)
+static const char *first_difference(const history *h, json_t *a, const json_t *b)
 {
     for (void *at = json_object_iter(a); at; at = json_object_iter_next(a, at)) {
         const char *name = json_object_iter_key(at);
 
+        if (h->derives_precision && strcmp(name, "compute") == 0) continue;
         if (strcmp(value_of(a, name), value_of(b, name)) != 0) return name;
     }
     return NULL;
@@ -66,9 +67,9 @@ bool identity_matches(const history *h, const json_t *stored,
     difference[0] = '\0';
     if (!theirs || !h->options)
         return stored && strcmp(message_text(stored, "command"), h->command) == 0;
-    const char *name = first_difference(h->options, theirs);
+    const char *name = first_difference(h, h->options, theirs);
 
-    if (!name) name = first_difference(theirs, h->options);
+    if (!name) name = first_difference(h, theirs, h->options);
     if (name)
         snprintf(difference, MAX_DIFFERENCE_BYTES,
                  " (--%s is %.140s there and %.140s here)",

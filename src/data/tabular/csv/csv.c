@@ -423,6 +423,7 @@ static void close(tally_source *s)
  * that is given with a model was chosen for the general default optimizer. */
 static const char declaration[] = TALLY_HOLDS_OUT
     "provides tabular csv_columns\n"
+    "if scale=none provides unscaled_features\n"
     "model=mlp:hidden=128x128\n"
     "if !given:rate implies fallback.rule=adamw\n"
     "if !given:model implies fallback.rule=adamw\n"

@@ -93,13 +93,21 @@ static const char *origin_of(const tally_choice *c, const tally_run *opened,
     return text;
 }
 
+/* Why the recipe has chosen the value before any data was read; NULL if it has not. */
+static const char *early_reason(const tally_run *given, const tally_choice *c)
+{
+    return c->read && strcmp(c->option->name, "compute") == 0
+               ? recipe_precision_reason(given)
+               : NULL;
+}
+
 static bool is_shown(const tally_run *given, const tally_choice *c)
 {
     const char *name = c->option->name;
 
     if (!c->read || (strcmp(name, "epochs") == 0 && given->options->steps))
         return false;
-    if (c->changed) return true;
+    if (c->changed || early_reason(given, c)) return true;
     return tally_config_field_is_of(name, always_shown);
 }
 
@@ -132,6 +140,7 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
             const tally_choice *c =
                 tally_selection_option(auto_sets(*names) ? chosen : s, *names);
             const char *value = json_string_value(json_object_get(options, *names));
+            const char *reason = early_reason(given, c);
 
             if (!(is_shown(given, c) || recipe_reason(opened, *names)) ||
                 (opened->sourceless && !c->changed))
@@ -139,10 +148,17 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
             if (!value && tally_option_print(c->option, found, text, sizeof text))
                 continue;
             print_option(to, *names, value ? value : text,
-                         origin_of(c, opened, origin));
+                         reason ? reason : origin_of(c, opened, origin));
         }
     if (opened->steps) print_totals(to, opened);
     fputs("Nothing was written. To get all options as a run file, add > run.ini\n", to);
+}
+
+static void print_derived(FILE *to, const char *name, const char *value,
+                          const char *reason)
+{
+    fprintf(to, CLI_DERIVED_MARK "%s = %s (%s)\n%s = %s\n", name, value, reason, name,
+            value);
 }
 
 /* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
@@ -163,6 +179,8 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
         if (strcmp(name, "recipe") == 0 &&
             ((const settings *)given->config)->recipe.derives) {
             fputs("recipe = derived\n", to);
+        } else if (c && early_reason(given, c)) {
+            print_derived(to, name, json_string_value(value), early_reason(given, c));
         } else if (!json_is_null(value)) {
             TALLY_SCOPED_STRBUF quoted = {0};
 
@@ -172,9 +190,9 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
                                        text, sizeof text)) {
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
 
-            fprintf(to, CLI_DERIVED_MARK "%s = %s (%s)\n%s = %s\n", name, text,
-                    origin ? origin : "a default that follows the size of the data",
-                    name, text);
+            print_derived(to, name, text,
+                          origin ? origin
+                                 : "a default that follows the size of the data");
         }
     }
 }
