@@ -101,8 +101,9 @@ class TallyModel:
     def __init__(self, program: str, net: Net, precision: str, setup: Setup) -> None:
         self.net, self.setup, self.folder = net, setup, tempfile.TemporaryDirectory()
         optimizer = ["adamw", "--rate", "1e-4"] if net.adamw else ["momentum", "--rate", "1e-3"]
+        named = [] if precision == "default" else ["--precision", precision]
         self.command = [program, "train", "--data", data_option(net, self.folder.name), "--model", net.model,
-                        "--batch", str(net.batch), "--rule", *optimizer, "--precision", precision,
+                        "--batch", str(net.batch), "--rule", *optimizer, *named,
                         "--threads", str(setup.threads), "--sampling", "uniform", "--quiet"]  # no short last batch
         self.process: subprocess.Popen[bytes] | None = None
         self.position, self.seconds, self.suspended_at = 0, 0.0, 0.0
