@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # --precision int16 learns, has the same bits on any instruction set and number of threads, and reports divergence;
-# --precision auto says what it chose, agrees between ranks, and stays the same in a resumed run.
+# --precision auto says what it chose, agrees between ranks, and stays the same in a resumed run.  It is the
+# default, except where exact gradients are needed.
 . "$(dirname "$0")/lib.sh"
 
 wide=(train --data digits --model mlp:hidden=256x128 --batch-size 128 --lr 0.05 --json)
@@ -9,7 +10,7 @@ weights() { "$TALLY" "${wide[@]}" --quiet "$@" | field final_weights_xxh3; }
 
 int16=$(weights --steps 8 --precision int16 --threads 1)
 [[ -n $int16 ]] || fail "int16 printed no hash"
-[[ $int16 != "$(weights --steps 8 --threads 1)" ]] || fail "int16 has the bits of float"
+[[ $int16 != "$(weights --steps 8 --precision float --threads 1)" ]] || fail "int16 has the bits of float"
 [[ $int16 == "$(weights --steps 8 --precision int16 --threads 3)" ]] || fail "int16 depends on the threads"
 [[ $int16 == "$(TALLY_ISA=portable weights --steps 8 --precision int16 --threads 1)" ]] ||
     fail "int16 depends on the instruction set"
@@ -31,6 +32,36 @@ TALLY_ISA=portable expect 0 "resumed from step 2" "$TALLY" "${auto[@]}" --steps 
     "$("$TALLY" "${auto[@]}" --steps 6 --quiet --json | field final_weights_xxh3)" ]] || fail "a resumed auto run differs"
 "$TALLY" train --data digits --trainer admm --precision auto --dry-run | grep -qx "compute = float" ||
     fail "auto is not float for a trainer that has no other precision"
+
+# ---- the default ----
+
+[[ $fastest != bf16 && $slowest == float ]] || fail "auto is $fastest, and $slowest with portable kernels"
+default=auto
+if "$TALLY" info machine | grep "double precision" >/dev/null; then default=float; fi
+[[ $(weights --steps 8 --threads 1) == "$(weights --steps 8 --threads 1 --precision $default)" ]] ||
+    fail "the default is not $default"
+
+defaults_to() {
+    "$TALLY" train --dry-run "${@:2}" >"$work/run.ini" 2>/dev/null
+    grep -q "^# derived: compute = $1 (" "$work/run.ini" || fail "the precision of ${*:2} is not $1"
+}
+awk 'BEGIN { print "a,b,y"; for (i = 0; i < 200; i++) print i * 1e6 + 0.5 "," i % 17 / 7 "," i % 2 }' >"$work/table.csv"
+table=(--data "$work/table.csv" --label y)
+for flag in --recipe=fixed --optimizer={lbfgs,third_order} --estimator={svrg,zeroth} --probe=noise --task=multitask \
+    --accumulate=0 --model=softmax; do
+    defaults_to float "$flag"
+done
+defaults_to float "${table[@]}" --data.scale none
+defaults_to $default "${table[@]}"
+for flag in --strategy={vote,async} --optimizer=adam; do
+    defaults_to $default "$flag"
+done
+cp "$work/run.ini" "$work/adam.ini"
+defaults_to float "$work/adam.ini" --probe noise
+
+weights --steps 4 --precision float --threads 1 --output "$work/float" >/dev/null
+[[ $(weights --steps 8 --threads 1 --resume "$work/float") == "$(weights --steps 8 --threads 1 --precision float)" ]] ||
+    fail "a resumed float run has taken the default"
 
 if [[ -n $MPIEXEC ]]; then
     # shellcheck disable=SC2016,SC2086
