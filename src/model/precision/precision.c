@@ -36,6 +36,7 @@ unsigned tally_precision_faster(void)
  * integers multiply only as fast as floats, and their conversion is extra. */
 unsigned tally_precision_never_slower(void)
 {
+    if (tally_is_reproducible()) return tally_precision_faster();
     const bool gains = tally_isa_used() == TALLY_AVX2 ||
                        strstr(tally_packed_name(tally_packed_int16(0)), "VNNI");
 
