@@ -133,7 +133,7 @@ class Takeover:
         """Under local steps the groups have different weights, so each has its own batch statistics."""
         own = layer.process_group
         if (self._groups and self._has_local_steps() and layer.training and dist.is_initialized()
-                and dist.get_world_size(own) == self._comm.size > self._groups.size):
+                and own in (None, dist.group.WORLD) and self._groups.count > 1):
             if not self._has_split_batch_norm:
                 self._warn("under local steps SyncBatchNorm shares its batch statistics only inside each group")
             layer.process_group, self._has_split_batch_norm = self._groups.inside, True
