@@ -84,7 +84,7 @@ class Groups:
 
     def _connect(self, comm: Comm) -> Any:
         """Returns the store in which the backend of this group finds its ranks."""
-        interface = os.environ.get("TALLY_INTERFACE")
+        interface = os.environ.get("TALLY_INTERFACE", "")
         if not self._is_one_host and interface in (name for _, name in socket.if_nameindex()):
             for variable in "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME":
                 os.environ.setdefault(variable, interface)
