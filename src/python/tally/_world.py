@@ -42,20 +42,26 @@ class World:
     """The state that the process groups of a communicator share.  All ranks create it together.
 
     Attributes:
-        everyone: The handle of a group of all ranks, whose collectives the watchdog compares.
         before_leaving: Functions that stop other users of the world.
-        before_barrier: Functions that start the collectives which were requested earlier.
+        before_collective: Functions that start the collectives which were requested earlier.
     """
 
     def __init__(self, comm: int | None, size: int, stall_seconds: float, report: Any) -> None:
         handle = ctypes.c_void_p()
         LIBRARY.tally_pg_world_open(ctypes.byref(handle), comm, stall_seconds, report, None)
         self.handle: int | None = handle.value
-        self.everyone = self.open_group(range(size))
+        self._everyone = self.open_group(range(size))
         self.before_leaving: list[Callable[[], None]] = []
-        self.before_barrier: list[Callable[[], None]] = []
+        self.before_collective: list[Callable[[], None]] = []
         self._comm = comm
         os.register_at_fork(after_in_child=self._forget)
+
+    @property
+    def everyone(self) -> int | None:
+        """The handle of a group of all ranks, whose collectives the watchdog compares.  Read it for each collective."""
+        for start in self.before_collective:
+            start()
+        return self._everyone
 
     def _forget(self) -> None:
         self.handle = None
@@ -77,8 +83,6 @@ class World:
     def barrier(self) -> None:
         """Waits for all ranks; raises :class:`TallyError` if one of them has exited."""
         self.check_open()
-        for start in self.before_barrier:
-            start()
         work, done = ctypes.c_void_p(), ctypes.c_bool()
         LIBRARY.tally_pg_start(self.everyone, _BARRIER, None, None, ctypes.byref(work))
         try:

@@ -43,7 +43,7 @@ class Pending:
         self._stopping = False
         LIBRARY.tally_pg_world_start_thread(world.handle)
         world.before_leaving.append(self._stop)
-        world.before_barrier.append(self.start_deferred)
+        world.before_collective.append(self.start_deferred)
 
     def track(self, work: Work) -> None:
         """Keeps an operation alive until it finishes, even if the program drops its handle."""
