@@ -24,11 +24,12 @@ static tally_product size_of(const tally_call *c, size_t k)
 }
 
 /* The stripes of the second multiplication follow those of the first. */
-static void multiply_stripes(const void *context, size_t first, size_t end)
+static void multiply_stripes(const void *context, size_t part, size_t first, size_t end)
 {
     const tally_thin *thin = context;
     const size_t before = tally_thin_stripes(thin[0].size.columns);
 
+    (void)part;
     if (first < before) tally_thin_columns(thin[0], first, least(end, before));
     if (end > before)
         tally_thin_columns(thin[1], first > before ? first - before : 0, end - before);
@@ -51,8 +52,10 @@ static tally_status run(const tally_call *c)
             tally_gemm_tn(p, a, b, false, c->y[k]->at);
         stripes += tally_thin_stripes(thin[k].size.columns);
     }
-    tally_share_range(stripes, TALLY_THIN_STRIPE * size_of(c, 0).inner,
-                      multiply_stripes, thin);
+    /* In whole parts: narrower ones are read more slowly. */
+    tally_share_parts(
+        stripes, tally_range_parts(stripes, TALLY_THIN_STRIPE * size_of(c, 0).inner),
+        multiply_stripes, thin);
     for (size_t k = 0; k < 2; k++)
         if (c->y[k]->at && thin[k].c == workspace[k])
             tally_transpose_factor(workspace[k], thin[k].size.rows,

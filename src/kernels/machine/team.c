@@ -133,19 +133,23 @@ static uint64_t begin(size_t parts, void (*work)(void *context, size_t part),
     return round;
 }
 
+void tally_team_pause(int *spins)
+{
+    if (*spins < SPINS) {
+        ++*spins;
+        pause_briefly();
+    } else {
+        sched_yield();
+    }
+}
+
 static void await_helpers(uint64_t round)
 {
     int spins = 0;
 
     for (const helper *h = us.helper + 1; h < us.helper + round % ROUND; h++)
-        while (atomic_load_explicit(&h->finished, memory_order_acquire) != round) {
-            if (spins < SPINS) {
-                spins++;
-                pause_briefly();
-            } else {
-                sched_yield();
-            }
-        }
+        while (atomic_load_explicit(&h->finished, memory_order_acquire) != round)
+            tally_team_pause(&spins);
 }
 
 void tally_team_share(size_t parts, void (*work)(void *context, size_t part),

@@ -19,4 +19,7 @@ void tally_team_share(size_t parts, void (*work)(void *context, size_t part),
  * bench/critical_path.c replaces both functions. */
 size_t tally_team_take(atomic_size_t *queue);
 
+/* In a loop that waits for another thread: spins at first, then yields.  *spins starts at 0. */
+void tally_team_pause(int *spins);
+
 #endif

@@ -5,13 +5,18 @@
 #include "base/scalar.h"
 #include "base/status.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/machine/stealing.h"
 #include "kernels/machine/team.h"
 
 #include <pthread.h>
+#include <string.h>
 
 /* A loop of fewer values takes about as long as a sleeping thread needs to wake, and a part
  * of fewer as long as a barrier. */
 enum { MIN_LOOP_VALUES = 1 << 15, MIN_PART_VALUES = 1 << 12 };
+
+/* Large parts consist of tasks that other threads can steal. */
+enum { MIN_TASK_VALUES = 1 << 15, MAX_TASKS = 16 };
 
 size_t tally_range_parts(size_t count, size_t values)
 {
@@ -47,14 +52,42 @@ void tally_share_parts(size_t count, size_t parts, tally_part_work *work,
 typedef struct loop {
     tally_range_work *work;
     const void *context;
+    size_t parts, tasks; /* of each part */
+    tally_deque *deques;
+    size_t first, count; /* the items of one part */
 } loop;
+
+static void run_task(const void *part, size_t task, void *worker)
+{
+    const loop *l = part;
+
+    (void)worker;
+    l->work(l->context, l->first + l->count * task / l->tasks,
+            l->first + l->count * (task + 1) / l->tasks);
+}
 
 static void run_range(const void *context, size_t part, size_t first, size_t end)
 {
-    const loop *l = context;
+    loop l = *(const loop *)context;
 
-    (void)part;
-    l->work(l->context, first, end);
+    if (!l.deques) {
+        l.work(l.context, first, end);
+        return;
+    }
+    l.first = first;
+    l.count = end - first;
+    tally_deque_run(&l.deques[part], l.tasks, run_task, &l, NULL);
+    tally_deque_finish(l.deques, l.parts, part, NULL);
+}
+
+static void share_loop(loop l, size_t count, size_t values)
+{
+    const size_t items = count / l.parts;
+    tally_deque deques[TALLY_TEAM_MOST];
+
+    l.tasks = tally_min(tally_min(items * values / MIN_TASK_VALUES, items), MAX_TASKS);
+    if (l.tasks > 2) l.deques = memset(deques, 0, l.parts * sizeof *deques);
+    tally_share_parts(count, l.parts, run_range, &l);
 }
 
 void tally_share_range(size_t count, size_t values, tally_range_work *work,
@@ -63,7 +96,7 @@ void tally_share_range(size_t count, size_t values, tally_range_work *work,
     const size_t parts = tally_range_parts(count, values);
 
     if (parts > 1)
-        tally_share_parts(count, parts, run_range, &(loop){work, context});
+        share_loop((loop){work, context, parts}, count, values);
     else if (count > 0)
         work(context, 0, count);
 }
