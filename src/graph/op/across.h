@@ -32,14 +32,21 @@ static inline tally_real tally_sum_across(const tally_real *u, const tally_real 
                                           size_t n)
 {
     tally_lanes part[TALLY_PARTS] = {{0}};
+    size_t i = 0;
 
-    for (size_t i = 0; i < n; i += TALLY_STRIDE)
-        for (size_t k = 0; k < TALLY_PARTS && i + k * TALLY_LANES < n; k++) {
+    for (; i + TALLY_STRIDE <= n; i += TALLY_STRIDE)
+        for (size_t k = 0; k < TALLY_PARTS; k++) {
             size_t at = i + k * TALLY_LANES;
-            tally_lanes x = tally_lanes_load(u + at, n - at);
+            tally_lanes x = tally_lanes_load(u + at, TALLY_LANES);
 
-            part[k] += v ? x * tally_lanes_load(v + at, n - at) : x;
+            part[k] += v ? x * tally_lanes_load(v + at, TALLY_LANES) : x;
         }
+    for (size_t k = 0; k < TALLY_PARTS && i + k * TALLY_LANES < n; k++) {
+        size_t at = i + k * TALLY_LANES;
+        tally_lanes x = tally_lanes_load(u + at, n - at);
+
+        part[k] += v ? x * tally_lanes_load(v + at, n - at) : x;
+    }
     return tally_add_parts(part);
 }
 

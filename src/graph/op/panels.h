@@ -105,6 +105,7 @@ INLINE void tally_tile(const tally_panel_product *p, size_t row, size_t column,
             sum[i][k] = p->add ? load(c.at + tally_panels_offset(c, i, k * TALLY_LANES))
                                : repeat(0);
     }
+#pragma GCC unroll 2
     for (size_t t = p->size.inner; t > 0; t--, a += step, b.at += b.row) {
         tally_lanes right[4];
 
@@ -161,9 +162,12 @@ INLINE void tally_all_tiles(const tally_panel_product *p, bool fma,
 }
 
 /* Advances `next` with each tile of 6 rows. */
-static inline void tally_panels_multiply(const tally_panel_product *p, bool fma,
+static inline void tally_panels_multiply(const tally_panel_product *product, bool fma,
                                          tally_prefetcher *next)
 {
+    const tally_panel_product copy = *product,
+                              *p = &copy; /* which no store can change */
+
     if (fma)
         tally_all_tiles(p, true, next);
     else

@@ -59,8 +59,9 @@ INLINE void tally_thin_rows(const tally_thin *p, size_t i, size_t rows, size_t v
         tally_thin_tile(p, i, j, rows, 1, n - j);
 }
 
-static inline void tally_thin_block(const tally_thin *p)
+static inline void tally_thin_block(const tally_thin *block)
 {
+    const tally_thin copy = *block, *p = &copy; /* which no store can change */
     size_t i = 0;
 
     for (; p->size.columns < 2 * (size_t)TALLY_LANES && i + 8 <= p->size.rows; i += 8)

@@ -34,7 +34,7 @@ INLINE tally_lanes load(const tally_real *v)
 
 INLINE void store(tally_lanes l, tally_real *v)
 {
-    memcpy(v, &l, sizeof l);
+    tally_lanes_store(l, v, TALLY_LANES);
 }
 
 /* a b + c, with a single rounding if the CPU has FMA. */

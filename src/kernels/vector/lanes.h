@@ -82,6 +82,9 @@ typedef tally_real tally_lanes __attribute__((vector_size(TALLY_LANES_BYTES)));
 typedef tally_lane_bits tally_lanes_mask
     __attribute__((vector_size(TALLY_LANES_BYTES)));
 
+/* In memory.  With memcpy, GCC moves accumulators through the stack. */
+typedef tally_lanes tally_unaligned_lanes __attribute__((aligned(1), may_alias));
+
 /* The first `left` < TALLY_LANES values from x on, and zeros. */
 static inline tally_lanes tally_lanes_load_some(const tally_real *x, size_t left)
 {
@@ -108,11 +111,8 @@ static inline tally_lanes tally_lanes_load_some(const tally_real *x, size_t left
 /* The next lanes of the `left` values from x on; zeros past the last. */
 static inline tally_lanes tally_lanes_load(const tally_real *x, size_t left)
 {
-    tally_lanes v;
-
     if (left < TALLY_LANES) return tally_lanes_load_some(x, left);
-    memcpy(&v, x, sizeof v);
-    return v;
+    return *(const tally_unaligned_lanes *)x;
 }
 
 /* The first n < TALLY_LANES lanes, in pieces of powers of two: each is one move, where
@@ -134,7 +134,7 @@ static inline void tally_lanes_store_some(tally_lanes v, tally_real *x, size_t n
 static inline void tally_lanes_store(tally_lanes v, tally_real *x, size_t left)
 {
     if (left >= TALLY_LANES)
-        memcpy(x, &v, sizeof v);
+        *(tally_unaligned_lanes *)x = v;
     else
         tally_lanes_store_some(v, x, left);
 }
@@ -183,6 +183,16 @@ static inline tally_lanes_mask tally_lanes_where(uint64_t bits)
     for (int k = 0; k < (int)TALLY_LANES; k++)
         own[k] = (tally_lane_bits)1 << k;
     return (own & (tally_lane_bits)bits) == own;
+#endif
+}
+
+/* b if either is NaN. */
+static inline tally_lanes tally_lanes_max(tally_lanes a, tally_lanes b)
+{
+#if defined(__AVX2__) && !defined(__AVX512F__) && !defined(TALLY_DOUBLE)
+    return _mm256_max_ps(a, b);
+#else
+    return tally_lanes_choose(a > b, a, b);
 #endif
 }
 

@@ -63,7 +63,9 @@ INLINE octet load_floats(const void *at)
 
 INLINE void store_octet(octet v, float *to)
 {
-    memcpy(to, &v, sizeof v);
+    typedef octet unaligned __attribute__((aligned(1), may_alias));
+
+    *(unaligned *)to = v;
 }
 
 INLINE float sum_octet(octet v)
