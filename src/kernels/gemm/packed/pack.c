@@ -40,42 +40,62 @@ INLINE octet quantize_pairs(octet low, octet high, octet inverse)
     octet_bits u = (octet_bits)(low * inverse + 0x1.8p23f);
     octet_bits v = (octet_bits)(high * inverse + 0x1.8p23f);
 
+#ifdef __AVX2__
+    return (octet)_mm256_blend_epi16((__m256i)u, (__m256i)(v << 16), 0xaa);
+#else
     return (octet)((u & 0xffff) | v << 16);
+#endif
 }
 
-/* x: floats at any alignment; depth: a multiple of TALLY_GROUP. */
-INLINE float sum_squares(const char *x, size_t depth)
+/* The scales of four lines, whose sums are independent and so overlap. */
+INLINE void find_scales(tally_stored_type type, const char *const x[4], size_t depth,
+                        float scale[4])
 {
-    octet low = {0}, high = {0};
+    const size_t size = tally_stored_size(type);
+    octet low[4] = {{0}}, high[4] = {{0}};
 
-    for (size_t k = 0; k < depth; k += TALLY_GROUP, x += 2 * sizeof low) {
-        octet u = load_floats(x), v = load_floats(x + sizeof u);
+    for (size_t k = 0; k < depth; k += TALLY_GROUP) {
+        UNROLLED
+        for (size_t i = 0; i < 4; i++) {
+            const octet u = load_octet(type, x[i] + k * size),
+                        v = load_octet(type, x[i] + (k + OCTET) * size);
 
-        low += u * u;
-        high += v * v;
+            low[i] += u * u;
+            high[i] += v * v;
+        }
     }
-    return sum_octet(low + high);
+    UNROLLED
+    for (size_t i = 0; i < 4; i++)
+        scale[i] = scale_of(sum_octet(low[i] + high[i]));
 }
 
-/* Eight lines become rows.  All scales come first, so that their latencies overlap. */
-static void quantize_rows(const char *const x[OCTET], size_t depth, float *to)
+/* Eight lines at any alignment become rows; depth: a multiple of TALLY_GROUP. */
+INLINE void quantize_rows(tally_stored_type type, const char *const x[OCTET],
+                          size_t depth, float *to)
 {
-    float inverse[OCTET];
+    const size_t size = tally_stored_size(type);
+    float scale[OCTET];
 
-    for (size_t i = 0; i < OCTET; i++) {
-        float scale = scale_of(sum_squares(x[i], depth));
+    for (size_t i = 0; i < OCTET; i += 4)
+        find_scales(type, x + i, depth, scale + i);
+    const octet inverse = 1 / load_floats(scale);
 
-        to[i * TALLY_ROW + TALLY_WORDS] = scale;
-        inverse[i] = 1 / scale;
-    }
-    for (size_t i = 0; i < OCTET; i++, to += TALLY_ROW) {
-        const char *at = x[i];
-        octet by = inverse[i] - (octet){0};
+    for (size_t i = 0; i < OCTET; i += 2, to += 2 * (size_t)TALLY_ROW) {
+        const char *const line[] = {x[i], x[i + 1]};
+        const octet by[] = {inverse[i] - (octet){0}, inverse[i + 1] - (octet){0}};
 
-        for (size_t k = 0; k < depth / 2; k += OCTET, at += 2 * sizeof by)
-            store_octet(
-                quantize_pairs(load_floats(at), load_floats(at + sizeof by), by),
-                to + k);
+        to[TALLY_WORDS] = scale[i];
+        to[TALLY_ROW + TALLY_WORDS] = scale[i + 1];
+        for (size_t k = 0; k < depth / 2; k += OCTET) {
+            UNROLLED
+            for (size_t r = 0; r < 2; r++) {
+                const char *at = line[r] + 2 * k * size;
+
+                store_octet(quantize_pairs(load_octet(type, at),
+                                           load_octet(type, at + OCTET * size), by[r]),
+                            to + r * TALLY_ROW + k);
+            }
+        }
     }
 }
 
@@ -177,7 +197,8 @@ static void read_rows(const tally_lines *l, size_t first, float *scratch, float 
         tally_stored_from(l->first, least(first, l->count - 1) * l->stride);
     size_t count = first < l->count ? least(OCTET, l->count - first) : 0;
     size_t depth = padded_depth(l), step = l->int16 ? DEEPEST : TALLY_ROW;
-    bool in_place = l->int16 && x.type == TALLY_STORED_F32 && depth == l->depth;
+    bool in_place = l->int16 && depth == l->depth &&
+                    (x.type == TALLY_STORED_F32 || x.type == TALLY_STORED_BF16);
     float *floats = l->int16 ? scratch : to;
     const char *line[OCTET];
 
@@ -189,7 +210,10 @@ static void read_rows(const tally_lines *l, size_t first, float *scratch, float 
         line[i] = in_place && i < count ? tally_stored_from(x, i * l->stride).at
                                         : (const void *)(floats + i * step);
     }
-    if (l->int16) quantize_rows(line, depth, to);
+    if (in_place && x.type == TALLY_STORED_BF16)
+        quantize_rows(TALLY_STORED_BF16, line, depth, to);
+    else if (l->int16)
+        quantize_rows(TALLY_STORED_F32, line, depth, to);
 }
 
 /* Up to TALLY_STRIP lines of a transposed operand become panels; `to` may be scratch. */
