@@ -6,6 +6,7 @@
 include(CheckCCompilerFlag)
 set(packed src/kernels/gemm/packed)
 set(packed_sources ${packed}/pack.c ${packed}/dots.c ${packed}/float_tile.c ${packed}/int16_tile.c)
+list(REMOVE_ITEM sources ${packed}/strassen.c) # for AVX2 only
 # Their functions of wide vectors are all inlined, so how those are passed does not matter.
 set_property(SOURCE ${packed_sources} PROPERTY COMPILE_OPTIONS -Wno-psabi)
 set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
@@ -56,6 +57,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
     target_compile_options(tally_${isa} PRIVATE ${${isa}} -include ${header})
     list(APPEND isa_targets tally_${isa})
   endforeach()
+  target_sources(tally_avx2 PRIVATE ${packed}/strassen.c)
   # Convolutions are products, which may be fused with their sums.
   set_property(SOURCE src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
     src/kernels/conv/winograd_wide.c

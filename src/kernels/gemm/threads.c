@@ -10,6 +10,7 @@
 #include "kernels/machine/team.h"
 
 #include <stdatomic.h>
+#include <string.h>
 
 /* A library gets a multiple of STRIPE rows and columns.  Multiplications of fewer terms
  * than WORTH_SHARING (10 us) are left whole: a thread takes a few microseconds to wake. */
@@ -31,6 +32,8 @@ typedef struct grid {
     const tally_gemm *whole;
     size_t rows, columns; /* of a block */
     size_t blocks, threads;
+    const tally_packed_kernel *kernel; /* NULL: the way has none, and no deques */
+    tally_deque *deques;
 } grid;
 
 static size_t divide_up(size_t a, size_t b)
@@ -102,7 +105,9 @@ static void multiply_block(const grid *k, size_t part)
         else
             g.b += in_b;
     }
-    multiply(k->way, &g);
+    if (!k->kernel ||
+        !tally_packed_multiply_part(k->kernel, &g, k->deques, k->blocks, part))
+        multiply(k->way, &g);
 }
 
 static void multiply_blocks(void *context, size_t thread)
@@ -175,8 +180,14 @@ void tally_gemm_share(const tally_gemm *g)
         cooperative_cost(g->p, threads) < (double)block_cost(k.rows, k.columns) &&
         tally_packed_cooperate(kernel, g, threads))
         return;
+    tally_deque deques[TALLY_TEAM_MOST];
+
     k.blocks = divide_up(g->p.rows, k.rows) * divide_up(g->p.columns, k.columns);
     k.threads = least(threads, k.blocks);
+    if (kernel && way >= TALLY_PACKED) {
+        k.kernel = kernel;
+        k.deques = memset(deques, 0, k.blocks * sizeof *deques);
+    }
     tally_team_share(k.threads, multiply_blocks, &k);
 }
 

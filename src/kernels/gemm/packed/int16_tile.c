@@ -5,6 +5,7 @@
  * The sum is exact (pack.c shows why), so every instruction set gives the bits of the
  * portable code. */
 
+#include "kernels/gemm/packed/madd.h"
 #include "kernels/gemm/packed/tile.h"
 
 #if defined(__AVX512VNNI__)
@@ -23,15 +24,9 @@
 
 #if defined(__AVX2__) && !defined(__AVXVNNI__) && !defined(__AVX512VNNI__)
 
-/* In assembly, or GCC spills the sums; the same text serves both register widths. */
 INLINE void accumulate(words a, const words b[VECTORS], words sum[VECTORS])
 {
-    words t;
-
-    __asm__ volatile("vpmaddwd %4, %3, %2\n vpmaddwd %5, %3, %3\n"
-                     "vpaddd %2, %0, %0\n vpaddd %3, %1, %1"
-                     : "+v"(sum[0]), "+v"(sum[1]), "=&v"(t), "+&v"(a)
-                     : "v"(b[0]), "v"(b[1]));
+    tally_add_pair_products(a, b, sum);
 }
 
 #else

@@ -13,6 +13,7 @@
 #include "kernels/gemm/packed/packed.h"
 
 #include "kernels/gemm/packed/blocks.h"
+#include "kernels/gemm/packed/strassen.h"
 #include "kernels/gemm/workspace.h"
 #include "kernels/machine/reproducible.h"
 #include "kernels/quantized/quantized.h"
@@ -26,6 +27,12 @@ enum {
         16 * TALLY_PACKED_COLUMNS /* at most, if the inner dimension is short */
 };
 
+/* Below these the sums of Strassen's algorithm cost more than they save. */
+enum { MIN_STRASSEN_ROWS = 120, MIN_STRASSEN_COLUMNS = 64, MIN_STRASSEN_WORDS = 96 };
+
+/* Its sums of b take the place of the rows of a after these. */
+enum { STRASSEN_BLOCK_ROWS = 18 * TALLY_ROWS_AT_ONCE };
+
 typedef struct buffers {
     float a[TALLY_BLOCK_ROWS * TALLY_ROW];
     float b[BLOCK_WORDS + BLOCK_COLUMNS]; /* with the scales */
@@ -33,6 +40,9 @@ typedef struct buffers {
 } buffers;
 
 _Static_assert(sizeof(buffers) <= 2 << 20, "one huge page");
+_Static_assert(BLOCK_WORDS / 4 * TALLY_STRASSEN_SUMS <=
+                   (TALLY_BLOCK_ROWS - STRASSEN_BLOCK_ROWS) * TALLY_ROW,
+               "the sums of b fit");
 _Static_assert(TALLY_PACKED_COLUMNS % TALLY_QUANTIZED_BLOCK == 0 &&
                    TALLY_WORDS % TALLY_QUANTIZED_BLOCK == 0,
                "a block of b starts at a quantized block");
@@ -43,9 +53,30 @@ typedef struct job {
     const tally_pack_loops *pack;
     buffers *buffers;
     tally_lines a, b;
-    size_t height, width, depth; /* of a block */
-    tally_prefetcher next_a, next_b;
+    size_t height, width, depth;    /* of a block */
+    const tally_strassen *strassen; /* NULL: it does not pay */
+    tally_deque *deque;
 } job;
+
+/* The multiplication of the rows a with the packed block of b.  A task is a few rows. */
+typedef struct pass {
+    const job *job;
+    tally_lines a;
+    size_t k;
+    bool packs_a, has_sums;
+    tally_packed_tile block;
+} pass;
+
+/* Of a thread, also when it runs the tasks of another's job. */
+typedef struct worker {
+    buffers *buffers;
+    tally_prefetcher next[2]; /* of a and b */
+} worker;
+
+static float *sums_of_b(const job *j)
+{
+    return j->buffers->a + (size_t)STRASSEN_BLOCK_ROWS * TALLY_ROW;
+}
 
 /* `count` lines from `first` on, in the block that begins at k. */
 static tally_lines block_of(const job *j, tally_lines all, size_t first, size_t count,
@@ -77,24 +108,38 @@ static size_t count_tiles(const job *j, size_t rows, size_t columns)
            tally_divide_up(columns, j->kernel->columns);
 }
 
-/* One row of tiles: t has all its columns. */
-static void multiply_tiles(job *j, tally_packed_tile t)
+/* The tiles of a few rows, from column `first` on. */
+static void multiply_tiles(const tally_packed_kernel *kernel, worker *w,
+                           const tally_packed_tile *strip, size_t first)
 {
-    const tally_packed_kernel *kernel = j->kernel;
-    const float *b = t.b;
-    const tally_real *bias = t.bias;
-    tally_real *c = t.c;
-    size_t columns = t.columns;
+    tally_packed_tile t = *strip;
 
-    for (size_t first = 0; first < columns; first += kernel->columns) {
-        t.b = b + first / TALLY_PANEL * tally_panel_words(t.words);
-        t.bias = bias ? bias + first : NULL;
-        t.c = c + first;
-        t.columns = tally_min(kernel->columns, columns - first);
-        tally_prefetcher_advance(&j->next_a);
-        tally_prefetcher_advance(&j->next_b);
-        kernel->multiply(&t);
+    for (size_t i = 0; i < strip->rows; i += kernel->rows) {
+        t.a = strip->a + i * TALLY_ROW;
+        t.rows = tally_min(kernel->rows, strip->rows - i);
+        for (size_t column = first; column < strip->columns;
+             column += kernel->columns) {
+            t.b = strip->b + column / TALLY_PANEL * tally_panel_words(t.words);
+            t.bias = strip->bias ? strip->bias + column : NULL;
+            t.c = strip->c + i * t.row_c + column;
+            t.columns = tally_min(kernel->columns, strip->columns - column);
+            tally_prefetcher_advance(&w->next[0]);
+            tally_prefetcher_advance(&w->next[1]);
+            kernel->multiply(&t);
+        }
     }
+}
+
+/* Strassen's algorithm leaves the edges, and lines with outliers, to the kernel. */
+static void multiply_strip(const pass *p, worker *w, const tally_packed_tile *t)
+{
+    const job *j = p->job;
+    const bool done =
+        p->has_sums && t->rows == TALLY_STRASSEN_ROWS &&
+        j->strassen->multiply(t, sums_of_b(j), w->buffers->scratch, w->next);
+
+    multiply_tiles(j->kernel, w, t,
+                   done ? t->columns - t->columns % TALLY_STRASSEN_COLUMNS : 0);
 }
 
 /* A kernel that is two panels wide reads one past an odd number of them. */
@@ -108,55 +153,76 @@ static void pack_b(const job *j, const tally_lines *b)
         memset(j->buffers->b + panels * each, 0, each * sizeof(float));
 }
 
-/* c <- a b (+ c when add) for the block of a at k; it is packed on the way if asked. */
-static void multiply_block(job *j, const tally_lines *a, size_t k, bool packs_a,
-                           tally_packed_tile t)
+static void multiply_rows(const void *context, size_t task, void *thread)
 {
+    const pass *p = context;
+    const job *j = p->job;
+    worker *w = thread;
+    const size_t first = task * TALLY_ROWS_AT_ONCE;
+    const tally_lines rows = block_of(j, p->a, first, TALLY_ROWS_AT_ONCE, p->k);
     const bool keeps_a = j->width < j->b.count; /* for the next columns */
-    tally_real *c = t.c;
+    float *packed = keeps_a ? j->buffers->a + first * TALLY_ROW : w->buffers->a;
+    tally_packed_tile t = p->block;
 
-    for (size_t i = 0; i < a->count; i += j->kernel->rows) {
-        float *packed =
-            j->buffers->a + (keeps_a ? i : i % TALLY_ROWS_AT_ONCE) * TALLY_ROW;
+    if (p->packs_a) j->pack->rows(&rows, w->buffers->scratch, packed);
+    if (p->packs_a && w->buffers == j->buffers) {
+        const tally_runs next = next_block(j, &p->a, first, TALLY_ROWS_AT_ONCE, p->k);
 
-        if (packs_a && i % TALLY_ROWS_AT_ONCE == 0) {
-            const tally_lines rows = block_of(j, *a, i, TALLY_ROWS_AT_ONCE, k);
-            const tally_runs next = next_block(j, a, i, TALLY_ROWS_AT_ONCE, k);
-
-            j->pack->rows(&rows, j->buffers->scratch, packed);
-            tally_prefetcher_start(&j->next_a, &next, 1,
-                                   count_tiles(j, rows.count, t.columns));
-        }
-        t.a = packed;
-        t.c = c + i * t.row_c;
-        t.rows = tally_min(j->kernel->rows, a->count - i);
-        multiply_tiles(j, t);
+        tally_prefetcher_start(&w->next[0], &next, 1,
+                               count_tiles(j, rows.count, t.columns));
+    }
+    for (size_t i = 0; i < rows.count; i += TALLY_PACKED_ROWS) {
+        t.a = packed + i * TALLY_ROW;
+        t.c = p->block.c + (first + i) * t.row_c;
+        t.rows = tally_min(TALLY_PACKED_ROWS, rows.count - i);
+        multiply_strip(p, w, &t);
     }
 }
 
 /* Adds what the rows a, which begin at row i, contribute to c in the block at k. */
-static void multiply_columns(job *j, const tally_lines *a, size_t i, size_t k)
+static void multiply_columns(const job *j, worker *w, const tally_lines *a, size_t i,
+                             size_t k)
 {
     const tally_gemm *g = j->g;
 
     for (size_t first = 0; first < j->b.count; first += j->width) {
         const tally_lines b = block_of(j, j->b, first, j->width, k);
         const tally_runs next = next_block(j, &j->b, first, j->width, k);
-        tally_packed_tile t = {.b = j->buffers->b,
-                               .words = tally_lines_words(&b),
-                               .columns = b.count,
-                               .c = g->c + i * g->row_c + first,
-                               .row_c = g->row_c,
-                               .add = g->add || k > 0,
-                               .bias = g->bias && k == 0 ? g->bias + first : NULL};
+        const tally_packed_tile t = {.b = j->buffers->b,
+                                     .words = tally_lines_words(&b),
+                                     .columns = b.count,
+                                     .c = g->c + i * g->row_c + first,
+                                     .row_c = g->row_c,
+                                     .add = g->add || k > 0,
+                                     .bias =
+                                         g->bias && k == 0 ? g->bias + first : NULL};
+        pass p = {j, *a, k, .packs_a = first == 0, .block = t};
 
         pack_b(j, &b);
-        tally_prefetcher_start(&j->next_b, &next, 1, count_tiles(j, a->count, b.count));
-        multiply_block(j, a, k, first == 0, t);
+        p.has_sums = j->strassen && t.words >= MIN_STRASSEN_WORDS &&
+                     t.columns >= MIN_STRASSEN_COLUMNS &&
+                     j->strassen->sum_panels(&t, sums_of_b(j));
+        tally_prefetcher_start(&w->next[1], &next, 1,
+                               count_tiles(j, a->count, b.count));
+        tally_deque_run(j->deque, tally_divide_up(a->count, TALLY_ROWS_AT_ONCE),
+                        multiply_rows, &p, w);
     }
 }
 
-bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *g)
+static const tally_strassen *strassen_of(const tally_packed_kernel *kernel,
+                                         tally_product p)
+{
+#if defined(TALLY_X86) && !defined(TALLY_DOUBLE)
+    if (kernel == &tally_int16_kernel_avx2 && p.rows >= MIN_STRASSEN_ROWS &&
+        p.inner / 2 >= MIN_STRASSEN_WORDS)
+        return &tally_strassen_avx2;
+#endif
+    (void)kernel, (void)p;
+    return NULL;
+}
+
+bool tally_packed_multiply_part(const tally_packed_kernel *kernel, const tally_gemm *g,
+                                tally_deque *deques, size_t parts, size_t part)
 {
     const tally_product p = g->p;
     const size_t values = kernel->int16 ? 2 : 1; /* per word */
@@ -168,11 +234,16 @@ bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *
              tally_gemm_workspace_acquire(sizeof(buffers)),
              tally_lines_of_a(kernel, g),
              tally_lines_of_b(kernel, g),
-             .height = tally_block_size(p.rows, TALLY_BLOCK_ROWS, TALLY_ROWS_AT_ONCE),
-             .depth = tally_block_depth(kernel, g)};
+             .depth = tally_block_depth(kernel, g),
+             .strassen = strassen_of(kernel, p),
+             .deque = &deques[part]};
+    worker w = {j.buffers};
     const size_t fitting = BLOCK_WORDS * values / j.depth / TALLY_PACKED_COLUMNS;
 
     if (!j.buffers) return false;
+    j.height =
+        tally_block_size(p.rows, j.strassen ? STRASSEN_BLOCK_ROWS : TALLY_BLOCK_ROWS,
+                         TALLY_ROWS_AT_ONCE);
     j.width = tally_block_size(p.columns,
                                tally_min(fitting * TALLY_PACKED_COLUMNS, BLOCK_COLUMNS),
                                TALLY_PACKED_COLUMNS);
@@ -181,10 +252,16 @@ bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *
 
         a.depth = p.inner;
         for (size_t k = 0; k < p.inner; k += j.depth)
-            multiply_columns(&j, &a, i, k);
+            multiply_columns(&j, &w, &a, i, k);
     }
+    tally_deque_finish(deques, parts, part, &w);
     tally_gemm_workspace_release(j.buffers);
     return true;
+}
+
+bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *g)
+{
+    return tally_packed_multiply_part(kernel, g, &(tally_deque){0}, 1, 0);
 }
 
 void tally_packed_dots(const tally_gemm *g)

@@ -7,6 +7,7 @@
 #define TALLY_KERNELS_GEMM_PACKED_PACKED_H
 
 #include "kernels/gemm/gemm.h"
+#include "kernels/machine/stealing.h"
 
 /* Tiles of every kernel divide so many rows and columns. */
 enum { TALLY_PACKED_ROWS = 12, TALLY_PACKED_COLUMNS = 32 };
@@ -29,6 +30,10 @@ bool tally_packed_int16_is_fast(void);
 /* Computes g in the calling thread, or returns false with c unchanged: out of memory,
  * or an empty sum. */
 bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *g);
+
+/* The same as one of several parts of a parallel region, which steal rows from each other. */
+bool tally_packed_multiply_part(const tally_packed_kernel *kernel, const tally_gemm *g,
+                                tally_deque *deques, size_t parts, size_t part);
 
 /* The same on so many threads, with the same bits. */
 bool tally_packed_cooperate(const tally_packed_kernel *kernel, const tally_gemm *g,

@@ -190,6 +190,76 @@ Test(packed, int16_overflows_for_no_values)
     }
 }
 
+/* The last kernel is the portable one, which the tests above hold to the definition. */
+static void expect_portable_bits(const problem *x)
+{
+    tally_gemm want = x->g;
+    size_t last = 0;
+
+    while (tally_packed_int16(last + 1))
+        last++;
+    want.c = copy_of_c(x);
+    cr_assert(tally_packed_multiply(tally_packed_int16(last), &want));
+    for (size_t i = 0; i < last; i++) {
+        tally_gemm g = x->g;
+
+        g.c = copy_of_c(x);
+        cr_assert(tally_packed_multiply(tally_packed_int16(i), &g));
+        expect_same_bits(tally_packed_name(tally_packed_int16(i)), g.c, want.c,
+                         x->count_c);
+        free(g.c);
+    }
+    free(want.c);
+}
+
+Test(packed, strassen_is_exact_at_edges_and_with_a_bias)
+{
+    static const tally_product large[] = {
+        {125, 70,  200},
+        {120, 161, 790},
+        {870, 64,  192}
+    };
+
+    for (size_t n = 0; n < 9; n++) {
+        problem x = problem_of((tally_turn)(n % 3), large[n / 3], n % 2);
+
+        x.g.bias = n % 4 == 0 ? x.b : NULL;
+        expect_portable_bits(&x);
+        problem_close(&x);
+    }
+}
+
+/* Two outliers at the same place of two quarters overflow their sum or their difference. */
+Test(packed, strassen_is_exact_with_outliers)
+{
+    for (size_t n = 0; n < 64; n++) {
+        const size_t quarters[] = {n % 4, n / 4 % 4};
+
+        if (quarters[0] >= quarters[1]) continue;
+        problem x = problem_of(TALLY_NT, (tally_product){120, 64, 192}, false);
+
+        for (size_t i = 0; i < 2; i++) {
+            const size_t line = quarters[i] / 2, k = 95 + quarters[i] % 2 * 96;
+
+            *(n & 32 ? at_a(&x, 17 + 6 * line, k) : at_b(&x, 47 + 16 * line, k)) =
+                i && (n & 16) ? -1000 : 1000;
+        }
+        expect_portable_bits(&x);
+        problem_close(&x);
+    }
+}
+
+/* Equal values give the largest products of quarters. */
+Test(packed, strassen_is_exact_with_equal_values)
+{
+    problem x = problem_of(TALLY_NT, (tally_product){120, 64, 192}, false);
+
+    for (size_t n = 0; n < x.count_a; n++)
+        x.a[n] = x.b[n % x.count_b] = 1;
+    expect_portable_bits(&x);
+    problem_close(&x);
+}
+
 /* Rounding adds to each operand a relative error of sqrt(768 / 12) / 32700 = 2.4e-4, and
  * so 3.5e-4 to the result, whatever the magnitudes of rows and columns. */
 Test(packed, int16_has_the_error_of_12_bits_at_any_scale)
@@ -240,7 +310,7 @@ Test(packed, int16_spreads_what_is_not_finite_to_its_row_and_column)
 Test(packed, int16_has_the_same_bits_on_any_number_of_threads)
 {
     static const tally_product large[] = {
-        {101, 139, 800},
+        {301, 339, 800},
         {20,  700, 500},
         {900, 10,  600}
     };
