@@ -15,18 +15,34 @@ static void shape(tally_graph *g, tally_node *y)
         tally_graph_refuse_pair(g, "cannot gate", &y->shape, &y->x[1]->shape);
 }
 
+/* n vectors of at most `left` values each. */
+INLINE void gate_vectors(const tally_real *gate, const tally_real *up, size_t n,
+                         size_t left, tally_real *y)
+{
+    tally_lanes a[TALLY_CHAINS], s[TALLY_CHAINS];
+
+    UNROLLED
+    for (size_t k = 0; k < n; k++)
+        a[k] = tally_lanes_load(gate + k * TALLY_LANES, left);
+    tally_lanes_sigmoid_each(n, a, s);
+    UNROLLED
+    for (size_t k = 0; k < n; k++)
+        tally_lanes_store(a[k] * s[k] * tally_lanes_load(up + k * TALLY_LANES, left),
+                          y + k * TALLY_LANES, left);
+}
+
 static void gate_rows(const tally_call *c, size_t first, size_t end)
 {
     const size_t width = tally_row_width(c->y[0]), n = end * width;
+    const size_t at_once = (size_t)TALLY_CHAINS * TALLY_LANES;
     const tally_real *gate = c->x[0]->at, *up = c->x[1]->at;
     tally_real *y = c->y[0]->at;
+    size_t i = first * width;
 
-    for (size_t i = first * width; i < n; i += TALLY_LANES) {
-        const tally_lanes a = tally_lanes_load(gate + i, n - i);
-        const tally_lanes b = tally_lanes_load(up + i, n - i);
-
-        tally_lanes_store(a * tally_lanes_sigmoid(a) * b, y + i, n - i);
-    }
+    for (; i + at_once <= n; i += at_once)
+        gate_vectors(gate + i, up + i, TALLY_CHAINS, TALLY_LANES, y + i);
+    for (; i < n; i += TALLY_LANES)
+        gate_vectors(gate + i, up + i, 1, n - i, y + i);
 }
 
 static tally_status run(const tally_call *c)

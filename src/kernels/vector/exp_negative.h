@@ -75,12 +75,24 @@ INLINE tally_lanes tally_lanes_exp_negative(tally_lanes x)
     return x;
 }
 
-/* 1 / (1 + e^-x) */
+/* s[k] <- 1 / (1 + e^-x[k]) for k < n, likewise. */
+INLINE void tally_lanes_sigmoid_each(size_t n, const tally_lanes *x, tally_lanes *s)
+{
+    UNROLLED
+    for (size_t k = 0; k < n; k++)
+        s[k] = (tally_lanes)((tally_lanes_mask)x[k] | (tally_lanes_mask)-repeat(0));
+    tally_lanes_exp_negative_each(false, n, s);
+    UNROLLED
+    for (size_t k = 0; k < n; k++)
+        s[k] = tally_lanes_choose(x[k] < 0, s[k], repeat(1)) / (1 + s[k]);
+}
+
 INLINE tally_lanes tally_lanes_sigmoid(tally_lanes x)
 {
-    const tally_lanes e = tally_lanes_exp_negative(-tally_lanes_abs(x));
+    tally_lanes s;
 
-    return tally_lanes_choose(x < 0, e, (tally_lanes){0} + 1) / (1 + e);
+    tally_lanes_sigmoid_each(1, &x, &s);
+    return s;
 }
 
 #endif

@@ -76,26 +76,45 @@ static size_t choose_of_many(const tally_real *z, size_t classes)
     return best;
 }
 
+/* e <- exp(z - m) for `runs` times SUMS classes, which it adds to the partial sums. */
+INLINE void add_exponentials(const tally_real *z, size_t runs, tally_real m,
+                             tally_real *e, double partial[SUMS])
+{
+    const size_t n = runs > 1 ? TALLY_CHAINS : 1;
+
+    for (size_t j = 0; j < runs * SUMS; j += n * TALLY_LANES) {
+        tally_lanes x[TALLY_CHAINS];
+
+        UNROLLED
+        for (size_t k = 0; k < n; k++)
+            x[k] = load(z + j + k * TALLY_LANES) - m;
+        tally_lanes_exp_negative_each(false, n, x);
+        UNROLLED
+        for (size_t k = 0; k < n; k++) {
+            const tally_lanes v = load(z + j + k * TALLY_LANES);
+
+            store(x[k] + (v - v), e + j + k * TALLY_LANES);
+        }
+    }
+    for (size_t j = 0; j < runs * SUMS; j += SUMS)
+        for (size_t k = 0; k < SUMS; k++)
+            partial[k] += (double)e[j + k];
+}
+
 /* `exponentials` of many classes: SUMS partial sums whatever the instruction set. */
 static double exponentials_of_many(const tally_real *z, size_t classes, tally_real m,
                                    tally_real *e)
 {
+    enum { AT_ONCE = TALLY_CHAINS * SUMS };
+
     double partial[SUMS] = {0}, sum = 0;
-    tally_real powers[SUMS];
+    tally_real powers[AT_ONCE];
     size_t j = 0;
 
-    for (; j + SUMS <= classes; j += SUMS) {
-        tally_real *to = e ? e + j : powers;
-
-        for (size_t k = 0; k < SUMS; k += TALLY_LANES) {
-            tally_lanes v = tally_lanes_load(z + j + k, TALLY_LANES);
-
-            tally_lanes_store(tally_lanes_exp_negative(v - m) + (v - v), to + k,
-                              TALLY_LANES);
-        }
-        for (size_t k = 0; k < SUMS; k++)
-            partial[k] += (double)to[k];
-    }
+    for (; j + AT_ONCE <= classes; j += AT_ONCE)
+        add_exponentials(z + j, TALLY_CHAINS, m, e ? e + j : powers, partial);
+    for (; j + SUMS <= classes; j += SUMS)
+        add_exponentials(z + j, 1, m, e ? e + j : powers, partial);
     for (size_t k = 0; k < SUMS; k++)
         sum += partial[k];
     return sum + exponentials(z + j, classes - j, m, e ? e + j : NULL);
