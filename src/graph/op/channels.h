@@ -1,8 +1,8 @@
 /* channels.h — per-channel sums and scaling, for batch_norm.c, group_norm.c,
  * norm_relu.c and their gradients.
  *
- * Channels are the last axis.  Sums take BLOCK rows at a time, with 16 channels in
- * registers; a block is summed in tally_real, and the blocks in double.  Scaling works
+ * Channels are the last axis.  Sums take BLOCK rows at a time;
+ * a block is summed in tally_real, and the blocks in double.  Scaling works
  * on strips of whole rows of at least STRIP values, for which the coefficients of a
  * short row are repeated.  The order of operations is the same on every instruction
  * set and for any number of threads. */
@@ -18,6 +18,8 @@
 #include <string.h>
 
 enum { STRIP = 128, BLOCK = 64, PANEL = 16, PANEL_LANES = PANEL / TALLY_LANES };
+
+enum { MAX_CHANNELS = 2048 }; /* that are summed in one pass over a block */
 
 /* The workspace for x, the first operand. */
 typedef struct tally_channels {
@@ -73,13 +75,20 @@ static inline void tally_add_lanes(tally_lanes v, size_t n, double *sum)
         sum[k] += (double)v[k];
 }
 
-/* Adds `rows` rows of the channels [first, first + n), n <= PANEL. */
-TALLY_INLINE void tally_add_block(const tally_channels *r, tally_terms t, size_t start,
-                                  size_t rows, size_t first, size_t n)
-{
-    tally_lanes sum[PANEL_LANES] = {{0}}, product[PANEL_LANES] = {{0}};
+/* The sums of a block so far, for PANEL channels. */
+typedef struct tally_panel_sums {
+    tally_lanes sum[PANEL_LANES], product[PANEL_LANES];
+} tally_panel_sums;
 
-    for (size_t i = 0, at = start + first; i < rows; i++, at += r->count)
+/* Adds `rows` rows of n <= PANEL channels, from value `at` on. */
+TALLY_INLINE void tally_add_rows(size_t channels, tally_terms t, size_t at, size_t rows,
+                                 size_t n, tally_panel_sums *to)
+{
+    tally_lanes sum[PANEL_LANES], product[PANEL_LANES];
+
+    for (size_t k = 0; k < PANEL_LANES; k++)
+        sum[k] = to->sum[k], product[k] = to->product[k];
+    for (size_t i = 0; i < rows; i++, at += channels)
         for (size_t k = 0; k < PANEL_LANES; k++) {
             size_t from = at + k * TALLY_LANES, left = n - k * TALLY_LANES;
 
@@ -93,11 +102,35 @@ TALLY_INLINE void tally_add_block(const tally_channels *r, tally_terms t, size_t
             sum[k] += u;
             product[k] += u * tally_lanes_load(t.v + from, left);
         }
-    for (size_t k = 0; k < PANEL_LANES && k * TALLY_LANES < n; k++) {
-        size_t at = first + k * TALLY_LANES, left = n - k * TALLY_LANES;
+    for (size_t k = 0; k < PANEL_LANES; k++)
+        to->sum[k] = sum[k], to->product[k] = product[k];
+}
 
-        tally_add_lanes(sum[k], left, r->sum + at);
-        tally_add_lanes(product[k], left, r->sum + r->count + at);
+/* Adds a block of the channels [first, first + n), n <= MAX_CHANNELS.  Long rows are read one at a
+ * time, which the hardware can prefetch. */
+TALLY_INLINE void tally_add_block(const tally_channels *r, tally_terms t, size_t start,
+                                  size_t rows, size_t first, size_t n)
+{
+    const size_t channels = r->count, whole = n / PANEL,
+                 at_once = channels <= 2 * (size_t)PANEL ? rows : 1;
+    tally_panel_sums panels[MAX_CHANNELS / PANEL];
+
+    memset(panels, 0, tally_divide_up(n, PANEL) * sizeof *panels);
+    for (size_t i = 0; i < rows; i += at_once) {
+        const size_t at = start + i * channels + first;
+
+        for (size_t p = 0; p < whole; p++)
+            tally_add_rows(channels, t, at + p * PANEL, at_once, PANEL, &panels[p]);
+        if (n % PANEL)
+            tally_add_rows(channels, t, at + whole * PANEL, at_once, n % PANEL,
+                           &panels[whole]);
+    }
+    for (size_t k = 0; k < n; k += TALLY_LANES) {
+        const tally_panel_sums *p = &panels[k / PANEL];
+
+        tally_add_lanes(p->sum[k % PANEL / TALLY_LANES], n - k, r->sum + first + k);
+        tally_add_lanes(p->product[k % PANEL / TALLY_LANES], n - k,
+                        r->sum + channels + first + k);
     }
 }
 
@@ -108,11 +141,9 @@ TALLY_INLINE void tally_channels_sum(const tally_channels *r, tally_terms t, siz
     for (size_t start = 0; start < n; start += BLOCK * r->count) {
         size_t left = (n - start) / r->count, rows = left < BLOCK ? left : BLOCK;
 
-        for (size_t k = 0; k < r->count; k += PANEL)
-            if (r->count - k >= PANEL)
-                tally_add_block(r, t, start, rows, k, PANEL);
-            else
-                tally_add_block(r, t, start, rows, k, r->count - k);
+        for (size_t k = 0; k < r->count; k += MAX_CHANNELS)
+            tally_add_block(r, t, start, rows, k,
+                            tally_min(r->count - k, MAX_CHANNELS));
     }
 }
 
