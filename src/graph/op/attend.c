@@ -51,11 +51,16 @@ static void shape(tally_graph *g, tally_node *y)
 /* n: whole panels. */
 static tally_real maximum(const tally_real *s, size_t n)
 {
-    tally_lanes top = repeat(s[0]);
+    tally_lanes part[TALLY_PARTS], top = repeat(s[0]);
     tally_real most = s[0];
 
-    for (size_t j = 0; j < n; j += TALLY_LANES)
-        top = tally_lanes_choose(load(s + j) > top, load(s + j), top);
+    for (size_t k = 0; k < TALLY_PARTS; k++)
+        part[k] = top;
+    for (size_t j = 0; j < n; j += TALLY_STRIDE)
+        for (size_t k = 0; k < TALLY_PARTS; k++)
+            part[k] = tally_lanes_max(load(s + j + k * TALLY_LANES), part[k]);
+    for (size_t k = 0; k < TALLY_PARTS; k++)
+        top = tally_lanes_max(part[k], top);
     for (size_t k = 0; k < TALLY_LANES; k++)
         if (top[k] > most) most = top[k];
     return most;
@@ -198,6 +203,21 @@ static void prefetch_after(const tally_heads *h, tally_head_task t, tally_prefet
     tally_prefetcher_start(p, blocks, t.has_new_keys ? 4 : 2, tiles);
 }
 
+/* Prefetches the output of the block from token `first` on, and the queries of the next. */
+static void prefetch_block(const tally_heads *h, const tally_head_task *t, size_t first,
+                           tally_prefetcher *p)
+{
+    const size_t all = h->o->heads * h->width;
+    const tally_real *q = h->call->x[QKV]->at + tally_queries_at(h, t);
+    const tally_real *y = h->call->y[0]->at + t->first * all + t->head * h->width;
+    const tally_runs blocks[] = {
+        tally_block_runs(h, tally_head_runs(h, t, q, h->step), first + h->queries),
+        tally_block_runs(h, tally_head_runs(h, t, y, all), first),
+    };
+
+    tally_prefetcher_start(p, blocks, 2, TALLY_QUERIES);
+}
+
 static void work(void *heads, size_t thread)
 {
     tally_heads *h = heads;
@@ -208,9 +228,11 @@ static void work(void *heads, size_t thread)
         place_keys(h, h->o->capacity ? shared_keys(h, t.kv_head) : at, &r);
         if (t.has_new_keys && !h->o->capacity)
             load_keys(h, &t, (tally_span){0, t.length}, &r);
-        prefetch_after(h, t, &r.next);
-        for (size_t i = 0; i < t.length; i += h->queries)
+        if (!tally_head_is_large(h, &t)) prefetch_after(h, t, &r.next);
+        for (size_t i = 0; i < t.length; i += h->queries) {
+            if (tally_head_is_large(h, &t)) prefetch_block(h, &t, i, &r.next);
             attend(h, &t, &r, i);
+        }
     }
 }
 

@@ -188,6 +188,23 @@ static void prefetch_after(const tally_heads *h, tally_head_task t, tally_prefet
     tally_prefetcher_start(p, blocks, n, tiles);
 }
 
+/* Prefetches dq of the block from token `first` on, and the operands of the next. */
+static void prefetch_block(const tally_heads *h, const tally_head_task *t, size_t first,
+                           tally_prefetcher *p)
+{
+    const tally_call *c = h->call;
+    const size_t all = h->o->heads * h->width, next = first + h->queries;
+    const size_t q = tally_queries_at(h, t), y = t->first * all + t->head * h->width;
+    const tally_runs blocks[] = {
+        tally_block_runs(h, tally_head_runs(h, t, c->x[Y]->at + y, all), next),
+        tally_block_runs(h, tally_head_runs(h, t, c->x[DY]->at + y, all), next),
+        tally_block_runs(h, tally_head_runs(h, t, c->x[QKV]->at + q, h->step), next),
+        tally_block_runs(h, tally_head_runs(h, t, c->y[0]->at + q, h->step), first),
+    };
+
+    tally_prefetcher_start(p, blocks, 4, 4 * (size_t)TALLY_QUERIES);
+}
+
 /* p, e and dq of the block from token `first` of the sequence on. */
 static void backward_queries(const tally_heads *h, const tally_head_task *t,
                              workspace *r, size_t first)
@@ -282,6 +299,7 @@ static void backward_block(const tally_heads *h, const tally_head_task *t, works
     const size_t count = least(t->length - first, h->queries);
     const tally_key_range keys = tally_keys_of(h, t, first, count);
 
+    if (tally_head_is_large(h, t)) prefetch_block(h, t, first, &r->next);
     backward_queries(h, t, r, first);
     add_to_keys(h, keys.count, count, (tally_factor){r->e.at, 1, h->stride}, r->q,
                 tally_panels_from(r->dk, keys.begin, 0), &r->next);
@@ -298,7 +316,7 @@ static void work(void *heads, size_t thread)
         const size_t bytes = t.length * TALLY_PANEL * sizeof(tally_real);
 
         if (t.has_new_keys) load_keys(h, &t, (tally_span){0, t.length}, &r);
-        prefetch_after(h, t, &r.next);
+        if (!tally_head_is_large(h, &t)) prefetch_after(h, t, &r.next);
         for (size_t k = 0; k < h->padded; k += TALLY_PANEL) {
             memset(tally_panels_from(r.dk, 0, k).at, 0, bytes);
             memset(tally_panels_from(r.dv, 0, k).at, 0, bytes);

@@ -226,6 +226,22 @@ static inline tally_runs tally_head_runs(const tally_heads *h, const tally_head_
                         step * sizeof *x};
 }
 
+/* Whether the next task's operands would leave the L2 cache before they are read.  Then each
+ * block prefetches the next. */
+static inline bool tally_head_is_large(const tally_heads *h, const tally_head_task *t)
+{
+    return t->length * h->padded > 1 << 13;
+}
+
+/* Of a task's runs, those of the block of queries from token `first` on. */
+static inline tally_runs tally_block_runs(const tally_heads *h, tally_runs all,
+                                          size_t first)
+{
+    all.at += first * all.stride;
+    all.count = first < all.count ? tally_min(all.count - first, h->queries) : 0;
+    return all;
+}
+
 /* About how many tiles a task computes in so many matrix multiplications. */
 static inline size_t tally_head_tiles(const tally_heads *h, const tally_head_task *t,
                                       size_t products)
