@@ -14,12 +14,7 @@
 
 #include <string.h>
 
-enum {
-    MIN_CHANNELS = 64,
-    MIN_INT16_SIDE = 128,
-    MIN_FAN_IN = 512,
-    PATCH_VALUES = 1 << 22
-};
+enum { MIN_CHANNELS = 64, MIN_FAN_IN = 512, PATCH_VALUES = 1 << 22 };
 
 static size_t count_taps(const tally_conv *c)
 {
@@ -137,13 +132,6 @@ static tally_real *patch_workspace(const tally_conv *c, tally_conv_batch b)
     return is_pointwise(c) ? NULL : b.workspace + c->out * tally_conv_fan_in(c);
 }
 
-/* In a narrow product the conversion costs more than it saves. */
-static bool uses_int16(const tally_conv *c, tally_conv_batch b)
-{
-    return b.form == TALLY_CONV_INT16 &&
-           tally_min(c->out, tally_conv_fan_in(c)) >= MIN_INT16_SIDE;
-}
-
 static void forward(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                     const tally_real *w, const tally_real *bias, tally_real *y)
 {
@@ -158,7 +146,7 @@ static void forward(const tally_conv *c, tally_conv_batch b, const tally_real *x
             y + i * positions * c->out);
 
         g.bias = bias;
-        g.int16 = uses_int16(c, b);
+        g.int16 = b.form == TALLY_CONV_INT16;
         tally_gemm_share(&g);
     }
 }
@@ -174,7 +162,7 @@ static void data(const tally_conv *c, tally_conv_batch b, const tally_real *w,
     for (size_t i = 0; i < b.count; i += block) {
         const size_t n = tally_min(b.count - i, block);
 
-        tally_gemm_in(uses_int16(c, b), TALLY_NN,
+        tally_gemm_in(b.form == TALLY_CONV_INT16, TALLY_NN,
                       (tally_product){n * positions, fan_in, c->out},
                       dy + i * positions * c->out, w, false, patches ? patches : dx);
         if (patches)
@@ -195,8 +183,8 @@ static void weights(const tally_conv *c, tally_conv_batch b, const tally_real *x
         const size_t n = tally_min(b.count - i, block);
 
         tally_gemm_in(
-            uses_int16(c, b), TALLY_TN, (tally_product){c->out, fan_in, n * positions},
-            dy + i * positions * c->out,
+            b.form == TALLY_CONV_INT16, TALLY_TN,
+            (tally_product){c->out, fan_in, n * positions}, dy + i * positions * c->out,
             patches_of(c, n, x + i * count_in(c), patch_workspace(c, b)), i > 0, sum);
     }
     if (sum != dw)
