@@ -12,6 +12,10 @@ add_executable(bench_probes EXCLUDE_FROM_ALL probes.c)
 tally_warnings(bench_probes)
 target_link_libraries(bench_probes PRIVATE tally_static m)
 
+add_executable(bench_gemm_table EXCLUDE_FROM_ALL gemm_table.c)
+tally_warnings(bench_gemm_table)
+target_link_libraries(bench_gemm_table PRIVATE tally_static m)
+
 if(TARGET MPI::MPI_C)
   add_executable(bench_tcp EXCLUDE_FROM_ALL tcp.c)
   tally_warnings(bench_tcp)

@@ -150,30 +150,31 @@ static bool has_few_rows(tally_turn turn, tally_product p)
     return turn != TALLY_TN && p.rows <= (turn == TALLY_NT ? 12 : 4);
 }
 
-/* oneDNN's kernels for AVX2 are 5 to 60 % ahead of OpenBLAS's on AMD's Zen 3 where they
- * copy their factors first, which they do where 1 / rows + 1 / columns < 0.0038.  Those
- * that do not are ahead too, but where they go down columns of values that lie a multiple
- * of 2 KiB apart, and so share a few places of the cache; in a^T b it is both factors.
- * Ours are ahead for few rows, and for large operands that come from main memory. */
-static tally_way way_of_avx2(tally_turn turn, tally_product p)
-{
-    bool ahead = 1 / (double)p.rows + 1 / (double)p.columns < 0.0038;
-
-    if (is_float() && turn == TALLY_NT && p.rows > 1 && has_few_rows(turn, p) &&
-        p.columns * p.inner >= 1 << 18)
-        return TALLY_DOTS;
-    if (is_float() && p.columns >= 128 && p.inner >= 32 &&
-        p.rows >= (turn == TALLY_TN ? 128 : 256))
-        return TALLY_PACKED;
-    if (turn == TALLY_NT) ahead = true;
-    if (turn == TALLY_NN) ahead = ahead || p.columns % 512 > 0;
-    if (turn == TALLY_TN) ahead = ahead || p.inner <= 64;
-    return count_terms(p) > 1e6 && ahead ? TALLY_SGEMM : TALLY_BLAS;
-}
-
 static tally_way own_way(tally_turn turn, tally_product p)
 {
     return has_few_rows(turn, p) ? TALLY_DOTS : TALLY_PACKED;
+}
+
+/* oneDNN copies its operands where 1 / rows + 1 / columns < 0.0038.  Otherwise it is slow down
+ * columns whose values are a multiple of 2 KiB apart, and so share few cache sets; in a^T b it
+ * reads both operands by columns. */
+static bool suits_sgemm_avx2(tally_turn turn, tally_product p)
+{
+    if (turn == TALLY_NT) return p.rows == 1 || !has_few_rows(turn, p);
+    return 1 / (double)p.rows + 1 / (double)p.columns < 0.0038 ||
+           (turn == TALLY_NN ? p.columns % 512 > 0 : p.inner <= 64);
+}
+
+/* Measured by bench/gemm_table.c on AMD's Zen 3, with oneDNN 2.6 and 3.13.  Our kernels lead on
+ * large operands and oneDNN on the rest, but small models would not repay its start-up. */
+static tally_way way_of_avx2(tally_turn turn, tally_product p)
+{
+    if (!is_float() || count_terms(p) <= 1 << 14) return TALLY_BLAS;
+    if (p.columns >= 128 && p.inner >= 32 && p.rows >= (turn == TALLY_TN ? 128 : 256))
+        return TALLY_PACKED;
+    if (count_terms(p) > 1e6 && suits_sgemm_avx2(turn, p)) return TALLY_SGEMM;
+    /* Ours would multiply mostly padding. */
+    return p.rows == 1 || p.columns < 8 || p.inner < 8 ? TALLY_BLAS : own_way(turn, p);
 }
 
 tally_way tally_gemm_way(tally_turn turn, tally_product p)

@@ -331,9 +331,11 @@ static void check_avx2_with_onednn(void)
     static const tally_product small = {32, 32, 64}, wide = {128, 512, 784},
                                tall = {512, 784, 128};
 
-    cr_assert(eq(int, tally_gemm_way(TALLY_NT, small), TALLY_BLAS));
+    cr_assert(eq(int, tally_gemm_way(TALLY_NT, small), TALLY_PACKED));
+    cr_assert(
+        eq(int, tally_gemm_way(TALLY_NT, (tally_product){4, 10, 64}), TALLY_BLAS));
     cr_assert(eq(int, tally_gemm_way(TALLY_NT, wide), TALLY_SGEMM));
-    cr_assert(eq(int, tally_gemm_way(TALLY_NN, wide), TALLY_BLAS));
+    cr_assert(eq(int, tally_gemm_way(TALLY_NN, wide), TALLY_PACKED));
     cr_assert(eq(int, tally_gemm_way(TALLY_NN, tall), TALLY_PACKED));
     cr_assert(eq(int, tally_gemm_way(TALLY_TN, tall), TALLY_PACKED));
     cr_assert(eq(int, tally_gemm_way(TALLY_TN, wide), TALLY_PACKED));
