@@ -329,13 +329,13 @@ static tally_node *rotate(const tally_layer *l, tally_graph *g, tally_node *qkv,
 }
 
 /* GPT-2's attention on whole rows has the same bits on every CPU if the rows are short, where
- * FMA gains little, and with int16. */
-static bool uses_fma(const tally_layer *l, const tally_graph *g, bool is_packed)
+ * FMA gains little. */
+static bool uses_fma(const tally_layer *l, bool is_packed)
 {
     const attention *o = l->options;
 
     if (is_packed || o->projections != FUSED || kv_heads_of(o) < o->heads) return true;
-    return l->from.size[1] >= 128 && g->compute != TALLY_COMPUTE_INT16;
+    return l->from.size[1] >= 128;
 }
 
 static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *const *x,
@@ -348,7 +348,7 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
                                       .window = (size_t)o->window,
                                       .longest = longest_of(l),
                                       .threads = tally_gemm_thread_count(),
-                                      .uses_fma = uses_fma(l, g, positions != NULL),
+                                      .uses_fma = uses_fma(l, positions != NULL),
                                       .scale = o->scale,
                                       .cap = o->cap,
                                       .bidirectional = o->bidirectional};
