@@ -12,6 +12,7 @@
 #include "comm/comm.h"
 #include "comm/measurement.h"
 #include "comm/monitor/watch.h"
+#include "comm/transport/virtual/pool.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "run/accounting.h"
@@ -29,6 +30,7 @@
 #include "run/health/reproducibility.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
+#include "run/memory/blas_buffers.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
 #include "run/recipe/recipe.h"
@@ -109,6 +111,9 @@ static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier
 {
     TALLY_TRY(open_roles(run));
     TALLY_TRY(run_open_reproducible(run));
+    if (computes(run))
+        TALLY_TRY(blas_buffers_reserve(tally_run_threads(run) *
+                                       tally_pool_placement(run->comm).concurrent));
     TALLY_TRY(run_open_sum_order(run));
     TALLY_TRY(tally_base_model_find(run));
     /* The data needs the folder of such a model, whose errors should come first. */

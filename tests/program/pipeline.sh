@@ -240,6 +240,19 @@ if limited --model transformer >/dev/null 2>&1; then
     done
 fi
 
+# OpenBLAS retries a failed allocation forever.  Under any limit a run must end, with a result or a message.
+with_data_limit() { (ulimit -d "${1}000" && OPENBLAS_NUM_THREADS=1 timeout -s KILL 20 "$TALLY" "${@:2}" >/dev/null 2>err); }
+if with_data_limit 120 --version; then
+    for stages in "" "--pipeline=2 --comm=sim:ranks=2"; do
+        codes=
+        for megabytes in 120 160 200 240 280 900; do
+            with_data_limit $megabytes train --model mlp:hidden=2048x2048x64 --steps 1 --threads 1 $stages
+            codes+="$? "
+        done
+        [[ $codes =~ ^(5\ )+(0\ )+$ ]] || fail "exit codes under ulimit -d $stages: $codes"
+    done
+fi
+
 # ---- the prediction against the clock of simulated ranks, which charges matrix multiplications alone ----
 
 options=(--data digits --model mlp:hidden=256x256x256x256 --batch-size 64 --accumulate 8 --steps 2)

@@ -24,6 +24,7 @@ resident_memory resident_memory_read(void)
     while (fgets(line, sizeof line, file)) {
         read_field(line, "VmRSS:", &memory.now);
         read_field(line, "VmHWM:", &memory.peak);
+        read_field(line, "VmData:", &memory.data);
     }
     fclose(file);
     return memory;

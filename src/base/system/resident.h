@@ -6,6 +6,7 @@
 /* In bytes, shared pages included; 0 if the system does not tell. */
 typedef struct resident_memory {
     double now, peak;
+    double data; /* private writable mappings, resident or not */
 } resident_memory;
 
 resident_memory resident_memory_read(void);

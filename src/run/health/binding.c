@@ -12,9 +12,11 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "kernels/machine/quota.h"
+#include "run/memory/blas_buffers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -224,7 +226,9 @@ size_t tally_run_threads(const tally_run *run)
 
     if (!asked && tally_provides(&run->comm->ops->about, NULL, "virtual_ranks"))
         return 1;
-    return asked ? (size_t)asked : tally_topology_threads(run->comm->node_size);
+    return asked ? (size_t)asked
+                 : tally_min(tally_topology_threads(run->comm->node_size),
+                             blas_buffers_max_threads());
 }
 
 /* Virtual ranks default to one thread, however many CPUs their process has. */

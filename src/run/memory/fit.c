@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/memory/advice.h"
+#include "run/memory/blas_buffers.h"
 #include "train/memory/trainers.h"
 #include "train/trainer.h"
 
@@ -90,7 +91,9 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
     const double machine = (double)tally_memory_limit(),
                  left = (double)tally_memory_left() + job->resident.now;
     char flag, limit[TEXT_MOST];
-    const double allowed = tally_memory_process_limit(&flag);
+    const double ulimit = tally_memory_process_limit(&flag),
+                 blas = blas_buffers_bytes();
+    const double allowed = ulimit - blas;
     rank_memory m;
     int ranks = 1;
 
@@ -100,8 +103,10 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
     if (c && plans_host(c, own, machine))
         TALLY_TRY(plan_host(job, c, stage, &m, &host, &ranks));
     if (own > allowed)
-        snprintf(limit, sizeof limit, ", but ulimit -%c allows this process %s GB",
-                 flag, TALLY_DIGITS(1e-9 * allowed, 3));
+        snprintf(
+            limit, sizeof limit,
+            ", but ulimit -%c allows this process %s GB, of which OpenBLAS takes %s",
+            flag, TALLY_DIGITS(1e-9 * ulimit, 3), TALLY_DIGITS(1e-9 * blas, 3));
     else if (host > machine && ranks > 1)
         snprintf(
             limit, sizeof limit,

@@ -1,0 +1,97 @@
+/* blas_buffers.c — OpenBLAS's buffers under ulimit -v or -d.
+ *
+ * OpenBLAS maps a buffer for each concurrent multiplication, keeps it for later ones, and
+ * retries forever if the mapping fails.  If the buffers are mapped before the model, a lack of
+ * memory fails one of Tally's allocations instead, which is reported. */
+
+#include "run/memory/blas_buffers.h"
+
+#include "base/digits.h"
+#include "base/system/memory.h"
+#include "base/system/resident.h"
+#include "base/text.h"
+
+#include <math.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+
+/* OpenBLAS has no header for these, and some of its builds do not export them. */
+void *blas_memory_alloc(int position);
+void blas_memory_free(void *buffer);
+#pragma weak blas_memory_alloc
+#pragma weak blas_memory_free
+
+/* A buffer has at most 128 MiB and a page.  Every build of OpenBLAS can hold 50. */
+enum { BUFFER_BYTES_MAX = 129 << 20, BUFFERS_MAX = 48 };
+
+/* Of the process, as the buffers are. */
+static struct {
+    pthread_mutex_t lock;
+    size_t count;
+    double bytes;
+} reserved = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+size_t blas_buffers_max_threads(void)
+{
+    char flag;
+
+    return (size_t)fmax(tally_memory_process_limit(&flag) / 4 / BUFFER_BYTES_MAX, 1);
+}
+
+static bool buffer_fits(void)
+{
+    void *volatile probe = malloc(BUFFER_BYTES_MAX); /* or it is optimized away */
+    const bool fits = probe != NULL;
+
+    free(probe);
+    return fits;
+}
+
+static bool reserve(size_t count)
+{
+    void *buffers[BUFFERS_MAX];
+    size_t held = 0;
+
+    if (count <= reserved.count) return true;
+    const double before = resident_memory_read().data;
+
+    while (held < count && (held < reserved.count || buffer_fits()))
+        buffers[held++] = blas_memory_alloc(0);
+    for (size_t i = 0; i < held; i++)
+        blas_memory_free(buffers[i]);
+    reserved.count = held;
+    reserved.bytes += fmax(resident_memory_read().data - before, 0);
+    return held == count;
+}
+
+tally_status blas_buffers_reserve(size_t threads)
+{
+    char flag;
+    const double allowed = tally_memory_process_limit(&flag);
+
+    if (allowed >= (double)RLIM_INFINITY || !blas_memory_alloc || !blas_memory_free)
+        return TALLY_OK;
+    pthread_mutex_lock(&reserved.lock);
+    const bool fits = reserve(threads < BUFFERS_MAX ? threads : BUFFERS_MAX);
+
+    pthread_mutex_unlock(&reserved.lock);
+    if (fits) return TALLY_OK;
+    return TALLY_FAIL(
+        MEMORY,
+        "OpenBLAS's buffers for %zu thread%s take up to %s GB, and ulimit -%c "
+        "allows the whole process %s GB; raise the limit%s",
+        threads, tally_text_plural(threads),
+        TALLY_DIGITS(1e-9 * (double)threads * BUFFER_BYTES_MAX, 3), flag,
+        TALLY_DIGITS(1e-9 * allowed, 3), threads > 1 ? ", or use fewer threads" : "");
+}
+
+double blas_buffers_bytes(void)
+{
+    pthread_mutex_lock(&reserved.lock);
+    const double bytes = reserved.bytes;
+
+    pthread_mutex_unlock(&reserved.lock);
+    return bytes;
+}
