@@ -18,6 +18,17 @@ weights --steps 4 --precision int16 --threads 1 --output "$work/int16" >/dev/nul
 [[ $int16 == "$("$TALLY" train --resume "$work/int16" --steps 8 --quiet --json | field final_weights_xxh3)" ]] ||
     fail "a resumed int16 run differs"
 
+split=(--steps 3 --precision int16 --threads 1 --accumulate 1 --comm sim:ranks=2)
+ordered=$(weights "${split[@]}" --exchange ordered)
+for flags in --zero "--exchange=ordered "{--recompute,--bucket=1,"--pipeline=2 --comm=sim:ranks=4"}; do
+    # shellcheck disable=SC2086
+    [[ $ordered && $ordered == "$(weights "${split[@]}" $flags)" ]] || fail "int16 has other bits with $flags"
+done
+
+weights --steps 1 --lr 1e-30 --precision float --init-from "$work/int16" --output "$work/copy" >/dev/null
+predictions() { "$TALLY" predict "$work/$1" --data digits --probabilities --threads 1; }
+[[ $(predictions int16) && $(predictions int16) == "$(predictions copy)" ]] || fail "predictions are not those of float"
+
 accuracy=$("$TALLY" "${wide[@]}" --epochs 10 --precision int16 --threads 1 --quiet | field test_accuracy)
 awk "BEGIN { exit !($accuracy > 0.9) }" || fail "int16 reaches an accuracy of $accuracy"
 expect 7 "is nan" "$TALLY" "${wide[@]}" --steps 50 --lr 1e9 --precision int16 --threads 1

@@ -11,6 +11,7 @@
 #include "data/text/chat/templates.h"
 #include "data/text/text.h"
 #include "model/model.h"
+#include "model/precision/precision.h"
 #include "model/tuning/peft.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
@@ -233,6 +234,15 @@ static tally_status read_initial_weights(tally_inference *m)
     return peft ? tally_peft_load(net, peft, m->weights.w) : TALLY_OK;
 }
 
+/* int16 approximates the float function, which eval and exports compute, and whether it is used
+ * depends on the number of rows.  Pretrained models keep it for its speed. */
+static const char *precision_of(const tally_config *o)
+{
+    const bool is_approximation = tally_spec_member(&tally_precision_family, o->compute) == &tally_precision_int16.about;
+
+    return is_approximation && !tally_spec_provides(&tally_model_family, o->model, "pretrained_weights") ? "float" : o->compute;
+}
+
 tally_status tally_inference_load(tally_inference *m, const tally_source *s)
 {
     const tally_config *o = m->run.options;
@@ -248,7 +258,7 @@ tally_status tally_inference_load(tally_inference *m, const tally_source *s)
     };
     TALLY_TRY(tally_output_heads_find(&m->heads, o->task, &m->source));
     TALLY_TRY(tally_logits_open(&m->logits, (net_options){.model = o->model,
-                                                          .precision = o->compute,
+                                                          .precision = precision_of(o),
                                                           .source = &m->heads.source,
                                                           .adapter = o->adapter,
                                                           .freeze = o->freeze}));
