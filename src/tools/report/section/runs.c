@@ -45,11 +45,11 @@ static void write_option(report_page *p, const char *name, const char *value)
     sheet_code_word(&p->sheet, both.at ? both.at : "");
 }
 
-/* Members have defaults of their own for these. */
+/* Members or the recipe have defaults of their own for these. */
 static bool may_be_brought(const char *name)
 {
     return strcmp(name, "rule") == 0 || strcmp(name, "rate") == 0 ||
-           strcmp(name, "batch") == 0;
+           strcmp(name, "batch") == 0 || strcmp(name, "compute") == 0;
 }
 
 /* What differs from the defaults of this program. */
