@@ -26,6 +26,13 @@ expect 3 "none of the hosts has its manifest" "${elastic[@]}" train --resume now
 expect 7 "code 7; that would repeat" "${elastic[@]}" -n 2 train "${tiny[@]}" --lr 1e30 --output diverged
 expect 9 "already holds the run of another command" "${elastic[@]}" -n 2 train "${tiny[@]}" --output diverged
 
+# ---- a stored run keeps its precision, whatever the default is ----
+
+for flag in --precision=float --quiet; do
+    "${elastic[@]}" -n 1 train "${tiny[@]}" --steps 2 $flag --output stored >out 2>err || fail "with $flag: $(<err)"
+    grep -q '"compute": *"float"' out || fail "the precision with $flag: $(<out)"
+done
+
 # ---- a killed process, under a wrapper; the discovery script lists the host only later ----
 
 printf '#!/bin/sh\ncat listed\n' >discover

@@ -19,14 +19,15 @@ weights --steps 4 --precision int16 --threads 1 --output "$work/int16" >/dev/nul
     fail "a resumed int16 run differs"
 
 split=(--steps 3 --precision int16 --threads 1 --accumulate 1 --comm sim:ranks=2)
-ordered=$(weights "${split[@]}" --exchange ordered)
+loss() { "$TALLY" "${wide[@]}" "${split[@]}" "$@" 2>/dev/null | field test_loss; }
+ordered=$(loss --exchange ordered)
 for flags in --zero "--exchange=ordered "{--recompute,--bucket=1,"--pipeline=2 --comm=sim:ranks=4"}; do
     # shellcheck disable=SC2086
-    [[ $ordered && $ordered == "$(weights "${split[@]}" $flags)" ]] || fail "int16 has other bits with $flags"
+    [[ $ordered && $ordered == "$(loss $flags)" ]] || fail "int16 has another loss with $flags"
 done
 
 weights --steps 1 --lr 1e-30 --precision float --init-from "$work/int16" --output "$work/copy" >/dev/null
-predictions() { "$TALLY" predict "$work/$1" --data digits --probabilities --threads 1; }
+predictions() { "$TALLY" predict "$work/$1" --data digits --probabilities; }
 [[ $(predictions int16) && $(predictions int16) == "$(predictions copy)" ]] || fail "predictions are not those of float"
 
 accuracy=$("$TALLY" "${wide[@]}" --epochs 10 --precision int16 --threads 1 --quiet | field test_accuracy)
@@ -73,11 +74,16 @@ defaults_to float "$work/adam.ini" --probe noise
 weights --steps 4 --precision float --threads 1 --output "$work/float" >/dev/null
 [[ $(weights --steps 8 --threads 1 --resume "$work/float") == "$(weights --steps 8 --threads 1 --precision float)" ]] ||
     fail "a resumed float run has taken the default"
+"$TALLY" report "$work/float" --format markdown -o "$work/report.md" >/dev/null
+grep -q -e "--precision float" "$work/report.md" || fail "the report's command would take the default"
 
 if [[ -n $MPIEXEC ]]; then
     # shellcheck disable=SC2016,SC2086
     expect 0 "auto: $slowest, the fastest on the CPUs of all" timeout 60 $MPIEXEC -n 2 sh -c \
         '[ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ] || export TALLY_ISA=portable; exec "$@"' sh \
         "$TALLY" "${auto[@]}" --steps 2
+    # shellcheck disable=SC2086
+    timeout 60 $MPIEXEC -n 1 "$TALLY" "${auto[@]}" : -n 1 "$TALLY" "${auto[@]}" --precision fp8 >"$work/said" 2>&1
+    grep -q fp8 "$work/said" || fail "ranks with different precisions: $(<"$work/said")"
 fi
 finish

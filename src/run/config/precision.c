@@ -58,11 +58,11 @@ static tally_status intersect(tally_comm *c, unsigned *faster)
 
 tally_status tally_precision_agree(tally_run *run, tally_status earlier)
 {
-    /* A rank whose options failed to resolve takes part too, so the setting decides. */
+    /* A rank whose options failed to resolve takes part too, and so does one that was
+     * given another precision than the others: that is reported later. */
     settings *s = run->config;
-    const setting *given = s ? tally_settings_winner(s, "compute") : NULL;
 
-    if (!given || !is_automatic(given->value)) return earlier;
+    if (!s || !tally_settings_winner(s, "compute")) return earlier;
     if (earlier)
         return tally_agree(run->comm, earlier); /* as the others do in the gather */
     unsigned faster = candidates(s);
