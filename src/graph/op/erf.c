@@ -3,10 +3,13 @@
 #include "graph/op/each.h"
 #include "graph/op/op.h"
 #include "graph/op/rows.h"
+#include "kernels/machine/reproducible.h"
 
+/* The bits of SLEEF's erf differ between its versions 3.5 and 3.9; those of erfc do not. */
 static tally_lanes erf_of(tally_lanes x, double none)
 {
     (void)none;
+    if (tally_is_reproducible()) return 1 - tally_lanes_erfc(x);
     return TALLY_SLEEF(erf, u10, x);
 }
 
