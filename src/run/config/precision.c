@@ -71,8 +71,11 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
     if (!is_automatic(run->options->compute)) return TALLY_OK;
     const char *name = tally_precision_fastest(faster)->about.name;
 
-    run_say(run, "--precision auto: %s, the fastest on %s", name,
-            run->comm->size > 1 ? "the CPUs of all ranks" : "this CPU");
+    if (run->options->reproducible)
+        run_say(run, "--precision auto: %s, as on every CPU with --reproducible", name);
+    else
+        run_say(run, "--precision auto: %s, the fastest on %s", name,
+                run->comm->size > 1 ? "the CPUs of all ranks" : "this CPU");
     return tally_options_set("--precision", &tally_config_about, s->resolved, "compute",
                              name);
 }

@@ -30,8 +30,10 @@ static const char *describe(const tally_choice *c, const char *reason,
                             char text[MAX_TEXT])
 {
     char flag[TALLY_CHOICE_TEXT_MOST];
+    tally_choice standard = *c;
 
-    snprintf(text, MAX_TEXT, "%s: %s", tally_choice_describe(c, flag), reason);
+    standard.flag[0] = '\0'; /* a rank gets its options under their stored names */
+    snprintf(text, MAX_TEXT, "%s: %s", tally_choice_describe(&standard, flag), reason);
     return text;
 }
 
@@ -59,7 +61,7 @@ static const char *find_exclusion(const tally_run *run, char text[MAX_TEXT])
 static tally_status refuse(const char *exclusion)
 {
     if (!exclusion) return TALLY_OK;
-    return TALLY_FAIL(UNSUPPORTED, "--reproducible does not cover %s", exclusion);
+    return TALLY_FAIL(OPTION, "--reproducible does not cover %s", exclusion);
 }
 
 tally_status run_check_reproducible(const tally_run *given)
@@ -81,12 +83,17 @@ tally_status run_open_reproducible(tally_run *run)
         tally_reproducible_is_supported()
             ? find_exclusion(run, text)
             : "this CPU or build: it needs AVX2 or NEON, and float weights";
+    const bool is_elastic = supervision_find().launch > 0;
 
-    if (!run->resume && !supervision_find().launch) TALLY_TRY(refuse(exclusion));
+    if (!run->resume && !is_elastic) TALLY_TRY(refuse(exclusion));
     if (exclusion)
         run_warn(run,
                  "the result may depend on the hosts; --reproducible does not cover %s",
                  exclusion);
+    if (!exclusion && is_elastic && !run->resume)
+        run_say(
+            run,
+            "--reproducible is on, for the same bits on every CPU; give it to repeat this run without --elastic");
     if (!tally_gemm_reserve_workspace())
         return TALLY_FAIL(MEMORY,
                           "no memory for the workspace of matrix multiplications");

@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-/* Returns TALLY_UNSUPPORTED if the user has given --reproducible with options whose result would
+/* Returns TALLY_OPTION if the user has given --reproducible with options whose result would
  * still depend on the machine.  given: resolved, not opened.  Local. */
 tally_status run_check_reproducible(const tally_run *given);
 

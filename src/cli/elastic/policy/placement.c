@@ -61,7 +61,7 @@ static bool fills_domains(const host_table *t, uint64_t threads)
     return true;
 }
 
-/* The bits depend on the threads, so all ranks have the same number for the whole run. */
+/* The bits may depend on the threads, so all ranks have the same number for the whole run. */
 static uint64_t choose_threads(const host_table *t)
 {
     uint64_t threads = 1;
