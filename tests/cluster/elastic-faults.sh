@@ -105,17 +105,22 @@ further_run_returns() {
     compare
 }
 
-other_kernels() {
-    grep -qw avx2 /proc/cpuinfo || return 0
+# Writes a remote shell under which host 3 has the kernels of an older CPU.
+write_other_ssh() {
     cat >ssh <<END
 #!/bin/bash
 for word; do
     words+=("\$word")
-    [ "\$word" != 10.77.0.3 ] || words+=("export OPENBLAS_CORETYPE=Sandybridge ONEDNN_MAX_CPU_ISA=AVX;")
+    [ "\$word" != 10.77.0.3 ] || words+=("export OPENBLAS_CORETYPE=Sandybridge ONEDNN_MAX_CPU_ISA=AVX TALLY_ISA=portable;")
 done
 exec $remote_shell "\${words[@]}"
 END
     chmod +x ssh
+}
+
+other_kernels() {
+    grep -qw avx2 /proc/cpuinfo || return 0
+    write_other_ssh
     training=(--data digits --model mlp:hidden=64 --batch-size 8 --schedule constant --strategy powersgd
         --reproducible=false)
     remote_shell=$work/ssh start 1 2
@@ -123,6 +128,33 @@ END
     grep -q "10.77.0.3 is excluded: its matrix kernels" "$work/err" || fail "no cause: $(tail -n 8 "$work/err")"
     kill -TERM "$job"
     wait "$job"
+}
+
+# On hosts 2 and 3 the program is a script that trains with so many threads.
+other_kernels_and_threads() {
+    local host program=$work/disk/tally
+
+    grep -qw avx2 /proc/cpuinfo || return 0
+    write_other_ssh
+    cluster exec 1 cp "$TALLY" "$program"
+    for host in 2 3; do
+        cat >wrapper <<END
+#!/bin/sh
+[ "\$1" = train ] && exec "$TALLY" "\$@" --threads $host
+exec "$TALLY" "\$@"
+END
+        cluster exec $host install "$work/wrapper" "$program"
+    done
+    training=(--data digits --model mlp:hidden=400x400 --batch-size 32 --schedule constant --strategy powersgd
+        --precision float)
+    remote_shell=$work/ssh start 1 3
+    await has_saved 3 2
+    [ -n "$(processes 3 "$training_process.*--threads 3")" ] || fail "host 3 does not have three threads"
+    list 1 3
+    await_message "runs on 2 hosts with 4 ranks from step [1-9]"
+    await has_saved 3 "$(last_start)"
+    compare
+    ! grep "matrix kernels" "$work/err" || fail "the kernels matter"
 }
 
 # Copies take many steps, so most checkpoints get none.  Hosts 2 and 3 are a site.
@@ -141,7 +173,7 @@ site_lost_during_copies() {
 
 : >"$work/err"
 for name in ${CASES:-full_disk killed_process cut_between_workers stalled_files signal_to_all_processes \
-    further_run_returns other_kernels site_lost_during_copies}; do
+    further_run_returns other_kernels_and_threads other_kernels site_lost_during_copies}; do
     echo "$name"
     run=$work/disk/$name
     training=(--data digits --model mlp:hidden=16 --batch-size 8 --optimizer adam --zero --schedule constant)

@@ -27,7 +27,7 @@ make_cluster() {
 
 # supervise HOST ARGUMENTS: starts the supervisor there.  Its process is $job, and its messages are added to $work/err.
 supervise() {
-    "$TALLY" cluster exec "$1" "$TALLY" launch --elastic --hostfile "$hosts" --remote-shell "$remote_shell" \
+    "$TALLY" cluster exec "$1" "${program:-$TALLY}" launch --elastic --hostfile "$hosts" --remote-shell "$remote_shell" \
         "${@:2}" >"$work/out" 2>>"$work/err" </dev/null &
     job=$!
 }
@@ -76,7 +76,8 @@ stop_and_compare() {
     rm -rf "$work/result" "$work/undisturbed"
     cluster exec "$host" cp -r "$run" "$work/result"
     step=$(newest_checkpoint "$host")
-    "$TALLY" train "$@" --ranks "$ranks" --steps "$step" --checkpoint-every 1000000 --quiet --output "$work/undisturbed"
+    "$TALLY" train "$@" --ranks "$ranks" --steps "$step" --checkpoint-every 1000000 --reproducible --quiet \
+        --output "$work/undisturbed"
     for file in "$work"/undisturbed/checkpoints/*/{weights,shard}*; do
         [ ! -e "$file" ] || cmp "$file" "$work/result${file#"$work/undisturbed"}" || fail "other weights after step $step"
     done

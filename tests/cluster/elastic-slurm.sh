@@ -14,7 +14,7 @@ trap '"$slurm" down; rm -rf "$work"' EXIT
 cd "$work" || exit 1
 
 training=(--data digits --model mlp:hidden=8 --exchange gather --compression topk --steps 80 --json)
-hash=$("$TALLY" train "${training[@]}" --ranks 3 --quiet | field final_weights_xxh3)
+hash=$("$TALLY" train "${training[@]}" --ranks 3 --reproducible --quiet | field final_weights_xxh3)
 TALLY=$TALLY RUN=run "$slurm" run sbatch --nodes=3 --output=out --error=err "$top/launch/examples/elastic.sbatch" \
     "${training[@]}" --trainer.nap 0.05 >/dev/null
 await grep -qs '"saved": [1-9]' run/elastic.json

@@ -40,7 +40,7 @@ chmod +x discover
 : >listed
 echo "seed = 2" >run.ini
 training=(train run.ini "${tiny[@]}" --strategy vote --steps 60)
-hash=$("$TALLY" "${training[@]}" --ranks 2 | field final_weights_xxh3)
+hash=$("$TALLY" "${training[@]}" --ranks 2 --reproducible | field final_weights_xxh3)
 mark
 timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover env "$TALLY" "${training[@]}" \
     --trainer.nap 0.05 --output run >out 2>err &
@@ -70,6 +70,15 @@ expect 9 "a later launch has taken over" env TALLY_SUPERVISION="-1 6 0 0 0" "$TA
 # A later one does not wait for the lock of a lost host.
 flock run/lock env TALLY_SUPERVISION="-1 8 0 0 0" "$TALLY" train --resume run --steps 70 --quiet ||
     fail "a later launch has not taken the lock over"
+
+# ---- --reproducible ----
+
+expect 0 "warning: .*does not cover --precision bf16" "${elastic[@]}" -n 1 train "${tiny[@]}" --steps 2 --precision bf16 \
+    --output uncovered
+# The command of a run without it, as those of 0.5 are, does not turn it on.
+"$TALLY" train "${tiny[@]}" --steps 2 --output earlier >out
+TALLY_SUPERVISION="-1 1 0 0 0" "$TALLY" train "${tiny[@]}" --steps 4 --output earlier >out
+[ "$(field reproducible <out)" = false ] || fail "a stored run has become reproducible: $(<out)"
 
 # ---- other programs ----
 

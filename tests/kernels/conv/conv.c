@@ -5,6 +5,7 @@
 #include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
+#include "kernels/machine/reproducible.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 
@@ -354,6 +355,49 @@ Test(conv, may_be_shared_by_threads)
             15, 3
     },
         11);
+}
+
+/* dw and then dbias, checked against the definition. */
+static tally_real *gradients_on(size_t threads, const example *e)
+{
+    const double error = 100 * REAL_EPSILON * sqrt((double)e->out / (double)e->c.out);
+    tally_real *dw = new_result(e->weights + e->c.out);
+
+    tally_gemm_threads(threads);
+    const tally_conv_batch b = {e->count, new_result(tally_conv_workspace(&e->c))};
+
+    tally_conv_weights(&e->c, b, e->x, e->dy, dw, dw + e->weights);
+    expect_near("dw", dw, e->dw, e->weights, error);
+    expect_near("dbias", dw + e->weights, e->dbias, e->c.out, error);
+    free(b.workspace);
+    return dw;
+}
+
+/* Parts of several images, of bands of one image, and of Winograd's tiles. */
+Test(conv, reproducible_gradients_do_not_depend_on_the_threads)
+{
+    const tally_conv shapes[] = {
+        {{SQUARE(20), 3, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)},  5,  1},
+        {{SQUARE(70), 3, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)},  4,  1},
+        {{SQUARE(20), 16, SQUARE(3), SQUARE(1), SQUARE(1), SQUARE(1)}, 16, 1}
+    };
+    const size_t counts[] = {23, 3, 9};
+
+    tally_reproducible_begin();
+    for (size_t i = 0; i < 3; i++) {
+        example e = open_example(shapes[i], counts[i]);
+        tally_real *alone = gradients_on(1, &e);
+
+        for (size_t threads = 2; threads <= 5; threads++) {
+            tally_real *shared = gradients_on(threads, &e);
+
+            cr_assert_arr_eq(shared, alone, (e.weights + e.c.out) * sizeof *alone);
+            free(shared);
+        }
+        free(alone);
+        close_example(&e);
+    }
+    tally_reproducible_end();
 }
 
 /* For inputs that are already bf16 all modes agree, with even and odd `out`. */
