@@ -179,7 +179,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
         if (strcmp(name, "recipe") == 0 &&
             ((const settings *)given->config)->recipe.derives) {
             fputs("recipe = derived\n", to);
-        } else if (c && early_reason(given, c)) {
+        } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
             print_derived(to, name, json_string_value(value), early_reason(given, c));
         } else if (!json_is_null(value)) {
             TALLY_SCOPED_STRBUF quoted = {0};
