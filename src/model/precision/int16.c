@@ -12,6 +12,7 @@
 const tally_precision_ops tally_precision_int16 = {
     .about = {.name = "int16",
               .brief = "large matrix multiplications in block-scaled 16-bit integers",
-              .paper = ""},
+              .paper = "",
+              .brings = "provides approximates_float"},
     .compute = TALLY_COMPUTE_INT16,
 };

@@ -11,7 +11,6 @@
 #include "data/text/chat/templates.h"
 #include "data/text/text.h"
 #include "model/model.h"
-#include "model/precision/precision.h"
 #include "model/tuning/peft.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
@@ -238,9 +237,13 @@ static tally_status read_initial_weights(tally_inference *m)
  * depends on the number of rows.  Pretrained models keep it for its speed. */
 static const char *precision_of(const tally_config *o)
 {
-    const bool is_approximation = tally_spec_member(&tally_precision_family, o->compute) == &tally_precision_int16.about;
+    const bool is_approximation =
+        tally_spec_provides(&tally_precision_family, o->compute, "approximates_float");
 
-    return is_approximation && !tally_spec_provides(&tally_model_family, o->model, "pretrained_weights") ? "float" : o->compute;
+    return is_approximation && !tally_spec_provides(&tally_model_family, o->model,
+                                                    "pretrained_weights")
+               ? "float"
+               : o->compute;
 }
 
 tally_status tally_inference_load(tally_inference *m, const tally_source *s)

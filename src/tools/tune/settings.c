@@ -6,8 +6,8 @@
 #include "base/option.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
-#include "run/recipe/recipe.h"
 #include "run/config/precedence.h"
+#include "run/recipe/recipe.h"
 #include "tools/tune/tune.h"
 
 #include <string.h>

@@ -30,7 +30,8 @@ typedef struct tune_plan {
     uint64_t together;    /* ranks per trial */
     const char *out;      /* the folder; NULL: nothing is saved */
     const json_t *record; /* of a resumed search; NULL: a new one */
-    bool derives_precision; /* for each trial; not in the searches of earlier releases */
+    bool
+        derives_precision; /* for each trial; not in the searches of earlier releases */
     bool quiet;
 } tune_plan;
 
