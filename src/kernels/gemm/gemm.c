@@ -169,7 +169,7 @@ static bool suits_sgemm_avx2(tally_turn turn, tally_product p)
  * large operands and oneDNN on the rest, but small models would not repay its start-up. */
 static tally_way way_of_avx2(tally_turn turn, tally_product p)
 {
-    if (!is_float() || count_terms(p) <= 1 << 14) return TALLY_BLAS;
+    if (!is_float()) return TALLY_BLAS;
     if (p.columns >= 128 && p.inner >= 32 && p.rows >= (turn == TALLY_TN ? 128 : 256))
         return TALLY_PACKED;
     if (count_terms(p) > 1e6 && suits_sgemm_avx2(turn, p)) return TALLY_SGEMM;

@@ -333,7 +333,7 @@ static void check_avx2_with_onednn(void)
 
     cr_assert(eq(int, tally_gemm_way(TALLY_NT, small), TALLY_PACKED));
     cr_assert(
-        eq(int, tally_gemm_way(TALLY_NT, (tally_product){4, 10, 64}), TALLY_BLAS));
+        eq(int, tally_gemm_way(TALLY_NT, (tally_product){32, 1, 64}), TALLY_BLAS));
     cr_assert(eq(int, tally_gemm_way(TALLY_NT, wide), TALLY_SGEMM));
     cr_assert(eq(int, tally_gemm_way(TALLY_NN, wide), TALLY_PACKED));
     cr_assert(eq(int, tally_gemm_way(TALLY_NN, tall), TALLY_PACKED));
