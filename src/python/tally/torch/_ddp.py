@@ -113,8 +113,7 @@ class DistributedDataParallel(torch.nn.Module):
             return
         self._accumulated = True
         self._queue()
-        if self._reducer.overlap:
-            self._reducer.overlap.send(tracker, 0.0)
+        self._reducer.send(tracker, 0.0)
 
     def _queue(self) -> None:
         if not self._queued:

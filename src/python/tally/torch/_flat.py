@@ -12,7 +12,7 @@ from tally._comm import Comm
 from tally._dist_optimizer import DistOptimizer
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._segment import REAL_DTYPE, HostVector, real_shape, split_vector
+from tally.torch._segment import REAL_DTYPE, HostVector, real_shape
 from tally.torch._tracker import Tracker
 
 
@@ -40,10 +40,10 @@ class FlatParameters:
         self._shapes = {f"{i}.{name}": (*matrix, *real_shape(parameter))
                         for i, (parameter, name) in enumerate(names.items())}
         self.trackers = [Tracker.of(parameter, comm) for parameter in names]
-        length = sum(parameter.numel() * (1 + parameter.is_complex()) for parameter in names)
-        self.weights, self.gradient = torch.zeros(2, length, dtype=REAL_DTYPE, device="cpu")
-        self._parts = split_vector(self.weights.numpy(), self.trackers)
-        self.gradients = split_vector(self.gradient.numpy(), self.trackers)
+        sizes = [parameter.numel() * (1 + parameter.is_complex()) for parameter in names]
+        self.weights, self.gradient = torch.zeros(2, sum(sizes), dtype=REAL_DTYPE, device="cpu")
+        self._parts = dict(zip(self.trackers, self.weights.split(sizes)))
+        self.gradients = dict(zip(self.trackers, self.gradient.split(sizes)))
         self._strategy: DistOptimizer | None = None
         self._state: bytes | None = None
         self._closed = False

@@ -11,9 +11,8 @@ import torch
 import torch.distributed as dist
 
 from tally._comm import Comm, default
-from tally._exchange import Exchange
 from tally.torch import _loss_scale, _staging
-from tally.torch._segment import Method, has_overflowed, real_shape
+from tally.torch._segment import Method, Segment, real_shape
 
 
 class Hook:
@@ -42,18 +41,13 @@ class Hook:
         self.comm, self.options, self.scale_signs = comm or default(), options, scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
         self._method, self._names = Method(options), names or {}
-        self._exchange: Exchange | None = None
+        self._segment: Segment | None = None
         self._saved: bytes | None = None  # a loaded state, until the exchange is open
+        self._saved_scale: float | None = None
         self._index: dict[torch.Tensor, int] = {}
-        self._sizes: list[int] = []
-        self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], Any]] = []  # of this step
-        self._outgoing: tuple[torch.Tensor, ...] = ()
-        self._magnitudes = torch.empty(0)
+        self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], torch.Tensor, Any]] = []  # of this step
         self._shares_memory = False
         self._bypassed: set[torch.Tensor] = set()
-        # Gradients are sent in the loss scale of the first exchange, which is that of the state.
-        self._state_scale: float | None = None
-        self._rescale = 1.0
         if not self._method.exact:
             _loss_scale.watch()
         self._next: Hook | None = None  # for another model that this hook is registered with
@@ -61,33 +55,39 @@ class Hook:
     @property
     def steps(self) -> int:
         """The number of gradient exchanges so far, including those before a loaded state."""
-        return self._exchange.steps if self._exchange else 0
+        return self._segment.exchange.steps if self._segment else 0
 
     def __call__(self, state, bucket):  # type: ignore[no-untyped-def]  # PyTorch reads these types
         """Returns a future of the bucket's combined gradients."""
         parameters = bucket.parameters()
-        if self._exchange is not None and parameters[0] not in self._index and parameters[0] not in self._bypassed:
+        if self._segment is not None and parameters[0] not in self._index and parameters[0] not in self._bypassed:
             return self._next_hook()(state, bucket)
-        buffer, future = bucket.buffer(), torch.futures.Future()
-        streaming = None if self._method.needs_finite else self._exchange
+        buffer = bucket.buffer()
+        future = _staging.future_of(buffer)
         if bucket.index() == 0:
             self._buckets = []
+            if self._shares_memory:  # the exchange may wait until the others have read the last result
+                dist.barrier()
         if (buffer.is_sparse or self._method.bypasses(buffer)) and self.comm.size == dist.get_world_size():
             future.set_result(self._average_in_group(buffer, parameters))
         else:
             _staging.check_dense(buffer, "a gradient")
-            self._buckets.append((buffer, parameters, future))
-            if streaming is not None:
-                self._send(streaming, len(self._buckets) - 1)
+            self._buckets.append((_staging.to_host(buffer), parameters, buffer, future))
+            if self._segment is not None:
+                self._add(self._segment, *self._buckets[-1][:2])
         if bucket.is_last():
-            self._exchange = self._exchange or self._open()
-            if not self._buckets:  # the run folder still counts the step
-                self._exchange.mean([np.zeros(self._exchange.length)])
-            elif streaming is None:
-                self._reduce_at_once(self._exchange)
-            else:
-                self._receive(streaming)
+            self._segment = self._segment or self._open()
+            self._segment.complete(self.scale_signs, self._sum)
+            for host, _, gradients, waiting in self._buckets:
+                _staging.from_host(gradients, host)
+                waiting.set_result(gradients)
+            self._buckets = []
         return future
+
+    def _add(self, segment: Segment, host: torch.Tensor, parameters: list[torch.Tensor]) -> None:
+        indices = [self._index[parameter] for parameter in parameters]
+        for i, gradient in zip(indices, host.split([segment.sizes[i] for i in indices])):
+            segment.add(i, gradient, sends=not self._method.needs_finite)
 
     def _average_in_group(self, buffer: torch.Tensor, parameters: list[torch.Tensor]) -> torch.Tensor:
         if not self._bypassed and not self._method.exact:
@@ -97,25 +97,10 @@ class Hook:
         dist.all_reduce(buffer.mul_(self.comm.share))
         return buffer
 
-    def _reduce_at_once(self, exchange: Exchange) -> None:
-        if self._method.needs_finite and self._any_overflow():
-            buckets, self._buckets = self._buckets, []
-            for buffer, _, future in buckets:
-                future.set_result(buffer.fill_(float("nan")))
-            return
-        for position in range(len(self._buckets)):
-            self._send(exchange, position)
-        self._receive(exchange)
-
-    def _any_overflow(self) -> bool:
-        count = torch.tensor([sum(has_overflowed(buffer) for buffer, _, _ in self._buckets)], device="cpu")
-        self._sum(count)
-        return bool(count)
-
     def _sum(self, values: torch.Tensor) -> None:
         if self._uses_backend():
             dist.all_reduce(values)
-        else:
+        elif self.scale_signs or self._method.needs_finite:
             self.comm.all_reduce(values.numpy())
 
     def _next_hook(self) -> Hook:
@@ -126,59 +111,25 @@ class Hook:
     def _uses_backend(self) -> bool:
         """If so, a collective of the backend precedes each wait of the exchange.  Those waits
         neither notice a rank that has exited nor advance the backend's operations."""
-        return dist.distributed_c10d._get_default_group().name() == "tally" and self.comm.size == dist.get_world_size()
+        return dist.group.WORLD is not None and dist.group.WORLD.name() == "tally" and self.comm.size == dist.get_world_size()
 
-    def _open(self) -> Exchange:
-        parameters = [p for _, in_bucket, _ in reversed(self._buckets) for p in in_bucket]
+    def _open(self) -> Segment:
+        parameters = [p for _, in_bucket, *_ in reversed(self._buckets) for p in in_bucket]
         self._index = {parameter: i for i, parameter in enumerate(parameters)}
-        self._sizes = [int(np.prod(real_shape(parameter))) for parameter in parameters]
-        self._magnitudes = torch.zeros(len(parameters), dtype=torch.float32, device="cpu")
         if self._uses_backend():
             local_size = torch.tensor(self.comm.local_size)
             dist.all_reduce(local_size, dist.ReduceOp.MAX)
             self._shares_memory = bool(local_size > 1)
         shapes = {f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
                   for i, parameter in enumerate(parameters)}
-        exchange = Exchange(shapes or {"none": (1,)}, self.comm, **self.options)
-        exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
+        segment = Segment(shapes, self.comm, self.options, self._saved_scale)
+        segment.exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
         if self._saved is not None:
-            exchange.restore(self._saved)
+            segment.exchange.restore(self._saved)
             self._saved = None
-        return exchange
-
-    def _send(self, exchange: Exchange, position: int) -> None:
-        buffer, parameters, _ = self._buckets[position]
-        indices = [self._index[parameter] for parameter in parameters]
-        if position == 0:
-            if self._shares_memory:  # begin() may wait until the others have read the last result
-                dist.barrier()
-            if not self._method.exact:
-                scale = _loss_scale.current()
-                self._state_scale = self._state_scale or scale
-                self._rescale = self._state_scale / scale
-            self._outgoing = torch.from_numpy(exchange.begin()).split(self._sizes)
-        gradients = _staging.to_host(buffer).split([self._sizes[i] for i in indices])
-        for i, gradient in zip(indices, gradients):
-            outgoing = self._outgoing[i]
-            torch.mul(gradient.to(outgoing.dtype), self.comm.share * self._rescale, out=outgoing)
-            if self.scale_signs:
-                self._magnitudes[i] = outgoing.abs().mean()
-            exchange.ready(i)
-
-    def _receive(self, exchange: Exchange) -> None:
-        if self._uses_backend() or self.scale_signs:
-            self._sum(self._magnitudes)
-        scales = self._magnitudes.tolist() if self.scale_signs else [1.0] * len(self._sizes)
-        if self.scale_signs or not self._method.signs:
-            scales = [scale / self._rescale for scale in scales]
-        results = torch.from_numpy(exchange.finish()).split(self._sizes)
-        buckets, self._buckets = self._buckets, []
-        for buffer, parameters, future in buckets:
-            indices = [self._index[parameter] for parameter in parameters]
-            with _staging.on_host(buffer, read=False) as host:
-                for i, gradient in zip(indices, host.split([self._sizes[i] for i in indices])):
-                    torch.mul(results[i], scales[i], out=gradient)
-            future.set_result(buffer)
+        for host, in_bucket, *_ in self._buckets:
+            self._add(segment, host, in_bucket)
+        return segment
 
     def forget_parameters(self) -> None:
         """Lets the parameters of a model that is no longer trained be freed."""
@@ -186,18 +137,19 @@ class Hook:
 
     def close(self) -> None:
         """Completes the run folder and frees the exchange, as the program's end does.  Collective."""
-        if self._exchange is not None:
-            self._exchange.close()
+        if self._segment is not None:
+            self._segment.exchange.close()
         if self._next is not None:
             self._next.close()
-        self._exchange, self._outgoing = None, ()
+        self._segment = None
 
     # ---- checkpoints ----
 
     def state_dict(self) -> dict[str, Any]:
         """Returns the exchange's state on this rank.  Every rank saves its own."""
-        state = self._exchange.state() if self._exchange else self._saved or b""
-        return {"rank": self.comm.rank, "world_size": self.comm.size, "loss_scale": self._state_scale,
+        state = self._segment.exchange.state() if self._segment else self._saved or b""
+        return {"rank": self.comm.rank, "world_size": self.comm.size,
+                "loss_scale": self._segment.loss_scale if self._segment else self._saved_scale,
                 "state": torch.from_numpy(np.frombuffer(state, np.uint8).copy()),
                 "next": self._next.state_dict() if self._next else None}
 
@@ -205,13 +157,14 @@ class Hook:
         """Restores a result of :meth:`state_dict`.  Warns and ignores that of another rank."""
         state = state_dict["state"].cpu().numpy().tobytes()
         saved_on = state_dict["rank"], state_dict["world_size"]
-        self._state_scale = state_dict.get("loss_scale")
+        self._saved_scale = state_dict.get("loss_scale")
         if state and saved_on != (self.comm.rank, self.comm.size):
             warnings.warn(f"the hook's state was saved on rank {saved_on[0]} of {saved_on[1]}, so "
                           f"rank {self.comm.rank} of {self.comm.size} starts without it",
                           stacklevel=2)
-        elif state and self._exchange is not None:
-            self._exchange.restore(state)
+        elif state and self._segment is not None:
+            self._segment.exchange.restore(state)
+            self._segment.loss_scale = self._saved_scale
         elif state:
             self._saved = state
         if state_dict["next"]:

@@ -7,29 +7,23 @@ from typing import Any
 
 import torch
 
+from tally.torch._torch_internals import patch
+
 _scaler: Any = None  # between its scale() and its update()
+
+
+def _observe(is_scaling: bool, original: Any, scaler: Any, *args: Any, **kwargs: Any) -> Any:
+    global _scaler
+    if is_scaling or _scaler is scaler:
+        _scaler = scaler if is_scaling else None
+    return original(scaler, *args, **kwargs)
 
 
 @functools.cache
 def watch() -> None:
     """Observes every ``GradScaler`` from now on."""
-    owner: Any = getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler
-    original_scale, original_update = owner.scale, owner.update
-
-    @functools.wraps(original_scale)
-    def scale(self: Any, *args: Any, **kwargs: Any) -> Any:
-        global _scaler
-        _scaler = self
-        return original_scale(self, *args, **kwargs)
-
-    @functools.wraps(original_update)
-    def update(self: Any, *args: Any, **kwargs: Any) -> Any:
-        global _scaler
-        if _scaler is self:
-            _scaler = None
-        return original_update(self, *args, **kwargs)
-
-    owner.scale, owner.update = scale, update
+    for name in "scale", "update":
+        patch(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler, name, functools.partial(_observe, name == "scale"))
 
 
 def current() -> float:

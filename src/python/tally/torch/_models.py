@@ -20,6 +20,8 @@ from torch.nn.parallel import DistributedDataParallel
 from tally._comm import default
 from tally._library import TallyError
 from tally.torch._hook import Hook
+from tally.torch._segment import numbered
+from tally.torch._torch_internals import attribute, patch, patch_private, private
 
 
 @dataclasses.dataclass(eq=False)
@@ -63,40 +65,28 @@ class Models:
             if flags.out:
                 self._options = {**options, "out": self._comm.broadcast_object(_metrics_folder(flags))}
         for name in ("__init__", "__setstate__"):
-            setattr(DistributedDataParallel, name, self._attaching(getattr(DistributedDataParallel, name)))
-        self._replace_registration()
-
-    def _attaching(self, method: Callable[..., None]) -> Callable[..., None]:
-        @functools.wraps(method)
-        def wrapper(ddp: DistributedDataParallel, *args: Any, **kwargs: Any) -> None:
-            method(ddp, *args, **kwargs)
-            self._attach(ddp)
-        return wrapper
+            patch(DistributedDataParallel, name, self._create)
+        patch(DistributedDataParallel, "register_comm_hook", self._register)
+        patch_private("register_builtin_hook", self._register_builtin)
 
     def _cannot_attach(self, reason: str) -> None:
         if not self._only_records:
             raise TallyError(f"{reason}, so it cannot use the exchange that the runner's flags ask for")
         self._warn(f"{reason}, so its gradient exchange is not recorded")
 
-    def _replace_registration(self) -> None:
+    def _register(self, original: Callable[..., None], ddp: Any, state: object, hook: Callable[..., Any]) -> None:
         """DDP accepts one hook only, so ours passes the buckets on to the program's."""
-        original = DistributedDataParallel.register_comm_hook
+        if ddp not in self._by_ddp:
+            return original(ddp, state, hook)
+        self._cannot_attach("the program registers a DDP communication hook of its own")
+        self._by_ddp[ddp].own_hook = functools.partial(hook, state)
 
-        def register(ddp: DistributedDataParallel, state: object, hook: Callable[..., Any]) -> None:
-            if ddp not in self._by_ddp:
-                original(ddp, state, hook)
-                return
-            self._cannot_attach("the program registers a DDP communication hook of its own")
-            self._by_ddp[ddp].own_hook = functools.partial(hook, state)
+    def _register_builtin(self, _: object, ddp: Any, kind: Any) -> None:
+        ddp.register_comm_hook(ddp.process_group, default_hooks.fp16_compress_hook
+                               if kind.name == "FP16_COMPRESS" else default_hooks.allreduce_hook)
 
-        def register_builtin(ddp: DistributedDataParallel, kind: Any) -> None:
-            register(ddp, ddp.process_group, default_hooks.fp16_compress_hook
-                     if kind.name == "FP16_COMPRESS" else default_hooks.allreduce_hook)
-
-        for name, method in ("register_comm_hook", register), ("_register_builtin_comm_hook", register_builtin):
-            setattr(DistributedDataParallel, name, method)
-
-    def _attach(self, ddp: DistributedDataParallel) -> None:
+    def _create(self, original: Callable[..., None], ddp: Any, *args: Any, **kwargs: Any) -> None:
+        original(ddp, *args, **kwargs)
         if ddp.process_group.size() != self._comm.size:
             self._cannot_attach(f"a model does not use DDP over all ranks, but a group of "
                                 f"{ddp.process_group.size()} of {self._comm.size}")
@@ -105,17 +95,13 @@ class Models:
             self._cannot_attach("a model has skip_all_reduce_unused_params")
             return
         self.count += 1
-        number, options = self.count, dict(self._options)
-        if number > 1 and "out" in options:
-            options["out"] = os.path.join(options["out"], f"model-{number}")
-        if number > 1 and "trace" in options:
-            options["trace"] = f"-{number}".join(os.path.splitext(options["trace"]))
-        model = _Model(number, Hook(names={p: name for name, p in ddp.module.named_parameters()}, **options))
+        names = {parameter: name for name, parameter in ddp.module.named_parameters()}
+        model = _Model(self.count, Hook(names=names, **numbered(self._options, self.count)))
         if self._flags.resume:
             self._restore(model)
         self._by_ddp[ddp] = model
         weakref.finalize(ddp, model.drop).atexit = False
-        dist._register_comm_hook(ddp.reducer, model, self._exchange)
+        private("register_comm_hook")(attribute(ddp, "reducer"), model, self._exchange)
 
     def _exchange(self, model: _Model, bucket: Any) -> Any:
         if model.own_hook is not None:

@@ -57,15 +57,14 @@ class _Distributed(Wrapper):
 
     def accumulated(self, tracker: Tracker) -> None:
         """With ``overlap=True``, sends a gradient once its last backward pass has reached it."""
-        overlap = self._reducer.overlap
-        if overlap is None or self.closed:
+        if self.closed:
             return
-        if tracker in overlap.sent:
+        if tracker in self._reducer.sent:
             raise TallyError(f"{self._reducer.names[tracker]} got a gradient from more than {self._passes} "
                              f"backward pass{'es' if self._passes > 1 else ''} before step(): pass "
                              "passes=N, or overlap=False if the number varies")
         if tracker.passes == self._passes:
-            overlap.send(tracker, self._lr())
+            self._reducer.send(tracker, self._lr())
 
     def _needs_reduction(self) -> bool:
         """Returns whether the gradients may differ between ranks.  Collective."""
@@ -151,7 +150,7 @@ class _Distributed(Wrapper):
 
     def zero_grad(self, set_to_none: bool = True) -> None:
         """Clears the gradients."""
-        if self._reducer.overlap and self._reducer.overlap.sent:
+        if self._reducer.sent:
             raise TallyError("zero_grad() follows a backward pass whose gradients were already sent: "
                              "call step() first, or pass overlap=False")
         self._reduced = None

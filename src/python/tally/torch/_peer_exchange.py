@@ -10,15 +10,13 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Protocol
 
-import numpy as np
 import torch
 from torch import Tensor
 
-from tally._exchange import Exchange
 from tally._library import TallyError
 from tally.torch import _device_codecs, _loss_scale, _staging
 from tally.torch._groups import Groups
-from tally.torch._segment import Method, has_overflowed
+from tally.torch._segment import Segment, numbered
 from tally.torch._strategy import Strategy
 
 Gradients = Mapping[int, Tensor]  # by the keys of _replicas
@@ -159,8 +157,8 @@ class HostExchange:
     """Copies the gradients to the host after the backward pass, for any exchange of the library."""
 
     def __init__(self, groups: Groups, options: Mapping[str, Any]) -> None:
-        self._comm, self._method = groups.peer_comm, Method(options)
-        self._exchanges: dict[tuple[int, ...], Exchange] = {}
+        self._comm, self._options = groups.peer_comm, options
+        self._segments: dict[tuple[int, ...], Segment] = {}
         self._gradients: dict[int, Tensor] = {}
         self._waits: list[Callable[[], Any]] = []
         _loss_scale.watch()
@@ -175,35 +173,21 @@ class HostExchange:
             self._waits.pop()()
         if not gradients:
             return
-        hosts = [_staging.to_host(gradient) for gradient in gradients.values()]
-        sums = self._comm.all_reduce(np.array([any(map(has_overflowed, hosts)), *(
-            float(host.abs().mean()) for host in hosts if self._method.signs)], np.float64))
-        if sums[0]:
-            for gradient in gradients.values():
-                gradient.fill_(float("nan"))
-            return
-        loss_scale = _loss_scale.current()
-        scales = sums[1:] / self._comm.size if self._method.signs else [loss_scale] * len(hosts)
-        exchange, sizes = self._open(gradients), [host.numel() for host in hosts]
-        for i, (host, sent) in enumerate(zip(hosts, torch.from_numpy(exchange.begin()).split(sizes))):
-            sent.copy_(host.view(-1)).div_(loss_scale * self._comm.size)
-            exchange.ready(i)
-        for gradient, result, scale in zip(gradients.values(), torch.from_numpy(exchange.finish()).split(sizes), scales):
-            gradient.copy_(result.view(gradient.shape)).mul_(float(scale))
-
-    def _open(self, gradients: Gradients) -> Exchange:
-        keys = tuple(gradients)
-        if keys not in self._exchanges:
-            self._exchanges[keys] = Exchange({str(key): gradient.shape for key, gradient in gradients.items()},
-                                             self._comm, **self._method.options)
-        return self._exchanges[keys]
+        if tuple(gradients) not in self._segments:
+            self._segments[tuple(gradients)] = Segment({str(key): value.shape for key, value in gradients.items()}, self._comm,
+                                                       numbered(self._options, len(self._segments) + 1), loss_scale=1.0)
+        segment = self._segments[tuple(gradients)]
+        with contextlib.ExitStack() as copies:
+            for i, gradient in enumerate(gradients.values()):
+                segment.add(i, copies.enter_context(_staging.on_host(gradient)).view(-1))
+            segment.complete(segment.method.signs, lambda sums: self._comm.all_reduce(sums.numpy()))
 
 
 def create(groups: Groups, strategy: Strategy, monitoring: Mapping[str, Any]) -> PeerExchange:
     """Returns the exchange of a strategy without local steps."""
     name, codec = strategy.exchange.name, _device_codecs.find(strategy.codec.name, strategy.codec.options)
     tuning = {option: strategy.options[option] for option in ("bucket", "seed") if option in strategy.options}
-    if not tuning and strategy.has_plain_exchange(*["back"] * (strategy.codec.name == "bf16")):
+    if not tuning and not monitoring.keys() & {"out", "trace"} and strategy.has_plain_exchange(*["back"] * (strategy.codec.name == "bf16")):
         if name == "allreduce" or name == "gather" and codec is not None:
             return DeviceExchange(groups, codec)
         if name == "vote":

@@ -9,11 +9,12 @@ from __future__ import annotations
 import builtins
 import os
 import pkgutil
-import runpy
 import sys
 import types
 from collections.abc import Sequence
 from importlib.machinery import SourceFileLoader, SourcelessFileLoader
+
+from tally.torch._torch_internals import private
 
 
 def _run_file(main: types.ModuleType, path: str) -> None:
@@ -35,7 +36,7 @@ def run(program: str, arguments: Sequence[str], is_module: bool) -> None:
     vars(main).update(__builtins__=builtins, __annotations__={})
     sys.argv = [program, *arguments]
     path = os.path.join(os.getcwd(), program)
-    run_as_main = runpy._run_module_as_main  # type: ignore[attr-defined]  # the interpreter calls it too
+    run_as_main = private("run_module_as_main")  # the interpreter calls it too
     if is_module:
         run_as_main(program)
     elif pkgutil.get_importer(path) is not None:

@@ -1,4 +1,4 @@
-"""The reduction of gradients that DistributedOptimizer and DistributedDataParallel share.
+"""Finds the gradients that DistributedOptimizer and DistributedDataParallel pass to their segments.
 
 Nothing is assumed about a step until it happens: each reduction first compares which parameters
 have a gradient on which rank, and then reduces those in the memory that ``.grad`` has at that time.
@@ -6,6 +6,7 @@ have a gradient on which rank, and then reduces those in the memory that ``.grad
 
 from __future__ import annotations
 
+import contextlib
 import warnings
 import weakref
 from collections.abc import Iterable, Mapping
@@ -17,9 +18,7 @@ import torch
 from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._overlap import Overlap
-from tally.torch._segment import (Method, Segment, gradient_of, has_overflowed, memory_order,
-                                  reduce_among, reduce_in_float64)
+from tally.torch._segment import Method, Segment, gradient_of, has_overflowed, memory_order, real_shape
 from tally.torch._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
@@ -70,8 +69,9 @@ class Reducer:
         self.ranks, self.method, self.owner = ranks, Method(options), owner
         self.names: dict[Tracker, str] = {}
         self.segments: list[Segment] = []
-        self.overlap: Overlap | None = None
-        self._covered: set[Tracker] = set()
+        self.overlap = self._verifies = False
+        self.sent: dict[Tracker, tuple[int, torch.Tensor | None]] = {}  # early: after so many passes, with these values
+        self._members: list[dict[Tracker, int]] = []  # of each segment
         self._structure = b""
         self._pending_state: dict[str, Any] | None = None
         self._closed = False
@@ -103,19 +103,21 @@ class Reducer:
                 tracker.listener = weakref.ref(listener)
 
     def open(self, overlap: bool = False, verify: bool = False) -> None:
-        """Opens the exchange for the parameters that require gradients now.  Collective."""
+        """Opens the exchange for the parameters that require gradients now.  Collective.
+
+        With ``overlap``, :meth:`send` is used.  Unless ``verify`` keeps a copy of what it has sent, only a further
+        backward pass counts as a change.
+        """
         trainable = [tracker.parameter.requires_grad for tracker in self.names]
         used = self._gather(trainable, compare(self.comm, self.owner, self._describe(trainable)).same)
         self._cover([tracker for tracker, ranks in zip(self.names, used) if ranks])
-        if overlap:
-            self.overlap = Overlap(self.segments[0], self._weight, verify)
+        self.overlap, self._verifies = overlap, verify
 
     def close(self) -> None:
         """Closes the exchanges and removes the hooks.  Collective."""
-        self._closed, self.overlap, self.names, self._covered = True, None, {}, set()
+        self._closed, self.overlap, self.names, self._members, self.sent = True, False, {}, [], {}
         for segment in reversed(self.segments):
             segment.exchange.close()
-            segment.trackers.clear()
 
     # ---- which gradients exist ----
 
@@ -135,14 +137,17 @@ class Reducer:
         table[:, comm.rank] = flags
         return [tuple(np.flatnonzero(row).tolist()) for row in comm.all_reduce(table)]
 
+    def _segment(self, trackers: list[Tracker], comm: Comm, options: Mapping[str, Any]) -> Segment:
+        return Segment({f"{i}.{self.names[t]}"[:63]: real_shape(t.parameter) for i, t in enumerate(trackers)}, comm, options)
+
     def _cover(self, trackers: list[Tracker]) -> None:
         """Opens a segment for those parameters that are in none."""
-        new = {tracker: self.names[tracker] for tracker in trackers
-               if tracker not in self._covered and not self.method.bypasses(tracker.parameter)}
+        new = [tracker for tracker in trackers
+               if not any(tracker in members for members in self._members) and not self.method.bypasses(tracker.parameter)]
         if new or not self.segments:
             options = self.method.unrecorded() if self.segments else self.method.options
-            self.segments.append(Segment(new, self.comm, options))
-            self._covered.update(new)
+            self.segments.append(self._segment(new, self.comm, options))
+            self._members.append({tracker: i for i, tracker in enumerate(new)})
         if self._pending_state:
             state, self._pending_state = self._pending_state, None
             self.load_state_dict(state)
@@ -176,6 +181,33 @@ class Reducer:
         grads = [tracker.parameter.grad for tracker in self.names if tracker.share]
         return any(has_overflowed(grad) for grad in grads if grad is not None)
 
+    # ---- sending during the backward pass ----
+
+    @staticmethod
+    def _values(tracker: Tracker) -> torch.Tensor | None:
+        grad = tracker.parameter.grad
+        return None if grad is None or grad.layout != torch.strided else gradient_of(tracker.parameter).values
+
+    def send(self, tracker: Tracker, lr: float) -> None:
+        """Starts to send a copy of a gradient of the first segment.  The result is discarded if the gradient changes."""
+        if self.overlap and tracker in self._members[0] and tracker not in self.sent:
+            values = self._values(tracker)
+            self.sent[tracker] = tracker.passes, values.clone() if self._verifies and values is not None else None
+            self.segments[0].send(self._members[0][tracker], values, self._weight(tracker), lr)
+
+    def _has_changed(self, tracker: Tracker) -> bool:
+        passes, copy = self.sent[tracker]
+        if passes != tracker.passes or copy is None:
+            return passes != tracker.passes
+        values = self._values(tracker)  # bits are compared, because NaN is not equal to itself
+        return values is None or not torch.equal(values.view(torch.int32), copy.view(torch.int32))
+
+    def _receive(self, lr: float) -> dict[Tracker, torch.Tensor]:
+        for tracker in self._members[0]:
+            self.send(tracker, lr)
+        self.sent = {}
+        return dict(zip(self._members[0], self.segments[0].receive()))
+
     # ---- the reduction ----
 
     def _find_used(self, flags: list[bool], same: bool) -> dict[Tracker, tuple[int, ...]]:
@@ -206,25 +238,53 @@ class Reducer:
             else:
                 addresses.add(grad.data_ptr())
 
+    def _reduce_in_float64(self, weights: Mapping[Tracker, float]) -> None:
+        vectors = [gradient_of(tracker.parameter, torch.float64) for tracker in weights]
+        flat = torch.cat([vector.values * weight for vector, weight in zip(vectors, weights.values())])
+        self.comm.all_reduce(flat.numpy())
+        for vector, part in zip(vectors, flat.split([len(vector.values) for vector in vectors])):
+            vector.store(part)
+
+    def _open_among(self, trackers: list[Tracker], comm: Comm) -> Segment:
+        seed = int(self.method.options.get("seed", 0)) + self.segments[0].exchange.steps
+        try:
+            return self._segment(trackers, comm, {**self.method.unrecorded(), "seed": seed})
+        except TallyError as error:
+            if error.status != TallyError.OPTION:
+                raise
+        # The options need more ranks, as Krum and a list of weights do.
+        fallback = {"exchange": "vote"} if self.method.signs else {"exchange": "gather", "aggregate": "median"}
+        return self._segment(trackers, comm, {**fallback, "seed": seed})
+
+    def _reduce_among(self, ranks: tuple[int, ...], trackers: list[Tracker]) -> None:
+        """Gives all ranks the result of ``ranks`` alone: a vote or a median would count the zeros of the others."""
+        parameters = [tracker.parameter for tracker in trackers]
+        with contextlib.closing(self.comm.split(int(self.comm.rank in ranks))) as group:
+            if self.comm.rank in ranks:
+                self._open_among(trackers, group).reduce(parameters, [1 / len(ranks)] * len(trackers), 0.0)
+        for vector in map(gradient_of, parameters):
+            self.comm.broadcast(vector.values.numpy(), ranks[0])
+            vector.store()
+
     def _exchange(self, used: Mapping[Tracker, tuple[int, ...]], early: Mapping[Tracker, torch.Tensor] | None,
                   lr: float) -> None:
         comm = self.comm
         weights: dict[Tracker, float] = {}
         wide: dict[Tracker, float] = {}
-        partial: dict[tuple[int, ...], dict[Tracker, str]] = {}
+        partial: dict[tuple[int, ...], list[Tracker]] = {}
         for tracker, ranks in used.items():
             if self.method.by_rank and 0 < len(ranks) < comm.size:
-                partial.setdefault(ranks, {})[tracker] = self.names[tracker]
+                partial.setdefault(ranks, []).append(tracker)
             elif ranks:
                 (wide if self.method.bypasses(tracker.parameter) else weights)[tracker] = self._weight(tracker)
         for tracker in weights.keys() & (early or {}).keys():
-            gradient_of(tracker).store((early or {})[tracker])
-        for segment in self.segments[0 if early is None else 1:]:
-            segment.reduce(weights, lr)
+            gradient_of(tracker.parameter).store((early or {})[tracker])
+        for segment, members in list(zip(self.segments, self._members))[0 if early is None else 1:]:
+            segment.reduce([t.parameter if t in weights else None for t in members], [weights.get(t, 0.0) for t in members], lr)
         if wide:
-            reduce_in_float64(wide, comm)
-        for ranks, members in partial.items():
-            reduce_among(ranks, members, comm, self.method, self.segments[0].exchange.steps)
+            self._reduce_in_float64(wide)
+        for ranks, trackers in partial.items():
+            self._reduce_among(ranks, trackers)
 
     def reduce(self, lr: float = 0.0, keep_local: bool = False) -> None:
         """Reduces every gradient that exists on any rank.  Collective.
@@ -235,7 +295,8 @@ class Reducer:
         """
         if self.closed:
             raise TallyError(f"{self.owner} was called after close() or destroy_process_group()")
-        early, stale = self.overlap.finish(lr) if self.overlap else (None, False)
+        stale = any(map(self._has_changed, self.sent))
+        early = self._receive(lr) if self.overlap else None
         error = self._find_error()
         mine = [] if error else [self._contributes(tracker) for tracker in self.names]
         mine += [tracker.parameter.grad is not None and not tracker.passes for tracker in self.names]
@@ -263,7 +324,7 @@ class Reducer:
         if self.overlap and not self.method.repeatable:
             raise TallyError(_CANNOT_UNDO)
         if self.overlap:
-            self.overlap.finish(0.0)
+            self._receive(0.0)
 
     # ---- checkpoints ----
 

@@ -1,18 +1,18 @@
-"""Gradients as flat host vectors, and the exchanges that reduce them."""
+"""The reduction of gradients by an exchange of the library, which the runner, the hook and the wrappers share."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import math
+import os
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-import numpy as np
 import torch
 
 from tally._comm import Comm
 from tally._exchange import Exchange, resolve_options
-from tally._library import REAL, TallyError
-from tally.torch import _staging
-from tally.torch._tracker import Tracker
+from tally._library import REAL
+from tally.torch import _loss_scale, _staging
 
 REAL_DTYPE: torch.dtype = getattr(torch, REAL)
 _RECORDS = ("out", "trace", "trace_spans", "log_every")
@@ -48,6 +48,16 @@ class Method:
         """Returns whether the exchange would round the exact mean of a float64 parameter."""
         return (self.exact and REAL_DTYPE == torch.float32
                 and parameter.dtype in (torch.float64, torch.complex128))
+
+
+def numbered(options: Mapping[str, Any], number: int) -> dict[str, Any]:
+    """Gives each model but the first a run folder and a trace of its own."""
+    own = dict(options)
+    if number > 1 and "out" in own:
+        own["out"] = os.path.join(own["out"], f"model-{number}")
+    if number > 1 and "trace" in own:
+        own["trace"] = f"-{number}".join(os.path.splitext(own["trace"]))
+    return own
 
 
 def has_overflowed(gradient: torch.Tensor) -> bool:
@@ -89,81 +99,100 @@ class HostVector:
         _staging.from_host(self._tensor, self._host)
 
 
-def gradient_of(tracker: Tracker, dtype: torch.dtype = REAL_DTYPE) -> HostVector:
+def gradient_of(parameter: torch.Tensor, dtype: torch.dtype = REAL_DTYPE) -> HostVector:
     """Returns the gradient of a parameter that has one."""
-    grad = tracker.parameter.grad
-    assert grad is not None
-    return HostVector(grad, tracker.parameter, dtype)
+    assert parameter.grad is not None
+    return HostVector(parameter.grad, parameter, dtype)
 
 
 class Segment:
-    """A fixed list of parameters and the exchange for their gradients.  Creation is collective."""
+    """A fixed list of gradients and their exchange.  Creation and steps are collective.
 
-    def __init__(self, members: Mapping[Tracker, str], comm: Comm, options: Mapping[str, Any]) -> None:
-        self.trackers = list(members)
-        shapes = {f"{i}.{name}"[:63]: real_shape(tracker.parameter)
-                  for i, (tracker, name) in enumerate(members.items())}
-        # Without parameters the exchange still provides the run folder and the stall detection.
+    A step is one call of :meth:`reduce`, or a :meth:`send` for each gradient and then :meth:`receive`.
+    :meth:`add` and :meth:`complete` do the latter for gradients that carry the loss scale of a ``GradScaler``.
+
+    Attributes:
+        loss_scale: That of the exchange's state, in which gradients are sent; by default that of the first step.
+    """
+
+    def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any],
+                 loss_scale: float | None = None) -> None:
+        # Without gradients the exchange still provides the run folder and the stall detection.
         self.exchange = Exchange(shapes or {"none": (1,)}, comm, **options)
+        self.method, self.loss_scale = Method(options), loss_scale
+        self.sizes = [math.prod(shape) for shape in shapes.values()] or [1]
+        self._unsent: dict[int, torch.Tensor] | None = None  # parts of the exchange's input, during a step
+        self._added: dict[int, torch.Tensor] = {}
+        self._rescale = 1.0
 
-    def reduce(self, weights: Mapping[Tracker, float], lr: float) -> None:
-        """Reduces the gradients in ``weights`` in place; the others count as zero.  Collective."""
+    def reduce(self, parameters: Sequence[torch.Tensor | None], weights: Sequence[float], lr: float) -> None:
+        """Reduces the gradients of ``parameters`` where they are; ``None`` counts as zeros."""
         addresses: list[int | None] = []
         copies = []
-        for tracker in self.trackers:
-            grad = tracker.parameter.grad if tracker in weights else None
-            if grad is not None and not (grad.dtype == REAL_DTYPE and _staging.is_host_memory(grad)
-                                         and tracker.parameter.is_contiguous()):
-                copies.append(gradient_of(tracker))
+        for parameter in parameters:
+            grad = None if parameter is None else parameter.grad
+            if parameter is not None and grad is not None and not (
+                    grad.dtype == REAL_DTYPE and _staging.is_host_memory(grad) and parameter.is_contiguous()):
+                copies.append(gradient_of(parameter))
                 grad = copies[-1].values
             addresses.append(None if grad is None else grad.data_ptr())
-        self.exchange.reduce(addresses or [None],
-                             [weights.get(tracker, 0.0) for tracker in self.trackers] or [0.0], lr)
+        self.exchange.reduce(addresses or [None], weights or [0.0], lr)
         for vector in copies:
             vector.store()
 
+    def _begin(self, lr: float) -> dict[int, torch.Tensor]:
+        if self._unsent is None:
+            self._unsent = dict(enumerate(torch.from_numpy(self.exchange.begin(lr)).split(self.sizes)))
+        return self._unsent
 
-def reduce_in_float64(weights: Mapping[Tracker, float], comm: Comm) -> None:
-    """Replaces gradients by their weighted sum over all ranks, in double precision.  Collective."""
-    vectors = [gradient_of(tracker, torch.float64) for tracker in weights]
-    flat = torch.cat([vector.values * weight for vector, weight in zip(vectors, weights.values())])
-    comm.all_reduce(flat.numpy())
-    for vector, part in zip(vectors, flat.split([len(vector.values) for vector in vectors])):
-        vector.store(part)
+    def send(self, i: int, values: torch.Tensor | None, weight: float, lr: float = 0.0) -> None:
+        """Starts to send a copy of gradient ``i``, a flat CPU tensor, unless it was sent in this step."""
+        part = self._begin(lr).pop(i, None)
+        if part is None:
+            return
+        if values is None or not weight:
+            part.zero_()
+        else:
+            torch.mul(values.to(REAL_DTYPE), weight, out=part)
+        self.exchange.ready(i)
 
+    def receive(self) -> Sequence[torch.Tensor]:
+        """Returns the results, which are valid until the next step.  What was not sent counts as zeros."""
+        for part in self._begin(0.0).values():
+            part.zero_()
+        self._unsent = None
+        return torch.from_numpy(self.exchange.finish()).split(self.sizes)
 
-def _open_among(members: Mapping[Tracker, str], comm: Comm, method: Method, step: int) -> Segment:
-    options = {**method.unrecorded(), "seed": int(method.options.get("seed", 0)) + step}
-    try:
-        return Segment(members, comm, options)
-    except TallyError as error:
-        if error.status != TallyError.OPTION:
-            raise
-    # The options need more ranks, as Krum and a list of weights do.
-    fallback = {"exchange": "vote"} if method.signs else {"exchange": "gather", "aggregate": "median"}
-    return Segment(members, comm, {**fallback, "seed": options["seed"]})
+    def add(self, i: int, values: torch.Tensor, sends: bool = False) -> None:
+        """Adds a flat CPU tensor that :meth:`complete` replaces by its result.  If it ``sends`` now, no overflow
+        can be held back."""
+        if not self._added and not self.method.exact:
+            scale = _loss_scale.current()
+            self._rescale = (self.loss_scale or scale) / scale
+        self._added[i] = values
+        if sends:
+            self.send(i, values, self.exchange.comm.share * self._rescale)
 
+    def complete(self, scale_signs: bool, add_up: Callable[[torch.Tensor], object]) -> None:
+        """If any rank has overflowed, all get NaN as from an all-reduce, and the state is unchanged.
 
-def reduce_among(ranks: Sequence[int], members: Mapping[Tracker, str], comm: Comm, method: Method,
-                 step: int) -> None:
-    """Reduces the gradients of ``ranks`` alone, and gives the result to all ranks.  Collective.
-
-    A vote or a median would count the zeros of the other ranks.
-    """
-    group = comm.split(int(comm.rank in ranks))
-    try:
-        if comm.rank in ranks:
-            segment = _open_among(members, group, method, step)
-            segment.reduce(dict.fromkeys(members, 1 / len(ranks)), 0.0)
-    finally:
-        group.close()
-    for tracker in members:
-        vector = gradient_of(tracker)
-        comm.broadcast(vector.values.numpy(), ranks[0])
-        vector.store()
-
-
-def split_vector(vector: np.ndarray, trackers: Sequence[Tracker]) -> dict[Tracker, torch.Tensor]:
-    """Returns the part of an exchange's vector that belongs to each parameter."""
-    sizes = [int(np.prod(real_shape(tracker.parameter))) for tracker in trackers]
-    return dict(zip(trackers, torch.from_numpy(vector[:sum(sizes)]).split(sizes))) if sizes else {}
+        Args:
+            scale_signs: Multiply each result by the mean magnitude of the ranks' gradients.
+            add_up: Sums a CPU tensor over the ranks, in place.
+        """
+        added, self._added, share = dict(sorted(self._added.items())), {}, self.exchange.comm.share
+        sums = torch.tensor([self._unsent is None and any(map(has_overflowed, added.values())), *(
+            share * float(values.to(REAL_DTYPE).abs().mean()) for values in added.values() if scale_signs)],
+            dtype=torch.float64, device="cpu")
+        add_up(sums)
+        if sums[0]:
+            for values in added.values():
+                values.fill_(math.nan)
+            return
+        self.loss_scale = self.loss_scale or _loss_scale.current()
+        for i, values in added.items():
+            self.send(i, values, share * self._rescale)
+        scales = sums[1:].tolist() or [1.0 if self.method.signs else 1 / self._rescale] * len(added)
+        results = self.receive()
+        for (i, values), scale in zip(added.items(), scales):
+            torch.mul(results[i], scale, out=values)

@@ -97,7 +97,7 @@ class Signum(Wrapper):
             if tracker.parameter.grad is None or not tracker.share:
                 part.zero_()
             else:
-                torch.mul(gradient_of(tracker).values, tracker.share * self._comm.size, out=part)
+                torch.mul(gradient_of(tracker.parameter).values, tracker.share * self._comm.size, out=part)
         flat.step(lr)
         flat.write(skip=unused)
 

@@ -70,6 +70,11 @@ def start_copy(tensor: torch.Tensor, host: torch.Tensor) -> Any:
     return None if stream is None else stream.record_event()
 
 
+def future_of(tensor: torch.Tensor) -> Any:
+    """Returns a future whose consumer waits for the stream that has written ``tensor``."""
+    return torch.futures.Future(devices=[tensor.device] if tensor.is_cuda else [])
+
+
 def from_host(tensor: torch.Tensor, host: torch.Tensor) -> None:
     """Copies ``host``, a result of :func:`to_host`, back to ``tensor`` unless they share memory."""
     if not (is_host_memory(tensor) and tensor.data_ptr() == host.data_ptr()):

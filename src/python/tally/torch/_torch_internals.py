@@ -31,6 +31,7 @@ _PRIVATE = {
     "new_process_group": f"{_C10D}:_new_process_group_helper",
     "profiler_enabled": "torch.autograd:_profiler_enabled",
     "queue_callback": "torch.autograd:Variable._execution_engine.queue_callback",
+    "register_builtin_hook": "torch.nn.parallel:DistributedDataParallel._register_builtin_comm_hook",
     "register_comm_hook": "torch.distributed:_register_comm_hook",
     "rendezvous_handlers": "torch.distributed.rendezvous:_rendezvous_handlers",
     "run_module_as_main": "runpy:_run_module_as_main",

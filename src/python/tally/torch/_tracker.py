@@ -9,6 +9,7 @@ from typing import Any, Protocol
 import torch
 
 from tally._comm import Comm
+from tally.torch._torch_internals import private
 
 
 class Listener(Protocol):
@@ -20,7 +21,7 @@ class Listener(Protocol):
 
 def after_backward(callback: Callable[[], None]) -> None:
     """Runs ``callback`` when the current backward pass ends."""
-    torch.autograd.Variable._execution_engine.queue_callback(callback)
+    private("queue_callback")(callback)
 
 
 def _weakly(method: Any) -> Callable[..., Any]:

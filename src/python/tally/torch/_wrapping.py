@@ -12,6 +12,7 @@ import torch
 from tally._comm import Comm
 from tally._library import TallyError
 from tally.torch._consensus import compare
+from tally.torch._torch_internals import attribute
 
 # GradScaler must be passed to step(): only through it can an overflow on one rank lower the scale
 # on all ranks.
@@ -44,14 +45,14 @@ class Wrapper(torch.optim.Optimizer):
 
     def _unscale(self, scaler: Any, comm: Comm | None) -> bool:
         """Unscales this rank's gradients, and returns whether any rank of ``comm`` overflowed."""
-        state = scaler._per_optimizer_states[id(self)]
+        state = attribute(scaler, "_per_optimizer_states")[id(self)]
         if state["stage"].name == "READY":
             scaler.unscale_(self)
         found = state["found_inf_per_device"]
         overflowed = any(map(bool, found.values()))
         if comm:
             overflowed = compare(comm, "GradScaler.step()", flags=[overflowed]).flags[0]
-        scale = scaler._get_scale_async()
+        scale = attribute(scaler, "_get_scale_async")()
         found[scale.device] = torch.full_like(scale, overflowed)
         return overflowed
 
