@@ -37,7 +37,8 @@ typedef struct tally_dist_optimizer tally_dist_optimizer;
 TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
 
 /* Before open, sets an option of `tally train`: strategy, trainer, consistency, optimizer,
- * mix, outer, groups, exchange, codec, aggregate, bucket, seed, patience or timeout.  The
+ * mix, outer, groups, exchange, codec, aggregate, bucket, seed, patience or timeout; and
+ * output, log_every, trace or trace_spans for a record of the communication.  The
  * default optimizer is sgd, the only one that the parameter server takes: to use another,
  * pass its update as the gradient, with a learning rate of 1.  Local. */
 TALLY_API tally_status tally_dist_optimizer_set(tally_dist_optimizer *o,
@@ -47,6 +48,12 @@ TALLY_API tally_status tally_dist_optimizer_set(tally_dist_optimizer *o,
  * "streaming:every=5,..." for "mix".  It is valid until the next call.  Local. */
 TALLY_API tally_status tally_dist_optimizer_get(tally_dist_optimizer *o,
                                                 const char *name, const char **value);
+
+/* Like get, but as the derived recipe of `tally train` adapts the rounds of a strategy to a
+ * run of so many steps.  Sets no option.  Local. */
+TALLY_API tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o,
+                                                   uint64_t steps, const char *name,
+                                                   const char **value);
 
 /* Before open, measures the links and finds what `tally train --strategy auto` would choose
  * for the declared tensors.  Sets no option.
@@ -88,7 +95,7 @@ TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
 /* Takes one step.
  *
  * lr   the learning rate of this step, 0 or more
- * g    the mean gradient of this rank's batch at w
+ * g    the mean gradient of this rank's batch at w; NULL: zeros
  * w    in: this rank's weights, which the program may have changed unless a parameter
  *      server holds them; out: the weights for the next gradient
  *
@@ -97,6 +104,12 @@ TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
  * parameter server ranks may take different numbers of steps. */
 TALLY_API tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                                                  const tally_real *g, tally_real *w);
+
+/* Takes a step without a gradient that ends the round like the last one of a run (option
+ * mix.last), so that all ranks have the same w.  Training may continue, with the state of
+ * the outer optimizer.  Returns TALLY_UNSUPPORTED without averaged rounds.  Collective. */
+TALLY_API tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o,
+                                                  tally_real *w);
 
 /* Completes the current round, or serves until all ranks have arrived here.  w: in, as for
  * step; out, the final weights, identical on all ranks.  No step may follow.

@@ -32,11 +32,12 @@ def _unopened(options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]
         LIBRARY.tally_dist_optimizer_close(handle)
 
 
-def resolve(options: Mapping[str, object], name: str) -> str:
-    """Returns the value that the option ``name`` of ``tally train`` has with these options.  Local."""
+def resolve(options: Mapping[str, object], name: str, steps: int = 0) -> str:
+    """Returns the value that the option ``name`` of ``tally train`` has with these options, in a run of so many
+    steps if these are known.  Local."""
     value = ctypes.c_char_p()
     with _unopened(options, {}) as handle:
-        LIBRARY.tally_dist_optimizer_get(handle, name.encode(), ctypes.byref(value))
+        LIBRARY.tally_dist_optimizer_derive(handle, steps, name.encode(), ctypes.byref(value))
         return (value.value or b"").decode()
 
 
@@ -76,13 +77,18 @@ class DistOptimizer:
             self.free()
             raise
 
-    def step(self, lr: float, gradient: np.ndarray) -> None:
-        """Updates ``weights`` with this rank's gradient, a vector like it."""
+    def step(self, lr: float, gradient: np.ndarray | None) -> None:
+        """Updates ``weights`` with this rank's gradient, a vector like it; ``None`` is zeros."""
         try:
-            LIBRARY.tally_dist_optimizer_step(self.handle, lr, gradient.ctypes.data, self.weights.ctypes.data)
+            LIBRARY.tally_dist_optimizer_step(self.handle, lr, None if gradient is None else gradient.ctypes.data,
+                                              self.weights.ctypes.data)
         except TallyError as error:
             self._failed = error.status not in (TallyError.OPTION, TallyError.MISMATCH)
             raise
+
+    def merge(self) -> None:
+        """Takes a step that gives all ranks the same ``weights``, as the last round of a run does."""
+        LIBRARY.tally_dist_optimizer_merge(self.handle, self.weights.ctypes.data)
 
     def finish(self) -> None:
         """Makes ``weights`` the final ones, which all ranks have in common, unless a step failed."""

@@ -13,6 +13,7 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
+#include "run/recipe/recipe.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
@@ -68,7 +69,8 @@ tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
 {
     static const char options[] =
         "strategy trainer consistency rule mix outer groups "
-        "exchange codec aggregate bucket seed patience timeout";
+        "exchange codec aggregate bucket seed patience timeout "
+        "out log_every trace trace_spans";
     char buffer[TALLY_LABEL_MOST];
     const char *field = tally_config_field(name, buffer), *nearest = NULL;
 
@@ -78,7 +80,8 @@ tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
             OPTION,
             "a program with its own loop cannot set %s; it can set "
             "strategy, trainer, consistency, optimizer, mix, outer, groups, "
-            "exchange, compression, aggregate, bucket, seed, stall_timeout and timeout",
+            "exchange, compression, aggregate, bucket, seed, stall_timeout, timeout, "
+            "output, log_every, trace and trace_spans",
             name);
     o->has_optimizer |=
         tally_config_field_is_of(field, "rule") ||
@@ -93,8 +96,8 @@ static tally_status resolve(tally_dist_optimizer *o)
     return tally_config_resolve(&o->run);
 }
 
-tally_status tally_dist_optimizer_get(tally_dist_optimizer *o, const char *name,
-                                      const char **value)
+tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps,
+                                         const char *name, const char **value)
 {
     char buffer[TALLY_LABEL_MOST];
     const tally_option *option =
@@ -103,8 +106,15 @@ tally_status tally_dist_optimizer_get(tally_dist_optimizer *o, const char *name,
     TALLY_TRY(check_not_open(o));
     if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
     TALLY_TRY(resolve(o));
+    if (steps) TALLY_TRY(recipe_adapt_rounds(&o->run, steps));
     *value = o->value;
     return tally_option_print(option, o->run.options, o->value, sizeof o->value);
+}
+
+tally_status tally_dist_optimizer_get(tally_dist_optimizer *o, const char *name,
+                                      const char **value)
+{
+    return tally_dist_optimizer_derive(o, 0, name, value);
 }
 
 tally_status tally_dist_optimizer_recommend(tally_dist_optimizer *o, tally_comm *comm,
@@ -232,6 +242,22 @@ tally_status tally_dist_optimizer_step(tally_dist_optimizer *o, double lr,
                           lr);
     o->g = g;
     o->lr = lr;
+    o->run.mix.terms.steps = o->run.steps; /* a merge has changed it */
+    return o->driver->step(o, w);
+}
+
+tally_status tally_dist_optimizer_merge(tally_dist_optimizer *o, tally_real *w)
+{
+    tally_mix *mix = &o->run.mix;
+
+    TALLY_TRY(check_running(o));
+    if (o->driver != &dist_synchronous ||
+        !tally_provides(&mix->ops->about, NULL, "averaged_rounds"))
+        return TALLY_FAIL(UNSUPPORTED,
+                          "only the rounds of mix outer or streaming can be merged");
+    o->g = NULL;
+    o->lr = 0;
+    mix->terms.steps = o->run.step + 1;
     return o->driver->step(o, w);
 }
 

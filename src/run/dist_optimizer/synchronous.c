@@ -5,6 +5,7 @@
  * finish gives it one. */
 
 #include "comm/monitor/watch.h"
+#include "run/accounting.h"
 #include "run/dist_optimizer/dist_optimizer.h"
 #include "train/synchronous/report.h"
 
@@ -35,6 +36,12 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
 
     (void)score, (void)rate, (void)stop;
     tally_watch_step(run->comm, run->step + 1);
+    if (run->metrics &&
+        (!run->options->log_every || run->step % run->options->log_every == 0)) {
+        const job_counters counters = job_counters_of(run);
+
+        TALLY_TRY(job_counters_log(&counters));
+    }
     return o->finishing ? TALLY_OK : coroutine_yield(&o->trainer);
 }
 

@@ -18,6 +18,9 @@
 /* Sets what nobody has set.  The data must be open. */
 tally_status recipe_apply(tally_run *run);
 
+/* Only the rules for a strategy's rounds, for a resolved run without data. */
+tally_status recipe_adapt_rounds(tally_run *run, uint64_t steps);
+
 /* Warns if the job is too small for its ranks.  The run must be open. */
 void recipe_warn(const tally_run *run);
 

@@ -299,11 +299,10 @@ static void shorten_moments(recipe_job *j)
 /* Outer momentum needs many rounds to correct its overshoot, and error feedback to send what it
  * holds.  In very few rounds, a rank keeps all that it has not sent.  With a round length of their
  * own, the user or --strategy auto has decided what the link can carry. */
-static void adapt_rounds(recipe_job *j)
+static void adapt_rounds(recipe_job *j, double steps)
 {
     enum { MIN_ROUND_STEPS = 15, FEW_ROUNDS = 30 };
 
-    const double steps = recipe_steps(j);
     const double every = fmax(floor(steps / FEW_ROUNDS), MIN_ROUND_STEPS);
 
     if (every < recipe_get(j, "mix.every"))
@@ -315,9 +314,6 @@ static void adapt_rounds(recipe_job *j)
     if (momentum < recipe_get(j, "outer.beta"))
         recipe_set(j, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
     if (!recipe_is_open(j, "mix.every")) return;
-    if (!has(j, "pretrained_weights") && !has(j, "groups"))
-        scale_rate(j, fmin(sqrt(recipe_global_batch(j) / j->workers / SMALL_BATCH), 1),
-                   "small local batches");
     if (density > recipe_get(j, "codec.k"))
         recipe_set(j, "codec.k", density, "a higher density for %.0f rounds", rounds);
     if (rounds >= FEW_ROUNDS || !recipe_is_open(j, "mix.residual")) return;
@@ -366,7 +362,12 @@ static void derive(recipe_job *j)
                    fmin(floor(recipe_steps(j) * percent / 100), max_warmup),
                    "%.0f %% of the steps, at most %.0f", percent, max_warmup);
     if (has(j, "derived_rate")) derive_rate(j);
-    if (tally_selection_option(j->selection, "mix")->strategy) adapt_rounds(j);
+    if (!tally_selection_option(j->selection, "mix")->strategy) return;
+    adapt_rounds(j, recipe_steps(j));
+    if (recipe_is_open(j, "mix.every") && !has(j, "pretrained_weights") &&
+        !has(j, "groups"))
+        scale_rate(j, fmin(sqrt(recipe_global_batch(j) / j->workers / SMALL_BATCH), 1),
+                   "small local batches");
 }
 
 /* Libraries and hand-tuned commands depend on these staying as they are. */
@@ -403,6 +404,18 @@ tally_status recipe_apply(tally_run *run)
         apply_fixed(&j);
     if (j.mode.limits_batch) limit_batch(&j, MIN_STEPS);
     if (j.mode.limits_rate) limit_momentum_rate(&j);
+    return j.status;
+}
+
+tally_status recipe_adapt_rounds(tally_run *run, uint64_t steps)
+{
+    recipe_notes notes = {0};
+    recipe_job j = {.run = run,
+                    .selection = &((const settings *)run->config)->selection,
+                    .notes = &notes};
+
+    if (tally_selection_option(j.selection, "mix")->strategy)
+        adapt_rounds(&j, (double)steps);
     return j.status;
 }
 

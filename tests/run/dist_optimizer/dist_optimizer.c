@@ -216,6 +216,48 @@ Test(dist_optimizer, gives_the_options_of_a_preset)
     tally_dist_optimizer_close(o);
 }
 
+Test(dist_optimizer, derives_the_density_of_a_short_run_and_sets_nothing)
+{
+    tally_dist_optimizer *o;
+    const char *value;
+
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_set(o, "strategy", "sparseloco"));
+    expect_ok(tally_dist_optimizer_derive(o, 90, "compression", &value));
+    cr_assert(strstr(value, "k=0.05") != NULL, "%s", value);
+    expect_ok(tally_dist_optimizer_get(o, "compression", &value));
+    cr_assert(strstr(value, "k=0.0144") != NULL, "%s", value);
+    tally_dist_optimizer_close(o);
+}
+
+static tally_status merge_twice(tally_comm *c, void *context)
+{
+    tally_real w[LENGTH] = {0}, g[LENGTH] = {(tally_real)(2 * c->rank)};
+    tally_dist_optimizer *o;
+
+    (void)context;
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_set(o, "strategy", "diloco"));
+    expect_ok(tally_dist_optimizer_set(o, "mix.last", "average"));
+    expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
+    expect_ok(tally_dist_optimizer_open(o, c, w));
+    for (int merges = 1; merges <= 2; merges++) {
+        expect_ok(tally_dist_optimizer_step(o, 1, g, w));
+        cr_assert(lround((double)w[0]) == 1 - merges - 2 * c->rank);
+        expect_ok(tally_dist_optimizer_merge(o, w));
+        cr_assert(fabs((double)w[0] + merges) < 1e-6);
+    }
+    expect_ok(tally_dist_optimizer_finish(o, w));
+    cr_assert(fabs((double)w[0] + 2) < 1e-6);
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, training_continues_after_a_merge)
+{
+    expect_ok(tally_launch("sim:ranks=2", merge_twice, NULL));
+}
+
 static tally_status recommend(tally_comm *c, void *context)
 {
     tally_dist_optimizer *o;
