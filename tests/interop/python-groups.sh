@@ -13,7 +13,22 @@ says() { grep -q -- "$1" "$work/out" || fail "expected \"$1\" in: $(tail -n 20 "
 
 runner 4 --strategy sparseloco --group-size 2 "$programs/groups.py" "$work/checkpoint" || fail "$(tail -n 40 "$work/out")"
 says "start a new round from its weights"
-! grep "tally: WARNING" "$work/out" || fail "the runner warns"
+says "steps of a model were never fully merged"
+[[ $(grep -c "tally: WARNING" "$work/out") == 1 ]] || fail "the runner warns: $(grep WARNING "$work/out")"
+
+runner 4 --strategy diloco --group-size 2 "$programs/one_model.py" "$work" && fail "unequal step counts pass"
+[[ $(grep -c ' passed$' "$work/out") == $(grep -c '^def test_' "$programs/one_model.py") ]] || fail "$(tail -n 40 "$work/out")"
+says "all groups must take the same number of steps"
+
+# recorded STRATEGY PROGRAM ARGUMENT
+recorded() {
+    runner 2 --strategy "$1" --group-size 1 --output "$work/$1" --trace "$work/$1.json" "$programs/$2" "$3" ||
+        fail "$(tail -n 20 "$work/out")"
+    grep -q '"exchange/bytes_sent/1","value":[1-9]' "$work/$1/metrics.jsonl" && [[ -s $work/$1.json ]] || fail "$1 has no records"
+    ! grep "tally: WARNING" "$work/out" || fail "the runner warns"
+}
+recorded sparseloco run_length.py "$work/trainers"
+recorded vote unedited.py moving_average
 
 # With SGD, averaging the weights after every step is synchronous training.
 with_full_exit runner 2 --strategy diloco --mix.every 1 --mix.rate 1 --outer sgd --group-size 1 \

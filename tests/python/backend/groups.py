@@ -33,7 +33,8 @@ Y = X[..., :3].argmax(-1)
 LOSSLESS = "--strategy sparseloco --compression chunk_topk:k=1,values=fp32"
 
 
-def use(flags):
+def use(flags, merges_on_use=True):
+    RUNNER._local.merges_on_use = merges_on_use
     RUNNER._use(Strategy.of_flags(flags))
 
 
@@ -240,8 +241,8 @@ def resume(create, checkpoint, first):
 
 def test_checkpoints_of_each_rank_resume_exactly():
     for flags in "--strategy sparseloco --compression.k 0.1", "--strategy diloco --mix.every 5":
-        use(flags)
-        for first in 11, 13:  # with a message in flight, and without
+        for first, merges in (11, False), (13, False), (11, True):  # with a message in flight, and without
+            use(flags, merges)
             model = ddp()
             optimizer = adam(model)
             train(model, range(first), optimizer)
@@ -250,7 +251,7 @@ def test_checkpoints_of_each_rank_resume_exactly():
 
 
 def test_checkpoint_of_rank_0():
-    use(LOSSLESS)
+    use(LOSSLESS, merges_on_use=False)
     model = ddp()
     optimizer = adam(model)
     train(model, range(11), optimizer)
@@ -262,7 +263,7 @@ def test_checkpoint_of_rank_0():
 
 
 def test_distributed_checkpoint():
-    use("--strategy sparseloco --compression.k 0.1")
+    use("--strategy sparseloco --compression.k 0.1", merges_on_use=False)
     model = fsdp()
     optimizer = adam(model)
     first_group = of_all_ranks(train(model, range(14), optimizer))[0]

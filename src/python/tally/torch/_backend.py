@@ -108,6 +108,13 @@ def _split(buffer: tuple[int, int], weights: Sequence[int]) -> list[tuple[int, i
             for first, weight in zip(itertools.accumulate(weights, initial=0), weights)]
 
 
+def start_maximum(channel: int | None, values: Sequence[int], timeout: float = float("inf")) -> Work:
+    """Starts an all-reduce of Tally's own, which needs no process group of PyTorch."""
+    tensor = torch.tensor(values, dtype=torch.int64, device="cpu")
+    work = Work(pending(), channel, timeout, [tensor])
+    return work.start((_ALL_REDUCE, _DTYPES[tensor.dtype], _REDUCTIONS["MAX"], 0, 0), (), (work.buffer(tensor, True, True),))
+
+
 class ProcessGroup(dist.ProcessGroup):
     """A process group whose operations run in libtally."""
 
@@ -146,14 +153,16 @@ class ProcessGroup(dist.ProcessGroup):
             return self._handle
         return self._background
 
-    def _work(self, result: list[Tensor], kind: type[Work] = Work) -> Work:
+    def _work(self, result: list[Tensor], kind: type[Work] = Work, waits: bool = False) -> Work:
+        if kind is Work and self._size == _comm.default().size:
+            self._pending.before_collective(waits, self._timeout)
         self._pending.has_communicated |= bool(result)
         return kind(self._pending, self._channel(kind), self._timeout, result, self._pending.collectives.count(self._ranks))
 
     # ---- reductions ----
 
     def _reduce(self, kind: int, tensors: list[Tensor], options: Any, root: int) -> Work:
-        work, (reduction, factor) = self._work(tensors), _reduction(options)
+        work, (reduction, factor) = self._work(tensors, waits=not getattr(options, "asyncOp", True)), _reduction(options)
         write = kind == _ALL_REDUCE or root == self._rank
         for tensor in tensors:
             if tensor.is_sparse and kind == _ALL_REDUCE and reduction == _REDUCTIONS["SUM"]:
@@ -228,7 +237,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def broadcast(self, tensors: Any, opts: Any = None, root: Any = None) -> Work:
         tensor, source = _only(tensors), _root(root if opts is None else opts)
-        work, sends = self._work([tensor]), source == self._rank
+        work, sends = self._work([tensor], waits=not getattr(opts, "asyncOp", True)), source == self._rank
         return work.start((_BROADCAST, _DTYPES.get(tensor.dtype, 0), 0, source, 0), (),
                           (work.buffer(tensor, sends, not sends),))
 
@@ -294,7 +303,7 @@ class ProcessGroup(dist.ProcessGroup):
 
     def barrier(self, opts: Any = None) -> Work:
         _staging.synchronize(getattr(opts, "device", None))
-        return self._work([]).start((_BARRIER, 0, 0, 0, 0), (), ())
+        return self._work([], waits=not getattr(opts, "asyncOp", True)).start((_BARRIER, 0, 0, 0, 0), (), ())
 
     def monitored_barrier(self, timeout: timedelta | float | None = None,
                           wait_all_ranks: bool = False) -> None:

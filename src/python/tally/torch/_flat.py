@@ -2,52 +2,122 @@
 
 from __future__ import annotations
 
+import hashlib
+import math
 import warnings
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+import numpy as np
 import torch
 
 from tally._comm import Comm
 from tally._dist_optimizer import DistOptimizer
 from tally._library import TallyError
+from tally.torch import _staging
 from tally.torch._consensus import compare
-from tally.torch._segment import REAL_DTYPE, HostVector, real_shape
+from tally.torch._segment import REAL_DTYPE, RECORDS, HostVector, real_shape
 from tally.torch._tracker import Tracker
 
 
-class FlatParameters:
-    """A list of parameters, their copy in host memory, and the strategy that updates it.
+def check_precision(names: Mapping[torch.Tensor, str]) -> None:
+    """Refuses parameters that the library would round."""
+    for parameter, name in names.items():
+        if torch.finfo(parameter.dtype).bits > torch.finfo(REAL_DTYPE).bits:
+            raise TallyError(f"{name} is {parameter.dtype}, but this strategy keeps the weights as "
+                             f"{REAL_DTYPE}: convert the model, or exchange the gradients of every step")
 
-    The strategy starts at the first step, so that a checkpoint may be loaded after the optimizer is
-    created.  Creation checks the options, and is collective.
+
+def find_different(tensors: Sequence[torch.Tensor], comm: Comm) -> list[torch.Tensor]:
+    """Returns those whose hashes differ between the ranks.  Collective."""
+    contents = (_staging.to_host(tensor).reshape(-1).view(torch.uint8).numpy().data for tensor in tensors)
+    hashes = np.frombuffer(b"".join(hashlib.blake2b(content, digest_size=8).digest() for content in contents), np.int64)
+    highest, inverted_lowest = comm.all_reduce(np.stack([hashes, ~hashes]), "max")
+    return [tensor for tensor, differs in zip(tensors, highest != ~inverted_lowest) if differs]
+
+
+def average_buffers(buffers: Sequence[torch.Tensor], comm: Comm) -> None:
+    """Averages those of floating-point numbers.  Masks and tables that all ranks share are not sent.  Collective."""
+    buffers = [buffer for buffer in buffers if buffer.is_floating_point() and 0 not in buffer.stride()]
+    if not compare(comm, "averaging buffers", repr([buffer.shape for buffer in buffers]).encode()).same or not buffers:
+        return
+    if different := find_different(buffers, comm):
+        means = torch.cat([_staging.to_host(buffer).reshape(-1).double() for buffer in different])
+        comm.all_reduce(means.numpy(), "mean")
+        for buffer, mean in zip(different, means.split([buffer.numel() for buffer in different])):
+            buffer.detach().copy_(mean.view(buffer.shape))
+
+
+class FlatWeights:
+    """Weights in host memory and the library's trainer that updates them, for the runner and the wrappers alike.
 
     Attributes:
-        trackers: One for each parameter.
-        weights: The vector that the strategy reads and updates.
-        gradient: The vector that :meth:`step` passes to it.
-        gradients: The parts of ``gradient``.
+        parts: Of ``weights``, one for each shape.
+    """
+
+    def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any], pinned: bool = False) -> None:
+        self._shapes, self._comm, self._options = shapes, comm, options
+        sizes = [math.prod(shape) for shape in shapes.values()]
+        self.weights = torch.zeros(sum(sizes), dtype=REAL_DTYPE, device="cpu", pin_memory=pinned)
+        self.parts = self.weights.split(sizes)
+        self.trainer: DistOptimizer | None = None
+        self._state: bytes | None = None
+
+    def open(self) -> str | None:
+        """Starts from the weights of rank 0, and returns why a loaded state does not fit.  Collective."""
+        self.trainer = DistOptimizer(self._shapes, self.weights.numpy(), self._comm, self._options)
+        state, self._state = self._state, None
+        try:
+            if state is not None:
+                self.trainer.restore(state)
+        except TallyError as error:
+            if error.status != TallyError.MISMATCH:
+                raise
+            return str(error)
+        return None
+
+    def step(self, lr: float = 1.0, gradient: torch.Tensor | None = None) -> None:
+        """Updates ``weights``.  Collective."""
+        assert self.trainer
+        self.trainer.step(lr, None if gradient is None else gradient.numpy())
+
+    def merge(self, steps_before: int) -> None:
+        """Gives all ranks the same ``weights``.  Collective."""
+        assert self.trainer
+        for _ in range(steps_before):
+            self.step()
+        self.trainer.merge()
+
+    def state(self) -> torch.Tensor | None:
+        """Returns the trainer's state on this rank as a tensor of bytes, if it has one."""
+        state = self.trainer.state() if self.trainer and self.trainer.handle else self._state
+        return None if state is None else torch.frombuffer(bytearray(state), dtype=torch.uint8)
+
+    def load(self, state: torch.Tensor | None) -> None:
+        """Makes :meth:`open` start from ``state``.  Collective if steps were taken."""
+        if self.trainer:
+            self.trainer.close()
+        self.trainer, self._state = None, None if state is None else state.cpu().numpy().tobytes()
+
+
+class FlatParameters(FlatWeights):
+    """The weights of a wrapper.  Creation checks the options, and is collective.
+
+    The trainer starts at the first step, so that a checkpoint may be loaded after the optimizer is created.
+
+    Attributes:
+        gradients: For each tracker, its part of the gradient that :meth:`update` applies.
     """
 
     def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: Mapping[str, Any],
                  decay_biases: bool = False) -> None:
-        for parameter, name in names.items():
-            if torch.finfo(parameter.dtype).bits > torch.finfo(REAL_DTYPE).bits:
-                raise TallyError(f"{name} is {parameter.dtype}, but this strategy keeps the weights as "
-                                 f"{REAL_DTYPE}: convert the model, or use DistributedOptimizer")
-        self._comm, self._options = comm, options
+        check_precision(names)
         matrix = (1, 1) if decay_biases else ()  # the library takes a vector for a bias, without weight decay
-        self._shapes = {f"{i}.{name}": (*matrix, *real_shape(parameter))
-                        for i, (parameter, name) in enumerate(names.items())}
+        super().__init__({f"{i}.{name}": (*matrix, *real_shape(p)) for i, (p, name) in enumerate(names.items())}, comm, options)
         self.trackers = [Tracker.of(parameter, comm) for parameter in names]
-        sizes = [parameter.numel() * (1 + parameter.is_complex()) for parameter in names]
-        self.weights, self.gradient = torch.zeros(2, sum(sizes), dtype=REAL_DTYPE, device="cpu")
-        self._parts = dict(zip(self.trackers, self.weights.split(sizes)))
-        self.gradients = dict(zip(self.trackers, self.gradient.split(sizes)))
-        self._strategy: DistOptimizer | None = None
-        self._state: bytes | None = None
-        self._closed = False
-        DistOptimizer(self._shapes, self.gradient.numpy(), comm, options).close()
+        self._gradient, self._closed = torch.zeros_like(self.weights), False
+        self.gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
+        DistOptimizer(self._shapes, self._gradient.numpy(), comm, {k: v for k, v in options.items() if k not in RECORDS}).close()
         self.reset_trackers()
 
     @property
@@ -69,7 +139,7 @@ class FlatParameters:
     def read(self) -> None:
         """Copies the parameters to ``weights``.  16-bit parameters that the program has not changed
         keep their full precision there."""
-        for tracker, part in self._parts.items():
+        for tracker, part in zip(self.trackers, self.parts):
             values, dtype = self.values(tracker).values, tracker.parameter.dtype
             if dtype in (torch.float16, torch.bfloat16):
                 values = torch.where(part.to(dtype) == values, part, values)
@@ -77,7 +147,7 @@ class FlatParameters:
 
     def write(self, skip: Collection[Tracker] = ()) -> None:
         """Copies ``weights`` to the parameters."""
-        for tracker, part in self._parts.items():
+        for tracker, part in zip(self.trackers, self.parts):
             if tracker not in skip:
                 self.values(tracker).store(part)
 
@@ -86,59 +156,36 @@ class FlatParameters:
         if self.closed:
             raise TallyError("step() was called after close() or destroy_process_group()")
         self.read()
-        if self._strategy:
+        if self.trainer:
             return
         resumes = self._state is not None
         if not compare(self._comm, "the first step()", bytes([resumes])).same:
             raise TallyError("load_state_dict() was called on some ranks but not on all")
         own = self.weights.clone()
-        self._strategy = DistOptimizer(self._shapes, self.weights.numpy(), self._comm, self._options)
-        if self._restore(self._strategy) and "consistency" not in self._options:
+        if mismatch := self.open():
+            warnings.warn(f"the strategy starts again from the weights of rank 0: {mismatch}", stacklevel=4)
+        elif resumes and "consistency" not in self._options:
             self.weights.copy_(own)  # only a parameter server starts again from those of rank 0
         if not torch.equal(self.weights, own):
             self.write()
 
-    def _restore(self, strategy: DistOptimizer) -> bool:
-        state, self._state = self._state, None
-        try:
-            if state is not None:
-                strategy.restore(state)
-        except TallyError as error:
-            if error.status != TallyError.MISMATCH:
-                raise
-            warnings.warn(f"the strategy starts again from the weights of rank 0: {error}", stacklevel=5)
-            return False
-        return state is not None
-
-    def step(self, lr: float) -> None:
-        """Updates ``weights`` with ``gradient``.  Follows :meth:`start`."""
-        assert self._strategy
-        self._strategy.step(lr, self.gradient.numpy())
+    def update(self, lr: float, skip: Collection[Tracker] = ()) -> None:
+        """Updates the parameters with ``gradients``.  Follows :meth:`start`."""
+        self.step(lr, self._gradient)
         self.reset_trackers()
+        self.write(skip)
 
     def close(self) -> None:
         """Gives the parameters the final weights of all ranks.  Collective."""
         if self.closed:
             return
         self.start()
-        assert self._strategy
+        assert self.trainer
         self._closed = True
         try:
-            self._strategy.finish()
-            self._state = self._strategy.state()
+            self.trainer.finish()
+            self._state = self.trainer.state()
         finally:
-            self._strategy.free()
+            self.trainer.free()
         self.write()
-        self.trackers, self._parts, self.gradients = [], {}, {}
-
-    def state(self) -> torch.Tensor | None:
-        """Returns the strategy's state on this rank as a tensor of bytes, if it has one."""
-        state = self._strategy.state() if self._strategy and self._strategy.handle else self._state
-        return None if state is None else torch.frombuffer(bytearray(state), dtype=torch.uint8)
-
-    def load(self, state: torch.Tensor | None) -> None:
-        """Makes the next step start from ``state``.  Collective if steps were taken."""
-        if self._strategy:
-            self._strategy.close()
-        self._strategy = None
-        self._state = None if state is None else state.cpu().numpy().tobytes()
+        self.trackers, self.gradients = [], {}

@@ -17,8 +17,7 @@ from tally._comm import Comm, default
 from tally._exchange import resolve_options
 from tally._library import TallyError
 from tally.torch._broadcast import broadcast_parameters
-from tally.torch._collectives import ReduceOp, all_reduce
-from tally.torch._flat import FlatParameters
+from tally.torch._flat import FlatParameters, average_buffers
 from tally.torch._wrapping import Wrapper, check_unwrapped, extend, merge_options, name_parameters
 
 
@@ -60,8 +59,7 @@ class _Local(Wrapper):
                 loss = closure()
         for tracker, update in flat.gradients.items():
             update.sub_(flat.values(tracker).values)
-        flat.step(1.0)
-        flat.write()
+        flat.update(1.0)
         return loss
 
     def zero_grad(self, set_to_none: bool = True) -> None:
@@ -96,15 +94,7 @@ class _Local(Wrapper):
         if self.closed:
             return
         self._flat.close()
-        for buffer in self._model.buffers() if self._model else ():
-            if buffer.is_floating_point() and 0 not in buffer.stride():
-                self._average(buffer)
-
-    def _average(self, buffer: torch.Tensor) -> None:
-        # Values that are the same on all ranks, such as masks and tables, keep their bits.
-        low, high, mean = (all_reduce(buffer.clone(), op, self._comm)
-                           for op in (ReduceOp.MIN, ReduceOp.MAX, ReduceOp.AVG))
-        buffer.detach().copy_(torch.where(low == high, low, mean))
+        average_buffers(list(self._model.buffers()) if self._model else [], self._comm)
 
 
 def _wrap(optimizer: torch.optim.Optimizer, model: Any, comm: Comm | None, options: dict[str, Any]) -> Any:

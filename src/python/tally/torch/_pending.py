@@ -34,6 +34,7 @@ class Pending:
         self.timeout: float | None = None
         self.unfinished: dict[Work, None] = {}
         self.has_communicated = False
+        self.before_collective: Callable[[bool, float], None] = lambda *_: None  # of all ranks; see _pauses
         self.deferred: collections.deque[tuple[list[Any], Callable[[], None]]] = collections.deque()
         self.collectives = ProgramCollectives()
         self._starting = threading.Lock()

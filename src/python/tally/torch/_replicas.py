@@ -1,48 +1,93 @@
-"""Which rank of a group exchanges which parameter with its peers."""
+"""The parameters that all groups have, and which rank of a group exchanges each of them with its peers."""
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
-from collections.abc import Sequence
+import weakref
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 import torch
 
-# An attribute of plain values: a weak reference would keep torch.utils.swap_tensors from converting the parameter.
-_ATTRIBUTE = "_tally_replica"
-_keys = itertools.count()
+from tally.torch._torch_internals import local_tensor
 
 
-def add_whole(parameters: Sequence[torch.Tensor], ranks: int) -> None:
+@dataclasses.dataclass(eq=False)
+class Replica:
+    """A parameter of a DDP or FSDP2 model."""
+
+    parameter: torch.Tensor
+    name: str
+    holder: weakref.ref[Any]  # the part of the model that keeps this record alive
+    owner: int | None = None  # the position of the rank that exchanges it; None: each exchanges its shard
+    buffers: Callable[[], list[torch.Tensor]] = list  # those that its model keeps equal on all ranks
+    key: int = dataclasses.field(default_factory=itertools.count().__next__)  # the same on all ranks
+    master: torch.Tensor | None = None  # a copy that the optimizer updates in its place
+    rounds: Any = None
+    cohort: int = 0  # replicas of different cohorts do not share their rounds
+    is_exchanged: bool = False
+
+    @property
+    def values(self) -> torch.Tensor:
+        """This rank's part of what the optimizer updates."""
+        return local_values(self.parameter if self.master is None else self.master)
+
+
+# By id: a weak reference to a parameter would keep torch.utils.swap_tensors from converting it.
+_by_id: weakref.WeakValueDictionary[int, Replica] = weakref.WeakValueDictionary()
+held: weakref.WeakKeyDictionary[Any, list[Replica]] = weakref.WeakKeyDictionary()
+
+
+def add(parameter: torch.Tensor, name: str, holder: object) -> Replica:
+    """Returns a new record, which lives as long as ``holder``."""
+    replica = _by_id[id(parameter)] = Replica(parameter, name, weakref.ref(holder))
+    held.setdefault(holder, []).append(replica)
+    return replica
+
+
+def find(tensors: Iterable[torch.Tensor]) -> list[Replica]:
+    """Returns the records of those parameters or master copies that have one."""
+    return [r for tensor in tensors if (r := _by_id.get(id(tensor))) and (tensor is r.parameter or tensor is r.master)]
+
+
+def everything() -> list[Replica]:
+    """Returns the records of all models that this rank has not freed."""
+    return [replica for replicas in list(held.values()) for replica in replicas]
+
+
+def divide(replicas: Sequence[Replica], ranks: int) -> None:
     """Divides parameters that every rank of a group has among these ranks, the largest first."""
     loads = [0] * ranks
-    for parameter in sorted(parameters, key=lambda p: (not p.requires_grad, -p.numel())):
-        position = loads.index(min(loads))
-        loads[position] += parameter.numel()
-        setattr(parameter, _ATTRIBUTE, (next(_keys), position))
+    for replica in sorted(replicas, key=lambda r: (not r.parameter.requires_grad, -r.parameter.numel())):
+        replica.owner = loads.index(min(loads))
+        loads[replica.owner] += replica.parameter.numel()
 
 
-def add_shard(parameter: torch.Tensor) -> None:
-    """Declares a parameter of which each rank of a group exchanges its own shard."""
-    setattr(parameter, _ATTRIBUTE, (next(_keys), None))
+def is_copy(copy: torch.Tensor, parameter: torch.Tensor) -> bool:
+    """Returns whether ``copy`` has the values of ``parameter``, perhaps in a higher precision."""
+    values = local_values(parameter)
+    return copy.shape == parameter.shape and torch.equal(local_values(copy).to(values), values)
 
 
-def is_replicated(parameter: torch.Tensor) -> bool:
-    """Returns whether the parameter was added."""
-    return hasattr(parameter, _ATTRIBUTE)
-
-
-def key(parameter: torch.Tensor) -> int:
-    """Returns a number that the parameter has on all ranks."""
-    return int(getattr(parameter, _ATTRIBUTE)[0])
-
-
-def owner(parameter: torch.Tensor) -> int | None:
-    """Returns the position of the rank that exchanges the parameter; ``None`` if it is sharded."""
-    return getattr(parameter, _ATTRIBUTE)[1]  # type: ignore[no-any-return]
+def adopt_masters(tensors: Sequence[torch.Tensor], direct: Sequence[Replica]) -> None:
+    """Recognizes the tensors of an optimizer as master copies, if each equals a parameter that is not updated
+    itself, as those of ``direct`` are."""
+    free = [r for r in sorted(set(everything()) - set(direct), key=lambda r: r.key)
+            if r.parameter.requires_grad and (r.master is not None or not r.is_exchanged)]
+    if direct and not any(local_values(tensor).any() for tensor in tensors):
+        return  # zeros are equal by chance
+    masters: dict[Replica, torch.Tensor] = {}
+    for tensor in tensors:
+        replica = next((r for r in free if r not in masters and is_copy(tensor, r.parameter)), None)
+        if replica is None:
+            return
+        masters[replica] = tensor
+    for replica, tensor in masters.items():
+        replica.master, _by_id[id(tensor)] = tensor, replica
 
 
 def local_values(tensor: Any) -> torch.Tensor:
     """Returns this rank's part of a parameter or gradient, as a detached real tensor that shares its memory."""
-    values: torch.Tensor = getattr(tensor, "_local_tensor", tensor).detach()
+    values: torch.Tensor = local_tensor(tensor).detach()
     return torch.view_as_real(values) if values.is_complex() else values

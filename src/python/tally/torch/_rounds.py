@@ -1,122 +1,164 @@
-"""DiLoCo and SparseLoCo between groups, around the steps of a program's own optimizer.
+"""The rounds of DiLoCo or SparseLoCo between groups, for parameters that are updated together.
 
 The weights reach the host only in the steps that send or merge the update of a round.  The library's
-trainer takes one step for each of those, with a gradient of zero, so the method is that of ``tally train``.
+trainer takes one step for each of those, without a gradient, so the method is that of ``tally train``.
+With overlap, its even steps send and its odd steps merge.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import weakref
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
+from torch.optim import Optimizer
 
 from tally._comm import default
-from tally._dist_optimizer import DistOptimizer
-from tally._library import TallyError
-from tally.torch import _replicas
 from tally.torch._consensus import compare
+from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._groups import Groups
-from tally.torch._segment import REAL_DTYPE
+from tally.torch._invariants import MergeCheck, sample
+from tally.torch._replicas import Replica, is_copy, local_values
 from tally.torch._strategy import Strategy
+
+# Points in weight space from which MADGRAD, schedule-free optimizers, Prodigy and Lookahead compute the weights.
+_ANCHORS = {"x0", "z", "p0", "slow_buffer", "slow_param", "cached_params", "lookahead_slow_buff"}
+
+
+def _weights_in_state(optimizer: Optimizer, replicas: Sequence[Replica]) -> list[tuple[torch.Tensor, torch.Tensor]]:
+    """Returns the tensors of an optimizer's state that must move with the weights, each with its parameter."""
+    by_name: dict[str, list[tuple[torch.Tensor, torch.Tensor]]] = {}
+    for parameter in (r.parameter if r.master is None else r.master for r in replicas):
+        for name, value in getattr(optimizer, "state", {}).get(parameter, {}).items():
+            if (isinstance(value, torch.Tensor) and value.shape == parameter.shape and value.layout == torch.strided
+                    and local_values(value).data_ptr() != local_values(parameter).data_ptr()):
+                by_name.setdefault(name, []).append((value, parameter))
+    return [pair for name, pairs in by_name.items()
+            if name in _ANCHORS or all(is_copy(*pair) for pair in pairs) and any(local_values(p).any() for _, p in pairs)
+            for pair in pairs]
 
 
 class Rounds:
-    """The rounds of one optimizer's parameters.  Creation and :meth:`after_step` are collective.
-
-    Args:
-        saved: A result of :meth:`state_dict`.  Unless every rank has one that fits it, all groups start a new
-            round from the weights of the first.
+    """All methods but :meth:`state_dict` and :meth:`is_unchanged` are collective.
 
     Attributes:
-        is_restored: Whether ``saved`` was used.
+        replicas: Empty once this rank has freed their model.
+        optimizers: Those that have updated them.
+        steps: Since the start or the last :meth:`merge`.
+        taken: The steps of the run, including those before a checkpoint.
+        unmerged: The last steps, which the other groups lack in whole or in part.
     """
 
-    def __init__(self, parameters: Sequence[torch.Tensor], groups: Groups, strategy: Strategy,
-                 monitoring: Mapping[str, Any], saved: Mapping[str, Any] | None) -> None:
-        self.parameters, self._groups, self._strategy = parameters, groups, strategy
-        self._mine = [p for p in parameters
-                      if _replicas.owner(p) in (None, groups.position) and _replicas.local_values(p).numel()]
-        for values in map(_replicas.local_values, parameters):
-            if torch.finfo(values.dtype).bits > torch.finfo(REAL_DTYPE).bits:
-                raise TallyError(f"a parameter is {values.dtype}, but local steps keep the weights as {REAL_DTYPE}")
-        self._shapes = {str(i): _replicas.local_values(p).shape for i, p in enumerate(self._mine)}
-        sizes = [shape.numel() for shape in self._shapes.values()]
-        self._weights = torch.empty(sum(sizes), dtype=REAL_DTYPE, device="cpu",
-                                    pin_memory=any(p.is_cuda for p in self._mine))
-        self._parts = [part.view(shape) for part, shape in zip(self._weights.split(sizes), self._shapes.values())]
-        self._zeros = torch.zeros_like(self._weights, pin_memory=False).numpy()
-        self._options = {**strategy.round_options(), **monitoring}
-        self._trainer, self._steps = self._open(), 0
-        self.is_restored = self._restore(saved or {})
-        if not self.is_restored:
-            self._write()
-
-    def _open(self) -> DistOptimizer | None:
-        """Leaves the weights of the first group on the host."""
-        self._read()
-        return DistOptimizer(self._shapes, self._weights.numpy(), self._groups.peer_comm,
-                             self._options) if self._mine else None
-
-    def _read(self) -> None:
-        for parameter, part in zip(self._mine, self._parts):
-            part.copy_(_replicas.local_values(parameter))
-
-    def _write(self) -> None:
-        for parameter, part in zip(self._mine, self._parts):
-            _replicas.local_values(parameter).copy_(part)
-        self._groups.share([_replicas.local_values(p) for p in self.parameters],
-                           [_replicas.owner(p) for p in self.parameters])
+    def __init__(self, replicas: Sequence[Replica], groups: Groups, strategy: Strategy, options: Mapping[str, Any]) -> None:
+        check_precision({r.values: r.name for r in replicas})
+        self.replicas, self._groups, self.strategy = list(replicas), groups, strategy
+        self._mine = [r for r in replicas if r.owner in (None, groups.position) and r.values.numel()]
+        self._flat = FlatWeights({str(i): r.values.shape for i, r in enumerate(self._mine)}, groups.peer_comm,
+                                 {**strategy.round_options(), **options}, pinned=any(r.values.is_cuda for r in self._mine))
+        self._is_recorded = "out" in options or "trace" in options
+        self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
+        self.steps = self.taken = self.unmerged = self.last_clock = self.length = 0
+        self.check = MergeCheck(sample(replicas))
+        self._holders = [weakref.ref(holder, self._release) for holder in {r.holder() for r in replicas} - {None}]
+        for replica in replicas:
+            replica.rounds = self
 
     @property
-    def is_complete(self) -> bool:
-        """Whether the last step has merged a round."""
-        return self._steps % self._strategy.every == self._strategy.overlap
+    def has_started(self) -> bool:
+        """Whether this rank has opened its trainer, and with it the records."""
+        return self._flat.trainer is not None
+
+    def _release(self, _: object) -> None:
+        if all(holder() is None for holder in self._holders):
+            self.replicas, self._mine = [], []
+
+    def _on_host(self, action: Callable[[], Any]) -> Any:
+        for replica, part in zip(self._mine, self._flat.parts):
+            part.view(replica.values.shape).copy_(replica.values)
+        return action() if self._mine else None
+
+    def _write(self) -> None:
+        copies = {id(copy): (local_values(copy), local_values(parameter)) for optimizer in self.optimizers
+                  for copy, parameter in _weights_in_state(optimizer, self.replicas)}
+        for copy, weights in copies.values():
+            copy.sub_(weights.to(copy.device))
+        for replica, part in zip(self._mine, self._flat.parts):
+            replica.values.copy_(part.view(replica.values.shape))
+        self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
+        for copy, weights in copies.values():
+            copy.add_(weights.to(copy.device))
+        for replica in self.replicas:
+            if replica.master is not None:
+                local_values(replica.parameter).copy_(replica.values)
+        self.check.after_merge(sample(self.replicas))
+
+    def _awaits_merge(self) -> bool:
+        return self.steps % self.strategy.every < self.strategy.overlap
+
+    def start(self, steps: int) -> None:
+        """Starts from the weights of the first group, so many steps into a round."""
+        self._on_host(self._flat.open)
+        self._write()
+        self.steps = steps
+        if self.strategy.overlap and not self._awaits_merge():
+            self._on_host(self._flat.step)
 
     def after_step(self) -> None:
-        """Counts a step of the optimizer, and sends or merges a round if that is due."""
-        self._steps += 1
-        if self._trainer and (self.is_complete or self._steps % self._strategy.every == 0):
-            self._read()
-            self._trainer.step(1.0, self._zeros)
-        if self.is_complete:
+        """Counts a step, and sends or merges a round if that is due.  The last step of a run is left to :meth:`merge`."""
+        self.check.after_step(sample(self.replicas))
+        self.taken, self.unmerged = self.taken + 1, self.unmerged + 1
+        if self.taken == self.length:
+            return
+        self.steps += 1
+        phase = self.steps % self.strategy.every
+        if phase in (0, self.strategy.overlap):
+            self._on_host(self._flat.step)
+        if phase == self.strategy.overlap:
             self._write()
+            self.unmerged *= self.strategy.is_streaming
+
+    def is_unchanged(self) -> bool:
+        """Returns whether the model exists and has the weights that training has left, not, say, their moving average."""
+        return bool(self.replicas) and torch.equal(sample(self.replicas).cpu(), self.check.latest.cpu())
+
+    def merge(self) -> None:
+        """Ends the round like the last one of ``tally train``: all groups get the same weights, with the work of all."""
+        if self.unmerged:
+            self.check.latest = sample(self.replicas)
+            self._on_host(lambda: self._flat.merge(steps_before=self._awaits_merge()))
+            self._write()
+        self.steps = self.unmerged = 0
 
     def close(self) -> None:
-        """Completes the messages in flight.  The parameters stay as they are.  Collective."""
-        if self._trainer:
-            self._trainer.close()
-        self._trainer = None
+        """Completes the messages in flight and the records.  The parameters stay as they are."""
+        if self._flat.trainer:
+            if self._awaits_merge() and self.steps:
+                self._flat.step()
+            (self._flat.trainer.close if self._is_recorded else self._flat.trainer.free)()
+        for replica in self.replicas:
+            replica.rounds = None
+        self._holders = []
 
     # ---- checkpoints ----
 
     def _place(self) -> list[int]:
         groups = self._groups
-        return [groups.position, groups.size, groups.count, self._strategy.every, self._strategy.overlap]
+        return [groups.position, groups.size, groups.count, self.strategy.every, self.strategy.overlap]
 
     def state_dict(self) -> dict[str, Any]:
-        """Returns this rank's common weights, outer optimizer and error feedback.  Local."""
-        state = self._trainer.state() if self._trainer and self._trainer.handle else None
-        return {"place": self._place(), "steps": self._steps,
-                "state": torch.frombuffer(bytearray(state), dtype=torch.uint8) if state else None}
+        """Returns this rank's common weights, outer optimizer and error feedback."""
+        return {"place": self._place(), "steps": self.steps, "state": self._flat.state(), "taken": self.taken,
+                "unmerged": self.unmerged, "derived": self.strategy.derived}
 
-    def _restore(self, saved: Mapping[str, Any]) -> bool:
-        fits = saved.get("place") == self._place() and (saved["state"] is not None) == bool(self._trainer)
-        same, (any_unfit, *_) = compare(default(), "the first optimizer step", repr(saved.get("steps")).encode(),
-                                        flags=[not fits])
+    def restore(self, saved: Mapping[str, Any]) -> bool:
+        """Starts from a result of :meth:`state_dict`, and returns whether that of every rank fits."""
+        fits = saved.get("place") == self._place() and (saved["state"] is not None) == bool(self._mine)
+        same, (any_unfit,) = compare(default(), "the first optimizer step", repr(saved.get("steps")).encode(), flags=[not fits])
         if any_unfit or not same:
             return False
-        try:
-            if self._trainer:
-                self._trainer.restore(saved["state"].cpu().numpy().tobytes())
-        except TallyError as error:
-            if error.status != TallyError.MISMATCH:
-                raise
-            fits = False
-        if compare(default(), "the first optimizer step", flags=[not fits]).flags[0]:
-            if self._trainer:
-                self._trainer.free()
-            self._trainer = self._open()
+        self._flat.load(saved["state"])
+        if compare(default(), "the first optimizer step", flags=[bool(self._on_host(self._flat.open))]).flags[0]:
             return False
-        self._steps = saved["steps"]
+        self.steps, self.unmerged = saved["steps"], saved.get("unmerged", saved["steps"])
         return True

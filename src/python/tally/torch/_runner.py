@@ -24,6 +24,7 @@ from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
 from tally.torch import _program, _strategy
+from tally.torch._segment import RECORDS
 
 _MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
 
@@ -63,6 +64,10 @@ def _parser() -> argparse.ArgumentParser:
     add("--mix.overlap", metavar="STEPS", help="sparseloco: steps that are computed while a round is sent (2)")
     add("--mix.rate", metavar="RATE", help="learning rate of the outer optimizer (diloco: 0.7, sparseloco: 1.5)")
     add("--outer", metavar="OPTIMIZER", help="outer optimizer (diloco: nesterov, sparseloco: sgd)")
+    add("--steps", type=_steps, default=0, help="optimizer steps of the run: adapts the rounds to it, and merges the "
+        "groups after the last (default: those of Trainer or Lightning)")
+    add("--merge", choices=("use", "end"), help="local steps: merge the groups whenever the program evaluates or "
+        "saves, or only at the end (default: use)")
     grouping = parser.add_mutually_exclusive_group().add_argument
     grouping("--group-size", type=_ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
     grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "
@@ -99,10 +104,9 @@ def _has_two_levels(flags: argparse.Namespace) -> bool:
 
 def _strategy_between_groups(flags: argparse.Namespace) -> _strategy.Strategy | None:
     """Returns None for auto."""
-    for name, flag in (("out", "output"), ("resume", "resume"), ("trace", "trace"), ("log_every", "log-every"),
-                       ("checkpoint_every", "checkpoint-every"), ("trace_spans", "trace-spans")):
+    for name in "resume", "checkpoint_every":
         if getattr(flags, name):
-            raise TallyError(f"--{flag} is not available with --strategy or groups, whose state is in the "
+            raise TallyError(f"--{name.replace('_', '-')} is not available with --strategy or groups, whose state is in the "
                              "state_dict() of the program's optimizer")
     options = {name: getattr(flags, name) for name in (
         "strategy", "exchange", "codec", "aggregate", "bucket", "seed", *_MIX_OPTIONS)}
@@ -115,7 +119,19 @@ def _strategy_between_groups(flags: argparse.Namespace) -> _strategy.Strategy | 
 
 
 def _monitoring(flags: argparse.Namespace) -> dict[str, Any]:
-    return {"patience": flags.stall_timeout or None, "timeout": 1800 if flags.timeout is None else flags.timeout}
+    records = {name: getattr(flags, name) for name in RECORDS if getattr(flags, name, None) is not None}
+    return {"patience": flags.stall_timeout or None, "timeout": 1800 if flags.timeout is None else flags.timeout, **records}
+
+
+def _check_flags(flags: argparse.Namespace) -> None:
+    has_rounds = flags.strategy in ("diloco", "sparseloco", "auto")
+    for names, needed, is_met in ((("checkpoint_every", "log_every"), "--output", flags.out),
+                                  (("trace_spans",), "--trace", flags.trace),
+                                  (_MIX_OPTIONS, "--strategy", _has_two_levels(flags)),
+                                  (("steps", "merge"), "--strategy diloco, sparseloco or auto", has_rounds)):
+        for name in names:
+            if getattr(flags, name) and not is_met:
+                raise TallyError(f"--{name.replace('_', '-')} needs {needed}")
 
 
 def _exchange_options(flags: argparse.Namespace) -> dict[str, Any]:
@@ -123,12 +139,6 @@ def _exchange_options(flags: argparse.Namespace) -> dict[str, Any]:
     options = {name: getattr(flags, name) for name in (
         "exchange", "codec", "aggregate", "bucket", "seed", "out", "log_every", "trace",
         "trace_spans") if getattr(flags, name) is not None}
-    for flag, value, needed, other in (("--checkpoint-every", flags.checkpoint_every, "--output", flags.out),
-                                       *((f"--{name}", getattr(flags, name), "--strategy", None) for name in _MIX_OPTIONS),
-                                       ("--log-every", flags.log_every, "--output", flags.out),
-                                       ("--trace-spans", flags.trace_spans, "--trace", flags.trace)):
-        if value and not other:
-            raise TallyError(f"{flag} needs {needed}")
     if not options and not flags.resume:
         return {}
     gathers = flags.codec or flags.aggregate
@@ -195,6 +205,7 @@ def main() -> None:
     try:
         comm = use(Comm(stall_timeout=flags.stall_timeout))
         _check_setup(flags, comm)
+        _check_flags(flags)
         from tally.torch._takeover import Takeover  # needs PyTorch 2
 
         _set_environment(comm)
@@ -215,7 +226,7 @@ def main() -> None:
             raise
         if not isinstance(error, SystemExit):
             _end_job(comm, error.status if isinstance(error, TallyError) else 1,
-                     traceback.format_exc())
+                     traceback.format_exc() + takeover.explain(error))
         if isinstance(error.code, int):
             _end_job(comm, error.code, f"the program exited with code {error.code}")
         _end_job(comm, 1, str(error.code))

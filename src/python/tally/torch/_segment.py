@@ -15,7 +15,7 @@ from tally._library import REAL
 from tally.torch import _loss_scale, _staging
 
 REAL_DTYPE: torch.dtype = getattr(torch, REAL)
-_RECORDS = ("out", "trace", "trace_spans", "log_every")
+RECORDS = ("out", "output", "trace", "trace_spans", "log_every")
 
 
 class Method:
@@ -42,7 +42,7 @@ class Method:
 
     def unrecorded(self) -> dict[str, Any]:
         """Returns the options without those for the run folder and the trace."""
-        return {key: value for key, value in self.options.items() if key not in _RECORDS}
+        return {key: value for key, value in self.options.items() if key not in RECORDS}
 
     def bypasses(self, parameter: torch.Tensor) -> bool:
         """Returns whether the exchange would round the exact mean of a float64 parameter."""

@@ -98,8 +98,7 @@ class Signum(Wrapper):
                 part.zero_()
             else:
                 torch.mul(gradient_of(tracker.parameter).values, tracker.share * self._comm.size, out=part)
-        flat.step(lr)
-        flat.write(skip=unused)
+        flat.update(lr, skip=unused)
 
     def step(self, closure: Callable[[], Any] | None = None, *, grad_scaler: Any = None) -> Any:
         """Takes one step, and returns the loss of ``closure`` on this rank.  Collective."""

@@ -33,16 +33,18 @@ class Strategy:
 
     Attributes:
         options: As given, by their names in ``tally train``.
+        derived: Those that the recipe adds.
         every: The steps of a round of local steps; 0 if gradients are exchanged in every step.
         overlap: The steps that are computed while the update of a round is sent.
     """
 
-    def __init__(self, options: Mapping[str, Any]) -> None:
+    def __init__(self, options: Mapping[str, Any], derived: Mapping[str, str] | None = None) -> None:
+        self.derived = dict(derived or {})
         self.options = {name: value for name, value in options.items() if value is not None}
         if self.options.keys() & {"codec", "compression", "aggregate"} and self.options.get("strategy") in ("allreduce", "diloco"):
             self.options.setdefault("exchange", "gather")
         self.exchange, self.codec, self.aggregate, mix = (
-            Spec(resolve(self.options, name)) for name in ("exchange", "codec", "aggregate", "mix"))
+            Spec(resolve({**self.options, **self.derived}, name)) for name in ("exchange", "codec", "aggregate", "mix"))
         self.every, self.overlap = (int(mix.options.get(name, 0)) for name in ("every", "overlap"))
         if "mix.overlap" not in self.options:
             self.overlap = min(self.overlap, self.every // 2)
@@ -50,12 +52,25 @@ class Strategy:
             raise TallyError(f"--mix.overlap {self.overlap} must be less than --mix.every {self.every}")
         if self.exchange.name == "none":
             raise TallyError("with --exchange none every group would train alone")
-        self._has_overlap = "overlap" in mix.options
+        self.is_streaming = "overlap" in mix.options
 
     def check(self, comm: Comm) -> None:
-        """Raises for options that do not combine, before the program has loaded its data.  Collective."""
-        options = self.round_options() if self.every else self.options
-        DistOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm, options).close()
+        """Chooses the last round, and raises for options that do not combine.  Collective."""
+        for last in "flush" if self.is_streaming else "average", "outer":
+            self.derived = {"mix.last": last} if self.every else {}
+            try:
+                return DistOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm,
+                                     self.round_options() if self.every else self.options).close()
+            except TallyError as error:
+                if last == "outer" or "mix.last" not in str(error):  # a plain mean would bypass a robust aggregate or a vote
+                    raise
+
+    def for_run(self, steps: int) -> Strategy:
+        """Returns it with the rounds that ``tally train`` gives a run of so many steps; 0: unknown."""
+        derived = {f"{name}.{key}": value for name in ("mix", "outer", "exchange", "codec")
+                   for key, value in Spec(resolve(self.options, name, steps)).options.items()
+                   if value != Spec(resolve(self.options, name)).options[key]}
+        return Strategy(self.options, {**derived, **{name: value for name, value in self.derived.items() if name == "mix.last"}})
 
     @classmethod
     def of_flags(cls, flags: str) -> Strategy:
@@ -71,5 +86,5 @@ class Strategy:
 
     def round_options(self) -> dict[str, Any]:
         """Returns the options of a trainer that sees only the steps in which a round is sent or merged."""
-        return {**self.options, "mix.every": 2 if self.overlap else 1,
-                "mix.overlap": min(self.overlap, 1) if self._has_overlap else None}
+        return {**self.options, **self.derived, "mix.every": 2 if self.overlap else 1,
+                "mix.overlap": min(self.overlap, 1) if self.is_streaming else None}

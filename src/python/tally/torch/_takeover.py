@@ -19,6 +19,7 @@ from tally._library import TallyError
 from tally.torch import _backend, _cuda_fallback
 from tally.torch._models import Models
 from tally.torch._groups import Groups
+from tally.torch._invariants import UNEQUAL_STEPS
 from tally.torch._pending import pending
 from tally.torch._strategy import Spec, Strategy
 from tally.torch._torch_internals import check, patch, patch_private, private
@@ -99,7 +100,7 @@ class Takeover:
         if self._groups.count == 1:
             self._warn("all ranks are in one group, so the strategy between groups has no effect; on a single host, "
                        "form several with --group-size")
-        self._two_levels = TwoLevels(self._groups, strategy, monitoring, self._warn)
+        self._two_levels = TwoLevels(self._groups, strategy, self._flags, monitoring, self._warn)
 
     # ---- process groups ----
 
@@ -204,3 +205,10 @@ class Takeover:
         self._check_use()
         if self._models is not None:
             self._models.save()
+        if self._two_levels is not None:
+            self._two_levels.finish()
+
+    def explain(self, error: BaseException) -> str:
+        """Returns the likely cause of collectives that do not match."""
+        is_mismatch = isinstance(error, TallyError) and error.status == TallyError.MISMATCH and "all_reduce" in str(error)
+        return f"tally: {UNEQUAL_STEPS}" if is_mismatch and self._two_levels else ""

@@ -11,6 +11,7 @@ import inspect
 import os
 import pkgutil
 import sys
+import weakref
 from collections.abc import Callable
 from typing import Any
 
@@ -38,6 +39,23 @@ _PRIVATE = {
     "run_thread": "threading:Thread._bootstrap_inner",
     "world": f"{_C10D}:_world",
 }
+_FSDP, _STATE_DICT = "torch.distributed.fsdp._fully_shard", "torch.distributed.checkpoint.state_dict"
+# Only --strategy imports these modules.  It patches all of them before the program starts.
+_PRIVATE_FOR_GROUPS = {
+    "ddp_before_forward": "torch.nn.parallel:DistributedDataParallel._pre_forward",
+    "ddp_sync_buffers": "torch.nn.parallel:DistributedDataParallel._sync_buffers",
+    "fsdp_after_backward": f"{_FSDP}._fsdp_state:FSDPState._root_post_backward_final_callback",
+    "fsdp_finalize_backward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.finalize_backward",
+    "fsdp_local_gradient": f"{_FSDP}._fsdp_param:FSDPParam._get_grad_inner_tensor",
+    "fsdp_unshard": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.unshard",
+    "get_optimizer_state": f"{_STATE_DICT}:_get_optim_state_dict",
+    "initialize_optimizer_state": f"{_STATE_DICT}:_init_optim_state",
+    "set_optimizer_state": f"{_STATE_DICT}:_load_optim_state_dict",
+}
+
+
+def _path(key: str) -> str:
+    return _PRIVATE.get(key) or _PRIVATE_FOR_GROUPS[key]
 
 
 def _missing(name: str) -> TallyError:
@@ -49,9 +67,9 @@ def _missing(name: str) -> TallyError:
 def private(key: str) -> Any:
     """Returns the object that has this key in the table of private names."""
     try:
-        return pkgutil.resolve_name(_PRIVATE[key])
+        return pkgutil.resolve_name(_path(key))
     except (ImportError, AttributeError):
-        raise _missing(_PRIVATE[key].replace(":", ".")) from None
+        raise _missing(_path(key).replace(":", ".")) from None
 
 
 def attribute(owner: object, name: str) -> Any:
@@ -100,7 +118,8 @@ def patch(owner: object, name: str, replacement: Callable[..., Any], *exporters:
 
 def patch_private(key: str, replacement: Callable[..., Any]) -> None:
     """Like ``patch``, for a function in the table of private names."""
-    module, _, path = _PRIVATE[key].partition(":")
+    private(key)
+    module, _, path = _path(key).partition(":")
     owner, _, name = path.rpartition(".")
     patch(pkgutil.resolve_name(f"{module}:{owner}"), name, replacement)
 
@@ -108,6 +127,40 @@ def patch_private(key: str, replacement: Callable[..., Any]) -> None:
 def local_tensor(tensor: torch.Tensor) -> Any:
     """Returns the shard of a DTensor, and any other tensor itself."""
     return attribute(tensor, "_local_tensor") if hasattr(tensor, "device_mesh") else tensor
+
+
+def patch_fully_shard(replacement: Callable[..., Any]) -> None:
+    """Like ``patch``, in all modules that export FSDP2."""
+    exporters = (sys.modules[name] for name in (_FSDP, "torch.distributed._composable.fsdp") if name in sys.modules)
+    patch(sys.modules["torch.distributed.fsdp"], "fully_shard", replacement, *exporters)
+
+
+def sharded_parameters(unit: Any) -> list[tuple[str, torch.Tensor]]:
+    """Returns the named parameters that FSDP2 gathers together, also while their module has the gathered ones."""
+    return [(record._param_fqn or record._module_info.param_name, record.sharded_param) for record in attribute(unit, "fsdp_params")]
+
+
+def unshard_like(module: Any, originals: dict[tuple[Any, str], torch.Tensor]) -> None:
+    """Makes FSDP2 compute with DTensors like these, which are given by their module and name."""
+    for unit in attribute(module._get_fsdp_state(), "_fsdp_param_groups") if originals else ():
+        for record in unit.fsdp_params:
+            original = originals[record._module_info.module, record._module_info.param_name]
+            if attribute(record, "_unsharded_dtensor_spec") is None and hasattr(original, "device_mesh"):
+                record._unsharded_dtensor_spec = attribute(original, "_spec")
+
+
+def renew_scheduled_step(optimizer: torch.optim.Optimizer) -> None:
+    """A scheduler has wrapped the step() of an earlier class to see its calls: PyTorch 1 counts them, and 2 sets a flag."""
+    reference = weakref.ref(optimizer)
+
+    @functools.wraps(type(optimizer).step)
+    def step(*arguments: Any, **options: Any) -> Any:
+        alive: Any = reference()
+        alive._step_count, alive._opt_called = getattr(alive, "_step_count", 0) + 1, True
+        return type(alive).step(alive, *arguments, **options)
+
+    step._with_counter = step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
+    optimizer.step = step  # type: ignore[method-assign]
 
 
 def initializing_backend() -> str:

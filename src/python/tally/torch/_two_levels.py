@@ -1,9 +1,9 @@
-"""The runner's ``--strategy``: attaches a strategy between groups to the program's own optimizers."""
+"""The runner's ``--strategy``: follows the steps of the program's optimizers with a strategy between groups."""
 
 from __future__ import annotations
 
+import argparse
 import atexit
-import functools
 import sys
 import time
 import weakref
@@ -11,26 +11,35 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import torch
+import torch.distributed as dist
 from torch.optim import Optimizer
 from torch.optim.optimizer import register_optimizer_step_post_hook, register_optimizer_step_pre_hook  # type: ignore[attr-defined]
 
-from tally._comm import default
+from tally._comm import default, is_open
 from tally._dist_optimizer import recommend
 from tally._library import TallyError
-from tally.torch import _peer_exchange, _replicas
+from tally.torch import _checkpoints, _invariants, _peer_exchange, _replicas
+from tally.torch._grouped_ddp import GroupedDDP
+from tally.torch._grouped_fsdp import GroupedFSDP
 from tally.torch._grouped_models import GroupedModels
 from tally.torch._groups import Groups
-from tally.torch._rounds import Rounds
+from tally.torch._local_steps import LocalSteps, framework_progress, say
+from tally.torch._pending import pending
+from tally.torch._segment import Method
 from tally.torch._strategy import Strategy
+from tally.torch._torch_internals import patch, patch_private
 
-_STATE_KEY = "tally_rounds"  # in an optimizer's state_dict()
 _TIMED_STEPS = 3  # that auto takes with all-reduce, after the first
-_ASSUMED_STEPS = 2000  # the length of the run for auto; no program tells it
+_ASSUMED_STEPS = 2000  # for auto, if the length of the run is unknown
 
 
-def _trained(optimizer: Optimizer) -> list[torch.Tensor]:
-    return [parameter for group in optimizer.param_groups for parameter in group["params"]
-            if parameter.requires_grad and _replicas.is_replicated(parameter)]
+def _trainable(optimizer: Optimizer) -> list[torch.Tensor]:
+    return [p for group in optimizer.param_groups for p in group["params"] if p.requires_grad or p.grad is not None]
+
+
+def _trained(optimizer: Optimizer) -> list[_replicas.Replica]:
+    replicas = _replicas.find(parameter for group in optimizer.param_groups for parameter in group["params"])
+    return [replica for replica in dict.fromkeys(replicas) if replica.parameter.requires_grad]
 
 
 class TwoLevels:
@@ -38,42 +47,47 @@ class TwoLevels:
 
     Args:
         strategy: ``None`` chooses one after the first steps.
-        monitoring: The library's options ``patience`` and ``timeout``.
+        monitoring: The library's options for stalls, the run folder and the trace.
     """
 
-    def __init__(self, groups: Groups, strategy: Strategy | None, monitoring: Mapping[str, Any],
+    def __init__(self, groups: Groups, strategy: Strategy | None, flags: argparse.Namespace, monitoring: Mapping[str, Any],
                  warn: Callable[[str], None]) -> None:
-        self._groups, self._monitoring = groups, monitoring
-        self._models = GroupedModels(groups, None, warn)
-        self._rounds: weakref.WeakKeyDictionary[Optimizer, Rounds] = weakref.WeakKeyDictionary()
-        self._loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
-        self._stepping: Optimizer | None = None  # an optimizer may call another one
-        self._steps, self._has_rounds = 0, False
+        if groups.position > 0:  # the first rank of each group keeps the records
+            monitoring = Method(monitoring).unrecorded()
+        self._groups, self._monitoring, self._warn = groups, monitoring, warn
+        self._local = LocalSteps(groups, monitoring, flags.steps, flags.merge != "end")
+        self._models = GroupedModels(groups, self._local)
+        self._began: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()  # its last step, at this clock
+        self._taken: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()
+        self._steps = self._finished_steps = 0
+        self._is_initializing = self._has_sharded_optimizer = False
         self._is_choosing = strategy is None and groups.count > 1
         self._timed: Optimizer | None = None
         self._computed: list[float] = []  # a clock without the waits for other groups, after each timed step
         self._use(strategy or Strategy({}))
-        register_optimizer_step_pre_hook(self._before_step)
-        register_optimizer_step_post_hook(self._after_step)
-        self._count_skipped_steps()
-        self._extend_state_dicts()
+        GroupedDDP(self._models, warn)
+        GroupedFSDP(self._models)
+        _checkpoints.extend(self._local, _trained, lambda: self._models.has_rounds)
+        register_optimizer_step_pre_hook(torch.compiler.disable(self._before_step))
+        register_optimizer_step_post_hook(torch.compiler.disable(self._after_step))
+        patch(torch.amp.GradScaler, "step", self._step_scaled)
+        patch_private("initialize_optimizer_state", self._initialize_state)
+        patch(dist.distributed_c10d, "destroy_process_group", self._destroy, dist)
+        pending().before_collective = self._local.pauses.before_collective
         atexit.register(default().world.leave)  # before the rounds end, which waits for the other groups
 
     def _use(self, strategy: Strategy) -> None:
         strategy.check(self._groups.peer_comm)
         self.strategy = strategy
         is_needed = self._groups.count > 1 and not strategy.every
-        self._models.exchange = _peer_exchange.create(self._groups, strategy, self._monitoring) if is_needed else None
-
-    def _say(self, message: str) -> None:
-        if default().rank == 0:
-            print(f"tally: {message}", file=sys.stderr, flush=True)
+        self._models.exchange = _peer_exchange.create(
+            self._groups, strategy, {} if self._is_choosing else self._monitoring) if is_needed else None
 
     def find_misuse(self) -> str | None:
         """Returns why the strategy has had no effect so far."""
         if not self._models.count:
             return "the program uses neither DistributedDataParallel nor FSDP2"
-        if self._groups.count == 1 or self._has_rounds or self._models.exchanges:
+        if self._groups.count == 1 or self._local.clock or self._models.exchanges:
             return None
         if self.strategy.every:
             return "no torch.optim.Optimizer has updated the model, so EACH GROUP TRAINS ALONE"
@@ -81,78 +95,73 @@ class TwoLevels:
 
     # ---- the steps of an optimizer ----
 
-    def _before_step(self, optimizer: Optimizer, *_: Any) -> None:
-        if self._stepping is not None:
-            return
-        self._stepping = optimizer
-        if not self.strategy.every or self._groups.count == 1:
-            return
-        rounds = self._rounds.get(optimizer)
-        if rounds is not None and optimizer not in self._loaded and not rounds.is_complete:
-            return
-        parameters = _trained(optimizer)
-        if rounds is not None and optimizer not in self._loaded and list(map(id, parameters)) == list(map(id, rounds.parameters)):
-            return
-        if rounds is not None:
-            self._rounds.pop(optimizer).close()
-        if parameters:
-            self._start_rounds(optimizer, parameters)
+    def _is_counted(self) -> bool:
+        return self._groups.count > 1 and dist.is_initialized() and not self._is_initializing
 
-    def _start_rounds(self, optimizer: Optimizer, parameters: list[torch.Tensor]) -> None:
-        if type(optimizer).__name__ == "ZeroRedundancyOptimizer":
+    def _before_step(self, optimizer: Optimizer, *_: Any) -> None:
+        if not self._is_counted():
+            return
+        if self.strategy.every and optimizer not in self._began and self._local.pauses.is_training:
+            _replicas.adopt_masters([p for p in _trainable(optimizer) if not _replicas.find([p])], _trained(optimizer))
+        self._has_sharded_optimizer |= type(optimizer).__name__ == "ZeroRedundancyOptimizer"  # each rank steps its own part
+        if self._has_sharded_optimizer and self.strategy.every:
             raise TallyError("ZeroRedundancyOptimizer sends all weights between the groups in every step, so it cannot "
                              "take local steps; use FSDP2, or --strategy allreduce")
-        saved = self._loaded.pop(optimizer, None)
-        rounds = self._rounds[optimizer] = Rounds(parameters, self._groups, self.strategy, self._monitoring, saved)
-        self._has_rounds = True
-        if saved and not rounds.is_restored:
-            self._say("the checkpoint does not have the state of every rank, so the groups start a new round from its weights")
+        self._began[optimizer] = self._local.clock
+        if (replicas := _trained(optimizer)) and self.strategy.every:
+            self._local.before_step(optimizer, replicas, self.strategy, self._taken.get(optimizer, 0))
+        elif replicas and not self._has_sharded_optimizer and not _invariants.is_capturing():
+            _invariants.check_gradients_exchanged(self._groups, replicas)
+            _invariants.check_same_weights(self._groups, replicas, self._taken.get(optimizer, 0))
 
     def _after_step(self, optimizer: Optimizer, *_: Any) -> None:
-        if self._stepping is not optimizer:
+        if not self._is_counted() or not (replicas := _trained(optimizer)):
             return
-        self._stepping = None
         self._steps += 1
-        if optimizer in self._rounds:
-            self._rounds[optimizer].after_step()
-        if self._is_choosing and self._models.exchanges and self._timed in (None, optimizer):
+        self._taken[optimizer] = self._taken.get(optimizer, 0) + 1
+        if self.strategy.every:
+            self._local.after_step(replicas, self._began[optimizer])
+        elif self._is_choosing and self._models.exchanges and self._timed in (None, optimizer):
             self._time_step(optimizer)
 
-    def _count_skipped_steps(self) -> None:
+    def _step_scaled(self, original: Any, scaler: Any, optimizer: Optimizer, *args: Any, **kwargs: Any) -> Any:
         """GradScaler skips a step only in the group whose gradient has overflowed, and the rounds must stay aligned."""
-        scaler: Any = torch.amp.GradScaler
-        original = scaler.step
+        earlier = self._steps
+        result = original(scaler, optimizer, *args, **kwargs)
+        if self._steps == earlier and self.strategy.every:
+            self._before_step(optimizer)
+            self._after_step(optimizer)
+        return result
 
-        @functools.wraps(original)
-        def step(own: Any, optimizer: Optimizer, *args: Any, **kwargs: Any) -> Any:
-            earlier = self._steps
-            result = original(own, optimizer, *args, **kwargs)
-            if self._steps == earlier and self.strategy.every:
-                self._before_step(optimizer)
-                self._after_step(optimizer)
-            return result
+    def _initialize_state(self, original: Any, optimizer: Optimizer) -> None:
+        """A distributed checkpoint creates an optimizer's state by a step that changes no weight."""
+        self._is_initializing = True
+        try:
+            original(optimizer)
+        finally:
+            self._is_initializing = False
 
-        scaler.step = step
+    # ---- the end ----
 
-    def _extend_state_dicts(self) -> None:
-        """PyTorch ignores the further key, so a checkpoint also loads without Tally."""
-        owner: Any = Optimizer
-        save, load = owner.state_dict, owner.load_state_dict
+    def _finish_training(self) -> None:
+        if self._steps > self._finished_steps:
+            self._finished_steps = self._steps
+            self._local.pauses.before_collective(waits=True)
+            _invariants.check_same_step(self._local.clock)
+            self._local.finish()
 
-        @functools.wraps(save)
-        def state_dict(optimizer: Optimizer) -> Any:
-            state = save(optimizer)
-            if optimizer in self._loaded or optimizer in self._rounds:
-                state[_STATE_KEY] = self._loaded[optimizer] if optimizer in self._loaded else self._rounds[optimizer].state_dict()
-            return state
+    def _destroy(self, original: Any, group: Any = None) -> None:
+        error = sys.exc_info()[1]
+        is_failing = error.code if isinstance(error, SystemExit) else error is not None
+        if group in (None, dist.group.WORLD) and not is_failing:
+            self._finish_training()
+        original(group)
 
-        @functools.wraps(load)
-        def load_state_dict(optimizer: Optimizer, state_dict: Any) -> None:
-            load(optimizer, state_dict)
-            if self.strategy.every or self._is_choosing:
-                self._loaded[optimizer] = state_dict.get(_STATE_KEY) or {}
-
-        owner.state_dict, owner.load_state_dict = state_dict, load_state_dict
+    def finish(self) -> None:
+        """Follows a program that has ended without an error.  Collective."""
+        if is_open():
+            self._finish_training()
+            self._local.close(self._warn)
 
     # ---- auto ----
 
@@ -164,12 +173,11 @@ class TwoLevels:
         if len(self._computed) <= _TIMED_STEPS:
             return
         seconds = min(after - before for before, after in zip(self._computed, self._computed[1:]))
-        choice = None
+        choice, length = None, self._local.length or framework_progress()[1] or _ASSUMED_STEPS
         if self._groups.position == 0:
-            shapes = {str(i): p.shape for i, p in enumerate(_trained(optimizer)) if p.numel()}
-            choice = recommend(shapes, self._groups.peer_comm, seconds, _ASSUMED_STEPS)
+            shapes = {str(i): r.parameter.shape for i, r in enumerate(_trained(optimizer)) if r.parameter.numel()}
+            choice = recommend(shapes, self._groups.peer_comm, seconds, length)
         flags, reason = default().broadcast_object(choice)
-        self._say(f"--strategy auto chose: {flags}\ntally: because {reason}")
+        say(f"--strategy auto chose: {flags}\ntally: because {reason}")
         self._is_choosing, self._timed = False, None
-        self._loaded.clear()  # the steps so far have left that state behind
         self._use(Strategy.of_flags(flags))

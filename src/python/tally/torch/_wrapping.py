@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import warnings
-import weakref
 from typing import Any
 
 import torch
@@ -12,7 +11,7 @@ import torch
 from tally._comm import Comm
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._torch_internals import attribute
+from tally.torch._torch_internals import attribute, renew_scheduled_step
 
 # GradScaler must be passed to step(): only through it can an overflow on one rank lower the scale
 # on all ranks.
@@ -78,20 +77,8 @@ def extend(optimizer: torch.optim.Optimizer, wrapper: Any) -> None:
     """Changes the class of ``optimizer`` to :func:`extended_class`."""
     plain: Any = getattr(optimizer, "_plain_class", type(optimizer))
     optimizer.__class__ = extended_class(wrapper, plain)
-    if "step" not in vars(optimizer):
-        return
-    # An earlier scheduler has wrapped the old step() to see that it is called: PyTorch 1 counts
-    # the calls, and PyTorch 2 sets a flag.
-    reference = weakref.ref(optimizer)
-
-    @functools.wraps(wrapper.step)
-    def step(*arguments: Any, **options: Any) -> Any:
-        alive: Any = reference()
-        alive._step_count, alive._opt_called = getattr(alive, "_step_count", 0) + 1, True
-        return type(alive).step(alive, *arguments, **options)
-
-    step._with_counter = step._wrapped_by_lr_sched = True  # type: ignore[attr-defined]
-    optimizer.step = step  # type: ignore[method-assign]
+    if "step" in vars(optimizer):
+        renew_scheduled_step(optimizer)
 
 
 def merge_options(fixed: dict[str, Any], options: dict[str, Any]) -> dict[str, Any]:

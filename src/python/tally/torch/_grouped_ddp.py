@@ -1,0 +1,137 @@
+"""Makes DistributedDataParallel work inside each group, and passes its gradients on to the exchange between groups."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import weakref
+from collections.abc import Callable, Collection
+from typing import Any
+
+import torch
+import torch.distributed as dist
+from torch.nn.parallel import DistributedDataParallel
+
+from tally._comm import default
+from tally._library import TallyError
+from tally.torch import _invariants, _replicas, _staging
+from tally.torch._flat import find_different
+from tally.torch._grouped_models import GroupedModels, check_all_ranks
+from tally.torch._torch_internals import attribute, patch, patch_private, private
+
+
+def _buffers(module: Callable[[], Any], ignored: Collection[str]) -> list[torch.Tensor]:
+    """Through ``.data``, because the graph of an earlier forward pass may have saved a buffer."""
+    return [] if (alive := module()) is None else [buffer.data for name, buffer in alive.named_buffers() if name not in ignored]
+
+
+def _refuse_join(*_: Any, **__: Any) -> None:
+    raise TallyError("all groups must take the same number of steps, so DDP's join() is not available")
+
+
+class GroupedDDP:
+    """Takes over every DDP model that is created from now on."""
+
+    def __init__(self, models: GroupedModels, warn: Callable[[str], None]) -> None:
+        self._models, self._groups, self._warn = models, models.groups, warn
+        self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], list[int | None], Any, Any]] = []
+        self._passes: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # 0: buffers differ in training
+        patch(DistributedDataParallel, "__init__", self._create)
+        patch(DistributedDataParallel, "register_comm_hook", self._register_own_hook)
+        patch(DistributedDataParallel, "join_hook", _refuse_join)
+        patch_private("check_default_group", lambda *_: None)  # a copy works over all ranks
+        patch_private("ddp_before_forward", torch.compiler.disable(self._before_forward))
+        patch_private("ddp_sync_buffers", torch.compiler.disable(self._sync_buffers))
+
+    def _create(self, original: Any, ddp: Any, *args: Any, **kwargs: Any) -> None:
+        arguments = inspect.signature(original).bind(ddp, *args, **kwargs).arguments
+        ranks, exchange = arguments.pop("device_mesh", None) or arguments.get("process_group"), self._models.exchange
+        check_all_ranks("DDP", dist.get_world_size() if ranks is None else ranks.size())
+        if exchange is not None and arguments.get("skip_all_reduce_unused_params"):
+            raise TallyError("with skip_all_reduce_unused_params a model can use only the strategies diloco and sparseloco")
+        # DDP gives no gradient to a parameter that its process group has not used, so that must be all ranks.
+        has_unused = exchange is not None and (arguments.get("find_unused_parameters") or arguments.get("static_graph"))
+        inside = self._groups.inside
+        # Delayed gradients would bypass the buckets, which give the same result.
+        arguments.update(process_group=None if has_unused else inside, delay_all_reduce_named_params=None,
+                         param_to_hook_all_reduce=None)
+        self._models.local.before_wrapping(_replicas.find(arguments["module"].parameters()))
+        original(arguments.pop("self"), **arguments)
+        self._attach(ddp, arguments.get("init_sync", True))
+
+    def _attach(self, ddp: Any, copies_weights: bool) -> None:
+        ignored = attribute(ddp, "parameters_to_ignore")
+        named = {name: parameter for name, parameter in ddp.module.named_parameters() if name not in ignored}
+        _replicas.divide([_replicas.add(parameter, name, ddp.module.get_submodule(name.rpartition(".")[0]))
+                          for name, parameter in named.items() if not _replicas.find([parameter])], self._groups.size)
+        replicas, buffers = _replicas.find(named.values()), functools.partial(_buffers, weakref.ref(ddp.module), ignored)
+        for replica in replicas if ddp.will_sync_module_buffers() else ():
+            replica.buffers = buffers
+        if copies_weights:
+            self._groups.copy_from_first_group([*map(_replicas.local_values, [*named.values(), *buffers()])],
+                                               [*(replica.owner for replica in replicas), *[0] * len(buffers())])
+        if self._models.exchange is not None:
+            private("register_comm_hook")(attribute(ddp, "reducer"), None, self._reduce_bucket)
+        self._models.add(ddp)
+
+    def _register_own_hook(self, original: Any, ddp: Any, state: object, hook: Callable[..., Any]) -> None:
+        if self._models.exchange is not None:
+            raise TallyError("the program registers a DDP communication hook of its own, so it can use only "
+                             "the strategies diloco and sparseloco")
+        self._warn("the program's DDP communication hook sends whole gradients between the groups, unless it "
+                   "uses the model's process_group")
+        original(ddp, state, hook)
+
+    def _before_forward(self, original: Any, ddp: Any, /, *args: Any, **kwargs: Any) -> Any:
+        self._models.before_forward(torch.is_grad_enabled())
+        return original(ddp, *args, **kwargs)
+
+    def _sync_buffers(self, original: Any, ddp: Any) -> None:
+        """Extends DDP's broadcast to all groups where it matters.  Training does not read running statistics, and
+        other buffers are compared whenever the number of passes has doubled, until they differ."""
+        original(ddp)
+        if self._models.exchange is None or ddp.process_group.size() > self._groups.size:
+            return
+        passes = self._passes.get(ddp, 1)
+        self._passes[ddp] = passes and passes + 1
+        if ddp.module.training and passes & (passes - 1):
+            return
+        unread = {name for prefix, part in ddp.module.named_modules() if part.training and hasattr(part, "track_running_stats")
+                  for name, _ in part.named_buffers(prefix, recurse=False)}
+        buffers = _buffers(lambda: ddp.module, {*ddp.parameters_to_ignore, *unread})
+        if buffers and (different := find_different(buffers, default())):
+            self._groups.copy_from_first_group(different, [0] * len(different))
+            self._passes[ddp] *= not ddp.module.training
+
+    def _reduce_bucket(self, _: None, bucket: Any) -> Any:
+        """The last bucket completes the futures of all."""
+        _invariants.check_no_graph_capture()
+        buffer, replicas = bucket.buffer(), _replicas.find(bucket.parameters())
+        future = _staging.future_of(buffer)
+        for replica in replicas:
+            replica.is_exchanged = True
+        if buffer.is_sparse:
+            dist.all_reduce(buffer.div_(dist.get_world_size()))
+            future.set_result(buffer)
+        else:
+            work: Any = dist.all_reduce(buffer.div_(self._groups.size), group=self._groups.inside, async_op=True)
+            shapes = [replica.values.shape for replica in replicas]
+            parts = _replicas.local_values(buffer).view(-1).split([shape.numel() for shape in shapes])
+            gradients = [part.view(shape) for part, shape in zip(parts, shapes)]
+            mine = {r.key: gradient for r, gradient in zip(replicas, gradients) if r.owner == self._groups.position and gradient.numel()}
+            if mine and self._models.exchange is not None:
+                self._models.exchange.start(mine, work.wait)
+            self._buckets.append((buffer, gradients, [replica.owner for replica in replicas], work, future))
+        if bucket.is_last():
+            self._finish_buckets()
+        return future
+
+    def _finish_buckets(self) -> None:
+        buckets, self._buckets = self._buckets, []
+        for *_, work, _ in buckets:
+            work.wait()
+        self._models.finish_exchange()
+        for buffer, gradients, owners, _, future in buckets:
+            if self._models.exchange is not None:
+                self._groups.share(gradients, owners)
+            future.set_result(buffer)

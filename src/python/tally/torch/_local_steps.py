@@ -1,0 +1,258 @@
+"""Keeps the rounds of all trained parameters, whatever the program does with its optimizers, and merges them."""
+
+from __future__ import annotations
+
+import collections
+import sys
+import time
+import traceback
+import weakref
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+import torch.distributed as dist
+from torch.optim import Optimizer
+
+from tally._comm import default
+from tally.torch import _invariants, _replicas
+from tally.torch._backend import start_maximum
+from tally.torch._consensus import compare
+from tally.torch._flat import average_buffers
+from tally.torch._groups import Groups
+from tally.torch._pauses import Pauses
+from tally.torch._replicas import Replica
+from tally.torch._rounds import Rounds
+from tally.torch._segment import numbered
+from tally.torch._strategy import Strategy
+
+_NEW_ROUND = "the checkpoint does not have the state of every rank, so the groups start a new round from its weights"
+# A run of unknown length may be short.  A model whose messages stay below about 60 kB begins with the density for that.
+_SHORT_STEPS, _SMALL_WEIGHTS = 150, 1 << 20
+_MAX_IDLE_STEPS = 30  # for each set of rounds, before parameters that are no longer updated are merged
+
+
+def say(message: str) -> None:
+    """Prints on rank 0."""
+    if default().rank == 0:
+        print(f"tally: {message}", file=sys.stderr, flush=True)
+
+
+def framework_progress() -> tuple[int, int]:
+    """Returns the steps so far and in all of the Hugging Face or Lightning trainer that is calling, or zeros."""
+    for frame, _ in traceback.walk_stack(sys._getframe()):
+        package = str(frame.f_globals.get("__name__"))
+        trainer = frame.f_locals.get("self") if package.endswith(".trainer") else None
+        if trainer is not None and package == "transformers.trainer":
+            return trainer.state.global_step, trainer.state.max_steps
+        if trainer is not None and "lightning" in package and 0 < trainer.estimated_stepping_batches < sys.maxsize:
+            return trainer.global_step // len(trainer.optimizers), int(trainer.estimated_stepping_batches)
+    return 0, 0
+
+
+def _rounds_of(replicas: Iterable[Replica]) -> collections.Counter[Rounds]:
+    return collections.Counter(replica.rounds for replica in replicas if replica.rounds)
+
+
+def _on_any_rank(flags: Sequence[bool]) -> list[int]:
+    return start_maximum(default().world.everyone, flags).result()[0].tolist() if flags else []
+
+
+class LocalSteps:
+    """A strategy with rounds.  Garbage is collected at another time on each rank, so they agree on what exists.
+
+    Attributes:
+        length: The steps of a run, or 0.
+        loaded: The saved states of rounds, until the next step of the optimizer that has loaded them.
+        has_loaded: Whether a model or an optimizer has loaded a state since the last step.
+        clock: The steps of all optimizers.
+    """
+
+    def __init__(self, groups: Groups, options: Mapping[str, Any], length: int, merges_on_use: bool) -> None:
+        self._groups, self._options, self.length, self.merges_on_use = groups, options, length, merges_on_use
+        self.pauses = Pauses(self._merge_unchanged)
+        self.loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
+        self.has_loaded = self._is_stepping = False
+        self._all: list[Rounds] = []
+        self.clock = self._opened = self._merges = self._late = self._lost = 0
+        self._merge_seconds = 0.0
+
+    # ---- steps ----
+
+    def before_step(self, optimizer: Optimizer, replicas: list[Replica], strategy: Strategy, taken: int) -> None:
+        """Gives rounds to the parameters of a step, which the optimizer has updated so many times.  Collective."""
+        _invariants.check_no_graph_capture()
+        earlier = next(iter(_rounds_of(replicas)), None)
+        states = [self.loaded.pop(o) for o in list(self.loaded) if o is optimizer or o.param_groups is optimizer.param_groups]
+        saved = max(states, key=len, default=None)  # a wrapper leaves loading to the optimizer inside it
+        if not self._is_stepping and self.pauses.before_step(self.has_loaded or saved is not None):
+            if not compare(default(), "the first optimizer step", repr(saved.get("cohorts") if saved else 0).encode()).same:
+                saved = {}  # as with more ranks than have saved
+                say(_NEW_ROUND)
+            self._close(_rounds_of(replicas) if saved else [])
+            self._close_replaced()
+        else:
+            saved = None
+        self.has_loaded, self._is_stepping = False, True
+        self._close_outdated(replicas)
+        if saved or not all(replica.rounds for replica in replicas):
+            self._open_missing(replicas, strategy, saved, earlier.taken if earlier else taken)
+        for rounds in _rounds_of(replicas):
+            rounds.optimizers.add(optimizer)
+
+    def after_step(self, replicas: list[Replica], began: int) -> None:
+        """Advances their rounds, unless an inner optimizer has done so since the clock was ``began``.  Collective."""
+        if all(rounds.last_clock > began for rounds in _rounds_of(replicas)):
+            for rounds in _rounds_of(replicas):
+                rounds.check.latest = _invariants.sample(rounds.replicas)
+            return
+        self.clock, self._is_stepping = self.clock + 1, False
+        for replica in replicas:
+            replica.is_exchanged = True
+        for rounds in _rounds_of(replicas):
+            if rounds.last_clock > began:
+                continue
+            rounds.last_clock = self.clock
+            rounds.after_step()
+            if rounds.taken == rounds.length:
+                self._merge([rounds])
+        if idle := [r for r in self._all if r.unmerged and self.clock - r.last_clock == _MAX_IDLE_STEPS * len(self._all)]:
+            self._merge_unchanged(idle)
+        self.pauses.after_step([r.strategy.every for r in self._all if self.clock - r.last_clock <= len(self._all)])
+
+    # ---- opening and closing ----
+
+    def _close_outdated(self, replicas: list[Replica]) -> None:
+        """Ends rounds of which a step updates only a part, since the outer optimizer would move the frozen rest, and
+        those that have assumed a shorter run."""
+        for rounds, count in _rounds_of(replicas).items():
+            is_too_dense = not rounds.length and rounds.taken >= _SHORT_STEPS and "codec.k" in rounds.strategy.derived
+            if is_too_dense or count < len(rounds.replicas):
+                rest = sorted(set(rounds.replicas) - set(replicas), key=lambda r: r.key)
+                for replica in rest:
+                    replica.cohort = 1 + rest[0].key
+                self._merge([rounds])
+                self._close([rounds])
+
+    def _open_missing(self, replicas: list[Replica], strategy: Strategy, saved: Mapping[str, Any] | None, taken: int) -> None:
+        self.close_freed()
+        states: list[Mapping[str, Any]] = [saved, *saved.get("later", [])] if saved else []
+        labels = saved.get("cohorts", [0] * len(replicas)) if saved else []
+        cohorts: dict[int, list[Replica]] = {}
+        for replica, label in zip(replicas, labels if len(labels) == len(replicas) else [r.cohort for r in replicas]):
+            if not replica.rounds:
+                cohorts.setdefault(label, []).append(replica)
+        phase = next((rounds.steps for rounds in _rounds_of(replicas)), 0)
+        done, length = framework_progress()
+        for members in cohorts.values():
+            state = states.pop(0) if states else {}
+            taken = done if length else state.get("taken", state.get("steps", taken))
+            rounds = self._restore(members, strategy, state) if state else None
+            if rounds is None:
+                is_small = sum(replica.parameter.numel() for replica in members) <= _SMALL_WEIGHTS
+                assumed = _SHORT_STEPS if strategy.is_streaming and is_small and taken < _SHORT_STEPS else 0
+                rounds = self._create(members, strategy.for_run(self.length or length or assumed))
+                rounds.start(phase)
+                if state:
+                    say(_NEW_ROUND)
+            rounds.taken, rounds.length = taken, self.length or length
+
+    def _create(self, replicas: list[Replica], strategy: Strategy) -> Rounds:
+        self._opened += 1
+        for replica in replicas:
+            replica.cohort = 1 + replicas[0].key
+        self._all.append(Rounds(replicas, self._groups, strategy, numbered(self._options, self._opened)))
+        return self._all[-1]
+
+    def _restore(self, replicas: list[Replica], strategy: Strategy, state: Mapping[str, Any]) -> Rounds | None:
+        fits = state.get("given", strategy.options) == strategy.options
+        rounds = self._create(replicas, Strategy(strategy.options, state.get("derived") if fits else None))
+        if rounds.restore(state):
+            return rounds
+        self._close([rounds])
+        self._opened -= not rounds.has_started
+        return None
+
+    def _close(self, chosen: Iterable[Rounds]) -> None:
+        for rounds in chosen:
+            rounds.close()
+            self._all.remove(rounds)
+
+    def close_freed(self) -> None:
+        """Frees the rounds of the models that no rank has any more.  Collective."""
+        freed = [rounds for rounds, exists in zip(self._all, _on_any_rank([bool(r.replicas) for r in self._all])) if not exists]
+        self._lost = max([self._lost, *(rounds.unmerged for rounds in freed)])
+        self._close(freed)
+
+    def _close_replaced(self) -> None:
+        """Weights that all groups have loaded are a new start, not an update for the outer optimizer."""
+        for rounds in list(self._all):
+            replicas = rounds.replicas
+            weights = _invariants.sample(replicas).cpu().numpy().tobytes() if replicas else b""
+            differs, is_new = _on_any_rank([not compare(self._groups.peer_comm, "loading", weights).same, not rounds.is_unchanged()])
+            self._close([rounds] if is_new and not differs else [])
+
+    def before_wrapping(self, replicas: list[Replica]) -> None:
+        """DDP is about to overwrite these parameters with those of the first group.  Collective."""
+        self.pauses.before_collective(waits=True)
+        self._merge_unchanged(list(_rounds_of(replicas)))
+        self._close(_rounds_of(replicas))
+        self.close_freed()
+
+    def state_dict(self, optimizer: Optimizer, replicas: list[Replica]) -> Mapping[str, Any]:
+        """Returns the state of the rounds of an optimizer's parameters."""
+        states = [{**rounds.state_dict(), "given": rounds.strategy.options} for rounds in _rounds_of(replicas)]
+        if optimizer in self.loaded or not states:
+            return self.loaded.get(optimizer, {})
+        return {**states[0], "later": states[1:], "cohorts": [replica.cohort for replica in replicas]}
+
+    # ---- one common model ----
+
+    def _merge(self, chosen: list[Rounds]) -> None:
+        if not chosen:
+            return
+        _invariants.check_same_step(self.clock, self._options["timeout"] or float("inf"))
+        begin = time.monotonic()
+        for rounds in chosen:
+            rounds.merge()
+        for buffers in dict.fromkeys(replica.buffers for rounds in chosen for replica in rounds.replicas):
+            average_buffers(buffers(), self._groups.peer_comm)
+        self._merges += 1
+        self._merge_seconds += time.monotonic() - begin
+
+    def _merge_unchanged(self, among: list[Rounds] | None = None) -> None:
+        holders = list(_replicas.held)  # no model is freed meanwhile
+        chosen = [rounds for rounds in (self._all if among is None else among) if rounds.steps or rounds.unmerged]
+        refused = _on_any_rank([not (dist.is_initialized() and rounds.is_unchanged()) for rounds in chosen])
+        self._merge([rounds for rounds, is_refused in zip(chosen, refused) if not is_refused])
+        del holders
+
+    def _unmerged(self) -> int:
+        return max((rounds.unmerged for rounds in self._all), default=0)
+
+    def before_use(self) -> None:
+        """This rank evaluates or saves."""
+        if self.merges_on_use and self.pauses.may_wait() and any((r.steps or r.unmerged) and r.is_unchanged() for r in self._all):
+            self.pauses.request()
+        self._late = 0
+
+    def finish(self) -> None:
+        """Ends the last round once all ranks are here.  Collective."""
+        self.pauses.is_open, self._late = False, self._unmerged()
+        self._merge_unchanged()
+
+    def close(self, warn: Callable[[str], None]) -> None:
+        """Says what the program has not seen, and completes the records.  Collective."""
+        advice = "; with --steps N, the last of N steps merges the groups"
+        if lost := max(self._lost, self._unmerged()):
+            warn(f"the last {lost} steps of a model were never fully merged, because the program has changed or freed its "
+                 f"weights first{advice}")
+        elif self._late:
+            warn(f"the last {self._late} steps were fully merged only when the program ended, so weights that it has used "
+                 f"before lack work of the other groups{advice}")
+        for rounds in self._all[-1:]:
+            if not rounds.length and rounds.strategy.for_run(rounds.taken).derived != rounds.strategy.derived:
+                say(f"with --steps {rounds.taken} the rounds would be adapted to this short run")
+        if self._merges > 1:
+            say(f"{self._merges} merges of the whole model, as for evaluation and saving, took {self._merge_seconds:.2g} s"
+                + ("; see --merge" if self.merges_on_use else ""))
+        self._close(self._all[::-1])

@@ -1,0 +1,125 @@
+"""Finds the moments at which all ranks can merge their weights, although only some of them evaluate or save.
+
+All ranks pass the same sequence of optimizer steps and collectives.  In each interval between two of these, a rank
+casts one vote, which is a small asynchronous all-reduce:
+
+    it evaluates or saves                    for a merge; it waits for the result, for a limited time
+    it waits in a barrier, broadcast or sum  neutral; it waits for the result
+    it trains, or enters another collective  against; it does not wait
+
+If there is a vote for a merge and none against, the ranks confirm that none has stopped waiting, and merge.
+
+A second all-reduce ends the interval.  Its length differs between a step and a collective, so the library fails the
+job as soon as one rank takes a step where another calls a collective.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import itertools
+import math
+import os
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+from tally._comm import default
+from tally._library import TallyError
+from tally.torch._backend import start_maximum
+
+_CHANNELS = 64  # the all-reduces of one channel wait for each other's latency
+_MIN_WAIT_SECONDS = 10.0  # for a rank that may be waiting for this one, as for its checkpoint
+
+
+def _is_accepted(vote: Any) -> bool:
+    is_against, is_for = vote.result()[0]
+    return bool(is_for and not is_against)
+
+
+class Pauses:
+    """The votes of this rank.
+
+    Attributes:
+        is_open: Whether steps were taken since the last merge.  It is the same on all ranks.
+        is_training: Whether the next step has begun, so that the weights must not change.
+    """
+
+    def __init__(self, merge: Callable[[], None]) -> None:
+        comm = default()
+        self._channels = itertools.cycle([[comm.world.open_group(range(comm.size)) for _ in range(2)] for _ in range(_CHANNELS)])
+        self._merge, self._caller = merge, (os.getpid(), threading.get_ident())
+        self._step_times: collections.deque[float] = collections.deque()
+        self._calls: dict[int, int] = {}  # for each call stack, the last step after which it could have paused
+        self._steps = self._optimizers = 0
+        self.is_open = self.is_training = self._has_voted = False
+
+    def _is_voting(self) -> bool:
+        return self._steps > 0 and self._caller == (os.getpid(), threading.get_ident())
+
+    def may_wait(self) -> bool:
+        """Returns whether this rank may pause here.  A call that it makes in every step, as for a moving average or a
+        stop flag, must not cost a merge or a latency."""
+        if not self._is_voting() or not self.is_open or self._has_voted or self.is_training:
+            return False
+        stack = hash(tuple((id(frame.f_code), line) for frame, line in traceback.walk_stack(sys._getframe())))
+        earlier, self._calls[stack] = self._calls.get(stack), self._steps
+        return earlier is None or self._steps - earlier > 2 * self._optimizers
+
+    def _vote_against(self) -> None:
+        if self.is_open and not self._has_voted:
+            self._has_voted = True
+            start_maximum(next(self._channels)[0], [True, False])
+
+    def _confirm(self, vote: Any, channel: int | None) -> None:
+        if _is_accepted(vote) and not start_maximum(channel, [False]).result()[0]:
+            self.is_open = self._has_voted = False
+            self._merge()
+
+    def request(self) -> None:
+        """Merges if all other ranks pause too.  They may be a round behind."""
+        self._has_voted, (first, second) = True, next(self._channels)
+        vote = start_maximum(first, [False, True])
+        with contextlib.suppress(TallyError):  # any error but the timeout is raised again below
+            vote.wait(timedelta(seconds=_MIN_WAIT_SECONDS + 2 * (self._step_times[-1] - self._step_times[0])))
+        if vote.is_completed():
+            self._confirm(vote, second)
+        else:
+            vote.get_future().add_done_callback(lambda _: _is_accepted(vote) and start_maximum(second, [True]))
+
+    def before_collective(self, waits: bool, timeout: float = math.inf) -> None:
+        """Precedes each collective of all ranks.  If it ``waits`` for other ranks anyway, they may merge first."""
+        if not self._is_voting():
+            return
+        if waits and self.may_wait():
+            first, second = next(self._channels)
+            self._confirm(start_maximum(first, [False, False], timeout), second)
+        else:
+            self._vote_against()
+        self._has_voted = False
+        start_maximum(next(self._channels)[0], [False])
+
+    def before_training(self) -> None:
+        """Precedes a forward pass that records gradients."""
+        self._caller, self.is_training = (os.getpid(), threading.get_ident()), True
+        self._vote_against()
+
+    def before_step(self, has_loaded: bool) -> bool:
+        """Returns whether all ranks have loaded a state since the last step.  Only those that have wait."""
+        self.is_training = True
+        self._vote_against()
+        vote = start_maximum(next(self._channels)[0], [not has_loaded, False])
+        return has_loaded and not vote.result()[0][0]
+
+    def after_step(self, round_steps: list[int]) -> None:
+        """Begins the next interval.  Each optimizer in use has rounds of so many steps."""
+        self._steps, self._optimizers = self._steps + 1, len(round_steps)
+        self._vote_against()
+        self.is_open, self.is_training, self._has_voted = True, False, False
+        self._step_times.append(time.monotonic())
+        while len(self._step_times) > sum(round_steps) + 1:
+            self._step_times.popleft()

@@ -1,0 +1,341 @@
+"""Two groups train one model, whatever the program does with its optimizers, or it is told why not.
+
+It runs under --strategy diloco, with groups of any size.  Each group has the data for one half of the weights, which
+start at 0 and whose best value is 1.  The last case ends the job with an error.
+"""
+
+import copy
+import gc
+import os
+import sys
+import time
+import weakref
+from collections.abc import Callable
+from typing import Any
+from unittest import mock
+
+import torch
+import torch.distributed as dist
+import torch.distributed.checkpoint as dcp
+from torch import Tensor, nn
+from torch.distributed.checkpoint.state_dict import get_state_dict, set_state_dict
+from torch.distributed.device_mesh import init_device_mesh
+from torch.distributed.fsdp import DataParallelMeshDims, fully_shard
+from torch.distributed.tensor import DTensor, Shard, distribute_module
+from torch.nn.parallel import DistributedDataParallel as DDP
+
+from tally import TallyError
+from tally.torch import _invariants, _pauses, _replicas, _staging
+from tally.torch._strategy import Strategy
+from tally.torch._two_levels import TwoLevels
+
+dist.init_process_group("gloo")
+FOLDER, RANK, SIZE = sys.argv[1], dist.get_rank(), dist.get_world_size()
+GROUP = 2 * RANK // SIZE
+RUNNER = next(o for o in gc.get_objects() if type(o) is TwoLevels)
+MESH, X = init_device_mesh("cpu", (SIZE,), mesh_dim_names=("data",)), torch.eye(8)[4 * GROUP:4 * GROUP + 4]
+STRATEGIES = "--strategy diloco --mix.every 5", "--strategy sparseloco --compression.k 0.1"
+gc.freeze()
+
+
+class Sum(nn.Module):
+    def __init__(self) -> None:
+        super().__init__()
+        self.a, self.b = nn.Parameter(torch.zeros(8, 4)), nn.Parameter(torch.zeros(8, 4))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return x @ (self.a + self.b)
+
+
+def use(flags: str) -> None:
+    gc.collect()
+    RUNNER._use(Strategy.of_flags(flags))
+
+
+def ddp() -> Any:
+    return DDP(Sum())
+
+
+def fsdp() -> Any:
+    return fully_shard(Sum(), mesh=MESH)
+
+
+def sgd(parameters: Any) -> Any:
+    return torch.optim.SGD(parameters, 0.2, momentum=1e-12)
+
+
+def train(model: Any, steps: int, step: Callable[[], Any] | None = None) -> Any:
+    step = step or sgd(model.parameters()).step
+    for _ in range(steps):
+        (model(X) - 1).square().mean().backward()
+        step()
+        model.zero_grad()
+    return model
+
+
+def weights(model: Any) -> Tensor:
+    return torch.stack([(p.full_tensor() if isinstance(p, DTensor) else p).detach() for p in model.parameters()])
+
+
+def is_common(values: Tensor) -> bool:
+    everyone = [torch.empty_like(values) for _ in range(SIZE)]
+    dist.all_gather(everyone, values)
+    return all(torch.equal(values, other) for other in everyone)
+
+
+def expect_merged(model: Any) -> None:
+    first, second = (half.mean() for half in weights(model).sum(0).split(4))
+    assert is_common(weights(model)) and first > 0.05 and abs(first / second - 1) < 0.2, (first, second)
+
+
+def refuses(phrase: str, function: Callable[[], Any]) -> None:
+    try:
+        function()
+    except TallyError as error:
+        assert phrase in str(error), error
+    else:
+        raise AssertionError(f"no error with {phrase!r}")
+
+
+# ---- rounds belong to the parameters ----
+
+class OwnWeights(torch.optim.Optimizer):
+    def __init__(self, parameters: Any, shape: tuple[int, ...] = (8, 4)) -> None:
+        super().__init__(parameters, {})
+        self.shape = shape
+
+    def step(self, closure: Any = None) -> Any:
+        for p in self.param_groups[0]["params"]:
+            p.data.copy_(self.state[p].setdefault("own", p.data.clone().view(self.shape)).view(8, 4).sub_(p.grad, alpha=0.2))
+
+
+class Wrapped(torch.optim.Optimizer):
+    def __init__(self, parameters: Any) -> None:
+        super().__init__(parameters, {})
+        self.inner = sgd(self.param_groups)
+
+    def step(self, closure: Any = None) -> Any:
+        self.inner.step()
+
+
+def with_masters(parameters: list[Tensor]) -> Callable[[], None]:
+    masters = [p.detach().clone() for p in parameters]
+    optimizer = sgd(masters)
+
+    def step() -> None:
+        for master, p in zip(masters, parameters):
+            master.grad = p.grad
+        optimizer.step()
+        for master, p in zip(masters, parameters):
+            p.data.copy_(master)
+    return step
+
+
+def test_all_ways_to_optimize_give_the_same_weights() -> None:
+    ways: list[Callable[[Any], Any]] = [
+        lambda ps: lambda: sgd(ps).step(), lambda ps: lambda: [sgd([p]).step() for p in ps], lambda ps: Wrapped(ps).step,
+        lambda ps: OwnWeights(ps).step, with_masters]
+    for flags in STRATEGIES[0], "--strategy sparseloco --compression chunk_topk:k=1,values=fp32":
+        use(flags)
+        expected = weights(train(ddp(), 23))
+        for way in ways:
+            model = ddp()
+            torch.testing.assert_close(weights(train(model, 23, way(list(model.parameters())))), expected)
+            expect_merged(model.eval())
+
+
+def test_added_frozen_and_rewrapped_parameters_lose_no_work() -> None:
+    for flags in STRATEGIES:
+        use(flags)
+        model = ddp()
+        optimizer = sgd([model.module.a])
+        train(model, 8, optimizer.step)
+        optimizer.add_param_group({"params": [model.module.b]})
+        expect_merged(DDP(train(model, 8, optimizer.step).module))
+        model = train(ddp(), 8)
+        frozen = weights(train(model, 1, sgd([model.module.b]).step))[0]
+        assert torch.equal(weights(train(model, 12, sgd([model.module.b]).step))[0], frozen) and is_common(frozen)
+        expect_merged(model.eval())
+
+
+def test_loaded_weights_are_no_update() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 13)
+    expected = weights(model)
+    model.module.load_state_dict(Sum().state_dict())
+    assert not weights(model.eval()).any() and torch.equal(weights(train(model, 13)), expected)
+
+
+def test_rounds_are_freed_with_the_model() -> None:
+    for create in ddp, fsdp:
+        use(STRATEGIES[1])
+        parameter = weakref.ref(next(train(create(), 6).parameters()))
+        gc.collect()
+        assert parameter() is None
+    ddp()
+    assert not RUNNER._groups.peer_comm.exchanges
+
+
+# ---- one common model ----
+
+def test_rank_0_evaluates_or_saves_while_the_others_wait() -> None:
+    for flags in STRATEGIES:
+        for create in ddp, fsdp:
+            use(flags)
+            model = create()
+            for steps, read, wait in ((4, model.eval, dist.barrier), (6, model.state_dict, lambda: dist.broadcast(X + 0, 0)),
+                                      (8, model.eval, lambda: dist.all_reduce(X + 0))):
+                train(model, steps)
+                dist.barrier()
+                if RANK == 0:
+                    read()
+                wait()
+                expect_merged(model)
+
+
+def test_no_merge_without_the_others() -> None:
+    use(STRATEGIES[0])
+    expected, model = weights(train(ddp(), 13)), train(ddp(), 3)
+    if RANK == 0:
+        model.state_dict()  # the others train on
+    train(model, 4)
+    if RANK == 0:
+        with mock.patch.object(_pauses, "_MIN_WAIT_SECONDS", 0.1):
+            torch.save(model.state_dict(), f"{FOLDER}/awaited")
+    while not os.path.exists(f"{FOLDER}/awaited"):
+        time.sleep(0.01)
+    dist.barrier()
+    assert torch.equal(weights(train(model, 6)), expected)
+    expect_merged(model.eval())
+
+
+def test_a_moving_average_gets_no_merge_in_each_step() -> None:
+    use(STRATEGIES[0])
+    model = ddp()
+    train(model, 4, lambda: (sgd(model.parameters()).step(), model.state_dict()))
+    assert not is_common(weights(model))
+    assert is_common(weights(copy.deepcopy(model.module)))
+
+
+def test_the_length_of_the_run() -> None:
+    for flags in "--strategy diloco", "--strategy sparseloco":
+        for length in 7, 10, 11, 15:
+            use(flags)
+            with mock.patch.object(RUNNER._local, "length", length):
+                expect_merged(train(ddp(), length))
+    assert Strategy({"strategy": "sparseloco"}).for_run(90).codec.options["k"] == "0.05"
+    assert RUNNER.strategy.for_run(90).derived["mix.last"] == "flush"
+    use("--strategy diloco --aggregate median")
+    assert RUNNER.strategy.for_run(90).derived["mix.last"] == "outer"
+
+
+def test_a_run_of_unknown_length_begins_denser() -> None:
+    use("--strategy sparseloco")
+    model = ddp()
+    for density in "0.05", "0.0144":
+        assert _replicas.find(train(model, 100).parameters())[0].rounds.strategy.codec.options["k"] == density
+    expect_merged(model.eval())
+
+
+def test_all_ranks_evaluate_with_the_same_statistics() -> None:
+    for flags in "--strategy allreduce", *STRATEGIES:
+        use(flags)
+        model = train(DDP(nn.Sequential(nn.BatchNorm1d(8), Sum())), 10).eval()
+        with torch.no_grad():
+            assert is_common(model(torch.eye(8))), flags
+
+
+def test_distributed_checkpoints_resume_exactly() -> None:
+    def state_of(*pair: Any) -> Any:
+        return dict(zip(("model_state_dict", "optim_state_dict"), get_state_dict(*pair)))
+
+    for create in ddp, fsdp:
+        use(STRATEGIES[0])
+        first, second = [(model, sgd(model.parameters())) for model in (create(), create())]
+        train(first[0], 12, first[1].step)
+        saved = state_of(*first)
+        dcp.save(saved, checkpoint_id=f"{FOLDER}/with")
+        del saved["optim_state_dict"][f"tally_rounds_{RANK}"]
+        dcp.save(saved, checkpoint_id=f"{FOLDER}/without")
+        expected = weights(train(first[0], 12, first[1].step))
+        for name in "with", "without":
+            state = state_of(*second)
+            dcp.load(state, checkpoint_id=f"{FOLDER}/{name}")
+            set_state_dict(*second, **state)
+            assert torch.allclose(weights(train(second[0], 12, second[1].step)), expected) == (name == "with")
+
+
+# ---- gradients ----
+
+def test_habits_of_fsdp() -> None:
+    use("--strategy allreduce")
+    for habit in "prefetch", "assign", "sum", "manual", "not last", "named":
+        model: Any = fsdp() if habit != "named" else fully_shard(
+            distribute_module(Sum(), MESH), mesh=MESH, dp_mesh_dims=DataParallelMeshDims(shard="data"))
+        if habit in ("prefetch", "assign"):
+            model.unshard()
+        if habit == "assign":
+            model.reshard()
+            model.load_state_dict({name: value.clone() for name, value in model.state_dict().items()}, assign=True)
+        if habit == "sum":
+            model.set_gradient_divide_factor(1.0)
+            model.set_force_sum_reduction_for_comms(True)
+        model.set_manual_backward_finalization(habit == "manual")
+        model.set_is_last_backward(habit != "not last")
+        (model(DTensor.from_local(X, MESH, [Shard(0)])).to_local() if habit == "named" else model(X)).sum().backward()
+        if habit == "manual":
+            model.finalize_backward()
+        assert (model.a.grad.full_tensor() == (SIZE if habit == "sum" else 1) / 2).all(), habit
+
+
+def test_each_shard_waits_for_the_stream_that_wrote_it() -> None:
+    use("--strategy allreduce")
+    loss, streams = fsdp()(X).sum(), [mock.Mock(), mock.Mock()]
+    with mock.patch.object(_staging, "current_stream", side_effect=streams):
+        loss.backward()
+    assert all(stream.record_event.return_value.wait.called for stream in streams)
+
+
+def test_delayed_gradients_are_exchanged() -> None:
+    use("--strategy allreduce")
+    module = Sum()
+    expect_merged(train(DDP(module, delay_all_reduce_named_params=[("a", module.a)], param_to_hook_all_reduce=module.b), 3))
+
+
+def test_compiled_model_and_optimizer() -> None:
+    use(STRATEGIES[0])
+    model = ddp()
+    optimizer = sgd(model.parameters())
+    with torch._dynamo.config.patch(fail_on_recompile_limit_hit=True):
+        train(torch.compile(model, backend="eager"), 12, torch.compile(lambda: optimizer.step(), backend="eager"))
+    torch.testing.assert_close(weights(model), weights(train(ddp(), 12)))
+
+
+# ---- violations ----
+
+def test_violations_name_their_cause() -> None:
+    use("--strategy allreduce")
+    module = Sum()
+    module.b.requires_grad_(False)
+    refuses("b is trained, but its gradient is not", lambda: train(DDP(module).requires_grad_(), 1))
+    model = ddp()
+    refuses("different learning rates", lambda: train(model, 9, torch.optim.SGD(model.parameters(), 0.1 + GROUP).step))
+    use(STRATEGIES[0])
+    with mock.patch.object(_invariants, "is_capturing", lambda: True):
+        refuses("CUDA graph", lambda: train(ddp(), 1))
+    model = ddp()
+    refuses("not by a torch.optim", lambda: train(model, 300, lambda: model.module.a.data.sub_(model.module.a.grad, alpha=0.1)))
+    for flags in STRATEGIES:
+        use(flags)
+        model = ddp()
+        refuses("overwrites the merged", lambda: train(model, 60, OwnWeights(model.parameters(), (32,)).step))
+
+
+for name, case in list(globals().items()):
+    if name.startswith("test_") and name in (sys.argv[2:] or [name]):
+        case()
+        if RANK == 0:
+            print(name, "passed", flush=True)
+use(STRATEGIES[0])
+train(ddp(), 3 + 4 * GROUP)
+dist.barrier()
