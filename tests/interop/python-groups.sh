@@ -19,6 +19,7 @@ says "steps of a model were never fully merged"
 runner 4 --strategy diloco --group-size 2 "$programs/one_model.py" "$work" && fail "unequal step counts pass"
 [[ $(grep -c ' passed$' "$work/out") == $(grep -c '^def test_' "$programs/one_model.py") ]] || fail "$(tail -n 40 "$work/out")"
 says "all groups must take the same number of steps"
+says "rank 0 evaluates or saves while other ranks go on"
 
 # recorded STRATEGY PROGRAM ARGUMENT
 recorded() {

@@ -71,7 +71,7 @@ class LocalSteps:
         self._groups, self._options, self.length, self.merges_on_use = groups, options, length, merges_on_use
         self.pauses = Pauses(self._merge_unchanged)
         self.loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
-        self.has_loaded = self._is_stepping = False
+        self.has_loaded = self._is_stepping = self._has_used_alone = False
         self._all: list[Rounds] = []
         self.clock = self._opened = self._merges = self._late = self._lost = 0
         self._merge_seconds = 0.0
@@ -233,6 +233,10 @@ class LocalSteps:
         """This rank evaluates or saves."""
         if self.merges_on_use and self.pauses.may_wait() and any((r.steps or r.unmerged) and r.is_unchanged() for r in self._all):
             self.pauses.request()
+            if self.pauses.is_open and not self._has_used_alone:
+                self._has_used_alone = True
+                say(f"after step {self.clock}, rank 0 evaluates or saves while other ranks go on, so its weights lack the "
+                    "latest work of the other groups; a barrier of all ranks after that code lets them merge first")
         self._late = 0
 
     def finish(self) -> None:
