@@ -1,6 +1,7 @@
 /* collectives.c — the default all-reduce against the best algorithm, on the simulator's links.
  *
  *     bench_collectives [BETA [shapes]]      seconds per byte (8e-9)
+ *     bench_collectives --smallest           only 2 and 3 ranks
  *
  * For each number of ranks and latency it prints the largest ratio of the default's time to
  * the best, over sizes from 1 KiB to 64 MiB.  The rivals are ring, halving, tree, one_hop and
@@ -18,6 +19,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 static const int rank_counts[] = {2,  3,  4,  5,  6,   8,   12,  17,
                                   32, 48, 64, 97, 100, 129, 193, 256};
@@ -292,7 +294,8 @@ static double compare(trial t, bool all_shapes, double *deviation)
 
 int main(int argc, char **argv)
 {
-    const double beta = argc > 1 ? strtod(argv[1], NULL) : 8e-9;
+    const bool smallest = argc > 1 && strcmp(argv[1], "--smallest") == 0;
+    const double beta = argc > 1 && !smallest ? strtod(argv[1], NULL) : 8e-9;
     double worst = 0, deviation = 0;
     int hosts[MAX_RANKS];
 
@@ -303,7 +306,7 @@ int main(int argc, char **argv)
                          argv[1]));
     puts(
         "| ranks | 5 us | 50 us | 500 us | 5 ms | 50 ms |\n| --- | --- | --- | --- | --- | --- |");
-    for (size_t i = 0; i < COUNT(rank_counts); i++) {
+    for (size_t i = 0; i < (smallest ? 2 : COUNT(rank_counts)); i++) {
         tally_nodes *nodes;
 
         check(tally_nodes_open(&nodes, hosts, rank_counts[i]));

@@ -466,8 +466,20 @@ tally_check(launch_aarch64 STEP aarch64 TIER all USES aarch64 COMMAND ${PROJECT_
   PROPERTIES TIMEOUT 7200)
 
 # ---- bench ----
-tally_check(bench_hosts_table TIER all USES hosts debian-torch NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 40
-  COMMAND ${tests_dir}/bench/hosts-table.sh ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
+tally_check(bench_traffic TIER all USES hosts NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 40
+  COMMAND ${tests_dir}/bench/traffic.sh ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
+tally_check(bench_listed TIER quick COMMAND ${tests_dir}/bench/smallest)
+function(tally_bench_test group)
+  tally_check(bench_${group} TIER all PINNED COMMAND ${tests_dir}/bench/smallest $<TARGET_FILE:tally_cli> ${group}
+    NEEDS tally_product ENVIRONMENT ${program_environment} SECONDS 60 ${ARGN})
+endfunction()
+if(MPI_C_FOUND)
+  tally_bench_test(plain)
+  tally_bench_test(compiled NEEDS bench_collectives bench_gemm_table bench_critical_path bench_paced_steps ALONE)
+  tally_bench_test(torch USES torch llama-cpp NEEDS print_tokens)
+  tally_bench_test(hosts USES hosts mpich ALONE)
+  tally_bench_test(sites USES hosts torch)
+endif()
 tally_check(bench_studies TIER quick COMMAND ${tests_dir}/bench/studies.sh ${PROJECT_SOURCE_DIR})
 
 # ---- docs ----

@@ -23,7 +23,7 @@ def main() -> None:
     dist.init_process_group("gloo", f"file://{flags.store}", rank=rank, world_size=size)
     layers = [torch.nn.Linear(784, 128), torch.nn.ReLU(), torch.nn.Linear(128, 128), torch.nn.ReLU(),
               torch.nn.Linear(128, 10)]
-    model = distributed(torch.nn.Sequential(*layers), "none")
+    model = distributed(torch.nn.Sequential(*layers))
     optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9)
     x, y, times = torch.randn(32, 784), torch.randint(10, (32,)), []
     for _ in range(flags.steps):

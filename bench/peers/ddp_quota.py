@@ -29,7 +29,7 @@ def main() -> None:
     dist.init_process_group("gloo", f"file://{flags.store}", rank=rank, world_size=size)
     net = mlp_net(128, steps=0) if flags.model == "mlp" else gpt_net(2, 2, 32, 32, 65, batch=0, steps=0)
     net.batch = flags.batch_size
-    model = distributed(net.build(torch), "none")
+    model = distributed(net.build(torch))
     optimizer = torch.optim.AdamW(model.parameters(), fused=True)
     x, y = net.rows(torch, net)
 

@@ -18,15 +18,37 @@ TOP = str(pathlib.Path(__file__).resolve().parents[2])
 CLUSTER = os.path.join(TOP, "launch/cluster")
 DIVERGED = 7  # exit code of tally
 
+# With --smallest these options of a script, and of its training commands, have upper limits.
+SMALLEST = "--smallest" in sys.argv
+SCRIPT_LIMITS = {"seeds": 1, "rounds": 1, "trials": 1}
+TRAINING_LIMITS = {"--steps": 2, "--epochs": 1, "--rounds": 1, "--warmup": 1, "--validate": 100, "--batch": 16,
+                   "--batch-size": 16, "--checkpoint-every": 2, "--look-every": 2, "--probe.every": 1}
+
 
 def fail(message):
     sys.exit(f"{os.path.basename(sys.argv[0])}: {message}")
 
 
+def size(full, smallest):
+    """For a size that the limits do not cover."""
+    return smallest if SMALLEST else full
+
+
+class Parser(argparse.ArgumentParser):
+    def parse_args(self, args=None, namespace=None):
+        options = super().parse_args(args, namespace)
+        for name, limit in SCRIPT_LIMITS.items():
+            if SMALLEST and name in options:
+                value = getattr(options, name)
+                setattr(options, name, value[:limit] if isinstance(value, list) else 0 if value == 0 else limit)
+        return options
+
+
 def parser(description, mnist=False, preset="release"):
-    """An argument parser with --tally, and with --data for MNIST."""
-    p = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    """An argument parser with --tally and --smallest, and with --data for MNIST."""
+    p = Parser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     p.add_argument("--tally", default=os.path.join(TOP, "build", preset, "tally"))
+    p.add_argument("--smallest", action="store_true", help="a short run that tests the script; its figures mean nothing")
     if mnist:
         p.add_argument("--data", default=os.path.join(TOP, "data/mnist"), help="the folder with MNIST's four files")
     return p
@@ -35,9 +57,24 @@ def parser(description, mnist=False, preset="release"):
 # ---- processes ----
 
 
+def shortened(words):
+    """A command of `tally train` or `tally bench train` within TRAINING_LIMITS.  An --option=value is exempt."""
+    if "train" not in words or "--resume" in words:
+        return words
+    words = list(words)
+    if not any(word.startswith("--steps") for word in words):
+        words += ["--steps", str(TRAINING_LIMITS["--steps"])]
+    for i, option in enumerate(words):
+        if option in TRAINING_LIMITS and float(words[i + 1]) > TRAINING_LIMITS[option]:
+            words[i + 1] = str(TRAINING_LIMITS[option])
+    return words
+
+
 def finished(command, may_diverge=False, **settings):
     """A finished process with its output.  A failure ends the script, except a divergence if that may happen."""
     command = [str(word) for word in command]
+    if SMALLEST:
+        command = shortened(command)
     try:
         done = subprocess.run(command, capture_output=True, text=True, check=False, **settings)
     except OSError as why:
@@ -171,7 +208,7 @@ class Runs:
     answers None the study cannot go on."""
 
     def __init__(self, path, keep=None):
-        self.path = path
+        self.path = path = size(path, os.devnull)  # a shortened run must not pass for a full one
         self.keep = keep
         self.lock = threading.Lock()
         self.results = {}
@@ -219,8 +256,8 @@ def has_gnuplot():
 def choose_rate(score, start, ratio, extensions=5):
     """The rate with the greatest score, of three around start, each ratio times the one before, and
     of more while the best is at an end."""
-    tried = {power: score(start * ratio ** power) for power in (-1, 0, 1)}
-    for _ in range(extensions):
+    tried = {power: score(start * ratio ** power) for power in size((-1, 0, 1), (0,))}
+    for _ in range(size(extensions, 0)):
         best = max(tried, key=tried.get)
         if best == min(tried):
             power = best - 1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# studies.sh SOURCE — bench/studies/codec-accuracy and bench/studies/robustness choose rates on held-out rows, move the
-# range on, go on where they were, and say what failed: with a program in Tally's place that is best
-# at rate 0.2, better on held-out rows at 0.8 than in truth, and diverges where ranks say NaN.
+# studies.sh SOURCE — bench/studies/codec-accuracy chooses learning rates on the validation set, widens its search,
+# resumes, and reports failures; bench/studies/byzantine reports a divergence.  A stand-in for Tally has its best
+# validation accuracy at 0.2 and its best test accuracy at 0.4, and diverges under the attack nan.
 # bench/studies/prediction-check refuses what it cannot measure.
 set -u
 source=${1:?say where the source is}
@@ -19,7 +19,7 @@ cat >"$work/tally" <<'END'
 #!/usr/bin/env bash
 echo "$*" >>"$(dirname "$0")/calls"
 [[ $* != *--data\ idx:dir=broken* ]] || { echo "tally: a sentence" >&2; exit 3; }
-[[ $* != *nan:ranks* ]] || { echo "tally: the loss is not finite" >&2; exit 7; }
+[[ $* != *--attack\ nan* ]] || { echo "tally: the loss is not finite" >&2; exit 7; }
 case $* in
 *"--rate 0.2 "*"--validate 0"*) validate=null test=0.97 ;;
 *"--rate 0.2 "*) validate=0.9 test=0.1 ;;
@@ -57,9 +57,14 @@ has "tally: a sentence"
 "$source/bench/studies/codec-accuracy" --methods fp33 >"$work/out" 2>&1 && fail "there is no fp33"
 has "there is no method fp33"
 
-# Four rates of nine aggregates; then each without liars and with two of each of eight kinds.
-runs robustness 117 --data mnist --byzantine 2 --jobs 2
-has '| `mean` | 0.5 | 0.500 | 0.500 | 0.500 | diverged | 0.500 |'
+# A shortened run neither uses the recorded runs nor adds to them.
+runs codec-accuracy 2 --data mnist --methods fp32 --smallest
+[ "$(wc -l <"$work/codec-accuracy.jsonl")" -eq 7 ] || fail "--smallest has recorded its runs"
+
+# Five learning rates and three seeds, without and with the attack.
+touch "$work/train-ubyte"
+runs byzantine 16 --data "$work" --defenses mean --attacks nan --jobs 2
+has '| mean | 50.0 [50.0 to 50.0] (0.5) | 3 of 3 diverged |'
 
 # refuses WORDS ARGUMENTS...: prediction-check says so before it makes a host.
 refuses() {
@@ -68,8 +73,7 @@ refuses() {
     "$source/bench/studies/prediction-check" --tally "$work/tally" "$@" >"$work/out" 2>&1 && fail "prediction-check $*: no complaint"
     has "$words"
 }
-refuses "make no cluster of at most 8 ranks" hosts --hosts 16
 refuses "invalid shape value: '64x7'" simulated --shapes 64x7
-refuses "cannot record runs in $work: Is a directory" hosts --hosts 2 --out "$work"
-refuses "there is no program $work/none" hosts --tally "$work/none"
+refuses "cannot record runs in $work: Is a directory" presets --out "$work"
+refuses "there is no program $work/none" presets --tally "$work/none"
 exit $((failures > 0))

@@ -69,18 +69,19 @@ endfunction()
 cmake_language(DEFER DIRECTORY ${CMAKE_SOURCE_DIR} CALL tally_check_declared ${CMAKE_SOURCE_DIR})
 
 # tally_check(NAME TIER quick|ci|all COMMAND words... [USES requirements...] [NEEDS targets...] [IN steps...]
-#             [STEP step] [FOLDER folder] [ALONE] [SLOTS n] [SECONDS s] [ENVIRONMENT NAME=VALUE...]
+#             [STEP step] [FOLDER folder] [ALONE] [PINNED] [SLOTS n] [SECONDS s] [ENVIRONMENT NAME=VALUE...]
 #             [PROPERTIES of ctest...])
 #
 # TIER: the first tier that runs it.  USES: what launch/setup must install for it; nothing in the tier quick.
 # IN: the steps besides release in which its result can differ.  sanitize and tsan begin with the tier ci,
 # unless written as sanitize:all; double, nompi and mpich are in the tier all.  STEP: its only step.
 # ALONE: it depends on a timeout, so no other test runs beside it.
+# PINNED: it uses torch, but the step latest does not repeat it.
 # SLOTS: ctest has two for each core, since most tests of processes mainly wait; the default is one.
 # SECONDS: about how long a long test takes, so that it starts early.  Exit code 77 means skipped;
 # a line of output that starts with "SKIPPED: " gives the reason, or names a part that was left out.
 function(tally_check name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "ALONE" "TIER;STEP;FOLDER;SLOTS;SECONDS"
+  cmake_parse_arguments(PARSE_ARGV 1 arg "ALONE;PINNED" "TIER;STEP;FOLDER;SLOTS;SECONDS"
     "COMMAND;USES;NEEDS;IN;ENVIRONMENT;PROPERTIES")
   tally_check_tier(${name} "${arg_TIER}" ${arg_USES})
   tally_folders(folders ${arg_COMMAND})
@@ -94,7 +95,7 @@ function(tally_check name)
   else()
     tally_step_labels(labels ${arg_TIER} ${arg_IN})
     list(APPEND labels release ${arg_TIER}-release ${arg_FOLDER} ${folders})
-    if(torch IN_LIST arg_USES)
+    if(torch IN_LIST arg_USES AND NOT arg_PINNED)
       list(APPEND labels latest all-latest)
     endif()
   endif()
