@@ -8,6 +8,7 @@
 #include "graph/op/op.h"
 #include "kernels/vector/lanes.h"
 
+#include <assert.h>
 #include <math.h>
 
 enum { TALLY_PARTS = 64 / TALLY_LANES_BYTES, TALLY_STRIDE = TALLY_PARTS * TALLY_LANES };
@@ -34,6 +35,7 @@ static inline tally_real tally_sum_across(const tally_real *u, const tally_real 
     tally_lanes part[TALLY_PARTS] = {{0}};
     size_t i = 0;
 
+    assert(u);
     for (; i + TALLY_STRIDE <= n; i += TALLY_STRIDE)
         for (size_t k = 0; k < TALLY_PARTS; k++) {
             size_t at = i + k * TALLY_LANES;
