@@ -28,7 +28,7 @@ from tally.torch._strategy import Strategy
 _NEW_ROUND = "the checkpoint does not have the state of every rank, so the groups start a new round from its weights"
 # A run of unknown length may be short.  A model whose messages stay below about 60 kB begins with the density for that.
 _SHORT_STEPS, _SMALL_WEIGHTS = 150, 1 << 20
-_MAX_IDLE_STEPS = 30  # for each set of rounds, before parameters that are no longer updated are merged
+_MAX_IDLE_STEPS = 30  # for each set of rounds, before parameters without updates are merged
 
 
 def say(message: str) -> None:

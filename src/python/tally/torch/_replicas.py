@@ -76,7 +76,7 @@ def adopt_masters(tensors: Sequence[torch.Tensor], direct: Sequence[Replica]) ->
     free = [r for r in sorted(set(everything()) - set(direct), key=lambda r: r.key)
             if r.parameter.requires_grad and (r.master is not None or not r.is_exchanged)]
     if direct and not any(local_values(tensor).any() for tensor in tensors):
-        return  # zeros are equal by chance
+        return  # equal zeros do not identify a copy
     masters: dict[Replica, torch.Tensor] = {}
     for tensor in tensors:
         replica = next((r for r in free if r not in masters and is_copy(tensor, r.parameter)), None)
