@@ -125,7 +125,7 @@ def speed(task: Task, train: Path, size: int, steps: int, mode: str) -> dict[str
         update(task, optimizer, [batch], mode.endswith("bf16"))
         seconds.append(time.perf_counter() - began)
     average = statistics.mean if task.is_text else statistics.median
-    return {"step_seconds": average(seconds[2:]), "peak_mib": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024}
+    return {"step_seconds": average(seconds[-steps:]), "peak_mib": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024}
 
 
 def main() -> None:
