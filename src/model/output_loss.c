@@ -22,6 +22,7 @@
 #include "model/loss/pairs.h"
 #include "model/score.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -112,6 +113,7 @@ static void gather(chunk *k, size_t most, size_t *next)
 
     for (k->count = 0; k->count < most && *next < labels->count; ++*next) {
         if (labels->classes[*next] < 0) continue;
+        assert(k->h); /* NULL only while the workspace is sized */
         memcpy(k->h + k->count * k->width, k->call->x[H]->at + *next * k->width,
                k->width * sizeof *k->h);
         k->label[k->count] = labels->classes[*next];

@@ -196,7 +196,7 @@ static tally_status fetch_all(const sync_job *job, source *all, size_t count,
 
 tally_status sync_fetch(sync_job *job, const command_line *hosts, const char *first)
 {
-    TALLY_SCOPED source *all = calloc(hosts->count + 1, sizeof *all);
+    source *all = calloc(hosts->count + 1, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory for %zu hosts", hosts->count);
     for (size_t i = 0; i < hosts->count; i++)
@@ -205,6 +205,7 @@ tally_status sync_fetch(sync_job *job, const command_line *hosts, const char *fi
 
     for (size_t i = 0; i <= hosts->count; i++)
         json_decref(all[i].replies);
+    free(all);
     return status;
 }
 

@@ -11,6 +11,7 @@
 #include "data/text/tokenizer/vocabulary.h"
 #include "tools/export/language/language_model.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -157,6 +158,7 @@ static void add_model(gguf *g)
         [TALLY_STORED_F32] = 0, [TALLY_STORED_F16] = 1, [TALLY_STORED_BF16] = 32};
     const tally_decoder *d = g->d;
 
+    assert(g->model.architecture);
     add_string(g, "general.architecture", g->model.architecture);
     add_string(g, "general.type", "model");
     add_count(g, "general.file_type", file_types[g->type]);
