@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { WARM_UP = 4, MAX_ROUNDS = 1000 };
+enum { WARM_UP = 4, MAX_ROUNDS = 1000, MAX_SKEW_US = 500000 };
 
 static int compare(const void *a, const void *b)
 {
@@ -77,5 +77,7 @@ int main(int argc, char **argv)
                times[rounds - 1] / 2);
     fflush(stdout);
     free(buffer);
+    /* MPICH 4.0 over UCX deadlocks if a rank finalizes while the other still polls. */
+    usleep(MAX_SKEW_US);
     return MPI_Finalize();
 }
