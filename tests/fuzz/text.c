@@ -102,7 +102,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
         status = tally_tokens_learn(&t, (tally_token_kind)(bytes[0] % 5),
                                     256 + bytes[0] / 5, &text, 1);
         assert(status == TALLY_OK);
-        if (t.count > 0) check(&t, status, text);
+        if (t.count > 0)
+            check(&t, status, text);
+        else
+            tally_tokens_close(&t);
         break;
     case 3:
         status = tally_tokens_parse(&t, schema);
