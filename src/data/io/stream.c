@@ -158,13 +158,14 @@ static tally_status fill(tally_stream *s, source *r)
     size_t got = 0;
 
     if (r->capacity - s->used < BLOCK + TALLY_STREAM_ZEROS) {
-        char *grown = realloc(s->at, s->used + 2 * BLOCK);
+        const size_t capacity = s->used + s->used / 4 + 2 * BLOCK;
+        char *grown = realloc(s->at, capacity);
 
         if (!grown)
             return TALLY_FAIL(MEMORY, "%s: no memory for a buffer of %zu bytes",
-                              s->name, s->used + 2 * BLOCK);
+                              s->name, capacity);
         s->at = grown;
-        r->capacity = s->used + 2 * BLOCK;
+        r->capacity = capacity;
     }
     if (r->converter != (iconv_t)-1) {
         TALLY_TRY(convert(s, r, &got));
