@@ -11,6 +11,7 @@
 #include "train/batch.h"
 
 #include "base/declaration.h"
+#include "comm/transport/sim/sim.h"
 #include "data/sequences.h"
 #include "data/source.h"
 
@@ -114,6 +115,6 @@ uint64_t trainer_batch_joined(const tally_schedule *growth, uint64_t step,
 double trainer_batch_seconds(const tally_objective *f, const tally_comm *c,
                              tally_samples s, double flops)
 {
-    if (!f->ops->cost || !c->ops->spend) return 0;
+    if (!f->ops->cost || !sim_counts_flops(c)) return 0;
     return f->ops->cost(f, s).flops / flops;
 }

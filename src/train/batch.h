@@ -38,7 +38,7 @@ bool trainer_batch_grows(const tally_schedule *growth);
 uint64_t trainer_batch_joined(const tally_schedule *growth, uint64_t step,
                               uint64_t left, double *rest);
 
-/* Seconds that the gradient takes at `flops` FLOP/s on a simulated comm; else 0. */
+/* Seconds that the gradient takes at `flops` FLOP/s on a comm that counts FLOPs; else 0. */
 double trainer_batch_seconds(const tally_objective *f, const tally_comm *c,
                              tally_samples s, double flops);
 

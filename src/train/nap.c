@@ -6,6 +6,7 @@
 #include "train/nap.h"
 
 #include "base/system/clock.h"
+#include "comm/transport/sim/sim.h"
 
 #include <math.h>
 #include <time.h>
@@ -16,14 +17,14 @@ void trainer_nap(tally_comm *c, double seconds)
                             .tv_nsec = (long)(1e9 * (seconds - floor(seconds)))};
 
     if (c->ops->spend)
-        tally_spend(c, seconds);
+        sim_delay(c, seconds);
     else if (seconds > 0)
         nanosleep(&left, NULL);
 }
 
 double trainer_busy(const tally_comm *c)
 {
-    return c->ops->spend ? 0 : tally_thread_seconds();
+    return sim_counts_flops(c) ? 0 : tally_thread_seconds();
 }
 
 double trainer_starved(tally_comm *c, double begin, double busy, double asleep)

@@ -27,6 +27,7 @@ struct tally_letter {
     bool matched, too_long;     /* too_long: more came than the receive had room for */
     double time;                /* sim: when it is done; INFINITY until that is known */
     double left;                /* sim: when a send's last byte leaves */
+    int sender;                 /* sim: the owner of the send that a receive has met */
     int process, ticket;        /* hosted: where a send's data lie, when data is NULL */
     uint64_t serial;            /* in its mailbox: lower ones are older */
     uint64_t wait;              /* sim: the last wait of its owner that listed it */

@@ -3,6 +3,7 @@
 #include "parallel/attack/attack.h"
 
 #include "comm/collective/sum.h"
+#include "comm/transport/sim/sim.h"
 #include "kernels/random/random.h"
 
 #include <math.h>
@@ -214,7 +215,7 @@ static void linger(tally_attack *a, double seconds)
 
     if (!(seconds > 0)) return;
     if (a->comm->ops->spend)
-        tally_spend(a->comm, seconds);
+        sim_delay(a->comm, seconds);
     else
         nanosleep(&pause, NULL);
     a->lingered += seconds;

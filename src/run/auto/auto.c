@@ -13,6 +13,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/measurement.h"
+#include "comm/transport/sim/sim.h"
 #include "run/auto/options.h"
 #include "run/auto/prediction.h"
 #include "run/checkpoint/description.h"
@@ -84,15 +85,15 @@ static bool fits_memory(const tally_run *run, const tally_config *chosen,
     return !tally_footprint_exceeds(run, &options);
 }
 
-/* Simulated ranks spend no time on compression. */
+/* Compression is free where only FLOPs are counted. */
 static tally_status measure_work(const tally_run *run, const tally_config *o,
                                  size_t weights, auto_terms *terms)
 {
-    if (run->comm->ops->spend ||
+    if (sim_counts_flops(run->comm) ||
         tally_provides(&exchange_of(o)->about, NULL, "exact_mean"))
         return TALLY_OK;
     TALLY_TRY(trial_time_exchange(o->exchange, o->codec, &terms->work));
-    terms->work *= (double)weights;
+    terms->work *= (double)weights / sim_speed_of(run->comm);
     return TALLY_OK;
 }
 
@@ -116,8 +117,10 @@ static tally_status measure(const tally_run *run, step_source steps,
         m->trial = *steps.of_program;
     else
         TALLY_TRY(trial_take_steps(run, steps.ops, &m->trial));
-    if (!run->comm->ops->spend && !trial_time_exchange("gather", "fp32", &m->pass))
-        m->pass *= (double)m->trial.sizes.weights / GATHER_PASSES;
+    if (!sim_counts_flops(run->comm) &&
+        !trial_time_exchange("gather", "fp32", &m->pass))
+        m->pass *=
+            (double)m->trial.sizes.weights / GATHER_PASSES / sim_speed_of(run->comm);
     for (size_t k = AUTO_EXACT + 1; k < AUTO_METHODS; k++)
         assess(run, &auto_methods[k], m->trial.sizes.weights, &candidates[k],
                &m->terms[k]);

@@ -15,6 +15,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/transport/sim/sim.h"
 #include "kernels/machine/quota.h"
 #include "run/memory/blas_buffers.h"
 
@@ -226,6 +227,7 @@ size_t tally_run_threads(const tally_run *run)
 
     if (!asked && tally_provides(&run->comm->ops->about, NULL, "virtual_ranks"))
         return 1;
+    if (!asked && sim_uses_cpu_clock(run->comm)) return 1; /* it times one thread */
     return asked ? (size_t)asked
                  : tally_min(tally_topology_threads(run->comm->node_size),
                              blas_buffers_max_threads());

@@ -9,6 +9,7 @@
 
 #include "base/allocation.h"
 #include "base/system/clock.h"
+#include "comm/transport/sim/sim.h"
 #include "kernels/gemm/gemm.h"
 
 #include <math.h>
@@ -24,7 +25,7 @@ static double simulated_speed(tally_comm *c)
 {
     const double begin = tally_now(c);
 
-    tally_spend(c, duration);
+    sim_delay(c, duration);
     return 1 / (tally_now(c) - begin);
 }
 

@@ -92,14 +92,15 @@ int sim_site_of(const sim *options, int rank)
 tally_network sim_network_of(const sim *o)
 {
     const int last = (int)o->ranks - 1;
+    const double framing = o->clock == SIM_CLOCK_CPU ? 1 + o->tcp_headers : 1;
 
     return (tally_network){
         .ranks = (int)o->ranks,
         .nodes = sim_node_of(o, last) + 1,
         .sites = sim_site_of(o, last) + 1,
         .link = {{o->alpha_node, o->beta_node, fmin(o->gap_node, o->alpha_node)},
-                 {o->alpha, o->beta, fmin(o->gap, o->alpha)},
-                 {o->alpha_site, o->beta_site, fmin(o->gap, o->alpha_site)}},
+                 {o->alpha, framing * o->beta, fmin(o->gap, o->alpha)},
+                 {o->alpha_site, framing * o->beta_site, fmin(o->gap, o->alpha_site)}},
         .own_links = true,
         .known = true
     };
@@ -118,7 +119,7 @@ sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double
 
     l->ranks[from].out_free = start + length + link.gap;
     if (sim_site_of(o, from) != sim_site_of(o, to)) {
-        const double wide = (double)bytes * o->beta_site;
+        const double wide = (double)bytes * l->network.link[TALLY_BETWEEN_SITES].beta;
         const double sent =
             occupy(&l->sites[sim_site_of(o, from)].out, now, start, wide);
         const double received = occupy(&l->sites[sim_site_of(o, to)].in, now,

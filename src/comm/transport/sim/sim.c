@@ -12,7 +12,10 @@
  * when a receive has met it and its last byte has left; that transfer starts at the
  * meeting.  Work costs what tally_spend declares; nothing is taken from the wall clock.
  * A test or a wait that fails is free the first 1000 times, then costs a microsecond,
- * so that a loop of them does not stop the time. */
+ * so that a loop of them does not stop the time.
+ *
+ * With clock=cpu, work costs the CPU time between two operations instead (cpu_clock.c), and
+ * runs differ in their times. */
 
 #include "comm/transport/sim/sim.h"
 
@@ -23,6 +26,7 @@
 #include "comm/transport/mailbox.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/baton.h"
+#include "comm/transport/sim/cpu_clock.h"
 #include "comm/transport/sim/links.h"
 
 #include <math.h>
@@ -48,6 +52,7 @@ typedef struct world {
     sim_links links;
     citizen *citizens;
     const double *speeds; /* of each rank */
+    double read_cost;     /* of the CPU clock */
     tally_desk desk;
     tally_rank_failure failure; /* of the bodies */
     bool failed;                /* one rank failed alone: all others end too */
@@ -61,38 +66,6 @@ enum { FREE_TESTS = 1000 };
 
 static const double test_seconds = 1e-6;
 
-static const tally_option options_table[] = {
-    TALLY_OPTION(COUNT, sim, ranks, "4", "[1, 4096]", "number of simulated ranks"),
-    TALLY_OPTION(
-        TEXT, sim, speeds, "1", NULL,
-        "factors on the ranks' speed of computation, as in 1x1x2x4; a shorter list repeats"),
-    TALLY_OPTION(COUNT, sim, node, "1", "[0, 4096]",
-                 "ranks per node; 0: all on one node"),
-    TALLY_OPTION(REAL, sim, alpha, "50e-6", "[0, inf)",
-                 "latency between nodes, in seconds per message"),
-    TALLY_OPTION(REAL, sim, beta, "8e-9", "[0, inf)",
-                 "inverse bandwidth between nodes, in seconds per byte"),
-    TALLY_OPTION(
-        REAL, sim, gap, "2e-6", "[0, inf)",
-        "seconds that each message occupies a link between nodes; at most alpha"),
-    TALLY_OPTION(REAL, sim, alpha_node, "0.5e-6", "[0, inf)",
-                 "latency within a node, in seconds per message"),
-    TALLY_OPTION(REAL, sim, beta_node, "1e-10", "[0, inf)",
-                 "inverse bandwidth within a node, in seconds per byte"),
-    TALLY_OPTION(
-        REAL, sim, gap_node, "0.1e-6", "[0, inf)",
-        "seconds that each message occupies a link within a node; at most alpha_node"),
-    TALLY_OPTION(COUNT, sim, site, "0", "[0, 4096]",
-                 "nodes per site; 0: all at one site"),
-    TALLY_OPTION(REAL, sim, alpha_site, "20e-3", "[0, inf)",
-                 "latency between sites, in seconds"),
-    TALLY_OPTION(REAL, sim, beta_site, "8e-8", "[0, inf)",
-                 "seconds per byte on the link that the nodes of a site share"),
-    TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
-                 "a send completes only when a receive matches it"),
-    TALLY_END,
-};
-
 static world *world_of(const seat *s)
 {
     return s->transport;
@@ -103,11 +76,34 @@ static double clock_of(const seat *s)
     return world_of(s)->baton.runners[s->me].clock;
 }
 
+static void charge(const seat *s, double seconds)
+{
+    world_of(s)->baton.runners[s->me].clock += seconds / world_of(s)->speeds[s->me];
+}
+
+static bool uses_cpu_clock(const seat *s)
+{
+    return world_of(s)->options->clock == SIM_CLOCK_CPU;
+}
+
+static void charge_cpu_time(const seat *s)
+{
+    if (uses_cpu_clock(s)) charge(s, sim_cpu_lap(world_of(s)->read_cost));
+}
+
 /* Before each operation: those with lower clocks first. */
 static tally_status enter(const seat *s)
 {
+    charge_cpu_time(s);
     tally_baton_yield(&world_of(s)->baton, s->me);
     if (world_of(s)->failed) return TALLY_FAIL(ABORTED, "%s", world_of(s)->reason);
+    return TALLY_OK;
+}
+
+/* After each operation: its CPU time was the simulator's. */
+static tally_status leave(const seat *s)
+{
+    if (uses_cpu_clock(s)) sim_cpu_lap(0);
     return TALLY_OK;
 }
 
@@ -150,6 +146,7 @@ static void meet(world *w, tally_letter *send, tally_letter *receive, double now
     bool rendezvous = w->options->rendezvous;
 
     if (rendezvous) transfer(w, send, receive->owner, now);
+    receive->sender = send->owner;
     settle(w, receive, send->time);
     if (rendezvous)
         settle(w, send, send->left);
@@ -163,8 +160,10 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
     const seat *s = c->inner;
     world *w = world_of(s);
     int there = s->members[to];
+    const sim_message_cost cost = sim_cpu_message_cost(w->options, s->me, there, n);
     tally_letter *send;
 
+    charge(s, cost.fixed);
     TALLY_TRY(enter(s));
     TALLY_TRY(tally_letter_open(&w->desk, r, s, c->rank, tag, &send));
     send->data = p;
@@ -178,7 +177,8 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
         meet(w, send, receive, clock_of(s));
     else if (!w->options->rendezvous)
         TALLY_TRY(tally_mailbox_buffer(&w->citizens[there].mailbox, &w->desk, send));
-    return TALLY_OK;
+    charge(s, cost.copy);
+    return leave(s);
 }
 
 static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most,
@@ -194,7 +194,23 @@ static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most
     receive->bytes = most;
     tally_letter *send = tally_mailbox_receive(&w->citizens[s->me].mailbox, receive);
     if (send) meet(w, send, receive, clock_of(s));
-    return TALLY_OK;
+    return leave(s);
+}
+
+/* Completes a request.  A receiver has copied bytes in the seconds that it waited for them. */
+static tally_status finish(const seat *s, tally_request *r, double waited,
+                           tally_note *note)
+{
+    world *w = world_of(s);
+    const tally_letter *letter = tally_letter_of(r);
+
+    if (letter && r->is_receive) {
+        const sim_message_cost cost =
+            sim_cpu_message_cost(w->options, letter->sender, s->me, letter->bytes);
+
+        charge(s, cost.fixed + fmax(0, cost.copy - waited * w->speeds[s->me]));
+    }
+    return tally_letter_finish(&w->desk, r, note);
 }
 
 static void ask_in_vain(const seat *s, tally_letter *letter)
@@ -211,10 +227,10 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     TALLY_TRY(enter(s));
     *done = !letter || letter->time <= clock_of(s);
     if (*done)
-        TALLY_TRY(tally_letter_finish(&world_of(s)->desk, r, note));
+        TALLY_TRY(finish(s, r, 0, note));
     else
         ask_in_vain(s, letter);
-    return TALLY_OK;
+    return leave(s);
 }
 
 /* Finds the active request that is done first, and marks the others for settle. */
@@ -243,7 +259,9 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     *which = -1;
     TALLY_TRY(enter(s));
     begin_wait(me, r, n);
-    if (me->first < 0) return TALLY_OK;
+    if (me->first < 0) return leave(s);
+    const double began = clock_of(s);
+
     me->waiting = s;
     me->waits = r;
     me->wait_count = n;
@@ -254,11 +272,11 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     if (w->failed) return TALLY_FAIL(ABORTED, "%s", w->reason);
     if (me->first_time > clock_of(s)) {
         ask_in_vain(s, tally_letter_of(r[first]));
-        return TALLY_OK;
+        return leave(s);
     }
-    TALLY_TRY(tally_letter_finish(&w->desk, r[first], note));
+    TALLY_TRY(finish(s, r[first], clock_of(s) - began, note));
     *which = first;
-    return TALLY_OK;
+    return leave(s);
 }
 
 static void abandon(tally_comm *c, tally_request *r)
@@ -322,15 +340,32 @@ double sim_speed_of(const tally_comm *c)
     return c->ops == &tally_comm_sim ? world_of(s)->speeds[s->me] : 1;
 }
 
+bool sim_uses_cpu_clock(const tally_comm *c)
+{
+    return c->ops == &tally_comm_sim && uses_cpu_clock(c->inner);
+}
+
+bool sim_counts_flops(const tally_comm *c)
+{
+    return c->ops->spend && !sim_uses_cpu_clock(c);
+}
+
+void sim_delay(tally_comm *c, double seconds)
+{
+    if (c->ops == &tally_comm_sim)
+        charge(c->inner, seconds);
+    else if (c->ops->spend)
+        c->ops->spend(c, seconds);
+}
+
 static void spend(tally_comm *c, double seconds)
 {
-    const seat *s = c->inner;
-
-    world_of(s)->baton.runners[s->me].clock += seconds / world_of(s)->speeds[s->me];
+    if (!uses_cpu_clock(c->inner)) charge(c->inner, seconds);
 }
 
 static double now(tally_comm *c)
 {
+    charge_cpu_time(c->inner);
     return clock_of(c->inner);
 }
 
@@ -411,17 +446,6 @@ static void live(void *context, int me)
         end_all(w, me, "failed first", tally_error_sentence());
 }
 
-/* The defaults give way to a smaller latency, so that alpha=0 makes messages free. */
-static tally_status check_gap(const char *suffix, double gap, double initial,
-                              double alpha)
-{
-    if (gap <= fmax(alpha, initial)) return TALLY_OK;
-    return TALLY_FAIL(OPTION,
-                      "comm sim: gap%s=%g is part of a message's latency, and exceeds "
-                      "alpha%s=%g; raise alpha%s",
-                      suffix, gap, suffix, alpha, suffix);
-}
-
 static tally_status launch(const void *options, tally_body body, void *context)
 {
     const sim *o = options;
@@ -431,8 +455,8 @@ static tally_status launch(const void *options, tally_body body, void *context)
     if (!speeds) return TALLY_FAIL(MEMORY, "no memory for %d ranks", (int)o->ranks);
     TALLY_TRY(sim_parse_speeds(o, speeds));
     TALLY_TRY(tally_launcher_check(getenv, "sim", 1));
-    TALLY_TRY(check_gap("", o->gap, 2e-6, o->alpha));
-    TALLY_TRY(check_gap("_node", o->gap_node, 0.1e-6, o->alpha_node));
+    TALLY_TRY(sim_check_options(o));
+    if (o->clock == SIM_CLOCK_CPU) w.read_cost = sim_cpu_read_cost();
     TALLY_TRY(tally_network_override(&w.links.network, &(bool){false}));
     w.citizens = calloc(o->ranks, sizeof *w.citizens);
     if (!w.citizens) return TALLY_FAIL(MEMORY, "no memory for %d ranks", (int)o->ranks);
@@ -455,9 +479,11 @@ const tally_comm_ops tally_comm_sim = {
     .about = {.name = "sim",
               .brief =
                   "simulated ranks: threads with a virtual clock and a network model", .paper = "",
-              .options = options_table,
+              .options = sim_options,
               .options_size = sizeof(sim),
-              .brings = "provides simulated_ranks"},
+              .brings = "provides simulated_ranks\n"
+                        "if clock=cpu uses tcp_message tcp_byte tcp_headers\n"
+                        "if clock=cpu ignores trainer.flops: with clock=cpu"},
     .launch = launch,
     .isend = isend,
     .irecv = irecv,

@@ -43,6 +43,7 @@ static tally_status read_ranks(bench_request *j)
 /* What the simulator has and the cost model has not; NULL: nothing. */
 static const char *unmodelled_feature(const sim *net)
 {
+    if (net->clock == SIM_CLOCK_CPU) return "CPU clock";
     if (net->site) return "sites";
     if (net->speeds && strcmp(net->speeds, "1") != 0) return "unequal speeds";
     return net->rendezvous ? "rendezvous protocol" : NULL;

@@ -153,7 +153,7 @@ tally_status tally_store_serve_next(tally_store *s, double *seconds)
     s->idle += *seconds - left;
     *seconds = which < 0 ? 0 : left;
     if (which < 0)
-        tally_spend(s->job->comm, left * sim_speed_of(s->job->comm));
+        sim_delay(s->job->comm, left * sim_speed_of(s->job->comm));
     else
         TALLY_TRY(tally_store_take(s, (size_t)which, &note));
     return tally_store_tick(s, false);

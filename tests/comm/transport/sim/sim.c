@@ -1,7 +1,10 @@
 /* The virtual clock against times worked out by hand. */
 
+#include "comm/transport/sim/sim.h"
+
 #include "tally/collective.h"
 
+#include "base/system/clock.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -485,4 +488,57 @@ Test(sim, a_barrier_of_256_takes_2_rounds)
     expect_ok(tally_launch("sim:ranks=256,alpha=1,beta=0,gap=0", many, times));
     for (int r = 0; r < 256; r++)
         cr_assert(eq(dbl, times[r], 2.0));
+}
+
+/* ---- the CPU clock ---- */
+
+/* times: what rank r was charged, and the CPU time that its thread used, at 2 r and 2 r + 1. */
+static tally_status compute_on_rank_0(tally_comm *c, void *context)
+{
+    double *times = (double *)context + 2 * (size_t)c->rank;
+
+    while (c->rank == 0 && tally_thread_seconds() < 0.02)
+        continue;
+    tally_spend(c, 1000);
+    times[0] = tally_now(c);
+    times[1] = tally_thread_seconds();
+    return TALLY_OK;
+}
+
+Test(sim, the_cpu_clock_charges_a_rank_its_own_time_and_no_declared_work)
+{
+    double times[4];
+
+    expect_ok(
+        tally_launch("sim:ranks=2,clock=cpu,speeds=2x1", compute_on_rank_0, times));
+    cr_assert(ge(dbl, times[0], 0.009));
+    cr_assert(le(dbl, times[0], times[1] / 2));
+    cr_assert(le(dbl, times[2], times[3]));
+}
+
+static tally_status receive_early_and_late(tally_comm *c, void *context)
+{
+    double *times = context;
+
+    if (c->rank == 3) sim_delay(c, 1e6);
+    TALLY_TRY(c->rank < 2 ? send(c, c->rank + 2, 10) : receive(c, c->rank - 2, NULL));
+    times[c->rank] = tally_now(c);
+    return TALLY_OK;
+}
+
+/* A message costs each end 1000 + 10 * 200, and takes 10 * 1.5 * 1000 on the link.  Rank 2
+ * copies while it waits.  These costs dwarf the real CPU time. */
+Test(sim, the_cpu_clock_charges_tcp_at_both_ends)
+{
+    double times[4];
+
+    expect_ok(tally_launch(
+        "sim:clock=cpu,beta=1000,tcp_message=1000,tcp_byte=200,tcp_headers=0.5",
+        receive_early_and_late, times));
+    cr_assert(epsilon_eq(dbl, times[0], 3000, 100));
+    cr_assert(epsilon_eq(dbl, times[2], 17000, 100));
+    cr_assert(epsilon_eq(dbl, times[3], 1003000, 100));
+    expect_ok(tally_launch("sim:clock=cpu,node=0,tcp_message=1000",
+                           receive_early_and_late, times));
+    cr_assert(epsilon_eq(dbl, times[2], 0, 100));
 }

@@ -1,0 +1,63 @@
+/* options.c — the options of the simulator, and their checks. */
+
+#include "comm/transport/sim/sim.h"
+
+#include <math.h>
+
+const tally_option sim_options[] = {
+    TALLY_OPTION(COUNT, sim, ranks, "4", "[1, 4096]", "number of simulated ranks"),
+    TALLY_OPTION(
+        TEXT, sim, speeds, "1", NULL,
+        "factors on the ranks' speed of computation, as in 1x1x2x4; a shorter list repeats"),
+    TALLY_OPTION(COUNT, sim, node, "1", "[0, 4096]",
+                 "ranks per node; 0: all on one node"),
+    TALLY_OPTION(REAL, sim, alpha, "50e-6", "[0, inf)",
+                 "latency between nodes, in seconds per message"),
+    TALLY_OPTION(REAL, sim, beta, "8e-9", "[0, inf)",
+                 "inverse bandwidth between nodes, in seconds per byte"),
+    TALLY_OPTION(
+        REAL, sim, gap, "2e-6", "[0, inf)",
+        "seconds that each message occupies a link between nodes; at most alpha"),
+    TALLY_OPTION(REAL, sim, alpha_node, "0.5e-6", "[0, inf)",
+                 "latency within a node, in seconds per message"),
+    TALLY_OPTION(REAL, sim, beta_node, "1e-10", "[0, inf)",
+                 "inverse bandwidth within a node, in seconds per byte"),
+    TALLY_OPTION(
+        REAL, sim, gap_node, "0.1e-6", "[0, inf)",
+        "seconds that each message occupies a link within a node; at most alpha_node"),
+    TALLY_OPTION(COUNT, sim, site, "0", "[0, 4096]",
+                 "nodes per site; 0: all at one site"),
+    TALLY_OPTION(REAL, sim, alpha_site, "20e-3", "[0, inf)",
+                 "latency between sites, in seconds"),
+    TALLY_OPTION(REAL, sim, beta_site, "8e-8", "[0, inf)",
+                 "seconds per byte on the link that the nodes of a site share"),
+    TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
+                 "a send completes only when a receive matches it"),
+    TALLY_OPTION(
+        CHOICE, sim, clock, "flops", "flops|cpu",
+        "what a rank is charged: the FLOPs of its gradients (deterministic), or the CPU time that it uses"),
+    TALLY_OPTION(REAL, sim, tcp_message, "10e-6", "[0, inf)",
+                 "with clock=cpu: CPU seconds per message between nodes, at each end"),
+    TALLY_OPTION(REAL, sim, tcp_byte, "3e-10", "[0, inf)",
+                 "with clock=cpu: CPU seconds per byte between nodes, at each end"),
+    TALLY_OPTION(REAL, sim, tcp_headers, "0.05", "[0, 1]",
+                 "with clock=cpu: bytes of packet headers per byte between nodes"),
+    TALLY_END,
+};
+
+/* The defaults give way to a smaller latency, so that alpha=0 makes messages free. */
+static tally_status check_gap(const char *suffix, double gap, double initial,
+                              double alpha)
+{
+    if (gap <= fmax(alpha, initial)) return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "comm sim: gap%s=%g is part of a message's latency, and exceeds "
+                      "alpha%s=%g; raise alpha%s",
+                      suffix, gap, suffix, alpha, suffix);
+}
+
+tally_status sim_check_options(const sim *options)
+{
+    TALLY_TRY(check_gap("", options->gap, 2e-6, options->alpha));
+    return check_gap("_node", options->gap_node, 0.1e-6, options->alpha_node);
+}
