@@ -7,6 +7,7 @@
 
 #include "base/system/rank_report.h"
 #include "base/text.h"
+#include "cli/launch/words.h"
 #include "kernels/machine/affinity.h"
 #include "tools/console/command.h"
 
@@ -112,8 +113,9 @@ int main(int count, char **words)
 
     fill_standard_streams();
     tally_affinity_restore();
-    /* mpirun also calls `tally launch` as its remote shell, which is no rank. */
-    if (count < 2 || strcmp(words[1], "launch") != 0) tally_rank_report_start();
+    /* These two may start mpirun or be its remote shell, and are no ranks. */
+    if (count < 2 || !word_matches(words[1], "launch cluster"))
+        tally_rank_report_start();
     /* Before anything is read, so that a backtrace of reading words is shown too. */
     for (int i = 1; i < count; i++)
         failure.backtrace |= strcmp(words[i], "--backtrace") == 0;

@@ -162,6 +162,7 @@ recovers 137 "$remote $killed"
 recovers 0 "$remote $killed; $remote true"
 recovers 1 "\"\$TALLY_PROGRAM\" launch --rank true; $remote false"
 recovers 127 "$remote no-such-program"
+recovers 137 '"$TALLY_PROGRAM" cluster --help >/dev/null; [ ! -s "$TALLY_REPORT_FILE" ] || exit 1' # it is no rank
 recovers 6 "echo @tally-report:x6 >&2"
 
 MPIEXEC=$work/none "$run" -n 1 true 2>&1 | grep -q "was not found" || failures=$((failures + 1))
