@@ -95,6 +95,9 @@ static void add_open_mpi_network(const rendering *r, bool five)
         add_option(r, "--mca plm_rsh_args", "-o ConnectTimeout=20");
     if (!five && has_domain_names(&p->hosts))
         default_parameter(r, "orte_keep_fqdn_hostnames", "1");
+    if (five && has_domain_names(&p->hosts) &&
+        !launcher_parameter(&p->launcher, "prte_keep_fqdn_hostnames", NULL))
+        command_add(r->variables, "PRTE_MCA_prte_keep_fqdn_hostnames=1");
     /* The MPI Operator sets the parameter of version 4. */
     if (five && p->hosts.file[0] &&
         !request_option(p->request, HOST_FILE_OPTIONS " default-hostfile"))

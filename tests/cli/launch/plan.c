@@ -164,3 +164,13 @@ Test(plan, training_is_recognized_behind_a_wrapper)
                      "apptainer exec a.sif tally train --snapshot-every 5"));
     has("--enable-recovery --with-ft ulfm");
 }
+
+Test(plan, hosts_that_differ_only_in_their_domain_stay_apart)
+{
+    setenv("SLURM_JOB_ID", "1", 1); /* no name is resolved */
+    setenv("SLURM_JOB_NODELIST", "a", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host n.east.test,n.west.test train"));
+    has("OMPI_MCA_orte_keep_fqdn_hostnames=1");
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "--host n.east.test,n.west.test train"));
+    has("PRTE_MCA_prte_keep_fqdn_hostnames=1");
+}
