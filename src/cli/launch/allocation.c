@@ -168,8 +168,9 @@ static tally_status read_schedulers(allocation *a, const mpi_launcher *l)
 
 /* ---- the options ---- */
 
-static tally_status read_options(allocation *a, const launch_request *r)
+static tally_status read_options(allocation *a, const mpi_launcher *l)
 {
+    const launch_request *r = l->request;
     const char *file = request_option(r, HOST_FILE_OPTIONS " default-hostfile");
     bool has_user = false;
 
@@ -183,7 +184,12 @@ static tally_status read_options(allocation *a, const launch_request *r)
     if (a->source || !file) return TALLY_OK;
     a->source = "--hostfile";
     TALLY_TRY(tally_path(a->file, "%s", file));
-    return host_list_read(&a->list, file);
+    TALLY_TRY(host_list_read(&a->list, file));
+    /* Each mpirun reads only its own form of slots. */
+    a->needs_list = l->kind == LAUNCHER_HYDRA
+                        ? a->list.has_keywords
+                        : launcher_is_open_mpi(l) && a->list.has_colons;
+    return TALLY_OK;
 }
 
 tally_status allocation_read(allocation *a, const mpi_launcher *l)
@@ -191,7 +197,7 @@ tally_status allocation_read(allocation *a, const mpi_launcher *l)
     const launch_request *r = l->request;
 
     *a = (allocation){r->discovery_script ? "--host-discovery-script" : NULL};
-    tally_status status = read_options(a, r);
+    tally_status status = read_options(a, l);
 
     if (!status) status = read_schedulers(a, l);
     a->is_complete = !status && !r->discovery_script &&

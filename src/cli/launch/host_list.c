@@ -62,6 +62,8 @@ static tally_status parse_line(host_list *list, char *line, const char *source,
             slots_text = word + 6;
         else
             valid &= strncmp(word, "max", 3) == 0; /* Open MPI's max_slots */
+    list->has_colons |= colon != NULL;
+    list->has_keywords |= slots_text && !colon;
     if (slots_text)
         valid &= tally_text_count(slots_text, &slots) && slots && slots <= MAX_SLOTS;
     if (valid && is_host_name(name)) return host_list_add(list, name, slots);

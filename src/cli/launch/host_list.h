@@ -19,6 +19,7 @@ typedef struct listed_host {
 typedef struct host_list {
     listed_host *hosts; /* owned */
     size_t count, capacity;
+    bool has_colons, has_keywords; /* entries NAME:K; NAME slots=K */
 } host_list;
 
 /* A name that is repeated adds its slots. */

@@ -31,6 +31,9 @@ static void add_hosts(const rendering *r)
 
         snprintf(entry, sizeof entry, "%s%s:%" PRIu64, i ? "," : "",
                  host_without_user(h->name), h->slots ? h->slots : 1);
+        /* In a file, Open MPI gives a bare name a slot for each core. */
+        if (!h->slots && p->hosts.file[0] && launcher_is_open_mpi(&p->launcher))
+            entry[strlen(entry) - 1] = '*';
         tally_strbuf_add_text(&list, entry);
     }
     if (list.n) add_option(r, "--host", list.at);
@@ -192,6 +195,8 @@ static bool is_replaced(const launch_plan *p, const mpirun_option *o)
 {
     if (p->launcher.kind == LAUNCHER_OTHER) return false;
     if (word_is_option(o->words[0], HOST_OPTIONS)) return p->hosts.needs_list;
+    if (word_is_option(o->words[0], HOST_FILE_OPTIONS " default-hostfile"))
+        return p->hosts.needs_list && p->hosts.file[0];
     if (word_is_option(o->words[0], SHELL_OPTIONS)) return p->uses_proxy;
     if (word_is_option(o->words[0], "launcher bootstrap"))
         return p->uses_proxy && strcmp(o->value, "ssh") == 0;

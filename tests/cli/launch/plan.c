@@ -174,3 +174,25 @@ Test(plan, hosts_that_differ_only_in_their_domain_stay_apart)
     expect_ok(render(LAUNCHER_OPEN_MPI_5, "--host n.east.test,n.west.test train"));
     has("PRTE_MCA_prte_keep_fqdn_hostnames=1");
 }
+
+static void render_host_file(launcher_kind kind, const char *text)
+{
+    char arguments[64];
+
+    set_file("FILE", text);
+    snprintf(arguments, sizeof arguments, "--hostfile %s train", getenv("FILE"));
+    expect_ok(render(kind, arguments));
+}
+
+Test(plan, a_host_file_in_the_form_of_another_mpi_becomes_a_list)
+{
+    render_host_file(LAUNCHER_OPEN_MPI_5, A ":2\n" B "\n");
+    has("--host '" A ":2," B ":*'");
+    lacks("hostfile");
+    render_host_file(LAUNCHER_HYDRA, A " slots=2\n" B "\n");
+    has("--host " A ":2," B ":1 ");
+    lacks("hostfile");
+    render_host_file(LAUNCHER_OPEN_MPI_4, A " slots=2 max_slots=4\n");
+    has("--hostfile");
+    lacks("--host ");
+}
