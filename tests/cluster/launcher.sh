@@ -77,6 +77,13 @@ unset MPIEXEC
 PE_HOSTFILE=pe shows "$both"
 LSB_MCPU_HOSTS="10.77.0.2 1" shows "2 cache eth0 127.0.0.1" --elastic --host-timeout 20
 
+# The MPI Operator's script prints no slots.
+printf '#!/bin/sh\necho 10.77.0.2\n' | install /dev/stdin discover
+echo 10.77.0.2 slots=1 >workers
+discovered=("2 cache eth0 127.0.0.1" --elastic --host-timeout 20 --host-discovery-script discover)
+OMPI_MCA_orte_set_default_slots=1 shows "${discovered[@]}"
+OMPI_MCA_orte_default_hostfile=workers shows "${discovered[@]}"
+
 # ---- hosts in different subnets ----
 
 on 2 "ip address flush dev eth0; ip address add 10.78.0.2/24 dev eth0; ip route add 10.77.0.0/24 dev eth0"

@@ -44,6 +44,9 @@ static tally_status accept_latest(discovery *d, bool *changed)
         status = host_list_parse(&list, d->latest.at, source_of(d->job));
     free(status ? list.hosts : d->list.hosts);
     TALLY_TRY(status);
+    for (size_t i = 0; i < list.count; i++)
+        if (!list.hosts[i].slots)
+            list.hosts[i].slots = d->job->plan->hosts.default_slots;
     d->list = list;
     tally_strbuf_close(&d->accepted);
     if (d->latest.n) tally_strbuf_add(&d->accepted, d->latest.at, d->latest.n);

@@ -166,6 +166,29 @@ static tally_status read_schedulers(allocation *a, const mpi_launcher *l)
     return TALLY_OK;
 }
 
+/* The MPI Operator's discovery script prints bare names.  Its slotsPerWorker is in a variable, and
+ * in its host file. */
+static uint64_t find_default_slots(const mpi_launcher *l)
+{
+    char buffer[TALLY_PATH_MOST];
+    uint64_t slots = 0;
+
+    if (launcher_parameter(l, "orte_set_default_slots prte_set_default_slots",
+                           buffer) &&
+        tally_text_count(buffer, &slots))
+        return slots;
+    for (size_t k = 0; !slots && k < sizeof schedulers / sizeof *schedulers; k++) {
+        const scheduler *s = &schedulers[k];
+        const char *file = s->origin > JOB ? find_setting(s, l, buffer) : NULL;
+        host_list list = {0};
+
+        if (file && !host_list_read(&list, file) && list.count)
+            slots = list.hosts[0].slots;
+        free(list.hosts);
+    }
+    return slots;
+}
+
 /* ---- the options ---- */
 
 static tally_status read_options(allocation *a, const mpi_launcher *l)
@@ -200,6 +223,7 @@ tally_status allocation_read(allocation *a, const mpi_launcher *l)
     tally_status status = read_options(a, l);
 
     if (!status) status = read_schedulers(a, l);
+    if (r->discovery_script) a->default_slots = find_default_slots(l);
     a->is_complete = !status && !r->discovery_script &&
                      !request_option(r, "add-host add-hostfile rankfile rf");
     /* mpirun knows more forms than these, and reports its own errors. */

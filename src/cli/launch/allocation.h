@@ -12,6 +12,7 @@ typedef struct allocation {
     char file[TALLY_PATH_MOST]; /* a host file that has the list, or "" */
     bool needs_list;            /* mpirun does not read the source, and gets the list */
     bool is_complete;
+    uint64_t default_slots; /* of a discovered host that states none; 0: its cores */
 } allocation;
 
 /* Close it after a failure too. */
