@@ -22,6 +22,16 @@ two=$("$slurm" run timeout 60 srun --mpi=pmix -N 2 -n 4 "$TALLY" train $small \
     --exchange ordered 2>err | field final_weights_xxh3)
 [ -n "$one" ] && [ "$one" = "$two" ] || fail "srun $two, mpirun $one: $(tail -n 3 err)"
 
+# batch COMMAND [OPTION]: a job of one task on each node, with its output in the file log.
+batch() { "$slurm" run sbatch -Q -W -N 2 -o log "${@:2}" --wrap "unset MPIEXEC; timeout 60 $1"; }
+
+batch "srun $TALLY launch true"
+[[ $? == 2 && $(<log) == *"leave out srun"* ]] || fail "srun tally launch: $(<log)"
+batch "srun sh -c '[ \$SLURM_PROCID != 0 ] || $TALLY launch echo rank; exit'"
+[[ $(grep -cx rank log) == 2 ]] || fail "tally launch in task 0 alone: $(<log)"
+batch "$TALLY launch echo rank" --export=SLURM_CONF
+[[ $(grep -cx rank log) == 2 ]] || fail "sbatch --export: $(<log)"
+
 # submit SCRIPT ARGUMENTS...: its number in $id.
 submit() {
     "$slurm" run sbatch "$top/launch/examples/$1" "${@:2}" >out || fail "$*: $(cat out)"

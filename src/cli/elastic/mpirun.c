@@ -59,8 +59,6 @@ static void set_variables(const host_table *t)
              history_launch_id(t->history), 1000 * t->job->timeout);
     setenv(ELASTIC_LAUNCH, text, 1);
     if (t->job->survives) setenv(ELASTIC_SURVIVES, "1", 1);
-    /* The agents are steps of the same allocation. */
-    if (allocation_in_slurm()) setenv("SLURM_OVERLAP", "1", 1);
 }
 
 tally_status mpirun_start(mpirun *m, const host_table *t)

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const double scontrol_seconds = 60;
 
@@ -95,11 +96,12 @@ typedef struct scheduler {
     tally_status (*read)(host_list *list, const char *text);
 } scheduler;
 
+static const char slurm[] = "Slurm";
 static const char open_mpi_file[] = "orte_default_hostfile prte_default_hostfile";
 static const char default_file[] = "the MPI Operator or mpirun's default host file";
 
 static const scheduler schedulers[] = {
-    {"Slurm",       "SLURM_JOB_ID",          JOB,              read_slurm    },
+    {slurm,         "SLURM_JOB_ID",          JOB,              read_slurm    },
     {"PBS",         "PBS_NODEFILE",          FILE_OF_VARIABLE, read_names    },
     {"LSF",         "LSB_MCPU_HOSTS",        VARIABLE,         read_pairs    },
     {"LSF",         "LSB_DJOB_HOSTFILE",     FILE_OF_VARIABLE, read_names    },
@@ -235,7 +237,43 @@ void allocation_close(allocation *a)
     free(a->list.hosts);
 }
 
+/* ---- Slurm's steps ---- */
+
 bool allocation_in_slurm(void)
 {
     return getenv("SLURM_JOB_ID") && getenv("SLURM_JOB_NODELIST");
+}
+
+static uint64_t variable_count(const char *name)
+{
+    const char *text = getenv(name);
+    uint64_t count;
+
+    return text && tally_text_count(text, &count) ? count : 0;
+}
+
+/* A shell or script in task 0 may be the only one that launches, as under srun --pty. */
+static bool is_one_of_several_tasks(void)
+{
+    return variable_count("SLURM_STEP_NUM_TASKS") > 1 &&
+           (variable_count("SLURM_PROCID") > 0 ||
+            variable_count("SLURM_TASK_PID") == (uint64_t)getpid());
+}
+
+tally_status allocation_prepare_steps(const allocation *a, const launch_request *r)
+{
+    if (!allocation_in_slurm() || r->dry_run) return TALLY_OK;
+    /* On one node, each task may run a job of its own with -n. */
+    if (a->source == slurm && (a->list.count > 1 || !(r->ranks || r->automatic)) &&
+        is_one_of_several_tasks())
+        return TALLY_FAIL(
+            OPTION,
+            "srun has started %s copies of tally launch, and each would use the whole allocation; leave out srun",
+            getenv("SLURM_STEP_NUM_TASKS"));
+    /* The enclosing step or the agents hold the CPUs. */
+    if (r->elastic || getenv("SLURM_STEP_NUM_TASKS")) setenv("SLURM_OVERLAP", "1", 1);
+    /* sbatch --export also applies to each srun of the job, and may leave it without PATH. */
+    setenv("SLURM_EXPORT_ENV", "ALL", 1);
+    unsetenv("SRUN_EXPORT_ENV");
+    return TALLY_OK;
 }

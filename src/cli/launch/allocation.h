@@ -21,4 +21,8 @@ void allocation_close(allocation *a);
 
 bool allocation_in_slurm(void);
 
+/* Under Slurm, sets the variables with which the srun of mpirun or of the supervisor can start.
+ * Fails if srun has started several launchers for the same slots. */
+tally_status allocation_prepare_steps(const allocation *a, const launch_request *r);
+
 #endif

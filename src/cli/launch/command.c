@@ -104,6 +104,7 @@ static tally_status launch(const launch_request *r, int *code)
     launch_plan plan;
     tally_status status = plan_open(&plan, r);
 
+    if (!status) status = allocation_prepare_steps(&plan.hosts, r);
     if (!status && r->sync && !plan.is_supervised)
         status = sync_open(&plan.sync, &plan);
     if (!status && !r->elastic)
@@ -127,6 +128,8 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
     if (strcmp(role, "--sync-rank") == 0) return sync_rank(words + 1);
     /* The launcher of the MPI that Tally was built with, if that is known. */
     if (TALLY_LAUNCHER[0]) setenv("MPIEXEC", TALLY_LAUNCHER, 0);
+    setenv("PATH", "/usr/local/bin:/usr/bin:/bin",
+           0); /* sbatch --export=NAME sets none */
     TALLY_TRY(program_find_self(tally));
     tally_status status = request_read(&request, tally, count, words);
 
