@@ -10,14 +10,14 @@ for host in 1 2; do
     on $host "ip link add docker0 type bridge; ip address add 172.17.0.1/16 dev docker0; ip link set docker0 up"
 done
 mkdir bin
-printf 'Include %s\nHost desk.example\n HostName 10.77.0.2\n' "${remote_shell##* }" >config
+printf 'Include %s\nHost desk.example\n HostName 10.77.0.2\n RemoteCommand tmux\n RequestTTY yes\n' "${remote_shell##* }" >config
 echo "printf 'welcome {\\033]0;title\\007' >&2" >profile
 cat >bin/ssh <<END
 #!/bin/bash
 words=()
 for word; do
     words+=("\$word")
-    [[ ! \$word =~ ^(root@)?(10.7[78].0.2|desk.example)\$ ]] || words+=(". $work/profile;")
+    [[ \$* == *-G* || ! \$word =~ ^(root@)?(10.7[78].0.2|desk.example)\$ ]] || words+=(". $work/profile;")
 done
 exec $(command -v ssh) -F $work/config "\${words[@]}"
 END
@@ -62,11 +62,13 @@ grep -q "^interface  *10.77.0.0/24" out && [ ! -e started ] || fail "--dry-run: 
 both="1 cache eth0 2 cache eth0"
 printf '10.77.0.%s\n' 1 2 >nodes
 printf '10.77.0.%s 1 all.q UNDEFINED\n' 1 2 >pe
+printf '%s\n' 10.77.0.1:1 'desk.example slots=1' >mixed
 mpiruns=${TALLY_TEST_MPIRUNS:-mpirun $(type -P mpirun.mpich)}
 for MPIEXEC in $mpiruns; do
     export MPIEXEC
     shows "$both" --host localhost,root@10.77.0.2
     shows "$both" --host 10.77.0.1,desk.example --remote-shell "ssh -o 'SetEnv A=b:22'"
+    shows "$both" --hostfile mixed
     PBS_NODEFILE=nodes shows "$both"
     shows "1 cache eth0 10.77.0.1 2 cache eth0 10.77.0.1" --elastic --host-timeout 20 --max-restarts 0 \
         --host localhost:1,root@desk.example:1

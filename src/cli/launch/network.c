@@ -19,7 +19,7 @@
 static const double resolve_seconds = 5;
 
 /* The name may be an alias in ssh's configuration. */
-static bool resolve(const remote_shell *shell, const char *host,
+static bool resolve(launch_network *n, const remote_shell *shell, const char *host,
                     struct in_addr *address)
 {
     SCOPED_COMMAND ask = {0};
@@ -30,10 +30,13 @@ static bool resolve(const remote_shell *shell, const char *host,
 
     snprintf(name, sizeof name, "%s", host_without_user(host));
     if (inet_pton(AF_INET, name, address) == 1) return true;
-    shell_command(shell, host, "-G", &ask);
+    command_add_all(&ask, shell->command.words, shell->command.count);
+    command_add_split(&ask, "-G -T");
+    command_add(&ask, "%s", host);
     if (shell->is_ssh && !command_capture(&ask, resolve_seconds, &configuration)) {
         const char *line = strstr(configuration.at, "\nhostname ");
 
+        n->has_remote_command |= strstr(configuration.at, "\nremotecommand ") != NULL;
         if (line && sscanf(line, " hostname %255s", name) != 1) return false;
     }
     if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) != 0)
@@ -51,8 +54,8 @@ typedef struct peer {
 } peer;
 
 /* The first of the other hosts to which there is a route.  Returns whether they are all. */
-static bool find_peers(const host_list *list, const remote_shell *shell, peer *peers,
-                       size_t *count)
+static bool find_peers(launch_network *n, const host_list *list,
+                       const remote_shell *shell, peer *peers, size_t *count)
 {
     const double deadline = tally_monotonic_seconds() + resolve_seconds;
     bool all = true;
@@ -62,7 +65,8 @@ static bool find_peers(const host_list *list, const remote_shell *shell, peer *p
 
         if (host_name_is_local(p.name)) continue;
         if (*count == MAX_PEERS || tally_monotonic_seconds() > deadline) return false;
-        if (resolve(shell, p.name, &p.address) && tally_route_to(p.address, &p.route))
+        if (resolve(n, shell, p.name, &p.address) &&
+            tally_route_to(p.address, &p.route))
             peers[(*count)++] = p;
         else
             all = false;
@@ -138,11 +142,12 @@ tally_status network_choose(launch_network *n, const mpi_launcher *l,
 {
     peer peers[MAX_PEERS];
     size_t count = 0;
-    /* The names of Slurm's nodes need not be host names. */
-    const bool all =
-        !allocation_in_slurm() && find_peers(&a->list, shell, peers, &count);
 
     *n = (launch_network){.is_configured = is_configured(l)};
+    /* The names of Slurm's nodes need not be host names. */
+    const bool all =
+        !allocation_in_slurm() && find_peers(n, &a->list, shell, peers, &count);
+
     if (l->request->interface) return take_interface(n, l, peers, count);
     if (count) take_routes(n, peers, count, all && a->is_complete);
     return TALLY_OK;

@@ -14,7 +14,8 @@ typedef struct launch_network {
     char selection[64];            /* an interface or subnet that all hosts have */
     char address[INET_ADDRSTRLEN]; /* at which the others reach this host */
     char peers[(MAX_PEERS + 1) * INET_ADDRSTRLEN]; /* for TALLY_PEERS */
-    bool is_configured; /* mpirun's own settings select the interfaces */
+    bool is_configured;      /* mpirun's own settings select the interfaces */
+    bool has_remote_command; /* in ssh's configuration of a host */
 } launch_network;
 
 /* Resolves names, which may block, but sends nothing to the hosts. */

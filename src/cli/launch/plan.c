@@ -293,6 +293,7 @@ tally_status plan_make(launch_plan *p)
     TALLY_TRY(choose_binding(p));
     TALLY_TRY(choose_recovery(p));
     TALLY_TRY(network_choose(&p->network, &p->launcher, &p->hosts, &p->shell));
+    p->uses_proxy |= p->network.has_remote_command;
     p->reports_start = can_report_start(p);
     choose_program(p);
     choose_variables(p);

@@ -95,7 +95,7 @@ static void add_open_mpi_network(const rendering *r, bool five)
     if (p->has_remote && !p->uses_proxy && !p->shell.is_chosen &&
         !p->shell.has_arguments && !getenv("SLURM_JOB_ID") && !getenv("PE_HOSTFILE") &&
         program_find("ssh", path))
-        add_option(r, "--mca plm_rsh_args", "-o ConnectTimeout=20");
+        add_option(r, "--mca plm_rsh_args", SSH_OPTIONS);
     if (!five && has_domain_names(&p->hosts))
         default_parameter(r, "orte_keep_fqdn_hostnames", "1");
     if (five && has_domain_names(&p->hosts) &&

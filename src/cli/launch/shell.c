@@ -73,7 +73,7 @@ void shell_command(const remote_shell *s, const char *host, const char *ssh_opti
 {
     command_add_all(c, s->command.words, s->command.count);
     if (s->is_ssh && ssh_options) command_add_parsed(c, ssh_options);
-    if (s->is_ssh) command_add_split(c, "-T -x -o BatchMode=yes -o ConnectTimeout=20");
+    if (s->is_ssh) command_add_split(c, "-T -x -o BatchMode=yes " SSH_OPTIONS);
     if (host) command_add(c, "%s", host);
 }
 

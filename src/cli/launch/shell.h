@@ -9,6 +9,9 @@
 #define SHELL_ARGUMENT_PARAMETERS "plm_rsh_args plm_ssh_args"
 #define SHELL_OPTIONS             "launcher-exec bootstrap-exec"
 
+/* An alias for interactive logins may have a RemoteCommand, which excludes any other command. */
+#define SSH_OPTIONS "-o ConnectTimeout=20 -o RemoteCommand=none"
+
 typedef struct remote_shell {
     command_line command; /* without the host */
     bool is_chosen;       /* the user or the site has named the program */
