@@ -6,6 +6,7 @@
 
 #include "base/system/clock.h"
 #include "cli/elastic/roles.h"
+#include "cli/launch/advice.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -102,7 +103,10 @@ static void copy_stream(int *from, int to)
         const ssize_t n = read(*from, bytes, sizeof bytes);
 
         if (n == 0) close_stream(from);
-        if (n > 0) (void)!write(to, bytes, (size_t)n);
+        if (n > 0)
+            (void)!write(to, bytes,
+                         to == STDERR_FILENO ? advice_filter(bytes, (size_t)n)
+                                             : (size_t)n);
     }
 }
 

@@ -141,3 +141,25 @@ void advise_on_failure(const launch_plan *p, const char *errors)
             p->request->program.words[0],
             sscanf(after(errors, "Node:"), "%255s", host) == 1 ? host : "every host");
 }
+
+/* Open MPI and its child both set the child's process group, and the parent gets EACCES if it comes
+ * second.  It writes the line in one piece. */
+size_t advice_filter(char *bytes, size_t n)
+{
+    char text[512];
+
+    for (char *line = bytes, *end;
+         (end = memchr(line, '\n', n - (size_t)(line - bytes)));) {
+        const size_t length = (size_t)(end - line) + 1;
+
+        snprintf(text, sizeof text, "%.*s", (int)length - 1, line);
+        if (word_matches(text,
+                         "[[]*plm:?sh:?Warning:?setpgid(*)?failed?in?parent*(13)")) {
+            n -= length;
+            memmove(line, line + length, n - (size_t)(line - bytes));
+        } else {
+            line += length;
+        }
+    }
+    return n;
+}

@@ -12,4 +12,7 @@ void advise_on_slow_start(const launch_plan *p);
 /* errors: what mpirun and ssh have printed. */
 void advise_on_failure(const launch_plan *p, const char *errors);
 
+/* Removes a harmless warning from a piece of mpirun's standard error; returns the new length. */
+size_t advice_filter(char *bytes, size_t n);
+
 #endif

@@ -92,8 +92,8 @@ static bool copy_errors(monitor *m, int timeout_ms)
         m->mpirun.error = -1;
     }
     if (n <= 0) return false;
-    reports_read(&m->reports, &m->from_mpirun, (tally_passage){bytes, (size_t)n},
-                 &text);
+    reports_read(&m->reports, &m->from_mpirun,
+                 (tally_passage){bytes, advice_filter(bytes, (size_t)n)}, &text);
     if (text.n) fwrite(text.at, 1, text.n, stderr);
     if (text.n && m->log.n < MAX_LOG_BYTES) tally_strbuf_add(&m->log, text.at, text.n);
     return true;

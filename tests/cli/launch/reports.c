@@ -1,6 +1,7 @@
 #include "cli/launch/reports.h"
 
 #include "base/system/rank_report.h"
+#include "cli/launch/advice.h"
 #include "support/expect.h"
 
 #define MARK TALLY_REPORT_MARK
@@ -37,4 +38,15 @@ Test(reports, decide_the_exit_code)
     cr_assert(eq(int, code_after(MARK "e0\n" MARK "x6\n" MARK "e6\n"), 0));
     cr_assert(eq(int, code_after(MARK "x13\n"), 6));
     cr_assert(eq(int, code_after(MARK "e0\n" MARK "a8\n"), 8));
+}
+
+#define SETPGID "[a:1] plm:ssh: Warning: setpgid(7,7) failed in parent with errno="
+
+Test(advice, only_the_harmless_setpgid_warning_is_removed)
+{
+    char text[] =
+        "a\n" SETPGID "Permission denied(13)\n" SETPGID "No such process(3)\nb";
+
+    text[advice_filter(text, sizeof text - 1)] = '\0';
+    cr_assert_str_eq(text, "a\n" SETPGID "No such process(3)\nb");
 }
