@@ -49,4 +49,6 @@ add_custom_target(tally_wheel DEPENDS ${modules} tally-loader tally-program tall
 set_target_properties(${modules} PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
 install(TARGETS ${modules} tally-loader tally-program DESTINATION tally/native)
 install(PROGRAMS ${installed_scripts} DESTINATION tally/native/launch)
-install(PROGRAMS launch/packaging/tally DESTINATION ${SKBUILD_SCRIPTS_DIR})
+install(FILES launch/packaging/_tally_command.py DESTINATION .)
+# After pip install --target, only the script's own folder is on Python's path.
+install(FILES launch/packaging/_tally_command.py DESTINATION ${SKBUILD_SCRIPTS_DIR})

@@ -195,6 +195,20 @@ explains "true cannot be started on node7: install it at the same path" \
 explains "the job has fewer tasks than -n 4: request more from Slurm (sbatch --ntasks=4)" \
     "There are not enough slots available in the system to satisfy the 4" SLURM_JOB_ID=1
 
+# Open MPI does not quote the path of its daemon.
+for prefix in "$work/Bob's env (2)" "$work/a \$b"; do
+    install -D /dev/stdin "$prefix/bin/mpirun" <<'END'
+#!/bin/sh
+[ "$1" = --version ] && { echo "mpirun (Open MPI) 5.0.7"; exit; }
+[ "$1" = daemon ] && { [ "$0" = "$PREFIX/bin/mpirun" ]; exit; }
+$PRTE_MCA_plm_ssh_agent $PRTE_MCA_plm_ssh_args host "PREFIX=${0%/bin/*};export PREFIX;$0" daemon
+END
+    MPIEXEC=$prefix/bin/mpirun "$run" --host $two --remote-shell "sh -c 'eval \"\$*\"'" true 2>"$work/err" || {
+        echo "FAIL: an MPI in $prefix: $(<"$work/err")" >&2
+        failures=$((failures + 1))
+    }
+done
+
 # A signal reaches the launcher, and its code comes back.
 cat >"$work/waits" <<'END'
 #!/bin/bash

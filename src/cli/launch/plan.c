@@ -31,7 +31,7 @@ static const char withheld[] =
 static void choose_hosts(launch_plan *p)
 {
     const allocation *a = &p->hosts;
-    char agent[TALLY_PATH_MOST];
+    char agent[TALLY_PATH_MOST], prefix[TALLY_PATH_MOST];
 
     p->is_placed = p->request->places || a->source || p->is_supervised;
     p->has_remote = !a->is_complete;
@@ -42,6 +42,7 @@ static void choose_hosts(launch_plan *p)
         p->has_remote = p->has_remote || !host_name_is_local(a->list.hosts[i].name);
         p->uses_proxy |= a->needs_list && strchr(a->list.hosts[i].name, '@');
     }
+    p->uses_proxy |= !allocation_in_slurm() && shell_must_quote(&p->launcher, prefix);
     p->uses_proxy &= p->has_remote;
 }
 

@@ -1,8 +1,9 @@
 /* shell.c — the remote shell, by which the launcher and mpirun reach other hosts.
  *
  * Open MPI splits the shell's command at colons and blanks, and version 4 cuts USER@10.0.0.2 at
- * the first dot.  Where that matters mpirun calls a proxy, `tally launch --shell`, which takes the
- * command and the users from its environment. */
+ * the first dot.  It does not quote the path of its daemon.  Where that matters mpirun calls a
+ * proxy, `tally launch --shell`, which takes the command, the users and that path from its
+ * environment. */
 
 #include "cli/launch/shell.h"
 
@@ -16,6 +17,7 @@
 
 #define PROXY_COMMAND "TALLY_LAUNCH_SHELL"
 #define PROXY_LOGINS  "TALLY_LAUNCH_LOGINS"
+#define PROXY_PREFIX  "TALLY_LAUNCH_PREFIX"
 
 /* Open MPI takes the first that exists of alternatives such as "ssh : rsh". */
 static void add_first_alternative(command_line *c, const char *text)
@@ -77,6 +79,14 @@ void shell_command(const remote_shell *s, const char *host, const char *ssh_opti
     if (host) command_add(c, "%s", host);
 }
 
+bool shell_must_quote(const mpi_launcher *l, char *prefix)
+{
+    TALLY_SCOPED char *path = realpath(l->prefix, NULL);
+
+    return path && strpbrk(path, " \t\"'`$&|;<>()[]{}*?\\") &&
+           !tally_path(prefix, "%s", path);
+}
+
 /* Open MPI's daemons insist that the program exists on their hosts too, so it is env. */
 void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
                            const host_list *hosts, command_line *variables)
@@ -97,6 +107,7 @@ void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
     tally_strbuf_close(&text);
     if (logins.count)
         command_add(variables, PROXY_LOGINS "=%s", command_quote(&logins, &text));
+    if (shell_must_quote(l, link)) command_add(variables, PROXY_PREFIX "=%s", link);
     if (strpbrk(tally, " =") &&
         !tally_path(link, "/proc/%d/exe",
                     (int)(getenv(ELASTIC_LAUNCH) ? getppid() : getpid())))
@@ -138,6 +149,29 @@ static void protect_daemon(command_line *c, size_t first)
     child_mask_sigterm(SIG_BLOCK);
 }
 
+/* Appends a word of mpirun's remote command, and quotes the prefix wherever mpirun has not. */
+static void add_remote_word(command_line *c, const char *word, const char *prefix)
+{
+    TALLY_SCOPED_STRBUF text = {0};
+
+    for (bool is_quoted = false; *word;)
+        if (prefix && !is_quoted && strncmp(word, prefix, strlen(prefix)) == 0) {
+            /* --sync looks for the prefix, which an escaped apostrophe would hide. */
+            const bool expands = strpbrk(prefix, "\"`$\\") != NULL;
+
+            tally_strbuf_add_text(&text, expands ? "'" : "\"");
+            tally_strbuf_add_replacing(&text, tally_passage_of(prefix), "'",
+                                       expands ? "'\\''" : "'");
+            tally_strbuf_add_text(&text, expands ? "'" : "\"");
+            word += strlen(prefix);
+        } else {
+            is_quoted ^= *word == '"';
+            tally_strbuf_add(&text, word++, 1);
+        }
+    command_add(c, "%s", text.n ? (const char *)text.at : "");
+    c->memory.failed |= text.failed;
+}
+
 tally_status shell_proxy(size_t count, char *const *words)
 {
     const char *shell = getenv(PROXY_COMMAND), *users = getenv(PROXY_LOGINS);
@@ -159,7 +193,8 @@ tally_status shell_proxy(size_t count, char *const *words)
     command_add(&command, "%s", host);
     const size_t first = command.count;
 
-    command_add_all(&command, words + at + 1, count - at - 1);
+    while (++at < count)
+        add_remote_word(&command, words[at], variable_text(PROXY_PREFIX));
     if (getenv(ELASTIC_LAUNCH)) protect_daemon(&command, first);
     sync_redirect(&command, first);
     TALLY_TRY(tally_arena_check(&command.memory, "the remote shell"));

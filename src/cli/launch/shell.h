@@ -27,6 +27,10 @@ tally_status shell_choose(remote_shell *s, const mpi_launcher *l);
 void shell_command(const remote_shell *s, const char *host, const char *ssh_options,
                    command_line *c);
 
+/* Whether mpirun lies at a path that a shell would split or expand, so that it needs the proxy.
+ * prefix[TALLY_PATH_MOST] <- that path. */
+bool shell_must_quote(const mpi_launcher *l, char *prefix);
+
 /* Appends the variables, as NAME=VALUE, with which mpirun calls `tally launch --shell`. */
 void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
                            const host_list *hosts, command_line *variables);
