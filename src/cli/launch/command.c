@@ -10,7 +10,7 @@
 #include "cli/elastic/roles.h"
 #include "cli/launch/advice.h"
 #include "cli/launch/describe.h"
-#include "cli/launch/monitor.h"
+#include "cli/launch/monitor/monitor.h"
 #include "cli/launch/render.h"
 #include "cli/launch/wrapper.h"
 #include "cli/sync/sync.h"

@@ -1,4 +1,4 @@
-#include "cli/launch/reports.h"
+#include "cli/launch/monitor/reports.h"
 
 #include "base/system/rank_report.h"
 #include "cli/launch/advice.h"

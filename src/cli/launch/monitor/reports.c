@@ -1,6 +1,6 @@
 /* reports.c — what the ranks have reported to the launcher, and the exit code that follows. */
 
-#include "cli/launch/reports.h"
+#include "cli/launch/monitor/reports.h"
 
 #include "base/system/rank_report.h"
 

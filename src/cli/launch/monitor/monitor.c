@@ -3,13 +3,13 @@
  * mpirun waits without a limit for a daemon that does not call back.  When a host is lost, it waits
  * for as long as TCP tries, 15 minutes, although the ranks have ended. */
 
-#include "cli/launch/monitor.h"
+#include "cli/launch/monitor/monitor.h"
 
 #include "base/system/clock.h"
 #include "base/system/rank_report.h"
 #include "base/text.h"
 #include "cli/launch/advice.h"
-#include "cli/launch/reports.h"
+#include "cli/launch/monitor/reports.h"
 
 #include <errno.h>
 #include <fcntl.h>
