@@ -159,8 +159,8 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     TALLY_TRY(tally_run_open(run, c));
     run_usage_add(run, &earlier);
     TALLY_TRY(cli_facts_gather(run, &facts));
-    cli_progress_begin(p, run, &facts);
     tally_stop_on_signals();
+    cli_progress_begin(p, run, &facts);
     TALLY_TRY(elastic_begin(elastic, run));
     const tally_status trained = tally_run_train(run);
 

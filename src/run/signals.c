@@ -2,7 +2,8 @@
  *
  *     SIGTERM, SIGINT, SIGHUP   once training begins: a request that the trainer reads
  *                               once a step; a second one of its kind ends the process,
- *                               as all do before.  Under nohup SIGHUP is ignored
+ *                               as all do before.  SIGHUP may repeat, as it does from a
+ *                               closed terminal; under nohup it is ignored
  *     SIGUSR2                   the thread beside the ranks tells what each of them
  *                               does (comm/monitor/watch.c), any number of times; before there
  *                               is one the handler says so, and it answers later
@@ -18,6 +19,7 @@
 #include "tally/run.h"
 
 #include "base/stop.h"
+#include "base/system/rank_report.h"
 #include "comm/transport/mpi/launcher.h"
 
 #include <errno.h>
@@ -111,5 +113,6 @@ void tally_stop_on_signals(void)
     answer(SIGINT, request, SA_RESETHAND);
     answer(SIGUSR1, request_both, SA_RESETHAND);
     if (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN)
-        answer(SIGHUP, request, SA_RESETHAND);
+        answer(SIGHUP, request, 0);
+    tally_rank_report_training();
 }

@@ -8,6 +8,7 @@
 #include "base/system/clock.h"
 #include "comm/transport/sim/sim.h"
 
+#include <errno.h>
 #include <math.h>
 #include <time.h>
 
@@ -19,7 +20,8 @@ void trainer_nap(tally_comm *c, double seconds)
     if (c->ops->spend)
         sim_delay(c, seconds);
     else if (seconds > 0)
-        nanosleep(&left, NULL);
+        while (nanosleep(&left, &left) != 0 && errno == EINTR) {
+        }
 }
 
 double trainer_busy(const tally_comm *c)

@@ -32,7 +32,17 @@ void tally_rank_report_start(void)
     if (!events) return;
     if (strchr(events, RANK_STARTED)) tally_rank_report(RANK_STARTED, 0);
     reports_exit = strchr(events, RANK_EXITED) != NULL;
-    unsetenv(TALLY_REPORT_EVENTS);
+    if (strchr(events, RANK_TRAINING))
+        setenv(TALLY_REPORT_EVENTS, (const char[]){RANK_TRAINING, '\0'}, 1);
+    else
+        unsetenv(TALLY_REPORT_EVENTS);
+}
+
+void tally_rank_report_training(void)
+{
+    const char *events = getenv(TALLY_REPORT_EVENTS);
+
+    if (events && strchr(events, RANK_TRAINING)) tally_rank_report(RANK_TRAINING, 0);
 }
 
 bool tally_rank_reports_exit(void)

@@ -9,13 +9,14 @@
  * other hosts to standard error, from which the launcher removes it. */
 #define TALLY_REPORT_MARK "@tally-report:"
 
-/* Variables: that file, and the letters of those of the first two events that are wanted. */
+/* Variables: that file, and the letters of those of the first three events that are wanted. */
 #define TALLY_REPORT_FILE   "TALLY_REPORT_FILE"
 #define TALLY_REPORT_EVENTS "TALLY_REPORT_EVENTS"
 
 typedef enum tally_rank_event {
     RANK_STARTED = 's',
     RANK_EXITED = 'e',
+    RANK_TRAINING = 't', /* from now on it has work to save */
     RANK_ABORTED = 'a',  /* it ends all ranks */
     RANK_EXCLUDED = 'x', /* its failure detector ends it */
     RANK_RECOVERED = 'r' /* the run goes on without a process */
@@ -27,5 +28,8 @@ void tally_rank_report(tally_rank_event event, int code);
 /* Reports the start if that is wanted.  Children will report neither start nor exit. */
 void tally_rank_report_start(void);
 bool tally_rank_reports_exit(void);
+
+/* Reports RANK_TRAINING if that is wanted. */
+void tally_rank_report_training(void);
 
 #endif

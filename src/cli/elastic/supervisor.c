@@ -18,6 +18,7 @@
 #include "cli/elastic/policy/blame.h"
 #include "cli/elastic/policy/identity.h"
 #include "cli/elastic/roles.h"
+#include "cli/launch/monitor/signals.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -30,29 +31,6 @@ enum { MAX_REPEATS = 5, MAX_EARLY_RETRIES = 2, TICK_MS = 50 };
 
 /* A program without checkpoints of Tally's has made progress if it has run so long. */
 static const double progress_seconds = 60;
-
-static volatile sig_atomic_t stop_signals, status_signal;
-
-static void count_signal(int number)
-{
-    if (number == SIGUSR2)
-        status_signal = 1;
-    else
-        stop_signals++;
-}
-
-static void catch_signals(void)
-{
-    static const int caught[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
-    struct sigaction action = {.sa_handler = count_signal, .sa_flags = SA_RESTART},
-                     before;
-
-    signal(SIGPIPE, SIG_IGN);
-    for (size_t i = 0; i < sizeof caught / sizeof *caught; i++)
-        if (caught[i] != SIGHUP ||
-            (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN))
-            sigaction(caught[i], &action, NULL);
-}
 
 static void finish(supervisor *s, int code)
 {
@@ -243,8 +221,8 @@ static tally_status find_run(supervisor *s)
 
 static tally_status try_to_launch(supervisor *s)
 {
-    if (stop_signals) finish(s, TALLY_STOPPED);
-    if (stop_signals || expects_host(s)) return TALLY_OK;
+    if (signals_stop()) finish(s, TALLY_STOPPED);
+    if (signals_stop() || expects_host(s)) return TALLY_OK;
     if (admission_available(&s->hosts) < s->job.min_hosts) return wait_for_hosts(s);
     if (!s->knows_run) return find_run(s);
     if (!admission_plan(&s->hosts, s->redundant) && s->incomplete)
@@ -348,7 +326,7 @@ static void conclude(supervisor *s)
 
 static supervision_request wanted_change(supervisor *s)
 {
-    if (stop_signals) return SUPERVISION_STOP;
+    if (signals_stop()) return SUPERVISION_STOP;
     if (admission_available(&s->hosts) < s->job.min_hosts) return SUPERVISION_SHRINK;
     if (!admission_plan(&s->hosts, s->redundant) || expects_host(s))
         return SUPERVISION_NOTHING;
@@ -374,8 +352,7 @@ static void check_partitions(supervisor *s)
 /* A launch that has not begun to train has nothing to save. */
 static void follow_launch(supervisor *s)
 {
-    if (status_signal) launch_tell(s, "status", 0);
-    status_signal = 0;
+    if (signals_take(SIGUSR2)) launch_tell(s, "status", 0);
     check_partitions(s);
     if (launch_is_over(s)) {
         conclude(s);
@@ -384,7 +361,7 @@ static void follow_launch(supervisor *s)
     const supervision_request request =
         s->launch.outcome.kind == OUTCOME_OPEN ? wanted_change(s) : SUPERVISION_NOTHING;
 
-    if (stop_signals > 1 || (request && s->launch.phase != LAUNCH_TRAINING))
+    if (signals_forced() || (request && s->launch.phase != LAUNCH_TRAINING))
         launch_end(s);
     else if (request)
         launch_request_stop(s, request);
@@ -409,7 +386,7 @@ static tally_status supervise(supervisor *s)
     TALLY_TRY(identity_resolve(&s->history, &s->job));
     TALLY_TRY(discovery_open(&s->discovery));
     TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
-    catch_signals();
+    signals_catch();
     s->begun = s->interrupted = s->launch.since = tally_monotonic_seconds();
     while (!s->done) {
         await_input(s);
@@ -440,6 +417,7 @@ static tally_status close_hosts(supervisor *s, tally_status status)
         memcpy(first, s->hosts.at[s->launch.first_host].entry.name, sizeof first);
     hosts_close(&s->hosts);
     if (!s->job.plan->sync) return status;
+    signals_begin_fetch();
     const tally_status fetched =
         sync_finish(s->job.plan->sync, &ready, *first ? first : NULL,
                     status ? (int)status : s->code);

@@ -11,6 +11,7 @@
 #include "cli/launch/advice.h"
 #include "cli/launch/describe.h"
 #include "cli/launch/monitor/monitor.h"
+#include "cli/launch/monitor/signals.h"
 #include "cli/launch/render.h"
 #include "cli/launch/wrapper.h"
 #include "cli/sync/sync.h"
@@ -51,6 +52,8 @@ static const char usage[] =
     "Options before PROGRAM are passed to mpirun; your own binding, mapping or oversubscription\n"
     "options take precedence.  Set MPIEXEC to use another launcher, such as MPICH's.\n"
     "\n"
+    "Ctrl-C lets train and tune finish the step and save; a second Ctrl-C ends them at once.\n"
+    "\n"
     "With --elastic hosts may leave and join.  Each change starts a new mpirun: train continues\n"
     "from its last checkpoint, to the same weights, and other programs restart as under torchrun.\n"
     "\n"
@@ -86,6 +89,7 @@ static tally_status carry_out(launch_plan *p, int *code)
     fprintf(stderr, "tally launch: %s\n", command_quote(&command, &text));
     if (!p->is_monitored) program_exec(command.words);
     TALLY_TRY(monitor_run(p, &command, code));
+    if (p->sync) signals_begin_fetch();
     return p->sync ? sync_finish(p->sync, NULL, NULL, *code) : TALLY_OK;
 }
 

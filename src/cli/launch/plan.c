@@ -157,7 +157,6 @@ static tally_status choose_recovery(launch_plan *p)
             "tally launch: WARNING: --snapshot-every cannot keep the run going: %s\n",
             obstacle);
     }
-    p->is_monitored = !p->is_supervised && (p->is_placed || p->reports_exit);
     return TALLY_OK;
 }
 
@@ -169,13 +168,12 @@ static bool can_wrap(const launch_request *r)
     return !request_option(r, "s preload-binary path") && !has_argument(r, ":");
 }
 
-/* The report must arrive unchanged on mpirun's standard error.  A Slurm step may have to queue. */
-static bool can_report_start(const launch_plan *p)
+/* From other hosts a report must arrive unchanged on mpirun's standard error. */
+static bool can_report(const launch_plan *p)
 {
     const launch_request *r = p->request;
 
-    return p->is_monitored && p->has_remote && (r->is_tally || can_wrap(r)) &&
-           p->launcher.kind != LAUNCHER_OTHER && !allocation_in_slurm() &&
+    return p->launcher.kind != LAUNCHER_OTHER &&
            !request_option(
                r,
                "*output* xml* xterm merge-std* errfile* prepend-* l *envnone *envlist") &&
@@ -184,6 +182,25 @@ static bool can_report_start(const launch_plan *p)
                "orte_tag_output orte_timestamp_output orte_xml_output "
                "orte_output_filename iof_base_redirect_app_stderr_to_stdout prte_output",
                NULL);
+}
+
+static void choose_monitoring(launch_plan *p)
+{
+    const launch_request *r = p->request;
+    const bool tunes =
+        r->is_tally && r->program.count > 1 && strcmp(r->program.words[1], "tune") == 0;
+
+    if (p->is_supervised) return;
+    p->saves_on_stop =
+        (r->train_index || tunes) &&
+        (launcher_is_open_mpi(&p->launcher) || p->launcher.kind == LAUNCHER_HYDRA);
+    p->is_monitored = p->is_placed || p->reports_exit || p->saves_on_stop;
+    if (!p->is_monitored || !can_report(p)) return;
+    /* A container may hide the request for it. */
+    p->reports_training = p->saves_on_stop && r->is_tally;
+    /* A Slurm step may have to queue. */
+    p->reports_start =
+        p->has_remote && (r->is_tally || can_wrap(r)) && !allocation_in_slurm();
 }
 
 /* Tally's own commands do the wrapper's work themselves, except for binding and joining. */
@@ -295,7 +312,7 @@ tally_status plan_make(launch_plan *p)
     TALLY_TRY(choose_recovery(p));
     TALLY_TRY(network_choose(&p->network, &p->launcher, &p->hosts, &p->shell));
     p->uses_proxy |= p->network.has_remote_command;
-    p->reports_start = can_report_start(p);
+    choose_monitoring(p);
     choose_program(p);
     choose_variables(p);
     TALLY_TRY(tally_arena_check(&p->variables.memory, "the environment"));

@@ -36,9 +36,10 @@ typedef struct launch_plan {
     tally_placement placement; /* of -n auto */
     launch_network network;
     bool takes_snapshots;
-    bool survives;     /* mpirun is told to go on when a rank dies */
-    bool is_monitored; /* this process stays, see monitor.h */
-    bool reports_start, reports_exit;
+    bool survives;      /* mpirun is told to go on when a rank dies */
+    bool is_monitored;  /* this process stays, see monitor.h */
+    bool saves_on_stop; /* the ranks write a checkpoint when mpirun gets SIGUSR1 */
+    bool reports_start, reports_training, reports_exit;
     command_line
         variables;        /* for all ranks: NAME=VALUE, or a NAME of this environment */
     command_line program; /* with its wrapper */

@@ -10,12 +10,12 @@
 #include "base/text.h"
 #include "cli/launch/advice.h"
 #include "cli/launch/monitor/reports.h"
+#include "cli/launch/monitor/signals.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,9 +23,9 @@
 
 enum { TICK_MS = 50, MAX_LOG_BYTES = 1 << 16 };
 
-static const double repeat_seconds = 0.3, drain_seconds = 2;
-static const int forwarded[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGTSTP};
-static atomic_bool pending[NSIG];
+static const double drain_seconds = 2, cleanup_seconds = 3;
+static const double delivery_seconds =
+    0.3; /* two signals in less time may arrive as one */
 
 typedef struct monitor {
     const launch_plan *plan;
@@ -35,44 +35,66 @@ typedef struct monitor {
     rank_reports reports;
     tally_strbuf log; /* the beginning of mpirun's standard error */
     double start, ranks_end, grace;
-    double last_sent[NSIG];
-    bool has_warned;
+    int stop_sent; /* the signal that mpirun got to stop the training, or 0 */
+    double stop_time;
+    bool is_forced, has_warned;
 } monitor;
 
 /* ---- signals ---- */
 
-static void note_signal(int number)
+static void forward(const monitor *m, int number)
 {
-    atomic_store(&pending[number], true);
+    if (signals_take(number)) kill(m->mpirun.pid, number);
 }
 
-static void catch_signals(void)
+/* SIGUSR1 is the one signal that every mpirun passes on without killing the ranks.  They save at the
+ * first and die of the second.  Before they train they have nothing to save, and need not go on
+ * loading. */
+static void stop_training(monitor *m)
 {
-    for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
-        if (signal(forwarded[i], note_signal) == SIG_IGN && forwarded[i] == SIGHUP)
-            signal(SIGHUP, SIG_IGN); /* nohup */
-    signal(SIGPIPE, SIG_IGN);
+    if (!m->stop_sent && signals_stop()) {
+        const bool saves = m->reports.training || !m->plan->reports_training;
+
+        m->stop_sent = saves || signals_stop() == SIGUSR1 ? SIGUSR1 : SIGTERM;
+        kill(m->mpirun.pid, m->stop_sent);
+        m->stop_time = tally_monotonic_seconds();
+        fputs(
+            m->stop_sent == SIGUSR1
+                ? "tally launch: stopping after this step; Ctrl-C now ends the job at once\n"
+                : "tally launch: stopping; training has not begun\n",
+            stderr);
+    }
+    if (m->is_forced || !signals_forced() ||
+        tally_monotonic_seconds() - m->stop_time < delivery_seconds)
+        return;
+    kill(m->mpirun.pid, m->stop_sent);
+    m->stop_time = tally_monotonic_seconds();
+    m->is_forced = true;
+    fputs("tally launch: ending the job without waiting for a checkpoint\n", stderr);
 }
 
-/* Once of those that come together, as from `timeout`: a second one makes mpirun leave at once,
- * without its ranks. */
 static void forward_signals(monitor *m)
 {
-    const double now = tally_monotonic_seconds();
+    static const int stops[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
 
-    for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++) {
-        const int number = forwarded[i];
+    if (m->plan->saves_on_stop)
+        stop_training(m);
+    else
+        for (size_t i = 0; i < sizeof stops / sizeof *stops; i++)
+            forward(m, stops[i]);
+    forward(m, SIGUSR2);
+    if (!signals_take(SIGTSTP)) return;
+    kill(m->mpirun.pid, SIGTSTP);
+    raise(SIGSTOP);
+    kill(m->mpirun.pid, SIGCONT);
+    m->start = tally_monotonic_seconds();
+}
 
-        if (!atomic_exchange(&pending[number], false) ||
-            now - m->last_sent[number] < repeat_seconds)
-            continue;
-        m->last_sent[number] = now;
-        kill(m->mpirun.pid, number);
-        if (number != SIGTSTP) continue;
-        raise(SIGSTOP);
-        kill(m->mpirun.pid, SIGCONT);
-        m->start = tally_monotonic_seconds();
-    }
+/* The code of a job that a signal has ended without a checkpoint, whatever mpirun returns; or 0. */
+static int interrupted_code(const monitor *m)
+{
+    if (m->is_forced) return 128 + signals_forced();
+    return m->stop_sent == SIGTERM ? 128 + signals_stop() : 0;
 }
 
 /* ---- output ---- */
@@ -94,6 +116,7 @@ static bool copy_errors(monitor *m, int timeout_ms)
     if (n <= 0) return false;
     reports_read(&m->reports, &m->from_mpirun,
                  (tally_passage){bytes, advice_filter(bytes, (size_t)n)}, &text);
+    if (m->is_forced) return true; /* mpirun would report the ranks as crashed */
     if (text.n) fwrite(text.at, 1, text.n, stderr);
     if (text.n && m->log.n < MAX_LOG_BYTES) tally_strbuf_add(&m->log, text.at, text.n);
     return true;
@@ -180,6 +203,8 @@ static int await_end(monitor *m)
         copy_errors(m, m->mpirun.error < 0 ? 2 : TICK_MS);
         read_file(m);
         forward_signals(m);
+        if (m->is_forced && tally_monotonic_seconds() - m->stop_time > cleanup_seconds)
+            break;
         if (has_start_expired(m)) return TALLY_NETWORK;
         if (has_end_expired(m)) return reported_code(m);
     }
@@ -190,6 +215,8 @@ static int await_end(monitor *m)
         if (pieces > 4 && tally_monotonic_seconds() > deadline) break;
     fwrite(m->from_mpirun.held, 1, m->from_mpirun.count, stderr);
     read_file(m);
+    if (interrupted_code(m) && m->mpirun.code != TALLY_STOPPED)
+        return interrupted_code(m);
     return m->mpirun.code == 0 && m->plan->reports_exit ? reported_code(m)
                                                         : m->mpirun.code;
 }
@@ -199,7 +226,8 @@ static int request_reports(const launch_plan *p, char *path)
 {
     const char *folder = variable_text("TMPDIR");
     const char events[] = {p->reports_start ? RANK_STARTED : '_',
-                           p->reports_exit ? RANK_EXITED : '_', '\0'};
+                           p->reports_exit ? RANK_EXITED : '_',
+                           p->reports_training ? RANK_TRAINING : '_', '\0'};
 
     snprintf(path, TALLY_PATH_MOST, "%s/tally-reports-XXXXXX",
              folder ? folder : "/tmp");
@@ -217,7 +245,12 @@ tally_status monitor_run(const launch_plan *p, const command_line *command, int 
     monitor m = {p, .file = request_reports(p, path)};
 
     if (!grace || !tally_text_real(grace, &m.grace) || !(m.grace >= 0)) m.grace = 20;
-    catch_signals();
+    signals_catch();
+    signals_record(SIGTSTP);
+    if (!p->saves_on_stop) signals_record(SIGUSR1); /* it may mean anything */
+    /* In its own session, Hydra would read the terminal even from the background. */
+    if (p->saves_on_stop && isatty(STDIN_FILENO))
+        (void)!freopen("/dev/null", "r", stdin);
     const tally_status status = child_start(&m.mpirun, command, CHILD_ERROR, SIGTERM);
 
     if (!status) {

@@ -14,6 +14,7 @@ enum { EVENT_AT = sizeof mark - 1, MAX_DIGITS = 3 };
 static void take(rank_reports *r, char event, int code)
 {
     r->started += event == RANK_STARTED;
+    r->training |= event == RANK_TRAINING;
     r->recovered |= event == RANK_RECOVERED;
     r->excluded |= event == RANK_EXCLUDED;
     if (event == RANK_ABORTED) r->aborted = code;

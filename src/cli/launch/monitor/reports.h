@@ -8,7 +8,7 @@
 /* Starts as {0}. */
 typedef struct rank_reports {
     uint64_t started; /* ranks */
-    bool recovered, excluded;
+    bool training, recovered, excluded;
     int aborted;      /* the code with which a rank has ended all; 0: none has */
     bool exited[256]; /* by exit code */
 } rank_reports;

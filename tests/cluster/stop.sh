@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Stopping tally launch saves, however long a step takes.
+. "$(dirname "$0")/../program/lib.sh"
+
+[ -n "$MPIEXEC" ] || skip "needs MPI"
+unset MPIEXEC
+cd "$work" || exit 1
+training=(train --data digits --model softmax --threads 1 --steps 1000 --output "$work/run")
+
+# start SECONDS OPTIONS...: with steps of that length.  Open MPI kills its ranks within two seconds of a SIGTERM.
+start() {
+    rm -rf run err
+    env --default-signal=HUP "$TALLY" launch "${@:2}" "${training[@]}" --trainer.nap "$1" >out 2>err &
+    job=$!
+    await grep -qs " parameters" err
+}
+
+# ends CODE WHAT
+ends() {
+    wait $job
+    local code=$?
+    ((code == $1)) || fail "$2: exit $code, expected $1: $(tail -n 20 err)"
+    (($1 != 75)) || compgen -G "run/checkpoints/step-*[0-9]" >/dev/null || fail "$2: no checkpoint"
+    ! grep @tally-report err || fail "$2: a report is printed"
+    await no_process "output $work/run"
+}
+
+start 3 -n 2
+kill -INT $job
+ends 75 Ctrl-C
+
+start 3 -n auto
+kill -TERM $job
+ends 75 "SIGTERM behind the rank wrapper"
+
+for options in "-n 1" "-n 1 --elastic --host-timeout 60"; do
+    start 3 $options
+    [[ $options != *elastic* ]] || await grep -q "runs on" err
+    while kill -HUP $job 2>/dev/null; do sleep 0.4; done
+    ends 75 "repeated SIGHUP with $options"
+done
+
+start 60 -n 2
+while kill -INT $job 2>/dev/null; do sleep 0.4; done
+ends 130 "a second Ctrl-C"
+
+# The terminal is closed, so that each write to it fails.
+rm -r run
+python3 - "$TALLY" launch -n 2 "${training[@]}" --trainer.nap 3 --json <<'END' &
+import os, pty, signal, sys
+pid, terminal = pty.fork()
+if not pid:
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    os.execv(sys.argv[1], sys.argv[1:])
+seen = b""
+while b" parameters" not in seen:
+    seen += os.read(terminal, 4096)
+os.close(terminal)
+sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+END
+job=$!
+ends 75 "a closed terminal"
+
+# A job that has not begun to train is not waited for.
+install /dev/stdin loading <<'END'
+#!/bin/sh
+[ "$1" = --version ] && { echo "mpirun (Open MPI) 4.1.4"; exit; }
+trap '' USR1
+echo "loading the parameters" >&2
+exec sleep 100
+END
+MPIEXEC=$work/loading start 0 -n 1
+kill -INT $job
+ends 130 "Ctrl-C before training"
+finish
