@@ -86,6 +86,17 @@ discovered=("2 cache eth0 127.0.0.1" --elastic --host-timeout 20 --host-discover
 OMPI_MCA_orte_set_default_slots=1 shows "${discovered[@]}"
 OMPI_MCA_orte_default_hostfile=workers shows "${discovered[@]}"
 
+# ---- a firewall that admits no connection to the launching host ----
+
+on 1 "nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }
+    add rule inet wall in iifname eth0 tcp flags == syn drop'"
+for mode in "" --elastic; do
+    XDG_CACHE_HOME=$work/cache expect 6 "host 10.77.0.2 cannot connect to this host" \
+        launch $mode --sync --start-timeout 6 --host 10.77.0.2 true
+    grep -q "nothing was copied" err || fail "$mode behind a firewall: $(<err)"
+done
+on 1 "nft delete table inet wall"
+
 # ---- hosts in different subnets ----
 
 on 2 "ip address flush dev eth0; ip address add 10.78.0.2/24 dev eth0; ip route add 10.77.0.0/24 dev eth0"

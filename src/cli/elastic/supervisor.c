@@ -18,6 +18,7 @@
 #include "cli/elastic/policy/blame.h"
 #include "cli/elastic/policy/identity.h"
 #include "cli/elastic/roles.h"
+#include "cli/launch/firewall.h"
 #include "cli/launch/monitor/signals.h"
 
 #include <inttypes.h>
@@ -386,6 +387,7 @@ static tally_status supervise(supervisor *s)
     TALLY_TRY(identity_resolve(&s->history, &s->job));
     TALLY_TRY(discovery_open(&s->discovery));
     TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
+    if (s->job.plan->sync) TALLY_TRY(firewall_check(s->job.plan));
     signals_catch();
     s->begun = s->interrupted = s->launch.since = tally_monotonic_seconds();
     while (!s->done) {

@@ -10,6 +10,7 @@
 #include "cli/elastic/roles.h"
 #include "cli/launch/advice.h"
 #include "cli/launch/describe.h"
+#include "cli/launch/firewall.h"
 #include "cli/launch/monitor/monitor.h"
 #include "cli/launch/monitor/signals.h"
 #include "cli/launch/render.h"
@@ -81,6 +82,7 @@ static tally_status carry_out(launch_plan *p, int *code)
         printf("command      %s\n", command_quote(&command, &text));
         return TALLY_OK;
     }
+    if (p->sync) TALLY_TRY(firewall_check(p));
     if (p->sync) TALLY_TRY(sync_prepare(p->sync));
     if (p->binding == BINDING_DOMAINS) {
         fputs("tally launch: -n auto: ", stderr);
