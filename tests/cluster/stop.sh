@@ -21,7 +21,7 @@ ends() {
     local code=$?
     ((code == $1)) || fail "$2: exit $code, expected $1: $(tail -n 20 err)"
     (($1 != 75)) || compgen -G "run/checkpoints/step-*[0-9]" >/dev/null || fail "$2: no checkpoint"
-    ! grep @tally-report err || fail "$2: a report is printed"
+    ! grep -E "@tally-report|non-zero" err || fail "$2: a report or a notice of mpirun is printed"
     await no_process "output $work/run"
 }
 

@@ -33,7 +33,9 @@ typedef struct monitor {
     int file; /* of the reports from this host */
     report_stream from_file, from_mpirun;
     rank_reports reports;
-    tally_strbuf log; /* the beginning of mpirun's standard error */
+    tally_strbuf log;     /* the beginning of mpirun's standard error */
+    tally_strbuf notices; /* of mpirun, during a stop */
+    bool is_in_notice;
     double start, ranks_end, grace;
     int stop_sent; /* the signal that mpirun got to stop the training, or 0 */
     double stop_time;
@@ -99,6 +101,25 @@ static int interrupted_code(const monitor *m)
 
 /* ---- output ---- */
 
+/* Between lines of dashes, Open MPI calls a job that exits with 75 aborted.  Such notices are held back
+ * until the exit code is known. */
+static void print_during_stop(monitor *m, const char *text)
+{
+    enum { MIN_DASHES = 60 };
+
+    for (size_t n; *text; text += n) {
+        const bool is_border = strspn(text, "-") >= MIN_DASHES;
+
+        n = strcspn(text, "\n");
+        n += text[n] == '\n';
+        m->is_in_notice ^= is_border;
+        if (is_border || m->is_in_notice)
+            tally_strbuf_add(&m->notices, text, n);
+        else
+            fwrite(text, 1, n, stderr);
+    }
+}
+
 /* Returns whether there was any. */
 static bool copy_errors(monitor *m, int timeout_ms)
 {
@@ -117,7 +138,10 @@ static bool copy_errors(monitor *m, int timeout_ms)
     reports_read(&m->reports, &m->from_mpirun,
                  (tally_passage){bytes, advice_filter(bytes, (size_t)n)}, &text);
     if (m->is_forced) return true; /* mpirun would report the ranks as crashed */
-    if (text.n) fwrite(text.at, 1, text.n, stderr);
+    if (text.n && m->stop_sent == SIGUSR1)
+        print_during_stop(m, text.at);
+    else if (text.n)
+        fwrite(text.at, 1, text.n, stderr);
     if (text.n && m->log.n < MAX_LOG_BYTES) tally_strbuf_add(&m->log, text.at, text.n);
     return true;
 }
@@ -257,10 +281,12 @@ tally_status monitor_run(const launch_plan *p, const command_line *command, int 
         *code = await_end(&m);
         if (!m.mpirun.ended) child_kill(&m.mpirun);
         if (m.mpirun.error >= 0) close(m.mpirun.error);
+        if (m.notices.n && *code != TALLY_STOPPED) fputs(m.notices.at, stderr);
         if (*code && m.log.n) advise_on_failure(p, m.log.at);
     }
     if (m.file >= 0) close(m.file);
     if (m.file >= 0) unlink(path);
     tally_strbuf_close(&m.log);
+    tally_strbuf_close(&m.notices);
     return status;
 }
