@@ -23,8 +23,11 @@ alice() {
 # on HOST COMMAND...: as root.
 on() { nsenter -t "${keeper[$1]}" -n -m -u "${@:2}"; }
 
-# mirror HOST: its copy of alice's home folder.
-mirror() { echo "$work/$1/guest-$1/.cache/tally/sync/desk-4001/root$home"; }
+# cache HOST
+cache() { echo "$work/$1/guest-$1/.cache/tally/sync/desk-4001"; }
+
+# in_job HOST PATTERN: the files of its jobs that match, below alice's home folder.  Fails if there is none.
+in_job() { compgen -G "$(cache "$1")/jobs/*/root$home/$2"; }
 
 # hide HOST FILE...
 hide() { on "$1" sh -c 'for file; do [ ! -f "$file" ] || mount --bind /dev/null "$file"; done' - "${@:2}"; }

@@ -50,7 +50,7 @@ same_weights run.ini --ranks 2 --steps 4
 # The results of a launcher that was killed are fetched by the next one.
 endless=(train --data digits --model linear --threads 1 --steps 100000 --trainer.nap 0.05 --checkpoint-every 2 --output b)
 alice sh -c 'echo $$ >pid; exec "$@"' - tally launch --sync "${two[@]}" "${endless[@]}" 2>"$work/err-killed" &
-await compgen -G "$(mirror a)/project/b/checkpoints/step-*[468]" >/dev/null
+await in_job a "project/b/checkpoints/step-*[468]" >/dev/null
 launch 9 "${two[@]}" "${endless[@]}"
 said 1 "another tally launch --sync"
 mapfile -t processes < <(pgrep -u 4001,4002)

@@ -150,6 +150,8 @@ tally_status host_connect(host_table *t, host *h)
     char here[TALLY_PATH_MOST];
 
     if (!is_prepared(t, h)) return TALLY_OK;
+    if (t->job->plan->sync && host_is_local(h))
+        TALLY_TRY(sync_note_local_ranks(t->job->plan->sync));
     if (!getcwd(here, sizeof here))
         return TALLY_FAIL(FILE, "the working directory no longer exists");
     compose(&command, t, h);

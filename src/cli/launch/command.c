@@ -38,6 +38,11 @@ static const char usage[] =
     "\n"
     "    --sync                        copies Tally, its MPI and the job's files to hosts that have\n"
     "                                  only ssh and rsync, and fetches the results\n"
+    "    --sync-include PATH           also copies this file or folder; repeatable\n"
+    "    --sync-exclude PATTERN        does not copy what matches, as in .gitignore; repeatable\n"
+    "    --sync-list                   prints the files that --sync would copy, and starts nothing\n"
+    "    --sync-cache ACTION           in place of PROGRAM: list what --sync has left on the hosts,\n"
+    "                                  fetch the results, clean all but those, or purge those too\n"
     "    --dry-run                     prints the plan and the command, and starts nothing\n"
     "    --remote-shell COMMAND        how hosts are reached (default: ssh; under Slurm, srun)\n"
     "    --start-timeout SECONDS       how long mpirun may take to start ranks (default: 60)\n"
@@ -113,7 +118,11 @@ static tally_status launch(const launch_request *r, int *code)
     if (!status) status = allocation_prepare_steps(&plan.hosts, r);
     if (!status && r->sync && !plan.is_supervised)
         status = sync_open(&plan.sync, &plan);
-    if (!status && !r->elastic)
+    if (!status && r->sync_cache)
+        status = sync_cache_command(&plan);
+    else if (!status && r->sync_list && plan.sync)
+        sync_list(plan.sync);
+    else if (!status && !r->elastic)
         status = carry_out(&plan, code);
     else if (!status)
         status = r->dry_run ? describe_elastic(&plan) : elastic_supervise(&plan, code);
@@ -131,6 +140,7 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
     if (strcmp(role, "--rank") == 0) return wrapper_run(words + 1, code);
     if (strcmp(role, "--shell") == 0) return shell_proxy(count - 1, words + 1);
     if (strcmp(role, "--sync-pipe") == 0) return sync_pipe(words + 1, code);
+    if (strcmp(role, "--sync-host") == 0) return sync_host_command(words + 1);
     if (strcmp(role, "--sync-rank") == 0) return sync_rank(words + 1);
     /* The launcher of the MPI that Tally was built with, if that is known. */
     if (TALLY_LAUNCHER[0]) setenv("MPIEXEC", TALLY_LAUNCHER, 0);

@@ -177,6 +177,7 @@ static void render_hydra(const rendering *r)
         add_option(r, "-bind-to", "none");
     }
     add_hosts(r);
+    if (p->request->sync) add_option(r, "-wdir", "/"); /* see sync_rank_command */
     if (p->network.address[0]) add_option(r, "-localhost", p->network.address);
     for (size_t i = 0; i < p->variables.count; i++) {
         const char *word = p->variables.words[i], *equals = strchr(word, '=');

@@ -123,6 +123,7 @@ typedef struct own_option {
     const char *names;
     bool *flag;
     const char **text;
+    command_line *list;
     uint64_t *count;
     double *seconds;
 } own_option;
@@ -134,6 +135,7 @@ static tally_status set_value(const own_option *o, const char *word, const char 
     if (!value[strspn(value, " \t")])
         return TALLY_FAIL(OPTION, "%.*s needs a value", length, word);
     if (o->text) *o->text = value;
+    if (o->list) command_add(o->list, "%s", value);
     if (o->count && (!tally_text_count(value, o->count) || *o->count == 0))
         return TALLY_FAIL(OPTION, "%.*s %s: expected a whole number from 1", length,
                           word, value);
@@ -165,6 +167,10 @@ static tally_status read_option(launch_request *r, size_t count, char *const *wo
         {"survive", .flag = &r->survive},
         {"elastic", .flag = &r->elastic},
         {"sync", .flag = &r->sync},
+        {"sync-include", .list = &r->sync_included},
+        {"sync-exclude", .list = &r->sync_excluded},
+        {"sync-list", .flag = &r->sync_list},
+        {"sync-cache", .text = &r->sync_cache},
         {"n np c", .text = &ranks},
         {"interface", .text = &r->interface},
         {"link", .text = &r->link},
@@ -207,6 +213,10 @@ static tally_status check_options(launch_request *r)
         return TALLY_FAIL(
             OPTION,
             "--link needs a bandwidth and a one-way latency, such as 100mbit,20ms");
+    r->sync = (r->sync || r->sync_list) && !r->sync_cache;
+    if (!r->sync && r->sync_included.count + r->sync_excluded.count)
+        return TALLY_FAIL(
+            OPTION, "--sync-include and --sync-exclude need --sync and a program");
     if (r->elastic && r->survive)
         return TALLY_FAIL(
             OPTION,
@@ -271,11 +281,15 @@ tally_status request_read(launch_request *r, const char *tally, size_t count,
     if (elastic_option && !r->elastic)
         return TALLY_FAIL(OPTION, "%s needs --elastic", elastic_option);
     TALLY_TRY(check_options(r));
-    return read_program(r, count - i, words + i);
+    if (r->sync_cache && (i < count || r->dry_run || r->sync_list || r->elastic))
+        return TALLY_FAIL(OPTION, "--sync-cache takes only hosts and --remote-shell");
+    return r->sync_cache ? TALLY_OK : read_program(r, count - i, words + i);
 }
 
 void request_close(launch_request *r)
 {
     free(r->options);
+    command_close(&r->sync_included);
+    command_close(&r->sync_excluded);
     command_close(&r->program);
 }

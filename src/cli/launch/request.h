@@ -28,6 +28,11 @@ typedef struct launch_request {
     const char *interface, *link, *remote_shell;
     double start_timeout;
 
+    /* Of --sync: */
+    command_line sync_included, sync_excluded;
+    const char *sync_cache;
+    bool sync_list;
+
     /* Of --elastic: */
     const char *discovery_script;
     uint64_t min_hosts, max_restarts;

@@ -195,6 +195,7 @@ tally_status shell_proxy(size_t count, char *const *words)
 
     while (++at < count)
         add_remote_word(&command, words[at], variable_text(PROXY_PREFIX));
+    sync_translate(&command, first);
     if (getenv(ELASTIC_LAUNCH)) protect_daemon(&command, first);
     sync_redirect(&command, first);
     TALLY_TRY(tally_arena_check(&command.memory, "the remote shell"));

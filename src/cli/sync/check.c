@@ -3,6 +3,7 @@
 #include "cli/sync/job.h"
 #include "tools/console/words.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
@@ -22,14 +23,19 @@ tally_status sync_list_requirements(sync_job *job)
     if (in->is_python) {
         sync_call(&calls, "list_requirements", *in->program, sync_requirements_script,
                   in->script ? in->script : "", job->installation.packages, NULL);
-        if (sync_ask(job, NULL, &calls, &replies))
+        for (size_t i = 0; i < in->project.count; i++) {
+            tally_strbuf_add_text(&calls, " ");
+            sync_quote(&calls, in->project.words[i]);
+        }
+        if (sync_ask(NULL, NULL, &calls, &replies))
             return TALLY_FAIL(FILE, "cannot list the imports of the program: %s",
                               tally_error_sentence());
     } else if (!in->is_tally || !in->files.has_arrow) {
         return TALLY_OK;
     }
+    TALLY_TRY(tally_path(job->python_path, "%s", fields_last(replies, "path")));
     job->requirements =
-        strdup(replies ? sync_reply(replies, "requirements") : "pyarrow");
+        strdup(replies ? fields_last(replies, "requirements") : "pyarrow");
     return job->requirements ? TALLY_OK
                              : TALLY_FAIL(MEMORY, "no memory for the requirements");
 }
@@ -61,9 +67,9 @@ static tally_status call_find_python(const sync_job *job, tally_strbuf *calls)
 
 static tally_status check_system(const sync_installation *in, const json_t *replies)
 {
-    const char *system = sync_reply(replies, "system"),
-               *glibc = sync_reply(replies, "glibc"),
-               *cache = sync_reply(replies, "cache");
+    const char *system = fields_last(replies, "system"),
+               *glibc = fields_last(replies, "glibc"),
+               *cache = fields_last(replies, "cache");
     struct utsname own;
     char expected[sizeof own];
 
@@ -76,10 +82,10 @@ static tally_status check_system(const sync_installation *in, const json_t *repl
     if (*in->packages && strverscmp(glibc, min_glibc) < 0)
         return TALLY_FAIL(UNSUPPORTED, "Tally needs glibc %s or later, and it has %s",
                           min_glibc, *glibc ? glibc : "none");
-    if (!*sync_reply(replies, "rsync"))
+    if (!*fields_last(replies, "rsync"))
         return TALLY_FAIL(UNSUPPORTED,
                           "it has no rsync; install the package rsync there");
-    if (!*in->mpi_prefix && !*sync_reply(replies, "mpirun"))
+    if (!*in->mpi_prefix && !*fields_last(replies, "mpirun"))
         return TALLY_FAIL(
             UNSUPPORTED,
             "it has no %s, and --sync copies only the MPI that pip installs with the wheel",
@@ -89,17 +95,16 @@ static tally_status check_system(const sync_installation *in, const json_t *repl
             UNSUPPORTED,
             "MPI cannot start from %s; set XDG_CACHE_HOME there to an absolute path without special characters",
             cache);
-    if (*sync_reply(replies, "writable")) return TALLY_OK;
+    if (*fields_last(replies, "writable")) return TALLY_OK;
     return TALLY_FAIL(
         FILE, "cannot write to %s; set XDG_CACHE_HOME there to another folder", cache);
 }
 
 static tally_status check_python(sync_job *job, const json_t *replies)
 {
-    const char *lacks =
-        json_string_value(json_array_get(json_object_get(replies, "lacks"), 0));
+    const char *lacks = fields_at(replies, "lacks", 0);
 
-    if (*sync_reply(replies, "python") ||
+    if (*fields_last(replies, "python") ||
         (!job->requirements && !sync_inputs_need_jinja(&job->inputs)))
         return TALLY_OK;
     return TALLY_FAIL(
@@ -110,16 +115,16 @@ static tally_status check_python(sync_job *job, const json_t *replies)
         lacks ? lacks : "there is no python3");
 }
 
+/* What the cache has may be what the job needs. */
 static tally_status check_disk(const sync_job *job, const sync_host *host,
-                               const char *kilobytes)
+                               const json_t *replies)
 {
-    const uint64_t available = 1024 * strtoull(kilobytes, NULL, 10);
-    uint64_t needed = sync_count_all(job);
+    const uint64_t available = 1024 * fields_number(replies, "free"),
+                   needed = sync_count_bytes(job);
     char a[CLI_QUANTITY_MOST], b[CLI_QUANTITY_MOST];
 
-    if (!*kilobytes || needed <= available) return TALLY_OK;
-    /* That fails where there is no cache yet. */
-    if (sync_count_missing(job, host, &needed) == TALLY_OK && needed <= available)
+    if (!*fields_last(replies, "free") ||
+        needed <= available + 1024 * fields_number(replies, "stored"))
         return TALLY_OK;
     return TALLY_FAIL(
         FILE,
@@ -132,15 +137,19 @@ tally_status sync_check(sync_job *job, sync_host *host)
 {
     TALLY_SCOPED_STRBUF calls = {0};
     json_auto_t *replies = NULL;
+    char kilobytes[24];
 
-    sync_call(&calls, "describe_system", job->installation.mpirun, NULL);
-    sync_call(&calls, "describe_run", NULL);
+    snprintf(kilobytes, sizeof kilobytes, "%" PRIu64, sync_count_bytes(job) / 1024 + 1);
     TALLY_TRY(call_find_python(job, &calls));
-    TALLY_TRY(sync_ask(job, host->name, &calls, &replies));
-    TALLY_TRY(tally_path(host->cache, "%s", sync_reply(replies, "cache")));
-    TALLY_TRY(tally_path(host->python, "%s", sync_reply(replies, "python")));
-    host->unfetched = *sync_reply(replies, "unfetched");
+    sync_call(&calls, "describe_system", job->installation.mpirun, kilobytes, NULL);
+    TALLY_TRY(sync_ask(&job->record, host->name, &calls, &replies));
+    TALLY_TRY(tally_path(host->cache, "%s", fields_last(replies, "cache")));
+    TALLY_TRY(tally_path(host->python, "%s", fields_last(replies, "python")));
+    if (*fields_last(replies, "old"))
+        sync_say(
+            "host %s has unfetched results of Tally 0.6; see tally launch --sync-cache list --host %s",
+            host->name, host->name);
     TALLY_TRY(check_system(&job->installation, replies));
     TALLY_TRY(check_python(job, replies));
-    return check_disk(job, host, sync_reply(replies, "free"));
+    return check_disk(job, host, replies);
 }

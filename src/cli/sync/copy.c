@@ -1,159 +1,134 @@
-/* copy.c — makes a host's mirror equal to the job's files.
+/* copy.c — gives a host Tally and a folder with the job's files.
  *
- * Files that are gone here are deleted there, except for results that were never fetched.
- * Hosts may share their home folder: each file is written elsewhere and then renamed. */
+ * The host fills the folder from its store and names what that lacks, and rsync sends only that.
+ * Of hosts that share a home folder, one does so while the others wait. */
 
 #include "base/system/clock.h"
 #include "base/text.h"
+#include "cli/elastic/history.h"
 #include "cli/sync/job.h"
 #include "tools/console/words.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-typedef struct copy {
-    const sync_job *job;
-    const sync_host *host;
-    const json_t *protected; /* the run folders with unfetched results */
-    bool is_dry, with_run;
-    sync_transfer transfer;
-} copy;
+/* Another job may take a file from the store between its arrival and its use. */
+enum { MAX_TRANSFERS = 3 };
 
-/* In a pattern of rsync, a backslash is an escape only if there is a wildcard. */
-static void add_filter(command_line *c, char rule, const char *path, const char *suffix)
+static tally_status send_installation(const sync_installation *in,
+                                      const sync_host *host, sync_transfer *transfer)
 {
-    const bool escapes = strpbrk(path, "*?[") || strchr(suffix, '*');
-    TALLY_SCOPED_STRBUF pattern = {0};
-
-    for (; *path; path++) {
-        if (escapes && strchr("*?[\\", *path)) tally_strbuf_add_text(&pattern, "\\");
-        tally_strbuf_add(&pattern, path, 1);
-    }
-    command_add(c, "--filter=%c %s%s", rule, tally_strbuf_text(&pattern).at, suffix);
-    c->memory.failed |= pattern.failed;
-}
-
-static bool exclude_unless_named(command_line *c, const file_set *set, const char *path)
-{
-    for (size_t i = 0; i < set->paths.count; i++)
-        if (path_is_within(set->paths.words[i], path)) return false;
-    add_filter(c, '-', path, "");
-    return true;
-}
-
-/* Such a run may be an input, as of --init-from, and may even be running. */
-static void protect_run(command_line *c, const file_set *set, const char *folder)
-{
-    if (!*folder || exclude_unless_named(c, set, folder)) return;
-    add_filter(c, '-', folder, "/metrics.jsonl");
-    add_filter(c, '-', folder, "/lock");
-    add_filter(c, 'P', folder, "/**");
-}
-
-static tally_status copy_set(copy *k, const file_set *set, const char *activity)
-{
-    const sync_inputs *in = &k->job->inputs;
-    const bool may_have_results =
-        k->host->unfetched && !in->trains && set != &k->job->installation.files;
+    TALLY_SCOPED_STRBUF names = {0};
     SCOPED_COMMAND c = {0};
+    const size_t n = strlen(in->base) + 1;
 
-    if (!set->paths.count) return TALLY_OK;
-    command_add_split(
-        &c, "--relative --no-implied-dirs --copy-links --perms --chmod=u+rwX");
-    command_add(&c, may_have_results ? "--update" : "--delete");
-    command_add(&c, "--temp-dir=%s/tmp", k->host->cache);
-    command_add(&c, "--exclude=__pycache__");
-    if (k->is_dry) command_add(&c, "--dry-run");
-    for (size_t i = 0; i < set->excluded.count; i++)
-        exclude_unless_named(&c, set, set->excluded.words[i]);
-    for (size_t i = 0; set != &k->job->run && i < json_array_size(k->protected); i++)
-        protect_run(&c, set, json_string_value(json_array_get(k->protected, i)));
-    if (*in->folder) exclude_unless_named(&c, set, in->folder);
-    command_add_all(&c, set->paths.words, set->paths.count);
-    command_add(&c, "host:%s/root/", k->host->cache);
-    k->transfer.activity = activity;
-    return sync_rsync(k->job, &c, &k->transfer);
+    EACH_ENTRY(e, &in->files.manifest)
+    {
+        if (e->type != SYNC_FOLDER &&
+            (!*in->base || path_is_within(e->path, in->base)) &&
+            tally_file_exists(e->path))
+            tally_strbuf_add(&names, e->path + n, strlen(e->path + n) + 1);
+    }
+    command_add_split(&c, "--checksum --copy-links --perms --chmod=Du+rwx,Fa-w");
+    command_add(&c, "%s/", in->base);
+    command_add(&c, "host:%s/installations/%s/", host->cache, in->name);
+    transfer->activity = "copying Tally";
+    return sync_rsync(&c, &names, transfer);
 }
 
-static tally_status copy_sets(copy *k)
+tally_status sync_install(const sync_record *r, const sync_installation *in,
+                          sync_host *host, sync_transfer *transfer, int *lock)
 {
-    k->transfer.host = k->host->name;
-    TALLY_TRY(copy_set(k, &k->job->installation.files, "copying Tally"));
-    TALLY_TRY(copy_set(k, &k->job->inputs.code, "copying the program"));
-    TALLY_TRY(copy_set(k, &k->job->inputs.files, "copying the input files"));
-    return k->with_run ? copy_set(k, &k->job->run, "copying the run folder") : TALLY_OK;
+    static const char *const shared_fields[] = {"directory", "folder", "sent", NULL};
+    TALLY_SCOPED_STRBUF record = {0}, opening = {0}, confirming = {0};
+    json_auto_t *replies = NULL, *confirmation = NULL;
+    char name[17];
+
+    for (const char *const *field = shared_fields; *field; field++)
+        fields_print(&record, *field, record_text(r, *field));
+    random_name(name);
+    sync_call(&opening, "open_job", tally_strbuf_text(&record).at, name, in->name,
+              in->tally + strlen(in->base), host->python, NULL);
+    sync_call(&opening, "resolve_cache", NULL);
+    TALLY_TRY(tally_strbuf_status(&record));
+    TALLY_TRY(sync_ask(r, host->name, &opening, &replies));
+    TALLY_TRY(tally_path(host->cache, "%s", fields_last(replies, "cache")));
+    TALLY_TRY(disk_lock(lock, r->path,
+                        sync_key(fields_last(replies, "disk"), false, name), true));
+    if (*fields_last(replies, "installed")) return TALLY_OK;
+    TALLY_TRY(send_installation(in, host, transfer));
+    sync_call(&confirming, "confirm_installation", in->name, NULL);
+    if (!sync_ask(r, host->name, &confirming, &confirmation)) return TALLY_OK;
+    return TALLY_FAIL(UNSUPPORTED, "the copy of Tally does not start: %s",
+                      tally_error_sentence());
 }
 
-uint64_t sync_count_all(const sync_job *job)
+static tally_status send_missing(const sync_job *job, const sync_host *host,
+                                 const json_t *replies, sync_transfer *transfer)
 {
-    return job->installation.files.bytes + job->inputs.code.bytes +
-           job->inputs.files.bytes + job->run.bytes;
+    TALLY_SCOPED_STRBUF names = {0};
+    SCOPED_COMMAND c = {0};
+    const char *path;
+
+    for (size_t i = 0; (path = fields_at(replies, "missing", i)); i++) {
+        const sync_entry *e = manifest_find(&job->inputs.files.manifest, path);
+
+        if (!e || e->type != SYNC_FILE)
+            return TALLY_FAIL(FORMAT, "it asks for %s, which is not a file of the job",
+                              path);
+        TALLY_TRY(sync_snapshot_offer(job, e));
+        tally_strbuf_add(&names, e->hash, sizeof e->hash);
+    }
+    command_add_split(&c, "--ignore-times --copy-links --perms --chmod=F600");
+    command_add(&c, "--copy-dest=%s/jobs/%s/basis", host->cache, job->record.id);
+    command_add(&c, "%s/objects/", job->record.path);
+    command_add(&c, "host:%s/store/", host->cache);
+    transfer->activity = "copying the input files";
+    return sync_rsync(&c, &names, transfer);
 }
 
-tally_status sync_count_missing(const sync_job *job, const sync_host *host,
-                                uint64_t *bytes)
+static tally_status fill(const sync_job *job, const sync_host *host, bool with_run,
+                         sync_transfer *transfer)
 {
-    copy k = {job, host, .is_dry = true, .with_run = true};
+    TALLY_SCOPED_STRBUF manifest = {0};
+    char folder[TALLY_PATH_MOST], command[TALLY_PATH_MOST];
 
-    TALLY_TRY(copy_sets(&k));
-    *bytes = k.transfer.bytes;
-    return TALLY_OK;
-}
+    EACH_ENTRY(e, &job->inputs.files.manifest)
+    {
+        if (e->type != SYNC_ABSENT) manifest_print_entry(e, &manifest);
+    }
+    tally_strbuf_add_text(&manifest, "\n\n");
+    TALLY_TRY(tally_path(folder, "%s/jobs/%s", host->cache, job->record.id));
+    TALLY_TRY(tally_path(command, "%s/tally launch --sync-host %s %s", folder,
+                         with_run ? "fill" : "join", folder));
+    for (int transfers = 0;; transfers++) {
+        json_auto_t *replies = NULL;
 
-static void call_make_parents(const sync_job *job, tally_strbuf *calls)
-{
-    const file_set *sets[] = {&job->installation.files, &job->inputs.code,
-                              &job->inputs.files, NULL};
-
-    for (const file_set **set = sets; *set; set++) {
-        for (size_t i = 0; i < (*set)->folders.count; i++)
-            sync_call(calls, "make_folder", (*set)->folders.words[i], NULL);
-        for (char **link = (*set)->links.words; link && *link; link += 2)
-            if (!file_set_contains(&job->inputs.code, *link) &&
-                !file_set_contains(&job->inputs.files, *link))
-                sync_call(calls, "make_link", link[0], link[1], NULL);
+        TALLY_TRY(sync_run(host->name, command, &manifest, &replies));
+        if (!*fields_last(replies, "missing")) return TALLY_OK;
+        if (transfers == MAX_TRANSFERS)
+            return TALLY_FAIL(
+                MISMATCH,
+                "%s has changed since the job started; launch again, or leave it out with --sync-exclude",
+                fields_last(replies, "missing"));
+        TALLY_TRY(send_missing(job, host, replies, transfer));
     }
 }
 
-static void report(const sync_transfer *t, double seconds)
-{
-    char size[CLI_QUANTITY_MOST];
-
-    if (t->files)
-        sync_say("host %s: copied %" PRIu64 " file%s, %s, in %.1f s", t->host, t->files,
-                 tally_text_plural(t->files), cli_words_bytes((double)t->bytes, size),
-                 seconds);
-    else
-        sync_say("host %s: up to date, nothing copied", t->host);
-}
-
-tally_status sync_copy(const sync_job *job, const sync_host *host,
-                       sync_run_policy policy)
+tally_status sync_copy(const sync_job *job, sync_host *host, bool with_run)
 {
     const double start = tally_monotonic_seconds();
-    const bool has_folder = *job->inputs.folder, replaces = policy == SYNC_RUN_REPLACE;
-    TALLY_SCOPED_STRBUF before = {0}, after = {0};
-    json_auto_t *replies = NULL, *confirmation = NULL;
-    copy k = {job, host};
+    SCOPED_DESCRIPTOR lock = -1;
+    sync_transfer t = {.host = host->name};
+    char size[CLI_QUANTITY_MOST];
 
-    k.with_run = job->run.paths.count &&
-                 (replaces || (policy == SYNC_RUN_UPDATE && !host->unfetched));
-    if (has_folder && replaces && host->unfetched)
-        sync_call(&before, "set_run_aside", NULL);
-    if (has_folder && !k.with_run) sync_call(&before, "remove_run", NULL);
-    sync_call(&before, "make_cache", NULL);
-    call_make_parents(job, &before);
-    TALLY_TRY(sync_ask(job, host->name, &before, &replies));
-    if (*sync_reply(replies, "moved"))
-        sync_say(
-            "WARNING: host %s has an earlier %s that was never fetched; it is now %s there",
-            host->name, job->inputs.folder, sync_reply(replies, "moved"));
-    k.protected = json_object_get(replies, "protected");
-    TALLY_TRY(copy_sets(&k));
-    sync_call(&after, "mark_started", job->installation.tally, host->python, NULL);
-    if (sync_ask(job, host->name, &after, &confirmation))
-        return TALLY_FAIL(UNSUPPORTED, "the copy of Tally does not start: %s",
-                          tally_error_sentence());
-    report(&k.transfer, tally_monotonic_seconds() - start);
-    return TALLY_OK;
+    TALLY_TRY(sync_install(&job->record, &job->installation, host, &t, &lock));
+    TALLY_TRY(fill(job, host, with_run, &t));
+    if (t.files)
+        sync_say("host %s: copied %" PRIu64 " file%s, %s, in %.1f s", t.host, t.files,
+                 tally_text_plural(t.files), cli_words_bytes((double)t.bytes, size),
+                 tally_monotonic_seconds() - start);
+    else
+        sync_say("host %s: up to date, nothing copied", t.host);
+    return record_add(&job->record, "ready", host->name);
 }

@@ -1,48 +1,51 @@
-# host.sh — what `tally launch --sync` runs on another host, which has nothing of Tally yet.
+# host.sh — what `tally launch --sync` runs on another host, which may have nothing of Tally yet.
 #
-# remote.c sends this file to sh, between its variables and the calls of these functions.
+# remote.c sends this file to sh, between its variables and the calls of these functions.  In $cache:
 #
-#     $cache/root/PATH       the copy of the launching host's PATH
-#     $cache/started/KEY     exists while a job's results are only here; it contains the path of the run folder
-#     $cache/tmp             files that are being copied
+#     installations/PLACE-CONTENT    Tally and its MPI, by hashes of their folder on the launching host and of their files
+#     store/HASH                     inputs: host/store.c
+#     caches/                        what programs keep between jobs, such as decoded images
+#     jobs/ID/root/PATH              the job's copy of the launching host's PATH
+#     jobs/ID/manifest               what it has started from; without this file it has no results
+#     jobs/ID/record                 what the job is: record.h
+#     jobs/ID/disk                   a random name, by which hosts that share the folder are known
+#     root/, started/, unfetched.*   of release 0.6: one mirror, and a file for each job with results in it
 #
-# shellcheck shell=sh disable=SC2154 # cache, key and folder are set
-root=$cache/root
-started=$cache/started/$key
+# shellcheck shell=sh disable=SC2154 # cache and id are set
+job=$cache/jobs/$id
 set -e
 exec 2>&1
-echo # a login script may have left its line open
 
-# reply NAME VALUE: the tag tells it from the output of login scripts.
+# reply NAME VALUE: the tag tells it from the output of login scripts.  The name "working" lifts the time limit.
 reply() { printf '\ntally-sync %s %s\n' "$1" "$2"; }
 
-# describe_system MPIRUN
+kilobytes() { du -skc "$@" 2>/dev/null | awk 'END { print $1 }'; }
+
+# Paths in a job must be those that getcwd returns.
+resolve_cache() {
+    if [ -d "$cache" ]; then cache=$(cd "$cache" && pwd -P); fi
+    job=$cache/jobs/$id
+    reply cache "$cache"
+}
+
+# ---- checks ----
+
+# describe_system MPIRUN NEEDED_KILOBYTES
 describe_system() {
     existing=$cache
     while [ ! -d "$existing" ]; do existing=$(dirname "$existing"); done
+    free=$(df -Pk "$existing" | awk 'END { print $4 }')
     reply cache "$cache"
     reply system "$(uname -sm)"
     reply glibc "$(getconf GNU_LIBC_VERSION 2>/dev/null | cut -d ' ' -f 2)"
     reply rsync "$(command -v rsync)"
     reply mpirun "$(command -v "$1")"
-    reply free "$(df -Pk "$existing" | awk 'END { print $4 }')"
+    reply free "$free"
+    reply old "$(ls "$cache/started" 2>/dev/null)"
     if [ -w "$existing" ]; then reply writable yes; fi
-}
-
-describe_run() {
-    if [ ! -e "$started" ]; then return; fi
-    reply cache "$cache"
-    reply unfetched yes
-    if [ -n "$folder" ]; then describe_folder "$root$folder"; fi
-    if [ -n "$(find "$root$folder/metrics.jsonl" -cnewer "$started" 2>/dev/null)" ]; then reply written 1; fi
-}
-
-describe_folder() {
-    reply run "$(sed -n 's/.*"run": *"\([0-9a-f]*\)".*/\1/p' "$1/manifest.json" 2>/dev/null | head -n 1)"
-    if [ -f "$1/metrics.jsonl" ]; then reply metrics "$(wc -c <"$1/metrics.jsonl")"; fi
-    for checkpoint in "$1"/checkpoints/step-*[0-9]; do
-        if [ -f "$checkpoint/manifest.json" ]; then reply step "${checkpoint##*-}"; fi
-    done
+    if [ "${free:-$2}" -ge "$2" ]; then return; fi
+    reply working yes
+    reply stored "$(kilobytes "$cache/store" "$cache/installations" "$job")"
 }
 
 # find_python CHECK REQUIREMENTS CANDIDATE...: a candidate that starts with ./ is in the home folder.
@@ -60,54 +63,126 @@ find_python() {
     done
 }
 
-# list_requirements PYTHON CHECK SCRIPT IS_WHEEL: for the launching host.
+# list_requirements PYTHON CHECK ARGUMENT...: for the launching host.
 list_requirements() {
-    requirements=$("$1" -B -c "$2" list "$3" "$4")
-    reply requirements "$requirements"
+    python=$1 check=$2
+    shift 2
+    "$python" -B -c "$check" list "$@"
 }
 
-make_cache() {
-    mkdir -p "$root" "$cache/started" "$cache/tmp"
+# ---- a job ----
+
+list_installation() { find "$installation" -name __pycache__ -prune -o -type f -printf '%P %s %C@\n' | sort | cksum; }
+
+# open_job RECORD DISK INSTALLATION TALLY PYTHON: hosts that share the folder may do this at the same time.
+open_job() {
+    installation=$cache/installations/$3
+    mkdir -p "$job/root" "$cache/store" "$cache/caches" "$installation"
     chmod 700 "$cache"
-    cat "$cache"/started/* 2>/dev/null | while IFS= read -r path; do reply protected "$path"; done
+    [ -s "$job/record" ] || printf %s "$1" >>"$job/record"
+    ln -s "$2" "$job/disk" 2>/dev/null || [ -L "$job/disk" ]
+    ln -s "$installation$4" "$job/tally" 2>/dev/null || [ -L "$job/tally" ]
+    ln -sfn "${5:-python3}" "$job/python.$(uname -n)"
+    touch "$installation"
+    reply disk "$(readlink "$job/disk")"
+    if [ "$(list_installation)" = "$(cat "$installation.sum" 2>/dev/null)" ]; then reply installed yes; fi
 }
 
-make_folder() {
-    if [ -L "$root$1" ] || [ -f "$root$1" ]; then rm -f "$root$1"; fi
-    [ -d "$root$1" ] || mkdir -p "$root$1"
+# confirm_installation INSTALLATION
+confirm_installation() {
+    installation=$cache/installations/$1
+    "$job/tally" --version >/dev/null
+    list_installation >"$installation.sum"
 }
 
-# make_link LINK TARGET
-make_link() {
-    if [ -d "$root$1" ] && [ ! -L "$root$1" ]; then mv "$root$1" "$root$1.$$"; fi
-    [ "$(readlink "$root$1")" = "$root$2" ] || ln -sfn "$root$2" "$root$1"
+collect() {
+    resolve_cache
+    reply disk "$(readlink "$job/disk")"
+    if [ -e "$job/manifest" ]; then exec "$job/tally" launch --sync-host collect "$job"; fi
 }
 
-# The launching host has had all of it, and has deleted or continued it.
-remove_run() { [ -e "$started" ] || rm -rf "${root:?}${folder:?}"; }
-
-set_run_aside() {
-    if mv "$root$folder" "$cache/unfetched.$$" 2>/dev/null; then reply moved "$cache/unfetched.$$"; fi
-    mark_fetched
+# release ACTION DIGEST
+release() {
+    resolve_cache
+    reply working yes
+    installation=$(readlink "$job/tally") || return 0
+    if [ -e "$job/manifest" ]; then "$job/tally" launch --sync-host "$1" "$job" "$2"; fi
+    if [ -e "$job/manifest" ]; then return; fi
+    installation=${installation#*/tally/sync/*/installations/}
+    installation=${installation%%/*}
+    remove_installations \( -name "${installation%-*}-*" -o -mtime +14 \) ! -name "$installation"
+    remove "$job"
 }
 
-# mark_started TALLY PYTHON
-mark_started() {
-    "$root$1" --version >/dev/null
-    ln -sfn "${2:-python3}" "$cache/python.$key"
-    [ -e "$started" ] || printf '%s\n' "$folder" >"$started"
+# ---- the cache ----
+
+remove() { rm -rf "$@" 2>/dev/null || { chmod -R u+rwX "$@" 2>/dev/null || :; rm -rf "$@"; }; }
+
+# remove_installations TEST_OF_FIND...: unless a job needs them.
+remove_installations() {
+    find "$cache/installations" -mindepth 1 -maxdepth 1 -type d "$@" 2>/dev/null | while IFS= read -r each; do
+        readlink "$cache"/jobs/*/tally | grep -qF "/${each##*/}/" || remove "$each.sum" "$each"
+    done
 }
 
-mark_fetched() { rm -f "$started"; }
+# list_jobs: the replies of one job have the same index.
+list_jobs() {
+    reply cache "$cache"
+    reply working yes
+    for each in "$cache"/jobs/*; do
+        [ -e "$each/record" ] || continue
+        reply job "${each##*/}"
+        reply size "$(kilobytes "$each")"
+        for name in directory folder sent; do reply $name "$(sed -n "s/^$name //p" "$each/record" | head -n 1)"; done
+    done
+    for each in "$cache"/started/*; do
+        [ -e "$each" ] || continue
+        reply old "${each##*/}"
+        reply old_folder "$(cat "$each")"
+    done
+    for each in "$cache"/unfetched.*; do [ ! -e "$each" ] || reply old_run "$each"; done
+}
 
-# list_outputs PATH...: the files there that the job has written, without the run folders of other jobs.
-list_outputs() {
-    if [ ! -e "$started" ]; then return; fi
-    cd "$root"
-    for path; do
-        [ ! -e ".$path" ] ||
-            find ".$path" -type d \( -name __pycache__ -o -name .cache -o -exec test -e {}/checkpoints \; -exec \
-                sh -c 'grep -qsxF "${1#.}" "$0"/*' "$cache/started" {} \; \) -prune -o -type f -newer "$started" -print0
-    done >"$cache/tmp/outputs.$key"
-    if [ -s "$cache/tmp/outputs.$key" ]; then reply outputs "$cache/tmp/outputs.$key"; fi
+measure_cache() { reply total "$(kilobytes "$cache")"; }
+
+# clean [RUNNING_JOB...]: keeps all results.
+clean() {
+    reply working yes
+    for each in "$cache"/jobs/*; do
+        case " $* " in *" ${each##*/} "*) is_used=yes ;; *) [ -e "$each/manifest" ] || remove "$each" ;; esac
+    done
+    remove_installations
+    [ -n "$is_used" ] || remove "$cache/store" "$cache/store.index" "$cache/caches"
+    [ -n "$(ls "$cache/started" 2>/dev/null)" ] || remove "$cache/root" "$cache/tmp" "$cache"/python.*
+}
+
+# purge [RUNNING_JOB...]
+purge() {
+    for each in "$cache"/jobs/*; do
+        case " $* " in *" ${each##*/} "*) ;; *) rm -f "$each/manifest" ;; esac
+    done
+    reply working yes
+    remove "$cache/started" "$cache"/unfetched.*
+    clean "$@"
+}
+
+# ---- release 0.6 ----
+
+# adopt KEY RUN_FOLDER: gives this job the results that the mirror has under that key.
+adopt() {
+    started=$cache/started/$1
+    [ -e "$started" ] || return 0
+    reply working yes
+    cd "$cache/root"
+    if [ -z "$2" ]; then
+        sed -n 's|^/.*|.&/|p' "$cache"/started/* >"$job/runs"
+        find . \( -name __pycache__ -o -name .cache -o -name site-packages \) -prune -o ! -type d -newer "$started" -print0 >"$job/newer"
+        grep -zvFf "$job/runs" "$job/newer" || [ $? = 1 ]
+    elif [ -d ".$2" ]; then
+        find ".$2" ! -type d -print0
+    fi >"$job/adopted"
+    xargs -0r cp -Plf --parents -t "$job/root" <"$job/adopted"
+    : >>"$job/manifest"
+    : >>"$cache/lock"
+    rm "$started"
 }

@@ -1,94 +1,50 @@
-/* job.c — opens a job of --sync. */
+/* job.c — a job of --sync, from its start to its fetch. */
 
 #include "cli/sync/job.h"
 
+#include "cli/sync/fetch/fetch.h"
+#include "cli/sync/files/run_state.h"
 #include "run/weights/hub.h"
-#include "tools/console/words.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
-#include <xxhash.h>
 
-enum { MAX_JOURNAL_BYTES = 16 << 20 };
+/* ---- open ---- */
 
-/* Several people may log in to the same account of a host. */
-static tally_status name_job(sync_job *job)
+static tally_status add_included(sync_inputs *in, const char *pattern)
 {
-    char name[65] = "", here[TALLY_PATH_MOST] = "";
-    const char *path =
-        *job->inputs.folder ? job->inputs.folder : getcwd(here, sizeof here);
+    __attribute__((cleanup(globfree))) glob_t matches = {0};
 
-    if (!path) return TALLY_FAIL(FILE, "the working directory no longer exists");
-    gethostname(name, sizeof name - 1);
-    name[strspn(name,
-                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.")] =
-        '\0';
-    snprintf(job->cache, sizeof job->cache,
-             "${XDG_CACHE_HOME:-$HOME/.cache}/tally/sync/%s-%u", name,
-             (unsigned)geteuid());
-    snprintf(job->key, sizeof job->key, "%016" PRIx64,
-             (uint64_t)XXH3_64bits_withSeed(path, strlen(path), job->inputs.trains));
-    return TALLY_OK;
-}
-
-/* Its lock keeps a second launch from replacing the files of a running job. */
-static tally_status open_journal(sync_job *job, char path[TALLY_PATH_MOST])
-{
-    const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
-    const bool has_cache = cache && *cache,
-               has_results = *job->inputs.folder || !job->inputs.trains;
-    char folder[TALLY_PATH_MOST];
-
-    if (!has_cache && !home)
-        return TALLY_FAIL(OPTION, "--sync needs HOME or XDG_CACHE_HOME");
-    TALLY_TRY(tally_path(folder, "%s%s/tally/sync/jobs", has_cache ? cache : home,
-                         has_cache ? "" : "/.cache"));
-    TALLY_TRY(tally_directory_make(folder));
-    TALLY_TRY(tally_path(path, "%s/%s", folder, job->key));
-    job->journal = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (job->journal < 0)
-        return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    if (has_results && flock(job->journal, LOCK_EX | LOCK_NB) != 0 &&
-        errno == EWOULDBLOCK)
-        return TALLY_FAIL(BUSY, "another tally launch --sync is using %s",
-                          *job->inputs.folder ? job->inputs.folder
-                                              : "this working directory");
-    return TALLY_OK;
-}
-
-static tally_status fetch_interrupted(sync_job *job, const char *journal)
-{
-    TALLY_SCOPED char *text = NULL;
-    SCOPED_COMMAND hosts = {0};
-    size_t n;
-
-    TALLY_TRY(tally_file_read(journal, MAX_JOURNAL_BYTES, &text, &n));
-    for (char *rest = text, *name; (name = strsep(&rest, "\n"));)
-        if (*name && !command_has_word(&hosts, name)) command_add(&hosts, "%s", name);
-    if (!hosts.count || (job->inputs.trains && !*job->inputs.folder)) return TALLY_OK;
-    sync_say("the last launch of this job was interrupted: fetching its results");
-    if (sync_fetch(job, &hosts, NULL))
-        sync_say("WARNING: continuing without the results of some hosts");
+    command_add(&in->project, "%s", pattern);
+    if (tally_file_exists(pattern))
+        return file_set_add(&in->files, pattern, SCOPE_NAMED);
+    if (glob(pattern, GLOB_TILDE, NULL, &matches) != 0)
+        return TALLY_FAIL(FILE, "--sync-include %s: there is no such file or folder",
+                          pattern);
+    for (size_t i = 0; i < matches.gl_pathc; i++)
+        TALLY_TRY(file_set_add(&in->files, matches.gl_pathv[i], SCOPE_NAMED));
     return TALLY_OK;
 }
 
 static tally_status list_files(sync_job *job)
 {
+    const launch_request *r = job->plan->request;
     char hub[TALLY_PATH_MOST];
     file_set *files = &job->inputs.files;
 
+    for (size_t i = 0; i < r->sync_excluded.count; i++)
+        TALLY_TRY(exclusion_add_option(&files->rules, r->sync_excluded.words[i]));
     TALLY_TRY(sync_inputs_find(&job->inputs));
+    for (size_t i = 0; i < r->sync_included.count; i++)
+        TALLY_TRY(add_included(&job->inputs, r->sync_included.words[i]));
     TALLY_TRY(file_set_add_empty(files, "."));
     if (getenv("HOME")) TALLY_TRY(file_set_add_empty(files, getenv("HOME")));
-    if (!tally_hub_cache(hub)) TALLY_TRY(file_set_add_empty(files, hub));
-    return tally_file_exists(job->inputs.folder)
-               ? file_set_add(&job->run, job->inputs.folder)
-               : TALLY_OK;
+    if (job->inputs.is_tally && !tally_hub_cache(hub))
+        TALLY_TRY(file_set_add_empty(files, hub));
+    sync_report_exclusions(job);
+    return TALLY_OK;
 }
 
 static tally_status check_plan(const launch_plan *p)
@@ -124,6 +80,8 @@ static tally_status read_plan(sync_job *job, const launch_plan *p)
     char path[TALLY_PATH_MOST];
 
     job->plan = p;
+    if (!getcwd(job->directory, sizeof job->directory))
+        return TALLY_FAIL(FILE, "the working directory no longer exists");
     job->installation.tally = p->request->tally;
     job->installation.mpirun = p->launcher.command;
     if (!program_find(*program->words, path))
@@ -137,58 +95,143 @@ static tally_status read_plan(sync_job *job, const launch_plan *p)
     return tally_arena_check(&job->program.memory, "the command");
 }
 
-/* A scheduler's own way to start MPI's daemons would bypass the mirror. */
+/* A scheduler's own way to start MPI's daemons would bypass the job's folder. */
 static void export_remote_shell(const launch_plan *p)
 {
-    TALLY_SCOPED_STRBUF text = {0};
-    SCOPED_COMMAND shell = {0};
-
-    shell_command(&p->shell, NULL, "-oServerAliveInterval=20", &shell);
-    setenv(REMOTE_SHELL, command_quote(&shell, &text), 1);
+    sync_use_shell(&p->shell);
     if (p->launcher.kind == LAUNCHER_OPEN_MPI_4) setenv("OMPI_MCA_plm", "rsh", 1);
     if (p->launcher.kind == LAUNCHER_OPEN_MPI_5) setenv("PRTE_MCA_plm", "ssh", 1);
+}
+
+/* A run folder has one job at a time.  A working directory may have many. */
+static tally_status open_record(sync_job *job)
+{
+    const char *folder = job->inputs.folder;
+    char key[17], state[RUN_STATE_BYTES];
+    const tally_status locked =
+        sync_lock_key(&job->run_lock, sync_key(*folder ? folder : job->directory,
+                                               job->inputs.trains, key));
+
+    if (locked == TALLY_BUSY && *folder)
+        return TALLY_FAIL(BUSY, "another tally launch --sync is using %s", folder);
+    if (locked != TALLY_BUSY) TALLY_TRY(locked);
+    if (!locked) TALLY_TRY(sync_adopt_all(&job->installation, key, folder));
+    if (!*folder) disk_close(&job->run_lock);
+    if (sync_fetch_earlier(&job->plan->shell, key, NULL))
+        sync_say("WARNING: continuing without the results of some hosts");
+    return record_create(&job->record, NULL, key, job->directory, folder,
+                         run_state_print(run_state_read(folder), state));
 }
 
 tally_status sync_open(sync_job **opened, const launch_plan *plan)
 {
     sync_job *job = *opened = calloc(1, sizeof *job);
-    char journal[TALLY_PATH_MOST];
 
     if (!job) return TALLY_FAIL(MEMORY, "no memory for --sync");
-    job->journal = -1;
-    TALLY_TRY(check_plan(plan));
+    job->run_lock = job->record.lock = -1;
+    if (!plan->request->sync_list) TALLY_TRY(check_plan(plan));
     TALLY_TRY(read_plan(job, plan));
     TALLY_TRY(sync_installation_find(&job->installation));
     TALLY_TRY(sync_inputs_open(&job->inputs, plan->request->tally, job->program.words));
-    if (plan->request->dry_run) return list_files(job);
-    TALLY_TRY(name_job(job));
+    if (plan->request->dry_run || plan->request->sync_list) return list_files(job);
     export_remote_shell(plan);
-    TALLY_TRY(sync_export(job));
-    TALLY_TRY(open_journal(job, journal));
-    TALLY_TRY(fetch_interrupted(job, journal));
+    TALLY_TRY(sync_snapshot_installation(&job->installation));
+    TALLY_TRY(open_record(job));
     TALLY_TRY(list_files(job));
-    return sync_list_requirements(job);
+    TALLY_TRY(sync_snapshot_inputs(job));
+    TALLY_TRY(sync_list_requirements(job));
+    return sync_export(job);
 }
 
-void sync_describe(const sync_job *job)
-{
-    const file_set *sets[] = {&job->inputs.code, &job->inputs.files, &job->run, NULL};
-    char size[CLI_QUANTITY_MOST];
+/* ---- the hosts ---- */
 
-    printf("sync         up to %s for each host: Tally%s\n",
-           cli_words_bytes((double)sync_count_all(job), size),
-           *job->installation.mpi_prefix ? " and its MPI" : "");
-    for (const file_set **set = sets; *set; set++)
-        for (size_t i = 0; i < (*set)->paths.count; i++)
-            printf("             %s\n", (*set)->paths.words[i]);
+static tally_status check(void *job, sync_host *host)
+{
+    return sync_check(job, host);
+}
+
+static tally_status copy(void *job, sync_host *host)
+{
+    return sync_copy(job, host, true);
+}
+
+static tally_status run_on_all(sync_job *job, sync_tasks *tasks, sync_work *work)
+{
+    tally_status first = TALLY_OK;
+    size_t failed = 0;
+
+    TALLY_TRY(sync_tasks_run(tasks, work, job));
+    for (size_t i = 0; i < job->hosts.count; i++) {
+        const tally_status status = sync_tasks_report(tasks, i);
+
+        if (status && failed++ == 0) first = status;
+    }
+    if (!failed) return TALLY_OK;
+    /* That removes the job's folders. */
+    if (sync_fetch(&job->record, &(sync_ending){0})) tally_error_clear();
+    return tally_fail(first, __FILE__, __LINE__, __func__,
+                      "--sync cannot prepare %zu of the hosts%s", failed,
+                      work == check ? "; nothing was copied" : "");
+}
+
+tally_status sync_note_local_ranks(sync_job *job)
+{
+    return record_add(&job->record, "local", "yes");
+}
+
+tally_status sync_prepare(sync_job *job)
+{
+    SCOPED_TASKS tasks = {.hosts = &job->hosts};
+
+    TALLY_TRY(run_on_all(job, &tasks, check));
+    for (size_t i = 0; i < job->hosts.count; i++)
+        TALLY_TRY(record_add_host(&job->record, job->hosts.words[i]));
+    TALLY_TRY(run_on_all(job, &tasks, copy));
+    sync_snapshot_remove(&job->record);
+    return job->hosts.count < job->plan->hosts.list.count ? sync_note_local_ranks(job)
+                                                          : TALLY_OK;
+}
+
+typedef struct arrival {
+    sync_job *job;
+    bool with_run;
+} arrival;
+
+static tally_status check_and_copy(void *context, sync_host *host)
+{
+    const arrival *a = context;
+
+    TALLY_TRY(sync_check(a->job, host));
+    TALLY_TRY(record_add_host(&a->job->record, host->name));
+    return sync_copy(a->job, host, a->with_run);
+}
+
+tally_status sync_task_start(sync_task *task, sync_job *job, const char *host,
+                             bool with_run)
+{
+    return sync_task_run(task, host, 0, check_and_copy, &(arrival){job, with_run});
+}
+
+/* ---- the end ---- */
+
+tally_status sync_finish(sync_job *job, const command_line *hosts, const char *first,
+                         int code)
+{
+    sync_ending ending = {.required = hosts ? hosts : &job->hosts, .first = first};
+
+    if (job->inputs.trains && (code == TALLY_OK || code == TALLY_STOPPED))
+        ending.keep = job->inputs.run.options->keep;
+    sync_snapshot_remove(&job->record);
+    return sync_fetch(&job->record, &ending);
 }
 
 void sync_close(sync_job *job)
 {
     if (!job) return;
-    if (job->journal >= 0) close(job->journal);
+    sync_snapshot_remove(&job->record);
+    record_close(&job->record);
+    disk_close(&job->run_lock);
     file_set_close(&job->installation.files);
-    file_set_close(&job->run);
     sync_inputs_close(&job->inputs);
     command_close(&job->program);
     command_close(&job->hosts);

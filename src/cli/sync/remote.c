@@ -1,7 +1,8 @@
 /* remote.c — runs the functions of host.sh, and rsync, and reads what they print. */
 
+#include "cli/sync/remote.h"
+
 #include "base/system/clock.h"
-#include "cli/sync/job.h"
 #include "tools/console/words.h"
 
 #include <limits.h>
@@ -29,18 +30,27 @@ static const double answer_seconds = 90, progress_seconds = 5;
 
 void sync_say(const char *format, ...)
 {
-    char text[1024];
+    char text[2 * TALLY_PATH_MOST];
     va_list arguments;
 
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    fprintf(stderr, "tally launch: %s\n", text);
+    cli_say(stderr, "tally launch: ", text);
+}
+
+void sync_use_shell(const remote_shell *shell)
+{
+    TALLY_SCOPED_STRBUF text = {0};
+    SCOPED_COMMAND c = {0};
+
+    shell_command(shell, NULL, "-oServerAliveInterval=20", &c);
+    setenv(SYNC_REMOTE_SHELL, command_quote(&c, &text), 1);
 }
 
 void sync_add_connection(command_line *c, const char *host)
 {
-    const char *shell = getenv(REMOTE_SHELL);
+    const char *shell = getenv(SYNC_REMOTE_SHELL);
 
     if (shell) command_add_parsed(c, shell);
     command_add(c, "%s", host);
@@ -55,7 +65,7 @@ typedef struct dialog {
     json_t *replies;
     sync_transfer *transfer;
     double reported; /* when progress was last printed */
-    char line[2 * TALLY_PATH_MOST], error[400];
+    char line[20 * TALLY_PATH_MOST], error[400];
     size_t used;
     int code; /* -1: the deadline has passed */
 } dialog;
@@ -105,10 +115,11 @@ static tally_status converse(dialog *d, const command_line *command)
         if (poll(streams, 2, ended ? 0 : is_open ? TICK_MS : 1) == 0 && ended) break;
         if (streams[0].revents) is_open = read_lines(d, c.out);
         if (streams[1].revents) write_input(d, c.in);
+        if (!d->input.n) disk_close(&c.in);
     }
     signal(SIGPIPE, before);
     d->code = c.ended ? c.code : -1;
-    close(c.in);
+    disk_close(&c.in);
     close(c.out);
     if (c.ended)
         waitpid(c.pid, NULL, 0);
@@ -146,50 +157,34 @@ void sync_call(tally_strbuf *calls, const char *function, ...)
     va_end(arguments);
 }
 
+/* Once a host is working, only the remote shell decides whether it is lost. */
 static void take_reply(dialog *d, char *line)
 {
-    char *value = after(line, "tally-sync ");
-    const char *name = strsep(&value, " ");
+    char *field = after(line, SYNC_REPLY_TAG);
+    const char *message = after(line, "tally launch: ");
 
-    if (!value) {
-        snprintf(d->error, sizeof d->error, "%s", line);
+    if (!field) {
+        snprintf(d->error, sizeof d->error, "%s", message ? message : line);
         return;
     }
-    if (!json_object_get(d->replies, name))
-        json_object_set_new(d->replies, name, json_array());
-    json_array_append_new(json_object_get(d->replies, name),
-                          json_string_nocheck(value));
+    if (after(field, "working ")) d->deadline = (double)INFINITY;
+    fields_add_line(d->replies, field);
 }
 
-tally_status sync_ask(const sync_job *job, const char *host, const tally_strbuf *calls,
+tally_status sync_run(const char *host, const char *command, const tally_strbuf *input,
                       json_t **replies)
 {
-    TALLY_SCOPED_STRBUF script = {0};
-    SCOPED_COMMAND command = {0};
-    dialog d = {.deadline = tally_monotonic_seconds() + answer_seconds,
+    SCOPED_COMMAND c = {0};
+    dialog d = {.input = tally_strbuf_text(input),
+                .deadline = tally_monotonic_seconds() + answer_seconds,
                 .take = take_reply};
-    const char *parts[] = {" key=",
-                           job->key,
-                           " cache=",
-                           job->cache,
-                           "\n",
-                           sync_host_script,
-                           "{",
-                           tally_strbuf_text(calls).at,
-                           "\nreply done yes; exit; } </dev/null\n"};
 
-    tally_strbuf_add_text(&script, "folder=");
-    sync_quote(&script, job->inputs.folder);
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        tally_strbuf_add_text(&script, parts[i]);
-    TALLY_TRY(tally_strbuf_status(calls));
-    TALLY_TRY(tally_strbuf_status(&script));
-    if (host) sync_add_connection(&command, host);
-    command_add(&command, "sh");
-    d.input = tally_strbuf_text(&script);
+    TALLY_TRY(tally_strbuf_status(input));
+    if (host) sync_add_connection(&c, host);
+    command_add(&c, "%s", command);
     d.replies = *replies = json_object();
-    TALLY_TRY(converse(&d, &command));
-    if (*sync_reply(*replies, "done")) return TALLY_OK;
+    TALLY_TRY(converse(&d, &c));
+    if (*fields_last(*replies, "done")) return TALLY_OK;
     if (d.code < 0)
         snprintf(d.error, sizeof d.error, "no answer within %g s", answer_seconds);
     if (host && (d.code <= 0 || d.code == 255))
@@ -198,12 +193,23 @@ tally_status sync_ask(const sync_job *job, const char *host, const tally_strbuf 
     return TALLY_FAIL(FILE, "%s", d.error);
 }
 
-const char *sync_reply(const json_t *replies, const char *name)
+tally_status sync_ask(const sync_record *job, const char *host,
+                      const tally_strbuf *calls, json_t **replies)
 {
-    const json_t *all = json_object_get(replies, name);
-    const char *last = json_string_value(json_array_get(all, json_array_size(all) - 1));
+    TALLY_SCOPED_STRBUF script = {0};
+    char name[96];
 
-    return last ? last : "";
+    tally_strbuf_add_text(&script, "id=");
+    sync_quote(&script, job ? job->id : "none");
+    tally_strbuf_add_text(&script, " cache=" SYNC_CACHES);
+    sync_quote(&script, job ? record_text(job, "cache") : sync_cache_name(name));
+    tally_strbuf_add_text(&script, "\n");
+    tally_strbuf_add_text(&script, sync_host_script);
+    tally_strbuf_add_text(&script, "{");
+    tally_strbuf_add_text(&script, tally_strbuf_text(calls).at);
+    tally_strbuf_add_text(&script, "\nreply done yes; exit; } </dev/null\n");
+    TALLY_TRY(tally_strbuf_status(calls));
+    return sync_run(host, "sh", &script, replies);
 }
 
 /* ---- rsync ---- */
@@ -229,24 +235,29 @@ static void take_of_rsync(dialog *d, char *line)
              cli_words_bytes(strtod(done, NULL), size), percent, speed);
 }
 
-/* Times are compared to the nanosecond, or an edit within the same second would be missed. */
-tally_status sync_rsync(const sync_job *job, const command_line *arguments,
+tally_status sync_rsync(const command_line *arguments, const tally_strbuf *names,
                         sync_transfer *transfer)
 {
     enum { VANISHED = 24 };
 
     SCOPED_COMMAND c = {0};
-    dialog d = {.deadline = (double)INFINITY,
+    char tally[TALLY_PATH_MOST];
+    TALLY_SCOPED_STRBUF quoted = {0};
+    dialog d = {.input = tally_strbuf_text(names),
+                .deadline = (double)INFINITY,
                 .take = take_of_rsync,
                 .transfer = transfer,
                 .reported = tally_monotonic_seconds()};
 
     TALLY_TRY(tally_arena_check(&arguments->memory, "the arguments of rsync"));
+    TALLY_TRY(tally_strbuf_status(names));
+    TALLY_TRY(program_find_self(tally));
+    tally_strbuf_add_replacing(&quoted, tally_passage_of(tally), "\"", "\"\"");
     command_add_split(
         &c,
-        "rsync --recursive --times --omit-dir-times --modify-window=-1 --protect-args "
+        "rsync --files-from=- --from0 --compress --protect-args "
         "--timeout=300 --no-inc-recursive --no-human-readable --info=progress2,stats2 --outbuf=N");
-    command_add(&c, "--rsh=\"%s\" launch --sync-pipe %s", job->installation.tally,
+    command_add(&c, "--rsh=\"%s\" launch --sync-pipe %s", tally_strbuf_text(&quoted).at,
                 transfer->host);
     command_add_all(&c, arguments->words, arguments->count);
     TALLY_TRY(converse(&d, &c));

@@ -1,7 +1,7 @@
 """requirements.py — compares the Python of another host with that of the launching host, without importing packages.
 
-    list SCRIPT IS_WHEEL    prints what the script needs, as in "numpy torch=2.5"
-    check REQUIREMENTS      fails with what this interpreter lacks
+    list SCRIPT IS_WHEEL FOLDER...    replies what the script needs besides these folders, as in "numpy torch=2.5"
+    check REQUIREMENTS                fails with what this interpreter lacks
 """
 
 import ast
@@ -34,13 +34,31 @@ def imports(script: str) -> "set[str]":
     return names
 
 
-def requirements(script: str, is_wheel: str) -> str:
+def import_root(name: str, folders: "tuple[str, ...]") -> str:
+    """The entry of sys.path for a module that is copied with the project, as after pip install -e; else ""."""
+    spec = util.find_spec(name)
+    place = spec and next(iter(spec.submodule_search_locations or []), spec.origin)
+    if not place or not os.path.exists(place):
+        return ""
+    root = os.path.dirname(os.path.realpath(place))
+
+    def is_within(folder: str) -> bool:
+        return (root + "/").startswith(os.path.realpath(folder) + "/")
+
+    is_installed = any(map(is_within, [sys.prefix + "/lib", sys.base_prefix + "/lib"])) or root.endswith("-packages")
+    return root if any(map(is_within, folders)) and not is_installed else ""
+
+
+def list_requirements(script: str, is_wheel: str, *folders: str) -> None:
     names = imports(script) if script else {name for name in ["torch"] if util.find_spec(name)}
     if names & {"tally", "torch"}:
         names.add("numpy")
     if is_wheel:
         names -= {"tally", "jinja2", "markupsafe", "yaml"}
-    return " ".join(f"torch={release(name)}" if name == "torch" else name for name in sorted(names) if util.find_spec(name))
+    roots = {name: import_root(name, folders) for name in sorted(names) if util.find_spec(name)}
+    needed = [f"torch={release(name)}" if name == "torch" else name for name in roots if not roots[name]]
+    print("\ntally-sync requirements", " ".join(needed))
+    print("tally-sync path", ":".join(sorted(set(roots.values()) - {""})))
 
 
 def problems(wanted: str) -> str:
@@ -55,6 +73,6 @@ def problems(wanted: str) -> str:
 
 sys.path[:] = filter(None, sys.path)
 if sys.argv[1] == "list":
-    print(requirements(*sys.argv[2:]))
+    list_requirements(*sys.argv[2:])
 else:
     sys.exit(problems(sys.argv[2]) or 0)

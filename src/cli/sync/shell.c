@@ -1,10 +1,9 @@
-/* shell.c — runs commands in the mirror of another host.
+/* shell.c — runs commands in the job's folder on another host.
  *
  * mpirun and the supervisor know only this host's paths.  Their remote commands get a prologue,
- * which puts the mirror's root before the paths of Tally and MPI.  The ranks inherit its variables
- * from MPI's daemon, and translate their own arguments. */
+ * which replaces the paths of Tally and MPI.  The ranks inherit its variables
+ * from MPI's daemon, and translate their own arguments (rank.c). */
 
-#include "base/mirror.h"
 #include "cli/sync/job.h"
 #include "run/weights/hub.h"
 
@@ -20,10 +19,11 @@
 #include <unistd.h>
 
 /* On the launching host: */
-#define PROLOGUE     "TALLY_LAUNCH_SYNC_PROLOGUE" /* a script that runs $1 in the mirror */
-#define INSTALLATION "TALLY_LAUNCH_SYNC_INSTALLATION"
+#define PROLOGUE "TALLY_LAUNCH_SYNC_PROLOGUE"
+#define REPLACED                                                                       \
+    "TALLY_LAUNCH_SYNC_REPLACED" /* the prefix of MPI, or else Tally's path */
 
-#define ROOT_MARK "@TALLY_SYNC_ROOT@"
+#define PATH_MARK "@TALLY_SYNC_PATH@"
 #define LOGIN_END "@tally-sync-begins"
 
 enum { LOGIN_MS = 90000 };
@@ -37,47 +37,64 @@ static const char *variable(const char *name)
 
 /* ---- the launching host ---- */
 
-static void export_path(tally_strbuf *script, const char *name, const char *path)
+/* NAME=PREFIX'value'; the prefix is an expression of sh. */
+static void assign(tally_strbuf *script, const char *name, const char *prefix,
+                   const char *value)
 {
-    if (!*path) return;
     tally_strbuf_add_text(script, name);
-    tally_strbuf_add_text(script, *path == '/' ? "=$TALLY_SYNC_ROOT" : "=");
-    sync_quote(script, path);
-    tally_strbuf_add_text(script, "; ");
+    tally_strbuf_add_text(script, "=");
+    tally_strbuf_add_text(script, prefix);
+    sync_quote(script, value);
+    tally_strbuf_add_text(script, ";");
 }
 
-/* The script is a single line, since csh may be the login shell. */
+static void assign_mirrored(tally_strbuf *script, const char *name, const char *path)
+{
+    assign(script, name, *path == '/' ? "$TALLY_SYNC_ROOT" : "", path);
+}
+
 tally_status sync_export(const sync_job *job)
 {
     const sync_installation *in = &job->installation;
+    const char *replaced = *in->mpi_prefix ? in->mpi_prefix : in->tally;
+    const size_t n = strlen(in->base);
     TALLY_SCOPED_STRBUF script = {0};
-    char text[TALLY_PATH_MOST];
+    char hub[TALLY_PATH_MOST];
 
-    TALLY_TRY(tally_path(
-        text,
-        "set -a; TALLY_SYNC_ROOT=%s/root; TALLY_SYNC_PYTHON=$(readlink %s/python.%s); ",
-        job->cache, job->cache, job->key));
-    tally_strbuf_add_text(&script, text);
-    if (getcwd(text, sizeof text)) export_path(&script, "TALLY_SYNC_DIRECTORY", text);
+    assign(&script, "cache", SYNC_CACHES, record_text(&job->record, "cache"));
+    tally_strbuf_add_text(&script, "cache=$(cd \"$cache\" && pwd -P);");
+    assign(&script, "job", "$cache/jobs/", job->record.id);
+    tally_strbuf_add_text(
+        &script,
+        "set -a; TALLY_SYNC_ROOT=$job/root TALLY_SYNC_CACHES=$cache/caches "
+        "TALLY_SYNC_PYTHON=$(readlink \"$job/python.$(uname -n)\"); case $SHELL in *csh | *fish) SHELL=/bin/sh; esac;");
+    assign(&script, "TALLY_SYNC_BASE", "", in->base);
+    assign(&script, "TALLY_SYNC_INSTALLATION", "$cache/installations/", in->name);
+    assign(&script, "TALLY_SYNC_PROGRAM", "$TALLY_SYNC_INSTALLATION", in->tally + n);
+    assign(&script, "TALLY_SYNC_IMPORTS", "", job->python_path);
+    assign_mirrored(&script, "TALLY_SYNC_DIRECTORY", job->directory);
     if (job->inputs.is_tally) {
-        export_path(&script, "TALLY_SYNC_HOME", variable("HOME"));
-        if (!tally_hub_cache(text)) export_path(&script, "TALLY_SYNC_HUB", text);
-    } else {
-        export_path(&script, "TALLY_SYNC_PACKAGES", in->packages);
+        assign_mirrored(&script, "TALLY_SYNC_HOME", variable("HOME"));
+        if (!tally_hub_cache(hub)) assign_mirrored(&script, "TALLY_SYNC_HUB", hub);
+    } else if (*in->packages) {
+        assign(&script, "TALLY_SYNC_PACKAGES", "$TALLY_SYNC_INSTALLATION",
+               in->packages + n);
     }
     if (job->inputs.is_python)
-        export_path(&script, "TALLY_SYNC_INTERPRETER", *job->inputs.program);
-    export_path(&script, "OPAL_PREFIX", in->mpi_prefix);
+        assign(&script, "TALLY_SYNC_INTERPRETER", "", *job->inputs.program);
     if (*in->mpi_prefix)
         tally_strbuf_add_text(
             &script,
-            "PRTE_PREFIX=$OPAL_PREFIX PMIX_PREFIX=$OPAL_PREFIX PATH=$OPAL_PREFIX/bin:$PATH; ");
+            "OPAL_PREFIX=$TALLY_SYNC_INSTALLATION; TALLY_SYNC_MPI=$OPAL_PREFIX "
+            "PRTE_PREFIX=$OPAL_PREFIX PMIX_PREFIX=$OPAL_PREFIX PATH=$OPAL_PREFIX/bin:$PATH;");
+    tally_strbuf_add_text(&script, "set +a;");
+    assign(&script, "copy", "$TALLY_SYNC_INSTALLATION", replaced + n);
     tally_strbuf_add_text(&script,
-                          "set +a; exec sh -c \"$(printf %s \"$1\" | sed \"s|" ROOT_MARK
-                          "|$TALLY_SYNC_ROOT|g\")\"");
+                          "exec sh -c \"$(printf %b \"$1\" | sed \"s|" PATH_MARK
+                          "|$copy|g\")\"");
     TALLY_TRY(tally_strbuf_status(&script));
     setenv(PROLOGUE, script.at, 1);
-    setenv(INSTALLATION, *in->mpi_prefix ? in->mpi_prefix : in->tally, 1);
+    setenv(REPLACED, replaced, 1);
     return TALLY_OK;
 }
 
@@ -87,43 +104,104 @@ static tally_status execute(const command_line *c)
     program_exec(c->words);
 }
 
+/* The length of the path at the start of a text, where its apostrophes may be escaped; or 0. */
+static size_t match_path(const char *text, const char *path)
+{
+    size_t n = 0;
+
+    for (; *path; path++) {
+        if (text[n] != *path) return 0;
+        n += strncmp(text + n, "'\\''", 4) == 0 ? 4 : 1;
+    }
+    return n;
+}
+
 static void mark_installation(tally_strbuf *command, const char *word)
 {
     static const char separators[] = " =:;'\"()";
-    const char *path = variable(INSTALLATION);
-    const size_t n = strlen(path);
 
-    for (const char *at = word; *at; at++) {
-        if ((at == word || strchr(separators, at[-1])) && strncmp(at, path, n) == 0 &&
-            (at[n] == '/' || strchr(separators, at[n])))
-            tally_strbuf_add_text(command, ROOT_MARK);
-        tally_strbuf_add(command, at, 1);
+    for (const char *at = word; *at;) {
+        const size_t n = at == word || strchr(separators, at[-1])
+                             ? match_path(at, variable(REPLACED))
+                             : 0;
+
+        if (n && (at[n] == '/' || strchr(separators, at[n]))) {
+            tally_strbuf_add_text(command, PATH_MARK);
+            at += n;
+        } else {
+            tally_strbuf_add(command, at++, 1);
+        }
     }
     tally_strbuf_add_text(command, " ");
 }
 
-void sync_redirect(command_line *c, size_t first)
+/* If the user's shell here is csh, Open MPI sets its daemon's variables in that syntax.  Appends
+ * such a statement for sh, and returns false for any other. */
+static bool translate_csh(const char *statement, tally_strbuf *to)
 {
-    TALLY_SCOPED_STRBUF command = {0}, line = {0};
+    char name[64] = "PATH", value[TALLY_PATH_MOST], text[2 * TALLY_PATH_MOST];
+
+    if (sscanf(statement, " if ( $?%63s == 1 %1[)]", text, value) == 2) return true;
+    const bool is_path = sscanf(statement, " set path = ( %4095[^$;]", value) == 1;
+    const bool prepends =
+        is_path ||
+        sscanf(statement, " if ( $?%*s == 0 ) setenv %63s %4095[^;]", name, value) == 2;
+
+    if (!prepends && sscanf(statement, " setenv %63s %4095[^;]", name, value) != 2)
+        return false;
+    for (size_t n = strlen(value); n && value[n - 1] == ' ';)
+        value[--n] = '\0';
+    if (prepends)
+        snprintf(text, sizeof text, "%s=%s${%s:+:$%s}; export %s;", name, value, name,
+                 name, name);
+    else
+        snprintf(text, sizeof text, "export %s=%s;", name, value);
+    tally_strbuf_add_text(to, text);
+    return true;
+}
+
+void sync_translate(command_line *c, size_t first)
+{
+    TALLY_SCOPED_STRBUF marked = {0}, variables = {0};
 
     if (!*variable(PROLOGUE)) return;
     for (size_t i = first; i < c->count; i++) {
-        mark_installation(&command, c->words[i]);
+        mark_installation(&marked, c->words[i]);
         c->words[i] = NULL;
     }
     c->count = first;
-    sync_call(&line, "exec sh -c", variable(PROLOGUE), "sh",
-              tally_strbuf_text(&command).at, NULL);
-    command_add(c, "%s", tally_strbuf_text(&line).at);
-    c->memory.failed |= command.failed || line.failed;
+    const char *rest = tally_strbuf_text(&marked).at;
+
+    while (strchr(rest, ';') && translate_csh(rest, &variables))
+        rest = strchr(rest, ';') + 1;
+    command_add(c, "%s%s", tally_strbuf_text(&variables).at, rest);
+    c->memory.failed |= marked.failed || variables.failed;
 }
 
-void sync_rank_command(command_line *c, const char *tally)
+/* With the escapes, sh, csh and fish read the line alike. */
+void sync_redirect(command_line *c, size_t first)
 {
+    TALLY_SCOPED_STRBUF prologue = {0}, command = {0};
+
+    sync_translate(c, first);
+    if (!*variable(PROLOGUE) || c->memory.failed) return;
+    sync_escape(&prologue, variable(PROLOGUE));
+    sync_escape(&command, c->words[--c->count]);
+    command_add(c, "exec sh -c 'eval \"$(printf %%b \"$0\")\"' '%s' '%s'",
+                tally_strbuf_text(&prologue).at, tally_strbuf_text(&command).at);
+    c->memory.failed |= prologue.failed || command.failed;
+}
+
+/* MPICH starts all ranks in /, since it insists on a directory that every host has. */
+void sync_rank_command(command_line *c)
+{
+    char here[TALLY_PATH_MOST];
+
     command_add_split(c, "/bin/sh -c");
     command_add(
-        c, "exec ${TALLY_SYNC_ROOT:+\"$TALLY_SYNC_ROOT$0\" launch --sync-rank} \"$@\"");
-    command_add(c, "%s", tally);
+        c,
+        "[ -z \"$TALLY_SYNC_ROOT\" ] || exec \"$TALLY_SYNC_PROGRAM\" launch --sync-rank \"$@\"; cd \"$0\" && exec \"$@\"");
+    command_add(c, "%s", getcwd(here, sizeof here) ? here : ".");
 }
 
 /* ---- rsync's connection, which the output of a login script would corrupt ---- */
@@ -158,7 +236,7 @@ tally_status sync_pipe(char *const *words, int *code)
     SCOPED_COMMAND c = {0};
     int ends[2], result = 0;
 
-    if (!words[0] || !words[1] || !*variable(REMOTE_SHELL))
+    if (!words[0] || !words[1] || !*variable(SYNC_REMOTE_SHELL))
         return TALLY_FAIL(OPTION, "--sync-pipe is internal; use tally launch --sync");
     sync_add_connection(&c, words[0]);
     command_add(&c, "echo " LOGIN_END ";");
@@ -180,69 +258,4 @@ tally_status sync_pipe(char *const *words, int *code)
     waitpid(pid, &result, 0);
     *code = WIFEXITED(result) ? WEXITSTATUS(result) : 255;
     return TALLY_OK;
-}
-
-/* ---- a rank ---- */
-
-/* What only the host itself has, such as /usr/bin/env, stays. */
-static const char *translate(const char *path, char buffer[TALLY_PATH_MOST])
-{
-    const char *mirrored = tally_mirror_path(path, buffer);
-
-    return tally_file_exists(mirrored) || !tally_file_exists(path) ? mirrored : path;
-}
-
-static void set_from(const char *name, const char *source)
-{
-    if (*variable(source)) setenv(name, variable(source), 1);
-}
-
-/* Tally's HOME is in the mirror, for ~ in a run file and for its cache of images. */
-static tally_status translate_variables(void)
-{
-    static const char *const paths[] = {
-        "OPAL_PREFIX",       "PMIX_PREFIX",    "PRTE_PREFIX",
-        "TALLY_MPI_LIBRARY", "XDG_CACHE_HOME", "HF_HOME",
-        "HF_HUB_CACHE",      "TORCH_HOME",     NULL};
-    char path[TALLY_PATH_MOST];
-
-    for (const char *const *name = paths; *name; name++)
-        if (*variable(*name)) setenv(*name, translate(variable(*name), path), 1);
-    TALLY_TRY(tally_path(path, "%s/.local", variable("HOME")));
-    setenv("PYTHONUSERBASE", path, 0);
-    if (*variable("TALLY_SYNC_HOME")) unsetenv("XDG_CACHE_HOME");
-    set_from("HOME", "TALLY_SYNC_HOME");
-    set_from("HF_HUB_CACHE", "TALLY_SYNC_HUB");
-    set_from("TALLY_PYTHON", "TALLY_SYNC_PYTHON");
-    set_from("PWD", "TALLY_SYNC_DIRECTORY");
-    if (!*variable("TALLY_SYNC_PACKAGES")) return TALLY_OK;
-    TALLY_TRY(tally_path(path, "%s%s%s", variable("TALLY_SYNC_PACKAGES"),
-                         *variable("PYTHONPATH") ? ":" : "", variable("PYTHONPATH")));
-    setenv("PYTHONPATH", path, 1);
-    return TALLY_OK;
-}
-
-tally_status sync_rank(char *const *words)
-{
-    const char *interpreter = tally_mirror_original(getenv("TALLY_SYNC_INTERPRETER")),
-               *directory = getenv("TALLY_SYNC_DIRECTORY");
-    SCOPED_COMMAND c = {0};
-    char path[TALLY_PATH_MOST];
-
-    if (!directory || !*words)
-        return TALLY_FAIL(OPTION, "--sync-rank is internal; use tally launch --sync");
-    if (chdir(directory) != 0)
-        return TALLY_FAIL(FILE, "cannot enter %s: %s", directory, strerror(errno));
-    for (; *words; words++) {
-        const char *equals = **words == '-' ? strchr(*words, '=') : NULL,
-                   *value = equals ? equals + 1 : *words;
-
-        if (interpreter && strcmp(*words, interpreter) == 0)
-            command_add(&c, "%s", variable("TALLY_SYNC_PYTHON"));
-        else
-            command_add(&c, "%.*s%s", (int)(value - *words), *words,
-                        translate(value, path));
-    }
-    TALLY_TRY(translate_variables());
-    return execute(&c);
 }

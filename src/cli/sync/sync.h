@@ -1,10 +1,11 @@
 /* sync.h — `tally launch --sync`: copies a job to hosts that have only ssh and rsync.
  *
- *     open       list the files of Tally, of its MPI and of the command     contents.h
+ *     open       list the files of Tally, of its MPI and of the command     contents/
+ *     snapshot   hash them, which gives the job's manifest                  snapshot.c
  *     check      architecture, glibc, rsync, Python and disk of a host      check.c
- *     copy       rsync to the host's mirror of this host's paths            copy.c, base/mirror.h
- *     launch     a remote shell that runs commands in that mirror           shell.c
- *     fetch      rsync the results back                                     fetch.c */
+ *     copy       fill a new folder for the job from the host's store        copy.c, host/
+ *     launch     a remote shell that runs commands in that folder           shell.c, base/mirror.h
+ *     fetch      merge what differs from the manifest, remove the folder    fetch/ */
 
 #ifndef TALLY_CLI_SYNC_SYNC_H
 #define TALLY_CLI_SYNC_SYNC_H
@@ -20,6 +21,12 @@ void sync_close(sync_job *job);
 
 /* For --dry-run: what would be copied, on standard output. */
 void sync_describe(const sync_job *job);
+
+/* For --sync-list: all of those files. */
+void sync_list(const sync_job *job);
+
+/* `tally launch --sync-cache ACTION` */
+tally_status sync_cache_command(const launch_plan *plan);
 
 /* Checks all hosts of the plan, and then copies to all. */
 tally_status sync_prepare(sync_job *job);
@@ -38,27 +45,36 @@ tally_status sync_task_start(sync_task *task, sync_job *job, const char *host,
 tally_status sync_task_poll(sync_task *task, bool *ended);
 void sync_task_close(sync_task *task);
 
+/* This host takes part in an elastic job, and so writes to the run folder itself. */
+tally_status sync_note_local_ranks(sync_job *job);
+
 /* Brings the results of a job with this exit code to this host.
  *
- * hosts    NULL: those of the plan
+ * hosts    those that must answer; NULL: those of the plan
  * first    the host of rank 0, or NULL if that is unknown */
 tally_status sync_finish(sync_job *job, const command_line *hosts, const char *first,
                          int code);
 
-/* ---- shell.c ---- */
+/* ---- remote commands ---- */
 
 /* c is a remote shell whose command begins at word `first`.  Under --sync, makes that command run
- * in the host's mirror. */
+ * in the job's folder. */
 void sync_redirect(command_line *c, size_t first);
 
+/* Its first half, for a caller that wraps the command in between: makes it one word for sh. */
+void sync_translate(command_line *c, size_t first);
+
 /* Appends what precedes the command of each rank. */
-void sync_rank_command(command_line *c, const char *tally);
+void sync_rank_command(command_line *c);
 
 /* The internal command `tally launch --sync-pipe HOST`, which is the remote shell of rsync. */
 tally_status sync_pipe(char *const *words, int *code);
 
-/* The internal command `tally launch --sync-rank PROGRAM...`, which becomes that program in this
- * host's mirror. */
+/* The internal command `tally launch --sync-rank PROGRAM...`, which becomes that program in the
+ * job's folder. */
 tally_status sync_rank(char *const *words);
+
+/* The internal command `tally launch --sync-host`: host/folder.c. */
+tally_status sync_host_command(char *const *words);
 
 #endif

@@ -1,6 +1,10 @@
-/* tasks.c — prepares each host in a process of its own. */
+/* tasks.c — works on each host in a process of its own. */
 
-#include "cli/sync/job.h"
+#include "cli/sync/tasks.h"
+
+#include "tally/layout.h"
+
+#include "cli/sync/remote.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -24,67 +28,45 @@ typedef struct sync_result {
     char message[1024];
 } sync_result;
 
-typedef struct steps {
-    bool checks, copies;
-    sync_run_policy policy;
-} steps;
-
 /* An inherited pipe would hide the end of the supervisor's other children. */
-static void close_descriptors(int kept)
+static void close_descriptors(void)
 {
     DIR *all = opendir("/proc/self/fd");
 
     for (const struct dirent *entry; all && (entry = readdir(all));) {
         const int descriptor = (int)strtol(entry->d_name, NULL, 10);
 
-        if (descriptor > STDERR_FILENO && descriptor != kept &&
-            descriptor != dirfd(all))
-            close(descriptor);
+        if (descriptor > STDERR_FILENO && descriptor != dirfd(all)) close(descriptor);
     }
     if (all) closedir(all);
 }
 
-static tally_status perform(sync_job *job, sync_host *host, steps s)
-{
-    if (s.checks) TALLY_TRY(sync_check(job, host));
-    if (!s.copies) return TALLY_OK;
-    TALLY_TRY(sync_copy(job, host, s.policy));
-    if (dprintf(job->journal, "%s\n", host->name) > 0) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot write to the cache of the launching host: %s",
-                      strerror(errno));
-}
-
-static tally_status start(sync_task *task, sync_job *job, const char *host, steps s)
+tally_status sync_task_run(sync_task *task, const char *host, size_t index,
+                           sync_work *work, void *context)
 {
     sync_result *r = task->result ? task->result
                                   : mmap(NULL, sizeof *r, PROT_READ | PROT_WRITE,
                                          MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-    if (r == MAP_FAILED)
-        return TALLY_FAIL(MEMORY, "no memory to prepare host %s", host);
+    if (r == MAP_FAILED) return TALLY_FAIL(MEMORY, "no memory for host %s", host);
     task->result = r;
     r->host.name = host;
+    r->host.index = index;
     r->status = TALLY_FILE;
-    snprintf(r->message, sizeof r->message, "the process that prepares it was killed");
+    snprintf(r->message, sizeof r->message, "the process that works on it was killed");
     const pid_t pid = fork();
 
     if (pid < 0)
         return TALLY_FAIL(MEMORY, "cannot start a process: %s", strerror(errno));
     task->pid = pid;
     if (pid) return TALLY_OK;
-    child_reset_signals();
+    setsid(); /* the parent decides what the signals of a terminal mean */
+    signal(SIGPIPE, SIG_IGN);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    close_descriptors(job->journal);
-    r->status = perform(job, &r->host, s);
+    close_descriptors();
+    r->status = work(context, &r->host);
     snprintf(r->message, sizeof r->message, "%s", tally_error_sentence());
     _exit(0);
-}
-
-tally_status sync_task_start(sync_task *task, sync_job *job, const char *host,
-                             bool with_run)
-{
-    return start(task, job, host,
-                 (steps){true, true, with_run ? SYNC_RUN_UPDATE : SYNC_RUN_REMOVE});
 }
 
 static bool is_running(sync_task *task)
@@ -111,45 +93,35 @@ void sync_task_close(sync_task *task)
 
 /* ---- all hosts ---- */
 
-static tally_status run_on_all(sync_job *job, const command_line *hosts,
-                               sync_task *tasks, steps s)
+tally_status sync_tasks_run(sync_tasks *all, sync_work *work, void *context)
 {
-    tally_status status = TALLY_OK;
-    size_t failed = 0;
+    const command_line *hosts = all->hosts;
 
-    for (size_t started = 0, running = 1; running; poll(NULL, 0, TICK_MS)) {
+    if (!all->at) all->at = tally_allocate(hosts->count + 1, sizeof *all->at);
+    if (!all->at) return TALLY_FAIL(MEMORY, "no memory for %zu hosts", hosts->count);
+    for (size_t started = 0, running = 1; running;
+         poll(NULL, 0, running ? TICK_MS : 0)) {
         running = 0;
         for (size_t i = 0; i < started; i++)
-            running += is_running(&tasks[i]);
+            running += is_running(&all->at[i]);
         for (; started < hosts->count && running < MAX_TASKS; started++, running++)
-            TALLY_TRY(start(&tasks[started], job, hosts->words[started], s));
+            TALLY_TRY(sync_task_run(&all->at[started], hosts->words[started], started,
+                                    work, context));
     }
-    for (size_t i = 0; i < hosts->count; i++) {
-        const tally_status own = sync_task_poll(&tasks[i], &(bool){false});
-
-        if (!own) continue;
-        sync_say("host %s: %s", hosts->words[i], tally_error_sentence());
-        if (failed++ == 0) status = own;
-    }
-    if (!status) return TALLY_OK;
-    return tally_fail(status, __FILE__, __LINE__, __func__,
-                      "--sync cannot prepare %zu of the hosts%s", failed,
-                      s.copies ? "" : "; nothing was copied");
+    return TALLY_OK;
 }
 
-tally_status sync_prepare(sync_job *job)
+tally_status sync_tasks_report(sync_tasks *all, size_t i)
 {
-    const command_line *hosts = &job->hosts;
-    sync_task *tasks = calloc(hosts->count + 1, sizeof *tasks);
+    const tally_status status = sync_task_poll(&all->at[i], &(bool){false});
 
-    if (!tasks) return TALLY_FAIL(MEMORY, "no memory for %zu hosts", hosts->count);
-    tally_status status = run_on_all(job, hosts, tasks, (steps){.checks = true});
-
-    if (!status)
-        status = run_on_all(job, hosts, tasks,
-                            (steps){.copies = true, .policy = SYNC_RUN_REPLACE});
-    for (size_t i = 0; i < hosts->count; i++)
-        sync_task_close(&tasks[i]);
-    free(tasks);
+    if (status) sync_say("host %s: %s", all->hosts->words[i], tally_error_sentence());
     return status;
+}
+
+void sync_tasks_close(sync_tasks *all)
+{
+    for (size_t i = 0; all->at && i < all->hosts->count; i++)
+        sync_task_close(&all->at[i]);
+    free(all->at);
 }

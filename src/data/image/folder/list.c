@@ -12,6 +12,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/mirror.h"
 #include "data/image/folder/unread.h"
 #include "data/tabular/csv/cells.h"
 
@@ -108,9 +109,11 @@ static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t c
     TALLY_TRY(tally_array_reserve(&l->file, &l->file_capacity, l->count + 1,
                                   sizeof *l->file));
     const struct stat *info = entry->fts_statp;
+    /* Each job of --sync changes the ctime of a stored file, whose mtime follows from its content. */
+    const struct timespec changed =
+        info->st_nlink > 1 && getenv(TALLY_SYNC_ROOT) ? info->st_mtim : info->st_ctim;
     const int64_t written[] = {info->st_size, info->st_mtim.tv_sec,
-                               info->st_mtim.tv_nsec, info->st_ctim.tv_sec,
-                               info->st_ctim.tv_nsec};
+                               info->st_mtim.tv_nsec, changed.tv_sec, changed.tv_nsec};
     l->file[l->count++] = (tally_image_file){
         .name = (uint32_t)l->names.n,
         .kilobytes = (uint32_t)(info->st_size >> 10),

@@ -1,11 +1,11 @@
-/* contents.h — what a job needs on another host, and what it leaves there. */
+/* contents.h — what a job needs on another host. */
 
-#ifndef TALLY_CLI_SYNC_CONTENTS_H
-#define TALLY_CLI_SYNC_CONTENTS_H
+#ifndef TALLY_CLI_SYNC_CONTENTS_CONTENTS_H
+#define TALLY_CLI_SYNC_CONTENTS_CONTENTS_H
 
 #include "tally/run.h"
 
-#include "cli/sync/file_set.h"
+#include "cli/sync/contents/file_set.h"
 
 /* ---- installation.c ---- */
 
@@ -16,6 +16,8 @@ typedef struct sync_installation {
     char packages
         [TALLY_PATH_MOST]; /* the wheel's site-packages; "" for any other build */
     char mpi_prefix[TALLY_PATH_MOST]; /* "" unless MPI is copied too */
+    char base[TALLY_PATH_MOST];       /* the folder that has all of them */
+    char name[40];                    /* of that folder's copy on a host */
 } sync_installation;
 
 /* Fills in the rest from tally and mpirun. */
@@ -25,18 +27,17 @@ tally_status sync_installation_find(sync_installation *in);
 
 typedef struct sync_inputs {
     file_set files;
-    file_set code; /* the program, or the folder of its script */
-    command_line
-        outputs; /* files and folders that the ranks may write, but for the run folder */
+    command_line project;         /* the folders of a Python program */
+    command_line outputs;         /* that the options of train or tune name */
     char folder[TALLY_PATH_MOST]; /* the run folder of tally train, or "" */
     char *const *program;         /* ends with NULL; borrowed */
-    bool is_tally, trains, is_python;
+    bool is_tally, trains, tunes, is_python;
     const char *script; /* of Python, or NULL */
     const char *resume;
-    tally_run run; /* the options of tally train */
+    tally_run run; /* the options of train or tune */
 } sync_inputs;
 
-/* Reads the command, and finds the run folder and the outputs.  program[0] is a path. */
+/* Reads the command, and finds the run folder.  program[0] is a path. */
 tally_status sync_inputs_open(sync_inputs *in, const char *tally, char *const *program);
 
 /* Lists the files.  The folder of a resumed run must be on this host by now. */
@@ -47,5 +48,9 @@ tally_status sync_inputs_find(sync_inputs *in);
 bool sync_inputs_need_jinja(sync_inputs *in);
 
 void sync_inputs_close(sync_inputs *in);
+
+/* ---- project.c ---- */
+
+tally_status sync_project_add(sync_inputs *in);
 
 #endif

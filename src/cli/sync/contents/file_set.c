@@ -1,0 +1,181 @@
+/* file_set.c — collects files and folders of the launching host in a manifest.
+ *
+ * A link stays a link, and its target is added.  So realpath agrees on all hosts, and what a job
+ * writes through a link comes back to the target. */
+
+#include "cli/sync/contents/file_set.h"
+
+#include "data/io/file_name.h"
+#include "data/rows/files.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { MAX_LINKS = 40 };
+
+bool path_contains_home(const char *real)
+{
+    const char *variable = getenv("HOME");
+    char home[TALLY_PATH_MOST];
+
+    return path_is_within(variable && realpath(variable, home) ? home : "/", real);
+}
+
+static void set_number(json_t **map, const char *path, int value)
+{
+    if (!*map) *map = json_object();
+    json_object_set_new_nocheck(*map, path, json_integer(value));
+}
+
+tally_status file_set_add_parents(file_set *set, const char *path,
+                                  char real[TALLY_PATH_MOST])
+{
+    char rest[TALLY_PATH_MOST], next[TALLY_PATH_MOST] = "", target[TALLY_PATH_MOST];
+    int links = 0;
+    sync_entry e;
+
+    if (*path != '/' && !getcwd(next, sizeof next))
+        return TALLY_FAIL(FILE, "the working directory no longer exists");
+    TALLY_TRY(tally_path(rest, "%s/%s", next, path));
+    memcpy(real, "/", 2);
+    for (const char *at = rest; *(at += strspn(at, "/"));) {
+        const char *name = at;
+        const size_t n = strcspn(at, "/");
+
+        at += n;
+        if (real[1] && !manifest_find(&set->manifest, real))
+            TALLY_TRY(manifest_put(
+                &set->manifest,
+                &(sync_entry){.path = real, .target = "", .type = SYNC_FOLDER}));
+        if (n <= 2 && strspn(name, ".") == n) {
+            if (n == 2) path_to_parent(real);
+            continue;
+        }
+        TALLY_TRY(tally_path(next, "%s/%.*s", real[1] ? real : "", (int)n, name));
+        if (disk_inspect(next, &e, target) || e.type != SYNC_LINK) {
+            TALLY_TRY(tally_path(real, "%s", next));
+            if (e.type == SYNC_FILE) break;
+            continue;
+        }
+        if (++links > MAX_LINKS)
+            return TALLY_FAIL(FILE, "cannot open %s: too many levels of symbolic links",
+                              path);
+        TALLY_TRY(manifest_put(&set->manifest, &e));
+        TALLY_TRY(tally_path(next, "%s%s", target, at));
+        TALLY_TRY(tally_path(rest, "%s", next));
+        if (*target == '/') real[1] = '\0';
+        at = rest;
+    }
+    return TALLY_OK;
+}
+
+tally_status file_set_add_empty(file_set *set, const char *path)
+{
+    char inside[TALLY_PATH_MOST], real[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(inside, "%s/.", path));
+    return file_set_add_parents(set, inside, real);
+}
+
+/* ---- folders ---- */
+
+typedef struct walk {
+    file_set *set;
+    sync_scope scope;
+    command_line folders; /* to be read */
+} walk;
+
+static tally_status include(walk *w, const sync_entry *e)
+{
+    file_set *set = w->set;
+
+    json_object_del(set->excluded, e->path);
+    if (e->type == SYNC_FOLDER &&
+        json_integer_value(json_object_get(set->scopes, e->path)) < w->scope) {
+        set_number(&set->scopes, e->path, (int)w->scope);
+        command_add(&w->folders, "%s", e->path);
+    }
+    if (!set->has_arrow && tally_name_ends_in(e->path, ".parquet .arrow .feather"))
+        set->has_arrow = tally_file_is_arrow(e->path);
+    return manifest_put(&set->manifest, e);
+}
+
+/* A program may expect an ignored folder such as logs/, so that is there, but empty. */
+static tally_status exclude(file_set *set, const sync_entry *e, sync_exclusion reason)
+{
+    if (json_object_get(set->scopes, e->path) ||
+        (e->type == SYNC_FILE && manifest_find(&set->manifest, e->path)))
+        return TALLY_OK;
+    if (reason != EXCLUDED_TOOL) set_number(&set->excluded, e->path, (int)reason);
+    if (reason != EXCLUDED_BY_GIT || !disk_has(e->path, ".")) return TALLY_OK;
+    return file_set_add_empty(set, e->path);
+}
+
+static tally_status follow_link(walk *w, const char *link)
+{
+    char real[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    sync_entry e;
+
+    if ((realpath(link, real) && path_is_device(real)) ||
+        file_set_add_parents(w->set, link, real) || disk_inspect(real, &e, target) ||
+        e.type == SYNC_ABSENT || path_contains_home(real))
+        return TALLY_OK;
+    const sync_exclusion reason = exclusion_of(&w->set->rules, &e, w->scope);
+
+    return reason ? exclude(w->set, &e, reason) : include(w, &e);
+}
+
+static tally_status read_folder(walk *w, const char *folder)
+{
+    SCOPED_LISTING names = {0};
+    char path[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    sync_entry e;
+
+    TALLY_TRY(disk_list(&names, folder));
+    if (names.count) TALLY_TRY(exclusion_enter(&w->set->rules, folder, w->scope));
+    for (int i = 0; i < names.count; i++) {
+        TALLY_TRY(tally_path(path, "%s/%s", folder, names.at[i]->d_name));
+        TALLY_TRY(disk_inspect(path, &e, target));
+        if (e.type == SYNC_ABSENT) continue;
+        const sync_exclusion reason = exclusion_of(&w->set->rules, &e, w->scope);
+
+        TALLY_TRY(reason ? exclude(w->set, &e, reason) : include(w, &e));
+        if (!reason && e.type == SYNC_LINK) TALLY_TRY(follow_link(w, path));
+    }
+    return tally_arena_check(&w->folders.memory, "the list of folders");
+}
+
+tally_status file_set_add(file_set *set, const char *path, sync_scope scope)
+{
+    char real[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    walk w = {.set = set, .scope = scope};
+    sync_entry e;
+
+    if (access(path, R_OK) != 0) return disk_failure("open", path);
+    TALLY_TRY(file_set_add_parents(set, path, real));
+    TALLY_TRY(disk_inspect(real, &e, target));
+    if (e.type != SYNC_FILE && e.type != SYNC_FOLDER)
+        return TALLY_FAIL(
+            FILE, "--sync cannot copy %s, which is neither a file nor a folder", path);
+    if (path_contains_home(real))
+        return TALLY_FAIL(
+            OPTION,
+            "--sync would copy all of %s, with your home folder; move the job's files to a folder of their own",
+            real);
+    if (e.type == SYNC_FILE) set->has_arrow |= tally_file_is_arrow(real);
+    tally_status status = include(&w, &e);
+
+    for (size_t i = 0; !status && i < w.folders.count; i++)
+        status = read_folder(&w, w.folders.words[i]);
+    command_close(&w.folders);
+    return status;
+}
+
+void file_set_close(file_set *set)
+{
+    manifest_close(&set->manifest);
+    exclusion_close(&set->rules);
+    json_decref(set->scopes);
+    json_decref(set->excluded);
+}

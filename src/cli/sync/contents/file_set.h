@@ -1,0 +1,31 @@
+/* file_set.h — collects files and folders of the launching host in a manifest. */
+
+#ifndef TALLY_CLI_SYNC_CONTENTS_FILE_SET_H
+#define TALLY_CLI_SYNC_CONTENTS_FILE_SET_H
+
+#include "cli/sync/contents/exclusion.h"
+
+/* Starts as {0}. */
+typedef struct file_set {
+    sync_manifest manifest; /* without hashes */
+    exclusion_rules rules;
+    json_t *scopes;   /* the widest sync_scope with which each folder has been read */
+    json_t *excluded; /* the sync_exclusion of each path that stays here */
+    bool has_arrow;   /* a Parquet or Arrow file is included */
+} file_set;
+
+/* Adds a file, or a folder with what it contains or links to. */
+tally_status file_set_add(file_set *set, const char *path, sync_scope scope);
+
+/* Adds only the folders and links that lead to a path, which need not exist. */
+tally_status file_set_add_parents(file_set *set, const char *path,
+                                  char real[TALLY_PATH_MOST]);
+
+/* Adds a folder without its contents. */
+tally_status file_set_add_empty(file_set *set, const char *path);
+void file_set_close(file_set *set);
+
+/* Whether it is the home folder or one above it, which are never copied. */
+bool path_contains_home(const char *real);
+
+#endif

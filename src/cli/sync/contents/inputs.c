@@ -1,0 +1,394 @@
+/* inputs.c — the files that a command reads and writes.
+ *
+ *     train and tune    the run file, and the paths among its resolved options
+ *     other commands    arguments that are paths; for a run folder, also its model and data
+ *     other programs    the program or its Python project, and arguments that are paths */
+
+#include "base/declaration.h"
+#include "cli/sync/contents/contents.h"
+#include "data/io/file_name.h"
+#include "data/json.h"
+#include "run/checkpoint/description.h"
+#include "run/config/names.h"
+#include "run/config/precedence.h"
+#include "run/recipe/recipe.h"
+#include "run/setup/inheritance.h"
+#include "run/weights/adapter_folder.h"
+#include "run/weights/hub.h"
+#include "tools/console/arguments.h"
+#include "tools/tune/tune.h"
+
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* Other options, such as the name of a column, may equal a file name by chance. */
+static const char input_options[] =
+    "batch_shares bpe dir file init labels path pretrained replay split start "
+    "template templates test tokenizer train validation",
+                  output_options[] = "record trace";
+
+static bool has_type(const char *path, mode_t type)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && (info.st_mode & S_IFMT) == type;
+}
+
+/* A result may replace only what the job has started from. */
+static tally_status add_output(sync_inputs *in, const char *path)
+{
+    char real[TALLY_PATH_MOST];
+
+    if (path_is_device(path)) return TALLY_OK;
+    TALLY_TRY(file_set_add_parents(&in->files, path, real));
+    if (has_type(real, S_IFREG) || has_type(real, S_IFDIR))
+        TALLY_TRY(file_set_add(&in->files, real, SCOPE_NAMED));
+    command_add(&in->outputs, "%s", real);
+    return tally_arena_check(&in->outputs.memory, "the list of outputs");
+}
+
+/* With the refs of a Hub model, the other hosts find it by its name without a network. */
+static tally_status add_input(sync_inputs *in, const char *path)
+{
+    char other[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    sync_entry e;
+
+    TALLY_TRY(file_set_add_parents(&in->files, path, other));
+    TALLY_TRY(disk_inspect(other, &e, target));
+    /* The hosts may have their own copy. */
+    if (!in->is_tally &&
+        exclusion_of(&in->files.rules, &e, SCOPE_NAMED) == EXCLUDED_BY_USER)
+        return TALLY_OK;
+    TALLY_TRY(file_set_add(&in->files, path,
+                           json_object_get(in->files.scopes, other) ? SCOPE_SCRIPT
+                                                                    : SCOPE_NAMED));
+    if (!tally_hub_model_of(path, &(tally_hub_model){0})) return TALLY_OK;
+    TALLY_TRY(tally_path(other, "%s/../../refs", path));
+    return tally_file_exists(other) ? file_set_add(&in->files, other, SCOPE_NAMED)
+                                    : TALLY_OK;
+}
+
+static tally_status add_matches(sync_inputs *in, const char *pattern)
+{
+    __attribute__((cleanup(globfree))) glob_t matches = {0};
+
+    if (tally_file_exists(pattern)) return add_input(in, pattern);
+    if (glob(pattern, 0, NULL, &matches) != 0) return TALLY_OK;
+    for (size_t i = 0; i < matches.gl_pathc; i++)
+        TALLY_TRY(add_input(in, matches.gl_pathv[i]));
+    return TALLY_OK;
+}
+
+/* The text may be no pattern of files at all, so the exclusions of a project hold. */
+static tally_status add_matching_files(sync_inputs *in, const char *pattern)
+{
+    __attribute__((cleanup(globfree))) glob_t matches = {0};
+    char real[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    sync_entry e;
+
+    if (glob(pattern, 0, NULL, &matches) != 0) return TALLY_OK;
+    for (size_t i = 0; i < matches.gl_pathc; i++)
+        if (realpath(matches.gl_pathv[i], real) && !disk_inspect(real, &e, target) &&
+            e.type == SYNC_FILE && !exclusion_of(&in->files.rules, &e, SCOPE_SCRIPT))
+            TALLY_TRY(add_input(in, matches.gl_pathv[i]));
+    return TALLY_OK;
+}
+
+static tally_status add_if_path(sync_inputs *in, const char *text, size_t n)
+{
+    char path[TALLY_PATH_MOST];
+
+    if (n >= sizeof path || strspn(text, "/") >= n) return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%.*s", (int)n, text));
+    if (strcmp(path, "/tmp") == 0) return TALLY_OK;
+    if (has_type(path, S_IFREG) || has_type(path, S_IFDIR)) return add_input(in, path);
+    return word_matches(path, "*[*?]*.* *?/*[*?]*") ? add_matching_files(in, path)
+                                                    : TALLY_OK;
+}
+
+/* Adds the paths and patterns in a text such as --data=x, csv:train=x,test=y or files=[x,y]. */
+static tally_status add_mentioned(sync_inputs *in, const char *text)
+{
+    TALLY_TRY(add_if_path(in, text, strlen(text)));
+    for (const char *at = strchr(text, '='); at; at = strpbrk(at, "=,[|")) {
+        const size_t value = strcspn(++at, ","), element = strcspn(at, ",]|");
+
+        TALLY_TRY(add_if_path(in, at, value));
+        if (element < value) TALLY_TRY(add_if_path(in, at, element));
+    }
+    return TALLY_OK;
+}
+
+/* ---- train and tune ---- */
+
+static tally_status read_arguments(sync_inputs *in, const char *command,
+                                   const cli_flag *flags)
+{
+    const cli_grammar grammar = {.command = command, .flags = flags, .file = true};
+    int count = 0;
+
+    while (in->program[2 + count])
+        count++;
+    return cli_arguments_read(&grammar, count, in->program + 2, &in->run);
+}
+
+static tally_status read_training(sync_inputs *in)
+{
+    bool dry = false, help = false;
+    const cli_flag flags[] = {
+        {.name = "resume",   .text = &in->resume},
+        {.name = "dry-run",  .set = &dry        },
+        {.name = "json",     .set = NULL        },
+        {.name = "quiet",    .set = NULL        },
+        {.name = "help-all", .set = &help       },
+        CLI_LAST_FLAGS(&help),
+    };
+    char here[TALLY_PATH_MOST];
+
+    TALLY_TRY(read_arguments(in, "tally train", flags));
+    if (help)
+        return TALLY_FAIL(OPTION, "see tally train --help and tally launch --help");
+    const setting *out =
+        in->run.config ? tally_settings_winner(in->run.config, "out") : NULL;
+    const char *folder = in->resume ? in->resume : out && !dry ? out->value : NULL;
+
+    if (!folder) return TALLY_OK;
+    TALLY_TRY(file_set_add_parents(&in->files, folder, in->folder));
+    if (realpath(".", here) && path_is_within(here, in->folder))
+        return TALLY_FAIL(
+            OPTION,
+            "with --sync the run folder %s cannot contain the working directory",
+            folder);
+    return TALLY_OK;
+}
+
+static tally_status read_search(sync_inputs *in)
+{
+    const char *folder = NULL, *unused[3] = {0}, *varied[TALLY_RANGES_MOST + 2] = {0};
+    bool help = false;
+    const cli_flag flags[] = {
+        {.name = "vary",     .text = varied,      .most = TALLY_RANGES_MOST + 1},
+        {.name = "trials",   .text = &unused[0],  .most = 0                    },
+        {.name = "search",   .text = &unused[1],  .most = 0                    },
+        {.name = "together", .text = &unused[2],  .most = 0                    },
+        {.name = "out",      .text = &folder,     .most = 0                    },
+        {.name = "resume",   .text = &in->resume, .most = 0                    },
+        {.name = "json",     .text = NULL,        .most = 0                    },
+        {.name = "quiet",    .text = NULL,        .most = 0                    },
+        CLI_LAST_FLAGS(&help),
+    };
+
+    TALLY_TRY(read_arguments(in, "tally tune", flags));
+    in->tunes = !help;
+    if (in->resume) folder = in->resume;
+    for (const char **range = varied; *range; range++)
+        TALLY_TRY(add_mentioned(in, *range));
+    return folder ? add_output(in, folder) : TALLY_OK;
+}
+
+static tally_status resolve_resumed_search(sync_inputs *in)
+{
+    json_auto_t *record = NULL;
+
+    TALLY_TRY(tune_record_read(&record, in->resume));
+    const json_t *varied = json_object_get(record, "vary");
+
+    for (size_t i = 0; json_is_string(json_array_get(varied, i)); i++)
+        TALLY_TRY(add_mentioned(in, json_string_value(json_array_get(varied, i))));
+    tally_config_close(&in->run);
+    in->run = (tally_run){0};
+    TALLY_TRY(tune_settings_read(&in->run, json_object_get(record, "settings")));
+    return tally_config_resolve(&in->run);
+}
+
+static bool is_resumed(const char *name)
+{
+    return !tally_config_field_is_of(name, "out comm trace global_batch");
+}
+
+static tally_status resolve(sync_inputs *in)
+{
+    json_auto_t *description = NULL;
+
+    if (!in->resume) {
+        TALLY_TRY(recipe_set_default(&in->run));
+        return tally_config_resolve_inheriting(&in->run);
+    }
+    if (in->tunes) return resolve_resumed_search(in);
+    TALLY_TRY(tally_description_read(&description, in->resume));
+    TALLY_TRY(tally_config_read(&in->run, in->resume, description, is_resumed));
+    recipe_keep_stored(&in->run);
+    return tally_config_resolve(&in->run);
+}
+
+static tally_status add_option(sync_inputs *in, const tally_option *o,
+                               const char *value)
+{
+    char path[TALLY_PATH_MOST];
+
+    if (o->range)
+        return add_mentioned(in, value + strcspn(value, ":")); /* a player's model */
+    if (tally_config_field_is_of(o->name, output_options)) return add_output(in, value);
+    if (strcmp(o->name, "cache") == 0)
+        return file_set_add_parents(&in->files, value, path);
+    if (!tally_config_field_is_of(o->name, input_options)) return TALLY_OK;
+    if (!tally_hub_model_of(value, &(tally_hub_model){0}))
+        return add_matches(in, value);
+    TALLY_TRY(tally_hub_find(value, path));
+    return add_input(in, path);
+}
+
+static tally_status add_options(sync_inputs *in, const tally_about *about,
+                                const void *options)
+{
+    for (const tally_option *o = about->options; o && o->name; o++) {
+        const char *value = NULL;
+
+        if (o->kind == TALLY_TEXT)
+            memcpy(&value, (const char *)options + o->offset, sizeof value);
+        if (value) TALLY_TRY(add_option(in, o, value));
+    }
+    return TALLY_OK;
+}
+
+static void mark_read_only(sync_inputs *in)
+{
+    EACH_ENTRY(e, &in->files.manifest)
+    {
+        e->is_read_only = !path_is_within(e->path, in->folder);
+        for (size_t i = 0; i < in->outputs.count; i++)
+            e->is_read_only &= !path_is_within(e->path, in->outputs.words[i]);
+    }
+}
+
+static tally_status find_of_training(sync_inputs *in)
+{
+    TALLY_TRY(resolve(in));
+    const settings *s = in->run.config;
+
+    TALLY_TRY(add_options(in, &tally_config_about, in->run.options));
+    for (size_t i = 0; i < s->selection.count; i++) {
+        const tally_choice *c = &s->selection.at[i];
+
+        if (c->member && c->keys) TALLY_TRY(add_options(in, c->member, c->keys));
+    }
+    for (char *const *word = in->program + 2; *word; word++)
+        if (has_type(*word, S_IFREG) || has_type(*word, S_IFIFO))
+            TALLY_TRY(add_input(in, *word));
+    if (tally_file_exists(in->folder))
+        TALLY_TRY(file_set_add(&in->files, in->folder, SCOPE_OWN));
+    mark_read_only(in);
+    return TALLY_OK;
+}
+
+bool sync_inputs_need_jinja(sync_inputs *in)
+{
+    __attribute__((cleanup(tally_source_close))) tally_source source = {0};
+
+    if (!in->trains ||
+        !tally_spec_provides(&tally_source_family, in->run.options->data, "sequences"))
+        return false;
+    setenv("TALLY_PYTHON", "/dev/null", 1);
+    return !tally_config_fit(&in->run) &&
+           tally_source_open(&source, in->run.options->data) == TALLY_UNSUPPORTED;
+}
+
+/* ---- other commands and programs ---- */
+
+static tally_status add_model_argument(sync_inputs *in, const char *previous,
+                                       const char *word)
+{
+    json_auto_t *description = NULL;
+    char path[TALLY_PATH_MOST], base[TALLY_PATH_MOST];
+
+    if (word_matches(word, "--model=* --adapter=*")) {
+        previous = "--model";
+        word = strchr(word, '=') + 1;
+    }
+    if (previous == in->program[1] || tally_is_adapter_folder(word) ||
+        tally_config_field_is_of(previous, "--model --adapter")) {
+        TALLY_TRY(tally_hub_find(word, path));
+        TALLY_TRY(add_mentioned(in, path));
+        if (tally_is_adapter_folder(path) && !tally_adapter_find_base(path, base))
+            TALLY_TRY(add_input(in, base));
+    }
+    if (!has_type(word, S_IFDIR) || tally_description_find(&description, word))
+        return TALLY_OK;
+    const json_t *options = json_object_get(description, "options");
+
+    TALLY_TRY(add_mentioned(in, tally_json_text_at(options, "model")));
+    TALLY_TRY(add_mentioned(in, tally_json_text_at(options, "adapter")));
+    return add_mentioned(in, tally_json_text_at(options, "data"));
+}
+
+/* The program may create what an argument names.  In KEY=/A/B, that is no path unless /A exists. */
+static tally_status add_parents_of_argument(sync_inputs *in, const char *word)
+{
+    const char *equals = *word == '/' ? NULL : strchr(word, '='),
+               *value = equals ? equals + 1 : word;
+    char path[TALLY_PATH_MOST];
+
+    if (!strchr(value, '/') || path_is_device(value) ||
+        strlen(value) >= sizeof path / 2)
+        return TALLY_OK;
+    const bool is_absolute = *value == '/',
+               is_certain =
+                   is_absolute ? !equals || *word == '-' : path_is_within(value, "..");
+    const size_t n = is_absolute ? 1 + strcspn(value + 1, "/")
+                                 : (size_t)(word_basename(value) - value);
+
+    TALLY_TRY(tally_path(path, "%.*s", (int)n, value));
+    return is_certain || has_type(path, S_IFDIR)
+               ? file_set_add_parents(&in->files, value, path)
+               : TALLY_OK;
+}
+
+static tally_status add_program(sync_inputs *in)
+{
+    if (in->is_tally) return TALLY_OK;
+    if (!in->is_python)
+        return word_matches(*in->program, "/usr/bin/* /bin/*")
+                   ? TALLY_OK
+                   : file_set_add(&in->files, *in->program, SCOPE_NAMED);
+    for (char *const *word = in->program + 1; *word && !in->script; word++)
+        if (tally_name_ends_in(*word, ".py")) in->script = *word;
+    if (in->script && !has_type(in->script, S_IFREG))
+        return TALLY_FAIL(FILE, "there is no script %s", in->script);
+    return sync_project_add(in);
+}
+
+/* ---- any command ---- */
+
+tally_status sync_inputs_open(sync_inputs *in, const char *tally, char *const *program)
+{
+    in->program = program;
+    in->is_python = word_matches(word_basename(*program), "python*");
+    in->is_tally = strcmp(*program, tally) == 0;
+    in->trains = in->is_tally && program[1] && strcmp(program[1], "train") == 0;
+    in->tunes = in->is_tally && program[1] && strcmp(program[1], "tune") == 0;
+    return in->trains ? read_training(in) : TALLY_OK;
+}
+
+tally_status sync_inputs_find(sync_inputs *in)
+{
+    if (in->tunes) TALLY_TRY(read_search(in));
+    if (in->trains || in->tunes) return find_of_training(in);
+    TALLY_TRY(add_program(in));
+    for (char *const *word = in->program + 1; *word; word++) {
+        if (in->is_tally && word == in->program + 1) continue;
+        TALLY_TRY(add_parents_of_argument(in, *word));
+        TALLY_TRY(add_mentioned(in, *word));
+        if (in->is_tally) TALLY_TRY(add_model_argument(in, word[-1], *word));
+    }
+    return TALLY_OK;
+}
+
+void sync_inputs_close(sync_inputs *in)
+{
+    file_set_close(&in->files);
+    command_close(&in->project);
+    command_close(&in->outputs);
+    tally_config_close(&in->run);
+}

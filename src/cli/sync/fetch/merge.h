@@ -1,0 +1,70 @@
+/* merge.h — puts downloaded results in their places on the launching host. */
+
+#ifndef TALLY_CLI_SYNC_FETCH_MERGE_H
+#define TALLY_CLI_SYNC_FETCH_MERGE_H
+
+#include "cli/sync/fetch/fetch.h"
+#include "cli/sync/files/run_state.h"
+
+/* The job's folder on one host. */
+typedef struct sync_source {
+    const char *host;
+    json_t *replies;
+    sync_manifest results;
+    sync_manifest base; /* what the job has started from at those paths */
+    run_state run;
+    struct sync_source
+        *leader;  /* the first host that shares the folder; it has the results */
+    bool is_busy; /* processes of the job are still running */
+    bool has_run; /* it has changed the run folder */
+    bool is_required, has_failed;
+} sync_source;
+
+typedef struct sync_merge {
+    const sync_record *record;
+    const sync_ending *ending;
+    char staging[TALLY_PATH_MOST]; /* has the content of each result, under its hash */
+    sync_source *sources;          /* that of rank 0 is first */
+    size_t count;
+    json_t *
+        uses; /* for each staged hash, how many results have yet to be written with it */
+    size_t written; /* files */
+} sync_merge;
+
+#define EACH_SOURCE(s, m)                                                              \
+    for (sync_source * (s) = (m)->sources; (s) < (m)->sources + (m)->count; (s)++)
+
+/* ---- merge.c ---- */
+
+/* Prints a failure, and notes that the source must keep its results. */
+void source_check(sync_source *s, tally_status status);
+bool source_has_changed(const sync_source *s, const sync_entry *e);
+
+/* Whether the entry's content is at a path of this host. */
+bool merge_is_present(const sync_entry *e, const char *path);
+
+/* path <- the first of PATH.conflict-HOST, PATH.conflict-HOST-2, ... that is free or has the entry
+ * at PATH + inside.  The user is told. */
+tally_status merge_name_conflict(const sync_source *s, const sync_entry *e,
+                                 const char *inside, char path[TALLY_PATH_MOST]);
+
+/* Writes one result to a path, or beside it if that would replace something that the job has not
+ * started from.  path <- where it is. */
+tally_status merge_entry(sync_merge *m, const sync_source *s, const sync_entry *e,
+                         bool may_replace, char path[TALLY_PATH_MOST]);
+
+/* All results outside of the run folder. */
+void merge_files(sync_merge *m, sync_source *s);
+
+/* Returns when all that was written is on disk. */
+void merge_flush(const sync_merge *m);
+
+/* ---- run_folder.c ---- */
+
+/* Of a host's list, which has the whole run folder, adds what is to be fetched to s->results. */
+tally_status merge_select(sync_source *s, const sync_manifest *listed,
+                          const char *folder);
+
+tally_status merge_run(sync_merge *m);
+
+#endif

@@ -1,0 +1,288 @@
+/* run_folder.c — merges the hosts' copies of a run folder, whose files belong together.
+ *
+ * The primary copy is that of rank 0, or the one that has got furthest.  It gives the manifest, the
+ * metrics and best/.  All copies give checkpoints, and complete each other's with their ranks'
+ * files.  If the folder here has been continued, replaced or deleted in the meantime, it stays so,
+ * and the job's run becomes FOLDER.conflict-JOB. */
+
+#include "cli/sync/fetch/merge.h"
+#include "run/checkpoint/checkpoint.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Each launch writes these anew, and an elastic one keeps copies on several hosts. */
+static const char records[] =
+    "/manifest.json /metrics.jsonl /elastic.json /verdict.json /shards.csv";
+
+typedef struct run_merge {
+    sync_merge *merge;
+    const char *folder;
+    char target[TALLY_PATH_MOST];
+    run_state sent, local; /* local: of the target */
+    bool is_owned;         /* only this job has written the target since its start */
+    const sync_source *primary; /* NULL: the target is */
+} run_merge;
+
+/* checkpoint <- the one that has this path of the run folder.  Returns its manifest, or NULL. */
+static const sync_entry *find_checkpoint(const sync_manifest *m, const char *folder,
+                                         const char *path,
+                                         char checkpoint[TALLY_PATH_MOST])
+{
+    static const char steps[] = "/checkpoints/step-";
+    const char *name = path + strlen(folder);
+    char manifest[TALLY_PATH_MOST];
+
+    if (strncmp(name, steps, sizeof steps - 1) == 0)
+        name += sizeof steps - 1;
+    else if (!path_is_within(name++, "/best"))
+        return NULL;
+    snprintf(checkpoint, TALLY_PATH_MOST, "%.*s",
+             (int)(name + strcspn(name, "/") - path), path);
+    return tally_path(manifest, "%s/manifest.json", checkpoint)
+               ? NULL
+               : manifest_find(m, manifest);
+}
+
+static bool is_temporary(const char *name)
+{
+    return word_matches(name, "/lock /.seen-* *.partial *.partial/*");
+}
+
+tally_status merge_select(sync_source *s, const sync_manifest *listed,
+                          const char *folder)
+{
+    json_auto_t *changed = json_object();
+    char checkpoint[TALLY_PATH_MOST];
+
+    EACH_ENTRY(e, listed)
+    {
+        if (!path_is_within(e->path, folder) ||
+            is_temporary(e->path + strlen(folder)) || e->type == SYNC_FOLDER ||
+            !source_has_changed(s, e))
+            continue;
+        s->has_run = true;
+        if (find_checkpoint(listed, folder, e->path, checkpoint))
+            json_object_set_new_nocheck(changed, checkpoint, json_true());
+    }
+    EACH_ENTRY(e, listed)
+    {
+        if (!path_is_within(e->path, folder) ||
+            (s->has_run && !is_temporary(e->path + strlen(folder)) &&
+             (find_checkpoint(listed, folder, e->path, checkpoint)
+                  ? json_object_get(changed, checkpoint) != NULL
+                  : source_has_changed(s, e) ||
+                        word_matches(e->path + strlen(folder),
+                                     "/manifest.json /model/*"))))
+            TALLY_TRY(manifest_put(&s->results, e));
+    }
+    return TALLY_OK;
+}
+
+/* ---- the target and the primary copy ---- */
+
+static bool gives_run(const sync_source *s)
+{
+    return s->has_run && !s->has_failed;
+}
+
+static bool has_new_metrics(const run_merge *r, const run_state *s)
+{
+    return s->metrics_bytes && strcmp(s->metrics_hash, r->sent.metrics_hash) != 0;
+}
+
+static bool is_ahead(const run_merge *r, const run_state *a, const run_state *b)
+{
+    if (has_new_metrics(r, a) != has_new_metrics(r, b)) return has_new_metrics(r, a);
+    return a->step != b->step ? a->step > b->step : a->metrics_bytes > b->metrics_bytes;
+}
+
+static void choose_primary(run_merge *r)
+{
+    const char *first = r->merge->ending->first;
+    const run_state *best = &r->local;
+
+    if (first && host_name_is_local(first)) return;
+    EACH_SOURCE(s, r->merge)
+    {
+        const bool is_first = first && strcmp(first, s->host) == 0;
+
+        if (!gives_run(s) || (r->local.id && s->run.id != r->local.id)) continue;
+        if (is_first || (!best->id && !best->step) || is_ahead(r, &s->run, best)) {
+            r->primary = s;
+            best = &s->run;
+        }
+        if (is_first) return;
+    }
+}
+
+static tally_status choose_target(run_merge *r)
+{
+    const sync_record *record = r->merge->record;
+    const bool has_local_ranks = *record_text(record, "local");
+    char state[RUN_STATE_BYTES];
+    bool has_diverged = false;
+
+    r->local = run_state_read(r->folder);
+    r->is_owned =
+        (has_local_ranks && r->merge->ending->required) ||
+        strcmp(run_state_print(r->local, state), record_text(record, "run")) == 0;
+    EACH_SOURCE(s, r->merge)
+    {
+        if (gives_run(s))
+            has_diverged |= s->run.id != r->local.id ||
+                            (has_new_metrics(r, &s->run) &&
+                             (!has_local_ranks || s->run.step > r->local.step));
+    }
+    TALLY_TRY(tally_path(r->target, "%s.conflict-%s", r->folder, record->id));
+    if (r->is_owned || (!has_diverged && !tally_file_exists(r->target)))
+        return tally_path(r->target, "%s", r->folder);
+    sync_say(
+        "WARNING: conflict: %s has changed since the job started, and stays as it is; the job's version is %s",
+        r->folder, r->target);
+    r->is_owned = !tally_file_exists(r->target);
+    r->local = run_state_read(r->target);
+    return TALLY_OK;
+}
+
+/* ---- one copy ---- */
+
+static tally_status write_files(const run_merge *r, const sync_source *s,
+                                const char *from, const char *to)
+{
+    char path[TALLY_PATH_MOST];
+
+    EACH_ENTRY(e, &s->results)
+    {
+        if (!path_is_within(e->path, from)) continue;
+        TALLY_TRY(tally_path(path, "%s%s", to, e->path + strlen(from)));
+        TALLY_TRY(merge_entry(r->merge, s, e, false, path));
+    }
+    return TALLY_OK;
+}
+
+/* The files of the earlier checkpoint are replaced, and any others in its folder stay. */
+static tally_status replace_checkpoint(const char *partial, const char *path)
+{
+    TALLY_SCOPED_MANIFEST earlier = {0};
+    SCOPED_LISTING names = {0};
+    char from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+
+    if (tally_manifest_read(&earlier, path)) tally_error_clear();
+    TALLY_TRY(disk_list(&names, path));
+    for (int i = 0; i < names.count; i++) {
+        const char *name = names.at[i]->d_name;
+
+        if (tally_manifest_find(&earlier, name) || disk_has(partial, name)) continue;
+        TALLY_TRY(tally_path(from, "%s/%s", path, name));
+        TALLY_TRY(tally_path(to, "%s/%s", partial, name));
+        if (rename(from, to) != 0) return disk_failure("move", from);
+    }
+    return disk_remove(path) && rename(partial, path) == 0
+               ? TALLY_OK
+               : disk_failure("write", path);
+}
+
+/* A new one appears by a single rename. */
+static tally_status merge_checkpoint(const run_merge *r, const sync_source *s,
+                                     const char *from, const sync_entry *manifest)
+{
+    const char *name = from + strlen(r->folder);
+    const bool is_best = strcmp(name, "/best") == 0;
+    char path[TALLY_PATH_MOST], other[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s%s", r->target, name));
+    TALLY_TRY(tally_path(other, "%s/manifest.json", path));
+    if (merge_is_present(manifest, other) ||
+        (tally_file_exists(path) && !tally_file_exists(other)))
+        return write_files(r, s, from, path);
+    const bool replaces =
+        s == r->primary &&
+        (is_best || merge_is_present(manifest_find(&s->base, manifest->path), other));
+
+    if (tally_file_exists(path) && !replaces && is_best && r->is_owned)
+        return TALLY_OK; /* the run has found a better one */
+    /* A run that has gone its own way here must not resume from it. */
+    if (tally_file_exists(path)
+            ? !replaces
+            : !r->is_owned && !is_best &&
+                  strtoull(strchr(name, '-') + 1, NULL, 10) > r->local.step) {
+        TALLY_TRY(merge_name_conflict(s, manifest, "/manifest.json", path));
+        return write_files(r, s, from, path);
+    }
+    TALLY_TRY(tally_path(other, "%s.%s.partial", path, r->merge->record->id));
+    TALLY_TRY(write_files(r, s, from, other));
+    TALLY_TRY(replace_checkpoint(other, path));
+    path_to_parent(path);
+    return tally_directory_sync(path);
+}
+
+/* Checkpoints come first: a run does not resume if its metrics name one that is missing. */
+static tally_status merge_copy(const run_merge *r, const sync_source *s)
+{
+    const uint64_t id = r->primary ? r->primary->run.id : r->local.id;
+    char path[TALLY_PATH_MOST];
+
+    if (id && s->run.id && s->run.id != id) {
+        TALLY_TRY(tally_path(path, "%s.conflict-%s-%016" PRIx64, r->folder,
+                             r->merge->record->id, s->run.id));
+        sync_say("WARNING: conflict: host %s has another run than %s; it is %s",
+                 s->host, r->target, path);
+        return write_files(r, s, r->folder, path);
+    }
+    EACH_ENTRY(e, &s->results)
+    {
+        if (path_is_within(e->path, r->folder) &&
+            find_checkpoint(&s->results, r->folder, e->path, path) == e)
+            TALLY_TRY(merge_checkpoint(r, s, path, e));
+    }
+    EACH_ENTRY(e, &s->results)
+    {
+        if (!path_is_within(e->path, r->folder) ||
+            find_checkpoint(&s->results, r->folder, e->path, path))
+            continue;
+        const char *name = e->path + strlen(r->folder);
+        const bool is_record = word_matches(name, records);
+
+        TALLY_TRY(tally_path(path, "%s%s", r->target, name));
+        if (tally_file_exists(path) &&
+            (!source_has_changed(s, e) ||
+             (is_record && s != r->primary &&
+              (r->is_owned || strcmp(name, "/metrics.jsonl") != 0))))
+            continue;
+        TALLY_TRY(merge_entry(r->merge, s, e, is_record && s == r->primary, path));
+    }
+    return TALLY_OK;
+}
+
+tally_status merge_run(sync_merge *m)
+{
+    run_merge r = {.merge = m,
+                   .folder = record_text(m->record, "folder"),
+                   .sent = run_state_parse(record_text(m->record, "sent"))};
+    char state[RUN_STATE_BYTES];
+    bool has_run = false, is_complete = true;
+
+    EACH_SOURCE(s, m) has_run |= gives_run(s);
+    if (!has_run) return TALLY_OK;
+    TALLY_TRY(choose_target(&r));
+    if (r.is_owned) choose_primary(&r);
+    tally_status status = r.primary ? merge_copy(&r, r.primary) : TALLY_OK;
+
+    EACH_SOURCE(s, m)
+    {
+        if (!status && s != r.primary && gives_run(s))
+            source_check(s, merge_copy(&r, s));
+        is_complete &= !s->leader->has_failed || !s->is_required;
+    }
+    if (!r.is_owned || strcmp(r.target, r.folder) != 0) return status;
+    const uint64_t newest = r.primary ? r.primary->run.step : r.local.step;
+
+    if (!status && is_complete && m->ending->keep && newest > r.sent.step)
+        tally_checkpoint_prune(r.folder, newest, m->ending->keep);
+    if (status) sync_say("%s", tally_error_sentence());
+    TALLY_TRY(
+        record_add(m->record, "run", run_state_print(run_state_read(r.folder), state)));
+    return status ? TALLY_FAIL(FILE, "cannot write %s", r.folder) : TALLY_OK;
+}

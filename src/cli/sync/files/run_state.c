@@ -1,0 +1,50 @@
+/* run_state.c — which run a folder holds, and how far it has got. */
+
+#include "cli/sync/files/run_state.h"
+
+#include "cli/sync/files/disk.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/description.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+run_state run_state_read(const char *folder)
+{
+    json_auto_t *description = NULL;
+    TALLY_SCOPED uint64_t *steps = NULL;
+    char path[TALLY_PATH_MOST];
+    sync_entry metrics = {.type = SYNC_FILE, .bytes = UINT64_MAX};
+    run_state s = {0};
+    size_t count;
+
+    if (!tally_file_exists(folder)) return s;
+    if (!tally_description_find(&description, folder))
+        s.id = tally_description_run(description);
+    if (!tally_checkpoint_list(folder, &steps, &count) && count) s.step = *steps;
+    if (tally_path(path, "%s/metrics.jsonl", folder) || disk_hash(path, &metrics))
+        return s;
+    s.metrics_bytes = metrics.bytes;
+    memcpy(s.metrics_hash, metrics.hash, sizeof s.metrics_hash);
+    return s;
+}
+
+run_state run_state_parse(const char *text)
+{
+    run_state s = {0};
+    char *rest;
+
+    s.id = strtoull(text, &rest, 10);
+    s.step = strtoull(rest, &rest, 10);
+    s.metrics_bytes = strtoull(rest, &rest, 10);
+    snprintf(s.metrics_hash, sizeof s.metrics_hash, "%s", rest + strspn(rest, " "));
+    return s;
+}
+
+const char *run_state_print(run_state s, char text[RUN_STATE_BYTES])
+{
+    snprintf(text, RUN_STATE_BYTES, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %s", s.id,
+             s.step, s.metrics_bytes, s.metrics_hash);
+    return text;
+}

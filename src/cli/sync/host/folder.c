@@ -1,0 +1,332 @@
+/* folder.c — `tally launch --sync-host ACTION JOB`: a job's folder, on the host that has it.
+ *
+ *     fill       makes root/ from the manifest on standard input, and names what the store lacks
+ *     join       the same without the run folder, which the ranks of an elastic job pass on
+ *     collect    lists what differs from the manifest
+ *     release    removes the files, unless they have changed since the list with a given digest
+ *     acknowledge    makes that list the manifest, for a job that is still running
+ *
+ * host.sh describes the layout. */
+
+#include "base/mirror.h"
+#include "base/system/clock.h"
+#include "cli/sync/files/fields.h"
+#include "cli/sync/files/run_state.h"
+#include "cli/sync/host/store.h"
+#include "cli/sync/sync.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+static const double exit_seconds =
+    5; /* for the processes of a job that has just ended */
+
+typedef struct job_folder {
+    const char *path, *run;
+    char root[TALLY_PATH_MOST], base_path[TALLY_PATH_MOST],
+        listed_path[TALLY_PATH_MOST];
+    sync_manifest base;   /* what the launching host has sent or fetched */
+    sync_manifest listed; /* by the last collect */
+    sync_manifest current;
+} job_folder;
+
+static void reply(const char *name, const char *value)
+{
+    TALLY_SCOPED_STRBUF line = {0};
+
+    fields_print(&line, name, value);
+    printf("\n" SYNC_REPLY_TAG "%s", tally_strbuf_text(&line).at);
+}
+
+static void reply_entry(const char *name, const sync_entry *e)
+{
+    TALLY_SCOPED_STRBUF line = {0};
+
+    manifest_print_entry(e, &line);
+    reply(name, tally_strbuf_text(&line).at);
+}
+
+static bool read_all(int from, tally_strbuf *text)
+{
+    char block[1 << 16];
+    ssize_t n;
+
+    while ((n = read(from, block, sizeof block)) > 0)
+        tally_strbuf_add(text, block, (size_t)n);
+    return n == 0 && !text->failed;
+}
+
+/* ---- fill ---- */
+
+/* An empty line ends it, so a broken connection cannot pass for a shorter list. */
+static tally_status receive_manifest(sync_manifest *m)
+{
+    TALLY_SCOPED_STRBUF text = {0};
+
+    if (!read_all(STDIN_FILENO, &text) || !strstr(tally_strbuf_text(&text).at, "\n\n"))
+        return TALLY_FAIL(NETWORK, "the list of files has not arrived");
+    return manifest_parse(m, text.at);
+}
+
+/* Also gives the entry its stamp on this disk. */
+static tally_status create(const job_folder *f, sync_entry *e, bool *exists)
+{
+    char path[TALLY_PATH_MOST], other[TALLY_PATH_MOST];
+    sync_entry made;
+
+    TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
+    *exists = lstat(path, &(struct stat){0}) == 0;
+    if (!*exists && e->type == SYNC_FILE) {
+        TALLY_TRY(tally_path(other, "%s/temporary", f->path));
+        TALLY_TRY(store_check_out(e, path, other, exists));
+    } else if (!*exists) {
+        const bool is_mirrored = *e->target == '/' && !path_is_device(e->target);
+
+        TALLY_TRY(tally_path(other, "%s%s", is_mirrored ? f->root : "", e->target));
+        *exists =
+            (e->type == SYNC_LINK ? symlink(other, path) : mkdir(path, 0777)) == 0;
+        if (!*exists) return disk_failure("create", path);
+    }
+    TALLY_TRY(disk_inspect(path, &made, other));
+    if (!*exists) return TALLY_OK;
+    made.path = e->path;
+    made.target = e->target;
+    made.is_read_only = e->is_read_only;
+    memcpy(made.hash, e->hash, sizeof made.hash);
+    *e = made;
+    return TALLY_OK;
+}
+
+static tally_status fill(job_folder *f, bool with_run)
+{
+    SCOPED_DESCRIPTOR lock = -1;
+    char basis[TALLY_PATH_MOST];
+    bool is_complete = true, exists;
+
+    TALLY_TRY(receive_manifest(&f->base));
+    if (tally_file_exists(f->base_path)) return TALLY_OK;
+    TALLY_TRY(tally_path(basis, "%s/basis", f->path));
+    TALLY_TRY(tally_directory_make(basis));
+    TALLY_TRY(disk_lock(&lock, ".", "lock", true));
+    TALLY_TRY(store_register(&f->base, f->run, basis));
+    EACH_ENTRY(e, &f->base)
+    {
+        if (!with_run && path_is_within(e->path, f->run)) continue;
+        TALLY_TRY(create(f, e, &exists));
+        if (!exists) reply("missing", e->path);
+        is_complete &= exists;
+    }
+    if (!is_complete) return TALLY_OK;
+    disk_remove(basis);
+    return manifest_write(&f->base, f->base_path);
+}
+
+/* ---- what the folder holds ---- */
+
+/* Other jobs change the stamp of a read-only file by linking to it. */
+static bool take_hash(sync_entry *e, const sync_manifest *known)
+{
+    const sync_entry *k = manifest_find(known, e->path);
+
+    if (!k || k->type != SYNC_FILE) return false;
+    if (k->stamp != e->stamp &&
+        !(k->is_read_only && k->bytes == e->bytes && k->seconds == e->seconds &&
+          k->nanoseconds == e->nanoseconds))
+        return false;
+    memcpy(e->hash, k->hash, sizeof e->hash);
+    return true;
+}
+
+static tally_status scan_entry(job_folder *f, const char *path)
+{
+    char target[TALLY_PATH_MOST];
+    const size_t n = strlen(f->root);
+    sync_entry e;
+
+    TALLY_TRY(disk_inspect(path, &e, target));
+    if (e.type == SYNC_ABSENT || e.type == SYNC_SPECIAL ||
+        strcmp(word_basename(path), "__pycache__") == 0)
+        return TALLY_OK;
+    const unsigned needed = e.type == SYNC_FOLDER ? S_IRUSR | S_IXUSR : S_IRUSR;
+
+    if ((e.mode & needed) != needed) chmod(path, e.mode |= needed);
+    e.path = path + n;
+    if (path_is_within(target, f->root)) e.target = target[n] ? target + n : "/";
+    if (e.type == SYNC_FILE && !take_hash(&e, &f->base) && !take_hash(&e, &f->listed))
+        TALLY_TRY(disk_hash(path, &e));
+    return manifest_put(&f->current, &e);
+}
+
+static tally_status scan_folder(job_folder *f, const char *folder)
+{
+    SCOPED_LISTING names = {0};
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s%s", f->root, folder));
+    TALLY_TRY(disk_list(&names, path));
+    for (int i = 0; i < names.count; i++) {
+        TALLY_TRY(tally_path(path, "%s%s/%s", f->root, folder, names.at[i]->d_name));
+        TALLY_TRY(scan_entry(f, path));
+    }
+    return TALLY_OK;
+}
+
+static tally_status scan(job_folder *f)
+{
+    TALLY_TRY(manifest_read(&f->base, f->base_path));
+    if (manifest_read(&f->listed, f->listed_path)) manifest_close(&f->listed);
+    TALLY_TRY(scan_folder(f, ""));
+    for (size_t i = 0; i < f->current.count; i++)
+        if (f->current.at[i].type == SYNC_FOLDER)
+            TALLY_TRY(scan_folder(f, f->current.at[i].path));
+    return TALLY_OK;
+}
+
+/* Whether a process has the job's root in its environment or as its directory. */
+static bool is_in_use(const job_folder *f)
+{
+    SCOPED_LISTING all = {0};
+    char path[TALLY_PATH_MOST], other[TALLY_PATH_MOST];
+    sync_entry directory;
+
+    if (disk_list(&all, "/proc")) return false;
+    for (int i = 0; i < all.count; i++) {
+        TALLY_SCOPED_STRBUF variables = {0};
+
+        if (!tally_path(path, "/proc/%s/cwd", all.at[i]->d_name) &&
+            !disk_inspect(path, &directory, other) && path_is_within(other, f->root))
+            return true;
+        if (tally_path(path, "/proc/%s/environ", all.at[i]->d_name) ||
+            tally_path(other, TALLY_SYNC_ROOT "=%s", f->root))
+            continue;
+        SCOPED_DESCRIPTOR file = open(path, O_RDONLY | O_CLOEXEC);
+
+        if (file >= 0 && read_all(file, &variables) && variables.n &&
+            memmem(variables.at, variables.n, other, strlen(other) + 1))
+            return true;
+    }
+    return false;
+}
+
+/* ---- collect and release ---- */
+
+static bool is_unchanged(const sync_entry *e, const sync_manifest *m)
+{
+    const sync_entry *before = manifest_find(m, e->path);
+
+    return entry_equals(e, before) && (e->type != SYNC_FILE || e->mode == before->mode);
+}
+
+/* A digest of all entries, by which release knows that the launching host has seen them. */
+static const char *digest(const sync_manifest *m, char text[17])
+{
+    uint64_t hash = 0;
+
+    EACH_ENTRY(e, m)
+    {
+        hash = XXH3_64bits_withSeed(e->path, strlen(e->path), hash);
+        hash = XXH3_64bits_withSeed(e->target, strlen(e->target), hash);
+        hash = XXH3_64bits_withSeed(e->hash, strlen(e->hash), hash);
+    }
+    snprintf(text, 17, "%016" PRIx64, hash);
+    return text;
+}
+
+/* It succeeds on a full disk too. */
+static tally_status collect(job_folder *f)
+{
+    const double deadline = tally_monotonic_seconds() + exit_seconds;
+    char text[TALLY_PATH_MOST], state[RUN_STATE_BYTES];
+    size_t count = 0;
+    bool is_busy;
+
+    while ((is_busy = is_in_use(f)) && tally_monotonic_seconds() < deadline)
+        poll(NULL, 0, 50);
+    if (is_busy) reply("busy", "yes");
+    TALLY_TRY(scan(f));
+    if (manifest_write(&f->current, f->listed_path)) unlink(f->listed_path);
+    EACH_ENTRY(e, &f->current)
+    {
+        const sync_entry *base = manifest_find(&f->base, e->path);
+
+        if (is_unchanged(e, &f->base) && !path_is_within(e->path, f->run)) continue;
+        reply_entry("result", e);
+        if (base) reply_entry("base", base);
+        count++;
+    }
+    snprintf(text, sizeof text, "%zu", count);
+    reply("count", text);
+    reply("digest", digest(&f->current, text));
+    TALLY_TRY(tally_path(text, "%s%s", f->root, f->run));
+    if (*f->run) reply("run", run_state_print(run_state_read(text), state));
+    return TALLY_OK;
+}
+
+static tally_status release(job_folder *f, const char *fetched, bool may_remove)
+{
+    SCOPED_DESCRIPTOR lock = -1;
+    char path[TALLY_PATH_MOST], text[17];
+
+    TALLY_TRY(scan(f));
+    if (!may_remove || strcmp(digest(&f->current, text), fetched) != 0) {
+        reply("busy", "yes");
+        return strcmp(digest(&f->listed, text), fetched) == 0
+                   ? manifest_write(&f->listed, f->base_path)
+                   : TALLY_OK;
+    }
+    if (unlink(f->base_path) != 0) return disk_failure("remove", f->base_path);
+    TALLY_TRY(disk_lock(&lock, ".", "lock", true));
+    EACH_ENTRY(e, &f->current)
+    {
+        TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
+        if (e->type == SYNC_FILE && is_unchanged(e, &f->base)) store_check_in(e, path);
+    }
+    disk_remove(f->root);
+    return store_collect_garbage();
+}
+
+static tally_status perform(job_folder *f, const char *action, const char *argument)
+{
+    SCOPED_DESCRIPTOR lock = -1;
+    json_auto_t *record = NULL;
+    char path[TALLY_PATH_MOST];
+
+    if (chdir(f->path) != 0 || chdir("../..") != 0)
+        return disk_failure("enter", f->path);
+    TALLY_TRY(tally_path(f->root, "%s/root", f->path));
+    TALLY_TRY(tally_path(f->base_path, "%s/manifest", f->path));
+    TALLY_TRY(tally_path(f->listed_path, "%s/listed", f->path));
+    TALLY_TRY(tally_path(path, "%s/record", f->path));
+    TALLY_TRY(fields_read(&record, path));
+    TALLY_TRY(disk_lock(&lock, f->path, "record", true));
+    f->run = fields_last(record, "folder");
+    if (strcmp(action, "collect") == 0) return collect(f);
+    if (word_matches(action, "fill join")) return fill(f, strcmp(action, "fill") == 0);
+    return release(f, argument, strcmp(action, "release") == 0);
+}
+
+tally_status sync_host_command(char *const *words)
+{
+    if (!words[0] || !words[1] ||
+        !word_matches(words[0], "fill join collect release acknowledge"))
+        return TALLY_FAIL(OPTION, "--sync-host is internal; use tally launch --sync");
+    job_folder f = {.path = words[1]};
+
+    reply("working", "yes");
+    fflush(stdout);
+    const tally_status status = perform(&f, words[0], words[2] ? words[2] : "");
+
+    if (!status) reply("done", "yes");
+    fflush(stdout);
+    manifest_close(&f.base);
+    manifest_close(&f.listed);
+    manifest_close(&f.current);
+    return status;
+}

@@ -1,0 +1,68 @@
+/* record.h — what the launching host knows of a job until all its results are fetched.
+ *
+ * ~/.cache/tally/sync/launches/ID/record has these fields, and is only appended to:
+ *
+ *     cache                    the name of this user's cache on the hosts
+ *     directory, folder        the working directory, and the run folder of tally train
+ *     key                      a hash of the run folder, or else of the directory
+ *     shell                    the remote shell
+ *     sent, run                the run_state of the folder at the start, and after the last fetch
+ *     local                    this host has run ranks too
+ *     staging                  the temporary folder of a fetch
+ *     host                     NAME when it gets a folder for the job, and -NAME when that is removed
+ *     ready                    a host whose folder has been filled */
+
+#ifndef TALLY_CLI_SYNC_RECORD_H
+#define TALLY_CLI_SYNC_RECORD_H
+
+#include "cli/launch/words.h"
+#include "cli/sync/files/disk.h"
+#include "cli/sync/files/fields.h"
+
+#define SYNC_REMOTE_SHELL "TALLY_LAUNCH_SYNC_SHELL"
+
+typedef struct sync_record {
+    char id[64];
+    char path
+        [TALLY_PATH_MOST]; /* its folder, which also has the job's temporary files */
+    json_t *fields;
+    int lock; /* held by the one process that runs or fetches the job */
+} sync_record;
+
+#define SYNC_RECORD_NONE ((sync_record){.lock = -1})
+#define SCOPED_RECORD    __attribute__((cleanup(record_close))) sync_record
+
+/* path <- a folder in this host's ~/.cache/tally/sync, which is created. */
+tally_status sync_local_folder(const char *name, char path[TALLY_PATH_MOST]);
+
+/* The field `cache` of a new job. */
+const char *sync_cache_name(char name[96]);
+const char *sync_key(const char *path, bool trains, char key[17]);
+
+/* Excludes other launches with this key, also those of release 0.6.  Returns TALLY_BUSY. */
+tally_status sync_lock_key(int *lock, const char *key);
+
+/* id: NULL for a new one. */
+tally_status record_create(sync_record *r, const char *id, const char *key,
+                           const char *directory, const char *folder, const char *sent);
+
+/* Returns TALLY_BUSY, with the fields, if the job is running. */
+tally_status record_open(sync_record *r, const char *id);
+tally_status record_list(disk_listing *ids);
+
+/* Child processes may add too; record_reload then shows that. */
+tally_status record_add(const sync_record *r, const char *name, const char *value);
+tally_status record_add_host(const sync_record *r, const char *host);
+tally_status record_remove_host(const sync_record *r, const char *host);
+tally_status record_reload(sync_record *r);
+const char *record_text(const sync_record *r, const char *name);
+
+/* Adds the hosts that may have results, unless they are in the list. */
+void record_unfetched_hosts(const sync_record *r, command_line *hosts);
+
+/* Removes the record if no host has anything left. */
+void record_close(sync_record *r);
+
+bool command_has_word(const command_line *list, const char *word);
+
+#endif
