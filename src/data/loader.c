@@ -77,8 +77,7 @@ static tally_status augment(tally_loader *l, tally_samples s)
     return TALLY_OK;
 }
 
-/* Without a validation set of its own, a source holds out training samples. */
-static tally_split stored_split(const tally_source *source, tally_split split)
+tally_split tally_stored_split(const tally_source *source, tally_split split)
 {
     return split == TALLY_VALIDATE && source->validate_count == 0 ? TALLY_TRAIN : split;
 }
@@ -90,8 +89,8 @@ static tally_status fetch(tally_loader *l, tally_samples s, bool training)
 
     l->prefetched.count = 0;
     if (prefetched) return TALLY_OK;
-    TALLY_TRY(tally_source_fetch(source, stored_split(source, s.split), s.rows, s.count,
-                                 l->x, l->label));
+    TALLY_TRY(tally_source_fetch(source, tally_stored_split(source, s.split), s.rows,
+                                 s.count, l->x, l->label));
     return training ? augment(l, s) : TALLY_OK;
 }
 
@@ -102,8 +101,8 @@ tally_status tally_loader_begin(tally_loader *l, tally_samples s, size_t parts)
     if (l->sequences)
         return tally_packing_plan(&l->packing, l->source, s, l->capacity, parts);
     if (!l->position) return TALLY_OK;
-    TALLY_TRY(tally_unpadded_fetch(&l->texts, l->source,
-                                   stored_split(l->source, s.split), s.rows, s.count));
+    TALLY_TRY(tally_unpadded_fetch(
+        &l->texts, l->source, tally_stored_split(l->source, s.split), s.rows, s.count));
     tally_packing_plan_texts(&l->packing, l->texts.starts.at, s.count, l->capacity,
                              parts);
     return TALLY_OK;

@@ -70,6 +70,9 @@ static inline size_t tally_loader_width(const tally_loader *l)
     return l->position ? 1 : l->source->features;
 }
 
+/* Without a validation set of its own, a source holds out training samples. */
+tally_split tally_stored_split(const tally_source *source, tally_split split);
+
 /* The loader must be closed after a failure, too. */
 tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t batch);
 void tally_loader_close(tally_loader *l);

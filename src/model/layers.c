@@ -239,19 +239,40 @@ tally_status tally_net_announce(const tally_net *net, tally_listener l)
     return TALLY_OK;
 }
 
+/* A text classifier's head has a row per example.  A language model's skips the tokens without a
+ * label (output_loss.c). */
+static size_t rows_of_layer(const tally_net *net, size_t i, tally_batch_size size)
+{
+    if (net->has_example_labels)
+        return net->layers[i].to.set > net->samples.set ? size.examples : size.rows;
+    return i + 1 == net->count ? size.counted : size.rows;
+}
+
+/* Attention reads the length of packed examples from its network. */
+static double flops_at_length(tally_layer l, size_t rows, size_t length)
+{
+    tally_net net = *l.net;
+
+    net.longest = length;
+    l.net = &net;
+    return l.ops->flops(&l, rows);
+}
+
 /* Weights are read twice and the gradient is written once; each layer reads x, writes
  * y, reads both again, reads dy and writes dx. */
-tally_cost tally_net_cost(const tally_net *net, size_t rows)
+tally_cost tally_net_cost(const tally_net *net, tally_batch_size size)
 {
     double flops = 0, values = 3 * (double)net->layout->length;
 
     for (size_t i = 0; i < net->count; i++) {
         const tally_layer *l = &net->layers[i];
+        const size_t rows = rows_of_layer(net, i, size);
 
         if (!net_holds_layer(net, i) || i < net->cached) continue;
         /* Frozen weights have no gradient, which is one multiplication of three. */
         if (l->ops->flops)
-            flops += l->ops->flops(l, rows) *
+            flops += (size.length ? flops_at_length(*l, rows, size.length)
+                                  : l->ops->flops(l, rows)) *
                      (l->tensors && net_is_frozen(net, l->first_tensor) ? 2.0 / 3 : 1);
         values += 3 * (double)rows * ((double)l->in + (double)l->out);
     }

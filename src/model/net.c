@@ -129,7 +129,9 @@ tally_status tally_net_hessian_product_eval(tally_objective *f, const tally_real
 
 static tally_cost cost(const tally_objective *f, tally_samples s)
 {
-    return tally_net_cost(&((const network *)f->inner)->graphs.net, s.count);
+    const network *n = f->inner;
+
+    return tally_net_cost(&n->graphs.net, tally_request_size(&n->loader, s));
 }
 
 static void close_network(tally_objective *f)

@@ -7,6 +7,7 @@
 #include "tally/precision.h"
 
 #include "data/loader.h"
+#include "model/cost/batch_size.h"
 #include "model/layer/layer.h"
 #include "model/loss/loss.h"
 
@@ -109,8 +110,8 @@ tally_graph_pass net_pass_of(const tally_batch *batch, tally_real *buffers,
  * first. */
 tally_status tally_net_announce(const tally_net *net, tally_listener l);
 
-/* The cost of a gradient of `rows` samples. */
-tally_cost tally_net_cost(const tally_net *net, size_t rows);
+/* The cost of a gradient of a batch. */
+tally_cost tally_net_cost(const tally_net *net, tally_batch_size size);
 
 /* ---- net.c: a network as an objective ---- */
 

@@ -70,7 +70,8 @@ static tally_status run(request *r, const tally_batch *batch, net_boundary *b,
         if (p->stage_comm->ops->spend)
             tally_spend(
                 p->stage_comm,
-                share * tally_net_cost(&p->graphs->net, batch->samples.count).flops /
+                share *
+                    tally_net_cost(&p->graphs->net, tally_batch_size_of(batch)).flops /
                     p->flops);
     }
     return net_graphs_run(p->graphs, &call, batch, buffers);

@@ -56,17 +56,18 @@ typedef struct forecast {
 /* ---- the model ---- */
 
 /* Packed examples are taken to have their mean length. */
-static void size_micro_batches(forecast *f)
+static void size_micro_batches(forecast *f, const tally_loader *loader)
 {
     const tally_source *source = &f->run.source;
-    const tally_sequences *q = tally_sequences_of(source);
-    const double samples = f->b->plan.batch, examples = (double)source->train_count;
+    const double samples = f->b->plan.batch;
 
     f->count = (size_t)f->run.options->accumulate;
     f->rows = (double)f->graphs->batch_size;
     f->tokens = source->labels > 1 ? samples * (double)source->labels : (double)NAN;
-    if (!q) return;
-    f->tokens = samples * ((double)q->start[source->train_count] / examples - 1);
+    if (!loader->position) return;
+    f->tokens =
+        (double)tally_request_size(loader, (tally_samples){.count = (size_t)samples})
+            .rows;
     f->count = (size_t)fmax((double)f->count, ceil(f->tokens / f->rows));
     f->rows = f->tokens / (double)f->count;
 }
@@ -89,7 +90,12 @@ static tally_status describe(forecast *f)
                                 (net_split){.stages = (size_t)o->pipeline}, &f->first));
     f->graphs = tally_net_graphs(&f->first);
     f->b->plan.batch = (double)(o->batch * o->accumulate);
-    size_micro_batches(f);
+    tally_loader loader;
+    const tally_status status = tally_loader_open(&loader, &run->source, 1);
+
+    if (!status) size_micro_batches(f, &loader);
+    tally_loader_close(&loader);
+    TALLY_TRY(status);
     f->stages = calloc((size_t)o->pipeline, sizeof *f->stages);
     return f->stages ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the stages");
 }
@@ -251,7 +257,7 @@ static void print_head(const forecast *f)
         f->graphs->partition.model.length, f->graphs->partition.count,
         tally_text_plural(f->graphs->partition.count),
         cli_words_bytes(f->memory, bytes), f->count, f->rows,
-        f->graphs->is_packed ? "tokens" : "samples");
+        f->graphs->net.packed_length ? "tokens" : "samples");
     bench_print_core(f->b);
     printf("one rank would take %s for %.0f samples (%s)\n",
            cli_words_seconds(p->compute, time), p->batch, f->basis);

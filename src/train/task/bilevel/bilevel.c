@@ -183,7 +183,8 @@ static tally_status value(tally_objective *f, const tally_real *w, tally_samples
 static tally_cost cost(const tally_objective *f, tally_samples s)
 {
     const training *t = f->inner;
-    tally_cost one = tally_net_cost(&t->problem.net.net, s.count);
+    tally_cost one = tally_net_cost(&t->problem.net.net,
+                                    tally_request_size(&t->problem.net.loader, s));
     double often = 1 + (1 + 2 * (double)t->o->products) / (double)t->o->every;
 
     return (tally_cost){often * one.flops, often * one.bytes};

@@ -198,7 +198,7 @@ static tally_status value(tally_objective *f, const tally_real *w, tally_samples
 static tally_cost cost(const tally_objective *f, tally_samples s)
 {
     const multitask_objective *m = f->inner;
-    tally_cost one = tally_net_cost(&m->net.net, s.count);
+    tally_cost one = tally_net_cost(&m->net.net, tally_request_size(&m->net.loader, s));
     double passes = (1 + 2 * (double)m->count) / 3; /* one forward, the others back */
 
     return (tally_cost){passes * one.flops, passes * one.bytes};
