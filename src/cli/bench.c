@@ -5,6 +5,7 @@
  *     tally bench kernel      what one core computes: kernel.c
  *     tally bench net         what a message costs, by where its ends are: net.c
  *     tally bench train       where the time of a step goes, by strategy: train.c
+ *     tally bench scaling     how much sooner more hosts finish: scaling.c
  *     tally bench predict     steps on more ranks and other networks: predict.c */
 
 #include "tools/bench/bench.h"
@@ -26,6 +27,7 @@ static const struct {
      bench_kernel                                                                              },
     {"net",        "link latency and bandwidth, and rank placement",             bench_net     },
     {"train",      "throughput and time breakdown of training strategies",       bench_train   },
+    {"scaling",    "how much sooner more hosts deliver the same model",          bench_scaling },
     {"predict",    "predicted step time on more ranks or another network",       bench_predict },
 };
 
@@ -45,7 +47,7 @@ static tally_status run_bench(cli_failure *failure, int count, char *const *word
     if (count == 0)
         return TALLY_FAIL(
             OPTION,
-            "tally bench needs a benchmark: exchange, collective, kernel, net, train or predict");
+            "tally bench needs a benchmark: exchange, collective, kernel, net, train, scaling or predict");
     if (strcmp(words[0], "--help") == 0 || strcmp(words[0], "-h") == 0) {
         print_help();
         return TALLY_OK;
@@ -62,7 +64,7 @@ static tally_status run_bench(cli_failure *failure, int count, char *const *word
                           words[0], nearest);
     return TALLY_FAIL(
         OPTION,
-        "there is no benchmark %s; choose exchange, collective, kernel, net, train or predict",
+        "there is no benchmark %s; choose exchange, collective, kernel, net, train, scaling or predict",
         words[0]);
 }
 

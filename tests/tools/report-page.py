@@ -246,7 +246,7 @@ def unseen(chromium, path):
 
 def main():
     paths = [pathlib.Path(name) for name in sys.argv[2:]]
-    examined = paths if os.environ.get("TALLY_TEST_FULL") else paths[:3]
+    examined = paths if os.environ.get("TALLY_TEST_FULL") else paths[:4]
     with browser.Browser() as chromium:
         faults = [f"{path}: {fault}" for path in paths
                   for fault in wide_faults(chromium, path, path in examined) + narrow_faults(chromium, path)]

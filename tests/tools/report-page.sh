@@ -27,10 +27,13 @@ report sums "${crowd[@]}" -o crowd.html
     --compare 'allreduce,vote,sparseloco,vote:lr=1e-9,async:exchange=vote,freeze=<b>' --html 'bench <b>.html' >out 2>err ||
     fail "bench train --html: $(cat err)"
 grep -q '<b>' 'bench <b>.html' && fail "the benchmark's page has unescaped text"
+"$TALLY" bench scaling --data digits --model mlp:hidden=16 --epochs 1 --html 'scaling <b>.html' >out 2>err ||
+    fail "bench scaling --html: $(cat err)"
+grep -q '<b>' 'scaling <b>.html' && fail "the scaling page has unescaped text"
 
 "$here/get-axe" axe.js 2>err || {
     skip_part "$(cat err): the page was not checked by axe-core"
     : >axe.js
 }
-python3 "$here/report-page.py" axe.js one.html many.html 'bench <b>.html' evil.html crowd.html || fail "the pages"
+python3 "$here/report-page.py" axe.js one.html many.html 'bench <b>.html' 'scaling <b>.html' evil.html crowd.html || fail "the pages"
 finish

@@ -6,6 +6,7 @@
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
 #include "run/accounting.h"
+#include "run/internals.h"
 #include "run/training/hooks.h"
 #include "run/usage.h"
 #include "tools/bench/rounds.h"
@@ -33,6 +34,7 @@ typedef struct reading {
 /* Looks at a run after each of its steps. */
 typedef struct meter {
     const bench_target *target;
+    bool is_whole;
     bench_rounds rounds;
     uint64_t stop; /* the last step to measure, without a target */
     reading start, first,
@@ -135,7 +137,7 @@ static tally_status after_step(tally_run *run, const tally_score *score, double 
         run->enough = true;
         return stop ? TALLY_STOPPED : TALLY_OK;
     }
-    if (goes_on &&
+    if (goes_on && !m->is_whole &&
         (bench_rounds_end_at(&m->rounds, run->step) || run->step == run->steps))
         return after_round(m, run);
     return status;
@@ -161,6 +163,37 @@ static void account_for_workers(const tally_run *run, const toil *before, record
     r->measured = tale->pushes > 0 ? 1 : 0; /* on ranks that tell of them */
 }
 
+/* A server adds up a worker's samples in `speed`; Hogwild counts only its gradients. */
+static double busiest_worker(const tally_tale *tale)
+{
+    double samples = 0, max_samples = 0, pushes = 0, max_pushes = 0;
+
+    for (const tally_worker_tale *w = tale->worker; w < tale->worker + tale->count;
+         w++) {
+        samples += w->speed;
+        max_samples = fmax(max_samples, w->speed);
+        pushes += (double)w->pushes;
+        max_pushes = fmax(max_pushes, (double)w->pushes);
+    }
+    return samples > 0 ? max_samples / samples : max_pushes / pushes;
+}
+
+/* Unequal batch shares count as they are at the end. */
+static double busiest_share(const tally_run *run)
+{
+    const batch_shares *shares = &run_internals_of(run)->balance.shares;
+
+    if (run->result.tale) return busiest_worker(run->result.tale);
+    if (run->comm->size == 1) return 1;
+    if (run_pipeline_of(run) || !tally_trainer_has(run->trainer, TALLY_EXCHANGES))
+        return (double)NAN;
+    if (!shares->samples.workers) return 1.0 / run->workers;
+    const uint64_t all =
+        batch_shares_sum(shares, (tally_span){0, shares->samples.workers});
+
+    return (double)batch_shares_largest(shares, all) / (double)all;
+}
+
 /* A run that ended with its first round is measured from the start.  So is a worker of a server,
  * on which nobody calls after_step. */
 static record record_of(const tally_run *run, const meter *m)
@@ -176,6 +209,7 @@ static record record_of(const tally_run *run, const meter *m)
                          now->wait - first->wait, now->wire - first->wire,
                          now->decode - first->decode, now->apply - first->apply},
                 .samples = (double)(to->samples - from->samples) / steps,
+                .busiest = busiest_share(run),
                 .bytes = to->bytes,
                 .arrival = m->arrival},
         .measured = now->gradient + now->exchange > 0,
@@ -224,7 +258,7 @@ static bench_arrival join_arrivals(const record *all, int size)
  * others go on has shorter steps, in which the others wait. */
 static bench_account join(const record *all, int size)
 {
-    bench_account sum = {0};
+    bench_account sum = {.busiest = all[0].own.busiest};
     double measured = 0;
 
     for (int r = 0; r < size; r++) {
@@ -267,10 +301,11 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
                                 bench_account *account)
 {
     meter m = {.target = extent.target,
+               .is_whole = extent.is_whole,
                .rounds = bench_rounds_of(run),
                .start = read_counters(run)};
 
-    if (!m.target) m.stop = bench_rounds_cover(&m.rounds, extent.steps);
+    if (!m.target && !m.is_whole) m.stop = bench_rounds_cover(&m.rounds, extent.steps);
     TALLY_TRY(train(run, &m));
     tally_error_clear();
     reading end = read_counters(run);

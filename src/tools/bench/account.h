@@ -25,14 +25,17 @@ typedef struct bench_account {
     double part[BENCH_PARTS]; /* seconds of it, means over the same ranks, together not
                                  more than step; NAN where nobody measures them */
     double samples;           /* a second, of all ranks */
-    bench_bytes bytes;        /* sent by a rank in a step, mean over all */
-    bench_arrival arrival;    /* not there: its numbers are INFINITY */
+    double
+        busiest; /* the largest share of the samples that a worker computed; NAN: ranks divide layers */
+    bench_bytes bytes;     /* sent by a rank in a step, mean over all */
+    bench_arrival arrival; /* not there: its numbers are INFINITY */
 } bench_account;
 
 /* How far a run trains. */
 typedef struct bench_extent {
     const bench_target *target; /* NULL: none */
     uint64_t steps;             /* without a target; rounded up to whole rounds */
+    bool is_whole; /* instead of both: to its end, and the first round counts too */
 } bench_extent;
 
 /* Trains an open run.  The ranks can go on after a failure if tally_error_agreed.  Collective. */

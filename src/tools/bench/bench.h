@@ -28,6 +28,7 @@ tally_status bench_collective(cli_failure *failure, int count, char *const *word
 tally_status bench_kernel(cli_failure *failure, int count, char *const *words);
 tally_status bench_net(cli_failure *failure, int count, char *const *words);
 tally_status bench_train(cli_failure *failure, int count, char *const *words);
+tally_status bench_scaling(cli_failure *failure, int count, char *const *words);
 tally_status bench_predict(cli_failure *failure, int count, char *const *words);
 
 /* Those of a run that is not kept: all but --out, --trace and --strategy. */
@@ -52,6 +53,7 @@ typedef struct bench_call {
     const char *comm;   /* at first the default, on which bad words are reported */
     const char *timeout_words; /* NULL: 600 seconds */
     bool help, json, csv;
+    cli_run_file *run_file; /* keeps its contents; NULL: the bench takes none */
     /* Set by bench_launch. */
     cli_grammar grammar;
     cli_style style;
@@ -85,6 +87,10 @@ enum { BENCH_TAG = TALLY_TAG(TALLY_USER, 1) };
 
 /* Receives such a message, but the core is left to those who are measured. */
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n);
+
+/* The same with so many seconds between polls; below 1. */
+tally_status bench_receive_asleep(tally_comm *c, int from, void *p, size_t n,
+                                  double interval);
 
 /* ---- rates: machine.c ---- */
 

@@ -9,6 +9,7 @@
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/config/validation.h"
+#include "run/footprint.h"
 #include "run/recipe/recipe.h"
 #include "run/setup/inheritance.h"
 #include "tools/bench/compare.h"
@@ -41,17 +42,37 @@ static tally_status resolve(bench_candidate *x, bool has_target)
     return recipe_hand_over(run, &x->options);
 }
 
-tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
-                                  const char *entry, bool has_target)
+tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
+                                  const char *entry)
 {
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, &x->given));
-    TALLY_TRY(bench_compare_set(&x->given, entry));
+    return entry ? bench_compare_set(&x->given, entry) : TALLY_OK;
+}
+
+tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
+                                     bool has_target)
+{
     x->refusal = resolve(x, has_target);
     tally_error_save(&x->reason);
     if (x->refusal) return TALLY_OK;
     TALLY_TRY(auto_leave_open(&x->given, x->options));
     bench_call_adopt(call, x->options);
-    return bench_check_steps(x->given.options);
+    return TALLY_OK;
+}
+
+tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
+                                  const char *entry, bool has_target)
+{
+    TALLY_TRY(bench_candidate_read(x, call, entry));
+    TALLY_TRY(bench_candidate_resolve(x, call, has_target));
+    return x->refusal ? TALLY_OK : bench_check_steps(x->given.options);
+}
+
+const char *bench_candidate_outcome(tally_status status)
+{
+    if (status == TALLY_DIVERGED) return "diverged";
+    if (status == TALLY_MEMORY) return "out of memory";
+    return status == TALLY_OPTION || status == TALLY_UNSUPPORTED ? "refused" : NULL;
 }
 
 void bench_candidate_close(bench_candidate *x)
@@ -73,19 +94,26 @@ static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t r
                              uint64_t steps, tally_run *run)
 {
     TALLY_TRY(tally_config_take(run, x->options, NULL));
+    tally_footprint_allow(run);
     tally_micro_batches_inherit(run, &x->given);
     TALLY_TRY(set_count(run, "seed", x->given.options->seed + round));
     if (steps) TALLY_TRY(set_count(run, "steps", steps));
     return tally_run_open(run, c);
 }
 
-tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
-                                   uint64_t round, bench_extent *extent, tally_run *run)
+tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
+                                      uint64_t round, tally_run *run)
 {
     if (x->refusal) tally_error_restore(&x->reason);
     TALLY_TRY(tally_agree(c, x->refusal ? x->refusal
                                         : tally_config_check(&x->given, c->size)));
-    TALLY_TRY(open_run(x, c, round, 0, run));
+    return open_run(x, c, round, 0, run);
+}
+
+tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
+                                   uint64_t round, bench_extent *extent, tally_run *run)
+{
+    TALLY_TRY(bench_candidate_open_run(x, c, round, run));
     if (extent->target) return tally_agree(c, bench_target_check(extent->target, run));
     extent->steps = x->given.options->steps ? x->given.options->steps : DEFAULT_STEPS;
     const bench_rounds rounds = bench_rounds_of(run);

@@ -22,8 +22,20 @@ tally_status bench_candidate_open(bench_candidate *x, bench_call *call,
                                   const char *entry, bool has_target);
 void bench_candidate_close(bench_candidate *x);
 
-/* Opens the run of a round, which is added to the seed, and sets extent->steps.  The caller
- * closes the run.  Collective. */
+/* The two halves of opening, between which x->given may be changed.  entry may be NULL. */
+tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
+                                  const char *entry);
+tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
+                                     bool has_target);
+
+/* A word for a failure that concerns only one candidate; NULL for any other status. */
+const char *bench_candidate_outcome(tally_status status);
+
+/* Opens the run of a round, which is added to the seed.  The caller closes it.  Collective. */
+tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
+                                      uint64_t round, tally_run *run);
+
+/* The same, but long enough to be measured; sets extent->steps. */
 tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
                                    uint64_t round, bench_extent *extent,
                                    tally_run *run);

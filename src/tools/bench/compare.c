@@ -71,3 +71,13 @@ tally_status bench_compare_set(tally_run *run, const char *entry)
     }
     return TALLY_OK;
 }
+
+tally_status bench_compare_check_baseline(const char *text)
+{
+    char entry[BENCH_ENTRY_MOST];
+    const char *rest = text;
+
+    TALLY_TRY(bench_compare_next(&rest, entry));
+    return *rest ? TALLY_FAIL(OPTION, "--baseline %s: expected one strategy", text)
+                 : TALLY_OK;
+}

@@ -18,4 +18,7 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
  * TALLY_OPTION. */
 tally_status bench_compare_set(tally_run *run, const char *entry);
 
+/* Returns TALLY_OPTION unless the value of --baseline is one entry. */
+tally_status bench_compare_check_baseline(const char *text);
+
 #endif

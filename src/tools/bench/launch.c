@@ -134,8 +134,9 @@ tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job)
     launch l = {.call = call, .job = job, .timeout = TIMEOUT};
     tally_run given = {0};
 
-    call->grammar = (cli_grammar){topic->command, flags,
-                                  topic->takes ? topic->takes : takes_none, false};
+    call->grammar =
+        (cli_grammar){topic->command, flags, topic->takes ? topic->takes : takes_none,
+                      call->run_file != NULL, call->run_file};
     l.asked = cli_arguments_read(&call->grammar, call->count, call->words, &given);
     if (!l.asked && !call->help) l.asked = read_values(&l, &given);
     tally_config_close(&given);

@@ -69,6 +69,12 @@ static const cli_column of_rate[] = {
     {NULL,            NULL,         0,  0},
 };
 
+static const cli_column of_scaling[] = {
+    {"speedup",       "speedup", 7, 2},
+    {"busiest_share", "busiest", 7, 2},
+    {NULL,            NULL,      0, 0},
+};
+
 const char *bench_purpose_key(int purpose, bool to_target)
 {
     static const char *const keys[BENCH_PURPOSES][2] = {
@@ -87,7 +93,7 @@ tally_status bench_ranking_open(bench_ranking *r)
     size_t rounds = (size_t)r->rounds;
 
     r->column = tally_arena_allocate(&r->memory, rounds, sizeof *r->column);
-    for (int k = 0; k < r->count; k++)
+    for (int k = 0; k <= r->count; k++)
         r->of[k] = tally_arena_allocate(&r->memory, rounds, sizeof *r->of[k]);
     return tally_arena_check(&r->memory, "%zu rounds", rounds);
 }
@@ -228,6 +234,7 @@ static void open_table(bench_ranking *r, cli_style style)
     if (!people) add_columns(r, of_rate, &count);
     if (!people) add_purposes(r, false, &count);
     if (!people && r->target) add_purposes(r, true, &count);
+    if (!people) add_columns(r, of_scaling, &count);
     r->columns[count] = (cli_column){0};
     if (people && width_of_names(r, count) > -r->columns[0].width)
         r->columns[0].width = -width_of_names(r, count);
@@ -277,6 +284,14 @@ static void write_parts(bench_ranking *r, int k)
         cli_table_number(&r->table, 1e3 * part[p] / rounds);
 }
 
+static void write_scaling(bench_ranking *r, int k)
+{
+    cli_table_number(&r->table,
+                     r->baseline ? ratios(r, k, r->count).median : (double)NAN);
+    cli_table_number(&r->table,
+                     over_rounds(r, k, offsetof(bench_account, busiest)).median);
+}
+
 static void write_for_people(bench_ranking *r, int k)
 {
     cli_table *t = &r->table;
@@ -307,6 +322,20 @@ static void write_for_programs(bench_ranking *r, int first, int k)
         cli_table_number(t, median_bytes(r, k, p, false));
     for (int p = 0; p < BENCH_PURPOSES && r->target; p++)
         cli_table_number(t, median_bytes(r, k, p, true));
+    write_scaling(r, k);
+}
+
+static void print_scaling(bench_ranking *r, const int *order, int rows)
+{
+    printf("\n%s relative to %s, and the busiest worker's share of the samples\n",
+           r->target ? "speed to the target" : "throughput",
+           r->baseline ? r->baseline : "one host (not measured)");
+    memcpy(r->columns + 1, of_scaling, sizeof of_scaling);
+    cli_table_open(&r->table, CLI_TEXT, r->columns);
+    for (int k = 0; k < rows; k++) {
+        cli_table_text(&r->table, r->names[order[k]]);
+        write_scaling(r, order[k]);
+    }
 }
 
 static void print_purposes(bench_ranking *r, const int *order, int rows)
@@ -343,5 +372,25 @@ void bench_ranking_write(bench_ranking *r, cli_style style)
         else
             write_for_programs(r, order[0], order[k]);
     }
-    if (style == CLI_TEXT) print_purposes(r, order, rows);
+    if (style != CLI_TEXT) return;
+    if (r->baseline) {
+        cli_table_text(&r->table, r->baseline);
+        write_for_people(r, r->count);
+    }
+    print_scaling(r, order, rows);
+    print_purposes(r, order, rows);
+}
+
+json_t *bench_ranking_baseline(bench_ranking *r)
+{
+    int order[BENCH_STRATEGIES_MOST];
+
+    if (!r->baseline || sort(r, order) == 0) return json_null();
+    cli_table_close(&r->table);
+    open_table(r, CLI_JSON);
+    cli_table_text(&r->table, r->baseline);
+    write_for_programs(r, order[0], r->count);
+    json_auto_t *rows = cli_table_take(&r->table);
+
+    return json_incref(json_array_get(rows, 0));
 }

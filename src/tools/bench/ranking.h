@@ -11,16 +11,17 @@
 enum { BENCH_STRATEGIES_MOST = 32 };
 
 typedef struct bench_ranking {
-    int count;                                /* strategies */
-    const char (*names)[BENCH_ENTRY_MOST];    /* of them; borrowed */
-    uint64_t rounds;                          /* at least 1 */
-    bool target;                              /* they are ranked by their arrival */
-    bool by_loss;                             /* at a loss, not an accuracy */
-    bool failed[BENCH_STRATEGIES_MOST];       /* those have no row */
-    tally_arena memory;                       /* owns the next two */
-    bench_account *of[BENCH_STRATEGIES_MOST]; /* one a round */
-    double *column;                           /* scratch, one a round */
-    cli_column columns[24 + 2 * BENCH_PURPOSES];
+    int count;                             /* strategies */
+    const char (*names)[BENCH_ENTRY_MOST]; /* of them; borrowed */
+    uint64_t rounds;                       /* at least 1 */
+    bool target;                           /* they are ranked by their arrival */
+    bool by_loss;                          /* at a loss, not an accuracy */
+    bool failed[BENCH_STRATEGIES_MOST];    /* those have no row */
+    const char *baseline; /* the name of the runs on one host, of[count]; NULL: none */
+    tally_arena memory;   /* owns the next two */
+    bench_account *of[BENCH_STRATEGIES_MOST + 1]; /* one a round */
+    double *column;                               /* scratch, one a round */
+    cli_column columns[26 + 2 * BENCH_PURPOSES];
     cli_table table;
 } bench_ranking;
 
@@ -31,6 +32,9 @@ void bench_ranking_close(bench_ranking *r);
 
 /* Writes the table; JSON is left in r->table. */
 void bench_ranking_write(bench_ranking *r, cli_style style);
+
+/* The row of the baseline, or null; owned by the caller.  Programs get it apart from the strategies. */
+json_t *bench_ranking_baseline(bench_ranking *r);
 
 /* The column of the bytes of a purpose: to the target, or per step. */
 const char *bench_purpose_key(int purpose, bool to_target);

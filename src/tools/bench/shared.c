@@ -1,6 +1,7 @@
 /* shared.c — what benches have in common: the options of a run that their words make,
  * the cells and the JSON that they print, and waiting without a core. */
 
+#include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
@@ -83,11 +84,18 @@ tally_status bench_print_json(json_t *head, cli_table *table)
 
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n)
 {
-    static const struct timespec nap = {.tv_nsec = 200000};
+    return bench_receive_asleep(c, from, p, n, 200e-6);
+}
+
+tally_status bench_receive_asleep(tally_comm *c, int from, void *p, size_t n,
+                                  double interval)
+{
+    const struct timespec nap = {.tv_nsec = (long)(1e9 * interval)};
     tally_request r = {0};
     bool done = false;
 
-    if (c->ops->spend) return tally_receive(c, from, BENCH_TAG, p, n);
+    if (c->ops->spend || tally_provides(&c->ops->about, NULL, "virtual_ranks"))
+        return tally_receive(c, from, BENCH_TAG, p, n);
     TALLY_TRY(tally_irecv(c, from, BENCH_TAG, p, n, &r));
     while (!done) {
         nanosleep(&nap, NULL);

@@ -23,8 +23,10 @@
 #include "base/text.h"
 #include "run/setup/stages.h"
 #include "tools/bench/candidate.h"
+#include "tools/bench/html/html.h"
 #include "tools/bench/page.h"
 #include "tools/bench/ranking.h"
+#include "tools/bench/scaling/subset.h"
 #include "tools/console/json.h"
 #include "tools/console/sizes.h"
 
@@ -35,12 +37,13 @@ enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
     const char *compare, *round_words, *target_words, *loss_words, *every_words;
-    const char *html;
+    const char *html, *baseline_words;
     uint64_t rounds;
     bench_target target;
     int count;
     char names[BENCH_STRATEGIES_MOST][BENCH_ENTRY_MOST];
     bench_candidate candidates[BENCH_STRATEGIES_MOST];
+    bench_candidate baseline; /* on one host */
     bench_call call;
 } job;
 
@@ -53,6 +56,7 @@ typedef struct bench {
     const char *rows; /* that the target is about */
     json_t *failed;   /* owned: an object for each strategy that is left out */
     int failures;
+    uint64_t round; /* of the baseline */
 } bench;
 
 static bool has_target(const bench *b)
@@ -95,18 +99,11 @@ static void name_failure(const char *name)
     tally_error_restore(&error);
 }
 
-static const char *outcome_of(tally_status status)
-{
-    if (status == TALLY_DIVERGED) return "diverged";
-    if (status == TALLY_MEMORY) return "out of memory";
-    return status == TALLY_OPTION || status == TALLY_UNSUPPORTED ? "refused" : NULL;
-}
-
 /* Other failures, such as a missing file or a lost rank, are not those of one strategy. */
 static bool can_go_on(const bench *b, tally_status status)
 {
-    return outcome_of(status) && b->failures + 1 < b->job->count && !b->comm->ragged &&
-           (tally_error_agreed() || b->comm->size == 1);
+    return bench_candidate_outcome(status) && b->failures + 1 < b->job->count &&
+           !b->comm->ragged && (tally_error_agreed() || b->comm->size == 1);
 }
 
 static tally_status leave_out(bench *b, int k, uint64_t round, tally_status status)
@@ -121,10 +118,10 @@ static tally_status leave_out(bench *b, int k, uint64_t round, tally_status stat
     tally_printable_make(error.sentence);
     b->ranking.failed[k] = true;
     b->failures++;
-    if (json_array_append_new(b->failed, json_pack("{s:s s:s s:I s:s}", "strategy",
-                                                   name, "outcome", outcome_of(status),
-                                                   "round", (json_int_t)round + 1,
-                                                   "reason", error.sentence)))
+    if (json_array_append_new(
+            b->failed, json_pack("{s:s s:s s:I s:s}", "strategy", name, "outcome",
+                                 bench_candidate_outcome(status), "round",
+                                 (json_int_t)round + 1, "reason", error.sentence)))
         return TALLY_FAIL(MEMORY, "no memory for the failure of %s", name);
     return TALLY_OK;
 }
@@ -152,6 +149,37 @@ static tally_status take(bench *b, int k, uint64_t round)
     if (status) name_failure(b->job->names[k]);
     tally_run_close(&run);
     return status;
+}
+
+static bool wants_baseline(const job *j)
+{
+    return strcmp(j->baseline_words, "none") != 0;
+}
+
+static tally_status train_baseline(tally_comm *c, tally_run *run, void *context)
+{
+    bench *b = context;
+    bench_extent extent = {.target = has_target(b) ? &b->job->target : NULL};
+
+    TALLY_TRY(bench_candidate_start(&b->job->baseline, c, b->round, &extent, run));
+    return bench_account_take(run, extent, &b->ranking.of[b->job->count][b->round]);
+}
+
+/* The strategies are ranked without it if it fails. */
+static tally_status take_baseline(bench *b, uint64_t round)
+{
+    if (!b->ranking.baseline) return TALLY_OK;
+    b->round = round;
+    const tally_status status =
+        bench_subset_run(b->comm, 1, b->job->call.failure, train_baseline, b);
+
+    if (!status || !tally_error_agreed() || b->comm->ragged) return status;
+    if (b->comm->rank == 0)
+        fprintf(stderr, "tally: warning: %s is left out (see --baseline): %s\n",
+                b->ranking.baseline, tally_error_sentence());
+    tally_error_clear();
+    b->ranking.baseline = NULL;
+    return TALLY_OK;
 }
 
 static void write_head(const bench *b)
@@ -206,7 +234,8 @@ static tally_status report(bench *b)
     if (!j->call.json) bench_ranking_write(&b->ranking, j->call.style);
     fflush(stdout);
     bench_ranking_write(&b->ranking, CLI_JSON);
-    if (json_object_set_new(result, "rows", cli_table_take(&b->ranking.table)))
+    if (json_object_set_new(result, "rows", cli_table_take(&b->ranking.table)) ||
+        json_object_set_new(result, "one_host", bench_ranking_baseline(&b->ranking)))
         return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     if (j->call.json) TALLY_TRY(cli_json_print(json_incref(result)));
     return j->html ? bench_page_write(j->html, result, &j->call) : TALLY_OK;
@@ -217,12 +246,16 @@ static tally_status run(bench *b)
     const job *j = b->job;
 
     if (j->html)
-        TALLY_TRY(tally_agree(b->comm, b->comm->rank == 0 ? bench_page_check(j->html)
+        TALLY_TRY(tally_agree(b->comm, b->comm->rank == 0 ? html_check_path(j->html)
                                                           : TALLY_OK));
     TALLY_TRY(tally_agree(b->comm, bench_ranking_open(&b->ranking)));
-    for (uint64_t i = 0; i < j->rounds; i++)
+    if (wants_baseline(j) && b->comm->size > 1)
+        b->ranking.baseline = b->comm->nodes > 1 ? "one host" : "one rank";
+    for (uint64_t i = 0; i < j->rounds; i++) {
         for (int k = 0; k < j->count; k++)
             if (!b->ranking.failed[k]) TALLY_TRY(take(b, k, i));
+        TALLY_TRY(take_baseline(b, i));
+    }
     return b->comm->rank == 0 ? report(b) : TALLY_OK;
 }
 
@@ -290,6 +323,15 @@ static tally_status read_strategies(job *j)
     return TALLY_OK;
 }
 
+static tally_status read_baseline(job *j)
+{
+    if (!wants_baseline(j)) return TALLY_OK;
+    TALLY_TRY(bench_compare_check_baseline(j->baseline_words));
+    TALLY_TRY(bench_candidate_read(&j->baseline, &j->call, j->baseline_words));
+    return bench_candidate_resolve(&j->baseline, &j->call,
+                                   bench_target_is_set(&j->target));
+}
+
 static tally_status read_values(void *context, const tally_run *given)
 {
     job *j = context;
@@ -297,6 +339,7 @@ static tally_status read_values(void *context, const tally_run *given)
     (void)given;
     TALLY_TRY(read_target(j));
     TALLY_TRY(read_strategies(j));
+    TALLY_TRY(read_baseline(j));
     return cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds);
 }
 
@@ -327,24 +370,28 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
     job j = {
         .compare = "allreduce,vote,powersgd,sparseloco,async,pdadmm",
         .round_words = "5",
+        .baseline_words = "allreduce",
         .call = {&topic, failure, count, words, "auto"}
     };
     const cli_flag flags[] = {
-        {"compare",         &j.compare,      NULL, "NAMES",
-         "strategies to compare (allreduce,vote,powersgd,sparseloco,async,pdadmm)"                 },
-        {"rounds",          &j.round_words,  NULL, "N",
-         "runs of each strategy, with consecutive seeds (5)"                                       },
-        {"target",          &j.target_words, NULL, "X",     "train to this accuracy, 0..1"         },
-        {"target-accuracy", &j.target_words, NULL, "X",     "the same as --target"                 },
-        {"target-loss",     &j.loss_words,   NULL, "X",     "train to this loss instead"           },
-        {"look-every",      &j.every_words,  NULL, "N",
-         "steps between evaluations (a tenth of an epoch)"                                         },
-        {"html",            &j.html,         NULL, "FILE",  "also write the result as an HTML page"},
+        {"compare",         &j.compare,        NULL, "NAMES",
+         "strategies to compare (allreduce,vote,powersgd,sparseloco,async,pdadmm)"                   },
+        {"baseline",        &j.baseline_words, NULL, "SPEC",
+         "the strategy of the row for one host, or none (allreduce)"                                 },
+        {"rounds",          &j.round_words,    NULL, "N",
+         "runs of each strategy, with consecutive seeds (5)"                                         },
+        {"target",          &j.target_words,   NULL, "X",     "train to this accuracy, 0..1"         },
+        {"target-accuracy", &j.target_words,   NULL, "X",     "the same as --target"                 },
+        {"target-loss",     &j.loss_words,     NULL, "X",     "train to this loss instead"           },
+        {"look-every",      &j.every_words,    NULL, "N",
+         "steps between evaluations (a tenth of an epoch)"                                           },
+        {"html",            &j.html,           NULL, "FILE",  "also write the result as an HTML page"},
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);
 
     for (int k = 0; k < j.count; k++)
         bench_candidate_close(&j.candidates[k]);
+    bench_candidate_close(&j.baseline);
     return status;
 }

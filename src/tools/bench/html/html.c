@@ -1,0 +1,195 @@
+/* html.c — the parts of a benchmark's HTML page, which is made from its JSON. */
+
+#include "tools/bench/html/html.h"
+
+#include "tally/tally.h"
+
+#include "base/file.h"
+#include "data/io/file_name.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <math.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+double html_number(const json_t *object, const char *key)
+{
+    const json_t *value = json_object_get(object, key);
+
+    return json_is_number(value) ? json_number_value(value) : (double)NAN;
+}
+
+const char *html_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text ? text : "";
+}
+
+/* ---- tables and charts ---- */
+
+void html_table(html_page *p, const char *caption, bool folded,
+                const html_field *fields)
+{
+    report_sheet *s = &p->report.sheet;
+    const char *heads[1 + HTML_MAX_FIELDS] = {p->label.title};
+    size_t count = 1;
+
+    for (const html_field *f = fields; f->key; f++)
+        heads[count++] = report_format(&p->report, "#%s", f->title);
+    sheet_table_begin(s, folded, caption, count, heads);
+    for (size_t i = 0; i < json_array_size(p->rows); i++) {
+        const json_t *row = json_array_get(p->rows, i);
+
+        sheet_words(s, html_text(row, p->label.key));
+        for (const html_field *f = fields; f->key; f++) {
+            const double x = html_number(row, f->key);
+            const json_t *cell = json_object_get(row, f->key);
+
+            if (json_is_boolean(cell))
+                sheet_words(s, json_is_true(cell) ? "yes" : "no");
+            else
+                sheet_number_if(s, isfinite(x),
+                                fabs(x) < 1e-9 ? 0 : x); /* clocks round */
+        }
+    }
+    sheet_table_end(s);
+}
+
+/* Keeps the sum. */
+static void remove_negative(double *parts, size_t count)
+{
+    double positive = 0, negative = 0;
+
+    for (size_t k = 0; k < count; k++) {
+        positive += fmax(parts[k], 0);
+        negative += fmin(parts[k], 0);
+    }
+    for (size_t k = 0; k < count && negative < 0 && positive > 0; k++)
+        parts[k] = fmax(parts[k], 0) * (1 + negative / positive);
+}
+
+tally_status html_bars(html_page *p, const html_chart *c)
+{
+    const char *labels[HTML_MAX_ROWS], *names[HTML_MAX_FIELDS];
+    double values[HTML_MAX_ROWS * HTML_MAX_FIELDS];
+    size_t colors[HTML_MAX_FIELDS];
+    report_bars bars = {.title = c->title,
+                        .axis = c->unit,
+                        .labels = labels,
+                        .names = names,
+                        .colours = colors,
+                        .value = values};
+
+    for (; c->parts[bars.parts].key; bars.parts++) {
+        names[bars.parts] = c->parts[bars.parts].title;
+        colors[bars.parts] = c->first_color + bars.parts;
+    }
+    for (size_t i = 0; i < json_array_size(p->rows); i++) {
+        const json_t *row = json_array_get(p->rows, i);
+
+        if (isnan(html_number(row, c->parts->key))) continue;
+        for (size_t k = 0; k < bars.parts; k++)
+            values[bars.rows * bars.parts + k] =
+                c->scale * html_number(row, c->parts[k].key);
+        remove_negative(values + bars.rows * bars.parts, bars.parts);
+        labels[bars.rows++] = html_text(row, p->label.key);
+    }
+    if (!p->report.draws || !bars.rows) return TALLY_OK;
+    if (bars.parts > 1) sheet_legend(&p->report.sheet, bars.parts, colors, names);
+    sheet_pictures_begin(&p->report.sheet);
+    TALLY_TRY(report_draw_bars(&p->report, &bars, c->title));
+    sheet_pictures_end(&p->report.sheet);
+    return TALLY_OK;
+}
+
+/* ---- sections ---- */
+
+tally_status html_failures(html_page *p)
+{
+    const char *const heads[] = {p->label.title, "Outcome", "Reason"};
+    const json_t *failed = json_object_get(p->result, "failed");
+    report_sheet *s = &p->report.sheet;
+
+    if (json_array_size(failed) == 0) {
+        sheet_say(s, "No run was refused or diverged.");
+        return TALLY_OK;
+    }
+    sheet_table_begin(s, false, "Runs without a result", 3, heads);
+    for (size_t i = 0; i < json_array_size(failed); i++) {
+        sheet_words(s, html_text(json_array_get(failed, i), p->label.key));
+        sheet_words(s, html_text(json_array_get(failed, i), "outcome"));
+        sheet_words(s, html_text(json_array_get(failed, i), "reason"));
+    }
+    sheet_table_end(s);
+    return TALLY_OK;
+}
+
+tally_status html_command(html_page *p)
+{
+    report_sheet *s = &p->report.sheet;
+
+    sheet_code_begin(s);
+    sheet_code_word(s, "tally");
+    sheet_code_word(s, "bench");
+    sheet_code_word(s, strrchr(p->call->topic->command, ' ') + 1);
+    for (int i = 0; i < p->call->count; i++) {
+        TALLY_SCOPED_STRBUF quoted = {0};
+
+        report_add_word(&quoted, p->call->words[i]);
+        TALLY_TRY(tally_strbuf_status(&quoted));
+        sheet_code_word(s, quoted.at);
+    }
+    sheet_code_end(s);
+    return TALLY_OK;
+}
+
+static tally_status write_page(html_page *p, const html_section *sections,
+                               const char *path)
+{
+    report_sheet *s = &p->report.sheet;
+    sheet_link links[HTML_MAX_SECTIONS + 1] = {0};
+
+    for (size_t i = 0; sections[i].id; i++)
+        links[i] = (sheet_link){sections[i].id, sections[i].title};
+    sheet_begin(s, p->title);
+    sheet_contents(s, links);
+    p->report.draws = report_plot_try() == TALLY_OK;
+    if (!p->report.draws)
+        sheet_say(s, "This page has no plots: %s.", tally_error_sentence());
+    for (size_t i = 0; sections[i].id; i++) {
+        sheet_section(s, sections[i].id, sections[i].title);
+        TALLY_TRY(sections[i].write(p));
+    }
+    sheet_end(s, "Written by tally " TALLY_VERSION ".");
+    TALLY_TRY(tally_arena_check(&p->report.memory, "the page"));
+    TALLY_TRY(tally_strbuf_status(&s->text));
+    return tally_file_replace(path, s->text.at, s->text.n);
+}
+
+tally_status html_check_path(const char *path)
+{
+    char copy[TALLY_PATH_MOST];
+    struct stat facts;
+
+    TALLY_TRY(tally_name_check(path, ".html .htm", "--html writes HTML"));
+    TALLY_TRY(tally_path(copy, "%s", path));
+    if (!*path || (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode)))
+        return TALLY_FAIL(FILE, "cannot write the page to %s: it is not a regular file",
+                          path);
+    if (access(dirname(copy), W_OK | X_OK) != 0)
+        return TALLY_FAIL(FILE, "cannot write the page to %s: %s", path,
+                          strerror(errno));
+    return TALLY_OK;
+}
+
+tally_status html_write(html_page *p, const html_section *sections, const char *path)
+{
+    const tally_status status = write_page(p, sections, path);
+
+    tally_strbuf_close(&p->report.sheet.text);
+    tally_arena_free(&p->report.memory);
+    return status;
+}

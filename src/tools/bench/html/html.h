@@ -1,0 +1,58 @@
+/* html.h — the parts of a benchmark's HTML page, which is made from its JSON. */
+
+#ifndef TALLY_TOOLS_BENCH_HTML_HTML_H
+#define TALLY_TOOLS_BENCH_HTML_HTML_H
+
+#include "tools/bench/bench.h"
+#include "tools/report/charts.h"
+
+enum { HTML_MAX_FIELDS = 10, HTML_MAX_ROWS = 64, HTML_MAX_SECTIONS = 8 };
+
+/* A value of each row.  A list of them ends with a NULL key. */
+typedef struct html_field {
+    const char *key, *title;
+} html_field;
+
+typedef struct html_page {
+    report_page report;
+    const char *title;
+    const json_t *result, *rows;
+    html_field label; /* the text that names a row */
+    const bench_call *call;
+} html_page;
+
+/* A list of them ends with a NULL id. */
+typedef struct html_section {
+    const char *id, *title;
+    tally_status (*write)(html_page *p);
+} html_section;
+
+/* Stacked bars. */
+typedef struct html_chart {
+    const char *title, *unit;
+    double scale;
+    size_t first_color;
+    const html_field *parts;
+} html_chart;
+
+/* NAN or "" if there is none. */
+double html_number(const json_t *object, const char *key);
+const char *html_text(const json_t *object, const char *key);
+
+void html_table(html_page *p, const char *caption, bool folded,
+                const html_field *fields);
+
+/* A row without its first part has no bar.  Negative parts shorten the others in proportion. */
+tally_status html_bars(html_page *p, const html_chart *c);
+
+/* Sections: the result's list "failed", and the command line. */
+tally_status html_failures(html_page *p);
+tally_status html_command(html_page *p);
+
+/* Whether a page could be written there.  Returns TALLY_OPTION or TALLY_FILE. */
+tally_status html_check_path(const char *path);
+
+/* Writes the file and frees p->report.  Returns TALLY_FILE or TALLY_MEMORY. */
+tally_status html_write(html_page *p, const html_section *sections, const char *path);
+
+#endif

@@ -1,0 +1,32 @@
+/* request.h — the arguments of `tally bench scaling`. */
+
+#ifndef TALLY_TOOLS_BENCH_SCALING_REQUEST_H
+#define TALLY_TOOLS_BENCH_SCALING_REQUEST_H
+
+#include "run/config/config.h"
+#include "tools/bench/candidate.h"
+#include "tools/console/sizes.h"
+
+/* Shared by the ranks of a process. */
+typedef struct scaling_request {
+    const char *host_text, *link_text, *round_text, *baseline_text, *html;
+    bool quiet;
+    bench_call call;
+    /* Set by scaling_request_read. */
+    cli_sizes hosts; /* ascending, from 1; none: as the communicator allows */
+    uint64_t rounds;
+    bench_candidate job, baseline; /* on several hosts, and on one */
+    char comm[TALLY_SPEC_MOST];    /* of the simulator */
+} scaling_request;
+
+/* For the fields of a bench_topic. */
+bool scaling_takes(const char *option);
+tally_status scaling_request_read(void *request, const tally_run *given);
+
+void scaling_request_close(scaling_request *r);
+
+/* *hosts <- the host counts to measure on c.  Returns TALLY_OPTION.  Local. */
+tally_status scaling_request_hosts(const scaling_request *r, const tally_comm *c,
+                                   cli_sizes *hosts);
+
+#endif

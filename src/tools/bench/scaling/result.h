@@ -1,0 +1,32 @@
+/* result.h — the result of `tally bench scaling`: its JSON, and the tables and page made from it. */
+
+#ifndef TALLY_TOOLS_BENCH_SCALING_RESULT_H
+#define TALLY_TOOLS_BENCH_SCALING_RESULT_H
+
+#include "tools/bench/html/html.h"
+#include "tools/bench/scaling/measurement.h"
+
+/* In the order of scaling_divide, and then a NULL key. */
+extern const html_field scaling_parts[SCALING_PARTS + 1];
+
+/* Adds the figures of these runs, which it sorts, to a row.  Returns TALLY_MEMORY. */
+tally_status scaling_row_fill(json_t *row, scaling_run *runs, size_t count,
+                              const scaling_run *baseline);
+
+/* The fastest row that keeps the quality of the first. */
+const json_t *scaling_best_row(const json_t *rows);
+
+enum { SCALING_TEXT_MAX = 512 };
+
+/* Sentences on how it was measured, and on what it shows.  Both return text. */
+const char *scaling_method(const json_t *result, char text[SCALING_TEXT_MAX]);
+const char *scaling_conclusion(const json_t *result, char text[SCALING_TEXT_MAX]);
+
+void scaling_print_text(const json_t *result);
+void scaling_print_csv(const json_t *result);
+
+/* page.c.  Returns TALLY_FILE or TALLY_MEMORY. */
+tally_status scaling_page_write(const char *path, const json_t *result,
+                                const bench_call *call);
+
+#endif
