@@ -35,6 +35,7 @@ describe_system() {
     existing=$cache
     while [ ! -d "$existing" ]; do existing=$(dirname "$existing"); done
     free=$(df -Pk "$existing" | awk 'END { print $4 }')
+    case $cache in /*) cache=$(cd "$existing" && pwd -P)${cache#"$existing"} ;; esac
     reply cache "$cache"
     reply system "$(uname -sm)"
     reply glibc "$(getconf GNU_LIBC_VERSION 2>/dev/null | cut -d ' ' -f 2)"

@@ -28,6 +28,19 @@ static tally_status add_included(sync_inputs *in, const char *pattern)
     return TALLY_OK;
 }
 
+/* A program may resume from a file that no argument names. */
+static tally_status add_earlier_results(sync_job *job)
+{
+    SCOPED_MANIFEST results = {0};
+    char path[TALLY_PATH_MOST];
+
+    if (sync_results_path(job->directory, path) || manifest_read(&results, path))
+        return TALLY_OK;
+    EACH_ENTRY(e, &results)
+    TALLY_TRY(file_set_add_optional(&job->inputs.files, e->path));
+    return TALLY_OK;
+}
+
 static tally_status list_files(sync_job *job)
 {
     const launch_request *r = job->plan->request;
@@ -39,6 +52,7 @@ static tally_status list_files(sync_job *job)
     TALLY_TRY(sync_inputs_find(&job->inputs));
     for (size_t i = 0; i < r->sync_included.count; i++)
         TALLY_TRY(add_included(&job->inputs, r->sync_included.words[i]));
+    if (!job->inputs.is_tally) TALLY_TRY(add_earlier_results(job));
     TALLY_TRY(file_set_add_empty(files, "."));
     if (getenv("HOME")) TALLY_TRY(file_set_add_empty(files, getenv("HOME")));
     if (job->inputs.is_tally && !tally_hub_cache(hub))

@@ -53,6 +53,14 @@ const char *sync_key(const char *path, bool trains, char key[17])
     return key;
 }
 
+tally_status sync_results_path(const char *directory, char path[TALLY_PATH_MOST])
+{
+    char folder[TALLY_PATH_MOST], key[17];
+
+    TALLY_TRY(sync_local_folder("results", folder));
+    return tally_path(path, "%s/%s", folder, sync_key(directory, false, key));
+}
+
 static tally_status check_name(const char *name)
 {
     if (*name && *name != '.' && !name[strspn(name, plain)] && strlen(name) < 48)

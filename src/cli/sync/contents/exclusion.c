@@ -194,6 +194,8 @@ sync_exclusion exclusion_of(const exclusion_rules *r, const sync_entry *e,
     if (e->type == SYNC_SPECIAL || word_matches(name, never_copied) ||
         is_environment(e))
         return EXCLUDED_TOOL;
+    if (word_matches(e->path, "*/tally/sync") && disk_has(e->path, "hashes"))
+        return EXCLUDED_TOOL; /* XDG_CACHE_HOME is in the project */
     if (scope == SCOPE_OWN) return INCLUDED;
     if (!rule) rule = find_rule(&r->of_files, e);
     if (rule && *rule != '!') return EXCLUDED_BY_USER;

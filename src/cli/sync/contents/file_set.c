@@ -172,6 +172,22 @@ tally_status file_set_add(file_set *set, const char *path, sync_scope scope)
     return status;
 }
 
+tally_status file_set_add_optional(file_set *set, const char *real)
+{
+    char path[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
+    sync_entry e;
+
+    if (manifest_find(&set->manifest, real) || access(real, R_OK) != 0) return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%s", real));
+    do {
+        if (disk_inspect(path, &e, target) ||
+            exclusion_of(&set->rules, &e, SCOPE_PROJECT))
+            return TALLY_OK;
+    } while (path_to_parent(path) && !json_object_get(set->scopes, path));
+    return disk_has(real, ".") ? file_set_add_empty(set, real)
+                               : file_set_add(set, real, SCOPE_PROJECT);
+}
+
 void file_set_close(file_set *set)
 {
     manifest_close(&set->manifest);

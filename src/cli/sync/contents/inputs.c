@@ -102,7 +102,8 @@ static tally_status add_if_path(sync_inputs *in, const char *text, size_t n)
 
     if (n >= sizeof path || strspn(text, "/") >= n) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%.*s", (int)n, text));
-    if (strcmp(path, "/tmp") == 0) return TALLY_OK;
+    if (word_matches(path, "/tmp /tmp/ /proc/* /sys/*") || path_is_device(path))
+        return TALLY_OK;
     if (has_type(path, S_IFREG) || has_type(path, S_IFDIR)) return add_input(in, path);
     return word_matches(path, "*[*?]*.* *?/*[*?]*") ? add_matching_files(in, path)
                                                     : TALLY_OK;

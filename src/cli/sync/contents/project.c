@@ -1,7 +1,7 @@
 /* project.c — the folders of a Python program.
  *
  * Its project is the git repository of the script, or else the nearest folder above it with a file
- * such as pyproject.toml.  The working directory belongs to it if the script lies below that. */
+ * such as pyproject.toml, or else the working directory if the script lies below that. */
 
 #include "cli/sync/contents/contents.h"
 
@@ -75,7 +75,7 @@ tally_status sync_project_add(sync_inputs *in)
     TALLY_TRY(file_set_add_parents(&in->files, in->script ? in->script : ".", folder));
     if (in->script) path_to_parent(folder);
     TALLY_TRY(find_root(folder, root));
-    if (can_be_project(here) && path_is_within(*root ? root : folder, here))
+    if (!*root && can_be_project(here) && path_is_within(folder, here))
         TALLY_TRY(tally_path(root, "%s", here));
     if (*root && strcmp(root, folder) != 0)
         TALLY_TRY(add_folder(in, root, SCOPE_PROJECT));

@@ -105,13 +105,13 @@ static bool stage(sync_merge *m, const sync_entry *e)
 {
     char object[TALLY_PATH_MOST], arrived[TALLY_PATH_MOST];
 
-    if (json_object_get(m->uses, e->hash)) return true;
+    if (json_object_get(m->staged, e->hash)) return true;
     if (tally_path(object, "%s/%s", m->staging, e->hash) ||
         tally_path(arrived, "%s/root%s", m->staging, e->path))
         return false;
     return (disk_verify_copy(object, e) ||
             (disk_verify_copy(arrived, e) && rename(arrived, object) == 0)) &&
-           json_object_set_new(m->uses, e->hash, json_integer(0)) == 0;
+           json_object_set_new(m->staged, e->hash, json_true()) == 0;
 }
 
 static tally_status download(sync_merge *m, const sync_source *s)
@@ -139,9 +139,6 @@ static tally_status download(sync_merge *m, const sync_source *s)
         if (e->type != SYNC_FILE) continue;
         if (!stage(m, e))
             return TALLY_FAIL(BUSY, "%s has changed there during the fetch", e->path);
-        json_t *uses = json_object_get(m->uses, e->hash);
-
-        json_integer_set(uses, json_integer_value(uses) + 1);
     }
     if (t.files)
         sync_say("host %s: fetched %" PRIu64 " file%s, %s", s->host, t.files,
@@ -150,6 +147,31 @@ static tally_status download(sync_merge *m, const sync_source *s)
 }
 
 /* ---- merge and release ---- */
+
+static tally_status remember_results(const sync_merge *m)
+{
+    const char *directory = record_text(m->record, "directory");
+    SCOPED_MANIFEST earlier = {0};
+    SCOPED_MANIFEST all = {0};
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(sync_results_path(directory, path));
+    if (manifest_read(&earlier, path)) tally_error_clear();
+    EACH_ENTRY(e, &earlier)
+    {
+        if (tally_file_exists(e->path)) TALLY_TRY(manifest_put(&all, e));
+    }
+    EACH_SOURCE(s, m)
+    {
+        EACH_ENTRY(e, &s->results)
+        {
+            if (path_is_within(e->path, directory) &&
+                json_object_get(m->placed, e->path))
+                TALLY_TRY(manifest_put(&all, e));
+        }
+    }
+    return all.count ? manifest_write(&all, path) : TALLY_OK;
+}
 
 /* Two jobs must not both find a file unchanged, and then replace it. */
 static tally_status merge(sync_merge *m)
@@ -165,7 +187,7 @@ static tally_status merge(sync_merge *m)
         if (!s->has_failed) merge_files(m, s);
     }
     merge_flush(m);
-    return TALLY_OK;
+    return *record_text(m->record, "folder") ? TALLY_OK : remember_results(m);
 }
 
 static tally_status release(void *context, sync_host *host)
@@ -235,10 +257,11 @@ tally_status sync_fetch(sync_record *r, const sync_ending *ending)
     TALLY_TRY(tally_arena_check(&hosts.memory, "the hosts"));
     if (!hosts.count) return TALLY_OK;
     TALLY_SCOPED sync_source *sources = tally_allocate(hosts.count, sizeof *sources);
-    json_auto_t *uses = json_object();
+    json_auto_t *staged = json_object(), *placed = json_object();
     sync_merge m = {.record = r,
                     .ending = ending,
-                    .uses = uses,
+                    .staged = staged,
+                    .placed = placed,
                     .sources = sources,
                     .count = hosts.count};
 

@@ -67,16 +67,15 @@ tally_status merge_name_conflict(const sync_source *s, const sync_entry *e,
 
 /* ---- writing ---- */
 
-/* The last result that needs a content gets the staged file itself, and the others a copy. */
+/* The first result that needs a content gets the staged file itself, and the others a copy. */
 static tally_status prepare_file(sync_merge *m, const sync_entry *e,
                                  const char *temporary)
 {
-    json_t *uses = json_object_get(m->uses, e->hash);
+    struct stat info;
     char object[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(object, "%s/%s", m->staging, e->hash));
-    json_integer_set(uses, json_integer_value(uses) - 1);
-    if (json_integer_value(uses) > 0 || rename(object, temporary) != 0)
+    if (stat(object, &info) != 0 || info.st_nlink > 1 || link(object, temporary) != 0)
         TALLY_TRY(disk_copy(object, temporary));
     disk_set_attributes(temporary, e);
     if (m->written > MAX_FSYNCS) return TALLY_OK;
@@ -166,6 +165,7 @@ void merge_files(sync_merge *m, sync_source *s)
         if (path_is_within(e->path, record_text(m->record, "folder"))) continue;
         snprintf(path, sizeof path, "%s", e->path);
         source_check(s, merge_entry(m, s, e, false, path));
+        json_object_set_new_nocheck(m->placed, path, json_true());
     }
 }
 

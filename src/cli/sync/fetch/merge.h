@@ -26,8 +26,8 @@ typedef struct sync_merge {
     char staging[TALLY_PATH_MOST]; /* has the content of each result, under its hash */
     sync_source *sources;          /* that of rank 0 is first */
     size_t count;
-    json_t *
-        uses; /* for each staged hash, how many results have yet to be written with it */
+    json_t *staged; /* the hashes that have been verified */
+    json_t *placed; /* the paths that merge_files has given to results */
     size_t written; /* files */
 } sync_merge;
 

@@ -22,6 +22,8 @@ typedef struct run_merge {
     char target[TALLY_PATH_MOST];
     run_state sent, local; /* local: of the target */
     bool is_owned;         /* only this job has written the target since its start */
+    bool
+        is_past_base; /* and it has done so already, by local ranks or an earlier fetch */
     const sync_source *primary; /* NULL: the target is */
 } run_merge;
 
@@ -104,6 +106,8 @@ static void choose_primary(run_merge *r)
     const run_state *best = &r->local;
 
     if (first && host_name_is_local(first)) return;
+    if (!r->is_past_base)
+        best = &r->sent; /* an interrupted fetch may have left a part */
     EACH_SOURCE(s, r->merge)
     {
         const bool is_first = first && strcmp(first, s->host) == 0;
@@ -117,17 +121,33 @@ static void choose_primary(run_merge *r)
     }
 }
 
+/* Whether the folder is as the job has found it, or as a fetch has left it, even an interrupted one. */
+static bool is_untouched(const run_merge *r)
+{
+    const run_state last = run_state_parse(record_text(r->merge->record, "run"));
+    bool is_same_run = r->local.id == last.id,
+         has_same_metrics = strcmp(r->local.metrics_hash, last.metrics_hash) == 0;
+
+    EACH_SOURCE(s, r->merge)
+    {
+        is_same_run |= s->run.id && s->run.id == r->local.id;
+        has_same_metrics |= has_new_metrics(r, &s->run) &&
+                            strcmp(r->local.metrics_hash, s->run.metrics_hash) == 0;
+    }
+    return is_same_run && has_same_metrics;
+}
+
 static tally_status choose_target(run_merge *r)
 {
     const sync_record *record = r->merge->record;
     const bool has_local_ranks = *record_text(record, "local");
-    char state[RUN_STATE_BYTES];
     bool has_diverged = false;
 
     r->local = run_state_read(r->folder);
-    r->is_owned =
-        (has_local_ranks && r->merge->ending->required) ||
-        strcmp(run_state_print(r->local, state), record_text(record, "run")) == 0;
+    r->is_owned = (has_local_ranks && r->merge->ending->required) || is_untouched(r);
+    /* Release 0.6 kept neither a directory nor a manifest. */
+    r->is_past_base = has_local_ranks || fields_at(record->fields, "run", 1) ||
+                      !*record_text(record, "directory");
     EACH_SOURCE(s, r->merge)
     {
         if (gives_run(s))
@@ -142,6 +162,7 @@ static tally_status choose_target(run_merge *r)
         "WARNING: conflict: %s has changed since the job started, and stays as it is; the job's version is %s",
         r->folder, r->target);
     r->is_owned = !tally_file_exists(r->target);
+    r->is_past_base = true;
     r->local = run_state_read(r->target);
     return TALLY_OK;
 }
@@ -199,9 +220,10 @@ static tally_status merge_checkpoint(const run_merge *r, const sync_source *s,
         return write_files(r, s, from, path);
     const bool replaces =
         s == r->primary &&
-        (is_best || merge_is_present(manifest_find(&s->base, manifest->path), other));
+        ((is_best && r->is_past_base) ||
+         merge_is_present(manifest_find(&s->base, manifest->path), other));
 
-    if (tally_file_exists(path) && !replaces && is_best && r->is_owned)
+    if (tally_file_exists(path) && s != r->primary && is_best && r->is_owned)
         return TALLY_OK; /* the run has found a better one */
     /* A run that has gone its own way here must not resume from it. */
     if (tally_file_exists(path)
@@ -251,9 +273,30 @@ static tally_status merge_copy(const run_merge *r, const sync_source *s)
              (is_record && s != r->primary &&
               (r->is_owned || strcmp(name, "/metrics.jsonl") != 0))))
             continue;
-        TALLY_TRY(merge_entry(r->merge, s, e, is_record && s == r->primary, path));
+        TALLY_TRY(merge_entry(r->merge, s, e,
+                              is_record && s == r->primary && r->is_past_base, path));
     }
     return TALLY_OK;
+}
+
+/* Older checkpoints go only for one that has the files of all ranks. */
+static void apply_keep(const run_merge *r)
+{
+    TALLY_SCOPED_MANIFEST manifest = {0};
+    const uint64_t newest = r->primary ? r->primary->run.step : r->local.step;
+    char path[TALLY_PATH_MOST];
+
+    EACH_SOURCE(s, r->merge)
+    {
+        if (s->is_required && (s->leader->has_failed || s->run.step > newest)) return;
+    }
+    if (newest == r->sent.step || tally_checkpoint_path(path, r->folder, newest, "") ||
+        tally_manifest_read(&manifest, path))
+        return;
+    for (size_t i = 0; i < manifest.count; i++)
+        if (!disk_has(path, manifest.files[i].name)) return;
+    merge_flush(r->merge);
+    tally_checkpoint_prune(r->folder, newest, r->merge->ending->keep);
 }
 
 tally_status merge_run(sync_merge *m)
@@ -262,27 +305,19 @@ tally_status merge_run(sync_merge *m)
                    .folder = record_text(m->record, "folder"),
                    .sent = run_state_parse(record_text(m->record, "sent"))};
     char state[RUN_STATE_BYTES];
-    bool has_run = false, is_complete = true;
+    bool has_run = false;
 
     EACH_SOURCE(s, m) has_run |= gives_run(s);
     if (!has_run) return TALLY_OK;
     TALLY_TRY(choose_target(&r));
     if (r.is_owned) choose_primary(&r);
-    tally_status status = r.primary ? merge_copy(&r, r.primary) : TALLY_OK;
-
+    if (r.primary) TALLY_TRY(merge_copy(&r, r.primary));
     EACH_SOURCE(s, m)
     {
-        if (!status && s != r.primary && gives_run(s))
-            source_check(s, merge_copy(&r, s));
-        is_complete &= !s->leader->has_failed || !s->is_required;
+        if (s != r.primary && gives_run(s)) source_check(s, merge_copy(&r, s));
     }
-    if (!r.is_owned || strcmp(r.target, r.folder) != 0) return status;
-    const uint64_t newest = r.primary ? r.primary->run.step : r.local.step;
-
-    if (!status && is_complete && m->ending->keep && newest > r.sent.step)
-        tally_checkpoint_prune(r.folder, newest, m->ending->keep);
-    if (status) sync_say("%s", tally_error_sentence());
-    TALLY_TRY(
-        record_add(m->record, "run", run_state_print(run_state_read(r.folder), state)));
-    return status ? TALLY_FAIL(FILE, "cannot write %s", r.folder) : TALLY_OK;
+    if (!r.is_owned || strcmp(r.target, r.folder) != 0) return TALLY_OK;
+    if (m->ending->keep) apply_keep(&r);
+    return record_add(m->record, "run",
+                      run_state_print(run_state_read(r.folder), state));
 }

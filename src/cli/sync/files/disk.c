@@ -85,8 +85,8 @@ bool disk_verify_copy(const char *path, const sync_entry *e)
     sync_entry found = *e;
     struct stat info;
 
-    if (lstat(path, &info) != 0 || !S_ISREG(info.st_mode) || disk_hash(path, &found) ||
-        !entry_equals(&found, e))
+    if (lstat(path, &info) != 0 || !S_ISREG(info.st_mode) || info.st_nlink > 1 ||
+        disk_hash(path, &found) || !entry_equals(&found, e))
         return false;
     return (uint64_t)info.st_size == e->bytes || truncate(path, (off_t)e->bytes) == 0;
 }

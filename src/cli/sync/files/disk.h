@@ -18,7 +18,7 @@ tally_status disk_inspect(const char *path, sync_entry *e,
 tally_status disk_hash(const char *path, sync_entry *e);
 
 /* Whether the file has the entry's content.  A log may have grown since it was listed, so the file
- * is cut to the entry's size first: it must be a copy of ours. */
+ * is cut to the entry's size: it must be a copy of ours, and have no other link. */
 bool disk_verify_copy(const char *path, const sync_entry *e);
 
 /* Shares the blocks if the file system can.  Otherwise disk_clone returns false. */
