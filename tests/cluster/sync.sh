@@ -61,4 +61,48 @@ launch 0 --host a sh -c 'hostname >name' b # an input of another job, which must
 launch 0 --elastic --host-timeout 20 "${two[@]}" train --resume b --steps 1000 --trainer.nap 0 --checkpoint-every 1000
 said 1 "was interrupted"
 [[ -d b/checkpoints/step-000000001000 ]] || fail "the elastic run was not fetched"
+
+# An elastic run moves to a host that joins after its data was edited.  The checkpoints of all hosts stay.
+seq -f '0.%g,k' 40 | sed '1i x,kind' | sed '2~2s/k/l/' >rows.csv
+moving=(--data rows.csv --label kind --model linear --threads 1 --ranks 2 --batch-size 2 --reproducible --lr 0.01
+    --lr-scheduler constant --checkpoint-every 5 --keep 100000 --steps 10 --output c)
+alice tally train "${moving[@]}" --quiet 2>/dev/null
+echo 'a slots=1' >hosts
+alice sh -c 'echo $$ >pid; exec "$@"' - tally launch --sync --elastic --host-timeout 30 --hostfile hosts \
+    train --resume c --steps 100000 --trainer.nap 0.1 >"$work/out" 2>"$work/err" &
+await in_job a project/c/checkpoints/step-000000000020 >/dev/null
+echo 0.5,k >>rows.csv
+echo 'b slots=1' >hosts
+await awk '/runs on 1 host/ { n++ } END { exit n < 2 }' "$work/err"
+kill -USR1 "$(<pid)"
+wait $!
+for step in 05 10 15 20; do [[ -f c/checkpoints/step-0000000000$step/weights.safetensors ]] || fail "step $step is gone"; done
+said 0 conflict
+[[ -z $(find "$work"/[abc] -path '*/jobs/*/project/c') ]] || fail "a host has kept a run that was fetched"
+
+# A host is lost before the fetch.  Its rank's files follow later, but do not bring back a run that was deleted.
+printf '#!/bin/sh\ncase "$*" in *--sender*) exit 1; esac\nexec /usr/bin/rsync "$@"\n' | install /dev/stdin "$work/b/opt/rsync"
+for run in d e; do launch 6 "${two[@]}" train run.ini --steps 2 --output $run; done
+rm -r "$work/b/opt/rsync" e
+launch 0 --sync-cache fetch
+said 1 conflict
+[[ ! -e e ]] || fail "a deleted run has come back"
+alice tally train --resume d --steps 3 --quiet || fail "a run that was fetched in two parts does not resume"
+
+# Open MPI with a prefix writes for the login shell of desk, and Tally's path has special characters.
+install -D "$TALLY" "$home/my venv/tally"
+mkdir -p /mnt/mpi/bin "$work/a/mpi/bin"
+for disk in /mnt "$work/a"; do ln -s "$(command -v mpirun)" "$(command -v orted || command -v prted)" "$disk/mpi/bin"; done
+sed '/^alice/s|/bin/bash|/bin/tcsh|' /etc/passwd >"$work/passwd-tcsh"
+mount --bind "$work/passwd-tcsh" /etc/passwd
+alice env MPIEXEC=/mnt/mpi/bin/mpirun "$home/my venv/tally" launch --sync --host a touch tcsh 2>"$work/err"
+umount /etc/passwd
+[[ -e tcsh ]] || fail "with tcsh: $(tail -n 5 "$work/err")"
+
+if command -v mpiexec.mpich >/dev/null; then
+    alice env MPIEXEC=mpiexec.mpich tally launch --sync --host desk,a sh -c 'touch "mpich-$(hostname)"' 2>"$work/err"
+    [[ -e mpich-a && -e mpich-desk ]] || fail "with MPICH: $(tail -n 5 "$work/err")"
+else
+    skip_part "needs mpiexec.mpich"
+fi
 finish
