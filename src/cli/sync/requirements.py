@@ -37,7 +37,7 @@ def imports(script: str) -> "set[str]":
 def import_root(name: str, folders: "tuple[str, ...]") -> str:
     """The entry of sys.path for a module that is copied with the project, as after pip install -e; else ""."""
     spec = util.find_spec(name)
-    place = spec and next(iter(spec.submodule_search_locations or []), spec.origin)
+    place = [*(spec.submodule_search_locations or []), spec.origin][0] if spec else None
     if not place or not os.path.exists(place):
         return ""
     root = os.path.dirname(os.path.realpath(place))
