@@ -10,7 +10,7 @@ list(REMOVE_ITEM sources ${packed}/strassen.c) # for AVX2 only
 # Their functions of wide vectors are all inlined, so how those are passed does not matter.
 set_property(SOURCE ${packed_sources} PROPERTY COMPILE_OPTIONS -Wno-psabi)
 set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
-  src/kernels/conv/winograd_wide.c
+  src/kernels/conv/winograd_wide.c src/kernels/gemm/row_sums.c
   src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
   src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
@@ -19,7 +19,7 @@ set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/dir
 set(isa_names tally_activation_forward tally_activation_backward
   tally_pack_table tally_dots tally_float_kernel tally_int16_kernel
   tally_direct_loops tally_direct_bf16 tally_winograd_loops tally_winograd_wide
-  tally_bits_kernels tally_bf16_table tally_stream_nt tally_finite_all tally_orthogonalize
+  tally_bits_kernels tally_bf16_table tally_stream_nt tally_row_sums tally_finite_all tally_orthogonalize
   tally_two_moments_apply tally_two_moments_weights_of tally_two_moments_slots
   tally_bounds_apply tally_bounds_options tally_signs_apply
   tally_quasi_newton_open tally_quasi_newton_close tally_quasi_newton_apply tally_dense_slots
@@ -60,7 +60,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$" AND CMAKE_SIZEOF_VOID
   target_sources(tally_avx2 PRIVATE ${packed}/strassen.c)
   # Convolutions are products, which may be fused with their sums.
   set_property(SOURCE src/kernels/conv/direct.c src/kernels/conv/direct_bf16.c src/kernels/conv/winograd.c
-    src/kernels/conv/winograd_wide.c
+    src/kernels/conv/winograd_wide.c src/kernels/gemm/streaming.c src/kernels/gemm/row_sums.c
     src/graph/op/attend.c src/graph/op/attend_back.c PROPERTY COMPILE_OPTIONS
     $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,tally_avx2>:-mfma>)
   # Every CPU with AVX2 and FMA also converts halves.

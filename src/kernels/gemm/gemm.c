@@ -16,6 +16,7 @@
 
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
+#include "kernels/gemm/row_sums.h"
 #include "kernels/gemm/streaming.h"
 #include "kernels/machine/isa.h"
 #include "kernels/machine/openmp.h"
@@ -34,6 +35,7 @@
 enum { SIDE = 96 }; /* of the blocks that are converted for BLAS */
 
 static tally_stream *const streams[] = TALLY_EACH_ISA(tally_stream_nt);
+static tally_row_sums_loop *const row_sums[] = TALLY_EACH_ISA(tally_row_sums);
 
 /* A row holds for products of its turn with at most so many rows, columns, values and
  * terms in all; `wide` ones where OpenBLAS has taken kernels for AVX-512, which include
@@ -172,6 +174,9 @@ static tally_way way_of_avx2(tally_turn turn, tally_product p)
     if (!is_float()) return TALLY_BLAS;
     if (p.columns >= 128 && p.inner >= 32 && p.rows >= (turn == TALLY_TN ? 128 : 256))
         return TALLY_PACKED;
+    if (turn == TALLY_NT && p.rows >= 7 && p.rows <= 64 && p.columns >= 8 &&
+        p.inner >= 128)
+        return TALLY_STREAM;
     if (count_terms(p) > 1e6 && suits_sgemm_avx2(turn, p)) return TALLY_SGEMM;
     /* Ours would multiply mostly padding. */
     return p.rows == 1 || p.columns < 8 || p.inner < 8 ? TALLY_BLAS : own_way(turn, p);
@@ -197,12 +202,32 @@ bool tally_gemm_int16_pays(tally_product p)
            1 / (double)p.rows + 1 / (double)p.columns + 1 / (double)p.inner < 0.04;
 }
 
+/* Whether a is the gradient of a small batch, with enough zeros to repay skipping them.  Measured
+ * on Zen 3 only. */
+static bool suits_row_sums(const tally_gemm *g)
+{
+    enum { MIN_BATCH = 5, MAX_BATCH = 32, MIN_WIDTH = 128 };
+
+    const size_t batch = g->turn == TALLY_TN ? g->p.inner : g->p.rows;
+    const size_t width = g->turn == TALLY_TN ? g->p.rows : g->p.inner;
+    size_t nonzero = 0;
+
+    if (g->turn == TALLY_NT || batch < MIN_BATCH || batch > MAX_BATCH ||
+        width < MIN_WIDTH || g->p.columns < MIN_WIDTH || !g->a || !is_float() ||
+        tally_is_reproducible() || tally_isa_best() != TALLY_AVX2)
+        return false;
+    for (size_t i = 0; i < batch; i++)
+        for (size_t k = 0; k < MIN_WIDTH; k++)
+            nonzero += g->a[i * g->row_a + k] != 0;
+    return 100 * nonzero <= 55 * batch * MIN_WIDTH;
+}
+
 tally_way tally_gemm_way_of(const tally_gemm *g)
 {
     if (g->half_a) return TALLY_MATMUL;
     if (g->int16 && tally_gemm_int16_pays(g->p)) return TALLY_INT16;
-    if (!g->stored_b.at) return tally_gemm_way(g->turn, g->p);
-    return own_way(g->turn, g->p);
+    if (g->stored_b.at) return own_way(g->turn, g->p);
+    return suits_row_sums(g) ? TALLY_ROW_SUMS : tally_gemm_way(g->turn, g->p);
 }
 
 static size_t at_least_1(size_t n)
@@ -308,6 +333,7 @@ bool tally_gemm_by(tally_way way, const tally_gemm *g)
     if (way == TALLY_SGEMM) done = tally_onednn_sgemm(g);
     if (way == TALLY_MATMUL) done = tally_onednn_matmul(g);
     if (way == TALLY_STREAM) done = streams[tally_isa_best()](g);
+    if (way == TALLY_ROW_SUMS) done = row_sums[tally_isa_best()](g);
     /* oneDNN has no good bf16 kernel for some shapes. */
     if (g->half_a && !done && is_float())
         done = tally_packed_multiply(tally_packed_float(), g);

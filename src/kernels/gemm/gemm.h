@@ -1,6 +1,6 @@
 /* gemm.h — the products of matrices that layers need, row-major.
  *
- * Which library computes one is a function of its shape, of the libraries compiled in
+ * Which library computes one is a function of its operands, of the libraries compiled in
  * and of the processor, never of a clock: the same product has the same bits every
  * time. */
 
@@ -51,7 +51,7 @@ bool tally_gemm_lags(void);
 typedef enum tally_turn { TALLY_NT, TALLY_NN, TALLY_TN } tally_turn;
 
 /* OpenBLAS; oneDNN's sgemm; oneDNN's matmul, a primitive compiled for one shape; and
- * our own: kernels/gemm/streaming.h, and the three of kernels/gemm/packed/packed.h. */
+ * our own: kernels/gemm/streaming.h and row_sums.h, and the three of kernels/gemm/packed/packed.h. */
 typedef enum tally_way {
     TALLY_BLAS,
     TALLY_SGEMM,
@@ -59,6 +59,7 @@ typedef enum tally_way {
     TALLY_STREAM,
     TALLY_PACKED,
     TALLY_DOTS,
+    TALLY_ROW_SUMS,
     TALLY_INT16
 } tally_way;
 
@@ -116,7 +117,7 @@ bool tally_gemm_reserve_workspace(void);
 /* Turns off OpenBLAS's own threads, which would spin against ours. */
 void tally_gemm_serialize_blas(void);
 
-/* The way that tally_gemm_share takes, given the shape and the types of the operands. */
+/* The way that tally_gemm_share takes, given the shape, the types of the operands and the zeros of a. */
 tally_way tally_gemm_way_of(const tally_gemm *g);
 
 /* For kernels that cannot add a bias: c <- the bias, and the result adds to c. */

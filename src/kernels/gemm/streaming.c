@@ -6,7 +6,8 @@
  * times, and the packing of both operands that libraries do becomes significant.  Here
  * only a is packed: 64 rows, transposed, so that a register holds one column of 16
  * rows.  Each weight is read in place and multiplied with four such registers; six rows
- * of b make 24 accumulators, which stay in registers.
+ * of b make 24 accumulators, which stay in registers.  With AVX2 it is 16 rows in two
+ * registers, and 12 accumulators.
  *
  * A value of c is one sum in the order of k, so its bits do not depend on the number of
  * rows or threads.
@@ -16,18 +17,17 @@
 
 #include "kernels/gemm/streaming.h"
 
-#if defined(__AVX512F__) && !defined(TALLY_DOUBLE)
+#if defined(__AVX2__) && !defined(TALLY_DOUBLE)
 
 #    include "kernels/gemm/workspace.h"
-
-#    include <immintrin.h>
+#    include "kernels/vector/transpose.h"
 
 enum {
-    LANES = 16,  /* floats per register */
-    WIDE = 64,   /* rows of a at a time */
-    TALL = 6,    /* rows of b accumulated in registers */
-    BLOCK = 48,  /* rows of b between stores to c */
-    DEEP = 2048, /* columns of both at a time */
+    LANES = TALLY_LANES,          /* floats per register */
+    WIDE = LANES == 16 ? 64 : 16, /* rows of a at a time */
+    TALL = 6,                     /* rows of b accumulated in registers */
+    BLOCK = 48,                   /* rows of b between stores to c */
+    DEEP = 2048,                  /* columns of both at a time */
 };
 
 /* The buffers of one thread. */
@@ -35,10 +35,13 @@ typedef struct workspace {
     float a[DEEP * WIDE], sums[BLOCK * WIDE];
 } workspace;
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
+/* rows × columns floats with row stride `row`. */
+typedef struct matrix {
+    const float *at;
+    size_t rows, columns, row;
+} matrix;
+
+#    ifdef __AVX512F__
 
 static __mmask16 first_lanes(size_t count)
 {
@@ -77,12 +80,6 @@ static inline void transpose_16x16(__m512 v[LANES])
         v[i] = t[i];
 }
 
-/* rows × columns floats with row stride `row`. */
-typedef struct matrix {
-    const float *at;
-    size_t rows, columns, row;
-} matrix;
-
 /* to <- the transpose of `from` (+ to when add); `row` is the row stride of `to`. */
 static void turn(matrix from, bool add, float *to, size_t row)
 {
@@ -110,6 +107,39 @@ static void turn(matrix from, bool add, float *to, size_t row)
         }
 }
 
+#    else
+
+static void turn(matrix from, bool add, float *to, size_t row)
+{
+    float tile[LANES * LANES];
+
+    for (size_t i = 0; i < from.rows; i += LANES)
+        for (size_t j = 0; j < from.columns; j += LANES) {
+            const size_t rows = least(LANES, from.rows - i);
+            const size_t columns = least(LANES, from.columns - j);
+            const float *first = from.at + i * from.row + j;
+
+            if (rows == LANES && columns == LANES) {
+                tally_transpose_8x8(first, from.row, tile, LANES);
+            } else {
+                float padded[LANES * LANES] = {0};
+
+                for (size_t k = 0; k < rows; k++)
+                    store(tally_lanes_load(first + k * from.row, columns),
+                          padded + k * LANES);
+                tally_transpose_8x8(padded, LANES, tile, LANES);
+            }
+            for (size_t k = 0; k < columns; k++) {
+                float *at = to + (j + k) * row + i;
+                const tally_lanes v = load(tile + k * LANES);
+
+                tally_lanes_store(add ? v + tally_lanes_load(at, rows) : v, at, rows);
+            }
+        }
+}
+
+#    endif
+
 /* sums[i][] <- sum over k of b[i][k] a[k][], specialized for each number of registers
  * per row.  Prefetches the next rows from `next` on, since the CPU would stall at the
  * start of each. */
@@ -118,22 +148,21 @@ static inline __attribute__((always_inline)) void multiply(int registers, size_t
                                                            const float *next,
                                                            const float *a, float *sums)
 {
-    __m512 sum[TALL][WIDE / LANES];
+    tally_lanes sum[TALL][WIDE / LANES];
 
     for (int i = 0; i < TALL; i++)
         for (int j = 0; j < registers; j++)
-            sum[i][j] = _mm512_setzero_ps();
+            sum[i][j] = (tally_lanes){0};
     for (size_t k = 0; k < depth; k++) {
         __builtin_prefetch(next + k * TALL, 0, 2);
         for (int i = 0; i < TALL; i++)
             for (int j = 0; j < registers; j++)
-                sum[i][j] = _mm512_fmadd_ps(_mm512_set1_ps(b[i][k]),
-                                            _mm512_load_ps(a + k * WIDE + j * LANES),
-                                            sum[i][j]);
+                sum[i][j] = multiply_add(repeat(b[i][k]),
+                                         load(a + k * WIDE + j * LANES), sum[i][j]);
     }
     for (int i = 0; i < TALL; i++)
         for (int j = 0; j < registers; j++)
-            _mm512_store_ps(sums + i * WIDE + j * LANES, sum[i][j]);
+            store(sum[i][j], sums + i * WIDE + j * LANES);
 }
 
 /* r->sums <- b r->a for at most BLOCK rows of b.  The last row is repeated to fill a
@@ -153,14 +182,16 @@ static void multiply_block(matrix b, size_t left, size_t width, workspace *r)
         case 1:
             multiply(1, b.columns, row, next, r->a, sums);
             break;
+#    ifdef __AVX512F__
         case 2:
             multiply(2, b.columns, row, next, r->a, sums);
             break;
         case 3:
             multiply(3, b.columns, row, next, r->a, sums);
             break;
+#    endif
         default:
-            multiply(4, b.columns, row, next, r->a, sums);
+            multiply(WIDE / LANES, b.columns, row, next, r->a, sums);
         }
     }
 }

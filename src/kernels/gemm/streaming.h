@@ -6,7 +6,7 @@
 #include "kernels/gemm/gemm.h"
 
 /* Computes a TALLY_NT multiplication, or returns false with c unchanged: out of memory,
- * tally_real is double, or the build lacks AVX-512.  Thread-safe. */
+ * tally_real is double, or the build lacks AVX2.  Thread-safe. */
 typedef bool tally_stream(const tally_gemm *g);
 
 tally_stream tally_stream_nt, tally_stream_nt_avx2, tally_stream_nt_avx512;

@@ -132,7 +132,7 @@ static size_t count_blocks(const tally_gemm *g, tally_way way, size_t threads)
     double work = work_of(g->p) / WORTH_SHARING;
 
     if (work < 1) return 1;
-    if (!g->int16 || way >= TALLY_PACKED) return threads;
+    if (!g->int16 || way >= TALLY_STREAM) return threads;
     return work < 8 ? 2 : work < 32 ? 4 : 8;
 }
 
@@ -153,7 +153,8 @@ static double cooperative_cost(tally_product p, size_t threads)
 static const tally_packed_kernel *cooperative_kernel(tally_way way, const tally_gemm *g)
 {
     if (way == TALLY_INT16) return tally_packed_int16(0);
-    if (sizeof(tally_real) != sizeof(float) || way == TALLY_DOTS || g->half_a)
+    if (sizeof(tally_real) != sizeof(float) || way == TALLY_DOTS ||
+        way == TALLY_ROW_SUMS || g->half_a)
         return NULL;
     if (way == TALLY_PACKED) return tally_packed_float();
     return !g->int16 && tally_isa_best() >= TALLY_AVX2 ? tally_packed_float() : NULL;

@@ -28,4 +28,14 @@ static inline void tally_prefetch_next(tally_prefetch a[2], size_t lines)
     }
 }
 
+/* Also takes the line from the caches of other cores.  Every CPU with AVX2 accepts the instruction. */
+static inline void tally_prefetch_for_write(const void *at)
+{
+#ifdef __AVX2__
+    __asm__("prefetchw %a0" : : "p"(at));
+#else
+    __builtin_prefetch(at, 1);
+#endif
+}
+
 #endif

@@ -122,7 +122,7 @@ Test(gemm, a_turned_times_b_is_right)
 /* A way that the build lacks is OpenBLAS's. */
 Test(gemm, every_way_takes_every_shape)
 {
-    for (int way = TALLY_BLAS; way <= TALLY_DOTS; way++)
+    for (int way = TALLY_BLAS; way <= TALLY_ROW_SUMS; way++)
         for (int t = TALLY_NT; t <= TALLY_TN; t++)
             check_shapes(way, (tally_turn)t);
 }
@@ -371,6 +371,39 @@ Test(gemm, streamed_sums_know_nothing_of_each_other)
     free(a);
     free(b);
     free(all);
+}
+
+/* Zeros of both signs, a sample without gradient, and sizes that fill no block. */
+Test(gemm, a_sparse_gradient_gives_the_dense_result)
+{
+    enum { BATCH = 13, OUT = 197, IN = 443 };
+
+    tally_real *a = random_reals(1, BATCH * OUT), *b = random_reals(2, OUT * IN);
+    tally_real *c = random_reals(3, OUT * IN), *dense = random_reals(3, OUT * IN);
+
+    for (size_t i = 0; i < BATCH * OUT; i++)
+        if (i < OUT || fabs((double)a[i]) < 0.7) a[i] *= 0;
+    for (int k = 0; k < 8; k++) {
+        const tally_product p =
+            k & 1 ? (tally_product){OUT, IN, BATCH} : (tally_product){BATCH, IN, OUT};
+        tally_gemm g = tally_gemm_of(k & 1 ? TALLY_TN : TALLY_NN, p, a, b, c);
+        size_t wrong = 0;
+
+        g.add = k & 2;
+        if (tally_isa_best() == TALLY_AVX2 && sizeof *a == sizeof(float))
+            cr_expect(eq(int, tally_gemm_way_of(&g), TALLY_ROW_SUMS));
+        tally_gemm_threads(k & 4 ? 3 : 1);
+        tally_gemm_share(&g);
+        g.c = dense;
+        tally_gemm_by(TALLY_BLAS, &g);
+        for (size_t i = 0; i < OUT * IN; i++)
+            wrong += !(fabs((double)(c[i] - dense[i])) < 1e-4);
+        cr_expect(eq(sz, wrong, 0), "case %d", k);
+    }
+    free(a);
+    free(b);
+    free(c);
+    free(dense);
 }
 
 /* Large enough to be shared, by rows and by columns, in stripes that fit or do not. */
