@@ -7,7 +7,7 @@
 
 #include "optim/optimizer/signs.h"
 
-#include "kernels/vector/lanes.h"
+#include "kernels/vector/fma.h"
 
 static void move_by_numbers(const tally_stretch *p, tally_real rate,
                             const tally_real *restrict a, tally_real *restrict w)
@@ -43,11 +43,41 @@ static inline void move_word(const tally_stretch *p, tally_real rate, uint64_t m
     }
 }
 
+/* 64 coordinates that all have a sign: each bit flips that of the step. */
+static inline void move_full_word(tally_real shrink, tally_real rate, uint64_t minus,
+                                  tally_real *w)
+{
+    const tally_lanes none = {0}, plus = none + rate;
+
+    for (size_t half = 0; half < 64; half += 32) {
+        const tally_lanes_mask bits =
+            (tally_lanes_mask){0} + (tally_lane_bits)(minus >> half);
+
+        UNROLLED
+        for (size_t k = 0; k < 32; k += TALLY_LANES) {
+            const tally_lanes x = load(w + half + k);
+            tally_lanes_mask own;
+
+            for (size_t lane = 0; lane < TALLY_LANES; lane++)
+                own[lane] = (tally_lane_bits)(UINT32_C(1) << (k + lane));
+            const tally_lanes_mask flip =
+                ((bits & own) == own) & (tally_lanes_mask)-none;
+
+            store(x - (shrink * x + (tally_lanes)((tally_lanes_mask)plus ^ flip)),
+                  w + half + k);
+        }
+    }
+}
+
 static void move_by_bits(const tally_stretch *p, tally_real rate, const tally_view *a,
                          tally_real *w)
 {
     size_t i = p->first, end = p->end;
+    const tally_real shrink = p->shrink;
 
+    for (const uint64_t *bits = a->mask ? NULL : a->bits; bits && i + 64 <= end;
+         i += 64)
+        move_full_word(shrink, rate, bits_from(bits, i, end), w + i);
     for (; i < end; i += 64) {
         uint64_t minus = bits_from(a->bits, i, end);
         uint64_t present = a->mask ? bits_from(a->mask, i, end) : UINT64_MAX;

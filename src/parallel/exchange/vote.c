@@ -46,6 +46,7 @@
 #include "kernels/vector/ranges.h"
 #include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/vote_coins.h"
 #include "parallel/exchange/vote_route.h"
 #include "parallel/exchange/vote_terms.h"
 
@@ -134,15 +135,15 @@ static void settle_zeros(const void *context, size_t first, size_t end)
     const vote *o = box->x->options;
     const polls *p = box->x->inner;
 
-    for (size_t i = box->span.first + first; i < box->span.first + end; i++) {
-        uint64_t zeros = ~p->mask[i];
-
-        if (!zeros) continue;
-        p->bits[i] |=
-            zeros & (o->zero == ZERO_MINUS
-                         ? UINT64_MAX
-                         : tally_random(p->coins, TALLY_FOR_ZERO, box->step, i));
-    }
+    first += box->span.first;
+    end += box->span.first;
+    if (o->zero == ZERO_COIN)
+        vote_coins_toss((vote_coins){p->coins, TALLY_FOR_ZERO, box->step},
+                        (tally_span){first, end - first}, p->mask + first, true,
+                        p->bits + first);
+    else
+        for (size_t i = first; i < end; i++)
+            p->bits[i] |= ~p->mask[i];
 }
 
 /* Lays the ballot out as it travels with two planes: for each owner in turn its words
@@ -196,13 +197,13 @@ static void settle_ties(const void *context, size_t first, size_t end)
     const polls *p = box->x->inner;
 
     if (o->tie == TIE_PLUS || o->tie == TIE_ZERO) return; /* their bits are clear */
-    for (size_t i = first; i < end; i++) {
-        if (!box->tie[i]) continue;
-        box->minus[i] |= box->tie[i] & (o->tie == TIE_PREVIOUS
-                                            ? p->verdict[c->first + i]
-                                            : tally_random(box->x->seed, TALLY_FOR_TIE,
-                                                           box->step, c->first + i));
-    }
+    if (o->tie == TIE_COIN)
+        vote_coins_toss((vote_coins){box->x->seed, TALLY_FOR_TIE, box->step},
+                        (tally_span){c->first + first, end - first}, box->tie + first,
+                        false, box->minus + first);
+    else
+        for (size_t i = first; i < end; i++)
+            box->minus[i] |= box->tie[i] & p->verdict[c->first + i];
 }
 
 /* Writes what box->minus and box->tie say of words [first, first + words) of the vector
