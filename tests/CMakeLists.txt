@@ -87,7 +87,7 @@ tally_test(estimator optim/estimator/conformance.c optim/estimator/finite_sum.c 
 tally_test(rule optim/optimizer/rule.c optim/optimizer/decay.c optim/optimizer/signum.c optim/optimizer/onebit_adam.c optim/optimizer/golden.c
   optim/optimizer/conformance.c optim/optimizer/rmsprop.c optim/optimizer/one_weight.c optim/optimizer/amsgrad.c optim/optimizer/bounds.c
   optim/optimizer/rprop.c optim/optimizer/int_madam.c optim/optimizer/moments.c optim/optimizer/trust_ratio.c optim/optimizer/lion.c optim/optimizer/function_oracle.c
-  optim/optimizer/quasi_newton.c optim/optimizer/wolfe.c optim/optimizer/third_order.c optim/optimizer/muon.c IN double)
+  optim/optimizer/quasi_newton.c optim/optimizer/wolfe.c optim/optimizer/third_order.c optim/optimizer/muon.c optim/optimizer/subnormals.c IN double)
 tally_test(schedule optim/schedule/schedule.c optim/schedule/conformance.c IN double)
 tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
 

@@ -13,6 +13,7 @@
  * remember.
  * State: 1 vector.  Elementwise. */
 
+#include "kernels/machine/subnormals.h"
 #include "optim/optimizer/decay.h"
 #include "optim/optimizer/rule.h"
 
@@ -91,6 +92,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
     weights a = weights_of(o, t);
     tally_real *m = r->state.at[0];
+    const unsigned mode = tally_subnormals_flush();
     tally_stretch p;
 
     if (o->form == HEAVYBALL && t->number == 1)
@@ -101,6 +103,7 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
         else
             move(&p, a, agreed.values, m, w);
     }
+    tally_subnormals_restore(mode);
     return TALLY_OK;
 }
 

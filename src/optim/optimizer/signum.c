@@ -19,7 +19,7 @@
  * State: 1 vector, private to the rank.  Elementwise; momentum and packing are one pass
  * over g and m. */
 
-#include "kernels/vector/lanes.h"
+#include "kernels/vector/sign_bits.h"
 #include "optim/optimizer/output_rate.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/signs.h"
@@ -51,19 +51,31 @@ static void remember(tally_span s, double beta, const tally_real *restrict g,
 }
 
 /* The same for up to 64 coordinates, and their signs while they are in registers. */
-static inline void remember_word(double beta, const tally_real *g, size_t left,
-                                 tally_real *m, uint64_t *minus, uint64_t *present)
+INLINE void remember_word(double beta, const tally_real *g, size_t left, tally_real *m,
+                          uint64_t *minus, uint64_t *present)
 {
     const tally_real keep = (tally_real)beta, gain = (tally_real)(1 - beta);
     uint64_t below = 0, above = 0;
 
-    for (size_t k = 0; k < 64 && k < left; k += TALLY_LANES) {
-        tally_lanes x = keep * tally_lanes_load(m + k, left - k) +
-                        gain * tally_lanes_load(g + k, left - k);
+    UNROLLED
+    for (size_t half = 0; half < 64; half += TALLY_SIGN_VALUES) {
+        tally_lanes_mask negative[TALLY_SIGN_VECTORS] = {{0}},
+                         positive[TALLY_SIGN_VECTORS] = {{0}};
 
-        tally_lanes_store(x, m + k, left - k);
-        below |= tally_lanes_bits(x < 0) << k;
-        above |= tally_lanes_bits(x > 0) << k;
+        UNROLLED
+        for (size_t v = 0; v < TALLY_SIGN_VECTORS; v++) {
+            const size_t k = half + v * TALLY_LANES;
+
+            if (k >= left) break;
+            tally_lanes x = keep * tally_lanes_load(m + k, left - k) +
+                            gain * tally_lanes_load(g + k, left - k);
+
+            tally_lanes_store(x, m + k, left - k);
+            negative[v] = x < 0;
+            positive[v] = x > 0;
+        }
+        below |= tally_sign_bits(negative) << half;
+        above |= tally_sign_bits(positive) << half;
     }
     *minus = below;
     *present = below | above;
@@ -100,13 +112,30 @@ static void interpolate(tally_span s, const signum *o, tally_real *restrict g,
     }
 }
 
+/* Without a gradient, a momentum with beta > 1/2 decays to a subnormal number, which keeps its sign
+ * for ever and is slow to multiply.  One that is raised in time votes the same. */
+static void avoid_subnormals(tally_span s, tally_real *m)
+{
+    const tally_real min = sizeof *m == sizeof(float) ? (tally_real)0x1p-90 : 0;
+
+    for (size_t i = s.first, end = s.first + s.count; i < end; i += TALLY_LANES) {
+        const tally_lanes x = tally_lanes_load(m + i, end - i);
+        const tally_lanes raised = tally_lanes_choose(x < 0, repeat(-min), repeat(min));
+
+        tally_lanes_store(
+            tally_lanes_choose((x != 0) & (tally_lanes_abs(x) < min), raised, x), m + i,
+            end - i);
+    }
+}
+
 static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
                             tally_real *g, tally_view *v)
 {
     const signum *o = r->options;
     tally_real *m = r->state.at[0];
 
-    (void)t;
+    if (t->number % 32 == 0 && (isnan(o->beta2) ? o->beta : o->beta2) > 0.5)
+        avoid_subnormals(s, m);
     if (!isnan(o->beta2)) {
         interpolate(s, o, g, m);
         return TALLY_OK;

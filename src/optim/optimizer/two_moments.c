@@ -11,7 +11,9 @@
 
 #include "optim/optimizer/two_moments.h"
 
+#include "kernels/machine/subnormals.h"
 #include "kernels/vector/elementary.h"
+#include "kernels/vector/prefetch.h"
 #include "optim/optimizer/decay.h"
 
 #include <tgmath.h>
@@ -38,19 +40,41 @@ tally_two_moments_weights tally_two_moments_weights_of(const tally_two_moments *
     };
 }
 
-static void move(const tally_stretch *p, tally_two_moments_weights a,
-                 const tally_real *restrict g, tally_real *const *mv,
-                 tally_real *restrict w)
+static inline void move_values(tally_stretch p, tally_two_moments_weights a,
+                               size_t count, const tally_real *restrict g,
+                               tally_real *restrict m, tally_real *restrict v,
+                               tally_real *restrict w)
 {
-    tally_real *restrict m = mv[0], *restrict v = mv[1];
-
-    for (size_t i = p->first; i < p->end; i++) {
-        tally_real gradient = g[i] + p->l2 * w[i];
+    for (size_t i = 0; i < count; i++) {
+        tally_real gradient = g[i] + p.l2 * w[i];
 
         m[i] = a.beta1 * m[i] + a.rest1 * gradient;
         v[i] = a.beta2 * v[i] + a.rest2 * gradient * gradient;
-        w[i] -= p->shrink * w[i] + a.step * m[i] / (sqrt(v[i]) * a.root + a.epsilon);
+        w[i] -= p.shrink * w[i] + a.step * m[i] / (sqrt(v[i]) * a.root + a.epsilon);
     }
+}
+
+/* Roots and divisions fill the CPU's window of instructions, so it does not load far enough ahead
+ * by itself. */
+static void move(const tally_stretch *stretch, tally_two_moments_weights a,
+                 const tally_real *g, tally_real *const *mv, tally_real *w)
+{
+    enum { LINE = 64 / sizeof *w, BLOCK = 4 * LINE, AHEAD = 32 * LINE };
+
+    const tally_stretch p = *stretch;
+    tally_real *m = mv[0], *v = mv[1];
+    size_t i = p.first;
+
+    for (; i + AHEAD + BLOCK <= p.end; i += BLOCK) {
+        for (size_t k = i + AHEAD; k < i + AHEAD + BLOCK; k += LINE) {
+            __builtin_prefetch(g + k);
+            __builtin_prefetch(m + k);
+            __builtin_prefetch(v + k);
+            tally_prefetch_for_write(w + k);
+        }
+        move_values(p, a, BLOCK, g + i, m + i, v + i, w + i);
+    }
+    move_values(p, a, p.end - i, g + i, m + i, v + i, w + i);
 }
 
 tally_status tally_two_moments_apply(tally_rule *r, const tally_step *t, tally_span s,
@@ -60,9 +84,11 @@ tally_status tally_two_moments_apply(tally_rule *r, const tally_step *t, tally_s
     tally_stretches all = tally_stretches_of(r->layout, s, o->l2, t->rate * o->decay);
     tally_real *const mv[] = {r->state.at[0], r->state.at[1]};
     tally_two_moments_weights a = tally_two_moments_weights_of(o, t);
+    const unsigned mode = tally_subnormals_flush();
     tally_stretch p;
 
     while (tally_stretches_next(&all, &p))
         move(&p, a, agreed.values, mv, w);
+    tally_subnormals_restore(mode);
     return TALLY_OK;
 }
