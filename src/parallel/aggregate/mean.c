@@ -18,14 +18,13 @@ static void average(const void *context, size_t first, size_t end)
     const tally_rows *rows = ((const averaging *)context)->rows;
     tally_real *result = ((const averaging *)context)->result;
     const tally_real n = (tally_real)rows->n;
+    const tally_real *sum = rows->at[0], *last = rows->at[rows->n - 1];
 
-    for (size_t i = first; i < end; i++)
-        result[i] = rows->at[0][i];
-    for (size_t r = 1; r < rows->n; r++)
+    for (size_t r = 1; r + 1 < rows->n; r++, sum = result)
         for (size_t i = first; i < end; i++)
-            result[i] += rows->at[r][i];
-    for (size_t i = first; rows->n > 1 && i < end; i++)
-        result[i] /= n;
+            result[i] = sum[i] + rows->at[r][i];
+    for (size_t i = first; i < end; i++)
+        result[i] = rows->n > 1 ? (sum[i] + last[i]) / n : sum[i];
 }
 
 static tally_status combine(tally_aggregate *a, const tally_rows *rows,

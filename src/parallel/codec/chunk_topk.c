@@ -16,6 +16,7 @@
 #include "base/scalar.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
+#include "kernels/vector/sign_bits.h"
 #include "parallel/codec/codec.h"
 #include "parallel/codec/levels.h"
 
@@ -55,7 +56,8 @@ typedef struct workspace {
     size_t threads;
     int32_t
         *magnitude; /* a chunk for each: the bits of |v| as a float, ordered like |v| */
-    uint32_t *index; /* of the kept values of all chunks, as are the next two */
+    int32_t *candidate; /* a chunk for each: the indices of values that may be kept */
+    uint32_t *index;    /* of the kept values of all chunks, as are the next two */
     float *value;
     unsigned char *code;
 } workspace;
@@ -69,13 +71,14 @@ static tally_status open(tally_codec *k)
     const size_t threads = tally_range_parts(chunks, n);
 
     TALLY_TRY(tally_codec_allocate(
-        k, sizeof(workspace) + threads * n * sizeof(int32_t) +
+        k, sizeof(workspace) + 2 * threads * n * sizeof(int32_t) +
                chunks * c * (sizeof(uint32_t) + sizeof(float) + 1)));
     workspace *w = k->inner;
 
     w->threads = threads;
     w->magnitude = (void *)(w + 1);
-    w->index = (void *)(w->magnitude + threads * n);
+    w->candidate = w->magnitude + threads * n;
+    w->index = (void *)(w->candidate + threads * n);
     w->value = (void *)(w->index + chunks * c);
     w->code = (void *)(w->value + chunks * c);
     return TALLY_OK;
@@ -162,6 +165,46 @@ static int32_t find_cut(const int32_t *magnitude, size_t n, size_t c, size_t *ab
     return cut;
 }
 
+/* At least c magnitudes reach the cut among the maxima of disjoint groups, and few more. */
+static int32_t bound_cut(const int32_t *restrict magnitude, size_t n, size_t c,
+                         int32_t *restrict maxima)
+{
+    const size_t groups = tally_round_up(2 * c, TALLY_SIGN_VALUES);
+    size_t above;
+
+    if (2 * groups > n) return 0;
+    memcpy(maxima, magnitude, groups * sizeof *maxima);
+    for (size_t at = groups; at + groups <= n; at += groups)
+        for (size_t i = 0; i < groups; i++)
+            maxima[i] = magnitude[at + i] > maxima[i] ? magnitude[at + i] : maxima[i];
+    return find_cut(maxima, groups, c, &above);
+}
+
+/* Lists the magnitudes that reach `min` and moves them to the front.  Returns their number. */
+static size_t keep_candidates(int32_t *magnitude, size_t n, int32_t min,
+                              int32_t *candidate)
+{
+    size_t count = 0, i = 0;
+
+    for (; i + TALLY_SIGN_VALUES <= n; i += TALLY_SIGN_VALUES) {
+        tally_lanes_mask reaches[TALLY_SIGN_VECTORS];
+
+        for (size_t k = 0; k < TALLY_SIGN_VECTORS; k++) {
+            int32_t x __attribute__((vector_size(sizeof(int32_t) * TALLY_LANES)));
+
+            memcpy(&x, magnitude + i + k * TALLY_LANES, sizeof x);
+            reaches[k] = __builtin_convertvector(x >= min, tally_lanes_mask);
+        }
+        for (uint64_t bits = tally_sign_bits(reaches); bits; bits &= bits - 1)
+            candidate[count++] = (int32_t)i + __builtin_ctzll(bits);
+    }
+    for (; i < n; i++)
+        if (magnitude[i] >= min) candidate[count++] = (int32_t)i;
+    for (i = 0; i < count; i++)
+        magnitude[i] = magnitude[candidate[i]];
+    return count;
+}
+
 static void select_largest(const workspace *w, const tally_real *v, size_t n, size_t c)
 {
     int32_t *magnitude = w->magnitude;
@@ -172,13 +215,17 @@ static void select_largest(const workspace *w, const tally_real *v, size_t n, si
 
         memcpy(&magnitude[i], &x, sizeof x);
     }
-    const int32_t cut = find_cut(magnitude, n, c, &above);
+    const int32_t min = bound_cut(magnitude, n, c, w->candidate);
+    const int32_t cut = find_cut(
+        magnitude, keep_candidates(magnitude, n, min, w->candidate), c, &above);
 
     for (size_t i = 0, j = 0, ties = c - above; j < c; i++) {
-        if (magnitude[i] < cut || (magnitude[i] == cut && ties == 0)) continue;
-        if (magnitude[i] == cut) ties--;
-        w->index[j] = (uint32_t)i;
-        w->value[j++] = (float)v[i];
+        const bool is_kept_tie = magnitude[i] == cut && ties > 0;
+
+        w->index[j] = (uint32_t)w->candidate[i];
+        w->value[j] = (float)v[w->candidate[i]];
+        ties -= is_kept_tie;
+        j += magnitude[i] > cut || is_kept_tie;
     }
 }
 
@@ -191,6 +238,7 @@ static workspace workspace_of(const tally_codec *k, size_t thread, size_t chunk)
     workspace w = *(const workspace *)k->inner;
 
     w.magnitude += thread * n;
+    w.candidate += thread * n;
     w.index += chunk * c;
     w.value += chunk * c;
     w.code += chunk * c;

@@ -11,6 +11,9 @@
 
 #include "parallel/codec/pack.h"
 
+#include <endian.h>
+#include <string.h>
+
 /* r for the gaps between c of n indices; 0 < c <= n. */
 static inline unsigned tally_rice_parameter(size_t c, size_t n)
 {
@@ -54,12 +57,33 @@ static inline uint64_t tally_read_bits(tally_bit_reader *from, unsigned bits)
     return 0;
 }
 
+/* Reads whole bytes ahead, but never the last: a message ends where that one is needed. */
+static inline void tally_read_ahead(tally_bit_reader *from)
+{
+    tally_unpacker *p = &from->bits;
+    const unsigned bytes = (63 - p->count) / 8;
+    uint64_t next;
+
+    if (from->end - p->from < 8) return;
+    memcpy(&next, p->from, sizeof next);
+    p->held |= (le64toh(next) & ((UINT64_C(1) << 8 * bytes) - 1)) << p->count;
+    p->from += bytes;
+    p->count += 8 * bytes;
+}
+
 static inline uint64_t tally_rice_read(tally_bit_reader *from, unsigned r)
 {
     uint64_t zeros = 0;
 
-    while (!tally_read_bits(from, 1) && !from->overrun)
-        zeros++;
+    tally_read_ahead(from);
+    if (from->bits.held) {
+        zeros = (uint64_t)__builtin_ctzll(from->bits.held);
+        from->bits.held >>= zeros + 1;
+        from->bits.count -= (unsigned)zeros + 1;
+    } else {
+        while (!tally_read_bits(from, 1) && !from->overrun)
+            zeros++;
+    }
     return zeros << r | tally_read_bits(from, r);
 }
 

@@ -182,6 +182,17 @@ static tally_status receive(tally_mix *m, size_t p)
     return mix_fragment_receive(fragment(m, p));
 }
 
+static void merge_span(anchor y, tally_span b, const tally_real *sent, tally_real alpha,
+                       tally_real *restrict w)
+{
+    if (sent)
+        for (size_t i = b.first; i < b.first + b.count; i++)
+            w[i] = anchor_at(y, i) + (w[i] - sent[i]);
+    else
+        for (size_t i = b.first; i < b.first + b.count; i++)
+            w[i] = anchor_at(y, i) + alpha * (w[i] - anchor_at(y, i));
+}
+
 /* Does nothing unless the fragment was sent and has not been merged. */
 static tally_status merge(tally_mix *m, size_t p, tally_real *w)
 {
@@ -198,11 +209,7 @@ static tally_status merge(tally_mix *m, size_t p, tally_real *w)
     f->round = 0;
     TALLY_TRY(find_anchor(m, &y));
     for (size_t k = 0; mix_fragment_next(fragment(m, p), &k, &b);)
-        for (size_t i = b.first; i < b.first + b.count; i++) {
-            const tally_real at = anchor_at(y, i);
-
-            w[i] = at + (sent ? w[i] - sent[i] : alpha * (w[i] - at));
-        }
+        merge_span(y, b, sent, alpha, w);
     return TALLY_OK;
 }
 
