@@ -1,8 +1,10 @@
 /* window.c — memory that the ranks of a node share.
  *
  * It is an MPI shared window.  Some configurations have none, such as Open MPI with
- * osc=ucx; the ranks then map a file in the folder for shared memory themselves. */
+ * osc=ucx; the ranks then map a file in the folder for shared memory themselves.  So they do
+ * for large windows, which must be aligned to get huge pages. */
 
+#include "base/scalar.h"
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/mpi.h"
 
@@ -15,7 +17,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { ALIGNMENT = 64 };
+enum { ALIGNMENT = 64, HUGE_PAGE = 2 << 20 };
+
+#ifndef MADV_COLLAPSE
+#    define MADV_COLLAPSE 25 /* Linux 6.1 */
+#endif
 
 typedef struct mpi_window {
     tally_window outer; /* whose `inner` this is */
@@ -25,13 +31,24 @@ typedef struct mpi_window {
     struct mpi_window *next;
 } mpi_window;
 
+static bool is_large(const mpi_window *w)
+{
+    return w->outer.bytes >= HUGE_PAGE / 2;
+}
+
+static size_t file_bytes(const mpi_window *w)
+{
+    return is_large(w) ? tally_round_up(w->outer.bytes, HUGE_PAGE)
+                       : w->outer.bytes + ALIGNMENT;
+}
+
 static void free_window(mpi_window **at)
 {
     mpi_window *window = *at;
 
     *at = window->next;
     if (window->mapped)
-        munmap(window->outer.base, window->outer.bytes + ALIGNMENT);
+        munmap(window->outer.base, file_bytes(window));
     else
         MPI_Win_free(&window->window);
     free(window);
@@ -98,11 +115,28 @@ static int allocate_window(const mpi_state *s, mpi_window *w)
     return code;
 }
 
+/* bytes: a multiple of HUGE_PAGE. */
+static void *map_aligned(int file, size_t bytes)
+{
+    char *range =
+        mmap(NULL, bytes + HUGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    if (range == MAP_FAILED) return MAP_FAILED;
+    const size_t skipped = -(uintptr_t)range % HUGE_PAGE;
+    void *base = mmap(range + skipped, bytes, PROT_READ | PROT_WRITE,
+                      MAP_SHARED | MAP_FIXED, file, 0);
+
+    if (skipped) munmap(range, skipped);
+    munmap(range + skipped + bytes, HUGE_PAGE - skipped);
+    if (base == MAP_FAILED) munmap(range + skipped, bytes);
+    return base;
+}
+
 /* Maps a file that the node's first rank creates.  *error: 0, or an errno of any rank. */
 static int map_file(const mpi_state *s, mpi_window *w, int *error)
 {
     char folder[TALLY_SHARED_MOST], path[TALLY_SHARED_MOST + 16];
-    size_t bytes = w->outer.bytes + ALIGNMENT;
+    size_t bytes = file_bytes(w);
     bool first = s->outer.node_rank == 0;
     void *base = MAP_FAILED;
     int file = -1;
@@ -117,8 +151,13 @@ static int map_file(const mpi_state *s, mpi_window *w, int *error)
     if (code == MPI_SUCCESS && !*error) {
         if (!first) file = open(path, O_RDWR | O_CLOEXEC);
         if (file >= 0)
-            base = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-        if (base == MAP_FAILED) *error = errno;
+            base = is_large(w)
+                       ? map_aligned(file, bytes)
+                       : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+        if (base == MAP_FAILED)
+            *error = errno;
+        else if (first && is_large(w))
+            (void)madvise(memset(base, 0, bytes), bytes, MADV_COLLAPSE);
     }
     if (code == MPI_SUCCESS)
         code = MPI_Allreduce(MPI_IN_PLACE, error, 1, MPI_INT, MPI_MAX, s->node);
@@ -143,12 +182,13 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     int code = free_unused(s);
 
     if (code == MPI_SUCCESS)
-        code = check_space(s, c->node_rank == 0, (MPI_Aint)(bytes + ALIGNMENT), &fits);
-    if (code == MPI_SUCCESS && fits) code = allocate_window(s, w);
+        code = check_space(s, c->node_rank == 0, (MPI_Aint)file_bytes(w), &fits);
+    if (code == MPI_SUCCESS && fits && is_large(w)) code = map_file(s, w, &error);
+    if (code == MPI_SUCCESS && fits && !w->outer.base) code = allocate_window(s, w);
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = map_file(s, w, &error);
     if (code != MPI_SUCCESS)
         return mpi_failed(code, "allocating shared memory on this node");
-    if (w->mapped) tally_library_note_no_windows();
+    if (w->mapped && !is_large(w)) tally_library_note_no_windows();
     if (w->outer.base) return TALLY_OK;
     c->cramped = true;
     tally_library_shared(path);
