@@ -1,5 +1,5 @@
 /* footprint.c — checks that the weights of a run fit in memory, and shares them among
- * the ranks of a process (train/learner/shared_weights.c). */
+ * the ranks of a process (train/learner/shared_weights.c) or a host (host_weights.c). */
 
 #include "run/footprint.h"
 
@@ -8,11 +8,13 @@
 #include "base/text.h"
 #include "comm/collective/shm.h"
 #include "comm/transport/virtual/pool.h"
+#include "optim/optimizer/rule.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/precedence.h"
 #include "run/health/binding.h"
 #include "run/internals.h"
 #include "run/memory/fit.h"
+#include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
 #include "train/observer.h"
 #include "train/trainer.h"
@@ -126,5 +128,32 @@ tally_status tally_footprint_share(tally_run *run)
     tally_status status = shared_weights_join(run->learner, run->comm);
 
     run->w = run->learner->w;
+    return status;
+}
+
+/* A small update takes less time than waiting for the other ranks, and one by signs less than
+ * reading its result from their caches. */
+static bool may_share_on_host(const tally_run *run)
+{
+    enum { MIN_WEIGHTS = 1 << 18 };
+
+    const tally_comm *c = run->comm;
+
+    return c->nodes < c->size && c->ops->share && !c->ops->spend &&
+           !tally_provides(&c->ops->about, NULL, "virtual_ranks") &&
+           may_share(run, run->rule.ops) && tally_rule_is_elementwise(&run->rule) &&
+           !run->prox.ops && run->exchange.ops->form == TALLY_NUMBERS &&
+           run->f->layout.length >= MIN_WEIGHTS;
+}
+
+tally_status tally_footprint_share_on_host(tally_run *run)
+{
+    tally_learner *l = run->learner;
+
+    if (!may_share_on_host(run)) return TALLY_OK;
+    const tally_status status =
+        host_weights_open(&l->host, &run->exchange, l->rule, &l->w);
+
+    run->w = l->w;
     return status;
 }

@@ -26,4 +26,8 @@ tally_status tally_footprint_check(const tally_run *run);
 /* Once the first weights are there: they become those of the process where they can.  Local. */
 tally_status tally_footprint_share(tally_run *run);
 
+/* The same among the processes of a host, once the weights are final: just before training.
+ * Collective. */
+tally_status tally_footprint_share_on_host(tally_run *run);
+
 #endif

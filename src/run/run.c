@@ -25,6 +25,7 @@
 #include "run/config/validation.h"
 #include "run/dataset.h"
 #include "run/dry_run.h"
+#include "run/footprint.h"
 #include "run/health/binding.h"
 #include "run/health/identity.h"
 #include "run/health/reproducibility.h"
@@ -256,6 +257,7 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     TALLY_TRY(open_together(run, open_alone(run)));
     TALLY_TRY(run_open_records(run));
     TALLY_TRY(run_cache_features(run));
+    TALLY_TRY(tally_footprint_share_on_host(run));
     return run_usage_end_setup(run);
 }
 

@@ -63,10 +63,10 @@ tally_status tally_rule_place(tally_rule *r, const tally_step *t, const tally_re
 
 /* ---- proposing and applying, on several threads where that is safe ---- */
 
-/* Whether disjoint spans can be updated at the same time.  That holds for a built-in rule
+/* That holds for a built-in rule
  * that accepts spans and has no state but values per weight, and constants per tensor; its update cannot fail.
  * Nothing is known of a rule that a program has registered. */
-static bool is_elementwise(const tally_rule *r)
+bool tally_rule_is_elementwise(const tally_rule *r)
 {
     const tally_about *const *member = compiled[tally_isa_used()];
 
@@ -113,7 +113,7 @@ tally_status tally_rule_propose(tally_rule *r, const tally_step *t, tally_span s
 {
     assert(!r->ops->whole || (s.first == 0 && s.count == r->layout->length));
     v->values = g;
-    if (r->ops->propose && s.count > 0 && is_elementwise(r))
+    if (r->ops->propose && s.count > 0 && tally_rule_is_elementwise(r))
         tally_share_range(tally_bits_words(s.count), 64, propose_words,
                           &(proposal){r, t, s, g, *v, v});
     else if (r->ops->propose)
@@ -158,6 +158,6 @@ tally_status tally_rule_apply(tally_rule *r, const tally_step *t, tally_span s,
         tally_bits_expand(agreed.bits, agreed.mask, s, agreed.scale, room);
         agreed = (tally_view){.values = room};
     }
-    if (!is_elementwise(r)) return r->ops->apply(r, t, s, w, agreed);
+    if (!tally_rule_is_elementwise(r)) return r->ops->apply(r, t, s, w, agreed);
     return tally_rule_share(r->ops->apply, r, t, s, w, agreed);
 }

@@ -22,4 +22,7 @@ tally_status tally_rule_share(tally_rule_update *apply, tally_rule *r,
                               const tally_step *t, tally_span s, tally_real *w,
                               tally_view agreed);
 
+/* Whether disjoint spans can be updated at the same time. */
+bool tally_rule_is_elementwise(const tally_rule *r);
+
 #endif

@@ -13,6 +13,7 @@
 #include "tally/exchange.h"
 
 #include "train/learner/batch_statistics.h"
+#include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
 
 #include <stdlib.h>
@@ -50,6 +51,7 @@ void tally_learner_close(tally_learner *l)
 {
     split_clip_close(&l->split_clip);
     shared_weights_leave(l);
+    host_weights_close(l->host);
     if (l->clip) tally_clip_close(l->clip);
     if (l->rule) tally_rule_close(l->rule);
     learner_zero_close(l->zero);
@@ -189,6 +191,7 @@ static tally_status move(tally_learner *l, const tally_step *t, tally_span s,
     const tally_oracle oracle = learner_oracle_for_rules(&l->oracle);
     tally_step step = *t;
 
+    if (l->host) return host_weights_apply(l->host, t, s, agreed, l->room);
     step.oracle = &oracle;
     TALLY_TRY(l->zero ? learner_zero_apply(l->zero, t, s, l->w, agreed.values)
                       : tally_rule_apply(l->rule, &step, s, l->w, agreed, l->room));

@@ -67,6 +67,7 @@ struct tally_learner {
     struct batch_shares *shares; /* borrowed; NULL: all replicas have equal batches */
     bool can_balance;   /* on rank 0: --balance is off, and would divide the batch */
     learner_zero *zero; /* owned; NULL: the optimizer's state is not sharded */
+    struct host_weights *host; /* owned; NULL: no other process updates w */
     split_clip split_clip;
     learner_oracle oracle;
     rank_buffers buffers;

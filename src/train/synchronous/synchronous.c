@@ -16,6 +16,7 @@
 #include "train/synchronous/synchronous.h"
 
 #include "train/learner/batch_statistics.h"
+#include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
 
 typedef struct synchronous {
@@ -95,6 +96,16 @@ static tally_status agree_and_send_norm(train_loop *l)
     return received;
 }
 
+/* Other ranks may be updating the same weights. */
+static tally_status await_update(train_loop *l)
+{
+    if (!l->learner->host) return shared_weights_wait(l->learner);
+    TALLY_TRY(comm_timer_enter(l->sync.timer, COMM_MEET));
+    TALLY_TRY(host_weights_wait(l->learner->host));
+    comm_timer_leave(l->sync.timer, "apply");
+    return TALLY_OK;
+}
+
 static tally_status step(train_loop *l)
 {
     train_loop_begin_step(l, true);
@@ -106,7 +117,7 @@ static tally_status step(train_loop *l)
     if (clips_over_stages(l) ||
         (l->learner->pipeline && l->sync.exchange->plan_count == 0))
         TALLY_TRY(apply(l, (tally_span){0}, (tally_view){.values = l->learner->g}));
-    TALLY_TRY(shared_weights_wait(l->learner));
+    TALLY_TRY(await_update(l));
     TALLY_TRY(train_loop_mix(l)); /* a program may register a mix without local steps */
     TALLY_TRY(train_loop_balance(l));
     train_loop_end_step(l);
