@@ -75,7 +75,7 @@ const tally_codec_ops tally_codec_bf16 = {
     .about = {.name = "bf16",
               .brief = "bfloat16, rounded to nearest even",
               .paper = "Kalamkar et al. 2019, arXiv:1905.12322",
-              .brings = "provides low_distortion"},
+              .brings = "provides low_distortion half_precision"},
     .bytes = "2 n",
     .bound = bound,
     .distortion = distortion,

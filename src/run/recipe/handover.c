@@ -2,7 +2,7 @@
 
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
-#include "run/recipe/job.h"
+#include "run/recipe/messages.h"
 #include "run/recipe/recipe.h"
 
 #include <string.h>
@@ -70,8 +70,8 @@ tally_status recipe_leave_open(const tally_run *given, json_t *options)
     const settings *s = given->config;
 
     for (const tally_option *o = tally_config_about.options; o->name; o++)
-        if (depends_on(s, o->name) && !is_given(s, o->name) &&
-            !set_open(s, o->name, options))
+        if ((depends_on(s, o->name) || recipe_messages_set(given, o->name)) &&
+            !is_given(s, o->name) && !set_open(s, o->name, options))
             return TALLY_FAIL(MEMORY, "no memory for option %s", o->name);
     /* A pipeline divides the batch once its size is known. */
     if (json_is_null(json_object_get(options, "batch"))

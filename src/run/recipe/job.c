@@ -96,6 +96,7 @@ recipe_model recipe_model_of(const recipe_job *j)
         count += (double)t->span.count;
         model.fan_in = sum / count;
     }
+    model.weights = (double)weights.length;
     model.is_transformer = net.decoder != NULL;
     tally_net_close(&net);
     tally_layout_close(&weights);
@@ -190,19 +191,29 @@ static tally_status record(tally_run *run, target t, const char *value)
     return tally_config_record(run, c->option->name, spec);
 }
 
+void recipe_choose(recipe_job *j, const char *name, const char *value,
+                   const char *reason)
+{
+    const target t = find_target(j, name);
+
+    if (j->status || !recipe_is_open(j, name)) return;
+    j->status = record(j->run, t, value);
+    add_reason(j->notes, t.choice->option->name, reason);
+}
+
 void recipe_set(recipe_job *j, const char *name, double value, const char *reason, ...)
 {
     const target t = find_target(j, name);
-    char text[RECIPE_REASON_MAX];
+    char number[RECIPE_REASON_MAX], text[RECIPE_REASON_MAX];
     va_list arguments;
 
     if (j->status || !recipe_is_open(j, name)) return;
-    snprintf(text, sizeof text, t.option->kind == TALLY_COUNT ? "%.0f" : "%.2g", value);
-    j->status = record(j->run, t, text);
+    snprintf(number, sizeof number, t.option->kind == TALLY_COUNT ? "%.0f" : "%.2g",
+             value);
     va_start(arguments, reason);
     vsnprintf(text, sizeof text, reason, arguments);
     va_end(arguments);
-    add_reason(j->notes, t.choice->option->name, text);
+    recipe_choose(j, name, number, text);
     if (strcmp(name, "batch") == 0 && recipe_is_open(j, "accumulate")) {
         tally_config *resolved = ((settings *)j->run->config)->resolved;
 

@@ -38,6 +38,7 @@ double recipe_steps(const recipe_job *j);
 typedef struct recipe_model {
     double fan_in; /* inputs of a unit: the mean over all weights */
     double width;  /* inputs of the output layer */
+    double weights;
     bool is_transformer;
 } recipe_model;
 
@@ -52,5 +53,9 @@ double recipe_get(const recipe_job *j, const char *name);
 /* Sets an open value, rounded to a count or to two digits, and adds to its reason. */
 void recipe_set(recipe_job *j, const char *name, double value, const char *reason, ...)
     TALLY_PRINTF(4, 5);
+
+/* The same for one of several named values. */
+void recipe_choose(recipe_job *j, const char *name, const char *value,
+                   const char *reason);
 
 #endif

@@ -3,6 +3,7 @@
  *     run/config/recipe_mode.c   what is derived, the optimizer and the schedule
  *     job.c                      the facts that the rules read, and how they set a value
  *     rules.c                    the rules, as in docs/training/defaults.md
+ *     messages.c                 those for buckets and replies
  *     precision.c                whether the precision is auto or float
  *     handover.c                 from a command, or a stored run, to the ranks
  *

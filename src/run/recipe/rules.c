@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "kernels/vector/elementary.h"
 #include "run/internals.h"
-#include "run/recipe/job.h"
+#include "run/recipe/messages.h"
 #include "run/recipe/recipe.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
@@ -404,6 +404,7 @@ tally_status recipe_apply(tally_run *run)
         apply_fixed(&j);
     if (j.mode.limits_batch) limit_batch(&j, MIN_STEPS);
     if (j.mode.limits_rate) limit_momentum_rate(&j);
+    recipe_choose_messages(&j);
     return j.status;
 }
 

@@ -47,12 +47,21 @@ static const char *value_of(const json_t *options, const char *name)
     return !value && o && o->initial ? o->initial : "not given";
 }
 
+/* Release 0.6 stored its fixed default of what run/recipe/messages.c derives. */
+static bool was_fixed(const history *h, const char *name)
+{
+    return json_is_null(json_object_get(h->options, name)) &&
+           !json_is_null(json_object_get(h->options, "mix")) &&
+           tally_config_field_is_of(name, "bucket exchange");
+}
+
 static const char *first_difference(const history *h, json_t *a, const json_t *b)
 {
     for (void *at = json_object_iter(a); at; at = json_object_iter_next(a, at)) {
         const char *name = json_object_iter_key(at);
 
         if (h->derives_precision && strcmp(name, "compute") == 0) continue;
+        if (was_fixed(h, name)) continue;
         if (strcmp(value_of(a, name), value_of(b, name)) != 0) return name;
     }
     return NULL;
