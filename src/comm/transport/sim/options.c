@@ -40,8 +40,8 @@ const tally_option sim_options[] = {
                  "with clock=cpu: CPU seconds per message between nodes, at each end"),
     TALLY_OPTION(REAL, sim, tcp_byte, "3e-10", "[0, inf)",
                  "with clock=cpu: CPU seconds per byte between nodes, at each end"),
-    TALLY_OPTION(REAL, sim, tcp_headers, "0.05", "[0, 1]",
-                 "with clock=cpu: bytes of packet headers per byte between nodes"),
+    TALLY_OPTION(REAL, sim, tcp_headers, "0.065", "[0, 1]",
+                 "with clock=cpu: bytes of headers and ACKs per byte between nodes"),
     TALLY_END,
 };
 

@@ -80,7 +80,7 @@ static json_t *describe(const point *p, const tally_run *run)
         "{s:i s:s s:I s:o s:o s:o s:o}", "hosts", p->hosts, "label", p->label,
         "threads", (json_int_t)tally_run_threads(run), "batch",
         has_batches && o->accumulate
-            ? json_integer((json_int_t)(o->batch * o->accumulate))
+            ? json_integer((json_int_t)o->batch * (json_int_t)o->accumulate)
             : json_null(),
         "epochs",
         has_batches ? cli_json_number((double)run->step / (double)run->steps_per_epoch)
