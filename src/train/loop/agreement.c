@@ -1,8 +1,10 @@
 /* agreement.c — all ranks agree on the status of a step before any of them applies it.
  *
- *     each rank to each    88 bytes: train/synchronous/report.h
+ *     in each step                     an all-reduce of 56 bytes: train/synchronous/report.h
+ *     beside it, every few seconds     an all-gather of the compute times, 8 bytes per rank
+ *     after new non-finite values      an all-gather of the reports that locate them
  *
- * The report is sent alongside the gradient.  A step that failed on one rank changes the
+ * The summary is sent alongside the gradient.  A step that failed on one rank changes the
  * weights on none, and a stop request on one rank stops all after the same step. */
 
 #include "train/loop/agreement.h"
@@ -16,29 +18,40 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <xxhash.h>
 
-enum {
-    REPORT_NUMBER = 1 /* of the control channel; the comm's own numbers start at 2000 */
-};
+/* Of the control channel; the comm's own numbers start at 2000. */
+enum { SUMMARY_NUMBER = 1, REPORT_NUMBER = 41, TIMES_NUMBER = 42 };
 
 tally_status step_agreement_open(step_agreement *a)
 {
     TALLY_TRY(census_open(&a->census, a->comm->size));
+    TALLY_TRY(tally_merge_open(&a->summaries, a->comm, TALLY_CONTROL, SUMMARY_NUMBER,
+                               sizeof(step_summary), step_summary_merge));
+    TALLY_TRY(tally_gather_open(&a->times, a->comm, TALLY_CONTROL, TIMES_NUMBER,
+                                sizeof(compute_time)));
     return tally_gather_open(&a->reports, a->comm, TALLY_CONTROL, REPORT_NUMBER,
                              sizeof(step_report));
 }
 
 void step_agreement_close(step_agreement *a)
 {
+    tally_merge_close(&a->summaries);
+    tally_gather_close(&a->times);
     tally_gather_close(&a->reports);
     census_close(&a->census);
 }
 
-void step_agreement_begin(step_agreement *a, uint64_t step)
+void step_agreement_begin(step_agreement *a, uint64_t step, bool wants_times)
 {
+    uint64_t called[2] = {0};
+
+    tally_watch_sum(a->comm, &called[0], &called[1]);
     a->step = step;
     a->mine = (step_report){0};
-    tally_watch_sum(a->comm, &a->mine.collectives, &a->mine.signatures);
+    a->summary = (step_summary){.collectives = XXH3_64bits(called, sizeof called)};
+    a->gathers_times = a->times_are_due;
+    if (wants_times && !a->gathers_times) a->summary.flags |= STEP_WANTS_TIMES;
 }
 
 void step_agreement_check(step_agreement *a, tally_span s, const tally_real *g)
@@ -50,23 +63,41 @@ void step_agreement_check(step_agreement *a, tally_span s, const tally_real *g)
 tally_status step_agreement_start(step_agreement *a, const tally_score *score,
                                   const tally_real *w, const tally_real *g, bool stop)
 {
+    step_summary *s = &a->summary;
+
     a->w = w;
-    a->mine.stop = stop || tally_stop_requested();
-    a->mine.ready = tally_common_now(a->comm);
     step_report_fill(&a->mine, a->layout, w, g, score);
-    return tally_gather_start(&a->reports, &a->mine);
+    s->score = *score;
+    s->ready = tally_common_now(a->comm);
+    s->lost = a->mine.lost;
+    if (stop || tally_stop_requested()) s->flags |= STEP_STOPS;
+    if (a->mine.bad_loss) s->flags |= STEP_DIVERGED;
+    if (census_is_new(&a->census, &a->mine, a->comm->rank))
+        s->flags |= STEP_NEW_NON_FINITE;
+    TALLY_TRY(tally_merge_start(&a->summaries, s));
+    return a->gathers_times ? tally_gather_start(&a->times, &a->time) : TALLY_OK;
+}
+
+static tally_status gather_reports(step_agreement *a, const step_report **all)
+{
+    *all = (const void *)a->reports.all;
+    TALLY_TRY(tally_gather_start(&a->reports, &a->mine));
+    return tally_gather_wait(&a->reports);
 }
 
 /* A vote or a robust aggregate hides such values from the loss, so rank 0 warns, once for
  * each tensor of each rank. */
-static void warn_of_non_finite(step_agreement *a)
+static tally_status warn_of_non_finite(step_agreement *a)
 {
     const tally_observer *o = a->observer;
     char message[1024];
+    const step_report *all;
 
-    census_read(&a->census, a->all, a->comm->size, a->step + 1, a->layout, message,
+    TALLY_TRY(gather_reports(a, &all));
+    census_read(&a->census, all, a->comm->size, a->step + 1, a->layout, message,
                 sizeof message);
     if (*message && o->warned && a->comm->rank == 0) o->warned(o->context, message);
+    return TALLY_OK;
 }
 
 void step_overflow_hint(const tally_exchange *x, char *text, size_t size)
@@ -88,52 +119,46 @@ void step_overflow_hint(const tally_exchange *x, char *text, size_t size)
 }
 
 /* Only the last stage has a loss, so the others look at their weights once it is bad. */
-static tally_status report_bad_weights(step_agreement *a)
+static tally_status fail_diverged(step_agreement *a)
 {
-    bool diverged = false;
+    char message[TALLY_SENTENCE_MOST], hint[256];
+    const step_report *all;
 
-    for (int r = 0; r < a->comm->size; r++)
-        diverged = diverged || a->all[r].bad_loss;
-    if (!diverged) return TALLY_OK;
-    if (!a->mine.bad_loss) {
+    if (a->has_stages && !a->mine.bad_loss) {
         a->mine.bad_tensor = first_bad_tensor(a->layout, a->w);
         a->mine.bad_weights = a->mine.bad_tensor > 0;
     }
-    TALLY_TRY(tally_gather_start(&a->reports, &a->mine));
-    TALLY_TRY(tally_gather_wait(&a->reports));
-    a->all = (const void *)a->reports.all;
-    return TALLY_OK;
-}
+    TALLY_TRY(gather_reports(a, &all));
+    const tally_status status =
+        step_report_read(all, a->comm->size, a->step + 1, a->layout);
 
-static tally_status read_reports(step_agreement *a, step_verdict *verdict)
-{
-    char message[TALLY_SENTENCE_MOST], hint[256];
-    tally_status status =
-        step_report_read(a->all, a->comm->size, a->step + 1, a->layout, verdict);
-
-    if (status != TALLY_DIVERGED) return status;
     step_overflow_hint(a->exchange, hint, sizeof hint);
     snprintf(message, sizeof message, "%.700s%s", tally_error_sentence(), hint);
     return tally_error_adopt(status, message);
 }
 
-tally_status step_agreement_wait(step_agreement *a, step_verdict *verdict)
+tally_status step_agreement_wait(step_agreement *a, step_summary *verdict)
 {
-    TALLY_TRY(tally_gather_wait(&a->reports));
-    a->all = (const void *)a->reports.all;
-    if (!step_report_agrees(a->all, a->comm->size)) {
+    TALLY_TRY(tally_merge_wait(&a->summaries, verdict));
+    if (a->gathers_times) TALLY_TRY(tally_gather_wait(&a->times));
+    if (verdict->flags & STEP_MISMATCH) {
         a->comm->ragged = true; /* pending messages may never complete */
         return tally_mismatch_name(a->comm);
     }
-    if (a->has_stages) TALLY_TRY(report_bad_weights(a));
-    TALLY_TRY(read_reports(a, verdict));
-    warn_of_non_finite(a);
-    return TALLY_OK;
+    if (verdict->flags & STEP_DIVERGED) return fail_diverged(a);
+    a->times_are_due = (verdict->flags & STEP_WANTS_TIMES) != 0;
+    a->lost += verdict->lost;
+    return verdict->flags & STEP_NEW_NON_FINITE ? warn_of_non_finite(a) : TALLY_OK;
+}
+
+const compute_time *step_agreement_times(const step_agreement *a)
+{
+    return a->gathers_times ? (const void *)a->times.all : NULL;
 }
 
 tally_transfer step_agreement_cost(const tally_network *net, double waiting)
 {
-    tally_transfer reports = tally_cost_gather(net, sizeof(step_report));
+    tally_transfer reports = tally_merge_cost(net, sizeof(step_summary));
 
     reports.seconds = fmax(reports.seconds - waiting, 0);
     return reports;

@@ -76,9 +76,11 @@ void train_loop_begin_step(train_loop *l, bool agrees)
 
     step_timing_begin_step(&l->timing, l->step + 1);
     if (l->balancer.shares) l->blocked = blocked_seconds(l);
-    if (agrees) step_agreement_begin(&l->agreement, l->step);
+    if (agrees)
+        step_agreement_begin(&l->agreement, l->step,
+                             trainer_straggler_wants_times(&l->timing.straggler));
     l->agrees = agrees;
-    l->verdict = (step_verdict){0};
+    l->verdict = (step_summary){0};
     l->merged = merged_steps(l, l->step, &rate_factor);
     l->t = (tally_step){.number = (updates ? (uint64_t)*updates : l->step) + 1,
                         .rate =
@@ -119,7 +121,10 @@ static tally_status propose(void *loop, tally_span bucket, tally_view *v)
 
 void train_loop_end_gradient(train_loop *l)
 {
-    step_timing_end_gradient(&l->timing, l->agrees ? &l->agreement.mine : NULL);
+    step_agreement *a = &l->agreement;
+
+    step_timing_end_gradient(&l->timing,
+                             l->agrees && a->gathers_times ? &a->time : NULL);
 }
 
 /* An optimizer that evaluates a batch again still needs the current one. */
@@ -173,7 +178,7 @@ tally_status train_loop_await_reports(train_loop *l)
     TALLY_TRY(comm_timer_enter(timer, COMM_RECEIVE));
     tally_status status = step_agreement_wait(&l->agreement, &l->verdict);
     comm_timer_leave(timer, NULL);
-    l->run->result.lost_values = l->agreement.census.count;
+    l->run->result.lost_values = l->agreement.lost;
     if (status == TALLY_DIVERGED) end_diverged(l);
     return status;
 }
@@ -210,8 +215,8 @@ void train_loop_end_step(train_loop *l)
     tally_run *run = l->run;
     double *updates = updates_of(run);
 
-    step_timing_end_step(&l->timing, l->verdict.ready,
-                         l->agrees ? l->agreement.all : NULL);
+    step_timing_end_step(&l->timing, l->agrees ? &l->verdict : NULL,
+                         step_agreement_times(&l->agreement));
     if (updates) *updates += 1;
     run->joined = l->merged;
     run->step += l->merged;
@@ -333,7 +338,8 @@ static tally_status take_steps(train_loop *l)
             TALLY_TRY(batch_shares_begin_step(l->learner->shares, run));
         TALLY_TRY(l->ops->step(l));
         allow_idling(l, &before);
-        TALLY_TRY(run->after_step(run, &l->verdict.score, l->t.rate, l->verdict.stop));
+        TALLY_TRY(run->after_step(run, &l->verdict.score, l->t.rate,
+                                  (l->verdict.flags & STEP_STOPS) != 0));
     }
     return TALLY_OK;
 }

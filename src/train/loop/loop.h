@@ -59,7 +59,7 @@ struct train_loop {
     uint64_t *rows;  /* indices of a batch */
     uint64_t merged; /* steps that the current one stands for, by the batch schedule */
     bool agrees;     /* in the current step */
-    step_verdict verdict;
+    step_summary verdict;
     step_timing timing;
     step_agreement agreement;
     balancer balancer; /* zeroed, unless the shares are measured */

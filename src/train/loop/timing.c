@@ -4,8 +4,8 @@
  *     exchange   exposed communication: parallel/buckets/comm_timer.c
  *     apply      the rest of the step
  *
- * The reports say, by one clock, when each rank had its gradient.  Until the last of these
- * times a rank waits for its peers (wait); after it, for bytes (wire). */
+ * The summary says, by one clock, when the last rank had its gradient.  Until that
+ * time a rank waits for its peers (wait); after it, for bytes (wire). */
 
 #include "train/loop/timing.h"
 
@@ -57,7 +57,7 @@ void step_timing_backward(step_timing *t, double share)
     tally_spend(t->comm.comm, t->backward * share);
 }
 
-void step_timing_end_gradient(step_timing *t, step_report *report)
+void step_timing_end_gradient(step_timing *t, compute_time *report)
 {
     tally_comm *c = t->comm.comm;
     double idle = t->idle ? *t->idle - t->at_start.idle : 0;
@@ -118,7 +118,7 @@ static const char *host_of(const void *comm, int rank)
     return tally_watch_host(comm, rank);
 }
 
-static void warn_of_stragglers(step_timing *t, const step_report *all)
+static void warn_of_stragglers(step_timing *t, const compute_time *all)
 {
     const tally_observer *o = t->observer;
     tally_comm *c = t->comm.comm;
@@ -144,7 +144,8 @@ static void update_spent(step_timing *t, double seconds)
     spent->apply = fmax(0, spent->steps - spent->gradient - spent->exchange);
 }
 
-void step_timing_end_step(step_timing *t, double ready, const step_report *all)
+void step_timing_end_step(step_timing *t, const step_summary *verdict,
+                          const compute_time *all)
 {
     tally_comm *c = t->comm.comm;
     double now = tally_now(c), seconds = now - t->at_start.time;
@@ -154,7 +155,9 @@ void step_timing_end_step(step_timing *t, double ready, const step_report *all)
     tally_trace_add(c->trace, "step", t->at_start.time, now);
     trainer_pace_add(&t->pace, seconds);
     t->unreported += seconds;
-    if (all) {
+    if (verdict) {
+        const double ready = verdict->ready;
+
         tally_trace_add(c->trace, "ready", ready + c->ahead, ready + c->ahead);
         attribute_to_peers(t, ready);
         warn_of_stragglers(t, all);

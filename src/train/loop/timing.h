@@ -26,7 +26,7 @@ typedef struct step_timing {
         backward;   /* simulated seconds of the backward pass that are still to spend */
     double starved; /* seconds without a CPU since the last report */
     double reported;                /* spent->gradient at the last report */
-    double unreported;              /* seconds of the steps since then */
+    double unreported;              /* seconds of the steps since the last agreement */
     double wait_began, wire_before; /* when this rank began to wait for the reports */
     trainer_pace pace;
     trainer_straggler straggler;
@@ -45,7 +45,7 @@ void step_timing_begin_gradient(step_timing *t, double seconds, bool overlaps);
 void step_timing_backward(step_timing *t, double share);
 
 /* report <- this rank's time since its last report; NULL: it reports nothing now. */
-void step_timing_end_gradient(step_timing *t, step_report *report);
+void step_timing_end_gradient(step_timing *t, compute_time *report);
 
 /* Enclose the prefetch of the next batch, which counts as gradient time. */
 double step_timing_begin_prefetch(step_timing *t);
@@ -54,9 +54,10 @@ void step_timing_end_prefetch(step_timing *t, double begin);
 /* This rank begins to wait for the reports of a step. */
 void step_timing_await_reports(step_timing *t);
 
-/* ready: when the last rank had its gradient, by the common clock.  all: the reports of
- * the step, or NULL.  Rank 0 warns of a rank that computes longer than the others. */
-void step_timing_end_step(step_timing *t, double ready, const step_report *all);
+/* verdict: of the step's agreement, or NULL without one.  all: the times that it has
+ * gathered, or NULL.  Rank 0 warns of a rank that computes longer than the others. */
+void step_timing_end_step(step_timing *t, const step_summary *verdict,
+                          const compute_time *all);
 
 /* Between two steps: adds the time since `began`, in which messages of earlier steps have arrived,
  * and the wait for the slowest rank.  Collective. */

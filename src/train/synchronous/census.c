@@ -1,8 +1,7 @@
 /* census.c — counts the values that are not finite in what ranks say.
  *
  * Cost: a read of what is said, right after it was written; the counting by tensor
- * comes only where something was found.  16 bytes of the report that each rank sends.
- */
+ * comes only where something was found. */
 
 #include "train/synchronous/census.h"
 
@@ -66,6 +65,11 @@ static size_t list_tensors(uint64_t tensors, const tally_layout *layout, char *t
     return used < most ? used : most - 1;
 }
 
+bool census_is_new(const census *c, const step_report *report, int rank)
+{
+    return (report->lost_tensors & ~c->told[rank]) != 0;
+}
+
 void census_read(census *c, const step_report *all, int ranks, uint64_t step,
                  const tally_layout *layout, char *sentence, size_t most)
 {
@@ -75,8 +79,7 @@ void census_read(census *c, const step_report *all, int ranks, uint64_t step,
     for (int r = 0; r < ranks; r++) {
         unsigned long long count = all[r].lost;
 
-        c->count += count;
-        if (!(all[r].lost_tensors & ~c->told[r])) continue;
+        if (!census_is_new(c, &all[r], r)) continue;
         c->told[r] |= all[r].lost_tensors;
         if (used + 128 >= most) continue;
         if (used == 0)

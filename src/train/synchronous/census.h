@@ -14,7 +14,6 @@ enum { CENSUS_TENSORS = 64 }; /* told apart; the last bit: that one or a later o
 
 /* What one rank knows of all. */
 typedef struct census {
-    uint64_t count; /* over all ranks and steps */
     uint64_t *told; /* owned: of each rank, the tensors that were told of */
 } census;
 
@@ -25,8 +24,10 @@ void census_close(census *c);
 void census_add(step_report *mine, const tally_layout *layout, tally_span s,
                 const tally_real *v);
 
-/* Adds up the reports of all ranks on a step.  Writes a sentence that names ranks and
- * tensors when one of them is new, else "". */
+/* Whether the report of a rank has a tensor that census_read has not named for it yet. */
+bool census_is_new(const census *c, const step_report *report, int rank);
+
+/* Writes a sentence that names the ranks and tensors of the reports that are new, else "". */
 void census_read(census *c, const step_report *all, int ranks, uint64_t step,
                  const tally_layout *layout, char *sentence, size_t most);
 

@@ -1,4 +1,4 @@
-/* report.c — the small record that every rank sends all others once a step. */
+/* report.c — what the ranks tell each other about a step. */
 
 #include "train/synchronous/report.h"
 
@@ -48,7 +48,7 @@ void step_report_fill(step_report *mine, const tally_layout *layout,
                       const tally_real *w, const tally_real *g,
                       const tally_score *score)
 {
-    mine->score = *score;
+    mine->loss_sum = score->loss_sum;
     mine->bad_loss = isfinite(score->loss_sum) ? 0u : 1u;
     mine->bad_tensor = mine->bad_weights = 0;
     if (!mine->bad_loss) return;
@@ -57,13 +57,16 @@ void step_report_fill(step_report *mine, const tally_layout *layout,
     if (!mine->bad_tensor) mine->bad_tensor = first_bad_tensor(layout, g);
 }
 
-bool step_report_agrees(const step_report *all, int size)
+void step_summary_merge(void *left, const void *right)
 {
-    for (int r = 1; r < size; r++)
-        if (all[r].collectives != all[0].collectives ||
-            all[r].signatures != all[0].signatures)
-            return false;
-    return true;
+    step_summary *a = left;
+    const step_summary *b = right;
+
+    tally_score_add(&a->score, &b->score);
+    a->ready = fmax(a->ready, b->ready);
+    a->lost += b->lost;
+    a->flags |= b->flags;
+    if (a->collectives != b->collectives) a->flags |= STEP_MISMATCH;
 }
 
 /* A rank with bad weights but no bad loss is a pipeline stage before the last. */
@@ -78,7 +81,7 @@ static tally_status diverged(const step_report *all, int rank, uint64_t step,
                              const tally_layout *layout)
 {
     const step_report *bad = find_cause(all, rank);
-    const double sum = all[rank].score.loss_sum;
+    const double sum = all[rank].loss_sum;
     char sentence[512], tensor[128] = "all tensors are still finite";
     double loss = isnan(sum) ? (double)NAN : sum;
 
@@ -94,14 +97,8 @@ static tally_status diverged(const step_report *all, int rank, uint64_t step,
 }
 
 tally_status step_report_read(const step_report *all, int size, uint64_t step,
-                              const tally_layout *layout, step_verdict *verdict)
+                              const tally_layout *layout)
 {
-    *verdict = (step_verdict){.ready = all[0].ready};
-    for (int r = 0; r < size; r++) {
-        tally_score_add(&verdict->score, &all[r].score);
-        verdict->stop |= all[r].stop != 0;
-        if (all[r].ready > verdict->ready) verdict->ready = all[r].ready;
-    }
     for (int r = 0; r < size; r++)
         if (all[r].bad_loss) return diverged(all, r, step, layout);
     return TALLY_OK;

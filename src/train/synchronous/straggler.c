@@ -4,7 +4,7 @@
  *     late    c_r > 1.5 median of the others' c
  *             and  c_r - median > 0.1 of all the time
  *
- * Every rank tells in its report how long its gradient took, so no clocks need to
+ * Every rank tells once a window how long its gradients took, so no clocks need to
  * agree. A rank that computes less than another waits for it, by at least the
  * difference; what is left of its exchange is moving bytes.
  *
@@ -19,7 +19,6 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { STEPS_LEAST = 20 };
 
@@ -83,8 +82,6 @@ static double median_but(const trainer_straggler *s, int rank,
 
 static void end_window(trainer_straggler *s)
 {
-    memset(s->computed, 0, (size_t)s->size * sizeof *s->computed);
-    memset(s->starved, 0, (size_t)s->size * sizeof *s->starved);
     s->seconds = 0;
     s->steps = 0;
 }
@@ -105,17 +102,25 @@ const char *trainer_straggler_cause(double computed, double starved, double othe
     return cause;
 }
 
-int trainer_straggler_add(trainer_straggler *s, const step_report *all, double seconds,
+bool trainer_straggler_wants_times(const trainer_straggler *s)
+{
+    const uint64_t steps = s->steps + 2;
+
+    return s->size > 1 && steps >= STEPS_LEAST &&
+           s->seconds / (double)s->steps * (double)steps >= s->window;
+}
+
+int trainer_straggler_add(trainer_straggler *s, const compute_time *all, double seconds,
                           const char *(*host)(const void *context, int rank),
                           const void *context, char *sentence, size_t most)
 {
-    if (s->size < 2) return -1;
-    for (int r = 0; r < s->size; r++) {
-        s->computed[r] += (double)all[r].computed;
-        s->starved[r] += (double)all[r].starved;
-    }
     s->seconds += seconds;
-    if (++s->steps < STEPS_LEAST || s->seconds < s->window) return -1;
+    s->steps++;
+    if (!all) return -1;
+    for (int r = 0; r < s->size; r++) {
+        s->computed[r] = (double)all[r].computed;
+        s->starved[r] = (double)all[r].starved;
+    }
 
     int slowest = find_slowest(s);
     double others = slowest < 0 ? 0 : median_but(s, slowest, all_time);

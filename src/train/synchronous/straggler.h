@@ -3,7 +3,13 @@
 #ifndef TALLY_TRAINER_STRAGGLER_H
 #define TALLY_TRAINER_STRAGGLER_H
 
-#include "train/synchronous/report.h"
+#include "tally/run.h"
+
+/* Of one rank in one window. */
+typedef struct compute_time {
+    float computed; /* seconds of its gradients */
+    float starved;  /* of them without a CPU, though it had work for one */
+} compute_time;
 
 typedef struct trainer_straggler {
     int size;
@@ -21,12 +27,16 @@ typedef struct trainer_straggler {
 tally_status trainer_straggler_open(trainer_straggler *s, int size, double window);
 void trainer_straggler_close(trainer_straggler *s);
 
+/* Whether the window should end with the step after the current one. */
+bool trainer_straggler_wants_times(const trainer_straggler *s);
+
 /* Adds a step that took so many seconds.  At the end of a window: a rank of which it
  * was not said yet that it is late, and a sentence; else -1.  The sentence tells a
  * rank that shares its processors from one whose code is slow.
  *
+ * all   the times of the ranks, which end the window; NULL: it goes on
  * host  of each rank's name, NULL where all share one */
-int trainer_straggler_add(trainer_straggler *s, const step_report *all, double seconds,
+int trainer_straggler_add(trainer_straggler *s, const compute_time *all, double seconds,
                           const char *(*host)(const void *context, int rank),
                           const void *context, char *sentence, size_t most);
 

@@ -61,7 +61,8 @@ Test(census, tells_of_each_tensor_of_a_rank_once)
     census_read(&c, all, 3, 9, &layout, sentence, sizeof sentence);
     cr_assert(eq(str, sentence,
                  "not finite in step 9: rank 1, 5 values (b); rank 2, 1 value (b)"));
-    cr_assert(eq(u64, c.count, 16));
+    cr_assert(not(census_is_new(&c, &all[2], 2)));
+    cr_assert(census_is_new(&c, &all[2], 0));
     census_close(&c);
     tally_layout_close(&layout);
 }

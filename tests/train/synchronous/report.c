@@ -24,32 +24,32 @@ static tally_layout two_tensors(void)
     return layout;
 }
 
-/* 1 + 2^-53 is 1, so the order of the sum shows: only ((1 + e) + e) + ... stays 1. */
-Test(report, adds_scores_in_the_order_of_the_ranks)
+Test(report, summaries_add_up_and_keep_the_flags_of_any_rank)
 {
-    step_report all[5] = {{.score = {1, 3, 4}}};
-    tally_layout layout = two_tensors();
-    step_verdict verdict;
+    step_summary a = {
+        .score = {1, 3, 4},
+          .ready = 2, .lost = 1
+    };
+    const step_summary b = {
+        .score = {0.5, 1, 2},
+          .ready = 3, .lost = 4, .flags = STEP_STOPS
+    };
 
-    for (int r = 1; r < 5; r++)
-        all[r].score = (tally_score){0x1p-53, 1, 2};
-    expect_ok(step_report_read(all, 5, 1, &layout, &verdict));
-    cr_assert(eq(dbl, verdict.score.loss_sum, 1));
-    cr_assert(eq(u64, verdict.score.correct, 7));
-    cr_assert(eq(u64, verdict.score.count, 12));
-    cr_assert(verdict.stop == false);
-    tally_layout_close(&layout);
+    step_summary_merge(&a, &b);
+    step_summary_merge(&a, &(step_summary){.ready = 1});
+    cr_assert(eq(dbl, a.score.loss_sum, 1.5));
+    cr_assert(a.score.correct == 4 && a.score.count == 6 && a.lost == 5);
+    cr_assert(eq(dbl, a.ready, 3));
+    cr_assert(eq(u64, a.flags, STEP_STOPS));
 }
 
-Test(report, one_rank_that_was_told_to_stop_stops_all)
+Test(report, one_rank_with_other_collectives_is_a_mismatch)
 {
-    step_report all[3] = {{.stop = 0}, {.stop = 1}, {.stop = 0}};
-    tally_layout layout = two_tensors();
-    step_verdict verdict;
+    step_summary a = {.collectives = 7}, b = a;
 
-    expect_ok(step_report_read(all, 3, 1, &layout, &verdict));
-    cr_assert(verdict.stop);
-    tally_layout_close(&layout);
+    step_summary_merge(&b, &(step_summary){.collectives = 8});
+    step_summary_merge(&a, &b);
+    cr_assert(eq(u64, a.flags, STEP_MISMATCH));
 }
 
 Test(report, is_clean_while_the_loss_is_finite)
@@ -57,11 +57,11 @@ Test(report, is_clean_while_the_loss_is_finite)
     tally_real w[5] = {0}, g[5] = {0};
     tally_layout layout = two_tensors();
     tally_score score = {7, 1, 2};
-    step_report mine = {.stop = 1, .bad_tensor = 9, .bad_weights = 9, .bad_loss = 9};
+    step_report mine = {.lost = 1, .bad_tensor = 9, .bad_weights = 9, .bad_loss = 9};
 
     step_report_fill(&mine, &layout, w, g, &score);
-    cr_assert(eq(dbl, mine.score.loss_sum, 7));
-    cr_assert(eq(u32, mine.stop, 1));
+    cr_assert(eq(dbl, mine.loss_sum, 7));
+    cr_assert(eq(u64, mine.lost, 1));
     cr_assert(eq(u32, mine.bad_loss, 0));
     cr_assert(eq(u32, mine.bad_tensor, 0));
     cr_assert(eq(u32, mine.bad_weights, 0));
@@ -75,12 +75,11 @@ static void expect_sentence(const tally_real *w, const tally_real *g, const char
     tally_score good = {1, 0, 1}, bad = {(double)INFINITY, 0, 1};
     tally_real zero[5] = {0};
     step_report all[3] = {0};
-    step_verdict verdict;
 
     step_report_fill(&all[0], &layout, zero, zero, &good);
     step_report_fill(&all[1], &layout, w, g, &bad);
     step_report_fill(&all[2], &layout, zero, zero, &bad);
-    expect_fail(step_report_read(all, 3, 17, &layout, &verdict), DIVERGED, words);
+    expect_fail(step_report_read(all, 3, 17, &layout), DIVERGED, words);
     cr_assert(strstr(tally_error_sentence(), "rank 1: the loss of step 17 is inf") !=
               NULL);
     cr_assert(tally_error_agreed());
@@ -107,10 +106,9 @@ Test(report, a_loss_that_is_no_number_has_no_sign)
     tally_layout layout = two_tensors();
     tally_score bad = {copysign((double)NAN, -1), 0, 1};
     step_report mine = {0};
-    step_verdict verdict;
 
     step_report_fill(&mine, &layout, zero, zero, &bad);
-    expect_fail(step_report_read(&mine, 1, 3, &layout, &verdict), DIVERGED,
+    expect_fail(step_report_read(&mine, 1, 3, &layout), DIVERGED,
                 "the loss of step 3 is nan (");
     tally_layout_close(&layout);
 }

@@ -11,25 +11,38 @@ static const char *host_of(const void *context, int rank)
     return ((const char *const *)context)[rank];
 }
 
+enum { WINDOW = 20 }; /* steps */
+
+/* The times arrive one step after they were asked for. */
+static const compute_time *times_if_due(const trainer_straggler *s,
+                                        const compute_time *all, bool *is_due)
+{
+    const bool arrives = *is_due;
+
+    *is_due = !arrives && trainer_straggler_wants_times(s);
+    return arrives ? all : NULL;
+}
+
 /* How many steps of a second it takes until a rank is named; -1 if none is in 100. */
 static int steps_until(const float *computed, const float *starved, int size, int rank,
                        const char *words)
 {
     static const char *const hosts[RANKS] = {"a", "b", "c", "d"};
     trainer_straggler s;
-    step_report all[RANKS] = {0};
+    bool is_due = false;
+    compute_time all[RANKS] = {0};
     char sentence[512] = "";
     int found = -1, steps = 0;
 
     expect_ok(trainer_straggler_open(&s, size, 5));
     for (int r = 0; r < size; r++) {
-        all[r].computed = computed[r];
-        all[r].starved = starved ? starved[r] : 0;
+        all[r].computed = WINDOW * computed[r];
+        all[r].starved = starved ? WINDOW * starved[r] : 0;
     }
     while (found < 0 && steps < 100) {
         steps++;
-        found = trainer_straggler_add(&s, all, 1, host_of, hosts, sentence,
-                                      sizeof sentence);
+        found = trainer_straggler_add(&s, times_if_due(&s, all, &is_due), 1, host_of,
+                                      hosts, sentence, sizeof sentence);
     }
     trainer_straggler_close(&s);
     cr_assert(eq(int, found, rank));
@@ -89,14 +102,15 @@ Test(straggler, what_costs_little_is_not_told)
 Test(straggler, a_rank_is_named_once)
 {
     trainer_straggler s;
-    step_report all[3] = {{.computed = 1}, {.computed = 0.1F}, {.computed = 0.1F}};
+    bool is_due = false;
+    compute_time all[3] = {{.computed = 20}, {.computed = 2}, {.computed = 2}};
     char sentence[512];
     int told = 0;
 
     expect_ok(trainer_straggler_open(&s, 3, 5));
     for (int step = 0; step < 200; step++)
-        told += trainer_straggler_add(&s, all, 1, NULL, NULL, sentence,
-                                      sizeof sentence) == 0;
+        told += trainer_straggler_add(&s, times_if_due(&s, all, &is_due), 1, NULL, NULL,
+                                      sentence, sizeof sentence) == 0;
     cr_assert(eq(int, told, 1));
     trainer_straggler_close(&s);
 }
