@@ -214,7 +214,7 @@ tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/
 tally_test(meta train/task/conformance.c train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
   train/task/multitask/multitask.c train/task/bilevel/bilevel.c IN double)
 tally_test(trainer train/batch.c parallel/buckets/plan.c parallel/buckets/gradient_sync.c run/training/hooks.c
-  train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
+  train/learner/replication.c train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
 tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
 tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
   train/admm/loops.c train/admm/small.c IN double)
@@ -331,6 +331,7 @@ tally_program_test(zero TIER quick IN sanitize:all nompi)
 tally_program_test(balance TIER ci IN sanitize nompi)
 tally_program_test(pipeline TIER quick IN sanitize:all nompi)
 tally_program_test(kept TIER quick IN sanitize nompi)
+tally_program_test(overhead TIER quick IN sanitize)
 tally_program_test(accounting TIER quick IN sanitize:all nompi SECONDS 10)
 tally_program_test(traffic TIER ci SECONDS 30)
 tally_program_test(outcome TIER quick IN sanitize:all nompi)

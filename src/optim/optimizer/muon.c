@@ -12,7 +12,8 @@
  * a bias as a single column.
  *
  * The matrices are distributed over the ranks: each orthogonalizes some and sends them
- * to the others.  State: 2 vectors, or 1 with tensors=all.  Not elementwise: it needs whole matrices. */
+ * to the others, unless computing all is faster than the link.
+ * State: 2 vectors, or 1 with tensors=all.  Not elementwise: it needs whole matrices. */
 
 #include "base/allocation.h"
 #include "base/scalar.h"
@@ -284,7 +285,7 @@ const tally_rule_ops tally_rule_muon = {
                 .options_size = sizeof(muon),
                 .slots = slots,
                 .brings = "rate=0.02\n"
-                   "provides layerwise_update\n"
+                   "provides layerwise_update repeatable_work\n"
                    "if tensors=hidden provides output_layer_option\n"
                    "if tensors=hidden uses output adamw_ratio beta1 beta2 epsilon"},
     .whole = true,

@@ -12,6 +12,7 @@
 
 #include "tally/exchange.h"
 
+#include "base/declaration.h"
 #include "train/learner/batch_statistics.h"
 #include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
@@ -91,6 +92,8 @@ tally_status tally_learner_prepare(tally_learner *l, bool bits)
     size_t length = l->f->layout.length;
 
     learner_oracle_open(&l->oracle, l->f, l->comm);
+    l->oracle.replication.is_allowed =
+        tally_provides(&rule->about, NULL, "repeatable_work");
     TALLY_TRY(open_split_clip(l));
     bool shifts = l->prox && l->prox->ops && rule->shifted;
     if (l->room || !(looks_ahead(l) || shifts || (bits && !rule->takes_bits)))

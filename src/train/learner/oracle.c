@@ -2,7 +2,7 @@
  *
  *     slope   the mean loss of the step's samples at a point, and its gradient
  *     curve   the Hessian of that loss times a vector
- *     deal    work items, each computed by one rank and sent to the others
+ *     deal    work items, each computed by one rank and sent to the others, or by all
  *
  * An optimizer never sees ranks.  Each rank computes the part of its own samples, and
  * the parts are added in rank order, so all get the same bits and take the same
@@ -35,6 +35,7 @@ void learner_oracle_close(learner_oracle *o)
     learner_peers_close(&o->peers);
     tally_sharded_close(&o->sum);
     tally_alltoall_close(&o->work.alltoall);
+    work_replication_close(&o->replication);
     tally_arena_free(&o->memory);
     *o = (learner_oracle){0};
 }
@@ -148,6 +149,7 @@ static tally_status open_messages(learner_oracle *o, size_t count,
         o->work.bytes[size + r] = mine;
         o->work.at[r] = o->work.packed;
     }
+    o->work.max_bytes = most;
     return tally_alltoall_open(&o->work.alltoall, o->comm, TALLY_CONTROL, WORK_NUMBER,
                                most);
 }
@@ -183,10 +185,17 @@ static tally_status distribute(void *context, tally_status (*work)(void *of, siz
 {
     learner_oracle *o = context;
 
-    if (o->comm && !o->work.owner) TALLY_TRY(open_messages(o, count, spans));
-    for (size_t i = 0; i < count; i++)
-        if (!o->comm || o->work.owner[i] == o->comm->rank) TALLY_TRY(work(of, i));
-    if (!o->comm) return TALLY_OK;
+    if (!o->comm) {
+        for (size_t i = 0; i < count; i++)
+            TALLY_TRY(work(of, i));
+        return TALLY_OK;
+    }
+    if (!o->work.owner) TALLY_TRY(open_messages(o, count, spans));
+    const work_items items = {
+        work, of, count, spans, v, o->work.owner, o->work.max_bytes};
+
+    TALLY_TRY(work_replication_compute(&o->replication, o->comm, &items));
+    if (o->replication.is_on) return TALLY_OK;
     pack_results(o, count, spans, v);
     const tally_letters mine = {o->work.at, o->work.bytes + o->comm->size};
     const comm_purpose before = comm_usage_switch(o->comm, COMM_STATISTICS);

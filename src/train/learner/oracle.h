@@ -8,6 +8,7 @@
 
 #include "base/allocation.h"
 #include "train/learner/batch_statistics.h"
+#include "train/learner/replication.h"
 
 typedef struct learner_oracle {
     tally_objective *f; /* borrowed */
@@ -27,8 +28,10 @@ typedef struct learner_oracle {
         const void **at;    /* mine, once a rank */
         tally_real *packed; /* its values */
         tally_alltoall alltoall;
+        size_t max_bytes; /* from one rank */
     } work;
 
+    work_replication replication;
 } learner_oracle;
 
 /* Allocates and sends nothing before the first query.  Local. */

@@ -1,0 +1,118 @@
+/* replication.c — whether each rank does all of an optimizer's work itself, or receives most.
+ *
+ *     replicate if    seconds of the other ranks' items < seconds to send the results
+ *
+ * The first steps are trials, which time the items.  The choice must not change a bit, so the
+ * ranks need the same kernels, and the same results in each trial. */
+
+#include "train/learner/replication.h"
+
+#include "comm/collective/cost.h"
+#include "kernels/gemm/gemm.h"
+#include "kernels/machine/isa.h"
+#include "kernels/machine/reproducible.h"
+
+#include <math.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { TRIALS = 3, SAMPLES_NUMBER = 43 /* of the control channel */ };
+
+typedef enum item_set { OWN, OTHERS } item_set;
+
+typedef struct sample {
+    double seconds;
+    uint64_t hash;
+} sample;
+
+typedef struct timings {
+    double sum, max;
+} timings;
+
+static uint64_t hash_kernels(void)
+{
+    char libraries[160];
+
+    if (tally_is_reproducible()) return 0;
+    tally_gemm_describe(libraries, sizeof libraries);
+    return XXH3_64bits_withSeed(libraries, strlen(libraries),
+                                tally_gemm_thread_count() << 8 |
+                                    (size_t)tally_isa_used());
+}
+
+static uint64_t hash_results(const work_items *items)
+{
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < items->count; i++)
+        hash = XXH3_64bits_withSeed(items->v + items->spans[i].first,
+                                    items->spans[i].count * sizeof *items->v, hash);
+    return hash;
+}
+
+static tally_status compute(const work_items *items, int rank, item_set set)
+{
+    for (size_t i = 0; i < items->count; i++)
+        if ((items->owner[i] == rank) == (set == OWN))
+            TALLY_TRY(items->work(items->of, i));
+    return TALLY_OK;
+}
+
+/* *t <- of all ranks.  Any difference between them ends replication for good. */
+static tally_status compute_and_compare(work_replication *r, tally_comm *c,
+                                        const work_items *items, item_set set,
+                                        timings *t)
+{
+    const sample *all = (const void *)r->samples.all;
+    const double start = tally_now(c);
+
+    TALLY_TRY(compute(items, c->rank, set));
+    r->seconds[set] = fmin(r->seconds[set], tally_now(c) - start);
+    const sample mine = {r->seconds[set],
+                         set == OWN ? hash_kernels() : hash_results(items)};
+
+    TALLY_TRY(tally_gather_start(&r->samples, &mine));
+    TALLY_TRY(tally_gather_wait(&r->samples));
+    for (int k = 0; k < c->size; k++) {
+        t->sum += all[k].seconds;
+        t->max = fmax(t->max, all[k].seconds);
+        if (all[k].hash != mine.hash) r->is_allowed = false;
+    }
+    return TALLY_OK;
+}
+
+/* The owners' times tell whether it is worth trying; a slow host shows only in the attempt. */
+static tally_status run_trial(work_replication *r, tally_comm *c,
+                              const work_items *items)
+{
+    const tally_network net = tally_network_of(c);
+    const double transfer =
+        tally_cost_all_to_all(&net, (double)items->max_bytes, 1).seconds;
+    timings own = {0}, others = {0};
+
+    if (r->trials++ == 0) {
+        r->seconds[OWN] = r->seconds[OTHERS] = (double)INFINITY;
+        TALLY_TRY(tally_gather_open(&r->samples, c, TALLY_CONTROL, SAMPLES_NUMBER,
+                                    sizeof(sample)));
+    }
+    r->is_on = false;
+    TALLY_TRY(compute_and_compare(r, c, items, OWN, &own));
+    if (!r->is_allowed || own.sum - own.max >= transfer) return TALLY_OK;
+    TALLY_TRY(compute_and_compare(r, c, items, OTHERS, &others));
+    r->is_on = r->is_allowed && others.max - own.max < transfer;
+    return TALLY_OK;
+}
+
+tally_status work_replication_compute(work_replication *r, tally_comm *c,
+                                      const work_items *items)
+{
+    if (r->is_allowed && r->trials < TRIALS && c->nodes > 1)
+        return run_trial(r, c, items);
+    TALLY_TRY(compute(items, c->rank, OWN));
+    return r->is_on ? compute(items, c->rank, OTHERS) : TALLY_OK;
+}
+
+void work_replication_close(work_replication *r)
+{
+    if (r->trials) tally_gather_close(&r->samples);
+}
