@@ -11,6 +11,8 @@
 #include "model/loss/class_weights.h"
 #include "run/auto/choice.h"
 #include "run/balance/balance.h"
+#include "run/checkpoint/schedule/copy.h"
+#include "run/checkpoint/schedule/schedule.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
 #include "run/recipe/notes.h"
@@ -33,7 +35,10 @@ typedef struct run_internals {
     auto_choice choice;
     recipe_notes recipe;
     run_balance balance;
-    step_hook *hooks; /* the first of the list */
+    checkpoint_schedule checkpoints;
+    checkpoint_copy deferred_best; /* of run->best_step, until it is written */
+    bool cannot_defer;             /* so each best checkpoint is written at once */
+    step_hook *hooks;              /* the first of the list */
     step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */
     bool is_reproducible; /* it has begun the mode of kernels/machine/reproducible.h */

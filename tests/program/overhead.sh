@@ -18,4 +18,40 @@ train "${matrices[@]}" --optimizer muon --ranks 3 >distributed.json
 same bytes_sent_per_rank_per_step adamw.json replicated.json
 same final_model_xxh3 replicated.json distributed.json
 
+# ---- checkpoints of short epochs ----
+
+saves() { grep -c checkpoint/seconds "$1/metrics.jsonl"; }
+
+# compare NAME OPTIONS...: fewer checkpoints give the same model and the same best/.  An epoch has 4 steps.
+compare() {
+    local name=$1 file
+    local job=(--model mlp:hidden=24 --validate 1309 --batch-size 16 --epochs 30 --optimizer adam --lr 0.05
+        --comm "sim:ranks=2,alpha=0.02" "${@:2}")
+
+    train "${job[@]}" --output "$name" >"$name.json"
+    train "${job[@]}" --output "$name-all" --checkpoint-every 4 >"$name-all.json"
+    same final_model_xxh3 "$name.json" "$name-all.json"
+    (($(saves "$name") < $(saves "$name-all"))) || fail "$name has $(saves "$name") checkpoints"
+    (($(field step <"$name/best/score.json") > 4)) || fail "the best epoch of $name is the first"
+    for file in "$name-all"/best/{score.json,*.safetensors}; do
+        cmp "$file" "$name/best/${file##*/}" || fail "$name has another best checkpoint"
+    done
+    train --resume "$name" --steps "$(nested steps <"$name.json")" --early-stop 1 >resumed.json
+    same final_model_xxh3 "$name.json" resumed.json
+}
+compare plain
+[[ $(ls plain/checkpoints) == "$(ls plain-all/checkpoints)" ]] || fail "other checkpoints are kept"
+compare early --early-stop 3
+[[ -d $(printf early/checkpoints/step-%012d "$(nested steps <early.json)") ]] || fail "an early stop is not saved"
+compare local --mix outer:every=3
+compare sharded --zero
+
+train --model softmax --epochs 5 --recipe fixed --comm sim:ranks=2,alpha=0.02 --output fixed >/dev/null
+(($(saves fixed) == 5)) || fail "--recipe fixed has $(saves fixed) checkpoints in 5 epochs"
+
+train --model softmax --epochs 60 --strategy sparseloco --comm sim:ranks=4,alpha=0.02 >checks.json
+within 0.1 "$(nested time total <checks.json)" \
+    "$(awk "BEGIN { print $(nested time total <checks.json) - $(nested time checkpoints <checks.json) }")" ||
+    fail "the checks take too much simulated time: $(nested time <checks.json)"
+
 finish

@@ -14,6 +14,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/internals.h"
 #include "train/observer.h"
 
 #include <dirent.h>
@@ -82,25 +83,47 @@ static tally_status replace_best(const char *out, record best)
     return TALLY_OK;
 }
 
+static tally_status publish_best(const tally_run *run)
+{
+    const record best = {run->best_loss, run->best_step};
+    /* If the folder was replaced, the next save reports it. */
+    const bool writes = tally_folder_is_keeper(run->folder) &&
+                        tally_folder_check_lock(run->folder) == TALLY_OK;
+
+    return tally_agree(run->crew,
+                       writes ? replace_best(tally_folder_path(run->folder), best)
+                              : TALLY_OK);
+}
+
+tally_status tally_best_flush(tally_run *run)
+{
+    checkpoint_copy *copy = &run_internals_of(run)->deferred_best;
+
+    if (!copy->what.step) return TALLY_OK;
+    const tally_status status =
+        tally_folder_save(run->folder, &copy->what, run->options->keep);
+
+    checkpoint_copy_clear(copy);
+    return status ? status : publish_best(run);
+}
+
 /* ---- comparing losses ---- */
+
+bool tally_best_improves(const tally_run *run)
+{
+    const double loss = run->result.validate_loss;
+
+    return isfinite(loss) && (run->best_step == 0 || loss < run->best_loss);
+}
 
 tally_status tally_best_update(tally_run *run, bool saved)
 {
-    double loss = run->result.validate_loss;
     uint64_t patience = run->options->early_stop * run->steps_per_epoch;
 
-    if (isfinite(loss) && (run->best_step == 0 || loss < run->best_loss)) {
-        record best = {loss, run->step};
-
-        run->best_loss = loss;
+    if (tally_best_improves(run)) {
+        run->best_loss = run->result.validate_loss;
         run->best_step = run->step;
-        if (!saved || !run->folder) return TALLY_OK;
-        /* If the folder was replaced, the next save reports it. */
-        bool writes = tally_folder_is_keeper(run->folder) &&
-                      tally_folder_check_lock(run->folder) == TALLY_OK;
-        return tally_agree(run->crew,
-                           writes ? replace_best(tally_folder_path(run->folder), best)
-                                  : TALLY_OK);
+        return saved && run->folder ? publish_best(run) : TALLY_OK;
     }
     if (patience == 0 || run->step >= run->steps ||
         run->step - run->best_step < patience)

@@ -10,6 +10,7 @@
 #include "base/declaration.h"
 #include "base/digits.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/monitor/trace.h"
 #include "comm/recovery/snapshots.h"
 #include "data/holdout.h"
@@ -18,6 +19,7 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/rescue.h"
 #include "run/health/replicas.h"
+#include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/setup/stages.h"
@@ -31,7 +33,7 @@
 
 #include <stdio.h>
 
-enum { BUFFERS_PART = 10 };
+enum { BUFFERS_PART = 10, MAX_DEFERRED_BYTES = 64 << 20 /* on one host */ };
 
 tally_status tally_policy_weights(tally_run *run, tally_real **w)
 {
@@ -170,20 +172,30 @@ tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_
     return tally_policy_weights(run, &what->w);
 }
 
+/* none: stands in for a part that is not saved. */
+static tally_status collect_checked(tally_run *run,
+                                    tally_part parts[TALLY_POLICY_PARTS],
+                                    tally_state *none, tally_checkpoint *what)
+{
+    TALLY_TRY(tally_policy_collect(run, parts, what));
+    TALLY_TRY(check_weights(run, what->w));
+    if (!rank_buffers_differ(&run->learner->buffers)) parts[BUFFERS_PART].state = none;
+    return check_buffers(run, what->buffers);
+}
+
 static tally_status write_checkpoint(tally_run *run)
 {
     tally_part parts[TALLY_POLICY_PARTS];
     tally_checkpoint what;
     tally_state none = {0};
 
-    TALLY_TRY(tally_policy_collect(run, parts, &what));
-    TALLY_TRY(check_weights(run, what.w));
-    TALLY_TRY(check_buffers(run, what.buffers));
+    TALLY_TRY(collect_checked(run, parts, &none, &what));
     TALLY_TRY(record_distance(run, what.w));
-    TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
     if (!run->folder) return TALLY_OK;
-    if (!rank_buffers_differ(&run->learner->buffers)) parts[BUFFERS_PART].state = &none;
-    tally_status status = tally_folder_save(run->folder, &what, run->options->keep);
+    TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
+    tally_status status = tally_best_flush(run);
+
+    if (!status) status = tally_folder_save(run->folder, &what, run->options->keep);
     if (status && tally_error_agreed()) TALLY_TRY(tally_rescue(run, &what));
     return status;
 }
@@ -201,6 +213,39 @@ tally_status tally_policy_save(tally_run *run)
     /* Written last, so that the record proves that the checkpoint existed. */
     TALLY_TRY(run->metric(run, "checkpoint/seconds", run->folder->save_seconds));
     return tally_metrics_flush(run->metrics);
+}
+
+/* Afterwards all ranks have a copy, or none has. */
+static tally_status copy_checkpoint(tally_run *run)
+{
+    checkpoint_copy *copy = &run_internals_of(run)->deferred_best;
+    const tally_comm *c = run->comm;
+    const size_t neighbors =
+        (size_t)(c->ops->spend || run->options->ranks ? c->size : c->node_size);
+    tally_part parts[TALLY_POLICY_PARTS];
+    tally_checkpoint what;
+    tally_state none = {0};
+
+    TALLY_TRY(collect_checked(run, parts, &none, &what));
+    uint64_t failed =
+        !checkpoint_copy_take(copy, &what, MAX_DEFERRED_BYTES / neighbors);
+
+    TALLY_TRY(tally_merge_max(run->crew, &failed));
+    if (failed) checkpoint_copy_clear(copy);
+    run_internals_of(run)->cannot_defer = failed != 0;
+    return TALLY_OK;
+}
+
+tally_status tally_policy_defer(tally_run *run, bool *saved)
+{
+    run_internals *internals = run_internals_of(run);
+
+    /* Recovery from a snapshot would go on after the step whose copy it has lost. */
+    if (run->options->guard) internals->cannot_defer = true;
+    if (!internals->cannot_defer)
+        TALLY_TRY(run_usage_interrupt(run, COMM_CHECKPOINTS, copy_checkpoint));
+    *saved = internals->cannot_defer;
+    return *saved ? tally_policy_save(run) : TALLY_OK;
 }
 
 /* Names the checkpoint's number of ranks if that alone would restore its batch size, or else

@@ -26,6 +26,10 @@ tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_
  * the checkpoint ranks. */
 tally_status tally_policy_save(tally_run *run);
 
+/* For a step with a new best validation loss: keeps its checkpoint in memory until the next save,
+ * or else saves it now and sets *saved.  Collective over the checkpoint ranks. */
+tally_status tally_policy_defer(tally_run *run, bool *saved);
+
 /* Loads the newest intact checkpoint of run->folder into the run.  Collective. */
 tally_status tally_policy_resume(tally_run *run);
 

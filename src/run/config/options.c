@@ -143,8 +143,9 @@ static const tally_option options[] = {
     TALLY_OPTION(COUNT, tally_config, guard, "0", NULL,
                  "steps between in-memory checkpoints, from which the run recovers "
                  "when a process dies; 0: off"),
-    TALLY_OPTION(COUNT, tally_config, checkpoint_every, "0", NULL,
-                 "steps between checkpoints; 0: once per epoch"),
+    TALLY_OPTION(
+        COUNT, tally_config, checkpoint_every, "0", NULL,
+        "steps between checkpoints; 0: once per epoch, or less often if epochs are short"),
     TALLY_OPTION(COUNT, tally_config, keep, "2", "[1, 1e6]",
                  "number of checkpoints to keep"),
     TALLY_OPTION(COUNT, tally_config, log_every, "0", NULL,

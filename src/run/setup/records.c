@@ -69,6 +69,7 @@ tally_status run_check_records(tally_run *run)
 
 void run_close_records(tally_run *run)
 {
+    if (run->learner) checkpoint_copy_clear(&run_internals_of(run)->deferred_best);
     tally_metrics_close(run->metrics);
     tally_folder_close(run->folder);
 }

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
+#include "comm/network.h"
 #include "data/holdout.h"
 #include "run/accounting.h"
 #include "run/checkpoint/best.h"
@@ -133,15 +134,46 @@ static tally_status log_sampled_rewards(tally_run *run)
     return run_rewards_log_evaluation(run, TALLY_TRAIN);
 }
 
-static tally_status end_epoch(tally_run *run, bool saved)
+/* Even a small evaluation then takes long: it waits for several hops, or averages the weights. */
+static bool evaluation_waits_for_links(const tally_run *run)
+{
+    return tally_network_has_latency(run->crew) ||
+           (run->crew->nodes > 1 && tally_mix_differs(&run->mix, run->step));
+}
+
+/* An epoch whose checkpoint was skipped needs one after all if it is the best or the last. */
+static tally_status update_best(tally_run *run, bool saved, bool skipped)
+{
+    if (skipped && run->folder && tally_best_improves(run))
+        TALLY_TRY(tally_policy_defer(run, &saved));
+    TALLY_TRY(tally_best_update(run, saved));
+    if (!skipped || run->step < run->steps) return TALLY_OK;
+    TALLY_TRY(tally_policy_save(run));
+    return run_log_quantization(run);
+}
+
+static tally_status end_epoch(tally_run *run, bool saved, bool skipped)
 {
     bool validates = run->sampler.validate_count > 0;
 
     TALLY_TRY(log_sampled_rewards(run));
-    TALLY_TRY(validates ? run_evaluate(run, TALLY_VALIDATE) : log_test_accuracy(run));
+    if (validates)
+        TALLY_TRY(run_evaluate(run, TALLY_VALIDATE));
+    else if (!skipped || !evaluation_waits_for_links(run))
+        TALLY_TRY(log_test_accuracy(run));
     if (run->observer.epoch_ended && run->comm->rank == 0)
         run->observer.epoch_ended(run->observer.context, run);
-    return validates ? tally_best_update(run, saved) : TALLY_OK;
+    return validates ? update_best(run, saved, skipped) : TALLY_OK;
+}
+
+static tally_status save_and_plan(tally_run *run)
+{
+    const double start = tally_now(run->comm);
+
+    TALLY_TRY(tally_policy_save(run));
+    TALLY_TRY(run_log_quantization(run));
+    return checkpoint_schedule_plan(&run_internals_of(run)->checkpoints, run,
+                                    tally_now(run->comm) - start);
 }
 
 static tally_status stopped(const tally_run *run)
@@ -178,7 +210,9 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     double *loss_sum = run->state.at[LOSS_SUM], *count = run->state.at[COUNT];
     bool last = run->step == run->steps,
          epoch = last || run->step % run->steps_per_epoch == 0;
-    bool saves = last || event->stop || checkpoint_is_due(run);
+    bool skips = epoch && !event->stop &&
+                 checkpoint_schedule_skips(&run_internals_of(run)->checkpoints, run);
+    bool saves = last || event->stop || (checkpoint_is_due(run) && !skips);
     /* The counters of a resumed run restart at 0, so every checkpoint logs them. */
     bool logs = saves || epoch || tally_observe_due(run, run->options->log_every);
 
@@ -193,7 +227,7 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     if (run->observer.stepped && run->comm->rank == 0)
         run->observer.stepped(run->observer.context, run, run->step,
                               mean(score->loss_sum, (double)score->count), event->rate);
-    if (saves || epoch)
+    if (saves || (epoch && !skips))
         TALLY_TRY(run_usage_settle(run)); /* before the time is logged */
     TALLY_TRY(compare_replicas(run));
     if (logs) TALLY_TRY(log_progress(run, event->rate));
@@ -203,9 +237,8 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     TALLY_TRY(tally_probes_step(run, score, event->rate));
     if (epoch) *loss_sum = *count = 0;
     /* Saved first, because a parameter server keeps training during the evaluation. */
-    if (saves) TALLY_TRY(tally_policy_save(run));
-    if (saves) TALLY_TRY(run_log_quantization(run));
-    if (epoch) TALLY_TRY(end_epoch(run, saves));
+    if (saves) TALLY_TRY(save_and_plan(run));
+    if (epoch) TALLY_TRY(end_epoch(run, saves, skips));
     if (event->stop && !last) return stopped(run);
     return tally_rollback_save(run, false);
 }

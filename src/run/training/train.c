@@ -8,6 +8,7 @@
 #include "comm/monitor/watch.h"
 #include "model/buffers.h"
 #include "run/accounting.h"
+#include "run/checkpoint/best.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rollback.h"
 #include "run/health/baseline.h"
@@ -34,6 +35,7 @@ static tally_status begin(tally_run *run)
     TALLY_TRY(run_baseline_begin(run));
     tally_watch_step(run->comm, run->step + 1);
     if (run->step < run->steps) TALLY_TRY(job_counters_log(&counters));
+    checkpoint_schedule_begin(&run_internals_of(run)->checkpoints, run);
     return tally_rollback_save(run, true);
 }
 
@@ -134,6 +136,7 @@ tally_status tally_run_train(tally_run *run)
     if (!status) tally_report_sparsity(run);
     if (!can_communicate(run, status)) return status;
     tally_error_save(&error);
+    if (status) (void)tally_best_flush(run); /* the first failure stays the error */
     tally_status written = tally_timeline_write(run->timeline);
     if (!status) return written;
     tally_error_restore(&error);

@@ -16,6 +16,8 @@
 
 enum { MAX_RADIX = 64, MAX_CHEAP_MESSAGES = 32 };
 
+enum { MAXIMUM_NUMBER = 44 }; /* of the control channel */
+
 /* ---- the radix ---- */
 
 static int count_leaves(int ranks)
@@ -204,4 +206,24 @@ tally_status tally_merge_wait(tally_merge *m, void *result)
     TALLY_TRY(tally_task_wait(&m->task));
     memcpy(result, m->parts, m->record);
     return TALLY_OK;
+}
+
+static void keep_larger(void *left, const void *right)
+{
+    uint64_t *a = left;
+    const uint64_t *b = right;
+
+    if (*b > *a) *a = *b;
+}
+
+tally_status tally_merge_max(tally_comm *c, uint64_t *value)
+{
+    tally_merge m;
+    tally_status status = tally_merge_open(&m, c, TALLY_CONTROL, MAXIMUM_NUMBER,
+                                           sizeof *value, keep_larger);
+
+    if (!status) status = tally_merge_start(&m, value);
+    if (!status) status = tally_merge_wait(&m, value);
+    tally_merge_close(&m);
+    return status;
 }

@@ -30,6 +30,9 @@ void tally_merge_close(tally_merge *m);
 tally_status tally_merge_start(tally_merge *m, const void *mine);
 tally_status tally_merge_wait(tally_merge *m, void *result);
 
+/* *value <- its maximum over the ranks, in the fewest hops.  Collective and blocking. */
+tally_status tally_merge_max(tally_comm *c, uint64_t *value);
+
 tally_transfer tally_merge_cost(const tally_network *net, size_t record);
 
 #endif
