@@ -214,7 +214,8 @@ tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/
 tally_test(meta train/task/conformance.c train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
   train/task/multitask/multitask.c train/task/bilevel/bilevel.c IN double)
 tally_test(trainer train/batch.c parallel/buckets/plan.c parallel/buckets/gradient_sync.c run/training/hooks.c
-  train/learner/replication.c train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
+  train/balance/token_balance.c train/learner/replication.c
+  train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
 tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
 tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
   train/admm/loops.c train/admm/small.c IN double)

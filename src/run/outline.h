@@ -21,6 +21,7 @@ typedef struct job_outline {
     const tally_source *source;       /* NULL: the job reads no data */
     const tally_sampler *sampler;     /* of the source */
     const struct auto_choice *choice; /* for the manifest; NULL: none */
+    bool balances_tokens;             /* for the manifest */
 } job_outline;
 
 /* Of a run whose objective and buckets are open. */

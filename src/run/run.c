@@ -17,6 +17,7 @@
 #include "kernels/machine/isa.h"
 #include "run/accounting.h"
 #include "run/auto/auto.h"
+#include "run/balance/batch_split.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
 #include "run/config/precision.h"
@@ -244,6 +245,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(tally_network_measure(run->comm));
     TALLY_TRY(run_open_communication(run));
     TALLY_TRY(run_open_shares(run));
+    TALLY_TRY(run_choose_batch_split(run));
     tally_unused_warn(run);
     recipe_warn(run);
     run_note_batch_norm_latency(run);

@@ -54,4 +54,30 @@ within 0.1 "$(nested time total <checks.json)" \
     "$(awk "BEGIN { print $(nested time total <checks.json) - $(nested time checkpoints <checks.json) }")" ||
     fail "the checks take too much simulated time: $(nested time <checks.json)"
 
+# ---- texts are divided by their tokens ----
+
+echo text,label >texts.csv
+for ((i = 0; i < 48; i++)); do
+    text=$(seq -s ' ' "$i" $((i + i * i % 13)))
+    echo "{\"prompt\": \"count\", \"completion\": \"$text\"}" >>texts.jsonl
+    echo "a good film $text,$((i % 2))" >>texts.csv
+done
+
+# balanced OPTIONS...: only the rounding differs from --recipe fixed, and a resumed run keeps its division.
+balanced() {
+    local recipe job=("$@" --optimizer sgd --lr 0.05 --schedule constant --warmup 0 --batch-size 5 --precision float)
+
+    for recipe in auto fixed; do
+        rm -rf run
+        train "${job[@]}" --recipe $recipe --comm sim:ranks=3 --steps 6 >$recipe.json
+        train "${job[@]}" --recipe $recipe --comm sim:ranks=3 --steps 2 --output run >/dev/null
+        train --resume run --recipe auto --comm sim:ranks=3 --steps 6 >resumed.json
+        same final_model_xxh3 $recipe.json resumed.json
+    done
+    within 1e-4 "$(field train_loss <auto.json)" "$(field train_loss <fixed.json)" || fail "another loss with $*"
+    [[ $(field final_model_xxh3 <auto.json) != "$(field final_model_xxh3 <fixed.json)" ]] || fail "no text moves with $*"
+}
+balanced --data texts.jsonl --model transformer:layers=1,width=16,heads=2 --batch-shares 1x2x2
+balanced --data texts.csv --model "$golden/classifiers/bert" --class-weights 1,3
+
 finish

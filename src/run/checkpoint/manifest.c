@@ -7,6 +7,7 @@
 #include "base/allocation.h"
 #include "kernels/machine/topology.h"
 #include "run/auto/choice.h"
+#include "run/balance/batch_split.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/saved_schema.h"
@@ -37,6 +38,8 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     if (whole && job->choice && job->choice->flags[0])
         whole =
             json_object_set_new(manifest, "auto", auto_choice_json(job->choice)) == 0;
+    if (whole && job->balances_tokens)
+        whole = json_object_set_new(manifest, BALANCE_TOKENS_KEY, json_true()) == 0;
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 
     TALLY_TRY(tally_agree(

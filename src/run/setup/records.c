@@ -27,6 +27,7 @@ static tally_status open_folder(tally_run *run, const char *path)
     job_outline job = job_outline_of(run);
 
     job.choice = &run_internals_of(run)->choice;
+    job.balances_tokens = run->learner->balances_tokens;
     if (!run->resume || run->step < run->steps)
         TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
     tally_status status = TALLY_OK;

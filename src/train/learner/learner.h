@@ -65,8 +65,9 @@ struct tally_learner {
     struct pipeline *pipeline;                       /* borrowed: of that stage */
     const struct tally_class_weights *class_weights; /* borrowed; NULL: none */
     struct batch_shares *shares; /* borrowed; NULL: all replicas have equal batches */
-    bool can_balance;   /* on rank 0: --balance is off, and would divide the batch */
-    learner_zero *zero; /* owned; NULL: the optimizer's state is not sharded */
+    bool can_balance;     /* on rank 0: --balance is off, and would divide the batch */
+    bool balances_tokens; /* texts are divided by balance/token_balance.h */
+    learner_zero *zero;   /* owned; NULL: the optimizer's state is not sharded */
     struct host_weights *host; /* owned; NULL: no other process updates w */
     split_clip split_clip;
     learner_oracle oracle;

@@ -31,7 +31,7 @@ static uint64_t merged_steps(const train_loop *l, uint64_t step, double *rate_fa
     return l->sampler ? trainer_batch_joined(&run->growth, step, left, rate_factor) : 1;
 }
 
-tally_samples train_loop_batch(train_loop *l, uint64_t step, bool alone)
+static tally_samples batch_in_order(train_loop *l, uint64_t step, bool alone)
 {
     const batch_shares *shares = l->learner->shares;
     double rate_factor;
@@ -46,6 +46,15 @@ tally_samples train_loop_batch(train_loop *l, uint64_t step, bool alone)
     }
     return trainer_batch(l->sampler, l->learner->class_weights, l->run->workers, step,
                          l->replicas->rank, alone, l->rows);
+}
+
+/* Where each rank takes the mean of its own samples, other samples would change the method. */
+tally_samples train_loop_batch(train_loop *l, uint64_t step, bool alone)
+{
+    const tally_samples s = batch_in_order(l, step, alone);
+
+    if (l->tokens.source && !alone) token_balance_rows(&l->tokens, step, l->rows);
+    return s;
 }
 
 /* Under a batch schedule, several steps make one update, and the updates are counted. */
@@ -270,6 +279,18 @@ static void borrow_stage(train_loop *l, pipeline *p)
     l->agreement.has_stages = true;
 }
 
+static tally_status open_token_balance(train_loop *l, uint64_t max_share)
+{
+    const tally_source *source = &l->run->source; /* an attack wraps that of f */
+
+    if (!l->learner->balances_tokens || l->replicas->size == 1 || l->sampler->shards ||
+        l->sampler->owned)
+        return TALLY_OK;
+    l->tokens =
+        (token_balance){source, l->sampler, l->learner->shares, l->replicas->rank};
+    return token_balance_open(&l->tokens, max_share, &l->memory);
+}
+
 static tally_status open_loop(train_loop *l)
 {
     const tally_run *run = l->run;
@@ -284,6 +305,7 @@ static tally_status open_loop(train_loop *l)
         TALLY_TRY(balancer_open(&l->balancer, l->comm, shares, &l->memory));
     l->rows = tally_arena_allocate(&l->memory, count, sizeof *l->rows);
     TALLY_TRY(tally_arena_check(&l->memory, "a batch of %zu samples", (size_t)count));
+    TALLY_TRY(open_token_balance(l, count));
     TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
     return step_agreement_open(&l->agreement);
 }

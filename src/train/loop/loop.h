@@ -14,6 +14,7 @@
 #include "base/allocation.h"
 #include "parallel/buckets/gradient_sync.h"
 #include "train/balance/balancer.h"
+#include "train/balance/token_balance.h"
 #include "train/learner/learner.h"
 #include "train/loop/agreement.h"
 #include "train/loop/timing.h"
@@ -62,8 +63,9 @@ struct train_loop {
     step_summary verdict;
     step_timing timing;
     step_agreement agreement;
-    balancer balancer; /* zeroed, unless the shares are measured */
-    double blocked;    /* seconds of waiting for messages before the current step */
+    token_balance tokens; /* zeroed, unless texts are divided by their tokens */
+    balancer balancer;    /* zeroed, unless the shares are measured */
+    double blocked;       /* seconds of waiting for messages before the current step */
 };
 
 /* Before the run's checkpoint is read: the state that the batch schedule needs.  Local. */
