@@ -29,6 +29,7 @@ enum {
     TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_CLOCK + 1),
     MESSAGE_BYTES = 32 << 10, /* below any eager limit */
     FIRST_TRAIN_BYTES = 8 << 10,
+    LONG_TRAIN_BYTES = 512 << 10,
     LAST_TRAIN_BYTES = 2 << 20,
     EMPTY_MESSAGES = 32,
     MAX_REPEATS = 4,
@@ -85,10 +86,11 @@ static tally_status time_empty(prober *p, size_t messages, int least, double *sh
 
 static tally_status measure_beta(prober *p, double round_trip, double *beta)
 {
-    const double enough = fmax(round_trip / 4, 10e-3);
     double previous = (double)NAN; /* what the last, shorter train added */
 
     for (size_t bytes = FIRST_TRAIN_BYTES; bytes <= LAST_TRAIN_BYTES; bytes *= 4) {
+        const bool is_long = bytes == LONG_TRAIN_BYTES;
+        const double enough = fmax(round_trip / 4, is_long ? 2e-3 : 10e-3);
         const size_t each = tally_min(bytes, MESSAGE_BYTES);
         double shortest = (double)INFINITY, added = (double)INFINITY;
 
@@ -100,6 +102,7 @@ static tally_status measure_beta(prober *p, double round_trip, double *beta)
             if (added > 0.8 * before) break;
         }
         *beta = fmax(added / (double)bytes, 1e-11);
+        if (is_long && added >= enough) break;
         /* Other pairs may have delayed a short train, so a longer one confirms it. */
         if (added >= enough && previous >= enough) break;
         if (added >= 4 * enough && !(added > 8 * previous)) break;

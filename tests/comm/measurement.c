@@ -50,6 +50,21 @@ Test(measurement, finds_sites)
     expect_link(net.link[TALLY_BETWEEN_SITES], 20e-3, 8e-8);
 }
 
+static tally_status measure_briefly(tally_comm *c, void *found)
+{
+    TALLY_TRY(forget_and_measure(c, found));
+    cr_assert(lt(dbl, tally_now(c), 16e-3)); /* simulated; as long as 2 MB take */
+    return TALLY_OK;
+}
+
+Test(measurement, occupies_a_gigabit_link_briefly)
+{
+    tally_network net;
+
+    expect_ok(tally_launch("sim:ranks=2,alpha=50e-6,beta=8e-9", measure_briefly, &net));
+    expect_link(tally_network_slowest(&net), 50e-6, 8e-9);
+}
+
 Test(measurement, the_variable_replaces_it)
 {
     tally_network net;
