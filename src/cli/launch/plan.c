@@ -198,6 +198,9 @@ static void choose_monitoring(launch_plan *p)
     if (!p->is_monitored || !can_report(p)) return;
     /* A container may hide the request for it. */
     p->reports_training = p->saves_on_stop && r->is_tally;
+    /* Hydra may return 0 once it has passed on a signal, whatever the ranks return. */
+    p->reports_exit |= p->saves_on_stop && p->launcher.kind == LAUNCHER_HYDRA &&
+                       (r->is_tally || can_wrap(r));
     /* A Slurm step may have to queue. */
     p->reports_start =
         p->has_remote && (r->is_tally || can_wrap(r)) && !allocation_in_slurm();

@@ -220,6 +220,21 @@ static int reported_code(const monitor *m)
     return 128 + SIGKILL;
 }
 
+static int exit_code(const monitor *m)
+{
+    const int code = m->mpirun.code;
+
+    if (interrupted_code(m) && code != TALLY_STOPPED) return interrupted_code(m);
+    if (code) return code;
+    /* Hydra's 0 says nothing after a signal, and a host without Tally sends no report. */
+    if (m->plan->launcher.kind == LAUNCHER_HYDRA &&
+        reports_exit_code(&m->reports) < 0) {
+        if (!m->stop_sent) return 0;
+        if (!m->plan->reports_training) return TALLY_STOPPED;
+    }
+    return m->plan->reports_exit ? reported_code(m) : 0;
+}
+
 static int await_end(monitor *m)
 {
     m->start = m->ranks_end = tally_monotonic_seconds();
@@ -239,10 +254,7 @@ static int await_end(monitor *m)
         if (pieces > 4 && tally_monotonic_seconds() > deadline) break;
     fwrite(m->from_mpirun.held, 1, m->from_mpirun.count, stderr);
     read_file(m);
-    if (interrupted_code(m) && m->mpirun.code != TALLY_STOPPED)
-        return interrupted_code(m);
-    return m->mpirun.code == 0 && m->plan->reports_exit ? reported_code(m)
-                                                        : m->mpirun.code;
+    return exit_code(m);
 }
 
 /* Without the file, the ranks of this host report on standard error too. */
