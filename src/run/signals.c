@@ -114,5 +114,8 @@ void tally_stop_on_signals(void)
     answer(SIGUSR1, request_both, SA_RESETHAND);
     if (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN)
         answer(SIGHUP, request, 0);
-    tally_rank_report_training();
+    if (!tally_rank_reports_training()) return;
+    /* tally launch turns Ctrl-C into SIGUSR1, which then asks for no table of the ranks. */
+    answer(SIGUSR1, request, SA_RESETHAND);
+    tally_rank_report(RANK_TRAINING, 0);
 }

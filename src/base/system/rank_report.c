@@ -38,11 +38,11 @@ void tally_rank_report_start(void)
         unsetenv(TALLY_REPORT_EVENTS);
 }
 
-void tally_rank_report_training(void)
+bool tally_rank_reports_training(void)
 {
     const char *events = getenv(TALLY_REPORT_EVENTS);
 
-    if (events && strchr(events, RANK_TRAINING)) tally_rank_report(RANK_TRAINING, 0);
+    return events && strchr(events, RANK_TRAINING);
 }
 
 bool tally_rank_reports_exit(void)

@@ -28,8 +28,6 @@ void tally_rank_report(tally_rank_event event, int code);
 /* Reports the start if that is wanted.  Children will report neither start nor exit. */
 void tally_rank_report_start(void);
 bool tally_rank_reports_exit(void);
-
-/* Reports RANK_TRAINING if that is wanted. */
-void tally_rank_report_training(void);
+bool tally_rank_reports_training(void);
 
 #endif
