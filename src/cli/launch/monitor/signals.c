@@ -4,6 +4,7 @@
 
 #include "base/system/clock.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <unistd.h>
@@ -17,7 +18,7 @@ static atomic_int stop, forced;
 static void exit_if_forced(void)
 {
     static const char text[] =
-        "tally launch: the results stay on the hosts; the next launch of this job fetches them\n";
+        "tally launch: the results stay on the hosts; tally launch --sync-cache fetch gets them\n";
 
     if (!is_fetching || !forced) return;
     (void)!write(STDERR_FILENO, text, sizeof text - 1);
@@ -26,8 +27,11 @@ static void exit_if_forced(void)
 
 static void note(int number, siginfo_t *info, void *context)
 {
+    static const char fetching[] =
+        "tally launch: fetching the results; a second Ctrl-C ends at once\n";
     static double last[NSIG];
     static bool was_typed;
+    const int error = errno;
     const double now = tally_monotonic_seconds();
     const bool is_typed = number == SIGINT && info->si_code == SI_KERNEL;
     const bool is_repeated = last[number] > 0;
@@ -45,6 +49,9 @@ static void note(int number, siginfo_t *info, void *context)
     else if (number == SIGINT || (is_repeated && number != SIGHUP))
         forced = number;
     exit_if_forced();
+    if (is_fetching && number == SIGINT)
+        (void)!write(STDERR_FILENO, fetching, sizeof fetching - 1);
+    errno = error;
 }
 
 static void install(int number, bool is_stop)
