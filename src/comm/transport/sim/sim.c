@@ -91,11 +91,13 @@ static void charge_cpu_time(const seat *s)
     if (uses_cpu_clock(s)) charge(s, sim_cpu_lap(world_of(s)->read_cost));
 }
 
-/* Before each operation: those with lower clocks first. */
-static tally_status enter(const seat *s)
+/* Before each operation: those with lower clocks first.  CPU clocks overtake each other all the
+ * time, so they switch threads only if the order matters to the operation. */
+static tally_status enter(const seat *s, bool needs_order)
 {
     charge_cpu_time(s);
-    tally_baton_yield(&world_of(s)->baton, s->me);
+    if (needs_order || !uses_cpu_clock(s))
+        tally_baton_yield(&world_of(s)->baton, s->me);
     if (world_of(s)->failed) return TALLY_FAIL(ABORTED, "%s", world_of(s)->reason);
     return TALLY_OK;
 }
@@ -164,7 +166,7 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
     tally_letter *send;
 
     charge(s, cost.fixed);
-    TALLY_TRY(enter(s));
+    TALLY_TRY(enter(s, true));
     TALLY_TRY(tally_letter_open(&w->desk, r, s, c->rank, tag, &send));
     send->data = p;
     send->bytes = n;
@@ -188,7 +190,7 @@ static tally_status irecv(tally_comm *c, int from, int tag, void *p, size_t most
     world *w = world_of(s);
     tally_letter *receive;
 
-    TALLY_TRY(enter(s));
+    TALLY_TRY(enter(s, from == TALLY_ANY || w->options->rendezvous));
     TALLY_TRY(tally_letter_open(&w->desk, r, s, from, tag, &receive));
     receive->room = p;
     receive->bytes = most;
@@ -224,7 +226,7 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     const seat *s = c->inner;
     tally_letter *letter = tally_letter_of(r);
 
-    TALLY_TRY(enter(s));
+    TALLY_TRY(enter(s, letter && isinf(letter->time)));
     *done = !letter || letter->time <= clock_of(s);
     if (*done)
         TALLY_TRY(finish(s, r, 0, note));
@@ -257,7 +259,7 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     citizen *me = &w->citizens[s->me];
 
     *which = -1;
-    TALLY_TRY(enter(s));
+    TALLY_TRY(enter(s, false)); /* blocking lets the others go first */
     begin_wait(me, r, n);
     if (me->first < 0) return leave(s);
     const double began = clock_of(s);
@@ -265,7 +267,9 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
     me->waiting = s;
     me->waits = r;
     me->wait_count = n;
-    bool stuck = !tally_baton_block(&w->baton, s->me, fmin(me->first_time, deadline));
+    const bool blocks = !uses_cpu_clock(s) || me->first_time > began;
+    bool stuck =
+        blocks && !tally_baton_block(&w->baton, s->me, fmin(me->first_time, deadline));
     me->waiting = NULL;
     const int first = me->first;
     if (stuck) return TALLY_FAIL(DEADLOCK, "%s", w->deadlock);
