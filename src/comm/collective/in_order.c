@@ -3,6 +3,7 @@
 #include "comm/collective/in_order.h"
 
 #include "base/scalar.h"
+#include "kernels/vector/fma.h"
 #include "kernels/vector/ranges.h"
 
 #include <string.h>
@@ -15,27 +16,33 @@ typedef struct terms {
     tally_real *to, *also;
 } terms;
 
+/* `to` may be a or b. */
+static void add(const tally_real *a, const tally_real *b, size_t count, tally_real *to)
+{
+    size_t i = 0;
+
+    UNROLLED
+    for (; i + TALLY_LANES <= count; i += TALLY_LANES)
+        store(load(a + i) + load(b + i), to + i);
+    for (; i < count; i++)
+        to[i] = a[i] + b[i];
+}
+
 /* Works in blocks, because the result overwrites this rank's own input. */
 static void sum_range(const void *context, size_t begin, size_t end)
 {
     const terms *t = context;
-    const void *const *each = t->each;
-    const int size = t->size;
-    const tally_real *first = each[0], *second = each[size > 1];
-    tally_real sum[BLOCK];
+    tally_real partial[BLOCK];
 
     for (size_t at = begin; at < end; at += BLOCK) {
         const size_t count = tally_min(end - at, BLOCK);
+        const tally_real *sum = (const tally_real *)t->each[0] + at;
 
-        if (size == 1)
-            memcpy(sum, first + at, count * sizeof *sum);
-        else
-            for (size_t i = 0; i < count; i++)
-                sum[i] = first[at + i] + second[at + i];
-        for (int r = 2; r < size; r++)
-            tally_add_to(sum, (const tally_real *)each[r] + at, count);
-        memcpy(t->to + at, sum, count * sizeof *sum);
-        if (t->also) memcpy(t->also + at, sum, count * sizeof *sum);
+        if (t->size == 1) memmove(t->to + at, sum, count * sizeof *sum);
+        for (int r = 1; r < t->size; r++, sum = partial)
+            add(sum, (const tally_real *)t->each[r] + at, count,
+                r + 1 < t->size ? partial : t->to + at);
+        if (t->also) memcpy(t->also + at, t->to + at, count * sizeof *sum);
     }
 }
 

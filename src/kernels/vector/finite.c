@@ -19,15 +19,30 @@ typedef uint32_t word;
 static const word magnitude = UINT32_MAX >> 1, infinity = (word)0xff << 23;
 #endif
 
+enum {
+    BLOCK = 32
+}; /* values: several vectors, whose tests do not wait for each other */
+
+static inline word carry_of(const tally_real *x)
+{
+    word bits;
+
+    memcpy(&bits, x, sizeof bits);
+    return (bits & magnitude) + (magnitude + 1 - infinity);
+}
+
+/* From the end: a vector that was just written has that in the cache, and its next reader finds
+ * the start there. */
 bool tally_finite_all(const tally_real *v, size_t n)
 {
-    word seen = 0;
+    word seen = 0, lanes[BLOCK] = {0};
 
-    for (size_t i = 0; i < n; i++) {
-        word bits;
-
-        memcpy(&bits, v + i, sizeof bits);
-        seen |= (bits & magnitude) + (magnitude + 1 - infinity);
-    }
+    for (; n % BLOCK; n--)
+        seen |= carry_of(v + n - 1);
+    for (; n > 0; n -= BLOCK)
+        for (size_t k = 0; k < BLOCK; k++)
+            lanes[k] |= carry_of(v + n - BLOCK + k);
+    for (size_t k = 0; k < BLOCK; k++)
+        seen |= lanes[k];
     return (seen & ~magnitude) == 0;
 }

@@ -113,7 +113,7 @@ static void interpolate(tally_span s, const signum *o, tally_real *restrict g,
 }
 
 /* Without a gradient, a momentum with beta > 1/2 decays to a subnormal number, which keeps its sign
- * for ever and is slow to multiply.  One that is raised in time votes the same. */
+ * for ever and is slow to multiply.  One that is raised in time keeps its sign too. */
 static void avoid_subnormals(tally_span s, tally_real *m)
 {
     const tally_real min = sizeof *m == sizeof(float) ? (tally_real)0x1p-90 : 0;
