@@ -233,13 +233,13 @@ static tally_status open_tally(search *s, const char *folder)
                                  s->path, dlerror());
 }
 
-tally_status tally_loader_open(const char *folder, tally_loaded *loaded)
+tally_status tally_loader_open(const char *folder, bool uses_mpi, tally_loaded *loaded)
 {
     search s = {.result = loaded};
     tally_status status = open_mpi(&s, folder);
 
     if (!status) status = identify(&s);
-    if (!status) status = check_launcher(&s);
+    if (!status && uses_mpi) status = check_launcher(&s);
     if (!status) status = open_tally(&s, folder);
     if (!status) find_launcher(&s);
     return status;
@@ -248,7 +248,7 @@ tally_status tally_loader_open(const char *folder, tally_loaded *loaded)
 tally_status tally_loader_load(const char *folder, const char **text)
 {
     static tally_loaded loaded;
-    tally_status status = tally_loader_open(folder, &loaded);
+    tally_status status = tally_loader_open(folder, true, &loaded);
 
     *text = status ? loaded.error : loaded.path;
     return status;

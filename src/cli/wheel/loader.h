@@ -12,6 +12,7 @@
 #include "tally/status.h"
 
 #include <limits.h>
+#include <stdbool.h>
 
 typedef struct tally_loaded {
     char path[PATH_MAX];     /* of libtally */
@@ -21,7 +22,7 @@ typedef struct tally_loaded {
 } tally_loaded;
 
 /* folder: tally/native of the installed package, absolute.  On failure only `error` is set. */
-tally_status tally_loader_open(const char *folder, tally_loaded *loaded);
+tally_status tally_loader_open(const char *folder, bool uses_mpi, tally_loaded *loaded);
 
 /* For Python.  *text <- the path of libtally, or the error message; it is static. */
 TALLY_API tally_status tally_loader_load(const char *folder, const char **text);

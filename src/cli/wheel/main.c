@@ -23,7 +23,9 @@ int main(int count, char **words)
         return fail(TALLY_FILE,
                     "cannot locate the tally executable: /proc is not mounted");
     *strrchr(folder, '/') = '\0';
-    tally_status status = tally_loader_open(folder, &loaded);
+    /* The rank wrapper of tally launch may start a program of any MPI. */
+    const bool uses_mpi = count < 2 || strcmp(words[1], "launch") != 0;
+    tally_status status = tally_loader_open(folder, uses_mpi, &loaded);
 
     if (status) return fail(status, loaded.error);
     if (loaded.launcher[0]) setenv("MPIEXEC", loaded.launcher, 0);
