@@ -20,7 +20,7 @@ import torch
 import transformers
 import trl
 
-from tally.torch._pending import pending
+from tally.torch._backend._pending import pending
 
 MODEL, STEPS, SECONDS = sys.argv[1], int(sys.argv[2]), float(sys.argv[3])
 WARMUP, BATCH = 5, 2

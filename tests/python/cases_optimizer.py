@@ -11,7 +11,7 @@ from torch import nn
 import tally.torch as tally
 from cases import ALL, MINE, RANK, SIZE, expect_close, expect_replicas, loss_of, net, raises, sgd, weights
 from tally._comm import default
-from tally.torch._tracker import Tracker
+from tally.torch._wrappers._tracker import Tracker
 
 HAS_CPU_SCALER = hasattr(torch.amp, "GradScaler")
 

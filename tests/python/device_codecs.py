@@ -7,9 +7,9 @@ import torch
 
 from standin import Remote, to_host
 from tally._library import LIBRARY
-from tally.torch import _device_codecs
-from tally.torch._peer_exchange import DeviceExchange
-from tally.torch._strategy import Spec
+from tally.torch._runner import _device_codecs
+from tally.torch._runner._peer_exchange import DeviceExchange
+from tally.torch._runner._strategy import Spec
 
 SPECS = "bf16", "sign:block=4096,scale=mean", "sign:block=7,scale=mean", "topk:k=0.01", "topk:k=0.3", "topk:k=1"
 

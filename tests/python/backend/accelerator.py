@@ -21,8 +21,9 @@ from torch.utils._python_dispatch import TorchDispatchMode
 import standin
 import tally
 from standin import Remote
-from tally.torch import _torch_internals, _work
-from tally.torch._pending import pending
+from tally.torch import _torch_internals
+from tally.torch._backend import _work
+from tally.torch._backend._pending import pending
 
 RANK, DEVICE = int(os.environ["RANK"]), torch.device(standin.DEVICE)
 OPTIONS, TIMEOUT = object(), timedelta(seconds=77)

@@ -20,8 +20,8 @@ from torch.distributed.fsdp import fully_shard
 from torch.nn.parallel import DistributedDataParallel as DDP
 
 from tally import TallyError
-from tally.torch._strategy import Strategy
-from tally.torch._two_levels import TwoLevels
+from tally.torch._runner._strategy import Strategy
+from tally.torch._runner._two_levels import TwoLevels
 
 dist.init_process_group("gloo")
 RANK, STEPS = dist.get_rank(), 12

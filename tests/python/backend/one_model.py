@@ -25,9 +25,10 @@ from torch.distributed.tensor import DTensor, Shard, distribute_module
 from torch.nn.parallel import DistributedDataParallel as DDP
 
 from tally import TallyError
-from tally.torch import _invariants, _pauses, _replicas, _staging
-from tally.torch._strategy import Strategy
-from tally.torch._two_levels import TwoLevels
+from tally.torch import _staging
+from tally.torch._runner import _invariants, _pauses, _replicas
+from tally.torch._runner._strategy import Strategy
+from tally.torch._runner._two_levels import TwoLevels
 
 dist.init_process_group("gloo")
 FOLDER, RANK, SIZE = sys.argv[1], dist.get_rank(), dist.get_world_size()

@@ -14,27 +14,33 @@ With PyTorch 2, importing this package registers the ``torch.distributed`` backe
 ``python3 -m tally.torch train.py`` runs an unedited torchrun program on it.
 """
 
+import sys as _sys
+
 import torch as _torch
 
 from tally import Comm, TallyError, _torchrun, rank, size, use
-from tally.torch._broadcast import broadcast_optimizer_state, broadcast_parameters
-from tally.torch._collectives import (ReduceOp, all_gather, all_gather_object, all_reduce, barrier,
-                                      broadcast, broadcast_object, broadcast_object_list,
-                                      destroy_process_group, get_rank, get_world_size,
-                                      init_process_group, is_available, is_initialized)
-from tally.torch._ddp import DistributedDataParallel
 from tally.torch._hook import Hook
-from tally.torch._horovod import (Average, Compression, Max, Min, Product, Sum, allgather,
-                                  allgather_object, allreduce, allreduce_, broadcast_, init, local_rank,
-                                  local_size, shutdown)
-from tally.torch._local import DiLoCo, Gossip, LocalSGD, ParameterServer
-from tally.torch._optimizer import DistributedOptimizer
-from tally.torch._shard import shard
-from tally.torch._signum import Signum
+from tally.torch._wrappers._broadcast import broadcast_optimizer_state, broadcast_parameters
+from tally.torch._wrappers._collectives import (ReduceOp, all_gather, all_gather_object, all_reduce, barrier,
+                                                broadcast, broadcast_object, broadcast_object_list,
+                                                destroy_process_group, get_rank, get_world_size,
+                                                init_process_group, is_available, is_initialized)
+from tally.torch._wrappers._ddp import DistributedDataParallel
+from tally.torch._wrappers._horovod import (Average, Compression, Max, Min, Product, Sum, allgather,
+                                            allgather_object, allreduce, allreduce_, broadcast_, init, local_rank,
+                                            local_size, shutdown)
+from tally.torch._wrappers._local import DiLoCo, Gossip, LocalSGD, ParameterServer
+from tally.torch._wrappers._optimizer import DistributedOptimizer
+from tally.torch._wrappers._shard import shard
+from tally.torch._wrappers._signum import Signum
+
+# Pickles of releases up to 0.6 name these modules without their folder.
+for _name in "_broadcast", "_collectives", "_ddp", "_horovod", "_local", "_optimizer", "_reducer", "_shard", "_signum", "_tracker":
+    _sys.modules[f"{__name__}.{_name}"] = _sys.modules[f"{__name__}._wrappers.{_name}"]
 
 _torchrun.copy_from_launcher()
 if _torch.distributed.is_available() and not _torch.__version__.startswith("1."):
-    from tally.torch import _backend  # noqa: F401 (registers the torch.distributed backend)
+    from tally.torch._backend import _process_group  # noqa: F401 (registers the torch.distributed backend)
 
 __all__ = [
     "Average", "Comm", "Compression", "DistributedDataParallel", "DistributedOptimizer", "Hook", "Max",

@@ -1,5 +1,5 @@
-"""``python3 -m tally.torch [flags] train.py``: see tally.torch._runner."""
+"""``python3 -m tally.torch [flags] train.py``: see tally.torch._runner._main."""
 
-from tally.torch._runner import main
+from tally.torch._runner._main import main
 
 main()

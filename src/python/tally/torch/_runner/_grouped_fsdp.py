@@ -9,8 +9,9 @@ import torch
 import torch.distributed.fsdp
 from torch.distributed.device_mesh import DeviceMesh, init_device_mesh
 
-from tally.torch import _cuda_fallback, _invariants, _replicas, _staging, _torch_internals
-from tally.torch._grouped_models import GroupedModels, check_all_ranks
+from tally.torch import _staging, _torch_internals
+from tally.torch._runner import _cuda_fallback, _invariants, _replicas
+from tally.torch._runner._grouped_models import GroupedModels, check_all_ranks
 from tally.torch._torch_internals import local_tensor, patch, patch_private
 
 _MESSAGE_VALUES = 1 << 18  # of gradients that are sent together

@@ -27,8 +27,8 @@ from torch.distributed.algorithms.join import Join
 from tally import _comm, _torchrun
 from tally._library import TallyError
 from tally.torch import _staging, _torch_internals
-from tally.torch._pending import THREAD_NAME, pending
-from tally.torch._work import Transfer, Work, is_in_backward
+from tally.torch._backend._pending import THREAD_NAME, pending
+from tally.torch._backend._work import Transfer, Work, is_in_backward
 
 NAME = "tally"
 

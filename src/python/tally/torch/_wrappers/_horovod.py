@@ -11,9 +11,10 @@ import torch
 
 from tally._comm import default, use
 from tally._library import TallyError
-from tally.torch import _collectives, _staging
-from tally.torch._collectives import ReduceOp
+from tally.torch import _staging
 from tally.torch._consensus import compare
+from tally.torch._wrappers import _collectives
+from tally.torch._wrappers._collectives import ReduceOp
 
 Average, Sum, Min, Max, Product = ReduceOp.AVG, ReduceOp.SUM, ReduceOp.MIN, ReduceOp.MAX, ReduceOp.PRODUCT
 

@@ -10,12 +10,12 @@ import torch
 
 from tally._comm import Comm, default
 from tally._library import TallyError
-from tally.torch._broadcast import broadcast_parameters
 from tally.torch._consensus import compare
-from tally.torch._flat import FlatParameters
 from tally.torch._segment import gradient_of
-from tally.torch._tracker import Tracker
-from tally.torch._wrapping import Wrapper, merge_options
+from tally.torch._wrappers._broadcast import broadcast_parameters
+from tally.torch._wrappers._flat_parameters import FlatParameters
+from tally.torch._wrappers._tracker import Tracker
+from tally.torch._wrappers._wrapping import Wrapper, merge_options
 
 
 class _Group(NamedTuple):

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 from tally._comm import default
 from tally._library import LIBRARY
 from tally._world import World
-from tally.torch._program_collectives import ProgramCollectives
+from tally.torch._backend._program_collectives import ProgramCollectives
 
 if TYPE_CHECKING:
-    from tally.torch._work import Work
+    from tally.torch._backend._work import Work
 
 THREAD_NAME = "tally"
 

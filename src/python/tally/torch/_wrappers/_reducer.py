@@ -19,7 +19,7 @@ from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._segment import Method, Segment, gradient_of, has_overflowed, memory_order, real_shape
-from tally.torch._tracker import Listener, Tracker
+from tally.torch._wrappers._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
 _CANNOT_UNDO = ("a gradient changed or overflowed after it was sent to the other ranks, and the error "

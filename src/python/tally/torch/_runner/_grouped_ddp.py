@@ -14,9 +14,10 @@ from torch.nn.parallel import DistributedDataParallel
 
 from tally._comm import default
 from tally._library import TallyError
-from tally.torch import _invariants, _replicas, _staging
+from tally.torch import _staging
 from tally.torch._flat import find_different
-from tally.torch._grouped_models import GroupedModels, check_all_ranks
+from tally.torch._runner import _invariants, _replicas
+from tally.torch._runner._grouped_models import GroupedModels, check_all_ranks
 from tally.torch._torch_internals import attribute, patch, patch_private, private
 
 

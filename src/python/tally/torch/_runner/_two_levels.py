@@ -18,15 +18,15 @@ from torch.optim.optimizer import register_optimizer_step_post_hook, register_op
 from tally._comm import default, is_open
 from tally._dist_optimizer import recommend
 from tally._library import TallyError
-from tally.torch import _checkpoints, _invariants, _peer_exchange, _replicas
-from tally.torch._grouped_ddp import GroupedDDP
-from tally.torch._grouped_fsdp import GroupedFSDP
-from tally.torch._grouped_models import GroupedModels
-from tally.torch._groups import Groups
-from tally.torch._local_steps import LocalSteps, framework_progress, say
-from tally.torch._pending import pending
+from tally.torch._backend._pending import pending
+from tally.torch._runner import _checkpoints, _invariants, _peer_exchange, _replicas
+from tally.torch._runner._grouped_ddp import GroupedDDP
+from tally.torch._runner._grouped_fsdp import GroupedFSDP
+from tally.torch._runner._grouped_models import GroupedModels
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._local_steps import LocalSteps, framework_progress, say
+from tally.torch._runner._strategy import Strategy
 from tally.torch._segment import Method
-from tally.torch._strategy import Strategy
 from tally.torch._torch_internals import patch, patch_private
 
 _TIMED_STEPS = 3  # that auto takes with all-reduce, after the first

@@ -11,10 +11,10 @@ import torch.distributed as dist
 from torch.nn import Module
 
 from tally._library import TallyError
-from tally.torch import _invariants
-from tally.torch._groups import Groups
-from tally.torch._local_steps import LocalSteps
-from tally.torch._peer_exchange import PeerExchange
+from tally.torch._runner import _invariants
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._local_steps import LocalSteps
+from tally.torch._runner._peer_exchange import PeerExchange
 from tally.torch._torch_internals import patch
 
 

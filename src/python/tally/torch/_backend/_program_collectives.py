@@ -9,8 +9,9 @@ import time
 from collections.abc import Callable, Sequence
 
 # Modules that communicate on behalf of their caller.
-_HELPERS = ("tally.torch._backend", "tally.torch._cuda_fallback", "tally.torch._takeover", "tally.torch._torch_internals",
-            __name__, "torch._", "torch.autograd", "torch.distributed", "torch.overrides", "torch.utils", "torchmetrics",
+_HELPERS = ("tally.torch._backend._process_group", "tally.torch._runner._cuda_fallback", "tally.torch._runner._takeover",
+            "tally.torch._torch_internals", __name__,
+            "torch._", "torch.autograd", "torch.distributed", "torch.overrides", "torch.utils", "torchmetrics",
             "accelerate.accelerator", "accelerate.utils", "transformers.trainer_pt_utils", "lightning.fabric",
             "lightning_fabric", "lightning_utilities",
             *(f"{package}.{module}" for package in ("lightning.pytorch", "pytorch_lightning")

@@ -17,10 +17,10 @@ from torch.optim import Optimizer
 from tally._comm import default
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
-from tally.torch._groups import Groups
-from tally.torch._invariants import MergeCheck, sample
-from tally.torch._replicas import Replica, is_copy, local_values
-from tally.torch._strategy import Strategy
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._invariants import MergeCheck, sample
+from tally.torch._runner._replicas import Replica, is_copy, local_values
+from tally.torch._runner._strategy import Strategy
 
 # Points in weight space from which MADGRAD, schedule-free optimizers, Prodigy and Lookahead compute the weights.
 _ANCHORS = {"x0", "z", "p0", "slow_buffer", "slow_param", "cached_params", "lookahead_slow_buff"}

@@ -12,8 +12,8 @@ import torch
 from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch import _staging
-from tally.torch._collectives import bytes_of
 from tally.torch._consensus import compare
+from tally.torch._wrappers._collectives import bytes_of
 
 _SMALL = 4096  # elements; smaller tensors share one message
 

@@ -14,10 +14,11 @@ import torch
 from torch import Tensor
 
 from tally._library import TallyError
-from tally.torch import _device_codecs, _loss_scale, _staging
-from tally.torch._groups import Groups
+from tally.torch import _loss_scale, _staging
+from tally.torch._runner import _device_codecs
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._strategy import Strategy
 from tally.torch._segment import Segment, numbered
-from tally.torch._strategy import Strategy
 
 Gradients = Mapping[int, Tensor]  # by the keys of _replicas
 

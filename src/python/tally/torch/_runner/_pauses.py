@@ -30,7 +30,7 @@ from typing import Any
 
 from tally._comm import default
 from tally._library import TallyError
-from tally.torch._backend import start_maximum
+from tally.torch._backend._process_group import start_maximum
 
 _CHANNELS = 64  # the all-reduces of one channel wait for each other's latency
 _MIN_WAIT_SECONDS = 10.0  # for a rank that may be waiting for this one, as for its checkpoint

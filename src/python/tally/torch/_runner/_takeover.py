@@ -16,16 +16,17 @@ from torch.optim.optimizer import register_optimizer_step_pre_hook  # type: igno
 
 from tally._comm import default
 from tally._library import TallyError
-from tally.torch import _backend, _cuda_fallback
-from tally.torch._models import Models
-from tally.torch._groups import Groups
-from tally.torch._invariants import UNEQUAL_STEPS
-from tally.torch._pending import pending
-from tally.torch._strategy import Spec, Strategy
+from tally.torch._backend import _process_group
+from tally.torch._backend._pending import pending
+from tally.torch._runner import _cuda_fallback
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._invariants import UNEQUAL_STEPS
+from tally.torch._runner._models import Models
+from tally.torch._runner._strategy import Spec, Strategy
 from tally.torch._torch_internals import check, patch, patch_private, private
 
 if TYPE_CHECKING:
-    from tally.torch._two_levels import TwoLevels
+    from tally.torch._runner._two_levels import TwoLevels
 
 
 def _named_arguments(function: Callable[..., Any], args: Any, kwargs: Any) -> dict[str, Any]:
@@ -38,7 +39,7 @@ def _named_arguments(function: Callable[..., Any], args: Any, kwargs: Any) -> di
 def _split_group(original: Callable[..., Any], parent_pg: Any = None, split_ranks: Any = None, *args: Any, **kwargs: Any) -> Any:
     """PyTorch splits only C++ backends, so the parts become new groups."""
     parent, mine = parent_pg or dist.group.WORLD, dist.GroupMember.NON_GROUP_MEMBER
-    if not isinstance(parent, _backend.ProcessGroup) or not split_ranks:
+    if not isinstance(parent, _process_group.ProcessGroup) or not split_ranks:
         return original(parent_pg, split_ranks, *args, **kwargs)
     options = dict(zip(("timeout", "pg_options", "group_desc", "backend"), args), **kwargs)
     options.update(backend=options.get("backend") or dist.get_backend(parent),
@@ -88,7 +89,7 @@ class Takeover:
 
     def use_two_levels(self, strategy: Strategy | None, monitoring: dict[str, Any]) -> None:
         """Leaves the program's backend inside each group, and connects the groups by a strategy; None is auto."""
-        from tally.torch._two_levels import TwoLevels  # imports FSDP, which takes seconds
+        from tally.torch._runner._two_levels import TwoLevels  # imports FSDP, which takes seconds
 
         named: dict[str, list[str]] = {}
         for name, hosts in self._flags.group or ():
@@ -106,14 +107,14 @@ class Takeover:
 
     def _init_process_group(self, original: Callable[..., None], *args: Any, **kwargs: Any) -> None:
         arguments = _named_arguments(original, args, kwargs)
-        _backend.check_rank(arguments.get("rank", -1), arguments.get("world_size", -1))
+        _process_group.check_rank(arguments.get("rank", -1), arguments.get("world_size", -1))
         if arguments.get("backend") == "nccl":
             _cuda_fallback.activate()
         if self._groups is not None:
             self._groups.begin_world(arguments.get("timeout"), arguments.get("pg_options"))
         elif arguments.get("pg_options") is not None:
             self._warn("pg_options has no effect, since Tally replaces the program's backend; --strategy keeps it inside each host")
-        original(**{**arguments, "backend": _backend.NAME, "store": arguments.get("store") or dist.HashStore(),
+        original(**{**arguments, "backend": _process_group.NAME, "store": arguments.get("store") or dist.HashStore(),
                     "init_method": None, "rank": self._comm.rank, "world_size": self._comm.size})
         world: Any = dist.group.WORLD
         world.stand_in_for(str(arguments.get("backend") or "undefined").lower(), _cuda_fallback.has_accelerator())
@@ -121,11 +122,11 @@ class Takeover:
     def _new_process_group(self, original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         arguments = _named_arguments(original, args, kwargs)
         ranks, backend = arguments["global_ranks_in_group"], str(arguments["backend"])
-        if self._groups is not None and backend != _backend.NAME and ranks and self._groups.are_in_one(ranks):
+        if self._groups is not None and backend != _process_group.NAME and ranks and self._groups.are_in_one(ranks):
             return self._groups.keep_backend(original, arguments)
         device = arguments.pop("device_id", None)
-        group, store = original(**{**arguments, "backend": dist.Backend(_backend.NAME)})
-        if isinstance(group, _backend.ProcessGroup):
+        group, store = original(**{**arguments, "backend": dist.Backend(_process_group.NAME)})
+        if isinstance(group, _process_group.ProcessGroup):
             group.stand_in_for(backend, _cuda_fallback.has_accelerator())
             group.bound_device_id = device  # new groups inherit that of the default group
         return group, store

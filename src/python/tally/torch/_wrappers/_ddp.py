@@ -10,11 +10,11 @@ import torch
 
 from tally._comm import Comm
 from tally._library import TallyError
-from tally.torch._broadcast import broadcast_parameters
-from tally.torch._collectives import comm_of
-from tally.torch._reducer import Ranks, Reducer
-from tally.torch._shard import leaves
-from tally.torch._tracker import Tracker, after_backward
+from tally.torch._wrappers._broadcast import broadcast_parameters
+from tally.torch._wrappers._collectives import comm_of
+from tally.torch._wrappers._reducer import Ranks, Reducer
+from tally.torch._wrappers._shard import leaves
+from tally.torch._wrappers._tracker import Tracker, after_backward
 
 
 def _to_device(value: Any, device: torch.device) -> Any:

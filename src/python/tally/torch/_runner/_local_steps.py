@@ -14,16 +14,16 @@ import torch.distributed as dist
 from torch.optim import Optimizer
 
 from tally._comm import default
-from tally.torch import _invariants, _replicas
-from tally.torch._backend import start_maximum
+from tally.torch._backend._process_group import start_maximum
 from tally.torch._consensus import compare
 from tally.torch._flat import average_buffers
-from tally.torch._groups import Groups
-from tally.torch._pauses import Pauses
-from tally.torch._replicas import Replica
-from tally.torch._rounds import Rounds
+from tally.torch._runner import _invariants, _replicas
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._pauses import Pauses
+from tally.torch._runner._replicas import Replica
+from tally.torch._runner._rounds import Rounds
+from tally.torch._runner._strategy import Strategy
 from tally.torch._segment import numbered
-from tally.torch._strategy import Strategy
 
 _NEW_ROUND = "the checkpoint does not have the state of every rank, so the groups start a new round from its weights"
 # A run of unknown length may be short.  A model whose messages stay below about 60 kB begins with the density for that.

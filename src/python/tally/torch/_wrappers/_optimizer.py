@@ -11,12 +11,12 @@ import torch
 
 from tally._comm import Comm
 from tally._library import TallyError
-from tally.torch._broadcast import broadcast_parameters
-from tally.torch._collectives import ReduceOp
 from tally.torch._consensus import compare
-from tally.torch._reducer import Ranks, Reducer
-from tally.torch._tracker import Tracker
-from tally.torch._wrapping import Wrapper, check_unwrapped, extend, extended_class, name_parameters
+from tally.torch._wrappers._broadcast import broadcast_parameters
+from tally.torch._wrappers._collectives import ReduceOp
+from tally.torch._wrappers._reducer import Ranks, Reducer
+from tally.torch._wrappers._tracker import Tracker
+from tally.torch._wrappers._wrapping import Wrapper, check_unwrapped, extend, extended_class, name_parameters
 
 
 class _Distributed(Wrapper):

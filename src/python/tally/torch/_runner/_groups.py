@@ -20,9 +20,11 @@ import torch.distributed as dist
 from tally import _torchrun
 from tally._comm import Comm, default
 from tally._library import TallyError
-from tally.torch import _backend, _cuda_fallback, _staging
+from tally.torch import _staging
+from tally.torch._backend import _process_group
+from tally.torch._backend._pending import pending
 from tally.torch._consensus import compare
-from tally.torch._pending import pending
+from tally.torch._runner import _cuda_fallback
 from tally.torch._torch_internals import private
 
 _BROADCAST_BYTES = 250 << 20  # of one message inside a group, as in DDP
@@ -135,7 +137,7 @@ class Groups:
         if self._process_groups is None:
             create, peers = dist.new_subgroups_by_enumeration, [list(ranks) for ranks in zip(*self.members)]
             self._process_groups = (create(self.members, self._timeout, pg_options=self._options)[0],
-                                    create(peers, self._timeout, _backend.NAME)[0])
+                                    create(peers, self._timeout, _process_group.NAME)[0])
         return self._process_groups
 
     @property

@@ -23,8 +23,8 @@ import torch.distributed as dist
 
 from tally._library import LIBRARY, TallyError
 from tally.torch import _staging
-from tally.torch._pending import Pending
-from tally.torch._program_collectives import CallSite
+from tally.torch._backend._pending import Pending
+from tally.torch._backend._program_collectives import CallSite
 from tally.torch._torch_internals import private
 
 _SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait

@@ -16,9 +16,10 @@ import torch
 from tally._comm import Comm, default
 from tally._exchange import resolve_options
 from tally._library import TallyError
-from tally.torch._broadcast import broadcast_parameters
-from tally.torch._flat import FlatParameters, average_buffers
-from tally.torch._wrapping import Wrapper, check_unwrapped, extend, merge_options, name_parameters
+from tally.torch._flat import average_buffers
+from tally.torch._wrappers._broadcast import broadcast_parameters
+from tally.torch._wrappers._flat_parameters import FlatParameters
+from tally.torch._wrappers._wrapping import Wrapper, check_unwrapped, extend, merge_options, name_parameters
 
 
 class _Local(Wrapper):

@@ -23,7 +23,7 @@ from tally import _torchrun
 from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
-from tally.torch import _program, _strategy
+from tally.torch._runner import _program, _strategy
 from tally.torch._segment import RECORDS
 
 _MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
@@ -206,7 +206,7 @@ def main() -> None:
         comm = use(Comm(stall_timeout=flags.stall_timeout))
         _check_setup(flags, comm)
         _check_flags(flags)
-        from tally.torch._takeover import Takeover  # needs PyTorch 2
+        from tally.torch._runner._takeover import Takeover  # needs PyTorch 2
 
         _set_environment(comm)
         takeover = Takeover(flags, {} if _has_two_levels(flags) else _exchange_options(flags))

@@ -11,10 +11,10 @@ from torch import Tensor
 
 from tally._comm import default
 from tally._library import TallyError
-from tally.torch import _replicas
-from tally.torch._backend import start_maximum
-from tally.torch._groups import Groups
-from tally.torch._replicas import Replica
+from tally.torch._backend._process_group import start_maximum
+from tally.torch._runner import _replicas
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._replicas import Replica
 
 UNEQUAL_STEPS = ("all groups must take the same number of steps and call the same collectives between them; a decision "
                  "such as early stopping must use a value that all ranks share")

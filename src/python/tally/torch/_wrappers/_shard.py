@@ -18,8 +18,8 @@ from torch.utils.data import DataLoader, DistributedSampler, IterableDataset, Su
 from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch import _staging
-from tally.torch._collectives import bytes_of
 from tally.torch._consensus import compare
+from tally.torch._wrappers._collectives import bytes_of
 
 _ROUNDS_PER_COMPARISON = 1024  # a sampler may be infinite, so it is read in pieces
 _LOADER_OPTIONS = ("num_workers", "collate_fn", "pin_memory", "timeout", "worker_init_fn",

@@ -1,0 +1,1 @@
+"""``python3 -m tally.torch``: runs unedited torchrun programs on the backend."""

@@ -1,0 +1,1 @@
+"""Optimizers, modules and collectives for programs that call Tally themselves."""

@@ -1,0 +1,108 @@
+"""The parameters and gradients of a wrapper, as the flat vectors of one of the library's strategies."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Collection, Mapping
+from typing import Any
+
+import torch
+
+from tally._comm import Comm
+from tally._dist_optimizer import DistOptimizer
+from tally._library import TallyError
+from tally.torch._consensus import compare
+from tally.torch._flat import FlatWeights, check_precision
+from tally.torch._segment import RECORDS, HostVector, real_shape
+from tally.torch._wrappers._tracker import Tracker
+
+
+class FlatParameters(FlatWeights):
+    """The weights of a wrapper.  Creation checks the options, and is collective.
+
+    The trainer starts at the first step, so that a checkpoint may be loaded after the optimizer is created.
+
+    Attributes:
+        gradients: For each tracker, its part of the gradient that :meth:`update` applies.
+    """
+
+    def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: Mapping[str, Any],
+                 decay_biases: bool = False) -> None:
+        check_precision(names)
+        matrix = (1, 1) if decay_biases else ()  # the library takes a vector for a bias, without weight decay
+        super().__init__({f"{i}.{name}": (*matrix, *real_shape(p)) for i, (p, name) in enumerate(names.items())}, comm, options)
+        self.trackers = [Tracker.of(parameter, comm) for parameter in names]
+        self._gradient, self._closed = torch.zeros_like(self.weights), False
+        self.gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
+        DistOptimizer(self._shapes, self._gradient.numpy(), comm, {k: v for k, v in options.items() if k not in RECORDS}).close()
+        self.reset_trackers()
+
+    @property
+    def closed(self) -> bool:
+        """Whether this object or its communicator was closed."""
+        return self._closed or self._comm.handle is None
+
+    def reset_trackers(self) -> None:
+        """Records that the gradients were used or cleared."""
+        for tracker in self.trackers:
+            tracker.attach()
+            tracker.reset()
+
+    @staticmethod
+    def values(tracker: Tracker) -> HostVector:
+        """Returns the current values of a parameter."""
+        return HostVector(tracker.parameter, tracker.parameter)
+
+    def read(self) -> None:
+        """Copies the parameters to ``weights``.  16-bit parameters that the program has not changed
+        keep their full precision there."""
+        for tracker, part in zip(self.trackers, self.parts):
+            values, dtype = self.values(tracker).values, tracker.parameter.dtype
+            if dtype in (torch.float16, torch.bfloat16):
+                values = torch.where(part.to(dtype) == values, part, values)
+            part.copy_(values)
+
+    def write(self, skip: Collection[Tracker] = ()) -> None:
+        """Copies ``weights`` to the parameters."""
+        for tracker, part in zip(self.trackers, self.parts):
+            if tracker not in skip:
+                self.values(tracker).store(part)
+
+    def start(self) -> None:
+        """Reads the parameters, and starts the strategy unless it runs.  Collective at first."""
+        if self.closed:
+            raise TallyError("step() was called after close() or destroy_process_group()")
+        self.read()
+        if self.trainer:
+            return
+        resumes = self._state is not None
+        if not compare(self._comm, "the first step()", bytes([resumes])).same:
+            raise TallyError("load_state_dict() was called on some ranks but not on all")
+        own = self.weights.clone()
+        if mismatch := self.open():
+            warnings.warn(f"the strategy starts again from the weights of rank 0: {mismatch}", stacklevel=4)
+        elif resumes and "consistency" not in self._options:
+            self.weights.copy_(own)  # only a parameter server starts again from those of rank 0
+        if not torch.equal(self.weights, own):
+            self.write()
+
+    def update(self, lr: float, skip: Collection[Tracker] = ()) -> None:
+        """Updates the parameters with ``gradients``.  Follows :meth:`start`."""
+        self.step(lr, self._gradient)
+        self.reset_trackers()
+        self.write(skip)
+
+    def close(self) -> None:
+        """Gives the parameters the final weights of all ranks.  Collective."""
+        if self.closed:
+            return
+        self.start()
+        assert self.trainer
+        self._closed = True
+        try:
+            self.trainer.finish()
+            self._state = self.trainer.state()
+        finally:
+            self.trainer.free()
+        self.write()
+        self.trackers, self.gradients = [], {}
