@@ -16,7 +16,7 @@ says "start a new round from its weights"
 says "steps of a model were never fully merged"
 [[ $(grep -c "tally: WARNING" "$work/out") == 1 ]] || fail "the runner warns: $(grep WARNING "$work/out")"
 
-runner 4 --strategy diloco --group-size 2 "$programs/one_model.py" "$work" && fail "unequal step counts pass"
+runner 4 --strategy diloco --group-size 2 --checks strict "$programs/one_model.py" "$work" && fail "unequal step counts pass"
 [[ $(grep -c ' passed$' "$work/out") == $(grep -c '^def test_' "$programs/one_model.py") ]] || fail "$(tail -n 40 "$work/out")"
 says "all groups must take the same number of steps"
 says "rank 0 evaluates or saves while other ranks go on"

@@ -1,11 +1,13 @@
 """Two groups train one model, whatever the program does with its optimizers, or it is told why not.
 
-It runs under --strategy diloco, with groups of any size.  Each group has the data for one half of the weights, which
+It runs under --strategy diloco --checks strict, with groups of any size.  Each group has the data for one half of the weights, which
 start at 0 and whose best value is 1.  The last case ends the job with an error.
 """
 
+import contextlib
 import copy
 import gc
+import io
 import os
 import sys
 import time
@@ -27,6 +29,8 @@ from torch.nn.parallel import DistributedDataParallel as DDP
 from tally import TallyError
 from tally.torch import _staging
 from tally.torch._runner import _invariants, _pauses, _replicas
+from tally.torch._runner._checks import Checks
+from tally.torch._runner._merge_reports import MergeReports
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
 
@@ -159,6 +163,18 @@ def test_added_frozen_and_rewrapped_parameters_lose_no_work() -> None:
         expect_merged(model.eval())
 
 
+def test_a_frozen_parameter_with_a_zero_gradient_stays() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 8)
+    model.module.a.requires_grad_(False).grad = torch.zeros(8, 4)
+    optimizer = sgd(model.parameters())
+    optimizer.step()
+    frozen = weights(model)[0]
+    for _ in range(12):
+        optimizer.step()
+    assert torch.equal(weights(model)[0], frozen) and is_common(frozen)
+
+
 def test_loaded_weights_are_no_update() -> None:
     use(STRATEGIES[0])
     model = train(ddp(), 13)
@@ -216,6 +232,73 @@ def test_a_moving_average_gets_no_merge_in_each_step() -> None:
     train(model, 4, lambda: (sgd(model.parameters()).step(), model.state_dict()))
     assert not is_common(weights(model))
     assert is_common(weights(copy.deepcopy(model.module)))
+
+
+@contextlib.contextmanager
+def says(phrase: str, rank: int = 0) -> Any:
+    with mock.patch.object(RUNNER._local, "_reports", MergeReports()), contextlib.redirect_stderr(io.StringIO()) as output:
+        yield
+    assert output.getvalue().count(phrase) == (RANK == rank), output.getvalue()
+
+
+def test_merge_between_accumulated_batches() -> None:
+    for create in ddp, fsdp:
+        use(STRATEGIES[0])
+        model = train(create(), 4)
+        for _ in range(1 + GROUP):
+            loss = model(X).sum()
+            loss.backward()
+        model(X)  # a dropped graph
+        if create is fsdp:
+            model.reshard()
+        aliases = [p.detach() for p in model.parameters()]
+        if RANK == 0:
+            model.state_dict()
+        dist.barrier()
+        expect_merged(model)
+        del aliases
+
+
+def test_no_merge_before_a_pending_backward_pass() -> None:
+    for create, forward in (ddp, lambda m: m(X)), (fsdp, lambda m: m(X)), (ddp, lambda m: m.module.a.square()):
+        use(STRATEGIES[0])
+        model = train(create(), 4)
+        before, loss = weights(model), forward(model).sum()
+        other = train(ddp(), 1)
+        with says("a pending backward pass needs a"):
+            other.eval()
+        loss.backward()
+        assert torch.equal(weights(model), before)
+        expect_merged(model.eval())
+
+
+def test_a_due_merge_reaches_the_weights_after_the_backward_pass() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 4)
+    before, loss = weights(model), model.module.a.square().sum()
+    loss.backward(retain_graph=True)
+    train(ddp(), 62)  # merges the idle model
+    loss.backward()
+    assert torch.equal(model.module.a.grad, 4 * before[0]) and is_common(weights(model)[1])
+    expect_merged(model.eval())
+
+
+def test_skipped_and_frequent_merges_are_reported() -> None:
+    use(STRATEGIES[0])
+    model = train(ddp(), 4)
+    model.module.a.data.clamp_(0, 0.01)
+    with says("the program has changed the weights"):
+        model.state_dict()
+    with says(f"rank {SIZE - 1} evaluates or saves while", SIZE - 1):
+        train(model, 3)
+        if RANK == SIZE - 1:
+            model.state_dict()
+        train(model, 1)
+    use("--strategy diloco --mix.every 10000")
+    model = ddp()
+    with says("4 merges of the whole model"):
+        for _ in range(6):
+            train(model, 5).state_dict()
 
 
 def test_the_length_of_the_run() -> None:
@@ -314,13 +397,27 @@ def test_compiled_model_and_optimizer() -> None:
 
 # ---- violations ----
 
+def test_only_proof_ends_the_job_by_default() -> None:
+    for mode, outcomes in {"on": "warns ends", "strict": "ends ends", "warn": "warns warns", "off": "silent silent"}.items():
+        for is_proof, outcome in zip((False, True), outcomes.split()):
+            warnings: list[str] = []
+            checks = Checks(mode, warnings.append)
+            for _ in range(2):
+                if outcome == "ends":
+                    refuses("--checks warn", lambda: checks.report("kind", "finding", is_proof))
+                else:
+                    checks.report("kind", "finding", is_proof)
+            assert ["--checks off" in warning for warning in warnings] == [True] * (outcome == "warns")
+
+
 def test_violations_name_their_cause() -> None:
     use("--strategy allreduce")
     module = Sum()
     module.b.requires_grad_(False)
-    refuses("b is trained, but its gradient is not", lambda: train(DDP(module).requires_grad_(), 1))
+    refuses("b is trained, but its gradient is not", lambda: train(DDP(module).requires_grad_(), 3))
+    module.b.data.zero_()
     model = ddp()
-    refuses("different learning rates", lambda: train(model, 9, torch.optim.SGD(model.parameters(), 0.1 + GROUP).step))
+    refuses("a differs between the groups", lambda: train(model, 100, torch.optim.SGD(model.parameters(), 0.01 + GROUP).step))
     use(STRATEGIES[0])
     with mock.patch.object(_invariants, "is_capturing", lambda: True):
         refuses("CUDA graph", lambda: train(ddp(), 1))
@@ -329,7 +426,7 @@ def test_violations_name_their_cause() -> None:
     for flags in STRATEGIES:
         use(flags)
         model = ddp()
-        refuses("overwrites the merged", lambda: train(model, 60, OwnWeights(model.parameters(), (32,)).step))
+        refuses("overwrites the merged values of", lambda: train(model, 60, OwnWeights(model.parameters(), (32,)).step))
 
 
 for name, case in list(globals().items()):

@@ -12,6 +12,8 @@
 The common calls of ``torch.distributed`` and ``horovod.torch`` exist under their usual names.
 With PyTorch 2, importing this package registers the ``torch.distributed`` backend ``"tally"``, and
 ``python3 -m tally.torch train.py`` runs an unedited torchrun program on it.
+
+``_runner``, ``_backend`` and ``_wrappers`` are the three parts; the modules beside them are shared.
 """
 
 import sys as _sys

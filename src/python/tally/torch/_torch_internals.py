@@ -40,16 +40,23 @@ _PRIVATE = {
     "world": f"{_C10D}:_world",
 }
 _FSDP, _STATE_DICT = "torch.distributed.fsdp._fully_shard", "torch.distributed.checkpoint.state_dict"
-# Only --strategy imports these modules.  It patches all of them before the program starts.
+# Only --strategy imports these modules.  It looks up all of them before the program starts.
 _PRIVATE_FOR_GROUPS = {
+    "ddp_after_forward": "torch.nn.parallel:DistributedDataParallel._post_forward",
     "ddp_before_forward": "torch.nn.parallel:DistributedDataParallel._pre_forward",
     "ddp_sync_buffers": "torch.nn.parallel:DistributedDataParallel._sync_buffers",
+    "ddp_update_group": "torch.nn.parallel:DistributedDataParallel._update_process_group",
+    "find_tensors": "torch.nn.parallel.distributed:_find_tensors",
     "fsdp_after_backward": f"{_FSDP}._fsdp_state:FSDPState._root_post_backward_final_callback",
+    "fsdp_after_forward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.post_forward",
+    "fsdp_before_forward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.pre_forward",
     "fsdp_finalize_backward": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.finalize_backward",
     "fsdp_local_gradient": f"{_FSDP}._fsdp_param:FSDPParam._get_grad_inner_tensor",
     "fsdp_unshard": f"{_FSDP}._fsdp_param_group:FSDPParamGroup.unshard",
     "get_optimizer_state": f"{_STATE_DICT}:_get_optim_state_dict",
     "initialize_optimizer_state": f"{_STATE_DICT}:_init_optim_state",
+    "keeps_graph": "torch:_C._autograd._get_current_graph_task_keep_graph",
+    "reference_count": "torch:Tensor._use_count",
     "set_optimizer_state": f"{_STATE_DICT}:_load_optim_state_dict",
 }
 
@@ -97,6 +104,13 @@ def check() -> None:
         private(key)
     attribute(private("world"), "pg_map")
     check_arguments(private("new_process_group"), "global_ranks_in_group", "backend", "store", "timeout")
+
+
+def check_for_groups() -> None:
+    """Raises if a private name is missing that only --strategy needs."""
+    for key in _PRIVATE_FOR_GROUPS:
+        if not key.startswith("fsdp_"):  # patched if PyTorch has FSDP2
+            private(key)
 
 
 def patch(owner: object, name: str, replacement: Callable[..., Any], *exporters: object) -> None:

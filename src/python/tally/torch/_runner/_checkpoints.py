@@ -11,7 +11,8 @@ from torch.distributed.checkpoint import DefaultLoadPlanner, DefaultSavePlanner
 from torch.optim import Optimizer
 
 from tally._comm import default
-from tally.torch._runner._local_steps import LocalSteps, say
+from tally.torch._runner._local_steps import LocalSteps
+from tally.torch._runner._merge_reports import say
 from tally.torch._runner._replicas import Replica
 from tally.torch._torch_internals import check_arguments, patch, patch_private
 

@@ -17,17 +17,15 @@ from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._flat import find_different
 from tally.torch._runner import _invariants, _replicas
-from tally.torch._runner._grouped_models import GroupedModels, check_all_ranks
+from tally.torch._runner._grouped_models import GroupedModels
+from tally.torch._runner._models import register_builtin_hook
+from tally.torch._runner._plain_ddp import PlainReduction
 from tally.torch._torch_internals import attribute, patch, patch_private, private
 
 
 def _buffers(module: Callable[[], Any], ignored: Collection[str]) -> list[torch.Tensor]:
     """Through ``.data``, because the graph of an earlier forward pass may have saved a buffer."""
     return [] if (alive := module()) is None else [buffer.data for name, buffer in alive.named_buffers() if name not in ignored]
-
-
-def _refuse_join(*_: Any, **__: Any) -> None:
-    raise TallyError("all groups must take the same number of steps, so DDP's join() is not available")
 
 
 class GroupedDDP:
@@ -37,19 +35,27 @@ class GroupedDDP:
         self._models, self._groups, self._warn = models, models.groups, warn
         self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], list[int | None], Any, Any]] = []
         self._passes: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # 0: buffers differ in training
+        self._plain: weakref.WeakKeyDictionary[Any, PlainReduction] = weakref.WeakKeyDictionary()  # of those with our hook
+        self._optional: weakref.WeakKeyDictionary[Any, list[_replicas.Replica]] = weakref.WeakKeyDictionary()  # may be unused
         patch(DistributedDataParallel, "__init__", self._create)
         patch(DistributedDataParallel, "register_comm_hook", self._register_own_hook)
-        patch(DistributedDataParallel, "join_hook", _refuse_join)
+        patch(DistributedDataParallel, "join_hook", self._join)
+        patch_private("register_builtin_hook", register_builtin_hook)
         patch_private("check_default_group", lambda *_: None)  # a copy works over all ranks
         patch_private("ddp_before_forward", torch.compiler.disable(self._before_forward))
+        patch_private("ddp_after_forward", torch.compiler.disable(models.end_graph))
         patch_private("ddp_sync_buffers", torch.compiler.disable(self._sync_buffers))
 
     def _create(self, original: Any, ddp: Any, *args: Any, **kwargs: Any) -> None:
         arguments = inspect.signature(original).bind(ddp, *args, **kwargs).arguments
         ranks, exchange = arguments.pop("device_mesh", None) or arguments.get("process_group"), self._models.exchange
-        check_all_ranks("DDP", dist.get_world_size() if ranks is None else ranks.size())
-        if exchange is not None and arguments.get("skip_all_reduce_unused_params"):
-            raise TallyError("with skip_all_reduce_unused_params a model can use only the strategies diloco and sparseloco")
+        if ranks is not None and ranks.size() != dist.get_world_size():
+            self._allow_plain(f"a model uses DDP over {ranks.size()} of {dist.get_world_size()} ranks")
+            return original(ddp, *args, **kwargs)
+        for option in "skip_all_reduce_unused_params", "mixed_precision":
+            if exchange is not None and arguments.get(option):
+                self._allow_plain(f"a model has {option}", "diloco, sparseloco, or allreduce")
+                return original(ddp, *args, **kwargs)
         # DDP gives no gradient to a parameter that its process group has not used, so that must be all ranks.
         has_unused = exchange is not None and (arguments.get("find_unused_parameters") or arguments.get("static_graph"))
         inside = self._groups.inside
@@ -68,30 +74,70 @@ class GroupedDDP:
         replicas, buffers = _replicas.find(named.values()), functools.partial(_buffers, weakref.ref(ddp.module), ignored)
         for replica in replicas if ddp.will_sync_module_buffers() else ():
             replica.buffers = buffers
+        for replica in replicas:
+            replica.graphs, replica.may_be_unused = self._models.graphs_of(ddp), ddp.find_unused_parameters
+        for part in ddp.module.modules():
+            if isinstance(part, (torch.nn.Embedding, torch.nn.EmbeddingBag)):
+                for replica in _replicas.find(part.parameters()):
+                    replica.is_renormalized |= part.max_norm is not None
+                    replica.is_sparse |= part.sparse
+        if ddp.find_unused_parameters:
+            self._optional[ddp] = replicas
         if copies_weights:
             self._groups.copy_from_first_group([*map(_replicas.local_values, [*named.values(), *buffers()])],
                                                [*(replica.owner for replica in replicas), *[0] * len(buffers())])
         if self._models.exchange is not None:
-            private("register_comm_hook")(attribute(ddp, "reducer"), None, self._reduce_bucket)
+            self._plain[ddp] = PlainReduction()
+            private("register_comm_hook")(attribute(ddp, "reducer"), self._plain[ddp], self._reduce_bucket)
         self._models.add(ddp)
 
+    # ---- features that need plain DDP ----
+
+    def _allow_plain(self, reason: str, strategies: str = "allreduce") -> None:
+        if not self._models.is_exact:
+            raise TallyError(f"{reason}, which needs --strategy {strategies} without compression")
+        if not self._models.has_plain:
+            self._warn(f"{reason}, so that model runs as plain DDP: each rank sends whole gradients, which are not recorded")
+        self._models.has_plain = True
+
+    def _make_plain(self, ddp: Any) -> PlainReduction:
+        if ddp.process_group is self._groups.inside:
+            private("ddp_update_group")(ddp, dist.group.WORLD)
+        for replica in _replicas.find(ddp.parameters()):
+            replica.is_exchanged = True
+        self._plain[ddp].is_active = True
+        return self._plain[ddp]
+
+    def _join(self, original: Any, ddp: Any, **options: Any) -> Any:
+        if self._groups.count > 1:
+            self._allow_plain("the program uses DDP's join()")
+        if ddp in self._plain:
+            self._make_plain(ddp).counts_joined = options.get("divide_by_initial_world_size", True)
+        return original(ddp, **options)
+
     def _register_own_hook(self, original: Any, ddp: Any, state: object, hook: Callable[..., Any]) -> None:
-        if self._models.exchange is not None:
-            raise TallyError("the program registers a DDP communication hook of its own, so it can use only "
-                             "the strategies diloco and sparseloco")
-        self._warn("the program's DDP communication hook sends whole gradients between the groups, unless it "
-                   "uses the model's process_group")
+        if ddp in self._plain:
+            self._allow_plain("the program registers a DDP communication hook of its own", "diloco, sparseloco, or allreduce")
+            return self._make_plain(ddp).use_hook(state, hook, self._groups.inside)
+        if self._models.has_rounds:
+            self._warn("the program's DDP communication hook sends whole gradients between the groups, unless it "
+                       "uses the model's process_group")
         original(ddp, state, hook)
+
+    # ---- forward and backward ----
 
     def _before_forward(self, original: Any, ddp: Any, /, *args: Any, **kwargs: Any) -> Any:
         self._models.before_forward(torch.is_grad_enabled())
+        self._models.begin_graph(ddp)
+        for replica in self._optional.get(ddp, ()) if torch.is_grad_enabled() else ():
+            replica.was_trainable |= replica.parameter.requires_grad
         return original(ddp, *args, **kwargs)
 
     def _sync_buffers(self, original: Any, ddp: Any) -> None:
         """Extends DDP's broadcast to all groups where it matters.  Training does not read running statistics, and
         other buffers are compared whenever the number of passes has doubled, until they differ."""
         original(ddp)
-        if self._models.exchange is None or ddp.process_group.size() > self._groups.size:
+        if self._models.exchange is None or ddp not in self._plain or ddp.process_group.size() > self._groups.size:
             return
         passes = self._passes.get(ddp, 1)
         self._passes[ddp] = passes and passes + 1
@@ -104,9 +150,11 @@ class GroupedDDP:
             self._groups.copy_from_first_group(different, [0] * len(different))
             self._passes[ddp] *= not ddp.module.training
 
-    def _reduce_bucket(self, _: None, bucket: Any) -> Any:
+    def _reduce_bucket(self, plain: PlainReduction, bucket: Any) -> Any:
         """The last bucket completes the futures of all."""
-        _invariants.check_no_graph_capture()
+        _invariants.check_no_graph_capture(self._models.checks)
+        if plain.is_active:
+            return plain(bucket)
         buffer, replicas = bucket.buffer(), _replicas.find(bucket.parameters())
         future = _staging.future_of(buffer)
         for replica in replicas:

@@ -9,9 +9,10 @@ import torch
 import torch.distributed.fsdp
 from torch.distributed.device_mesh import DeviceMesh, init_device_mesh
 
+from tally._library import TallyError
 from tally.torch import _staging, _torch_internals
 from tally.torch._runner import _cuda_fallback, _invariants, _replicas
-from tally.torch._runner._grouped_models import GroupedModels, check_all_ranks
+from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._torch_internals import local_tensor, patch, patch_private
 
 _MESSAGE_VALUES = 1 << 18  # of gradients that are sent together
@@ -29,6 +30,8 @@ class GroupedFSDP:
         if hasattr(torch.distributed.fsdp, "fully_shard"):
             _torch_internals.patch_fully_shard(self._shard)
             patch_private("fsdp_unshard", torch.compiler.disable(self._unshard))
+            patch_private("fsdp_before_forward", torch.compiler.disable(self._before_forward))
+            patch_private("fsdp_after_forward", torch.compiler.disable(models.end_graph))
             patch_private("fsdp_local_gradient", lambda original, *args: local_tensor(original(*args)))
             for key in "fsdp_after_backward", "fsdp_finalize_backward":
                 patch_private(key, self._finish)
@@ -44,7 +47,9 @@ class GroupedFSDP:
             accelerator: Any = torch.accelerator.current_accelerator() if _cuda_fallback.has_accelerator() else None
             mesh = init_device_mesh(accelerator.type if accelerator else "cpu", (self._groups.count * self._groups.size,))
         names = dp_mesh_dims and (*dp_mesh_dims.shard_names, *dp_mesh_dims.replicate_names)
-        check_all_ranks("FSDP2", math.prod(mesh[name].size() for name in names) if names else mesh.size())
+        size, ranks = math.prod(mesh[name].size() for name in names) if names else mesh.size(), torch.distributed.get_world_size()
+        if size != ranks:
+            raise TallyError(f"a model uses FSDP2 over {size} of {ranks} ranks, but groups need data parallelism over all ranks")
         key, parts = (self._groups.inside, mesh.device_type), module if isinstance(module, list) else [module]
         if key not in self._meshes:
             self._meshes[key] = DeviceMesh.from_group(*key)
@@ -73,7 +78,8 @@ class GroupedFSDP:
         """Precedes every use of parameters, which may have been materialized or replaced since the last."""
         new = [_replicas.add(parameter, name, unit) for name, parameter in _torch_internals.sharded_parameters(unit)
                if not _replicas.find([parameter]) and self._is_sharded(parameter)]
-        for parameter in (replica.parameter for replica in new):
+        for replica in new:
+            parameter, replica.graphs = replica.parameter, self._models.graphs_of(unit)
             if self._models.exchange is not None and parameter.is_floating_point():
                 is_trained = parameter.requires_grad  # it may be unfrozen later
                 parameter.requires_grad_().register_post_accumulate_grad_hook(self._add)  # type: ignore[no-untyped-call]
@@ -83,11 +89,15 @@ class GroupedFSDP:
         self._models.before_forward(torch.is_grad_enabled())
         return original(unit, *args, **kwargs)
 
+    def _before_forward(self, original: Any, unit: Any, *args: Any) -> Any:
+        self._models.begin_graph(unit)
+        return original(unit, *args)
+
     def _add(self, parameter: torch.Tensor) -> None:
         """FSDP2 calls it on the stream that writes the gradient, which differs between modules."""
         if self._models.exchange is None:
             return
-        _invariants.check_no_graph_capture()
+        _invariants.check_no_graph_capture(self._models.checks)
         gradient, (replica,) = _replicas.local_values(parameter.grad), _replicas.find([parameter])
         self._has_gradients = replica.is_exchanged = True
         if gradient.numel():

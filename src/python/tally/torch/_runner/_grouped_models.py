@@ -2,27 +2,22 @@
 
 from __future__ import annotations
 
+import functools
 import time
 import weakref
 from typing import Any
 
 import torch
-import torch.distributed as dist
 from torch.nn import Module
 
-from tally._library import TallyError
-from tally.torch._runner import _invariants
+from tally.torch._backend._work import is_in_backward
+from tally.torch._runner import _invariants, _replicas
+from tally.torch._runner._checks import Checks
+from tally.torch._runner._graphs import Graphs
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._local_steps import LocalSteps
 from tally.torch._runner._peer_exchange import PeerExchange
 from tally.torch._torch_internals import patch
-
-
-def check_all_ranks(what: str, size: int) -> None:
-    """Refuses a model that is data-parallel over only so many ranks."""
-    if size != dist.get_world_size():
-        raise TallyError(f"a model uses {what} over {size} of {dist.get_world_size()} ranks, but groups "
-                         "need data parallelism over all ranks")
 
 
 class GroupedModels:
@@ -30,19 +25,24 @@ class GroupedModels:
 
     Attributes:
         exchange: Combines the gradients of the groups; ``None`` under local steps.
+        is_exact: Whether the strategy computes what plain DDP does, and will not change.
+        has_plain: Whether a model is left to plain DDP.
         count: The models so far.
         exchanges: The backward passes whose gradients were combined.
         waited: The seconds that these have waited for the other groups.
     """
 
-    def __init__(self, groups: Groups, local: LocalSteps) -> None:
-        self.groups, self.local = groups, local
+    def __init__(self, groups: Groups, local: LocalSteps, checks: Checks) -> None:
+        self.groups, self.local, self.checks = groups, local, checks
+        self.weight_check = _invariants.WeightCheck(groups, checks)
+        self.is_exact = self.has_plain = False
+        self._graphs: weakref.WeakKeyDictionary[Any, Graphs] = weakref.WeakKeyDictionary()
         self.exchange: PeerExchange | None = None
         self.count, self.exchanges, self.waited = 0, 0, 0.0
         self.modules: weakref.WeakSet[Module] = weakref.WeakSet()
-        self._updates, self._is_in_use = _invariants.UpdateCheck(), False
-        patch(Module, "state_dict", self._use)
-        patch(Module, "__getstate__", self._use)
+        self._updates, self._is_in_use = _invariants.UpdateCheck(checks), False
+        patch(Module, "state_dict", functools.partial(self._use, True))
+        patch(Module, "__getstate__", functools.partial(self._use, True))
         patch(Module, "train", self._train)
         patch(Module, "load_state_dict", self._load)
 
@@ -56,10 +56,10 @@ class GroupedModels:
         self.modules.update(model.modules())
         self.count += 1
 
-    def _use(self, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
+    def _use(self, saves: bool, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
         if torch.compiler.is_compiling() or self._is_in_use or module not in self.modules:
             return original(module, *args, **kwargs)
-        self.local.before_use()
+        self.local.before_use(saves)
         self._is_in_use = True  # the call reaches all submodules
         try:
             return original(module, *args, **kwargs)
@@ -67,9 +67,10 @@ class GroupedModels:
             self._is_in_use = False
 
     def _train(self, original: Any, module: Module, mode: bool = True) -> Any:
-        return original(module, mode) if mode else self._use(original, module, mode)
+        return original(module, mode) if mode else self._use(False, original, module, mode)
 
     def _load(self, original: Any, module: Module, *args: Any, **kwargs: Any) -> Any:
+        _replicas.apply_deferred(_replicas.find(module.parameters()))
         self.local.has_loaded |= any(part in self.modules for part in module.modules())
         return original(module, *args, **kwargs)
 
@@ -79,13 +80,30 @@ class GroupedModels:
             self.local.pauses.before_training()
             self._updates.before_forward()
         elif self.has_rounds:
-            self.local.before_use()
+            self.local.before_use(saves=False)
+
+    def graphs_of(self, model: object) -> Graphs:
+        """Returns those of a DDP model or of an FSDP2 unit."""
+        if model not in self._graphs:
+            self._graphs[model] = Graphs()
+        return self._graphs[model]
+
+    def begin_graph(self, model: object) -> None:
+        """Precedes the computation of a forward pass.  Activation checkpointing repeats it in the backward pass."""
+        self.graphs_of(model).is_recording = self.has_rounds and torch.is_grad_enabled() and not is_in_backward()
+
+    def end_graph(self, original: Any, model: object, *args: Any) -> Any:
+        """Replaces the function that returns the output of a forward pass."""
+        output = original(model, *args)
+        self.graphs_of(model).after_forward(output)
+        return output
 
     def finish_exchange(self) -> None:
         """Waits for the gradients of the other groups."""
         if self.exchange is not None:
             begin = time.perf_counter()
-            _invariants.announce_exchange()
+            self.weight_check.before_exchange()
             self.exchange.finish()
+            self.weight_check.after_exchange()
             self.waited += time.perf_counter() - begin
             self.exchanges += 1

@@ -1,4 +1,4 @@
-"""Cheap checks that the groups train one model.  A violation raises an error that names its cause."""
+"""Cheap checks that the groups train one model.  Each finding names a tensor and the likely causes."""
 
 from __future__ import annotations
 
@@ -12,24 +12,33 @@ from torch import Tensor
 from tally._comm import default
 from tally._library import TallyError
 from tally.torch._backend._process_group import start_maximum
+from tally.torch._backend._work import Work
 from tally.torch._runner import _replicas
+from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._replicas import Replica
 
 UNEQUAL_STEPS = ("all groups must take the same number of steps and call the same collectives between them; a decision "
-                 "such as early stopping must use a value that all ranks share")
+                 "such as early stopping must use a value that all ranks share (no setting of --checks can continue here)")
 _SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
+_COMPARED_VALUES = 16  # of every tensor
 _MAX_RELATIVE_GAP = 0.01  # different processors round differently
+_MAX_UNEXCHANGED_GAP = 1e-5
 _SUSPICIONS = 3  # before an observation counts
 
 
-def _sample_of(values: Tensor) -> Tensor:
-    return values.reshape(-1)[::values.numel() // _SAMPLED_VALUES | 1].float()
+def _sample_of(values: Tensor, count: int = _SAMPLED_VALUES) -> Tensor:
+    return values.reshape(-1)[::values.numel() // count | 1].float()
+
+
+def _sampled(replicas: Sequence[Replica]) -> Sequence[Replica]:
+    chosen = replicas[::len(replicas) // _SAMPLED_TENSORS | 1]
+    return [replica for replica in chosen if not replica.is_renormalized] or chosen
 
 
 def sample(replicas: Sequence[Replica]) -> Tensor:
     """Returns a copy of a few weights, without waiting for their device."""
-    parts = [_sample_of(replica.values) for replica in replicas[::len(replicas) // _SAMPLED_TENSORS | 1]]
+    parts = [_sample_of(replica.values) for replica in _sampled(replicas)]
     return torch.cat([part.to(parts[0].device) for part in parts]).nan_to_num_()
 
 
@@ -38,20 +47,14 @@ def is_capturing() -> bool:
     return bool(torch.cuda.is_initialized() and torch.cuda.is_current_stream_capturing())  # type: ignore[no-untyped-call]
 
 
-def check_no_graph_capture() -> None:
+def check_no_graph_capture(checks: Checks) -> None:
     """A replayed graph runs no Python code."""
     if is_capturing():
-        raise TallyError("the program captures a CUDA graph of a step whose replays would exchange nothing between the "
-                         "groups: use diloco or sparseloco, and leave optimizer.step() out of the graph")
+        checks.report("capture", "the program captures a CUDA graph of a step whose replays would exchange nothing between the "
+                      "groups: use diloco or sparseloco, and leave optimizer.step() out of the graph", is_proof=True)
 
 
 # ---- the groups are in the same collective ----
-
-def announce_exchange() -> None:
-    """Puts an exchange into the order of the program's collectives.  Does not wait: a rank that has called another
-    collective instead gets the error."""
-    start_maximum(default().world.everyone, [True, 0, 0])
-
 
 def check_same_step(steps: int, timeout: float = math.inf) -> None:
     """Waits for all ranks, which must have taken so many steps."""
@@ -62,61 +65,95 @@ def check_same_step(steps: int, timeout: float = math.inf) -> None:
 
 # ---- the groups agree ----
 
-def _find_different(groups: Groups, samples: Sequence[Tensor]) -> int | None:
-    values = torch.cat([part.cpu() for part in samples]).nan_to_num_(0, 0, 0)
-    bounds = torch.stack([values, -values])
-    groups.peers.allreduce([bounds], op=torch.distributed.ReduceOp.MAX).wait()
-    return next((i for i, part in enumerate(bounds.split([len(part) for part in samples], 1))
-                 if part.sum(0).norm() > _MAX_RELATIVE_GAP * part[0].norm()), None)
+class WeightCheck:
+    """Now and then compares the weights of groups that exchange every gradient.
+
+    It communicates only in the backward pass, since DDP does not require all ranks to call their optimizers.
+    """
+
+    def __init__(self, groups: Groups, checks: Checks) -> None:
+        self._groups, self._checks = groups, checks
+        self._keys: list[int] = []  # of the replicas that some peer may still have
+        self._next_key = self._exchanges = 0
+        self._unexchanged: weakref.WeakSet[Replica] = weakref.WeakSet()
+        self._wants_comparison = False
+        self._announcements: list[Work] = []
+        self._findings: dict[str, str] = {}
+
+    def before_exchange(self) -> None:
+        """Puts an exchange into the order of the program's collectives.  Does not wait: a rank that has called another
+        collective instead gets the error."""
+        self._announcements.append(start_maximum(default().world.everyone, [True, self._wants_comparison, 0]))
+        self._wants_comparison = False
+
+    def after_exchange(self) -> None:
+        """Reads the announcement of the exchange before, which has arrived by now.  Collective."""
+        self._exchanges += 1
+        is_wanted = len(self._announcements) > 1 and bool(self._announcements.pop(0).result()[0][1])
+        if self._checks.enabled and (is_wanted or self._exchanges in (8, 32) or self._exchanges % 100 == 0):
+            self._compare()
+
+    def after_step(self, replicas: Sequence[Replica]) -> None:
+        """Reports outside of autograd.  A gradient that no exchange has seen is no finding: the program may reduce it."""
+        for replica in replicas:
+            if not replica.is_exchanged and replica.parameter.grad is not None and replica not in self._unexchanged:
+                self._unexchanged.add(replica)
+                self._wants_comparison = True
+        while self._findings:
+            self._checks.report(*self._findings.popitem())
+
+    def _compare(self) -> None:
+        keys, self._next_key = [*self._keys, *range(self._next_key, _replicas.next_key)], _replicas.next_key
+        replicas = {r.key: r for r in _replicas.everything() if not r.is_renormalized and not r.values.is_meta}
+        bounds = torch.full((len(keys), 2, _COMPARED_VALUES), -math.inf, dtype=torch.float32, device="cpu")
+        for key, row in zip(keys, bounds):
+            if key in replicas:
+                values = _sample_of(replicas[key].values, _COMPARED_VALUES)[:_COMPARED_VALUES].cpu().nan_to_num(0, 0, 0)
+                row.zero_()[:, :len(values)] = torch.stack([values, -values])
+        self._groups.peers.allreduce([bounds], op=torch.distributed.ReduceOp.MAX).wait()
+        self._keys = [key for key, exists in zip(keys, bounds[:, 0, 0].isfinite().tolist()) if exists]
+        for key, gap in zip(keys, (bounds.sum(1).norm(dim=1) / bounds[:, 0].norm(dim=1)).tolist()):
+            if (replica := replicas.get(key)) is None:
+                continue
+            if not replica.is_exchanged and replica in self._unexchanged and gap > _MAX_UNEXCHANGED_GAP:
+                self._findings.setdefault("unexchanged", (
+                    f"{replica.name} is trained, but its gradient is not exchanged, so it differs between the groups: it was "
+                    "unfrozen after DDP's construction, or the step has used no_sync(), the python_reducer or the unwrapped module"))
+            elif replica.is_exchanged and gap > _MAX_RELATIVE_GAP:
+                self._findings.setdefault("different", (
+                    f"{replica.name} differs between the groups after {self._exchanges} exchanges of gradients: they may use "
+                    "different learning rates, or only some of them have changed or loaded weights"))
 
 
-def check_same_weights(groups: Groups, replicas: Sequence[Replica], steps: int) -> None:
-    """Now and then compares the weights of groups that exchange every gradient.  Collective."""
-    if (steps in (8, 32) or steps % 100 == 99) and _find_different(groups, [sample(replicas)]) is not None:
-        raise TallyError(f"the groups have different weights after {steps} steps, although they exchange every gradient: "
-                         "they use different learning rates, or only some of them have changed or loaded weights")
-
-
-# ---- every trained parameter is exchanged ----
-
-def check_gradients_exchanged(groups: Groups, replicas: Sequence[Replica]) -> None:
-    """Compares once the gradients that no exchange has seen, since the program may reduce them itself.  Collective."""
-    new = [replica for replica in replicas if not replica.is_exchanged]
-    gradients = (torch.zeros_like(r.values) if r.parameter.grad is None else _replicas.local_values(r.parameter.grad) for r in new)
-    if new and (i := _find_different(groups, [_sample_of(gradient.to_dense()).clone() for gradient in gradients])) is not None:
-        raise TallyError(f"{new[i].name} is trained, but its gradient is not exchanged between the groups: it was unfrozen "
-                         "after DDP's construction, or the step has used no_sync(), the python_reducer or the unwrapped module")
-    for replica in new:
-        replica.is_exchanged = True
-
+# ---- every trained parameter has rounds ----
 
 class UpdateCheck:
-    """Finds parameters that keep changing outside of any rounds.  One that then gets a gradient is trained."""
+    """Finds parameters that keep changing outside of any rounds.  One that then gets a gradient may be trained."""
 
-    def __init__(self) -> None:
-        self._passes = 0
+    def __init__(self, checks: Checks) -> None:
+        self._checks, self._passes = checks, 0
         self._norms: weakref.WeakKeyDictionary[Replica, set[float]] = weakref.WeakKeyDictionary()
 
     def before_forward(self) -> None:
         """Looks at the parameters whenever the number of passes has doubled, and in every 64th."""
         self._passes += 1
-        if self._passes & (self._passes - 1) and self._passes % 64 or is_capturing():
+        if self._passes & (self._passes - 1) and self._passes % 64 or is_capturing() or not self._checks.enabled:
             return
         for replica in _replicas.everything():
-            if replica.is_exchanged or not replica.parameter.requires_grad:
+            if replica.is_exchanged or replica.is_renormalized or not replica.parameter.requires_grad:
                 continue
             norms = self._norms.setdefault(replica, set())
             if len(norms) <= _SUSPICIONS:
                 norms.add(float(_sample_of(replica.values).norm()))
                 if len(norms) > _SUSPICIONS:
-                    replica.parameter.register_post_accumulate_grad_hook(self._refuse)  # type: ignore[no-untyped-call]
+                    replica.parameter.register_post_accumulate_grad_hook(self._report)  # type: ignore[no-untyped-call]
 
-    @staticmethod
-    def _refuse(parameter: Tensor) -> None:
+    def _report(self, parameter: Tensor) -> None:
         for replica in _replicas.find([parameter]):
             if not replica.is_exchanged:
-                raise TallyError(f"{replica.name} is trained, but not by a torch.optim.Optimizer that has it or a copy of the "
-                                 "same shape, so under local steps each group would train alone: use --strategy allreduce")
+                self._checks.report("no rounds", f"{replica.name} gets gradients and is changed, but not by a torch.optim.Optimizer "
+                                    "that has it or a copy of the same shape, so under local steps EACH GROUP MAY TRAIN IT ALONE: "
+                                    "use --strategy allreduce")
 
 
 # ---- a merge is not overwritten ----
@@ -137,13 +174,16 @@ class MergeCheck:
         """Takes the sample of the merged weights."""
         self._change, self.latest = weights - self.latest, weights
 
-    def after_step(self, weights: Tensor) -> None:
+    def after_step(self, replicas: Sequence[Replica], checks: Checks) -> None:
         """An update is expected to resemble the one before."""
+        weights = sample(replicas)
         update = weights - self.latest
-        if self._change is not None and self._change.norm() > 1e-4 * weights.norm():  # more than rounding
+        if checks.enabled and self._change is not None and self._change.norm() > 1e-4 * weights.norm():  # more than rounding
             is_undone = (update - self._update + self._change).norm() < 0.2 * self._change.norm()
             self._undone = self._undone + 1 if is_undone else 0
-        if self._undone >= _SUSPICIONS:
-            raise TallyError("the step after each round overwrites the merged weights, so each group would train alone: the "
-                             "optimizer or the program restores them from a copy of its own; use --strategy allreduce")
+            if self._undone == _SUSPICIONS:
+                changes = self._change.split([len(_sample_of(replica.values)) for replica in _sampled(replicas)])
+                _, name = max((float(change.norm()), replica.name) for change, replica in zip(changes, _sampled(replicas)))
+                checks.report("overwritten", f"the step after each round overwrites the merged values of {name}, so EACH GROUP MAY "
+                              "TRAIN ALONE: if the optimizer or the program restores them from a copy, use --strategy allreduce")
         self.latest, self._update, self._change = weights, update, None

@@ -18,7 +18,9 @@ from tally.torch._backend._process_group import start_maximum
 from tally.torch._consensus import compare
 from tally.torch._flat import average_buffers
 from tally.torch._runner import _invariants, _replicas
+from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
+from tally.torch._runner._merge_reports import MergeReports, say
 from tally.torch._runner._pauses import Pauses
 from tally.torch._runner._replicas import Replica
 from tally.torch._runner._rounds import Rounds
@@ -26,15 +28,11 @@ from tally.torch._runner._strategy import Strategy
 from tally.torch._segment import numbered
 
 _NEW_ROUND = "the checkpoint does not have the state of every rank, so the groups start a new round from its weights"
+_PENDING = "a pending backward pass needs {}; if none follows, compute under torch.no_grad()"
+_CHANGED = "the program has changed the weights since the last step, as by clipping them or by loading their moving average"
 # A run of unknown length may be short.  A model whose messages stay below about 60 kB begins with the density for that.
 _SHORT_STEPS, _SMALL_WEIGHTS = 150, 1 << 20
 _MAX_IDLE_STEPS = 30  # for each set of rounds, before parameters without updates are merged
-
-
-def say(message: str) -> None:
-    """Prints on rank 0."""
-    if default().rank == 0:
-        print(f"tally: {message}", file=sys.stderr, flush=True)
 
 
 def framework_progress() -> tuple[int, int]:
@@ -67,20 +65,27 @@ class LocalSteps:
         clock: The steps of all optimizers.
     """
 
-    def __init__(self, groups: Groups, options: Mapping[str, Any], length: int, merges_on_use: bool) -> None:
+    def __init__(self, groups: Groups, checks: Checks, options: Mapping[str, Any], length: int, merges_on_use: bool) -> None:
         self._groups, self._options, self.length, self.merges_on_use = groups, options, length, merges_on_use
+        self._checks, self._reports = checks, MergeReports()
         self.pauses = Pauses(self._merge_unchanged)
         self.loaded: weakref.WeakKeyDictionary[Optimizer, Mapping[str, Any]] = weakref.WeakKeyDictionary()
-        self.has_loaded = self._is_stepping = self._has_used_alone = False
+        self.has_loaded = self._is_stepping = False
         self._all: list[Rounds] = []
         self.clock = self._opened = self._merges = self._late = self._lost = 0
         self._merge_seconds = 0.0
+
+    @property
+    def has_started(self) -> bool:
+        """Whether an optimizer has begun a step."""
+        return self.clock > 0 or self._is_stepping
 
     # ---- steps ----
 
     def before_step(self, optimizer: Optimizer, replicas: list[Replica], strategy: Strategy, taken: int) -> None:
         """Gives rounds to the parameters of a step, which the optimizer has updated so many times.  Collective."""
-        _invariants.check_no_graph_capture()
+        _invariants.check_no_graph_capture(self._checks)
+        _replicas.apply_deferred()
         earlier = next(iter(_rounds_of(replicas)), None)
         states = [self.loaded.pop(o) for o in list(self.loaded) if o is optimizer or o.param_groups is optimizer.param_groups]
         saved = max(states, key=len, default=None)  # a wrapper leaves loading to the optimizer inside it
@@ -101,6 +106,7 @@ class LocalSteps:
 
     def after_step(self, replicas: list[Replica], began: int) -> None:
         """Advances their rounds, unless an inner optimizer has done so since the clock was ``began``.  Collective."""
+        _replicas.after_update(replicas)
         if all(rounds.last_clock > began for rounds in _rounds_of(replicas)):
             for rounds in _rounds_of(replicas):
                 rounds.check.latest = _invariants.sample(rounds.replicas)
@@ -112,6 +118,7 @@ class LocalSteps:
             if rounds.last_clock > began:
                 continue
             rounds.last_clock = self.clock
+            rounds.check.after_step(rounds.replicas, self._checks)
             rounds.after_step()
             if rounds.taken == rounds.length:
                 self._merge([rounds])
@@ -126,10 +133,14 @@ class LocalSteps:
         those that have assumed a shorter run."""
         for rounds, count in _rounds_of(replicas).items():
             is_too_dense = not rounds.length and rounds.taken >= _SHORT_STEPS and "codec.k" in rounds.strategy.derived
-            if is_too_dense or count < len(rounds.replicas):
-                rest = sorted(set(rounds.replicas) - set(replicas), key=lambda r: r.key)
-                for replica in rest:
-                    replica.cohort = 1 + rest[0].key
+            # These keep a gradient, if only of zeros, so the optimizer may still change them: they get new rounds.
+            frozen = {r for r in rounds.replicas if not r.parameter.requires_grad and r.key not in rounds.frozen}
+            if is_too_dense or frozen or count < len(rounds.replicas):
+                rest = set(rounds.replicas) - set(replicas) | frozen
+                for part in rest, set(rounds.replicas) - rest:
+                    cohort = 1 + min((replica.key for replica in part), default=0)
+                    for replica in part:
+                        replica.cohort = cohort
                 self._merge([rounds])
                 self._close([rounds])
 
@@ -160,6 +171,11 @@ class LocalSteps:
         self._opened += 1
         for replica in replicas:
             replica.cohort = 1 + replicas[0].key
+            if replica.is_sparse:
+                self._checks.advise("sparse", f"the sparse embedding {replica.name} can learn much more slowly under local steps, "
+                                    "above all with SparseAdam or Adagrad: the update of a row that one group has looked up is "
+                                    "divided by the number of groups, and compression delays it; --strategy allreduce sends "
+                                    "only the rows in use")
         self._all.append(Rounds(replicas, self._groups, strategy, numbered(self._options, self._opened)))
         return self._all[-1]
 
@@ -195,6 +211,7 @@ class LocalSteps:
         """DDP is about to overwrite these parameters with those of the first group.  Collective."""
         self.pauses.before_collective(waits=True)
         self._merge_unchanged(list(_rounds_of(replicas)))
+        _replicas.apply_deferred(replicas)
         self._close(_rounds_of(replicas))
         self.close_freed()
 
@@ -229,20 +246,46 @@ class LocalSteps:
     def _unmerged(self) -> int:
         return max((rounds.unmerged for rounds in self._all), default=0)
 
-    def before_use(self) -> None:
-        """This rank evaluates or saves."""
-        if self.merges_on_use and self.pauses.may_wait() and any((r.steps or r.unmerged) and r.is_unchanged() for r in self._all):
-            self.pauses.request()
-            if self.pauses.is_open and not self._has_used_alone:
-                self._has_used_alone = True
-                say(f"after step {self.clock}, rank 0 evaluates or saves while other ranks go on, so its weights lack the "
-                    "latest work of the other groups; a barrier of all ranks after that code lets them merge first")
-        self._late = 0
+    def before_use(self, saves: bool = True) -> None:
+        """This rank saves or evaluates.  The merge comes first, or the user is told why not."""
+        self._late, deferred = 0, _replicas.apply_deferred()
+        if not self.merges_on_use:
+            return
+        if self.pauses.may_wait():
+            self._request_merge(saves)
+        elif deferred and saves:
+            self._reports.skipped(self.clock, _PENDING.format(deferred[0].name))
+
+    def _request_merge(self, saves: bool) -> None:
+        due = [rounds for rounds in self._all if rounds.replicas and (rounds.steps or rounds.unmerged)]
+        unmerged = [replica for rounds in due if rounds.unmerged for replica in rounds.replicas]
+        cost = sum(rounds.strategy.merge_cost for rounds in due if rounds.unmerged)
+        reason, rank = None, 0
+        if self._is_stepping or any(replica.graphs.is_recording for rounds in due for replica in rounds.replicas):
+            # Here eval() and passes without gradients are a part of training.
+            reason = "a forward pass or an optimizer step is running" if saves else None
+        elif needed := next((replica for replica in unmerged if replica.awaits_backward), None):
+            reason = _PENDING.format(needed.name)
+        elif not any(rounds.is_unchanged() for rounds in due):
+            reason = _CHANGED
+        elif self.pauses.request():
+            rank = self.pauses.requester
+            if any(rounds.replicas and rounds.unmerged for rounds in due):
+                reason = _CHANGED
+            elif cost:
+                self._reports.merged(self.clock, cost, rank)
+        else:
+            rank = self.pauses.requester
+            reason = (f"rank {rank} evaluates or saves while other ranks go on; a barrier of all ranks after that code lets "
+                      "them merge first")
+        if reason and unmerged:
+            self._reports.skipped(self.clock, reason, rank)
 
     def finish(self) -> None:
         """Ends the last round once all ranks are here.  Collective."""
         self.pauses.is_open, self._late = False, self._unmerged()
         self._merge_unchanged()
+        _replicas.apply_deferred(_replicas.everything())
 
     def close(self, warn: Callable[[str], None]) -> None:
         """Says what the program has not seen, and completes the records.  Collective."""

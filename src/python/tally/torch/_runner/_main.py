@@ -23,7 +23,7 @@ from tally import _torchrun
 from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
-from tally.torch._runner import _program, _strategy
+from tally.torch._runner import _checks, _program, _strategy
 from tally.torch._segment import RECORDS
 
 _MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
@@ -68,6 +68,8 @@ def _parser() -> argparse.ArgumentParser:
         "groups after the last (default: those of Trainer or Lightning)")
     add("--merge", choices=("use", "end"), help="local steps: merge the groups whenever the program evaluates or "
         "saves, or only at the end (default: use)")
+    add("--checks", choices=_checks.MODES, default="on", help="checks that the ranks train one model; on: proof of a wrong "
+        "result ends the job, and a suspicion is a warning; strict: both end it; warn: neither does (default: on)")
     grouping = parser.add_mutually_exclusive_group().add_argument
     grouping("--group-size", type=_ranks, metavar="RANKS", help="consecutive ranks that form a group (default: a host)")
     grouping("--group", type=_named_group, action="append", metavar="NAME=HOSTS", help="hosts that form one group, "

@@ -45,6 +45,12 @@ def _metrics_folder(flags: argparse.Namespace) -> str:
     return next(path for path in paths if not os.path.exists(path))
 
 
+def register_builtin_hook(_: object, ddp: Any, kind: Any) -> None:
+    """Replaces a C++ hook by the same in Python."""
+    ddp.register_comm_hook(ddp.process_group, default_hooks.fp16_compress_hook
+                           if kind.name == "FP16_COMPRESS" else default_hooks.allreduce_hook)
+
+
 class Models:
     """Sends the gradients of every DDP model that is created from now on through an exchange.
 
@@ -67,7 +73,7 @@ class Models:
         for name in ("__init__", "__setstate__"):
             patch(DistributedDataParallel, name, self._create)
         patch(DistributedDataParallel, "register_comm_hook", self._register)
-        patch_private("register_builtin_hook", self._register_builtin)
+        patch_private("register_builtin_hook", register_builtin_hook)
 
     def _cannot_attach(self, reason: str) -> None:
         if not self._only_records:
@@ -80,10 +86,6 @@ class Models:
             return original(ddp, state, hook)
         self._cannot_attach("the program registers a DDP communication hook of its own")
         self._by_ddp[ddp].own_hook = functools.partial(hook, state)
-
-    def _register_builtin(self, _: object, ddp: Any, kind: Any) -> None:
-        ddp.register_comm_hook(ddp.process_group, default_hooks.fp16_compress_hook
-                               if kind.name == "FP16_COMPRESS" else default_hooks.allreduce_hook)
 
     def _create(self, original: Callable[..., None], ddp: Any, *args: Any, **kwargs: Any) -> None:
         original(ddp, *args, **kwargs)

@@ -1,7 +1,7 @@
 """Finds the moments at which all ranks can merge their weights, although only some of them evaluate or save.
 
 All ranks pass the same sequence of optimizer steps and collectives.  In each interval between two of these, a rank
-casts one vote, which is a small asynchronous all-reduce:
+casts two votes, which are small asynchronous all-reduces:
 
     it evaluates or saves                    for a merge; it waits for the result, for a limited time
     it waits in a barrier, broadcast or sum  neutral; it waits for the result
@@ -9,7 +9,10 @@ casts one vote, which is a small asynchronous all-reduce:
 
 If there is a vote for a merge and none against, the ranks confirm that none has stopped waiting, and merge.
 
-A second all-reduce ends the interval.  Its length differs between a step and a collective, so the library fails the
+A forward pass uses up only the first vote.  The second allows a merge later in the step, as between accumulated batches,
+whose number may differ between the ranks.
+
+A last all-reduce ends the interval.  Its length differs between a step and a collective, so the library fails the
 job as soon as one rank takes a step where another calls a collective.
 """
 
@@ -31,8 +34,10 @@ from typing import Any
 from tally._comm import default
 from tally._library import TallyError
 from tally.torch._backend._process_group import start_maximum
+from tally.torch._backend._work import is_in_backward
 
-_CHANNELS = 64  # the all-reduces of one channel wait for each other's latency
+_VOTES = 2
+_CHANNELS = 96  # the all-reduces of one channel wait for each other's latency
 _MIN_WAIT_SECONDS = 10.0  # for a rank that may be waiting for this one, as for its checkpoint
 
 
@@ -46,7 +51,8 @@ class Pauses:
 
     Attributes:
         is_open: Whether steps were taken since the last merge.  It is the same on all ranks.
-        is_training: Whether the next step has begun, so that the weights must not change.
+        is_training: Whether the next step has begun.
+        requester: The lowest rank that is known to have asked for the last merge that this one has asked for.
     """
 
     def __init__(self, merge: Callable[[], None]) -> None:
@@ -55,8 +61,9 @@ class Pauses:
         self._merge, self._caller = merge, (os.getpid(), threading.get_ident())
         self._step_times: collections.deque[float] = collections.deque()
         self._calls: dict[int, int] = {}  # for each call stack, the last step after which it could have paused
-        self._steps = self._optimizers = 0
-        self.is_open = self.is_training = self._has_voted = False
+        self._timed_out: set[int] = set()  # call stacks that have waited in vain for a second vote
+        self._steps = self._optimizers = self._votes = self._stack = self.requester = 0
+        self.is_open = self.is_training = self._is_refused = False
 
     def _is_voting(self) -> bool:
         return self._steps > 0 and self._caller == (os.getpid(), threading.get_ident())
@@ -64,49 +71,61 @@ class Pauses:
     def may_wait(self) -> bool:
         """Returns whether this rank may pause here.  A call that it makes in every step, as for a moving average or a
         stop flag, must not cost a merge or a latency."""
-        if not self._is_voting() or not self.is_open or self._has_voted or self.is_training:
+        if not self._is_voting() or not self.is_open or is_in_backward():
             return False
-        stack = hash(tuple((id(frame.f_code), line) for frame, line in traceback.walk_stack(sys._getframe())))
+        stack = self._stack = hash(tuple((id(frame.f_code), line) for frame, line in traceback.walk_stack(sys._getframe())))
         earlier, self._calls[stack] = self._calls.get(stack), self._steps
         return earlier is None or self._steps - earlier > 2 * self._optimizers
 
-    def _vote_against(self) -> None:
-        if self.is_open and not self._has_voted:
-            self._has_voted = True
+    def _vote_against(self, votes: int = _VOTES) -> None:
+        while self.is_open and self._votes < votes:
+            self._votes += 1
             start_maximum(next(self._channels)[0], [True, False])
 
     def _confirm(self, vote: Any, channel: int | None) -> None:
         if _is_accepted(vote) and not start_maximum(channel, [False]).result()[0]:
-            self.is_open = self._has_voted = False
+            self.is_open = False
             self._merge()
 
-    def request(self) -> None:
-        """Merges if all other ranks pause too.  They may be a round behind."""
-        self._has_voted, (first, second) = True, next(self._channels)
-        vote = start_maximum(first, [False, True])
+    def request(self) -> bool:
+        """Follows :meth:`may_wait`.  Merges if all other ranks pause too, and returns whether.  They may be a round behind."""
+        if self._is_refused or self._votes == _VOTES or self._votes and self._stack in self._timed_out:
+            return False
+        self._votes, (first, second), comm = self._votes + 1, next(self._channels), default()
+        vote = start_maximum(first, [False, comm.size - comm.rank])
         with contextlib.suppress(TallyError):  # any error but the timeout is raised again below
             vote.wait(timedelta(seconds=_MIN_WAIT_SECONDS + 2 * (self._step_times[-1] - self._step_times[0])))
         if vote.is_completed():
+            self.requester = comm.size - int(vote.result()[0][1])
             self._confirm(vote, second)
         else:
+            self.requester = comm.rank
+            if self._votes == _VOTES:  # the rest of its group may wait for it in a backward pass, and would do so again
+                self._timed_out.add(self._stack)
             vote.get_future().add_done_callback(lambda _: _is_accepted(vote) and start_maximum(second, [True]))
+        self._is_refused = self.is_open
+        return not self.is_open
 
     def before_collective(self, waits: bool, timeout: float = math.inf) -> None:
         """Precedes each collective of all ranks.  If it ``waits`` for other ranks anyway, they may merge first."""
         if not self._is_voting():
             return
-        if waits and self.may_wait():
-            first, second = next(self._channels)
-            self._confirm(start_maximum(first, [False, False], timeout), second)
-        else:
-            self._vote_against()
-        self._has_voted = False
+        if waits and self._votes < _VOTES and not self._is_refused and self.may_wait():
+            while self.is_open and self._votes < _VOTES:
+                self._votes, (first, second) = self._votes + 1, next(self._channels)
+                vote = start_maximum(first, [False, False], timeout)
+                self._confirm(vote, second)
+                if not vote.result()[0][0]:  # otherwise a rank may ask after its forward pass
+                    break
+        self._vote_against()
+        self._votes, self._is_refused = 0, False
         start_maximum(next(self._channels)[0], [False])
 
     def before_training(self) -> None:
         """Precedes a forward pass that records gradients."""
         self._caller, self.is_training = (os.getpid(), threading.get_ident()), True
-        self._vote_against()
+        self._is_refused = False
+        self._vote_against(1)
 
     def before_step(self, has_loaded: bool) -> bool:
         """Returns whether all ranks have loaded a state since the last step.  Only those that have wait."""
@@ -119,7 +138,7 @@ class Pauses:
         """Begins the next interval.  Each optimizer in use has rounds of so many steps."""
         self._steps, self._optimizers = self._steps + 1, len(round_steps)
         self._vote_against()
-        self.is_open, self.is_training, self._has_voted = True, False, False
+        self.is_open, self.is_training, self._is_refused, self._votes = True, False, False, 0
         self._step_times.append(time.monotonic())
         while len(self._step_times) > sum(round_steps) + 1:
             self._step_times.popleft()

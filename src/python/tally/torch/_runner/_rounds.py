@@ -19,7 +19,7 @@ from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._invariants import MergeCheck, sample
-from tally.torch._runner._replicas import Replica, is_copy, local_values
+from tally.torch._runner._replicas import Replica, is_copy, local_values, writing
 from tally.torch._runner._strategy import Strategy
 
 # Points in weight space from which MADGRAD, schedule-free optimizers, Prodigy and Lookahead compute the weights.
@@ -44,6 +44,7 @@ class Rounds:
 
     Attributes:
         replicas: Empty once this rank has freed their model.
+        frozen: The keys of those that were frozen at the start.
         optimizers: Those that have updated them.
         steps: Since the start or the last :meth:`merge`.
         taken: The steps of the run, including those before a checkpoint.
@@ -59,6 +60,7 @@ class Rounds:
         self._is_recorded = "out" in options or "trace" in options
         self.optimizers: weakref.WeakSet[Optimizer] = weakref.WeakSet()
         self.steps = self.taken = self.unmerged = self.last_clock = self.length = 0
+        self.frozen = {r.key for r in replicas if not r.parameter.requires_grad}
         self.check = MergeCheck(sample(replicas))
         self._holders = [weakref.ref(holder, self._release) for holder in {r.holder() for r in replicas} - {None}]
         for replica in replicas:
@@ -83,14 +85,12 @@ class Rounds:
                   for copy, parameter in _weights_in_state(optimizer, self.replicas)}
         for copy, weights in copies.values():
             copy.sub_(weights.to(copy.device))
-        for replica, part in zip(self._mine, self._flat.parts):
-            replica.values.copy_(part.view(replica.values.shape))
-        self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
+        with writing(self.replicas):
+            for replica, part in zip(self._mine, self._flat.parts):
+                replica.values.copy_(part.view(replica.values.shape))
+            self._groups.share([r.values for r in self.replicas], [r.owner for r in self.replicas])
         for copy, weights in copies.values():
             copy.add_(weights.to(copy.device))
-        for replica in self.replicas:
-            if replica.master is not None:
-                local_values(replica.parameter).copy_(replica.values)
         self.check.after_merge(sample(self.replicas))
 
     def _awaits_merge(self) -> bool:
@@ -106,7 +106,6 @@ class Rounds:
 
     def after_step(self) -> None:
         """Counts a step, and sends or merges a round if that is due.  The last step of a run is left to :meth:`merge`."""
-        self.check.after_step(sample(self.replicas))
         self.taken, self.unmerged = self.taken + 1, self.unmerged + 1
         if self.taken == self.length:
             return

@@ -12,6 +12,7 @@ from tally._dist_optimizer import DistOptimizer, resolve
 from tally._library import REAL, TallyError
 
 NAMES = ("allreduce", "vote", "powersgd", "diloco", "sparseloco", "auto")
+_FLUSH_BITS, _SPARSE_BITS = 4, 10  # for each value of a merge, and for each value and index of a round
 
 
 class Spec(NamedTuple):
@@ -83,6 +84,21 @@ class Strategy:
         defaults = Spec(resolve({"exchange": self.exchange.name, "codec": self.codec.text}, "exchange")).options
         return self.aggregate.name == "mean" and all(
             name in ignored or defaults.get(name) == value for name, value in self.exchange.options.items())
+
+    @property
+    def is_exact(self) -> bool:
+        """Whether it computes what plain DDP does."""
+        return not self.every and self.exchange.name == "allreduce"
+
+    @property
+    def density(self) -> float:
+        """The fraction of the values that a message has."""
+        return float(self.codec.options.get("k", 1))
+
+    @property
+    def merge_cost(self) -> float:
+        """The steps whose rounds send about as much as one merge."""
+        return self.every * max(1.0, _FLUSH_BITS / (_SPARSE_BITS * self.density) if self.derived.get("mix.last") == "flush" else 1.0)
 
     def round_options(self) -> dict[str, Any]:
         """Returns the options of a trainer that sees only the steps in which a round is sent or merged."""

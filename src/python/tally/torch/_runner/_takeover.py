@@ -19,6 +19,7 @@ from tally._library import TallyError
 from tally.torch._backend import _process_group
 from tally.torch._backend._pending import pending
 from tally.torch._runner import _cuda_fallback
+from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._invariants import UNEQUAL_STEPS
 from tally.torch._runner._models import Models
@@ -64,7 +65,8 @@ class Takeover:
         check()
         self._comm, self._pending = default(), pending()
         self._pending.timeout = float("inf") if flags.timeout == 0 else flags.timeout
-        self._flags, self._has_warned = flags, False
+        self._flags = flags
+        self._checks = Checks(flags.checks, self._warn)
         self._groups: Groups | None = None
         self._two_levels: TwoLevels | None = None
         self._models = Models(flags, options, self._warn) if options else None
@@ -85,7 +87,7 @@ class Takeover:
 
     def _warn(self, message: str) -> None:
         if self._comm.rank == 0:
-            print(f"tally: WARNING: {message}", file=sys.stderr, flush=True)
+            print(f"tally: WARNING: {message}\n", end="", file=sys.stderr, flush=True)
 
     def use_two_levels(self, strategy: Strategy | None, monitoring: dict[str, Any]) -> None:
         """Leaves the program's backend inside each group, and connects the groups by a strategy; None is auto."""
@@ -101,7 +103,7 @@ class Takeover:
         if self._groups.count == 1:
             self._warn("all ranks are in one group, so the strategy between groups has no effect; on a single host, "
                        "form several with --group-size")
-        self._two_levels = TwoLevels(self._groups, strategy, self._flags, monitoring, self._warn)
+        self._two_levels = TwoLevels(self._groups, strategy, self._flags, monitoring, self._checks, self._warn)
 
     # ---- process groups ----
 
@@ -164,24 +166,24 @@ class Takeover:
 
     def _check_use(self) -> None:
         has_ddp = self._models is not None and self._models.count > 0
-        if self._has_warned or self._comm.exchanges and not has_ddp:  # it calls Tally itself
+        if self._comm.exchanges and not has_ddp:  # it calls Tally itself
             return
-        self._has_warned = True
         misuse = self._two_levels.find_misuse() if self._two_levels else None
         if self._comm.size > 1 and not self._pending.has_communicated and (misuse or not self._two_levels):
-            self._warn(f"the {self._comm.size} processes have exchanged no data, so EACH ONE "
+            message = (f"the {self._comm.size} processes have exchanged no data, so EACH ONE "
                        "TRAINS ALONE.  The program must call init_process_group and use "
                        "DistributedDataParallel or FSDP; in Lightning, set strategy=\"ddp\" and "
                        f"devices={os.environ['LOCAL_WORLD_SIZE']}")
         elif misuse:
-            self._warn(f"the strategy between groups HAS NO EFFECT: {misuse}")
+            message = f"the strategy between groups HAS NO EFFECT: {misuse}"
         elif self._models is not None and not self._models.has_exchanged:
-            self._warn("the exchange, compression, aggregate, output and trace flags HAVE NO "
+            message = ("the exchange, compression, aggregate, output and trace flags HAVE NO "
                        "EFFECT: they apply to the gradient buckets of DistributedDataParallel, " +
                        ("and it has sent none, as under no_sync() or with the python_reducer"
                         if has_ddp else "which the program does not use"))
         else:
-            self._has_warned = False
+            return
+        self._checks.report("no effect", message)
 
     def _check_compressor(self, optimizer: torch.optim.Optimizer) -> None:
         """Error feedback sends a coordinate rarely and in bursts, which Adam's second moment then damps."""

@@ -20,14 +20,16 @@ from tally._dist_optimizer import recommend
 from tally._library import TallyError
 from tally.torch._backend._pending import pending
 from tally.torch._runner import _checkpoints, _invariants, _peer_exchange, _replicas
+from tally.torch._runner._checks import Checks
 from tally.torch._runner._grouped_ddp import GroupedDDP
 from tally.torch._runner._grouped_fsdp import GroupedFSDP
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._groups import Groups
-from tally.torch._runner._local_steps import LocalSteps, framework_progress, say
+from tally.torch._runner._local_steps import LocalSteps, framework_progress
+from tally.torch._runner._merge_reports import say
 from tally.torch._runner._strategy import Strategy
 from tally.torch._segment import Method
-from tally.torch._torch_internals import patch, patch_private
+from tally.torch._torch_internals import check_for_groups, patch, patch_private
 
 _TIMED_STEPS = 3  # that auto takes with all-reduce, after the first
 _ASSUMED_STEPS = 2000  # for auto, if the length of the run is unknown
@@ -39,7 +41,7 @@ def _trainable(optimizer: Optimizer) -> list[torch.Tensor]:
 
 def _trained(optimizer: Optimizer) -> list[_replicas.Replica]:
     replicas = _replicas.find(parameter for group in optimizer.param_groups for parameter in group["params"])
-    return [replica for replica in dict.fromkeys(replicas) if replica.parameter.requires_grad]
+    return [replica for replica in dict.fromkeys(replicas) if replica.is_trained]
 
 
 class TwoLevels:
@@ -51,16 +53,18 @@ class TwoLevels:
     """
 
     def __init__(self, groups: Groups, strategy: Strategy | None, flags: argparse.Namespace, monitoring: Mapping[str, Any],
-                 warn: Callable[[str], None]) -> None:
+                 checks: Checks, warn: Callable[[str], None]) -> None:
+        check_for_groups()
         if groups.position > 0:  # the first rank of each group keeps the records
             monitoring = Method(monitoring).unrecorded()
         self._groups, self._monitoring, self._warn = groups, monitoring, warn
-        self._local = LocalSteps(groups, monitoring, flags.steps, flags.merge != "end")
-        self._models = GroupedModels(groups, self._local)
+        self._local = LocalSteps(groups, checks, monitoring, flags.steps, flags.merge != "end")
+        self._models = GroupedModels(groups, self._local, checks)
         self._began: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()  # its last step, at this clock
+        self._stepping: weakref.WeakKeyDictionary[Optimizer, list[_replicas.Replica]] = weakref.WeakKeyDictionary()
         self._taken: weakref.WeakKeyDictionary[Optimizer, int] = weakref.WeakKeyDictionary()
         self._steps = self._finished_steps = 0
-        self._is_initializing = self._has_sharded_optimizer = False
+        self._is_initializing = False
         self._is_choosing = strategy is None and groups.count > 1
         self._timed: Optimizer | None = None
         self._computed: list[float] = []  # a clock without the waits for other groups, after each timed step
@@ -79,15 +83,18 @@ class TwoLevels:
     def _use(self, strategy: Strategy) -> None:
         strategy.check(self._groups.peer_comm)
         self.strategy = strategy
+        self._models.is_exact = strategy.is_exact and not self._is_choosing
         is_needed = self._groups.count > 1 and not strategy.every
         self._models.exchange = _peer_exchange.create(
             self._groups, strategy, {} if self._is_choosing else self._monitoring) if is_needed else None
 
     def find_misuse(self) -> str | None:
         """Returns why the strategy has had no effect so far."""
+        if self._models.has_plain:
+            return None
         if not self._models.count:
             return "the program uses neither DistributedDataParallel nor FSDP2"
-        if self._groups.count == 1 or self._local.clock or self._models.exchanges:
+        if self._groups.count == 1 or self._local.has_started or self._models.exchanges:
             return None
         if self.strategy.every:
             return "no torch.optim.Optimizer has updated the model, so EACH GROUP TRAINS ALONE"
@@ -99,29 +106,35 @@ class TwoLevels:
         return self._groups.count > 1 and dist.is_initialized() and not self._is_initializing
 
     def _before_step(self, optimizer: Optimizer, *_: Any) -> None:
-        if not self._is_counted():
+        if not self._is_counted() or not self.strategy.every:
             return
-        if self.strategy.every and optimizer not in self._began and self._local.pauses.is_training:
-            _replicas.adopt_masters([p for p in _trainable(optimizer) if not _replicas.find([p])], _trained(optimizer))
-        self._has_sharded_optimizer |= type(optimizer).__name__ == "ZeroRedundancyOptimizer"  # each rank steps its own part
-        if self._has_sharded_optimizer and self.strategy.every:
+        if type(optimizer).__name__ == "ZeroRedundancyOptimizer":
             raise TallyError("ZeroRedundancyOptimizer sends all weights between the groups in every step, so it cannot "
                              "take local steps; use FSDP2, or --strategy allreduce")
+        if optimizer not in self._began and self._local.pauses.is_training:
+            _replicas.adopt_masters([p for p in _trainable(optimizer) if not _replicas.find([p])], _trained(optimizer))
         self._began[optimizer] = self._local.clock
-        if (replicas := _trained(optimizer)) and self.strategy.every:
+        replicas = self._stepping[optimizer] = _trained(optimizer)
+        if replicas:
             self._local.before_step(optimizer, replicas, self.strategy, self._taken.get(optimizer, 0))
-        elif replicas and not self._has_sharded_optimizer and not _invariants.is_capturing():
-            _invariants.check_gradients_exchanged(self._groups, replicas)
-            _invariants.check_same_weights(self._groups, replicas, self._taken.get(optimizer, 0))
 
     def _after_step(self, optimizer: Optimizer, *_: Any) -> None:
-        if not self._is_counted() or not (replicas := _trained(optimizer)):
+        if not self._is_counted():
             return
+        trained = _trained(optimizer)
+        announced = self._stepping.pop(optimizer, trained)  # a closure may freeze and unfreeze
+        if not (replicas := list(dict.fromkeys(announced + trained))):
+            return
+        if len(replicas) > len(announced):
+            self._local.before_step(optimizer, replicas, self.strategy, self._taken.get(optimizer, 0))
+        for replica in replicas:
+            replica.was_trainable = False
         self._steps += 1
         self._taken[optimizer] = self._taken.get(optimizer, 0) + 1
         if self.strategy.every:
-            self._local.after_step(replicas, self._began[optimizer])
-        elif self._is_choosing and self._models.exchanges and self._timed in (None, optimizer):
+            return self._local.after_step(replicas, self._began.get(optimizer, self._local.clock))
+        self._models.weight_check.after_step(replicas)
+        if self._is_choosing and self._models.exchanges and self._timed in (None, optimizer):
             self._time_step(optimizer)
 
     def _step_scaled(self, original: Any, scaler: Any, optimizer: Optimizer, *args: Any, **kwargs: Any) -> Any:
@@ -144,8 +157,8 @@ class TwoLevels:
     # ---- the end ----
 
     def _finish_training(self) -> None:
-        if self._steps > self._finished_steps:
-            self._finished_steps = self._steps
+        if (steps := self._local.clock + self._models.exchanges) > self._finished_steps:
+            self._finished_steps = steps
             self._local.pauses.before_collective(waits=True)
             _invariants.check_same_step(self._local.clock)
             self._local.finish()
