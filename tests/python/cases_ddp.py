@@ -42,7 +42,8 @@ def test_ddp_follows_changes_of_the_model():
 def test_ddp_wrapped_again_and_copied():
     expected, inner = train(net(), ALL), net()
     first = DDP(inner, overlap=True)
-    copies = [copy.deepcopy(first), pickle.loads(pickle.dumps(first))]
+    of_release_0_6 = pickle.dumps(first, 2).replace(b"tally.torch._wrappers.", b"tally.torch.")
+    copies = [copy.deepcopy(first), pickle.loads(pickle.dumps(first)), pickle.loads(of_release_0_6)]
     for model in DDP(inner), DDP(DDP(net())), *copies:
         expect_close(train(model, MINE), expected)
     expect_close(train(DDP(net()), MINE, wrap=tally.DistributedOptimizer), expected)
