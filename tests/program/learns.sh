@@ -20,6 +20,7 @@ for rule in $(members rule); do
     case $rule in
     bfgs | sr1) learns --comm self --rule "$rule" --model softmax ;; # for few weights
     muon) learns --comm self --rule "$rule" --model mlp:hidden=64 ;; # its products take long
+    lars) learns --comm self --rule "$rule" --reproducible ;; # the last bits move it by several points
     *) learns --comm self --rule "$rule" ;;
     esac
 done
