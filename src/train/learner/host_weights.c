@@ -15,6 +15,7 @@
 #include "comm/comm.h"
 #include "comm/transport/mpi/library.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -101,6 +102,7 @@ static tally_status share_all(host_weights *h)
 {
     tally_status status = TALLY_OK;
 
+    assert(h->group);
     for (size_t i = 0; i < h->count && !status && h->group->size > 1; i++)
         status = share(h, &h->vectors[i]);
     if (status && !h->group->cramped) return status;
