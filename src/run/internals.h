@@ -15,7 +15,7 @@
 #include "run/checkpoint/schedule/schedule.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
-#include "run/recipe/notes.h"
+#include "run/plan/notes.h"
 #include "run/training/task.h"
 #include "run/usage.h"
 #include "train/learner/learner.h"

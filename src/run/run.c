@@ -35,7 +35,7 @@
 #include "run/memory/blas_buffers.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
 #include "run/setup/sum_order.h"

@@ -7,7 +7,7 @@
 #include "cli/elastic/roles.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "run/setup/inheritance.h"
+#include "run/plan/inheritance.h"
 #include "tools/console/arguments.h"
 #include "train/server/consistency/consistency.h"
 

@@ -13,7 +13,7 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>

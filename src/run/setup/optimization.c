@@ -8,7 +8,7 @@
 #include "run/config/config.h"
 #include "run/footprint.h"
 #include "run/internals.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "run/setup/buckets.h"
 #include "run/setup/setup.h"
 #include "train/learner/byzantine.h"

@@ -10,8 +10,8 @@
 #include "run/config/micro_batches.h"
 #include "run/config/validation.h"
 #include "run/footprint.h"
-#include "run/recipe/recipe.h"
-#include "run/setup/inheritance.h"
+#include "run/plan/recipe.h"
+#include "run/plan/inheritance.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/rounds.h"
 

@@ -5,7 +5,7 @@
 #include "comm/collective/blocking.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"

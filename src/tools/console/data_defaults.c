@@ -8,7 +8,7 @@
 #include "base/option.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 
 #include <string.h>
 

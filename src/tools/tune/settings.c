@@ -7,7 +7,7 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "tools/tune/tune.h"
 
 #include <string.h>

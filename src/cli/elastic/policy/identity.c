@@ -10,8 +10,8 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/recipe/recipe.h"
-#include "run/setup/inheritance.h"
+#include "run/plan/recipe.h"
+#include "run/plan/inheritance.h"
 #include "run/weights/hub.h"
 
 #include <stdio.h>
@@ -47,7 +47,7 @@ static const char *value_of(const json_t *options, const char *name)
     return !value && o && o->initial ? o->initial : "not given";
 }
 
-/* Release 0.6 stored its fixed default of what run/recipe/messages.c derives. */
+/* Release 0.6 stored its fixed default of what run/plan/messages.c derives. */
 static bool was_fixed(const history *h, const char *name)
 {
     return json_is_null(json_object_get(h->options, name)) &&

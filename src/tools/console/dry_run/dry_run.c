@@ -26,7 +26,7 @@
 #include "run/config/validation.h"
 #include "run/dry_run.h"
 #include "run/footprint.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "tools/console/dry_run/summary.h"
 #include "tools/console/split/preview.h"
 #include "tools/console/words.h"

@@ -7,7 +7,7 @@
 #include "run/auto/options.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 #include "tools/console/arguments.h"
 #include "tools/console/help.h"
 #include "tools/console/run_file/file_value.h"

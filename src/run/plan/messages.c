@@ -1,6 +1,6 @@
 /* messages.c — the recipe's rules for the messages of a synchronous run. */
 
-#include "run/recipe/messages.h"
+#include "run/plan/messages.h"
 
 #include "run/auto/options.h"
 

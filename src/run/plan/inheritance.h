@@ -1,7 +1,7 @@
 /* inheritance.h — the options that a new run inherits from the run of --init-from. */
 
-#ifndef TALLY_RUN_SETUP_INHERITANCE_H
-#define TALLY_RUN_SETUP_INHERITANCE_H
+#ifndef TALLY_RUN_PLAN_INHERITANCE_H
+#define TALLY_RUN_PLAN_INHERITANCE_H
 
 #include "tally/run.h"
 

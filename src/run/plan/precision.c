@@ -2,7 +2,7 @@
  * run/config/precision.c then resolves auto for the CPUs of the ranks. */
 
 #include "run/config/precedence.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 
 /* int16 rounds relative to the norm of a sample, so one large feature erases the others.  Its
  * error of 3e-4 is below the noise of a mini-batch, but not below a difference of two gradients

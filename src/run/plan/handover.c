@@ -2,8 +2,8 @@
 
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
-#include "run/recipe/messages.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/messages.h"
+#include "run/plan/recipe.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
  *
  * Columns, classes, scaling and the tokenizer come with the schema: checkpoint/saved_schema.c. */
 
-#include "run/setup/inheritance.h"
+#include "run/plan/inheritance.h"
 
 #include "base/declaration.h"
 #include "base/option.h"

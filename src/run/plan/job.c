@@ -1,6 +1,6 @@
 /* job.c — the facts that the rules of the recipe read, and how they set a value. */
 
-#include "run/recipe/job.h"
+#include "run/plan/job.h"
 
 #include "base/option.h"
 #include "base/text.h"
@@ -8,7 +8,7 @@
 #include "model/net.h"
 #include "run/config/micro_batches.h"
 #include "run/internals.h"
-#include "run/recipe/recipe.h"
+#include "run/plan/recipe.h"
 
 #include <assert.h>
 #include <math.h>

@@ -3,7 +3,7 @@
 #ifndef TALLY_RUN_RECIPE_MESSAGES_H
 #define TALLY_RUN_RECIPE_MESSAGES_H
 
-#include "run/recipe/job.h"
+#include "run/plan/job.h"
 
 /* Whether they may set this option of a resolved run. */
 bool recipe_messages_set(const tally_run *run, const char *option);

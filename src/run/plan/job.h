@@ -4,7 +4,7 @@
 #define TALLY_RUN_RECIPE_JOB_H
 
 #include "run/config/precedence.h"
-#include "run/recipe/notes.h"
+#include "run/plan/notes.h"
 
 typedef enum recipe_kind {
     RECIPE_GENERAL,
