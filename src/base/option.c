@@ -7,6 +7,7 @@
 
 #include "base/aliases.h"
 #include "base/mirror.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 
 #include <math.h>
@@ -220,33 +221,6 @@ tally_status tally_options_set(const char *who, const tally_about *about, void *
     return TALLY_FAIL(OPTION, "%s has no option %s", who, name);
 }
 
-/* Whether text is empty, or begins with ",key=". */
-static bool ends_pair(const char *text)
-{
-    if (*text != ',') return !*text;
-    size_t key = strcspn(text + 1, "=,()/ ");
-
-    return key > 0 && text[1 + key] == '=';
-}
-
-/* "key=(a,b)" has the value a,b: its last bracket, or NULL where the pair is not such. */
-static char *find_bracket(char *pair)
-{
-    char *at = pair + strcspn(pair, "=,"), *comma = strchr(at, ',');
-
-    if (at[0] != '=' || at[1] != '(' || !comma) return NULL;
-    for (int depth = 0; *++at;) {
-        depth += (*at == '(') - (*at == ')');
-        if (depth == 0) break;
-    }
-    if (*at && comma < at && (!at[1] || at[1] == ',')) return at;
-    if (ends_pair(comma)) return NULL;
-    /* The brackets of a path need not match. */
-    for (at = strchr(comma, ')'); at && !ends_pair(at + 1);)
-        at = strchr(at + 1, ')');
-    return at;
-}
-
 /* "beta=0.9,eps=1e-8": each pair in turn. */
 static tally_status set_pairs(const char *who, const tally_about *about, void *options,
                               char *pairs)
@@ -255,7 +229,7 @@ static tally_status set_pairs(const char *who, const tally_about *about, void *o
     const char *last_value = "";
 
     for (char *pair = pairs, *next; pair; pair = next) {
-        char *bracket = find_bracket(pair);
+        char *bracket = tally_pair_bracket(pair);
 
         next = strchr(bracket ? bracket : pair, ',');
         if (next) *next++ = '\0';

@@ -1,7 +1,7 @@
 /* train.c — `tally train`: words to options, options to a run on every rank.
  *
- *     this process   words and run file -> settings -> checked options, as text
- *     every rank     options -> tally_run_open, _train, _close; rank 0 reports
+ *     this process   words and run file -> settings -> a request (run/plan)
+ *     every rank     request -> tally_run_open, _train, _close; rank 0 reports
  *
  * A mistake in the words is carried to the ranks and agreed on there, so that a job of
  * many ranks says it once. */
@@ -10,17 +10,15 @@
 #include "cli/elastic/roles.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
-#include "run/auto/options.h"
 #include "run/auto/suggestion.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/config/validation.h"
 #include "run/elastic/elastic.h"
-#include "run/footprint.h"
 #include "run/health/reproducibility.h"
-#include "run/plan/recipe.h"
-#include "run/plan/inheritance.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
 #include "run/usage.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -40,28 +38,18 @@ typedef struct job {
     bool help, help_all, dry, json, quiet;
     const char *resume;     /* a run folder; NULL */
     const tally_run *given; /* what the words say, resolved, not opened */
-    json_t *options;        /* its options; owned */
     uint64_t stored_ranks;  /* of the resumed run, if its global batch stays; else 0 */
     resumed_batch stored_batch;
     bool ranks_assumed; /* by a dry run */
     tally_status asked; /* of reading the words; agreed on once there are ranks */
 } job;
 
-/* out is the folder itself when a run goes on, wherever it was moved to, comm what it
- * is started on this time, and a trace that of one process.  The stored batch size has the effect
- * of --global-batch-size. */
-static bool is_remembered(const char *name)
-{
-    return strcmp(name, "out") != 0 && strcmp(name, "comm") != 0 &&
-           strcmp(name, "trace") != 0 && strcmp(name, "global_batch") != 0;
-}
-
 static tally_status read_manifest(job *j, tally_run *run)
 {
     bool resized =
         tally_config_says(run, "batch") || tally_config_says(run, "pipeline") ||
         tally_config_says(run, "accumulate") || tally_config_says(run, "ranks");
-    json_t *description;
+    json_auto_t *description = NULL;
 
     TALLY_TRY(tally_description_read(&description, j->resume));
     j->stored_batch.gives_batch = tally_config_says(run, "batch");
@@ -70,27 +58,19 @@ static tally_status read_manifest(job *j, tally_run *run)
     if (!resized)
         j->stored_ranks =
             (uint64_t)json_integer_value(json_object_get(description, "ranks"));
-    tally_status status = tally_config_read(run, j->resume, description, is_remembered);
-    json_decref(description);
-    if (!status) recipe_keep_stored(run);
-    return status;
+    return request_prepare_resumed(run, j->resume, description);
 }
 
 /* run->options <- manifest, run file and words, in rising order. */
 static tally_status resolve(job *j, tally_run *run)
 {
-    TALLY_TRY(j->resume ? read_manifest(j, run) : recipe_set_default(run));
-    if (!j->resume) {
-        TALLY_TRY(tally_config_resolve_inheriting(run));
-        return recipe_set_precision(run);
-    }
-    TALLY_TRY(tally_config_resolve(run));
+    if (!j->resume) return request_prepare(run);
+    TALLY_TRY(read_manifest(j, run));
     if (run->options->out && strcmp(run->options->out, j->resume) != 0)
         return TALLY_FAIL(OPTION, "a run resumes in its own folder %s; remove --output",
                           j->resume);
     TALLY_TRY(tally_run_set(run, "out", j->resume));
-    TALLY_TRY(tally_config_resolve(run));
-    return TALLY_OK;
+    return plan_resolve(run);
 }
 
 static tally_status report(const job *j, const tally_run *run, cli_facts *facts,
@@ -110,29 +90,10 @@ static tally_status report(const job *j, const tally_run *run, cli_facts *facts,
 static cli_dry_job dry_job_of(const job *j)
 {
     return (cli_dry_job){.given = j->given,
-                         .options = j->options,
                          .resume = j->resume,
-                         .stored_batch = j->stored_batch.global,
+                         .stored_batch = &j->stored_batch,
                          .ranks_assumed = j->ranks_assumed,
                          .quiet = j->quiet};
-}
-
-static bool set_count(json_t *options, const char *name, uint64_t count)
-{
-    return json_object_set_new(options, name,
-                               json_sprintf("%llu", (unsigned long long)count)) == 0;
-}
-
-/* j->options <- a copy for this rank, with the batch of a resumed pipeline on these ranks. */
-static tally_status copy_options(job *j, int ranks)
-{
-    tally_config o = *j->given->options;
-    bool copied = (j->options = json_deep_copy(j->options)) != NULL;
-
-    if (copied && tally_micro_batches_fit(&j->stored_batch, (uint64_t)ranks, &o))
-        copied = set_count(j->options, "batch", o.batch) &&
-                 set_count(j->options, "accumulate", o.accumulate);
-    return copied ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
 }
 
 static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p,
@@ -142,17 +103,14 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     cli_facts facts;
 
     TALLY_TRY(cli_meet(c, j->asked));
-    /* Only j->given knows which options the user gave and which ones they imply. */
     TALLY_TRY(tally_agree(c, tally_config_check(j->given, c->size)));
     if (j->dry) return cli_dry_run(&dry, c);
-    TALLY_TRY(tally_config_take(run, j->options, NULL));
-    tally_footprint_allow(run);
-    tally_micro_batches_inherit(run, j->given);
+    TALLY_TRY(request_hand_over(j->given, run, NULL));
+    TALLY_TRY(request_fit_stored_batch(j->given, &j->stored_batch, c->size, run));
     run->resume = j->resume;
     TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
     TALLY_TRY(elastic_choose_kernels(elastic, run, j->given));
-    if (run->resume && !j->resume)
-        TALLY_TRY(tally_agree(c, recipe_recall(run, j->options)));
+    if (run->resume && !j->resume) TALLY_TRY(tally_agree(c, request_recall(run)));
     run->observer = cli_progress_observer(p);
     const comm_bytes earlier = comm_bytes_of_setup(c);
 
@@ -172,13 +130,12 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
 
 static tally_status on_rank(tally_comm *c, void *context)
 {
-    job *shared = context, own = *shared, *j = &own;
+    const job *j = context;
     tally_run run = {0};
     elastic_run elastic = {0};
     cli_progress progress = cli_progress_on(stderr);
 
     if (j->quiet) progress.to = NULL;
-    if (!j->asked) j->asked = copy_options(j, c->size);
     tally_status status = train(j, &run, c, &progress, &elastic);
 
     cli_progress_release(&progress);
@@ -189,7 +146,6 @@ static tally_status on_rank(tally_comm *c, void *context)
         status = cli_failure_on_rank(j->failure, c, status);
     elastic_close(&elastic);
     tally_run_close(&run);
-    if (!shared->asked) json_decref(j->options);
     return status;
 }
 
@@ -203,6 +159,14 @@ static tally_status check_outputs(const job *j, const tally_config *o)
     return tally_name_check(o->trace, ".json", "--trace writes JSON");
 }
 
+/* A manifest is JSON, which has only UTF-8. */
+static tally_status check_storable(const tally_config *o)
+{
+    json_auto_t *options = tally_config_json(o);
+
+    return options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+}
+
 /* Ranks that may move to other processes are counted: the run goes on with as many. */
 static tally_status count_ranks(tally_run *run)
 {
@@ -213,7 +177,7 @@ static tally_status count_ranks(tally_run *run)
              (unsigned long long)tally_launcher_count(getenv));
     if (strcmp(text, "0") == 0) return TALLY_OK;
     TALLY_TRY(tally_run_set(run, "ranks", text));
-    return tally_config_resolve(run);
+    return plan_resolve(run);
 }
 
 /* Virtual ranks have a comm that makes room for them.  Without a launcher a resumed run
@@ -264,10 +228,8 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     if (!j->asked) j->asked = check_outputs(j, run.options);
     if (!j->asked) j->asked = run_check_reproducible(&run);
     if (!j->asked) j->asked = count_ranks(&run);
-    if (!j->asked) j->asked = recipe_hand_over(&run, &j->options);
-    if (!j->asked) j->asked = auto_leave_open(&run, j->options);
+    if (!j->asked) j->asked = check_storable(run.options);
     status = launch(j, run.options);
-    json_decref(j->options);
     tally_config_close(&run);
     return status;
 }

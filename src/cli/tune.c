@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
-#include "run/plan/recipe.h"
-#include "run/plan/inheritance.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
@@ -123,11 +123,9 @@ static tally_status read_plan(arguments *a)
         TALLY_TRY(read_ranges(a));
         if (!plan->trials) plan->trials = 32;
         if (!plan->search) plan->search = "gaussian";
-        TALLY_TRY(recipe_set_default(&plan->asked));
     }
     TALLY_TRY(check_search(plan->search));
-    if (a->resume) return tally_config_resolve(&plan->asked);
-    return tally_config_resolve_inheriting(&plan->asked);
+    return a->resume ? plan_resolve(&plan->asked) : request_prepare(&plan->asked);
 }
 
 /* Rejects the options that make no sense for many short runs. */

@@ -15,7 +15,7 @@
 #include "run/checkpoint/schedule/schedule.h"
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
-#include "run/plan/notes.h"
+#include "run/plan/facts.h"
 #include "run/training/task.h"
 #include "run/usage.h"
 #include "train/learner/learner.h"
@@ -33,7 +33,7 @@ typedef struct run_internals {
     run_outcome outcome;
     run_usage usage;
     auto_choice choice;
-    recipe_notes recipe;
+    plan_facts facts;
     run_balance balance;
     checkpoint_schedule checkpoints;
     checkpoint_copy deferred_best; /* of run->best_step, until it is written */

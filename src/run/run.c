@@ -1,6 +1,6 @@
 /* run.c — opens and closes a run; the parts are in run/setup.
  *
- *     each rank alone    options, trainer, data, objective, optimization
+ *     each rank alone    options, trainer, data, plan, objective, optimization
  *     (all together)     after the data: the stages of --balance, the choice of --strategy auto
  *     one agreement      any failure so far becomes that of all ranks
  *     all together       identity check, watchdog, links, communication, run folder */
@@ -35,7 +35,8 @@
 #include "run/memory/blas_buffers.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
-#include "run/plan/recipe.h"
+#include "run/plan/plan.h"
+#include "run/plan/report.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
 #include "run/setup/sum_order.h"
@@ -75,7 +76,7 @@ static tally_status open_internals(tally_run *run)
     run->after_step = run_hooks_call;
     run->metric = run_log;
     TALLY_TRY(run_usage_open(run));
-    return tally_config_resolve(run);
+    return plan_resolve(run);
 }
 
 static tally_status open_options(tally_run *run)
@@ -138,6 +139,19 @@ static tally_status open_after_data(tally_run *run, const tally_saved_schema *ea
     return run->trainer->open ? run->trainer->open(run) : TALLY_OK;
 }
 
+/* Opens the trainer again if the plan has given it other roles: those of a parameter server, or of
+ * another consistency model. */
+static tally_status follow_plan(tally_run *run)
+{
+    if (run->consistency ==
+        tally_spec_member(&tally_consistency_family, run->options->consistency))
+        return TALLY_OK;
+    run_close_trainer(run);
+    TALLY_TRY(run_open_trainer(run));
+    run_internals_of(run)->stall.collective = !loses_ranks(run);
+    return TALLY_OK;
+}
+
 /* A rank that has failed still takes part in sharing the data, so that none waits for it. */
 static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
 {
@@ -150,8 +164,9 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
         c->patience = fmax(c->patience, setup_stall_seconds);
     status = tally_precision_agree(run, status);
     TALLY_TRY(tally_rows_open(run, status, earlier->schema));
-    TALLY_TRY(recipe_apply(run));
-    return run_fit_batch_norm(run);
+    run_internals_of(run)->facts = plan_facts_of(run);
+    TALLY_TRY(plan_apply(run, &run_internals_of(run)->facts, NULL));
+    return follow_plan(run);
 }
 
 /* ---- the run whose steps --strategy auto times ---- */
@@ -177,23 +192,11 @@ static void close_trial(tally_run *trial)
 
 static const trial_ops trials = {open_trial, close_trial};
 
-static const tally_about *named_trainer(const tally_run *run)
-{
-    return tally_spec_member(&tally_trainer_family, run->options->trainer);
-}
-
 /* earlier: how the setup of this rank has ended so far. */
 static tally_status decide_distribution(tally_run *run, tally_status earlier)
 {
-    const tally_status status = run_balance_stages(run, earlier);
-    const tally_about *before = status ? NULL : named_trainer(run);
-
-    TALLY_TRY(auto_choose(run, status, &trials));
-    if (named_trainer(run) == before) return TALLY_OK;
-    run_close_trainer(run);
-    TALLY_TRY(run_open_trainer(run));
-    run_internals_of(run)->stall.collective = !loses_ranks(run);
-    return TALLY_OK;
+    TALLY_TRY(auto_choose(run, run_balance_stages(run, earlier), &trials));
+    return follow_plan(run);
 }
 
 static tally_status open_alone(tally_run *run)
@@ -247,7 +250,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(run_open_shares(run));
     TALLY_TRY(run_choose_batch_split(run));
     tally_unused_warn(run);
-    recipe_warn(run);
+    plan_warn(run);
     run_note_batch_norm_latency(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;

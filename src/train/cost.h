@@ -92,6 +92,9 @@ tally_transfer step_agreement_cost(const tally_network *net, double waiting);
 /* learner/batch_statistics.c: synchronized batch normalization in a step. */
 tally_transfer batch_statistics_cost(const cost_job *job);
 
+/* server/cost.c: the ranks that compute gradients; 0 if the options have no such cost model. */
+int server_count_workers(const void *chosen, const char *consistency, int ranks);
+
 /* synchronous/cost.c */
 tally_status synchronous_cost(const cost_job *job, step_cost *cost);
 

@@ -7,7 +7,7 @@
 #include "cli/elastic/roles.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
-#include "run/plan/inheritance.h"
+#include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "train/server/consistency/consistency.h"
 
@@ -67,7 +67,6 @@ static tally_status find_shared_weights(const tally_config *o, bool *shared)
 
 static tally_status take_options(elastic_job *job)
 {
-    TALLY_TRY(tally_config_resolve_inheriting(&job->settings));
     const tally_config *o = job->settings.options;
 
     if (strcmp(o->comm, "auto") != 0)
@@ -121,7 +120,10 @@ static tally_status read_training(elastic_job *job)
     hash_command(job);
     job->resumes = resume && !dry;
     job->folder = resume;
-    if (!job->resumes) TALLY_TRY(take_options(job));
+    if (!job->resumes) {
+        TALLY_TRY(request_prepare(&job->settings));
+        TALLY_TRY(take_options(job));
+    }
     if (!resume && job->settings.options->out)
         job->folder = job->out = strdup(job->settings.options->out);
     if (dry && resume) job->adds_ranks = false;
@@ -132,18 +134,13 @@ static tally_status read_training(elastic_job *job)
                       "--output DIR");
 }
 
-static bool is_stored(const char *name)
-{
-    return strcmp(name, "out") != 0 && strcmp(name, "comm") != 0;
-}
-
 tally_status job_take_manifest(elastic_job *job, const char *manifest)
 {
     json_auto_t *description = NULL;
 
     TALLY_TRY(
         tally_description_parse(&description, job->folder, manifest, strlen(manifest)));
-    TALLY_TRY(tally_config_read(&job->settings, job->folder, description, is_stored));
+    TALLY_TRY(request_prepare_resumed(&job->settings, job->folder, description));
     TALLY_TRY(take_options(job));
     if (!job->ranks)
         job->ranks =

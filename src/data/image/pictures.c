@@ -417,7 +417,7 @@ static void close(tally_source *s)
 
 /* At a constant learning rate the last weights are noisy, and the running statistics of batch
  * normalization lag behind them.  An optimizer that is named, or a model with its learning
- * rate, was chosen for a constant rate.  run/plan/rules.c adds epochs for a small
+ * rate, was chosen for a constant rate.  run/plan adds epochs for a small
  * set. */
 static const char declaration[] =
     "model=resnet:depth=8\n"

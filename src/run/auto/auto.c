@@ -4,7 +4,7 @@
  *                  few steps and the compressors (trial.c)
  *     all          gather that; the slowest rank counts, unless work can follow speed (speeds.c)
  *     each rank    predicts every method on the measured links (prediction.c), and takes the
- *                  best as if its flags had been given (options.c) */
+ *                  best as if its flags had been given (run/plan) */
 
 #include "run/auto/auto.h"
 
@@ -19,8 +19,10 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "run/footprint.h"
 #include "run/internals.h"
+#include "run/plan/plan.h"
 #include "run/step_cost.h"
 #include "train/observer.h"
 
@@ -101,7 +103,7 @@ static tally_status measure_work(const tally_run *run, const tally_config *o,
 static void assess(const tally_run *run, const auto_method *method, size_t weights,
                    tally_run *changed, auto_terms *terms)
 {
-    terms->usable = !auto_try_flags(run, method->flags, changed) &&
+    terms->usable = !auto_try_flags(run, NULL, method->flags, changed) &&
                     keeps_the_problem(changed->options, method) &&
                     fits_memory(run, changed->options, weights) &&
                     !measure_work(run, changed->options, weights, terms);
@@ -250,17 +252,26 @@ tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_
 
 /* ---- the run ---- */
 
+/* The optimizer and the buckets stay those of the first plan. */
 static tally_status adopt_flags(tally_run *run, const char *flags)
 {
-    tally_run changed = {0};
-    tally_status status = auto_try_flags(run, flags, &changed);
-    json_auto_t *options = status ? NULL : tally_config_json(changed.options);
+    settings *s = run->config;
 
-    tally_config_close(&changed);
-    TALLY_TRY(status);
-    if (!options) return TALLY_FAIL(MEMORY, "no memory for the options");
-    TALLY_TRY(auto_adopt_division(run, options));
-    return auto_adopt(run, options);
+    s->is_recorded[tally_settings_option("rule") - tally_config_about.options] = true;
+    s->is_recorded[tally_settings_option("bucket") - tally_config_about.options] = true;
+    return plan_apply(run, &run_internals_of(run)->facts, flags);
+}
+
+/* A program resumes without the stored options. */
+static tally_status adopt_stored(tally_run *run, const json_t *options)
+{
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        const char *value = json_string_value(json_object_get(options, o->name));
+
+        if (value && auto_sets(o->name) && !tally_config_says(run, o->name))
+            TALLY_TRY(tally_run_set(run, o->name, value));
+    }
+    return plan_apply(run, &run_internals_of(run)->facts, NULL);
 }
 
 /* The manifest is written again, so the choice is read even without the strategy. */
@@ -275,7 +286,7 @@ static tally_status resume(tally_run *run, auto_choice *choice)
         run_say(run, "--strategy auto keeps its choice: %s", choice->flags);
     else
         run_warn(run, "--strategy auto has no effect: a resumed run keeps its options");
-    return auto_adopt(run, json_object_get(description, "options"));
+    return adopt_stored(run, json_object_get(description, "options"));
 }
 
 tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *ops)

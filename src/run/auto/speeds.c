@@ -11,7 +11,8 @@
 #include "base/declaration.h"
 #include "run/balance/balance.h"
 #include "run/config/config.h"
-#include "run/config/recipe_mode.h"
+#include "run/config/precedence.h"
+#include "run/plan/mode.h"
 
 #include <math.h>
 #include <string.h>
@@ -80,6 +81,8 @@ tally_status auto_compare_speeds(const tally_run *run, const double *seconds,
         return TALLY_OK;
     if (run_can_balance(run))
         result->balanced = seconds_with_shares(run, speeds, speeds, counts);
-    if (!tally_config_says(run, "consistency")) result->asynchronous = mean;
+    if (!tally_config_says(run, "consistency") &&
+        !tally_settings_winner(run->config, "trainer"))
+        result->asynchronous = mean;
     return TALLY_OK;
 }

@@ -3,7 +3,7 @@
 #include "run/balance/batch_split.h"
 
 #include "run/checkpoint/description.h"
-#include "run/config/recipe_mode.h"
+#include "run/plan/mode.h"
 #include "train/balance/token_balance.h"
 #include "train/learner/learner.h"
 

@@ -9,6 +9,7 @@
 #include "run/checkpoint/saved_schema.h"
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "data/rows/version.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"

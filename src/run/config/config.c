@@ -66,6 +66,28 @@ tally_status tally_config_from(tally_run *run, tally_origin origin, const char *
     return TALLY_OK;
 }
 
+tally_status tally_config_copy(tally_run *to, const tally_run *from,
+                               bool (*wants)(const char *name))
+{
+    TALLY_TRY(settings_open(to));
+    const settings *source = from->config;
+    settings *s = to->config;
+
+    if (!source) return TALLY_OK;
+    s->request = source->request;
+    s->shares = source->shares;
+    s->inherits_micro_batches = source->inherits_micro_batches;
+    for (size_t i = 0; i < source->count; i++) {
+        const setting *x = &source->at[i];
+
+        if (wants && !wants(x->name)) continue;
+        TALLY_TRY(tally_config_from(to, x->origin, x->where));
+        TALLY_TRY(settings_add(s, x->name, x->value));
+        memcpy(s->at[s->count - 1].flag, x->flag, sizeof x->flag);
+    }
+    return tally_config_from(to, TALLY_FROM_COMMAND, NULL);
+}
+
 void tally_config_close(tally_run *run)
 {
     settings *s = run->config;
@@ -116,9 +138,15 @@ static tally_status set_keys(const settings *s, const tally_option *o,
 {
     char member[2 * NAME_MOST], flag[NAME_MOST];
 
-    if (s->recipe.is_undecided && strcmp(o->name, "rule") == 0) return TALLY_OK;
+    if (s->skips_optimizer_keys && strcmp(o->name, "rule") == 0) return TALLY_OK;
     snprintf(member, sizeof member, "%s %.63s", tally_flag_label(o->name, flag),
              tally_member_label(tally_settings_family(o->name), about->name));
+    for (size_t i = 0; i < s->derived_count; i++) {
+        const derived_value *d = &s->derived[i];
+        const char *key = tally_setting_key(&(setting){.name = d->name}, o->name);
+
+        if (key) TALLY_TRY(tally_options_set(member, about, opened, key, d->value));
+    }
     for (tally_origin origin = from; origin <= TALLY_FROM_COMMAND; origin++) {
         for (size_t i = 0; i < s->count; i++) {
             const setting *x = &s->at[i];
@@ -215,7 +243,7 @@ static tally_status resolve_family(const settings *s, const tally_option *o,
 
 bool tally_config_is_default(const char *name, const char *value)
 {
-    const settings nothing = {0};
+    static const settings nothing = {0};
     const tally_option *o = tally_settings_option(name);
     char text[TALLY_SPEC_MOST];
 
@@ -285,7 +313,8 @@ static bool keys_reject_fallback(const settings *s, const tally_choice *c,
 
 static const char *default_of_recipe(const settings *s, tally_choice *c)
 {
-    const char *value = recipe_mode_default(&s->recipe, c->option->name);
+    const derived_value *derived = tally_derived_find(s, c->option->name);
+    const char *value = derived ? derived->value : NULL;
 
     if (value) c->implied_by = tally_selection_option(&s->selection, "recipe");
     return value;
@@ -389,31 +418,19 @@ void tally_config_fit_warmup(tally_run *run, uint64_t steps)
     if (steps && s->resolved->warmup > steps / 10) s->resolved->warmup = steps / 10;
 }
 
-static tally_status resolve_in_mode(tally_run *run, recipe_mode mode)
-{
-    settings *s = run->config;
-    tally_dropped dropped = {0};
-
-    s->recipe = mode;
-    do
-        TALLY_TRY(resolve(run, &dropped));
-    while (tally_implied_drop(&s->selection, &dropped));
-    return tally_implied_restore(&s->selection, &dropped) ? resolve(run, &dropped)
-                                                          : TALLY_OK;
-}
-
-/* The mode of the recipe follows from what the fixed defaults select.  The optimizer's keys are left
- * out of that, since they may be meant for the one that the recipe chooses. */
 tally_status tally_config_resolve(tally_run *run)
 {
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
-    const bool has_recipe = tally_settings_winner(s, "recipe") != NULL;
+    tally_dropped dropped = {0};
 
     TALLY_TRY(tally_players_assign(s));
     TALLY_TRY(tally_config_detect_data(s));
-    TALLY_TRY(resolve_in_mode(run, (recipe_mode){.is_undecided = has_recipe}));
-    if (has_recipe) TALLY_TRY(resolve_in_mode(run, recipe_mode_choose(s)));
+    do
+        TALLY_TRY(resolve(run, &dropped));
+    while (tally_implied_drop(&s->selection, &dropped));
+    if (tally_implied_restore(&s->selection, &dropped))
+        TALLY_TRY(resolve(run, &dropped));
     tally_config_fit_warmup(run, run->options->steps);
     return TALLY_OK;
 }
@@ -440,9 +457,7 @@ tally_status tally_config_hold_out(tally_run *run, double size, uint64_t count)
 
 tally_status tally_config_record(tally_run *run, const char *name, const char *value)
 {
-    settings *s = run->config;
-
-    return tally_options_set(who, &tally_config_about, s->resolved, name, value);
+    return tally_settings_record(run->config, name, value);
 }
 
 tally_status tally_config_fit(tally_run *run)

@@ -36,12 +36,17 @@ typedef enum tally_origin {
  * nothing does.  Returns TALLY_MEMORY.  Local. */
 tally_status tally_config_from(tally_run *run, tally_origin origin, const char *where);
 
+/* Adds the settings of another run that `wants` approves of (NULL: all), with their origins.  Local. */
+tally_status tally_config_copy(tally_run *to, const tally_run *from,
+                               bool (*wants)(const char *name));
+
 /* Whether tally_run_set knows an option of this name, in either spelling; if not,
  * *nearest may become the nearest known one, as in tally_text_nearer. */
 bool tally_config_knows(const char *name, const char **nearest);
 
 /* run->options <- all options, checked, every member's options spelled out
  * ("momentum:beta=0.9,form=buffer").  May be called again after further settings.
+ * It applies no recipe: see plan_resolve.
  * Returns TALLY_OPTION or TALLY_MEMORY.  Local. */
 tally_status tally_config_resolve(tally_run *run);
 
@@ -84,8 +89,7 @@ tally_status tally_config_print(const tally_config *c, char *text, size_t most);
  * after a failure (a value that is not UTF-8, no memory).  Local. */
 json_t *tally_config_json(const tally_config *c);
 
-/* Sets what such an object says, as from a manifest; null leaves an option at its default,
- * with the keys ("rule.decay") that the object has.  Sets only names that `wants` approves
+/* Sets what such an object says, as from a manifest.  Sets only names that `wants` approves
  * of (NULL: all).  Returns TALLY_OPTION, TALLY_FORMAT or TALLY_MEMORY.  Local. */
 tally_status tally_config_take(tally_run *run, const json_t *options,
                                bool (*wants)(const char *name));

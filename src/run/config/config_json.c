@@ -5,6 +5,7 @@
  * Values are text, as a user would type them, so that reading is tally_run_set and a
  * number loses no digit. */
 
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "run/config/config.h"
 
@@ -47,21 +48,6 @@ json_t *tally_config_json(const tally_config *c)
     return json_incref(json);
 }
 
-/* "rule.decay": the keys of an option that is left at its default. */
-static tally_status take_keys(tally_run *run, const json_t *options, const char *name)
-{
-    const size_t n = strlen(name);
-    json_t *copy = json_deep_copy(options), *value;
-    tally_status status = copy ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for options");
-    const char *key;
-
-    json_object_foreach(copy, key, value) if (!status && strncmp(key, name, n) == 0 &&
-                                              key[n] == '.' && json_is_string(value))
-        status = tally_run_set(run, key, json_string_value(value));
-    json_decref(copy);
-    return status;
-}
-
 tally_status tally_config_take(tally_run *run, const json_t *options,
                                bool (*wants)(const char *name))
 {
@@ -69,19 +55,11 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
         const json_t *value = json_object_get(options, o->name);
 
         if (!value || (wants && !wants(o->name))) continue;
-        if (json_is_null(value)) {
-            TALLY_TRY(take_keys(run, options, o->name));
-            continue;
-        }
         if (!json_is_string(value))
             return TALLY_FAIL(FORMAT, "option %s is not a string", o->name);
         TALLY_TRY(tally_run_set(run, o->name, json_string_value(value)));
     }
-    /* Only one that chooses when the run opens is left: run/auto/options.h. */
-    const char *strategy = json_string_value(json_object_get(options, "strategy"));
-
-    if (!strategy || (wants && !wants("strategy"))) return TALLY_OK;
-    return tally_run_set(run, "strategy", strategy);
+    return TALLY_OK;
 }
 
 /* Keys that earlier releases did not store, with the value that they worked by. */
@@ -100,8 +78,7 @@ static tally_status take_added_key(tally_run *run, const json_t *options,
 
     if (!spec || strncmp(spec, added->member, length) != 0 || spec[length] != ':')
         return TALLY_OK;
-    snprintf(text, sizeof text, "%s=", added->key);
-    if (strstr(spec, text)) return TALLY_OK;
+    if (tally_spec_has_key(spec, added->key)) return TALLY_OK;
     snprintf(text, sizeof text, "%s.%s", added->option, added->key);
     return tally_run_set(run, text, added->value);
 }

@@ -47,17 +47,15 @@ void tally_micro_batches_resolve(const settings *s, tally_config *o)
     if (divides(s, o)) tally_micro_batches_divide(o);
 }
 
-bool tally_micro_batches_are_default(const tally_run *run)
+bool tally_micro_batches_are_default(const settings *s)
 {
-    const settings *s = run->config;
-
-    return s->inherits_micro_batches || divides(s, run->options);
+    return s->inherits_micro_batches || divides(s, s->resolved);
 }
 
 void tally_micro_batches_inherit(tally_run *run, const tally_run *given)
 {
     ((settings *)run->config)->inherits_micro_batches =
-        tally_micro_batches_are_default(given);
+        tally_micro_batches_are_default(given->config);
 }
 
 /* ---- resuming ---- */

@@ -13,9 +13,9 @@ void tally_micro_batches_resolve(const settings *s, tally_config *o);
 
 /* Whether the run's micro-batches come from that division, so that the model may change
  * them. */
-bool tally_micro_batches_are_default(const tally_run *run);
+bool tally_micro_batches_are_default(const settings *s);
 
-/* For a run that has taken the resolved options of `given`, which do not tell that. */
+/* For a run with the settings of `given`, to which those of a stored batch may be added. */
 void tally_micro_batches_inherit(tally_run *run, const tally_run *given);
 
 /* ---- resuming ---- */

@@ -6,6 +6,7 @@
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/detect.h"
 #include "model/pretrained/classifier/classifier.h"
@@ -180,15 +181,6 @@ static tally_status detect_source(settings *s)
 
     if (copy) s->at[data - s->at].value = copy;
     return tally_arena_check(&s->texts, "option data");
-}
-
-bool tally_spec_has_key(const char *spec, const char *key)
-{
-    const size_t n = strlen(key);
-
-    for (const char *p = strchr(spec, ':'); p; p = strchr(p + 1, ','))
-        if (strncmp(p + 1, key, n) == 0 && p[n + 1] == '=') return true;
-    return false;
 }
 
 /* What a published image model prescribes becomes the defaults of the data's options. */

@@ -27,9 +27,6 @@ tally_status tally_config_detect_model(const char **model, char spec[TALLY_SPEC_
 tally_status tally_config_detect_adapter(const char **adapter,
                                          char spec[TALLY_SPEC_MOST]);
 
-/* Whether a spec has a pair with this key. */
-bool tally_spec_has_key(const char *spec, const char *key);
-
 /* Whether this value of --data names a file or folder, not a member. */
 bool tally_config_is_path(const char *data);
 

@@ -8,6 +8,8 @@
 
 #include "run/config/precedence.h"
 
+#include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -23,6 +25,13 @@ const tally_option *tally_settings_option(const char *name)
     for (const tally_option *o = tally_config_about.options; o->name; o++)
         if (strcmp(o->name, name) == 0) return o;
     return NULL;
+}
+
+tally_status tally_settings_record(settings *s, const char *name, const char *value)
+{
+    s->is_recorded[tally_settings_option(name) - tally_config_about.options] = true;
+    return tally_options_set("tally train", &tally_config_about, s->resolved, name,
+                             value);
 }
 
 const tally_family *tally_settings_family(const char *name)
@@ -47,6 +56,21 @@ const setting *tally_settings_winner(const settings *s, const char *name)
     return best;
 }
 
+const char *tally_settings_stored(const settings *s, const char *name)
+{
+    for (size_t i = 0; i < s->count; i++)
+        if (s->at[i].origin == TALLY_FROM_MANIFEST && strcmp(s->at[i].name, name) == 0)
+            return s->at[i].value;
+    return NULL;
+}
+
+const derived_value *tally_derived_find(const settings *s, const char *name)
+{
+    for (size_t i = s->derived_count; i-- > 0;)
+        if (strcmp(s->derived[i].name, name) == 0) return &s->derived[i];
+    return NULL;
+}
+
 /* What the strategy says of a family, or of the rate; NULL when it says nothing. */
 static const char *row_says(const settings *s, const char *name)
 {
@@ -54,8 +78,7 @@ static const char *row_says(const settings *s, const char *name)
     const tally_about *row =
         chosen ? tally_spec_member(&tally_strategy_family, chosen->value) : NULL;
 
-    if (s->recipe.trainer && strcmp(name, "trainer") == 0) return s->recipe.trainer;
-    return row ? tally_strategy_value_in(&s->recipe, row, name) : NULL;
+    return row && !tally_derived_find(s, name) ? tally_strategy_value(row, name) : NULL;
 }
 
 /* The strategy, when its row beats what was set for the name itself; else NULL. */
@@ -91,7 +114,7 @@ const char *tally_settings_strategy(const settings *s, const char *name)
 static const struct {
     const char *member, *key, *earlier;
 } added_keys[] = {
-    {"muon", "tensors=", "all"}
+    {"muon", "tensors", "all"}
 };
 
 static bool names_member(const char *spec, const char *member)
@@ -118,18 +141,20 @@ static void keep_earlier_defaults(const settings *s, const tally_option *o,
                                   char spec[TALLY_SPEC_MOST])
 {
     for (size_t i = 0; i < sizeof added_keys / sizeof *added_keys; i++) {
-        const char *key = added_keys[i].key, *value = added_keys[i].earlier;
+        const char *key = added_keys[i].key;
+        tally_substring value = {added_keys[i].earlier, strlen(added_keys[i].earlier)};
         const char *recorded = recorded_spec(s, o, added_keys[i].member);
         size_t used = strlen(spec);
 
-        if (!names_member(spec, added_keys[i].member) || strstr(spec, key) ||
+        if (!names_member(spec, added_keys[i].member) ||
+            tally_spec_has_key(spec, key) ||
             !(recorded || s->selection.facts.own_objective))
             continue;
-        if (recorded && strstr(recorded, key))
-            value = strstr(recorded, key) + strlen(key);
-        tally_text_append(spec, TALLY_SPEC_MOST, &used, "%c%s%.*s",
-                          strchr(spec, ':') ? ',' : ':', key, (int)strcspn(value, ","),
-                          value);
+        if (recorded && tally_spec_has_key(recorded, key))
+            value = tally_spec_value(NULL, recorded, key);
+        tally_text_append(spec, TALLY_SPEC_MOST, &used, "%c%s=%.*s",
+                          strchr(spec, ':') ? ',' : ':', key, (int)value.length,
+                          value.at);
     }
 }
 
@@ -166,6 +191,29 @@ const setting *tally_settings_given(const settings *s, const char *name)
         if (strcmp(s->at[i].name, name) == 0 || tally_setting_key(&s->at[i], name))
             return &s->at[i];
     return NULL;
+}
+
+tally_substring tally_settings_key(const settings *s, const tally_choice *c,
+                                   const char *key)
+{
+    const char *name = c->option->name;
+    const setting *spec = tally_settings_winner(s, c->strategy ? "strategy" : name);
+    const tally_option *option = c->member ? tally_options_find(c->member, key) : NULL;
+    tally_origin origin = spec ? spec->origin : TALLY_FROM_MANIFEST;
+    tally_substring value = {0};
+
+    if (!option) return value;
+    if (spec) value = tally_spec_value(c->member, spec->value, option->name);
+    for (size_t i = 0; i < s->count; i++) {
+        const setting *x = &s->at[i];
+        const char *own = tally_setting_key(x, name);
+
+        if (!own || x->origin < origin || tally_options_find(c->member, own) != option)
+            continue;
+        value = (tally_substring){x->value, strlen(x->value)};
+        origin = x->origin;
+    }
+    return value;
 }
 
 /* Whoever says how many epochs does not want the steps that a lower origin counted. */

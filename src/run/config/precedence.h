@@ -5,14 +5,23 @@
 
 #include "base/allocation.h"
 #include "run/config/config.h"
-#include "run/config/recipe_mode.h"
 #include "run/config/selection.h"
+#include "run/plan/mode.h"
 
 typedef struct setting {
     tally_origin origin;
     const char *where, *name, *value; /* name: "rate", "rule", "rule.beta2" */
     char flag[32];                    /* the option as it was spelled, without a key */
 } setting;
+
+/* A value of run/plan: below every setting, and above presets and defaults. */
+typedef struct derived_value {
+    const char *name;  /* "rate", "rule", "rule.beta2" */
+    const char *value; /* NULL: the implied default, even if the strategy has another */
+    const char *reason;
+} derived_value;
+
+enum { DERIVED_VALUES_MAX = 64 };
 
 /* What run->config points to. */
 typedef struct settings {
@@ -25,8 +34,14 @@ typedef struct settings {
     tally_arena texts;           /* owns the texts of all settings */
     bool shares;                 /* run/footprint.h allows it */
     bool inherits_micro_batches; /* from defaults: see micro_batches.h */
-    recipe_mode recipe;
-    const char *precision_reason; /* if the recipe has chosen the precision */
+    bool
+        skips_optimizer_keys; /* while the optimizer that they are meant for is unknown */
+    bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_config_record */
+    request_kind request;
+    plan_mode mode;
+    plan_warnings warnings;
+    derived_value derived[DERIVED_VALUES_MAX];
+    size_t derived_count;
 } settings;
 
 /* A copy of text that lives as long as s; NULL, and s->texts has failed, without memory. */
@@ -34,6 +49,9 @@ const char *tally_settings_keep(settings *s, const char *text);
 
 /* The option of a tally_config with exactly that name, or NULL. */
 const tally_option *tally_settings_option(const char *name);
+
+/* See tally_config_record. */
+tally_status tally_settings_record(settings *s, const char *name, const char *value);
 
 /* The family of that name which a tally_config has a field for, or NULL. */
 const tally_family *tally_settings_family(const char *name);
@@ -46,6 +64,16 @@ const char *tally_setting_key(const setting *x, const char *option);
 
 /* The last setting of the option or of one of its keys, or NULL. */
 const setting *tally_settings_given(const settings *s, const char *name);
+
+/* The value that a stored run has for the option, or NULL. */
+const char *tally_settings_stored(const settings *s, const char *name);
+
+/* What the settings give to a key of a resolved choice, alone or in a spec; .at is NULL if nothing. */
+tally_substring tally_settings_key(const settings *s, const tally_choice *c,
+                                   const char *key);
+
+/* The last derived value of exactly that name, or NULL. */
+const derived_value *tally_derived_find(const settings *s, const char *name);
 
 /* The name of the strategy that decides the option, or NULL. */
 const char *tally_settings_strategy(const settings *s, const char *name);
@@ -66,10 +94,6 @@ extern const char *const tally_strategy_options[];
 
 /* The value that a strategy gives to an option, or NULL. */
 const char *tally_strategy_value(const tally_about *strategy, const char *option);
-
-/* The same in a run with this mode of its recipe. */
-const char *tally_strategy_value_in(const recipe_mode *mode,
-                                    const tally_about *strategy, const char *option);
 
 /* ---- setting_check.c ---- */
 

@@ -19,20 +19,11 @@ static bool is_automatic(const char *spec)
     return tally_spec_provides(&tally_precision_family, spec, "automatic_precision");
 }
 
-/* The precision of the run being resumed, or NULL. */
-static const char *recorded(const settings *s)
-{
-    for (size_t i = 0; i < s->count; i++)
-        if (s->at[i].origin == TALLY_FROM_MANIFEST &&
-            strcmp(s->at[i].name, "compute") == 0)
-            return s->at[i].value;
-    return NULL;
-}
-
 void tally_precision_settle(const settings *s, char spec[TALLY_SPEC_MOST])
 {
     const tally_choice *c = tally_selection_option(&s->selection, "compute");
-    const char *settled = c->read ? recorded(s) : c->option->initial;
+    const char *settled =
+        c->read ? tally_settings_stored(s, "compute") : c->option->initial;
 
     if (settled && is_automatic(spec)) snprintf(spec, TALLY_SPEC_MOST, "%s", settled);
 }
@@ -62,7 +53,8 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
      * given another precision than the others: that is reported later. */
     settings *s = run->config;
 
-    if (!s || !tally_settings_winner(s, "compute")) return earlier;
+    if (!s || !(s->request.is_command || tally_settings_winner(s, "compute")))
+        return earlier;
     if (earlier)
         return tally_agree(run->comm, earlier); /* as the others do in the gather */
     unsigned faster = candidates(s);
@@ -76,6 +68,5 @@ tally_status tally_precision_agree(tally_run *run, tally_status earlier)
     else
         run_say(run, "--precision auto: %s, the fastest on %s", name,
                 run->comm->size > 1 ? "the CPUs of all ranks" : "this CPU");
-    return tally_options_set("--precision", &tally_config_about, s->resolved, "compute",
-                             name);
+    return tally_settings_record(s, "compute", name);
 }

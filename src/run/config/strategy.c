@@ -168,15 +168,3 @@ const char *tally_strategy_value(const tally_about *strategy, const char *option
             return settings_of[i].value;
     return NULL;
 }
-
-const char *tally_strategy_value_in(const recipe_mode *mode,
-                                    const tally_about *strategy, const char *option)
-{
-    const bool ends = mode->ends_rounds && strcmp(option, "mix") == 0;
-
-    if (ends && strategy == &diloco.about) return DILOCO_MIX ",last=average";
-    if (ends && strategy == &sparseloco.about) return SPARSELOCO_MIX ",last=flush";
-    if (strcmp(option, "rule") == 0 && (mode->optimizer || mode->keeps_model_optimizer))
-        return NULL;
-    return tally_strategy_value(strategy, option);
-}

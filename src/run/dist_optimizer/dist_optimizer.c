@@ -13,7 +13,7 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
-#include "run/plan/recipe.h"
+#include "run/plan/plan.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
@@ -93,7 +93,7 @@ static tally_status resolve(tally_dist_optimizer *o)
 {
     if (!o->has_optimizer) TALLY_TRY(tally_run_set(&o->run, "rule", "sgd"));
     TALLY_TRY(tally_run_set(&o->run, "rate", "1"));
-    return tally_config_resolve(&o->run);
+    return plan_resolve(&o->run);
 }
 
 tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps,
@@ -106,7 +106,7 @@ tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps
     TALLY_TRY(check_not_open(o));
     if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
     TALLY_TRY(resolve(o));
-    if (steps) TALLY_TRY(recipe_adapt_rounds(&o->run, steps));
+    if (steps) TALLY_TRY(plan_rounds(&o->run, steps));
     *value = o->value;
     return tally_option_print(option, o->run.options, o->value, sizeof o->value);
 }

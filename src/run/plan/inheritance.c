@@ -10,12 +10,14 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/json.h"
 #include "model/model.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
+#include "run/plan/plan.h"
 #include "run/weights/base_model.h"
 
 #include <inttypes.h>
@@ -228,19 +230,19 @@ static tally_status inherit_supervised(tally_run *run, const json_t *stored)
     if (tally_settings_winner(run->config, "loss") ||
         sets_key_of(run->config, tally_json_text_at(stored, "loss")))
         TALLY_TRY(inherit(run, stored, "loss", (key_filter){0}));
-    TALLY_TRY(tally_config_resolve(run));
+    TALLY_TRY(plan_resolve(run));
     if (needs_base_model(stored)) TALLY_TRY(inherit_base_hash(run, stored));
     TALLY_TRY(inherit_unnamed_loss(run, stored));
     return inherit_data(run, stored);
 }
 
-tally_status tally_config_resolve_inheriting(tally_run *run)
+tally_status request_inherit(tally_run *run)
 {
     const setting *start =
         run->config ? tally_settings_winner(run->config, "start") : NULL;
     json_auto_t *description = NULL;
 
-    if (!start) return tally_config_resolve(run);
+    if (!start) return TALLY_OK;
     TALLY_TRY(tally_description_find(&description, start->value));
     const json_t *stored = json_object_get(description, "options");
 
@@ -248,5 +250,5 @@ tally_status tally_config_resolve_inheriting(tally_run *run)
         TALLY_TRY(has_players(run->config)
                       ? inherit(run, stored, "game", (key_filter){0})
                       : inherit_supervised(run, stored));
-    return tally_config_resolve(run);
+    return TALLY_OK;
 }

@@ -5,8 +5,8 @@
 
 #include "tally/run.h"
 
-/* tally_config_resolve for a new run, in place of its first call: the inherited model decides how
- * a path given to --data is read.  Local. */
-tally_status tally_config_resolve_inheriting(tally_run *run);
+/* Adds them before the request is first resolved: the inherited model decides how a path given to
+ * --data is read.  Local. */
+tally_status request_inherit(tally_run *run);
 
 #endif

@@ -1,10 +1,11 @@
-/* job.h — the facts that the rules of the recipe read, and how they set a value. */
+/* job.h — what the rules of a plan work on.  Private to this folder. */
 
-#ifndef TALLY_RUN_RECIPE_JOB_H
-#define TALLY_RUN_RECIPE_JOB_H
+#ifndef TALLY_RUN_PLAN_JOB_H
+#define TALLY_RUN_PLAN_JOB_H
 
-#include "run/config/precedence.h"
-#include "run/plan/notes.h"
+#include "run/config/derived.h"
+#include "run/plan/facts.h"
+#include "train/recipe.h"
 
 typedef enum recipe_kind {
     RECIPE_GENERAL,
@@ -15,47 +16,40 @@ typedef enum recipe_kind {
     RECIPE_LANGUAGE_MODEL /* a published one */
 } recipe_kind;
 
-/* From the options alone. */
-recipe_kind recipe_kind_of(const settings *s);
+/* A run needs MIN_STEPS at all, and NEEDED_STEPS to end well. */
+enum { MIN_STEPS = 100, NEEDED_STEPS = 500 };
 
-typedef struct recipe_job {
-    tally_run *run;
-    const tally_selection *selection;
-    recipe_notes *notes;
-    recipe_mode mode;
+typedef struct plan_job {
+    recipe recipe; /* first: its functions get this address */
+    settings *settings;
+    const plan_facts
+        *facts; /* NULL while components are chosen, which are resolved afterwards */
     recipe_kind kind;
-    double rows, features, workers; /* the rows include those held out */
-    double default_batch;           /* per rank, of the model */
-    tally_status status;            /* of the first value that could not be set */
-} recipe_job;
+    tally_status status; /* of the first value that could not be set */
+} plan_job;
 
-recipe_job recipe_job_of(tally_run *run);
+/* Of a resolved run. */
+plan_job plan_job_of(const tally_run *run, const plan_facts *facts);
 
-/* Of the options as they are now. */
-double recipe_global_batch(const recipe_job *j);
-double recipe_steps(const recipe_job *j);
+bool plan_has(const plan_job *j, const char *word);
+const tally_choice *plan_choice(const plan_job *j, const char *option);
 
-typedef struct recipe_model {
-    double fan_in; /* inputs of a unit: the mean over all weights */
-    double width;  /* inputs of the output layer */
-    double weights;
-    bool is_transformer;
-} recipe_model;
+/* Whether a setting decides the option itself. */
+bool plan_is_given(const settings *s, const char *option);
 
-/* An invalid model has the sizes 1, and is reported when the run opens it. */
-recipe_model recipe_model_of(const recipe_job *j);
+/* Whether the rules for messages apply. */
+bool plan_chooses_messages(const plan_job *j);
 
-/* name: an option, or a key such as "rule.beta1" that the selected member has.  A member that was
- * named keeps all of its keys. */
-bool recipe_is_open(const recipe_job *j, const char *name);
-double recipe_get(const recipe_job *j, const char *name);
+/* precision.c */
+void plan_choose_precision(plan_job *j);
 
-/* Sets an open value, rounded to a count or to two digits, and adds to its reason. */
-void recipe_set(recipe_job *j, const char *name, double value, const char *reason, ...)
-    TALLY_PRINTF(4, 5);
+/* batch.c: also sets the steps and the batch of j->recipe. */
+tally_status plan_choose_batch(plan_job *j);
 
-/* The same for one of several named values. */
-void recipe_choose(recipe_job *j, const char *name, const char *value,
-                   const char *reason);
+/* The global batch size of one rank. */
+double plan_base_batch(const plan_job *j);
+
+/* rate.c: sets j->recipe.rate, the warm-up, and keys of the optimizer. */
+void plan_choose_rate(plan_job *j);
 
 #endif

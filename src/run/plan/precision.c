@@ -1,8 +1,7 @@
 /* precision.c — the precision of a new run that names none: auto or float.
  * run/config/precision.c then resolves auto for the CPUs of the ranks. */
 
-#include "run/config/precedence.h"
-#include "run/plan/recipe.h"
+#include "run/plan/job.h"
 
 /* int16 rounds relative to the norm of a sample, so one large feature erases the others.  Its
  * error of 3e-4 is below the noise of a mini-batch, but not below a difference of two gradients
@@ -35,19 +34,12 @@ static const char *reason_for_float(const settings *s)
     return s->resolved->accumulate ? NULL : "full batches are for exact gradients";
 }
 
-tally_status recipe_set_precision(tally_run *run)
+void plan_choose_precision(plan_job *j)
 {
-    settings *s = run->config;
+    const char *reason = reason_for_float(j->settings);
 
-    if (tally_config_says(run, "compute")) return TALLY_OK;
-    s->precision_reason = reason_for_float(s);
-    if (s->precision_reason) return TALLY_OK;
-    s->precision_reason = "the default for mini-batch gradients";
-    TALLY_TRY(tally_run_set(run, "compute", "auto"));
-    return tally_config_resolve(run);
-}
-
-const char *recipe_precision_reason(const tally_run *given)
-{
-    return ((const settings *)given->config)->precision_reason;
+    if (!j->settings->request.derives_precision || plan_choice(j, "compute")->given)
+        return;
+    j->recipe.choose(&j->recipe, "compute", reason ? NULL : "auto",
+                     reason ? reason : "the default for mini-batch gradients");
 }

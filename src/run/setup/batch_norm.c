@@ -14,7 +14,6 @@
 #include "model/layer/norm.h"
 #include "model/net.h"
 #include "run/config/config.h"
-#include "run/config/micro_batches.h"
 #include "train/learner/batch_statistics.h"
 #include "train/observer.h"
 #include "train/task/task.h"
@@ -123,37 +122,21 @@ uint64_t run_batch_norm_min_batch(const char *model, const tally_source *source)
     return values ? (MIN_VALUES_WITHOUT_WARNING + values - 1) / values : 1;
 }
 
-/* The smallest size with the preferred number of values that divides a rank's batch; or
- * all of that batch. */
-static uint64_t merged_size(const tally_config *o, const narrowest_layer *l)
+uint64_t run_batch_norm_merged_size(const tally_config *o, uint64_t values)
 {
     const uint64_t all = o->batch * o->accumulate;
     uint64_t size = o->batch;
 
-    while (size < all && (size * l->values < PREFERRED_VALUES || all % size != 0))
+    while (size < all && (size * values < PREFERRED_VALUES || all % size != 0))
         size++;
     return size;
 }
 
-static tally_status record_count(tally_run *run, const char *name, uint64_t count)
+uint64_t run_batch_norm_values(const tally_run *run)
 {
-    char text[24];
-
-    snprintf(text, sizeof text, "%llu", (unsigned long long)count);
-    return tally_config_record(run, name, text);
-}
-
-tally_status run_fit_batch_norm(tally_run *run)
-{
-    const tally_config *o = run->options;
-
-    if (!tally_micro_batches_are_default(run)) return TALLY_OK;
-    const narrowest_layer l = find_narrowest(run);
-    const uint64_t size = l.values ? merged_size(o, &l) : o->batch;
-
-    if (size == o->batch) return TALLY_OK;
-    TALLY_TRY(record_count(run, "accumulate", o->batch * o->accumulate / size));
-    return record_count(run, "batch", size);
+    if (!trains_model_on_batches(run)) return 0;
+    return narrowest_of(run->options->model, &run->source, count_sharing_replicas(run))
+        .values;
 }
 
 /* ---- statistics of all ranks, or of each ---- */
@@ -211,7 +194,7 @@ static void advise(const tally_run *run, const narrowest_layer *l, char *text,
                    size_t capacity)
 {
     const tally_config *o = run->options;
-    const uint64_t size = merged_size(o, l);
+    const uint64_t size = run_batch_norm_merged_size(o, l->values);
 
     if (takes_single_samples(o))
         snprintf(text, capacity, "use --estimator svrg --batch-size %llu",

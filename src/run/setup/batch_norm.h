@@ -5,9 +5,12 @@
 
 #include "tally/run.h"
 
-/* Once the source is open: merges the default micro-batches of a pipeline in run->options
- * if they are too small for the model.  Local. */
-tally_status run_fit_batch_norm(tally_run *run);
+/* Once the source is open: the fewest values per channel that a layer normalizes for each sample
+ * of a rank's micro-batch; 0 without batch normalization.  Local. */
+uint64_t run_batch_norm_values(const tally_run *run);
+
+/* The smallest micro-batch with enough of them that divides a rank's batch; or all of that batch. */
+uint64_t run_batch_norm_merged_size(const tally_config *o, uint64_t values);
 
 bool run_compresses_gradients(const tally_config *o);
 

@@ -9,6 +9,7 @@
 #include "data/holdout.h"
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/names.h"

@@ -1,14 +1,15 @@
 /* optimization.c — opens what updates the weights of a run. */
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/net.h"
 #include "parallel/buckets/plan.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/config.h"
+#include "run/config/derived.h"
 #include "run/footprint.h"
 #include "run/internals.h"
-#include "run/plan/recipe.h"
 #include "run/setup/buckets.h"
 #include "run/setup/setup.h"
 #include "train/learner/byzantine.h"
@@ -63,33 +64,30 @@ static const char *output_layer(const tally_net *net)
     return "none";
 }
 
-static tally_status check_layer_name(const tally_net *net, const char *name)
+static tally_status check_layer_name(const tally_net *net, tally_substring name)
 {
-    const size_t length = strcspn(name, ",");
-
     for (size_t i = 0; i <= net->count; i++)
-        if (tally_substring_is((tally_substring){name, length},
-                               i < net->count ? net->layers[i].name : "none"))
+        if (tally_substring_is(name, i < net->count ? net->layers[i].name : "none"))
             return TALLY_OK;
     return TALLY_FAIL(
         OPTION,
         "--optimizer.output %.*s: the model has no such layer; its output "
         "layer is %s",
-        (int)length, name, output_layer(net));
+        (int)name.length, name.at, output_layer(net));
 }
 
 tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST])
 {
-    static const char key[] = ",output=";
-    const char *rule = run->options->rule, *named = strstr(rule, key);
+    const char *rule = run->options->rule;
+    const tally_substring named = tally_spec_value(NULL, rule, "output");
     const tally_net *net = tally_net_of(&run->net);
     size_t used = 0;
 
     tally_text_append(spec, TALLY_SPEC_MOST, &used, "%s", rule);
     if (!net || !tally_spec_provides(&tally_rule_family, rule, "output_layer_option"))
         return TALLY_OK;
-    if (named) return check_layer_name(net, named + strlen(key));
-    tally_text_append(spec, TALLY_SPEC_MOST, &used, "%s%s", key, output_layer(net));
+    if (named.at) return check_layer_name(net, named);
+    tally_text_append(spec, TALLY_SPEC_MOST, &used, ",output=%s", output_layer(net));
     return TALLY_OK;
 }
 
@@ -139,7 +137,8 @@ static tally_status open_buckets(tally_run *run)
 tally_status run_open_optimization(tally_run *run)
 {
     TALLY_TRY(count_steps(run));
-    if (!recipe_reason(run, "warmup")) tally_config_fit_warmup(run, run->steps);
+    if (!tally_derived_find(run->config, "warmup"))
+        tally_config_fit_warmup(run, run->steps);
     TALLY_TRY(tally_footprint_check(run));
     TALLY_TRY(open_learner(run));
     TALLY_TRY(open_schedule(run));

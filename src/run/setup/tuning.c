@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "data/json.h"
 #include "model/tuning/peft.h"
 #include "run/checkpoint/checkpoint.h"
@@ -142,8 +143,11 @@ static tally_status warn_of_unread_adapter(const tally_run *run, const char *pef
     json_auto_t *description = NULL;
 
     TALLY_TRY(tally_description_find(&description, run->options->start));
-    if (!strstr(tally_json_text_at(json_object_get(description, "options"), "adapter"),
-                peft))
+    const char *adapter =
+        tally_json_text_at(json_object_get(description, "options"), "adapter");
+    const tally_substring folder = tally_spec_value(NULL, adapter, "init");
+
+    if (!folder.at || !tally_substring_is(folder, peft))
         run_warn(run, "the adapter's weights come from --init-from, not from %s", peft);
     return TALLY_OK;
 }

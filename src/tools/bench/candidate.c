@@ -5,41 +5,37 @@
 
 #include "tools/bench/candidate.h"
 
-#include "run/auto/options.h"
 #include "run/config/config.h"
-#include "run/config/micro_batches.h"
 #include "run/config/validation.h"
-#include "run/footprint.h"
-#include "run/plan/recipe.h"
-#include "run/plan/inheritance.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/rounds.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 enum { DEFAULT_STEPS = 20 };
 
 /* pdADMM begins with a part of the layers, whose steps would pass for those of the model. */
 static tally_status skip_growth(tally_run *run)
 {
-    if (!strstr(run->options->trainer, "method=pdadmm") ||
+    if (!tally_selection_has(&((const settings *)run->config)->selection,
+                             "parallel_admm") ||
         tally_config_says(run, "trainer.grow"))
         return TALLY_OK;
     TALLY_TRY(tally_run_set(run, "trainer.grow", "none"));
-    return tally_config_resolve(run);
+    return plan_resolve(run);
 }
 
 static tally_status resolve(bench_candidate *x, bool has_target)
 {
     tally_run *run = &x->given;
 
-    TALLY_TRY(recipe_set_default(run));
-    TALLY_TRY(tally_config_resolve_inheriting(run));
+    TALLY_TRY(request_prepare(run));
     if (!has_target) TALLY_TRY(skip_growth(run));
-    TALLY_TRY(recipe_set_precision(run));
-    return recipe_hand_over(run, &x->options);
+    x->options = tally_config_json(run->options);
+    return x->options ? TALLY_OK : TALLY_FAIL(OPTION, "%s", tally_error_sentence());
 }
 
 tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
@@ -55,7 +51,6 @@ tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
     x->refusal = resolve(x, has_target);
     tally_error_save(&x->reason);
     if (x->refusal) return TALLY_OK;
-    TALLY_TRY(auto_leave_open(&x->given, x->options));
     bench_call_adopt(call, x->options);
     return TALLY_OK;
 }
@@ -93,9 +88,7 @@ static tally_status set_count(tally_run *run, const char *name, uint64_t count)
 static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t round,
                              uint64_t steps, tally_run *run)
 {
-    TALLY_TRY(tally_config_take(run, x->options, NULL));
-    tally_footprint_allow(run);
-    tally_micro_batches_inherit(run, &x->given);
+    TALLY_TRY(request_hand_over(&x->given, run, NULL));
     TALLY_TRY(set_count(run, "seed", x->given.options->seed + round));
     if (steps) TALLY_TRY(set_count(run, "steps", steps));
     return tally_run_open(run, c);

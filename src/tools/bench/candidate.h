@@ -10,7 +10,7 @@
 /* Shared by the ranks of a process. */
 typedef struct bench_candidate {
     tally_run given;      /* only its options, as the user spelled them */
-    json_t *options;      /* owned: resolved, except for what the recipe derives */
+    json_t *options;      /* owned: as text, which the call borrows */
     tally_status refusal; /* of resolving them */
     tally_error reason;
 } bench_candidate;

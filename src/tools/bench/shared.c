@@ -3,9 +3,9 @@
 
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
-#include "run/auto/options.h"
 #include "run/config/config.h"
-#include "run/plan/recipe.h"
+#include "run/config/precedence.h"
+#include "run/plan/plan.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
@@ -32,8 +32,8 @@ static tally_status resolve(tally_run *run, const bench_call *call, const char *
     if (steps) TALLY_TRY(tally_run_set(run, "steps", steps));
     TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, run));
-    TALLY_TRY(tally_config_resolve(run));
-    TALLY_TRY(recipe_set_precision(run));
+    ((settings *)run->config)->request.derives_precision = true;
+    TALLY_TRY(plan_resolve(run));
     return bench_check_steps(run->options);
 }
 
@@ -43,9 +43,6 @@ tally_status bench_run_options(bench_call *call, const char *steps, json_t **opt
     tally_status status = resolve(&run, call, steps);
 
     if (!status) *options = tally_config_json(run.options);
-    if (!status && *options && tally_config_says(&run, "recipe"))
-        status = recipe_leave_open(&run, *options);
-    if (!status && *options) status = auto_leave_open(&run, *options);
     tally_config_close(&run);
     TALLY_TRY(status);
     if (!*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());

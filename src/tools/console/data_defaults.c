@@ -8,7 +8,8 @@
 #include "base/option.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/plan/recipe.h"
+#include "run/plan/describe.h"
+#include "run/plan/request.h"
 
 #include <string.h>
 
@@ -49,17 +50,16 @@ bool cli_data_defaults_has(const char *option)
     return false;
 }
 
-static tally_status resolve(tally_run *run, size_t row, json_t *open)
+static tally_status resolve(tally_run *run, size_t row, json_t **options)
 {
     TALLY_TRY(tally_run_set(run, "data", rows[row].data));
     if (rows[row].model) TALLY_TRY(tally_run_set(run, "model", rows[row].model));
     if (rows[row].adapter) TALLY_TRY(tally_run_set(run, "adapter", rows[row].adapter));
-    TALLY_TRY(recipe_set_default(run));
-    TALLY_TRY(tally_config_resolve(run));
-    return recipe_leave_open(run, open);
+    TALLY_TRY(request_prepare(run));
+    return plan_describe(run, run, false, options);
 }
 
-/* open: has the options that the size of the data decides. */
+/* open: has null for the options that the size of the data decides. */
 static void print_row(FILE *to, const tally_run *run, const json_t *open)
 {
     const tally_selection *s = &((const settings *)run->config)->selection;
@@ -78,7 +78,7 @@ static void print_row(FILE *to, const tally_run *run, const json_t *open)
             snprintf(cell, sizeof cell, "*");
         else
             snprintf(cell, sizeof cell, "%s%s", value,
-                     json_object_get(open, name) ? "*" : "");
+                     json_is_null(json_object_get(open, name)) ? "*" : "");
         fprintf(to, " %-*s", columns[k].width, cell);
     }
     fputc('\n', to);
@@ -94,10 +94,10 @@ void cli_data_defaults_print(FILE *to)
                 tally_flag_label(columns[k].option, label));
     fputc('\n', to);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        json_auto_t *open = json_object();
+        json_auto_t *open = NULL;
         tally_run run = {0};
 
-        if (!resolve(&run, i, open)) {
+        if (!resolve(&run, i, &open)) {
             fprintf(to, "  %-*s", TITLE_WIDTH, rows[i].title);
             print_row(to, &run, open);
         }

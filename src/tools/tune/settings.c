@@ -7,7 +7,6 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/plan/recipe.h"
 #include "tools/tune/tune.h"
 
 #include <string.h>
@@ -19,34 +18,18 @@ static const settings *settings_of(const tally_run *run)
     return run->config ? run->config : &none;
 }
 
-static tally_status take_setting(tally_run *run, const setting *x)
-{
-    TALLY_TRY(tally_config_from(run, x->origin, x->where));
-    return tally_run_set(run, x->name, x->value);
-}
-
-/* Invalid options are reported when the ranks open the run together. */
-static tally_status set_precision(tally_run *run)
-{
-    if (!tally_config_resolve(run)) return recipe_set_precision(run);
-    tally_error_clear();
-    return TALLY_OK;
-}
-
 tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const double *at,
                                 uint64_t validate)
 {
-    const settings *s = settings_of(&plan->asked);
     char text[TALLY_CHOSEN_MOST];
 
-    for (size_t i = 0; i < s->count; i++)
-        TALLY_TRY(take_setting(run, &s->at[i]));
-    TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
+    TALLY_TRY(tally_config_copy(run, &plan->asked, NULL));
+    ((settings *)run->config)->request = (request_kind){
+        .is_command = true, .derives_precision = plan->derives_precision};
     for (size_t d = 0; at && d < plan->range_count; d++) {
         tally_range_print(&plan->ranges[d], at[d], text);
         TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
     }
-    if (plan->derives_precision) TALLY_TRY(set_precision(run));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
     return tally_run_set(run, "validate", text);

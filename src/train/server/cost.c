@@ -190,6 +190,16 @@ static tally_status read_consistency(const char *spec, const tally_server *o,
                       : TALLY_OK;
 }
 
+int server_count_workers(const void *chosen, const char *consistency, int ranks)
+{
+    traffic t = {.net = &(tally_network){.ranks = ranks}};
+
+    if (!read_roles(chosen, &t) && !read_consistency(consistency, chosen, &t))
+        return t.workers;
+    tally_error_clear();
+    return 0;
+}
+
 tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cost)
 {
     const tally_server *o = chosen;

@@ -302,7 +302,7 @@ static tally_status train(tally_run *run)
 
 static const char declaration[] =
     "reads prox shards\n"
-    "provides byzantine_workers\n"
+    "provides byzantine_workers server_ranks\n"
     "if !in_flight=0|1 needs overlapped_pushes: its workers need the reply to a push before their next gradient; use --trainer.in_flight 1\n"
     "if aggregate implies consistency=buffered\n"
     "if damp=polynomial|hinge uses power\n"

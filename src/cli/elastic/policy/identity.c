@@ -6,12 +6,10 @@
 #include "cli/elastic/policy/identity.h"
 
 #include "cli/elastic/channel.h"
-#include "run/auto/options.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/plan/recipe.h"
-#include "run/plan/inheritance.h"
+#include "run/plan/describe.h"
 #include "run/weights/hub.h"
 
 #include <stdio.h>
@@ -23,12 +21,8 @@ tally_status identity_resolve(history *h, elastic_job *job)
     json_auto_t *options = NULL;
 
     if (!job->folder || job->resumes) return TALLY_OK;
-    TALLY_TRY(recipe_set_default(run));
-    TALLY_TRY(tally_config_resolve_inheriting(run));
-    TALLY_TRY(recipe_set_precision(run));
-    h->derives_precision = recipe_precision_reason(run) != NULL;
-    TALLY_TRY(recipe_hand_over(run, &options));
-    TALLY_TRY(auto_leave_open(run, options));
+    h->derives_precision = !tally_config_says(run, "compute");
+    TALLY_TRY(plan_describe(run, run, false, &options));
     json_object_del(options, "out");
     TALLY_SCOPED char *text = json_dumps(options, 0);
 
@@ -47,7 +41,7 @@ static const char *value_of(const json_t *options, const char *name)
     return !value && o && o->initial ? o->initial : "not given";
 }
 
-/* Release 0.6 stored its fixed default of what run/plan/messages.c derives. */
+/* Release 0.6 stored its fixed default of what train/synchronous/recipe.c derives. */
 static bool was_fixed(const history *h, const char *name)
 {
     return json_is_null(json_object_get(h->options, name)) &&

@@ -11,8 +11,8 @@
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/plan/recipe.h"
-#include "run/plan/inheritance.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
 #include "tools/console/arguments.h"
@@ -201,27 +201,17 @@ static tally_status resolve_resumed_search(sync_inputs *in)
     tally_config_close(&in->run);
     in->run = (tally_run){0};
     TALLY_TRY(tune_settings_read(&in->run, json_object_get(record, "settings")));
-    return tally_config_resolve(&in->run);
-}
-
-static bool is_resumed(const char *name)
-{
-    return !tally_config_field_is_of(name, "out comm trace global_batch");
+    return plan_resolve(&in->run);
 }
 
 static tally_status resolve(sync_inputs *in)
 {
     json_auto_t *description = NULL;
 
-    if (!in->resume) {
-        TALLY_TRY(recipe_set_default(&in->run));
-        return tally_config_resolve_inheriting(&in->run);
-    }
+    if (!in->resume) return request_prepare(&in->run);
     if (in->tunes) return resolve_resumed_search(in);
     TALLY_TRY(tally_description_read(&description, in->resume));
-    TALLY_TRY(tally_config_read(&in->run, in->resume, description, is_resumed));
-    recipe_keep_stored(&in->run);
-    return tally_config_resolve(&in->run);
+    return request_prepare_resumed(&in->run, in->resume, description);
 }
 
 static tally_status add_option(sync_inputs *in, const tally_option *o,

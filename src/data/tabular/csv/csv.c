@@ -419,7 +419,7 @@ static void close(tally_source *s)
     s->inner = NULL;
 }
 
-/* run/plan/rules.c adds what depends on the size of the table.  A learning rate
+/* run/plan adds what depends on the size of the table.  A learning rate
  * that is given with a model was chosen for the general default optimizer. */
 static const char declaration[] = TALLY_HOLDS_OUT
     "provides tabular csv_columns\n"

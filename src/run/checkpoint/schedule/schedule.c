@@ -10,7 +10,7 @@
 #include "base/scalar.h"
 #include "comm/collective/butterfly/merge.h"
 #include "run/config/config.h"
-#include "run/config/recipe_mode.h"
+#include "run/plan/mode.h"
 #include "train/learner/learner.h"
 
 #include <math.h>

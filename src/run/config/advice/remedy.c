@@ -5,6 +5,7 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "run/config/names.h"
+#include "run/plan/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,12 +67,13 @@ tally_status tally_remedy_apply(const tally_remedy *r, const tally_run *run,
     TALLY_TRY(tally_config_from(changed, TALLY_FROM_COMMAND, NULL));
     settings *to = changed->config;
 
+    to->request = from->request;
     TALLY_TRY(tally_array_reserve(&to->at, &to->room, from->count, sizeof *to->at));
     for (const setting *x = from->at; x < from->at + from->count; x++)
         if (!removes(r, x)) to->at[to->count++] = *x;
     for (tally_substring text = added_by(r); next_added(&text, flag, value);)
         TALLY_TRY(tally_run_set(changed, flag, value));
-    return tally_config_resolve(changed);
+    return plan_resolve(changed);
 }
 
 /* ---- one step ---- */

@@ -6,6 +6,7 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
+#include "run/plan/plan.h"
 #include "train/trainer.h"
 
 #include <stdlib.h>
@@ -62,7 +63,7 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
     if (p.consistency) TALLY_TRY(tally_run_set(run, "consistency", p.consistency));
     if (!m->has_recipe && strcmp(p.name, "pdadmm") == 0)
         TALLY_TRY(tally_run_set(run, "recipe", "auto"));
-    return tally_config_resolve(run);
+    return plan_resolve(run);
 }
 
 /* NULL if the presets cover these options. */

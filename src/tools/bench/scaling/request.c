@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/network.h"
 #include "comm/transport/mpi/launcher.h"
@@ -89,11 +90,10 @@ static bool is_simulated(const tally_run *run)
 /* As --comm.KEY, or within --comm. */
 static bool gives_key(const tally_run *run, const char *key)
 {
-    char name[32], pair[32];
+    char name[32];
 
     snprintf(name, sizeof name, "comm.%s", key);
-    snprintf(pair, sizeof pair, "%s=", key);
-    return tally_config_says(run, name) || strstr(comm_of(run), pair);
+    return tally_config_says(run, name) || tally_spec_has_key(comm_of(run), key);
 }
 
 static tally_status set_link(tally_run *run, const char *text)

@@ -25,8 +25,9 @@
 #include "run/config/precedence.h"
 #include "run/config/validation.h"
 #include "run/dry_run.h"
-#include "run/footprint.h"
-#include "run/plan/recipe.h"
+#include "run/plan/describe.h"
+#include "run/plan/report.h"
+#include "run/plan/request.h"
 #include "tools/console/dry_run/summary.h"
 #include "tools/console/split/preview.h"
 #include "tools/console/words.h"
@@ -43,13 +44,11 @@ static bool is_not_trace(const char *name)
     return strcmp(name, "trace") != 0;
 }
 
-static tally_status configure(tally_run *run, const cli_dry_job *job)
+static tally_status configure(tally_run *run, const cli_dry_job *job, int ranks)
 {
-    TALLY_TRY(tally_config_take(run, job->options, is_not_trace));
-    tally_footprint_allow(run);
-    tally_micro_batches_inherit(run, job->given);
+    TALLY_TRY(request_hand_over(job->given, run, is_not_trace));
     run->resume = job->resume;
-    return TALLY_OK;
+    return request_fit_stored_batch(job->given, job->stored_batch, ranks, run);
 }
 
 /* ---- a job without a number of ranks ---- */
@@ -57,7 +56,7 @@ static tally_status configure(tally_run *run, const cli_dry_job *job)
 static tally_status check_roles(tally_comm *c, void *job)
 {
     tally_run run = {0};
-    tally_status status = tally_agree(c, configure(&run, job));
+    tally_status status = tally_agree(c, configure(&run, job, c->size));
 
     if (!status) status = tally_dry_run_check(&run, c);
     tally_run_close(&run);
@@ -126,15 +125,16 @@ static tally_status check_without_model(const cli_dry_job *job, const tally_run 
 {
     const tally_config *o = run->options;
     const uint64_t batch = o->batch * o->accumulate * (uint64_t)run->workers;
+    const uint64_t stored = job->stored_batch->global;
     char bytes[CLI_QUANTITY_MOST];
 
-    if (job->stored_batch && batch && batch != job->stored_batch)
+    if (stored && batch && batch != stored)
         return TALLY_FAIL(
             MISMATCH,
             "the checkpoint has a global batch size of %llu, this run "
             "%llu: resume with --batch-size x --accumulate x replicas = %llu",
-            (unsigned long long)job->stored_batch, (unsigned long long)batch,
-            (unsigned long long)job->stored_batch);
+            (unsigned long long)stored, (unsigned long long)batch,
+            (unsigned long long)stored);
     fprintf(stderr,
             "tally: warning: the model was not built, which takes %s on this host; the "
             "checks of its weights, the exchange and the run folder were left out\n",
@@ -155,30 +155,12 @@ static tally_status preview(const cli_dry_job *job, const tally_run *run, bool *
     return *builds ? TALLY_OK : check_without_model(job, run, &host);
 }
 
-/* The model may have changed the micro-batches of a pipeline. */
-static tally_status update_count(json_t *options, const char *name, uint64_t count)
-{
-    if (!json_is_string(json_object_get(options, name)) ||
-        json_object_set_new(options, name,
-                            json_sprintf("%llu", (unsigned long long)count)) == 0)
-        return TALLY_OK;
-    return TALLY_FAIL(MEMORY, "no memory for option %s", name);
-}
-
-static tally_status update_micro_batches(json_t *options, const tally_config *o)
-{
-    TALLY_TRY(update_count(options, "batch", o->batch));
-    return update_count(options, "accumulate", o->accumulate);
-}
-
-/* A run file keeps --strategy auto unless the links were measured: the job may be meant for other
- * hosts. */
-static tally_status report_choice(const cli_dry_job *job, const tally_run *run)
+static void report_choice(const cli_dry_job *job, const tally_run *run)
 {
     const auto_choice *choice = auto_choice_of(run);
     char fixed[AUTO_FLAGS_MAX];
 
-    if (!auto_is_requested(run) || run->comm->rank != 0) return TALLY_OK;
+    if (!auto_is_requested(job->given) || run->comm->rank != 0) return;
     if (!choice->flags[0] && !job->resume &&
         auto_fixed_flags(job->given, fixed, sizeof fixed))
         cli_say(stderr, "tally: warning: --strategy auto has nothing to choose with ",
@@ -187,7 +169,6 @@ static tally_status report_choice(const cli_dry_job *job, const tally_run *run)
         cli_say(stderr, "--strategy auto chose: ", choice->flags);
         cli_say(stderr, "because ", choice->reason);
     }
-    return choice->seconds > 0 ? auto_fill_in(run, job->options) : TALLY_OK;
 }
 
 static void print_warning(void *context, const char *message)
@@ -200,12 +181,10 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
 {
     bool builds = false;
 
-    TALLY_TRY(tally_agree(c, configure(run, job)));
+    TALLY_TRY(tally_agree(c, configure(run, job, c->size)));
     TALLY_TRY(tally_agree(c, c->rank == 0 ? check_outputs(job->given) : TALLY_OK));
     tally_status status = tally_dry_run_open_data(run, c);
 
-    if (!status)
-        status = tally_agree(c, update_micro_batches(job->options, run->options));
     if (!status)
         status = tally_agree(c, c->rank == 0 ? preview(job, run, &builds) : TALLY_OK);
     if (status == TALLY_FILE && !job->resume) {
@@ -221,8 +200,24 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     if (!builds) return TALLY_OK;
     TALLY_TRY(tally_dry_run_open_rest(run));
     run->observer.warned = print_warning;
-    recipe_warn(run);
-    return tally_agree(c, report_choice(job, run));
+    plan_warn(run);
+    report_choice(job, run);
+    return TALLY_OK;
+}
+
+/* A run file keeps --strategy auto unless the links were measured: the job may be meant for other
+ * hosts. */
+static tally_status print_plan(const tally_run *given, const tally_run *run)
+{
+    json_auto_t *options = NULL;
+
+    TALLY_TRY(plan_describe(given, run->options ? run : given,
+                            auto_choice_of(run)->seconds > 0, &options));
+    if (isatty(STDOUT_FILENO))
+        cli_summary_print(stdout, given, options, run);
+    else
+        cli_summary_print_run_file(stdout, given, options, run);
+    return TALLY_OK;
 }
 
 tally_status cli_dry_run(const cli_dry_job *job, tally_comm *c)
@@ -232,10 +227,8 @@ tally_status cli_dry_run(const cli_dry_job *job, tally_comm *c)
     tally_private_forbid();
     tally_status status = check(job, &run, c);
 
-    if (!status && c->rank == 0 && isatty(STDOUT_FILENO))
-        cli_summary_print(stdout, job->given, job->options, &run);
-    else if (!status && c->rank == 0)
-        cli_summary_print_run_file(stdout, job->given, job->options, &run);
+    if (!status)
+        status = tally_agree(c, c->rank == 0 ? print_plan(job->given, &run) : TALLY_OK);
     tally_run_close(&run);
     return status;
 }

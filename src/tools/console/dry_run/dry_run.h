@@ -5,15 +5,14 @@
 
 #include "tally/run.h"
 
-#include <jansson.h>
+#include "run/config/micro_batches.h"
 
 /* Everything is borrowed. */
 typedef struct cli_dry_job {
-    const tally_run *given; /* what the user said; resolved, not opened */
-    json_t *options;        /* as the run would get them */
-    const char *resume;     /* a run folder, or NULL */
-    uint64_t stored_batch;  /* its global batch size; 0: unknown */
-    bool ranks_assumed;     /* they come from cli_dry_run_ranks */
+    const tally_run *given;            /* what the user said; resolved, not opened */
+    const char *resume;                /* a run folder, or NULL */
+    const resumed_batch *stored_batch; /* of that run */
+    bool ranks_assumed;                /* they come from cli_dry_run_ranks */
     bool quiet;
 } cli_dry_job;
 

@@ -4,10 +4,10 @@
 
 #include "base/option.h"
 #include "base/text.h"
-#include "run/auto/options.h"
+#include "run/config/derived.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/plan/recipe.h"
+#include "run/plan/request.h"
 #include "tools/console/arguments.h"
 #include "tools/console/help.h"
 #include "tools/console/run_file/file_value.h"
@@ -75,18 +75,19 @@ static void print_option(FILE *to, const char *name, const char *value,
 static const char *origin_of(const tally_choice *c, const tally_run *opened,
                              char text[ORIGIN_MAX])
 {
-    const char *reason = recipe_reason(opened, c->option->name);
-    char flag[TALLY_FLAG_MOST];
+    char flag[TALLY_FLAG_MOST], reasons[DERIVED_REASON_MAX];
+    const char *reason = tally_derived_reason(opened, c->option->name, reasons);
     size_t used = 0;
 
-    if (reason && !c->member) return reason;
+    if (reason && !c->member)
+        return tally_derived_reason(opened, c->option->name, text);
     if (c->strategy)
         tally_text_append(text, ORIGIN_MAX, &used, "set by --strategy %s", c->strategy);
     else if (c->implied_by)
         tally_text_append(text, ORIGIN_MAX, &used, "the default for this %s",
                           tally_option_flag(c->implied_by->option->name, flag));
     else if (c->given)
-        return reason;
+        return tally_derived_reason(opened, c->option->name, text);
     else
         tally_text_append(text, ORIGIN_MAX, &used, "the default");
     if (reason) tally_text_append(text, ORIGIN_MAX, &used, "; %s", reason);
@@ -96,9 +97,9 @@ static const char *origin_of(const tally_choice *c, const tally_run *opened,
 /* Why the recipe has chosen the value before any data was read; NULL if it has not. */
 static const char *early_reason(const tally_run *given, const tally_choice *c)
 {
-    return c->read && strcmp(c->option->name, "compute") == 0
-               ? recipe_precision_reason(given)
-               : NULL;
+    const derived_value *d = tally_derived_find(given->config, "compute");
+
+    return d && c->read && strcmp(c->option->name, d->name) == 0 ? d->reason : NULL;
 }
 
 static bool is_shown(const tally_run *given, const tally_choice *c)
@@ -126,23 +127,24 @@ static void print_totals(FILE *to, const tally_run *run)
 void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
                        const tally_run *opened)
 {
-    const tally_selection *s = &((const settings *)given->config)->selection;
-    const tally_config *found = opened->options ? opened->options : given->options;
-    const tally_selection *chosen = opened->options && auto_is_requested(given)
-                                        ? &((const settings *)opened->config)->selection
-                                        : s;
+    const settings *plan = (opened->options ? opened : given)->config;
+    const tally_config *found = plan->resolved;
+    const settings *request = given->config;
     const char *const *names;
     char text[TALLY_SPEC_MOST], origin[ORIGIN_MAX];
 
     fputs("The run would use\n", to);
     for (size_t i = 0; cli_help_group(i, &names); i++)
         for (; *names; names++) {
-            const tally_choice *c =
-                tally_selection_option(auto_sets(*names) ? chosen : s, *names);
+            const tally_choice *c = tally_selection_option(
+                tally_config_field_is_of(*names, PLANNED_OPTIONS) ? &plan->selection
+                                                                  : &request->selection,
+                *names);
             const char *value = json_string_value(json_object_get(options, *names));
             const char *reason = early_reason(given, c);
 
-            if (!(is_shown(given, c) || recipe_reason(opened, *names)) ||
+            if (!(is_shown(given, c) ||
+                  (c->read && tally_derived_reason(opened, *names, origin))) ||
                 (opened->sourceless && !c->changed))
                 continue;
             if (!value && tally_option_print(c->option, found, text, sizeof text))
@@ -166,7 +168,7 @@ static void print_derived(FILE *to, const char *name, const char *value,
 void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
                                 const tally_run *opened)
 {
-    const tally_selection *s = &((const settings *)given->config)->selection;
+    const settings *plan = (opened->options ? opened : given)->config;
     const bool has_data = opened->source.train_count > 0;
     char text[TALLY_SPEC_MOST], buffer[ORIGIN_MAX];
     const char *name;
@@ -174,10 +176,9 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
 
     json_object_foreach(options, name, value)
     {
-        const tally_choice *c = tally_selection_option(s, name);
+        const tally_choice *c = tally_selection_option(&plan->selection, name);
 
-        if (strcmp(name, "recipe") == 0 &&
-            ((const settings *)given->config)->recipe.derives) {
+        if (strcmp(name, "recipe") == 0 && plan->mode.derives) {
             fputs("recipe = derived\n", to);
         } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
             print_derived(to, name, json_string_value(value), early_reason(given, c));

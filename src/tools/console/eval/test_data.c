@@ -5,6 +5,7 @@
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/advice.h"
 #include "data/note.h"
@@ -74,7 +75,7 @@ static tally_status choose_test_folder(tally_run *run, bool has_split, char *tes
 
         *test = '\0';
         if (!is_other || has_split || typed(run, "data.test") ||
-            (data && strstr(data, "test=")))
+            (data && tally_spec_has_key(data, "test")))
             return TALLY_OK;
         snprintf(test, TALLY_PATH_MOST, "%s%.4000s",
                  tally_text_real(dir, &(double){0}) ? "./" : "", dir);

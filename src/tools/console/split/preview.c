@@ -3,6 +3,7 @@
 #include "tools/console/split/preview.h"
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/note.h"
 #include "data/sequences.h"
@@ -122,7 +123,7 @@ tally_status cli_preview(const tally_run *run, int hosts, bool quiet,
     job.hosts = hosts;
     /* Virtual ranks that nobody asked for stand for processes: dry_run/dry_run.c. */
     const bool ranks_assumed =
-        !run->options->ranks && !strstr(run->options->comm, "ranks=");
+        !run->options->ranks && !tally_spec_has_key(run->options->comm, "ranks");
     const memory_job apart = with_process_per_rank(job);
 
     if (!quiet) TALLY_TRY(print_plan(stderr, ranks_assumed ? &apart : &job));

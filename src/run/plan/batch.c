@@ -1,0 +1,315 @@
+/* batch.c — the batch size, the accumulation and the epochs of a run.
+ *
+ *     the data and the model    the batch size and the epochs of one rank
+ *     the workers               the batch size per rank, and up to twice the epochs
+ *     a pipeline                micro-batches, large enough for batch normalization
+ *
+ * docs/training/defaults.md states the rules, and bench/defaults measures the result. */
+
+#include "base/text.h"
+#include "run/config/micro_batches.h"
+#include "run/plan/job.h"
+#include "run/setup/batch_norm.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The batch grows with the ranks while a run keeps AMPLE_STEPS, and falls below RECIPE_SMALL_BATCH
+ * per rank rather than leave fewer than NEEDED_STEPS. */
+enum { AMPLE_STEPS = 2000, MAX_TABLE_BATCH = 1024, MAX_EPOCHS = 100 };
+
+typedef struct quantity {
+    double value;
+    bool is_open;
+    char reason[RECIPE_REASON_MAX]; /* "": it is not derived */
+} quantity;
+
+typedef struct sizes {
+    const plan_job *job;
+    double rows, workers;
+    quantity batch, accumulate, epochs;
+    double given_steps, given_global_batch; /* or 0 */
+    plan_warnings warnings;
+} sizes;
+
+static void set(quantity *q, double value, const char *reason, ...) TALLY_PRINTF(3, 4);
+
+static void set(quantity *q, double value, const char *reason, ...)
+{
+    char text[RECIPE_REASON_MAX];
+    size_t used = strlen(q->reason);
+    va_list arguments;
+
+    if (!q->is_open) return;
+    q->value = rint(value);
+    va_start(arguments, reason);
+    vsnprintf(text, sizeof text, reason, arguments);
+    va_end(arguments);
+    tally_text_append(q->reason, sizeof q->reason, &used, "%s%s", used ? "; " : "",
+                      text);
+}
+
+static double global_batch(const sizes *z)
+{
+    return z->accumulate.value > 0 ? z->batch.value * z->accumulate.value * z->workers
+                                   : z->rows;
+}
+
+static double count_steps(const sizes *z)
+{
+    if (z->given_steps > 0) return z->given_steps;
+    return z->epochs.value *
+           ceil(fmax(z->rows - z->job->facts->held_out, 1) / global_batch(z));
+}
+
+/* ---- one rank ---- */
+
+static bool is_tabular(const plan_job *j)
+{
+    return j->kind == RECIPE_TABLE || j->kind == RECIPE_HEAD;
+}
+
+static double default_batch(const plan_job *j)
+{
+    const char *batch =
+        tally_implied_default(plan_choice(j, "model")->member, "batch").at;
+
+    return strtod(batch ? batch : tally_settings_option("batch")->initial, NULL);
+}
+
+double plan_base_batch(const plan_job *j)
+{
+    enum { EPOCH_STEPS = 1000 };
+
+    double batch = default_batch(j);
+
+    while (is_tabular(j) && batch < MAX_TABLE_BATCH &&
+           j->facts->rows > batch * EPOCH_STEPS)
+        batch *= 2;
+    return batch;
+}
+
+/* A small data set needs MIN_STEPS also because the running statistics of batch normalization keep
+ * 0.9^steps of their initial values. */
+static void set_epochs(sizes *z, double batch)
+{
+    enum { TABLE_STEPS = 3000, MIN_TABLE_EPOCHS = 10, MAX_TABLE_SAMPLES = 30000000 };
+
+    enum { TUNING_STEPS = 150, MAX_TUNING_EPOCHS = 30 };
+
+    const plan_job *j = z->job;
+    const bool tunes = j->kind == RECIPE_CLASSIFIER;
+    const double min = z->epochs.value, max = tunes ? MAX_TUNING_EPOCHS : MAX_EPOCHS;
+    const double steps = tunes                            ? TUNING_STEPS
+                         : plan_has(j, "proximal_layers") ? NEEDED_STEPS
+                                                          : MIN_STEPS;
+
+    if (z->given_steps > 0 || j->kind == RECIPE_LANGUAGE_MODEL) return;
+    if (is_tabular(j))
+        set(&z->epochs,
+            fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, MIN_TABLE_EPOCHS, max),
+                 ceil(MAX_TABLE_SAMPLES / z->rows)),
+            "for about %d steps on %.0f rows", TABLE_STEPS, z->rows);
+    else
+        set(&z->epochs, recipe_clamp(ceil(steps / ceil(z->rows / batch)), min, max),
+            "%.0f, or enough for %.0f steps", min, steps);
+}
+
+/* ---- the workers ---- */
+
+static double count_samples(const sizes *z)
+{
+    return z->rows * z->epochs.value;
+}
+
+static bool can_resize_batch(const sizes *z)
+{
+    return z->batch.is_open && z->accumulate.is_open && !(z->given_global_batch > 0) &&
+           !(z->given_steps > 0);
+}
+
+static void set_batch(sizes *z)
+{
+    const plan_job *j = z->job;
+    const bool shares_base = is_tabular(j) || j->kind == RECIPE_CLASSIFIER;
+    const bool follows_length = j->settings->mode.derives && can_resize_batch(z);
+    double batch =
+        shares_base && !follows_length ? RECIPE_SMALL_BATCH : default_batch(j);
+
+    if (z->given_global_batch > 0) return;
+    while (follows_length && batch > RECIPE_SMALL_BATCH &&
+           count_samples(z) < AMPLE_STEPS * batch * z->workers)
+        batch /= 2;
+    set(&z->batch, fmax(batch, ceil(plan_base_batch(j) / z->workers)),
+        "a global batch size of at least %.0f, and at least %.0f per rank",
+        plan_base_batch(j), batch);
+}
+
+/* Any job tolerates four times the batch of one rank.  Below a quarter of the usual batch, a rank
+ * spends its time on the update and the exchange. */
+static void limit_batch(sizes *z, double steps)
+{
+    const plan_job *j = z->job;
+    const double max =
+        fmax(fmax(4 * default_batch(j), plan_base_batch(j)), count_samples(z) / steps);
+    const double useful = floor(4 * max / default_batch(j));
+
+    if (z->given_steps > 0 || global_batch(z) <= max) return;
+    if (z->workers > useful) z->warnings.useful_workers = (uint64_t)useful;
+    if (can_resize_batch(z))
+        set(&z->batch,
+            fmax(floor(max / z->workers),
+                 j->facts->model.needs_batches ? RECIPE_SMALL_BATCH : 1),
+            "reduced to a global batch size of about %.0f, which leaves enough steps",
+            max);
+}
+
+/* A language model would memorize its examples. */
+static void add_epochs(sizes *z)
+{
+    const double epochs = z->epochs.value;
+    const double factor =
+        fmin(global_batch(z) / plan_base_batch(z->job), AMPLE_STEPS / count_steps(z));
+    const double more = floor(fmin(fmin(factor, 2) * epochs, MAX_EPOCHS));
+
+    if (!(z->given_steps > 0) && z->job->kind != RECIPE_LANGUAGE_MODEL && more > epochs)
+        set(&z->epochs, more, "x %.2g for the larger global batch", more / epochs);
+}
+
+/* --global-batch-size decides the batch size per rank, or with that the accumulation. */
+static tally_status divide_global_batch(sizes *z)
+{
+    const double wanted = z->given_global_batch, share = wanted / z->workers;
+    const double parts = z->accumulate.value;
+    const bool rounds = z->batch.is_open && parts > 0 && share >= parts;
+
+    if (rounds)
+        set(&z->batch, round(share / parts), "from --global-batch-size");
+    else if (!z->batch.is_open)
+        set(&z->accumulate, ceil(share / z->batch.value), "from --global-batch-size");
+    if ((uint64_t)global_batch(z) == (uint64_t)wanted) return TALLY_OK;
+    if (!rounds)
+        return TALLY_FAIL(
+            OPTION,
+            "--global-batch-size %.0f is not --batch-size x --accumulate x %.0f "
+            "worker%s; use a multiple of those that are given",
+            wanted, z->workers, tally_text_plural((uint64_t)z->workers));
+    z->warnings.wanted_batch = (uint64_t)wanted;
+    z->warnings.batches = (uint64_t)(z->workers * parts);
+    return TALLY_OK;
+}
+
+/* ---- a pipeline ---- */
+
+static void set_micro_batches(sizes *z)
+{
+    const plan_job *j = z->job;
+    const uint64_t all = (uint64_t)(z->batch.value * z->accumulate.value);
+    tally_config o = {.pipeline = j->settings->resolved->pipeline,
+                      .batch = (uint64_t)z->batch.value,
+                      .accumulate = (uint64_t)z->accumulate.value};
+
+    if (o.pipeline == 1 || !all ||
+        !(z->accumulate.is_open || tally_micro_batches_are_default(j->settings)))
+        return;
+    if (z->batch.is_open && z->accumulate.is_open) tally_micro_batches_divide(&o);
+    if (j->facts->model.norm_values)
+        o.batch = run_batch_norm_merged_size(&o, j->facts->model.norm_values);
+    z->batch.value = (double)o.batch;
+    z->accumulate.value = (double)all / (double)o.batch;
+}
+
+/* ---- all rules ---- */
+
+static void derive(sizes *z)
+{
+    set_epochs(z, plan_base_batch(z->job));
+    set_batch(z);
+    limit_batch(z, NEEDED_STEPS);
+    add_epochs(z);
+}
+
+/* Libraries and hand-tuned commands depend on these staying as they are. */
+static void apply_fixed(sizes *z)
+{
+    const plan_job *j = z->job;
+
+    if (is_tabular(j) || j->kind == RECIPE_CLASSIFIER) {
+        if (z->batch.is_open && z->accumulate.is_open) z->accumulate.value = 1;
+        set_batch(z);
+    }
+    if (j->kind != RECIPE_GENERAL || plan_has(j, "proximal_layers"))
+        set_epochs(z, global_batch(z));
+    if (j->settings->mode.limits_batch) limit_batch(z, MIN_STEPS);
+}
+
+static tally_status apply_rules(sizes *z)
+{
+    const plan_job *j = z->job;
+
+    if (z->given_global_batch > 0 && !j->facts->only_evaluates &&
+        plan_choice(j, "global_batch")->read)
+        TALLY_TRY(divide_global_batch(z));
+    if (z->rows > 0 && j->settings->mode.derives)
+        derive(z);
+    else if (z->rows > 0)
+        apply_fixed(z);
+    set_micro_batches(z);
+    return TALLY_OK;
+}
+
+/* An open batch is whole until set_micro_batches divides it. */
+static sizes sizes_of(const plan_job *j)
+{
+    const settings *s = j->settings;
+    const tally_config *o = s->resolved;
+    sizes z = {.job = j,
+               .rows = j->facts->rows,
+               .workers = j->recipe.workers,
+               .given_steps = (double)o->steps,
+               .given_global_batch = (double)o->global_batch};
+
+    z.batch = (quantity){(double)o->batch, .is_open = !plan_is_given(s, "batch")};
+    z.accumulate =
+        (quantity){(double)o->accumulate, .is_open = !plan_is_given(s, "accumulate")};
+    z.epochs = (quantity){(double)o->epochs, .is_open = !plan_is_given(s, "epochs")};
+    if (z.batch.is_open && z.accumulate.is_open &&
+        (o->accumulate || o->global_batch || s->mode.derives)) {
+        z.batch.value *= fmax(z.accumulate.value, 1);
+        z.accumulate.value = 1;
+    }
+    return z;
+}
+
+/* A pipeline divides a given batch too. */
+static tally_status store(settings *s, const char *name, const quantity *q,
+                          uint64_t before)
+{
+    char text[24];
+
+    if (!q->reason[0] && (uint64_t)q->value == before) return TALLY_OK;
+    snprintf(text, sizeof text, "%" PRIu64, (uint64_t)q->value);
+    return tally_derived_apply(
+        s, (derived_value){name, text,
+                           q->reason[0] ? q->reason : "from the batch of a rank"});
+}
+
+tally_status plan_choose_batch(plan_job *j)
+{
+    settings *s = j->settings;
+    sizes z = sizes_of(j);
+
+    TALLY_TRY(apply_rules(&z));
+    s->warnings = z.warnings;
+    j->recipe.steps = count_steps(&z);
+    j->recipe.batch = global_batch(&z) / z.workers;
+    if (z.warnings.wanted_batch)
+        TALLY_TRY(store(s, "global_batch", &(quantity){.value = global_batch(&z)}, 0));
+    TALLY_TRY(store(s, "batch", &z.batch, s->resolved->batch));
+    TALLY_TRY(store(s, "accumulate", &z.accumulate, s->resolved->accumulate));
+    return store(s, "epochs", &z.epochs, s->resolved->epochs);
+}

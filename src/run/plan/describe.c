@@ -1,0 +1,113 @@
+/* describe.c — a request as JSON.
+ *
+ * Elastic runs store this form, and compare it with that of a later command. */
+
+#include "run/plan/describe.h"
+
+#include "run/auto/options.h"
+#include "run/config/names.h"
+#include "run/plan/job.h"
+#include "run/plan/request.h"
+
+#include <string.h>
+
+/* Whether the plan sets an option of the request s, or asks whether it was given. */
+static bool follows_facts(const settings *s, const plan_job *j, const char *name)
+{
+    static const char *const by_kind[] = {
+        [RECIPE_GENERAL] = "",
+        [RECIPE_IMAGE_FOLDER] = "model rule schedule epochs",
+        [RECIPE_TABLE] = "model rule rate batch epochs",
+        [RECIPE_HEAD] = "batch epochs",
+        [RECIPE_CLASSIFIER] = "batch epochs",
+        [RECIPE_LANGUAGE_MODEL] = ""};
+    const plan_mode *mode = &j->settings->mode;
+    const bool resizes =
+        s->resolved->global_batch || (mode->limits_batch && !s->resolved->steps);
+
+    if (tally_config_field_is_of(name, "mix codec outer exchange"))
+        return mode->derives && tally_settings_strategy(s, "mix") &&
+               tally_settings_strategy(s, name);
+    return tally_config_field_is_of(name, by_kind[j->kind]) ||
+           (mode->derives &&
+            tally_config_field_is_of(name, "rule rate schedule warmup batch epochs")) ||
+           (tally_selection_has(&s->selection, "proximal_layers") &&
+            strcmp(name, "epochs") == 0) ||
+           (mode->limits_rate && strcmp(name, "rate") == 0) ||
+           (resizes && strcmp(name, "batch") == 0);
+}
+
+static bool follows_ranks(const plan_job *j, const char *name)
+{
+    if (!plan_chooses_messages(j)) return false;
+    if (strcmp(name, "bucket") == 0) return synchronous_sizes_buckets(&j->recipe);
+    return strcmp(name, "exchange") == 0 && synchronous_codes_replies(&j->recipe);
+}
+
+static bool set_open(const settings *s, const char *name, json_t *options)
+{
+    const char *strategy = tally_settings_strategy(s, name);
+
+    for (const setting *x = s->at; x < s->at + s->count; x++)
+        if (tally_setting_key(x, name) && x == tally_settings_winner(s, x->name) &&
+            json_object_set_new(options, x->name, json_string(x->value)) != 0)
+            return false;
+    return json_object_set_new(options, name, json_null()) == 0 &&
+           (!strategy ||
+            json_object_set_new(options, "strategy", json_string(strategy)) == 0);
+}
+
+static bool leave_open(const tally_run *request, const tally_run *plan, json_t *options)
+{
+    const settings *s = request->config;
+    const plan_job planned = plan_job_of(plan, NULL),
+                   requested = plan_job_of(request, NULL);
+
+    /* An implied warm-up is shortened when the number of steps is known. */
+    if (s->resolved->warmup && !s->resolved->steps && !plan_is_given(s, "warmup"))
+        json_object_del(options, "warmup");
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
+        if ((follows_facts(s, &planned, o->name) ||
+             follows_ranks(&requested, o->name)) &&
+            !plan_is_given(s, o->name) && !set_open(s, o->name, options))
+            return false;
+    /* A pipeline divides the batch once its size is known. */
+    const bool divides =
+        json_is_null(json_object_get(options, "batch")) || s->resolved->global_batch;
+
+    return !divides || plan_is_given(s, "accumulate") ||
+           json_object_set_new(options, "accumulate", json_null()) == 0;
+}
+
+static bool leave_choice_open(const tally_run *request, json_t *options)
+{
+    const settings *s = request->config;
+
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
+        if ((auto_sets(o->name) || strcmp(o->name, "balance") == 0) &&
+            !tally_config_says(request, o->name))
+            json_object_del(options, o->name);
+    if (!plan_is_given(s, "trainer") && !tally_config_says(request, "consistency"))
+        json_object_del(options, "consistency");
+    return json_object_set_new(
+               options, "strategy",
+               json_string(tally_settings_winner(s, "strategy")->value)) == 0;
+}
+
+tally_status plan_describe(const tally_run *request, const tally_run *plan,
+                           bool has_chosen, json_t **options)
+{
+    json_auto_t *planned = tally_config_json(plan->options);
+    bool fits = true;
+
+    *options = tally_config_json(request->options);
+    if (!*options || !planned) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    for (const tally_option *o = tally_config_about.options; o->name; o++)
+        if (tally_config_field_is_of(o->name, PLANNED_OPTIONS " balance"))
+            fits &= json_object_set(*options, o->name,
+                                    json_object_get(planned, o->name)) == 0;
+    fits &= leave_open(request, plan, *options);
+    if (auto_is_requested(request) && !has_chosen)
+        fits &= leave_choice_open(request, *options);
+    return fits ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
+}

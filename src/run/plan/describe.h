@@ -1,0 +1,17 @@
+/* describe.h — a request as JSON, for run files and for the identity of an elastic run. */
+
+#ifndef TALLY_RUN_PLAN_DESCRIBE_H
+#define TALLY_RUN_PLAN_DESCRIBE_H
+
+#include "tally/run.h"
+
+#include <jansson.h>
+
+/* *options <- all options of a prepared request, with the values of `plan`, which may be the request
+ * itself.  Those that would follow other data or ranks are null, and the keys that were given for
+ * them are added.  Those that --strategy auto chooses are left out, unless `has_chosen`.  The caller
+ * owns them, also after a failure.  Local. */
+tally_status plan_describe(const tally_run *request, const tally_run *plan,
+                           bool has_chosen, json_t **options);
+
+#endif

@@ -1,0 +1,67 @@
+/* facts.c — gathers the facts of a plan from a run. */
+
+#include "run/plan/facts.h"
+
+#include "data/holdout.h"
+#include "model/net.h"
+#include "run/plan/mode.h"
+#include "run/setup/batch_norm.h"
+#include "run/setup/transfer.h"
+
+#include <math.h>
+
+static model_facts describe_model(const tally_run *run)
+{
+    tally_layout weights = {0}, buffers = {0};
+    tally_net net = {.layout = &weights, .kept = &buffers};
+    model_facts model = {.fan_in = 1, .width = 1};
+    double sum = 0, count = 0;
+
+    if (tally_net_build(&net, run->options->model, &run->source)) tally_error_clear();
+    for (size_t i = 0; i < weights.count; i++) {
+        const tally_tensor *t = &weights.tensors[i];
+
+        if (t->kind != TALLY_WEIGHT || t->span.count == 0) continue;
+        model.width = (double)t->span.count / (double)t->shape[0];
+        sum += model.width * (double)t->span.count;
+        count += (double)t->span.count;
+        model.fan_in = sum / count;
+    }
+    model.weights = (double)weights.length;
+    model.is_transformer = net.decoder != NULL;
+    tally_net_close(&net);
+    tally_layout_close(&weights);
+    tally_layout_close(&buffers);
+    model.gets_new_head = run_gets_new_head(run);
+    model.needs_batches =
+        run_batch_norm_min_batch(run->options->model, &run->source) > 1;
+    return model;
+}
+
+static double count_held_out(const tally_run *run)
+{
+    double size = 0;
+
+    (void)tally_holdout_parse(run->options->holdout,
+                              &size); /* checked when it was set */
+    if (isnan(size)) size = tally_holdout_default(&run->source);
+    return (double)tally_holdout_count(size, run->source.train_count);
+}
+
+plan_facts plan_facts_of(const tally_run *run)
+{
+    plan_facts facts = {.rows = (double)run->source.train_count,
+                        .features = (double)run->source.features,
+                        .classes = (double)run->source.classes,
+                        .ranks = run->comm->size,
+                        .hosts = run->comm->nodes,
+                        .workers = run->workers,
+                        .only_evaluates = run->like != NULL};
+
+    if (!run->source.train_count) return facts;
+    facts.held_out = count_held_out(run);
+    if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run);
+    if (run->options->pipeline > 1)
+        facts.model.norm_values = run_batch_norm_values(run);
+    return facts;
+}

@@ -1,0 +1,31 @@
+/* facts.h — all that a plan knows about the data, the model and the machine. */
+
+#ifndef TALLY_RUN_PLAN_FACTS_H
+#define TALLY_RUN_PLAN_FACTS_H
+
+#include "tally/run.h"
+
+/* An invalid model has the sizes 1, and is reported when the run opens it. */
+typedef struct model_facts {
+    double fan_in; /* inputs of a unit: the mean over all weights */
+    double width;  /* inputs of the output layer */
+    double weights;
+    bool is_transformer, gets_new_head;
+    bool needs_batches;   /* a layer cannot normalize a single sample */
+    uint64_t norm_values; /* of a pipeline: see run_batch_norm_values */
+} model_facts;
+
+/* It has no pointers, so a caller can copy it and change the machine. */
+typedef struct plan_facts {
+    double rows, held_out; /* the rows include those held out */
+    double features, classes;
+    model_facts model;
+    int ranks, hosts;
+    int workers; /* the ranks that take a batch; a parameter server counts its own */
+    bool only_evaluates;
+} plan_facts;
+
+/* Of a run whose trainer and data are open.  Local. */
+plan_facts plan_facts_of(const tally_run *run);
+
+#endif

@@ -1,0 +1,34 @@
+/* mode.h — what a request is, and how much of its recipe is derived. */
+
+#ifndef TALLY_RUN_PLAN_MODE_H
+#define TALLY_RUN_PLAN_MODE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The values of --recipe. */
+enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED };
+
+/* All false for a program that links the library. */
+typedef struct request_kind {
+    bool is_command;
+    bool derives_precision;
+    bool is_resumed; /* its settings include the stored options */
+} request_kind;
+
+/* All zero: the fixed defaults. */
+typedef struct plan_mode {
+    bool derives;      /* every value that is not given */
+    bool limits_batch; /* of a run that has the fixed defaults otherwise */
+    bool limits_rate;  /* of momentum SGD */
+    bool is_table;     /* it has the base recipe of a table, under any strategy */
+} plan_mode;
+
+/* What a run warns of; 0: nothing. */
+typedef struct plan_warnings {
+    uint64_t useful_workers; /* the job is too small for more */
+    uint64_t wanted_batch,
+        batches; /* a --global-batch-size that so many batches do not divide */
+} plan_warnings;
+
+#endif

@@ -1,0 +1,112 @@
+/* plan.c — makes a plan, and gives it to a run. */
+
+#include "run/plan/plan.h"
+
+#include "base/option.h"
+#include "run/config/names.h"
+#include "run/plan/job.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool is_not_strategy(const char *name)
+{
+    return strcmp(name, "strategy") != 0;
+}
+
+/* A flag has the lowest origin at which it wins, so that the keys of a run file still count. */
+static tally_status set_candidate(tally_run *plan, const char *candidate)
+{
+    tally_substring words = {candidate, strlen(candidate)}, flag, word;
+    char name[TALLY_LABEL_MOST], field[TALLY_LABEL_MOST], value[TALLY_CHOICE_TEXT_MOST];
+
+    while (tally_substring_next(&words, &flag) && tally_substring_next(&words, &word)) {
+        snprintf(name, sizeof name, "%.*s", (int)flag.length - 2, flag.at + 2);
+        snprintf(value, sizeof value, "%.*s", (int)word.length, word.at);
+        const bool overrides =
+            strchr(name, '.') ||
+            tally_settings_winner(plan->config, tally_config_field(name, field));
+
+        TALLY_TRY(tally_config_from(
+            plan, overrides ? TALLY_FROM_COMMAND : TALLY_FROM_FILE, NULL));
+        TALLY_TRY(tally_run_set(plan, name, value));
+    }
+    return tally_config_from(plan, TALLY_FROM_COMMAND, NULL);
+}
+
+static tally_status choose_numbers(plan_job *j)
+{
+    recipe *r = &j->recipe;
+
+    TALLY_TRY(plan_choose_batch(j));
+    if (!(j->facts->rows > 0)) return TALLY_OK;
+    plan_choose_rate(j);
+    if (j->settings->mode.derives && plan_choice(j, "mix")->strategy) rounds_adapt(r);
+    if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);
+    if (plan_chooses_messages(j)) synchronous_choose_messages(r);
+    return j->status;
+}
+
+tally_status plan_compute(const tally_run *request, const plan_facts *facts,
+                          const char *candidate, tally_run *plan)
+{
+    *plan = (tally_run){.objective = request->objective,
+                        .resume = request->resume,
+                        .like = request->like};
+    TALLY_TRY(tally_config_copy(plan, request, candidate ? is_not_strategy : NULL));
+    if (candidate) TALLY_TRY(set_candidate(plan, candidate));
+    TALLY_TRY(plan_resolve(plan));
+    if (!facts) return TALLY_OK;
+    plan_job j = plan_job_of(plan, facts);
+
+    return choose_numbers(&j);
+}
+
+static tally_status copy_option(const tally_option *o, const tally_config *from,
+                                tally_config *to)
+{
+    char before[TALLY_SPEC_MOST], after[TALLY_SPEC_MOST];
+
+    TALLY_TRY(tally_option_print(o, to, before, sizeof before));
+    TALLY_TRY(tally_option_print(o, from, after, sizeof after));
+    return strcmp(before, after) == 0
+               ? TALLY_OK
+               : tally_option_set("recipe", o, o->name, to, after);
+}
+
+/* run->options keeps its address, which the parts that are already open may hold. */
+static tally_status adopt(settings *own, settings *planned)
+{
+    for (size_t i = 0; tally_config_about.options[i].name; i++)
+        if (!own->is_recorded[i])
+            TALLY_TRY(copy_option(&tally_config_about.options[i], planned->resolved,
+                                  own->resolved));
+    const settings before = *own;
+
+    *own = *planned;
+    *planned = before;
+    planned->resolved = own->resolved;
+    own->resolved = before.resolved;
+    memcpy(own->is_recorded, before.is_recorded, sizeof own->is_recorded);
+    return TALLY_OK;
+}
+
+tally_status plan_apply(tally_run *run, const plan_facts *facts, const char *candidate)
+{
+    tally_run plan;
+    tally_status status = plan_compute(run, facts, candidate, &plan);
+
+    if (!status) status = adopt(run->config, plan.config);
+    tally_config_close(&plan);
+    return status;
+}
+
+tally_status plan_rounds(tally_run *run, uint64_t steps)
+{
+    const plan_facts facts = {.ranks = 1, .workers = 1};
+    plan_job j = plan_job_of(run, &facts);
+
+    j.recipe.steps = (double)steps;
+    if (plan_choice(&j, "mix")->strategy) rounds_adapt(&j.recipe);
+    return j.status;
+}

@@ -1,0 +1,70 @@
+/* recipe.h — how a method of distributed training changes the recipe of one rank.
+ *
+ * Each method has its rules in a recipe.c beside its cost.  run/plan calls them, and
+ * docs/training/defaults.md states them.  All functions are local. */
+
+#ifndef TALLY_TRAIN_RECIPE_H
+#define TALLY_TRAIN_RECIPE_H
+
+#include "tally/run.h"
+
+#include "base/declaration.h"
+
+enum { RECIPE_SMALL_BATCH = 8, RECIPE_REASON_MAX = 256 };
+
+typedef struct recipe recipe;
+
+/* A name is that of an option, or of a key such as "rule.beta1". */
+struct recipe {
+    bool (*has)(const recipe *r, const char *word); /* of a declaration */
+    double (*get)(const recipe *r,
+                  const char *name); /* 0 if the member has no such key */
+    tally_substring (*given)(const recipe *r,
+                             const char *key); /* .at is NULL if it is not */
+    bool (*is_open)(const recipe *r, const char *name);
+    /* Has no effect unless the value is open. */
+    void (*choose)(recipe *r, const char *name, const char *value, const char *reason);
+
+    double workers, hosts, weights;
+    double steps, batch; /* of the run, and of one worker */
+    double rate;         /* as derived so far, even if another is given */
+    char rate_reason[RECIPE_REASON_MAX];
+};
+
+/* Chooses a number, rounded to two digits or to a count. */
+void recipe_set(recipe *r, const char *name, double value, const char *reason, ...)
+    TALLY_PRINTF(4, 5);
+void recipe_set_count(recipe *r, const char *name, double count, const char *reason,
+                      ...) TALLY_PRINTF(4, 5);
+
+/* These round r->rate to two digits, and add to its reason. */
+void recipe_set_rate(recipe *r, double rate, const char *reason, ...)
+    TALLY_PRINTF(3, 4);
+void recipe_scale_rate(recipe *r, double factor, const char *cause);
+
+double recipe_clamp(double x, double min, double max);
+
+/* ---- synchronous/recipe.c ---- */
+
+void synchronous_adapt_to_signs(recipe *r);
+bool synchronous_sizes_buckets(const recipe *r);
+bool synchronous_codes_replies(const recipe *r);
+void synchronous_choose_messages(recipe *r);
+
+/* ---- server/recipe.c ---- */
+
+void server_choose_consistency(recipe *r);
+void server_adapt_optimizer(recipe *r);
+
+/* ---- local/recipe.c: for DiLoCo and SparseLoCo ---- */
+
+void rounds_choose_last(recipe *r);
+void rounds_adapt(recipe *r);
+
+/* ---- admm/recipe.c: for pdADMM ---- */
+
+/* Whether a given key was chosen for the trainer's own defaults of the others. */
+bool admm_is_hand_tuned(const recipe *r);
+void admm_choose_keys(recipe *r);
+
+#endif

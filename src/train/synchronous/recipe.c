@@ -1,0 +1,65 @@
+/* recipe.c — the recipe's rules for sign updates, and for the messages of a synchronous run. */
+
+#include "train/recipe.h"
+
+#include <math.h>
+
+/* A sign moves a weight by the whole learning rate, and Adam by about a third of it; by
+ * less in a long run, whose gradients become small. */
+void synchronous_adapt_to_signs(recipe *r)
+{
+    const double factor =
+        r->has(r, "annealing") ? recipe_clamp(10 / sqrt(r->steps), 0.1, 0.3) : 0.3;
+
+    recipe_scale_rate(r, factor, "sign updates");
+    if (r->get(r, "rule.decay") > 0)
+        recipe_set(r, "rule.decay", r->get(r, "rule.decay") / factor,
+                   "/ %.2g for sign updates", factor);
+}
+
+static bool sends_gradients(const recipe *r)
+{
+    return r->has(r, "synchronous") && !r->has(r, "mix");
+}
+
+static bool averages_halves(const recipe *r)
+{
+    return r->has(r, "half_precision") && !r->has(r, "aggregate");
+}
+
+/* Only where no result depends on the buckets. */
+bool synchronous_sizes_buckets(const recipe *r)
+{
+    return sends_gradients(r) &&
+           (averages_halves(r) ||
+            (!r->has(r, "exchange") && !r->has(r, "exchange.*"))) &&
+           !r->has(r, "zero") && !r->has(r, "pipeline") && !r->has(r, "attack");
+}
+
+bool synchronous_codes_replies(const recipe *r)
+{
+    return sends_gradients(r) && averages_halves(r) && !r->has(r, "exchange.form");
+}
+
+/* All buckets but the last travel during the backward pass, and each message costs CPU time.  A
+ * compressed bucket is a message to every rank. */
+static void set_bucket(recipe *r)
+{
+    enum { BUCKETS = 8, MIN_KIB = 64, MIN_KIB_PER_RANK = 24 };
+
+    const double min =
+        fmax(MIN_KIB, averages_halves(r) ? MIN_KIB_PER_RANK * r->workers : 0);
+    const double kib = fmax(r->weights * sizeof(tally_real) / 1024 / BUCKETS, min);
+
+    if (kib < r->get(r, "bucket"))
+        recipe_set_count(r, "bucket", kib, "1 / %d of the model, and at least %.0f KiB",
+                         BUCKETS, min);
+}
+
+/* Two ranks send each other their whole message, and need no reply. */
+void synchronous_choose_messages(recipe *r)
+{
+    if (r->workers > 2 && synchronous_codes_replies(r))
+        r->choose(r, "exchange.back", "coded", "the sums return in 16 bits too");
+    if (r->hosts > 1 && synchronous_sizes_buckets(r)) set_bucket(r);
+}
