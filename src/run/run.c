@@ -166,6 +166,7 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
     TALLY_TRY(tally_rows_open(run, status, earlier->schema));
     run_internals_of(run)->facts = plan_facts_of(run);
     TALLY_TRY(plan_apply(run, &run_internals_of(run)->facts, NULL));
+    TALLY_TRY(tally_config_check(run, run->comm->size));
     return follow_plan(run);
 }
 

@@ -59,12 +59,15 @@ void server_adapt_optimizer(recipe *r);
 /* ---- local/recipe.c: for DiLoCo and SparseLoCo ---- */
 
 void rounds_choose_last(recipe *r);
-void rounds_adapt(recipe *r);
+
+/* preset: the steps of a round in the strategy. */
+void rounds_adapt(recipe *r, double preset);
 
 /* ---- admm/recipe.c: for pdADMM ---- */
 
-/* Whether a given key was chosen for the trainer's own defaults of the others. */
-bool admm_is_hand_tuned(const recipe *r);
+/* Whether a given key was chosen for the trainer's own defaults of the others.  accepts_near: not
+ * if it is within a factor of 2 of the recipe's value. */
+bool admm_is_hand_tuned(const recipe *r, bool accepts_near);
 void admm_choose_keys(recipe *r);
 
 #endif

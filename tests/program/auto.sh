@@ -78,6 +78,10 @@ done
 single="$what $fast,speeds=1x1x8 --batch-size 1 --trainer.flops 2e7" # a batch that cannot be divided
 chooses "$exact" $single --trainer lockstep
 chooses '^--trainer server' $single
+derived="--data digits --model mlp:hidden=64 --threads 1 --trainer.flops 2e7 --steps 120"
+chooses '^--trainer server' $derived $fast,speeds=1x1x8 --batch-size 1
+chooses '^--strategy allreduce --balance true$' $derived $fast,speeds=1x1x4
+chooses 'sparseloco' $derived $slow --lr 0.015
 for job in "$single" "$what $fast,speeds=1x1x4"; do
     rm -rf "$work/unequal"
     run first $job --strategy auto --output "$work/unequal"

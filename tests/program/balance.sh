@@ -42,7 +42,7 @@ for flags in "" "--class-weights 1,2,3,4,5,6,7,8,9,10" "--accumulate 3" "--accum
     "--model.dropout 0.2 --augment mixup" "--penalty l2 --clip 0.1" "--model resnet --steps 3" \
     "--model resnet --steps 2 --adversary fgsm" \
     "--data texts.jsonl --model transformer:layers=1,width=16,heads=2 --batch-size 4 --steps 6"; do
-    read -ra words <<<"--lr 0.02 --steps 25 $flags"
+    read -ra words <<<"--recipe manual --lr 0.02 --steps 25 $flags"
     close "$(train "${words[@]}" "${equal[@]}" | field train_loss)" \
         "$(train "${words[@]}" "${equal[@]}" --batch-shares 1x4.5x2x1 | field train_loss)" "shares with $flags"
 done

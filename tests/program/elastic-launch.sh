@@ -33,6 +33,25 @@ for flag in --precision=float --quiet; do
     grep -q '"compute": *"float"' out || fail "the precision with $flag: $(<out)"
 done
 
+# ---- so does one of release 0.6 its fixed defaults, which either flag selected ----
+
+for flag in --lr=0.001 --optimizer=adamw; do
+    earlier=(-n 1 train --data digits --model mlp:hidden=8 --steps 2 --quiet --json "$flag" --output "earlier$flag")
+    "${elastic[@]}" "${earlier[@]}" --recipe manual >first 2>err || fail "with $flag: $(<err)"
+    python3 - "earlier$flag/elastic.json" <<'PYTHON' || fail "no history with $flag"
+import json, pathlib, sys
+path = pathlib.Path(sys.argv[1])
+history = json.loads(path.read_text())
+del history["options"]["plan_version"]
+history["options"]["recipe"] = "auto"
+path.write_text(json.dumps(history))
+PYTHON
+    "${elastic[@]}" "${earlier[@]}" >out 2>err || fail "again with $flag: $(<err)"
+    for name in rule rate schedule; do
+        [[ $(nested options $name <out) == "$(nested options $name <first)" ]] || fail "another $name with $flag: $(<out)"
+    done
+done
+
 # ---- a killed process, under a wrapper; the discovery script lists the host only later ----
 
 printf '#!/bin/sh\ncat listed\n' >discover

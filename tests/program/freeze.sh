@@ -20,7 +20,7 @@ near() { awk -v a="$1" -v b="$2" 'BEGIN { exit !(a != "" && (a - b) ^ 2 <= (1e-3
 # ---- any model ----
 
 train --data mnist1k --model lenet --steps 2 --output "$work/base" >/dev/null || fail "the base run"
-frozen=(--data mnist1k --init-from "$work/base" --freeze 'conv*' --optimizer adamw --ranks 2)
+frozen=(--data mnist1k --init-from "$work/base" --freeze 'conv*' --optimizer adamw --lr 0.001 --ranks 2)
 loss=$(train "${frozen[@]}" --steps 4 --output "$work/frozen" | field test_loss)
 same_tensor "$(weights "$work/base" 2)" "$(weights "$work/frozen" 4)" conv1.weight || fail "conv1 was trained"
 same_tensor "$(weights "$work/base" 2)" "$(weights "$work/frozen" 4)" dense1.weight && fail "dense1 was not trained"

@@ -21,7 +21,7 @@ echo "no picture" >photos/.DS_Store
 
 # It learns on two ranks, and goes on to the same weights.
 options="--data pictures:dir=photos,size=16 --model resnet:depth=8 --augment crop:pad=1 --augment flip:chance=0
-    --batch 32 --lr 0.02 --threads 1 --seed 3"
+    --batch 32 --optimizer momentum --lr 0.02 --threads 1 --seed 3"
 # shellcheck disable=SC2086
 ranks 2 train $options --steps 60 --out whole --json >json 2>err || fail "train: $(cat err)"
 grep -q "799 images of 10 classes, class 0 class 1" err || fail "$(cat err)"
@@ -74,7 +74,7 @@ expect 2 "remove --data.size" "$TALLY" predict pets contest/test --data.size 8
 # The defaults anneal the learning rate, over enough steps for batch normalization.
 grep -q '"schedule":"cosine.*"epochs":"50"' json || fail "defaults: $(cat json)"
 [ "$(field test_accuracy <json)" = 1.0 ] || fail "defaults: $(cat json)"
-for given in "--optimizer momentum" "--schedule constant" "--strategy vote --lr 0.001" "--model softmax --lr 0.1"; do
+for given in "--optimizer momentum" "--schedule constant" "--strategy vote --lr 0.1" "--model softmax --lr 0.1"; do
     # shellcheck disable=SC2086
     "$TALLY" "${contest[@]}" $given --steps 1 --quiet | grep -q '"schedule":"constant' || fail "$given got a schedule"
 done

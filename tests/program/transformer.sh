@@ -6,7 +6,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 
 for ((i = 0; i < 200; i++)); do echo "Three cats, $((i % 3)) dogs and no more than $((i % 4)) mice."; done >text.txt
-options="--data text:file=text.txt --batch 8 --lr 0.001 --threads 1 --quiet --json"
+options="--data text:file=text.txt --batch 8 --optimizer adamw --lr 0.001 --threads 1 --quiet --json"
 
 # 20 different characters: chance is 3 nats, and their frequencies alone 2.6.
 # shellcheck disable=SC2086

@@ -12,7 +12,8 @@ edit_manifest() {
 make_runs() {
     "$TALLY" train $small --comm sim:ranks=2 --validate 100 --log-every 10 --out sums >/dev/null || fail "sums"
     "$TALLY" train $small --comm sim:ranks=4 --rate 0.1 --steps 12 --out more-sums >/dev/null || fail "more-sums"
-    "$TALLY" train $small --comm sim:ranks=3 --strategy vote --rate 0.002 --steps 20 --out votes >/dev/null || fail "votes"
+    "$TALLY" train $small --comm sim:ranks=3 --strategy vote --rule signum --rate 0.002 --steps 20 --out votes >/dev/null ||
+        fail "votes"
     "$TALLY" train --resume votes --comm sim:ranks=3 --steps 0 --quiet || fail "votes, the rest"
     "$TALLY" train $small --comm sim:ranks=4 --strategy async --rate 0.01 --out served >/dev/null || fail "served"
     "$TALLY" probe sums --comm self --probe spectrum:rows=20,steps=4 --probe landscape:rows=20,points=3,directions=2 \

@@ -42,6 +42,7 @@ void history_close(history *h)
 {
     json_decref(h->events);
     json_decref(h->options);
+    json_decref(h->manual_options);
 }
 
 void history_adopt(history *h, const json_t *stored)

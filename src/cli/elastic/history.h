@@ -19,6 +19,8 @@ typedef struct history {
     int64_t ranks;
     int64_t threads;        /* of a rank, as -n auto has chosen them; else 0 */
     json_t *options;        /* resolved, of a command without --resume; else NULL */
+    json_t *manual_options; /* the same as release 0.6 resolved them, or NULL */
+    bool omits_dropout;     /* that release inherited it */
     bool derives_precision; /* that command names none, so a stored run keeps its own */
     char kernels[MAX_KERNELS_BYTES]; /* of the host on which the run began */
     int64_t saved; /* the step of the last checkpoint that had its copies */

@@ -110,7 +110,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 }
 
 static const char declaration[] = "if activation=leaky_relu uses slope\n"
-                                  "if activation=gelu uses form";
+                                  "if activation=gelu uses form\n"
+                                  "if hidden=none provides no_hidden_layers";
 
 const tally_model_ops tally_model_mlp = {
     .about = {.name = "mlp",

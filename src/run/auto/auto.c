@@ -19,7 +19,6 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
-#include "run/config/precedence.h"
 #include "run/footprint.h"
 #include "run/internals.h"
 #include "run/plan/plan.h"
@@ -99,11 +98,19 @@ static tally_status measure_work(const tally_run *run, const tally_config *o,
     return TALLY_OK;
 }
 
-/* *changed <- the run with the method's flags. */
+/* *changed <- the run with the method's flags.  The choice will give a round length, with which the
+ * recipe keeps the density of the messages. */
 static void assess(const tally_run *run, const auto_method *method, size_t weights,
                    tally_run *changed, auto_terms *terms)
 {
-    terms->usable = !auto_try_flags(run, NULL, method->flags, changed) &&
+    const plan_facts *facts =
+        run_internals_of(run) ? &run_internals_of(run)->facts : NULL;
+    const bool has_mix = method->local && method != &auto_methods[AUTO_SERVER];
+    char flags[AUTO_FLAGS_MAX];
+
+    snprintf(flags, sizeof flags, "%s%s", method->flags,
+             has_mix ? " --mix.every 8" : "");
+    terms->usable = !auto_try_flags(run, facts, flags, changed) &&
                     keeps_the_problem(changed->options, method) &&
                     fits_memory(run, changed->options, weights) &&
                     !measure_work(run, changed->options, weights, terms);
@@ -252,13 +259,8 @@ tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_
 
 /* ---- the run ---- */
 
-/* The optimizer and the buckets stay those of the first plan. */
 static tally_status adopt_flags(tally_run *run, const char *flags)
 {
-    settings *s = run->config;
-
-    s->is_recorded[tally_settings_option("rule") - tally_config_about.options] = true;
-    s->is_recorded[tally_settings_option("bucket") - tally_config_about.options] = true;
     return plan_apply(run, &run_internals_of(run)->facts, flags);
 }
 

@@ -23,6 +23,7 @@
 #include "run/config/players.h"
 #include "run/config/precedence.h"
 #include "run/config/precision.h"
+#include "run/config/validation.h"
 #include "train/task/task.h"
 
 #include <stdio.h>
@@ -137,8 +138,11 @@ static tally_status set_keys(const settings *s, const tally_option *o,
                              tally_origin from, const tally_about *about, void *opened)
 {
     char member[2 * NAME_MOST], flag[NAME_MOST];
+    const bool may_be_replaced =
+        s->is_provisional &&
+        tally_config_field_is_of(o->name, "schedule consistency clip");
 
-    if (s->skips_optimizer_keys && strcmp(o->name, "rule") == 0) return TALLY_OK;
+    if (s->is_provisional && strcmp(o->name, "rule") == 0) return TALLY_OK;
     snprintf(member, sizeof member, "%s %.63s", tally_flag_label(o->name, flag),
              tally_member_label(tally_settings_family(o->name), about->name));
     for (size_t i = 0; i < s->derived_count; i++) {
@@ -153,7 +157,7 @@ static tally_status set_keys(const settings *s, const tally_option *o,
             const char *key =
                 x->origin == origin ? tally_setting_key(x, o->name) : NULL;
 
-            if (key)
+            if (key && (!may_be_replaced || tally_options_find(about, key)))
                 TALLY_TRY(at_place(
                     x->where, tally_options_set(member, about, opened, key, x->value)));
         }
@@ -355,16 +359,30 @@ static tally_status resolve_option(settings *s, const tally_dropped *dropped,
 }
 
 /* Weights that batch normalization follows are large, and need larger steps. */
-static void scale_rate(const settings *s, tally_config *config)
+static double rate_factor(const settings *s, const tally_choice *rate,
+                          const tally_config *config)
 {
-    const tally_choice *model = tally_selection_option(&s->selection, "model");
     tally_pretrained_config c;
     tally_classifier o;
 
-    if (tally_selection_option(&s->selection, "rate")->implied_by == model &&
+    if (rate->implied_by == tally_selection_option(&s->selection, "model") &&
         tally_classifier_of(config->model, &c, &o) && !o.backbone &&
         c.architecture->rate_factor > 0)
-        config->rate *= c.architecture->rate_factor;
+        return c.architecture->rate_factor;
+    return 1;
+}
+
+double tally_settings_implied_number(const settings *s, const char *name)
+{
+    tally_choice *c = tally_selection_option(&s->selection, name);
+    const tally_choice before = *c;
+    char buffer[TALLY_IMPLIED_MOST];
+    double value = strtod(
+        tally_implied_value(&s->selection, &(tally_dropped){0}, c, buffer), NULL);
+
+    if (strcmp(name, "rate") == 0) value *= rate_factor(s, c, s->resolved);
+    *c = before;
+    return value;
 }
 
 static tally_status resolve_options(settings *s, const tally_dropped *dropped,
@@ -383,6 +401,8 @@ static tally_status resolve_options(settings *s, const tally_dropped *dropped,
     }
     for (size_t i = 0; i < count; i++)
         TALLY_TRY(resolve_option(s, dropped, order[i], config));
+    config->rate *=
+        rate_factor(s, tally_selection_option(&s->selection, "rate"), config);
     return TALLY_OK;
 }
 
@@ -398,7 +418,6 @@ static tally_status resolve(tally_run *run, const tally_dropped *dropped)
 
     if (!status) status = tally_options_open(who, &tally_config_about, NULL, &fresh);
     if (!status) status = resolve_options(&next, dropped, fresh);
-    if (!status) scale_rate(&next, fresh);
     if (!status) tally_micro_batches_resolve(&next, fresh);
     tally_selection_close(status ? &next.selection : &s->selection);
     tally_options_close(&tally_config_about, status ? fresh : s->resolved);
@@ -418,6 +437,32 @@ void tally_config_fit_warmup(tally_run *run, uint64_t steps)
     if (steps && s->resolved->warmup > steps / 10) s->resolved->warmup = steps / 10;
 }
 
+/* tally_implied_drop, with a message about the default that it has dropped. */
+static bool drop_default(settings *s, tally_dropped *dropped)
+{
+    char own[TALLY_CHOICE_TEXT_MOST], other[TALLY_CHOICE_TEXT_MOST],
+        text[3 * TALLY_CHOICE_TEXT_MOST];
+    const tally_dropped before = *dropped;
+    tally_conflict conflict;
+
+    if (!tally_conflict_find(&s->selection, &conflict) ||
+        !tally_implied_drop(&s->selection, dropped))
+        return false;
+    for (size_t i = 0; i < s->selection.count; i++) {
+        const tally_choice *c = &s->selection.at[i];
+        const tally_choice *cause =
+            conflict.subject == c ? conflict.other : conflict.subject;
+
+        if (before.sources[i] == dropped->sources[i] || !c->read || !cause) continue;
+        /* What an option implies in general need not suit the member that it has. */
+        if (cause == c->implied_by) continue;
+        snprintf(text, sizeof text, "%s is not used with %s",
+                 tally_choice_describe(c, own), tally_choice_describe(cause, other));
+        s->dropped[i] = tally_settings_keep(s, text);
+    }
+    return true;
+}
+
 tally_status tally_config_resolve(tally_run *run)
 {
     TALLY_TRY(settings_open(run));
@@ -426,11 +471,14 @@ tally_status tally_config_resolve(tally_run *run)
 
     TALLY_TRY(tally_players_assign(s));
     TALLY_TRY(tally_config_detect_data(s));
+    memset(s->dropped, 0, sizeof s->dropped);
     do
         TALLY_TRY(resolve(run, &dropped));
-    while (tally_implied_drop(&s->selection, &dropped));
+    while (drop_default(s, &dropped));
     if (tally_implied_restore(&s->selection, &dropped))
         TALLY_TRY(resolve(run, &dropped));
+    for (size_t i = 0; i < s->selection.count; i++)
+        if (!dropped.sources[i]) s->dropped[i] = NULL;
     tally_config_fit_warmup(run, run->options->steps);
     return TALLY_OK;
 }

@@ -35,8 +35,10 @@ typedef struct settings {
     bool shares;                 /* run/footprint.h allows it */
     bool inherits_micro_batches; /* from defaults: see micro_batches.h */
     bool
-        skips_optimizer_keys; /* while the optimizer that they are meant for is unknown */
+        is_provisional; /* keys may be meant for members that the plan has yet to choose */
     bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_config_record */
+    /* Of each option: a message if its implied default was dropped in a conflict, or NULL. */
+    const char *dropped[TALLY_CHOICES_MOST];
     request_kind request;
     plan_mode mode;
     plan_warnings warnings;
@@ -86,6 +88,11 @@ tally_status tally_settings_spec(const settings *s, const tally_option *o,
 
 /* The value that a setting or the strategy gives to an option, or NULL. */
 const char *tally_settings_value(const settings *s, const tally_option *o);
+
+/* ---- config.c ---- */
+
+/* What a number of a resolved run would be if neither a setting nor the strategy gave it. */
+double tally_settings_implied_number(const settings *s, const char *name);
 
 /* ---- strategy.c ---- */
 

@@ -128,8 +128,18 @@ static double count_samples(const sizes *z)
 
 static bool can_resize_batch(const sizes *z)
 {
-    return z->batch.is_open && z->accumulate.is_open && !(z->given_global_batch > 0) &&
-           !(z->given_steps > 0);
+    const bool follows_accumulation = z->job->settings->mode.derives &&
+                                      plan_is_new_command(z->job->settings) &&
+                                      z->accumulate.value > 0;
+
+    return z->batch.is_open && (z->accumulate.is_open || follows_accumulation) &&
+           !(z->given_global_batch > 0) && !(z->given_steps > 0);
+}
+
+/* Of a step.  Accumulation enlarges the global batch as more workers do. */
+static double count_batches(const sizes *z)
+{
+    return z->workers * (can_resize_batch(z) ? fmax(z->accumulate.value, 1) : 1);
 }
 
 static void set_batch(sizes *z)
@@ -142,9 +152,9 @@ static void set_batch(sizes *z)
 
     if (z->given_global_batch > 0) return;
     while (follows_length && batch > RECIPE_SMALL_BATCH &&
-           count_samples(z) < AMPLE_STEPS * batch * z->workers)
+           count_samples(z) < AMPLE_STEPS * batch * count_batches(z))
         batch /= 2;
-    set(&z->batch, fmax(batch, ceil(plan_base_batch(j) / z->workers)),
+    set(&z->batch, fmax(batch, ceil(plan_base_batch(j) / count_batches(z))),
         "a global batch size of at least %.0f, and at least %.0f per rank",
         plan_base_batch(j), batch);
 }
@@ -162,7 +172,7 @@ static void limit_batch(sizes *z, double steps)
     if (z->workers > useful) z->warnings.useful_workers = (uint64_t)useful;
     if (can_resize_batch(z))
         set(&z->batch,
-            fmax(floor(max / z->workers),
+            fmax(floor(max / count_batches(z)),
                  j->facts->model.needs_batches ? RECIPE_SMALL_BATCH : 1),
             "reduced to a global batch size of about %.0f, which leaves enough steps",
             max);
@@ -285,6 +295,46 @@ static sizes sizes_of(const plan_job *j)
     return z;
 }
 
+/* The rules treat a given length or accumulation differently from their own.  So if they arrive at
+ * the given value when it is left open, *z becomes that result. */
+static void keep_if_restated(sizes *z, bool opens_length, bool opens_accumulation)
+{
+    sizes other = sizes_of(z->job);
+
+    if (opens_length && z->given_steps > 0)
+        other.given_steps = 0;
+    else if (opens_length)
+        other.epochs = (quantity){
+            tally_settings_implied_number(z->job->settings, "epochs"), .is_open = true};
+    if (opens_accumulation) other.accumulate = (quantity){1, .is_open = true};
+    if (apply_rules(&other)) {
+        tally_error_clear();
+        return;
+    }
+    const double difference = z->given_steps > 0 ? count_steps(&other) - z->given_steps
+                              : z->epochs.is_open
+                                  ? 0
+                                  : other.epochs.value - z->epochs.value;
+
+    if (fabs(difference) > 0 ||
+        (opens_accumulation && fabs(other.accumulate.value - z->accumulate.value) > 0))
+        return;
+    z->batch = other.batch;
+    z->warnings = other.warnings;
+    if (z->accumulate.is_open) z->accumulate = other.accumulate;
+    if (z->epochs.is_open && !(z->given_steps > 0)) z->epochs = other.epochs;
+}
+
+static void keep_restated(sizes *z)
+{
+    const bool gives_length = z->given_steps > 0 || !z->epochs.is_open;
+
+    if (gives_length) keep_if_restated(z, true, false);
+    if (z->accumulate.is_open) return;
+    keep_if_restated(z, false, true);
+    if (gives_length) keep_if_restated(z, true, true);
+}
+
 /* A pipeline divides a given batch too. */
 static tally_status store(settings *s, const char *name, const quantity *q,
                           uint64_t before)
@@ -304,6 +354,7 @@ tally_status plan_choose_batch(plan_job *j)
     sizes z = sizes_of(j);
 
     TALLY_TRY(apply_rules(&z));
+    if (s->mode.derives && plan_is_new_command(s) && z.batch.is_open) keep_restated(&z);
     s->warnings = z.warnings;
     j->recipe.steps = count_steps(&z);
     j->recipe.batch = global_batch(&z) / z.workers;

@@ -1,17 +1,18 @@
 /* components.c — how much of a run's recipe is derived, and the components that it then has.
  *
- * A learning rate is chosen for one optimizer, batch size and schedule.  So under --recipe auto a
- * command with --lr or --optimizer keeps the fixed defaults of the others, and so does a method
- * whose own options are in units of SGD's step. */
+ * A given value replaces only itself, and the rest is derived around it.  why_fixed has the
+ * exceptions, which are commands that were tuned for the fixed defaults. */
 
 #include "base/option.h"
 #include "base/spec/pairs.h"
+#include "run/config/names.h"
 #include "run/plan/job.h"
-#include "run/plan/plan.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 static const char adamw[] = "adamw";
+static const double min_sgd_rate = 0.01;
 
 /* ---- training with an optimizer ---- */
 
@@ -59,29 +60,76 @@ static bool keys_suit_adamw(const settings *s)
     return true;
 }
 
-/* As a key of its own, or of a layer in its lines. */
+/* As a run prints and stores it. */
+static bool gives_all_keys(const plan_job *j, const char *option)
+{
+    const tally_choice *c = plan_choice(j, option);
+
+    for (const tally_option *o = c->member->options; o && o->name; o++)
+        if (o->initial && !tally_settings_key(j->settings, c, o->name).at) return false;
+    return true;
+}
+
+/* As a key of its own, or of a layer in its lines.  A whole spec only repeats the default. */
 static bool model_says_sync(const plan_job *j)
 {
-    tally_substring lines = j->recipe.given(&j->recipe, "model.lines");
+    const recipe *r = &j->recipe;
+    const tally_substring lines = r->given(r, "model.lines");
 
-    return j->recipe.given(&j->recipe, "model.sync").at ||
-           (lines.at && tally_clause_value(&(tally_clause){.words = lines}, "sync").at);
+    if (lines.at)
+        return tally_clause_value(&(tally_clause){.words = lines}, "sync").at != NULL;
+    return r->given(r, "model.sync").at &&
+           (!j->settings->mode.derives || plan_is_given(j->settings, "model.sync") ||
+            plan_has(j, "model.sync") || !gives_all_keys(j, "model"));
 }
 
-static bool has_mix_of_strategy(const plan_job *j)
+static bool compressor_needs_sgd(const plan_job *j)
 {
-    const setting *strategy = tally_settings_winner(j->settings, "strategy");
-    const char *mix =
-        strategy
-            ? tally_strategy_value(
-                  tally_spec_member(&tally_strategy_family, strategy->value), "mix")
-            : NULL;
-
-    return mix &&
-           tally_spec_member(&tally_mix_family, mix) == plan_choice(j, "mix")->member;
+    return plan_has(j, "synchronous") && !plan_has(j, "mix") &&
+           tally_implied_default(plan_choice(j, "codec")->member, "rule").at;
 }
 
-static void choose_for_optimizer(plan_job *j)
+/* Under --recipe auto; NULL if the recipe is derived.  has_rules: for the optimizer. */
+static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for_sgd)
+{
+    settings *s = j->settings;
+    const bool names_optimizer = plan_is_given(s, "rule"),
+               gives_rate = plan_is_given(s, "rate");
+
+    if (names_optimizer && gives_rate) return "both --optimizer and --lr are given";
+    if (!suits_adaptive_optimizer(&s->selection) || compressor_needs_sgd(j))
+        return "the recipe has no rules for this method";
+    if (!has_rules) return "the recipe has no rules for this optimizer";
+    if (!s->request.is_command && (names_optimizer || gives_rate))
+        return "the program sets the optimizer or its learning rate";
+    s->mode.depends_on_rate = gives_rate && s->resolved->rate >= min_sgd_rate;
+    return s->mode.depends_on_rate && rate_is_for_sgd
+               ? "this --lr is high enough to be meant for SGD"
+               : NULL;
+}
+
+/* No rank of several servers has the whole gradient, but each worker has its own. */
+static void clip_on_workers(plan_job *j)
+{
+    const tally_choice *clip = plan_choice(j, "clip");
+    const tally_substring implied =
+        tally_implied_default(plan_choice(j, "model")->member, "clip");
+    char spec[TALLY_OPTION_TEXT_MOST];
+
+    if (!plan_has(j, "server_ranks") || !implied.at ||
+        !j->settings->dropped[clip - j->settings->selection.at])
+        return;
+    snprintf(spec, sizeof spec, "%.*s", (int)implied.length, implied.at);
+    const char *reason =
+        "each worker clips its own gradient, since no server has a whole one";
+
+    j->recipe.choose(&j->recipe, "clip", spec, reason);
+    if (!j->status)
+        j->status = tally_derived_add(j->settings,
+                                      (derived_value){"clip.scope", "local", reason});
+}
+
+static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
 {
     settings *s = j->settings;
     plan_mode *mode = &s->mode;
@@ -92,10 +140,11 @@ static void choose_for_optimizer(plan_job *j)
     const bool is_general = !is_named && is_general_default(&s->selection, optimizer);
     const bool is_replaceable = is_general && keys_suit_adamw(s);
     const bool is_standard = suits_adaptive_optimizer(&s->selection);
+    const bool has_rules = is_general ? is_replaceable : plan_has(j, "derived_rate");
+    const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
 
-    mode->derives = s->resolved->recipe == RECIPE_DERIVED ||
-                    (is_standard && !is_named && !rate->given &&
-                     (is_general ? is_replaceable : plan_has(j, "derived_rate")));
+    if (is_auto) mode->why_fixed = why_fixed(j, has_rules, rate_is_for_sgd);
+    mode->derives = is_auto ? !mode->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
     mode->limits_batch = !mode->derives && is_standard;
     mode->limits_rate = !(mode->derives && is_replaceable) && !rate->given &&
                         !rate->changed && plan_has(j, "momentum_sgd");
@@ -109,11 +158,14 @@ static void choose_for_optimizer(plan_job *j)
         r->choose(r, "rule", NULL, "the model needs it under any strategy");
     if (mode->derives || mode->is_table)
         r->choose(r, "schedule", "cosine", "the last steps are small");
-    if (mode->derives && is_standard && !is_named) server_choose_consistency(r);
+    if (mode->derives && is_standard &&
+        (!is_named || (has_rules && plan_is_new_command(s))))
+        server_choose_consistency(r);
+    if (mode->derives && plan_is_new_command(s)) clip_on_workers(j);
     if (!model_says_sync(j))
         r->choose(r, "batch_norm", "auto",
                   "local statistics if gradients are compressed");
-    if (has_mix_of_strategy(j)) rounds_choose_last(r);
+    if (plan_preset_round(j) > 0) rounds_choose_last(r);
 }
 
 /* ---- pdADMM ---- */
@@ -124,28 +176,85 @@ static bool has_trainer_defaults(const settings *s)
     const char *stored = tally_settings_stored(s, "trainer");
 
     if (!stored)
-        return s->resolved->recipe == RECIPE_AUTO && !plan_is_given(s, "strategy");
+        return s->resolved->recipe != RECIPE_DERIVED && !plan_is_given(s, "strategy");
     const char *norm = tally_spec_value(NULL, stored, "input_norm").at;
 
     return !norm || !(strtod(norm, NULL) > 0);
 }
 
-/* A resolved spec always names its variant, and so stays as it is. */
+/* NULL if pdADMM has its recipe. */
+static const char *why_admm_is_fixed(const plan_job *j)
+{
+    const settings *s = j->settings;
+
+    if (has_trainer_defaults(s))
+        return "--trainer is given instead of --strategy pdadmm";
+    if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
+    if (plan_has(j, "graph_nodes"))
+        return "the recipe has no rules for pdADMM on graphs";
+    const bool accepts_near =
+        s->resolved->recipe == RECIPE_AUTO && s->request.is_command;
+
+    return admm_is_hand_tuned(&j->recipe, accepts_near)
+               ? "the keys of --trainer are meant for them"
+               : NULL;
+}
+
+/* A resolved spec of any release names its method and its variant, and stays as it is. */
 static void choose_for_admm(plan_job *j)
 {
     recipe *r = &j->recipe;
 
-    if (r->given(r, "trainer.variant").at || has_trainer_defaults(j->settings)) return;
-    if (j->settings->resolved->recipe == RECIPE_DERIVED ||
-        !(plan_has(j, "graph_nodes") || admm_is_hand_tuned(r)))
-        admm_choose_keys(r);
+    if (plan_has(j, "trainer.variant") ||
+        (r->given(r, "trainer.variant").at && r->given(r, "trainer.method").at))
+        return;
+    const char *reason = why_admm_is_fixed(j);
+
+    if (!reason) admm_choose_keys(r);
+    if (j->settings->resolved->recipe == RECIPE_AUTO)
+        j->settings->mode.why_fixed = reason;
 }
 
 /* ---- all components ---- */
 
-/* They follow from what the fixed defaults select.  The optimizer's keys are left out of that, since
- * they may be meant for the one that the recipe chooses. */
-tally_status plan_resolve(tally_run *request)
+/* A resumed run whose command names a stored member again keeps the keys that a plan may derive. */
+static void keep_stored_keys(plan_job *j)
+{
+    static const struct {
+        const char *option, *keys;
+    } derivable[] = {
+        {"rule",     "beta1 beta2 decay l2 output_ratio"},
+        {"mix",      "every residual last"              },
+        {"outer",    "beta"                             },
+        {"codec",    "k"                                },
+        {"exchange", "back decay"                       },
+    };
+
+    char name[TALLY_LABEL_MOST], text[TALLY_OPTION_TEXT_MOST];
+
+    for (size_t i = 0; i < sizeof derivable / sizeof *derivable; i++) {
+        const char *option = derivable[i].option,
+                   *stored = tally_settings_stored(j->settings, option);
+        const tally_choice *c = plan_choice(j, option);
+
+        if (!stored || c->strategy ||
+            tally_spec_member(tally_settings_family(option), stored) != c->member)
+            continue;
+        for (const tally_option *o = c->member->options; o && o->name; o++) {
+            const tally_substring value = tally_spec_value(NULL, stored, o->name);
+
+            if (!value.at || !tally_config_field_is_of(o->name, derivable[i].keys))
+                continue;
+            snprintf(name, sizeof name, "%s.%s", option, o->name);
+            snprintf(text, sizeof text, "%.*s", (int)value.length, value.at);
+            j->recipe.choose(&j->recipe, name, text, "as stored");
+        }
+    }
+}
+
+/* They follow from what the fixed defaults select.  Keys are left out of that if they may be meant
+ * for a member that the recipe chooses. */
+tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
 {
     settings *s = request->config;
 
@@ -154,16 +263,18 @@ tally_status plan_resolve(tally_run *request)
     s->derived_count = 0;
     if (!tally_config_says(request, "recipe") && !s->request.derives_precision)
         return tally_config_resolve(request);
-    s->skips_optimizer_keys = true;
+    s->is_provisional = true;
     const tally_status status = tally_config_resolve(request);
 
-    s->skips_optimizer_keys = false;
+    s->is_provisional = false;
     TALLY_TRY(status);
     plan_job j = plan_job_of(request, NULL);
 
     if (s->resolved->recipe != RECIPE_FIXED) {
         if (plan_has(&j, "parallel_admm")) choose_for_admm(&j);
-        if (trains_model_on_data(&s->selection)) choose_for_optimizer(&j);
+        if (trains_model_on_data(&s->selection))
+            choose_for_optimizer(&j, rate_is_for_sgd);
+        if (s->request.is_resumed) keep_stored_keys(&j);
     }
     plan_choose_precision(&j);
     TALLY_TRY(j.status);

@@ -26,13 +26,16 @@ static bool follows_facts(const settings *s, const plan_job *j, const char *name
         s->resolved->global_batch || (mode->limits_batch && !s->resolved->steps);
 
     if (tally_config_field_is_of(name, "mix codec outer exchange"))
-        return mode->derives && tally_settings_strategy(s, "mix") &&
-               tally_settings_strategy(s, name);
+        return (mode->derives || mode->depends_on_rate) &&
+               tally_settings_strategy(s, "mix") && tally_settings_strategy(s, name);
     return tally_config_field_is_of(name, by_kind[j->kind]) ||
            (mode->derives &&
             tally_config_field_is_of(name, "rule rate schedule warmup batch epochs")) ||
            (tally_selection_has(&s->selection, "proximal_layers") &&
             strcmp(name, "epochs") == 0) ||
+           (mode->depends_on_rate &&
+            tally_config_field_is_of(
+                name, "rule schedule warmup batch epochs consistency")) ||
            (mode->limits_rate && strcmp(name, "rate") == 0) ||
            (resizes && strcmp(name, "batch") == 0);
 }

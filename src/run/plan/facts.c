@@ -26,6 +26,7 @@ static model_facts describe_model(const tally_run *run)
         sum += model.width * (double)t->span.count;
         count += (double)t->span.count;
         model.fan_in = sum / count;
+        model.matrices++;
     }
     model.weights = (double)weights.length;
     model.is_transformer = net.decoder != NULL;

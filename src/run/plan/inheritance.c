@@ -224,14 +224,44 @@ static tally_status inherit_data(tally_run *run, const json_t *stored)
     return inherit_keys(run->config, stored, "data", (key_filter){.only = keys});
 }
 
+static bool gives_dropout(const settings *s, const char *option, const char *key)
+{
+    const setting *spec = tally_settings_winner(s, option);
+
+    return tally_settings_winner(s, key) ||
+           (spec && tally_spec_has_key(spec->value, "dropout"));
+}
+
+/* A pair loss compares the model with a reference that has no dropout. */
+static tally_status omit_dropout(tally_run *run, const char *option, const char *key)
+{
+    settings *s = run->config;
+    const setting *spec = tally_settings_winner(s, option);
+    const char *value = spec ? tally_spec_value(NULL, spec->value, "dropout").at : NULL;
+
+    if (!is_pair_loss(run->options->loss) || !value || !(strtod(value, NULL) > 0))
+        return TALLY_OK;
+    s->request.omits_dropout = true;
+    TALLY_TRY(tally_config_from(run, spec->origin, NULL));
+    TALLY_TRY(tally_run_set(run, key, "0"));
+    return tally_config_from(run, TALLY_FROM_COMMAND, NULL);
+}
+
 static tally_status inherit_supervised(tally_run *run, const json_t *stored)
 {
+    const bool has_model_dropout = gives_dropout(run->config, "model", "model.dropout");
+    const bool has_adapter_dropout =
+        gives_dropout(run->config, "adapter", "adapter.dropout");
+
     TALLY_TRY(inherit_model(run, stored));
     if (tally_settings_winner(run->config, "loss") ||
         sets_key_of(run->config, tally_json_text_at(stored, "loss")))
         TALLY_TRY(inherit(run, stored, "loss", (key_filter){0}));
     TALLY_TRY(plan_resolve(run));
     if (needs_base_model(stored)) TALLY_TRY(inherit_base_hash(run, stored));
+    if (!has_model_dropout) TALLY_TRY(omit_dropout(run, "model", "model.dropout"));
+    if (!has_adapter_dropout)
+        TALLY_TRY(omit_dropout(run, "adapter", "adapter.dropout"));
     TALLY_TRY(inherit_unnamed_loss(run, stored));
     return inherit_data(run, stored);
 }

@@ -3,6 +3,7 @@
 #include "run/plan/job.h"
 
 #include "base/option.h"
+#include "base/spec/pairs.h"
 #include "run/config/names.h"
 #include "train/cost.h"
 
@@ -31,15 +32,45 @@ bool plan_is_given(const settings *s, const char *option)
              tally_config_field_is_of(option, "batch accumulate"));
 }
 
-/* --strategy auto chooses its own messages. */
+bool plan_is_new_command(const settings *s)
+{
+    return s->request.is_command && !s->request.is_resumed;
+}
+
 bool plan_chooses_messages(const plan_job *j)
 {
-    const settings *s = j->settings;
-    const setting *strategy = tally_settings_winner(s, "strategy");
+    return j->settings->mode.derives || j->settings->mode.limits_batch;
+}
 
-    return (s->mode.derives || s->mode.limits_batch) &&
-           !(strategy && tally_spec_provides(&tally_strategy_family, strategy->value,
-                                             "automatic_strategy"));
+static bool has_member_of(const plan_job *j, const tally_about *strategy,
+                          const char *option)
+{
+    const char *preset = tally_strategy_value(strategy, option);
+
+    return !preset || tally_spec_member(tally_settings_family(option), preset) ==
+                          plan_choice(j, option)->member;
+}
+
+/* A command that derives its recipe may also name the components of the strategy one by one. */
+double plan_preset_round(const plan_job *j)
+{
+    const settings *s = j->settings;
+    const setting *named = tally_settings_winner(s, "strategy");
+    const tally_about *strategy;
+
+    for (size_t i = 0; (strategy = tally_family_at(&tally_strategy_family, i)); i++) {
+        const char *mix = tally_strategy_value(strategy, "mix");
+        const char *every = mix ? tally_spec_value(NULL, mix, "every").at : NULL;
+
+        if (!every || !has_member_of(j, strategy, "mix")) continue;
+        if ((named &&
+             tally_spec_member(&tally_strategy_family, named->value) == strategy) ||
+            (s->mode.derives && plan_is_new_command(s) &&
+             has_member_of(j, strategy, "outer") &&
+             has_member_of(j, strategy, "codec")))
+            return strtod(every, NULL);
+    }
+    return 0;
 }
 
 /* ---- the functions of a recipe ---- */
@@ -88,7 +119,7 @@ static tally_substring given(const recipe *r, const char *key)
                               strchr(key, '.') + 1);
 }
 
-/* No key of a member that was named follows the facts. */
+/* A program or a resumed run keeps the keys of a member that it names, whatever the facts. */
 static bool is_open(const recipe *r, const char *name)
 {
     const plan_job *j = job_of(r);
@@ -96,7 +127,8 @@ static bool is_open(const recipe *r, const char *name)
     const bool is_named = plan_is_given(j->settings, t.choice->option->name);
 
     if (!t.is_key) return !is_named;
-    return t.option && !given(r, name).at && !(is_named && j->facts);
+    return t.option && !given(r, name).at &&
+           !(is_named && j->facts && !plan_is_new_command(j->settings));
 }
 
 static void choose(recipe *r, const char *name, const char *value, const char *reason)

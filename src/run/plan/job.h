@@ -40,6 +40,14 @@ bool plan_is_given(const settings *s, const char *option);
 /* Whether the rules for messages apply. */
 bool plan_chooses_messages(const plan_job *j);
 
+bool plan_is_new_command(const settings *s);
+
+/* The steps of a round in the strategy whose local steps the run takes; 0 if there is none. */
+double plan_preset_round(const plan_job *j);
+
+/* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
+tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
+
 /* precision.c */
 void plan_choose_precision(plan_job *j);
 

@@ -7,13 +7,14 @@
 #include <stdint.h>
 
 /* The values of --recipe. */
-enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED };
+enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED, RECIPE_MANUAL };
 
 /* All false for a program that links the library. */
 typedef struct request_kind {
     bool is_command;
     bool derives_precision;
-    bool is_resumed; /* its settings include the stored options */
+    bool is_resumed;    /* its settings include the stored options */
+    bool omits_dropout; /* that --init-from would pass on */
 } request_kind;
 
 /* All zero: the fixed defaults. */
@@ -22,13 +23,17 @@ typedef struct plan_mode {
     bool limits_batch; /* of a run that has the fixed defaults otherwise */
     bool limits_rate;  /* of momentum SGD */
     bool is_table;     /* it has the base recipe of a table, under any strategy */
+    bool
+        depends_on_rate; /* --lr may be meant for SGD, which only the derived rate can tell */
+    const char *why_fixed; /* if --recipe auto keeps the fixed defaults; else NULL */
 } plan_mode;
 
 /* What a run warns of; 0: nothing. */
 typedef struct plan_warnings {
     uint64_t useful_workers; /* the job is too small for more */
     uint64_t wanted_batch,
-        batches; /* a --global-batch-size that so many batches do not divide */
+        batches;        /* a --global-batch-size that so many batches do not divide */
+    double higher_rate; /* the derived one, if a far lower one is given */
 } plan_warnings;
 
 #endif

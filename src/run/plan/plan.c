@@ -4,6 +4,7 @@
 
 #include "base/option.h"
 #include "run/config/names.h"
+#include "run/config/validation.h"
 #include "run/plan/job.h"
 
 #include <stdio.h>
@@ -34,6 +35,12 @@ static tally_status set_candidate(tally_run *plan, const char *candidate)
     return tally_config_from(plan, TALLY_FROM_COMMAND, NULL);
 }
 
+static bool has_preset_rounds(const plan_job *j)
+{
+    return plan_preset_round(j) > 0 &&
+           (plan_choice(j, "mix")->strategy || plan_is_new_command(j->settings));
+}
+
 static tally_status choose_numbers(plan_job *j)
 {
     recipe *r = &j->recipe;
@@ -41,10 +48,58 @@ static tally_status choose_numbers(plan_job *j)
     TALLY_TRY(plan_choose_batch(j));
     if (!(j->facts->rows > 0)) return TALLY_OK;
     plan_choose_rate(j);
-    if (j->settings->mode.derives && plan_choice(j, "mix")->strategy) rounds_adapt(r);
+    if (j->settings->mode.derives && has_preset_rounds(j))
+        rounds_adapt(r, plan_preset_round(j));
     if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);
+    if (r->rate_reason[0] && j->settings->mode.derives &&
+        j->settings->resolved->rate < r->rate / 4)
+        j->settings->warnings.higher_rate = r->rate;
     if (plan_chooses_messages(j)) synchronous_choose_messages(r);
     return j->status;
+}
+
+static bool depends_on_rate(const tally_run *run)
+{
+    return run->config && ((const settings *)run->config)->mode.depends_on_rate;
+}
+
+static bool has_conflict(const tally_run *run)
+{
+    return tally_conflict_find(&((const settings *)run->config)->selection,
+                               &(tally_conflict){0});
+}
+
+/* Without facts, a rate that may be meant for SGD is taken to be so, unless only the derived recipe
+ * accepts the other options. */
+tally_status plan_resolve(tally_run *request)
+{
+    const tally_status status = plan_choose_components(request, true);
+
+    if (!depends_on_rate(request) || !(status || has_conflict(request))) return status;
+    tally_error_clear();
+    if (!plan_choose_components(request, false) && !has_conflict(request))
+        return TALLY_OK;
+    tally_error_clear();
+    return plan_choose_components(request, true);
+}
+
+/* A rate is meant for SGD if it is over twice the derived one. */
+static tally_status choose_all(tally_run *plan, const plan_facts *facts)
+{
+    tally_status status = plan_choose_components(plan, false);
+    plan_job j;
+
+    if (!status) {
+        j = plan_job_of(plan, facts);
+        status = choose_numbers(&j);
+    }
+    if (!depends_on_rate(plan)) return status;
+    if (!status && !has_conflict(plan) && plan->options->rate <= 2 * j.recipe.rate)
+        return TALLY_OK;
+    tally_error_clear();
+    TALLY_TRY(plan_choose_components(plan, true));
+    j = plan_job_of(plan, facts);
+    return choose_numbers(&j);
 }
 
 tally_status plan_compute(const tally_run *request, const plan_facts *facts,
@@ -55,11 +110,7 @@ tally_status plan_compute(const tally_run *request, const plan_facts *facts,
                         .like = request->like};
     TALLY_TRY(tally_config_copy(plan, request, candidate ? is_not_strategy : NULL));
     if (candidate) TALLY_TRY(set_candidate(plan, candidate));
-    TALLY_TRY(plan_resolve(plan));
-    if (!facts) return TALLY_OK;
-    plan_job j = plan_job_of(plan, facts);
-
-    return choose_numbers(&j);
+    return facts ? choose_all(plan, facts) : plan_resolve(plan);
 }
 
 static tally_status copy_option(const tally_option *o, const tally_config *from,
@@ -107,6 +158,6 @@ tally_status plan_rounds(tally_run *run, uint64_t steps)
     plan_job j = plan_job_of(run, &facts);
 
     j.recipe.steps = (double)steps;
-    if (plan_choice(&j, "mix")->strategy) rounds_adapt(&j.recipe);
+    if (has_preset_rounds(&j)) rounds_adapt(&j.recipe, plan_preset_round(&j));
     return j.status;
 }

@@ -7,6 +7,7 @@
  *     rate.c                     learning rate, warm-up and weight decay
  *     train/recipe.h             what each method changes
  *     describe.c, report.c       a plan as JSON, and its messages
+ *     preset.c                   the plan of a strategy, for help
  *
  * A request and a plan are runs that have only options.  A plan keeps each derived value with its
  * reason (run/config/derived.h).  All functions are local. */

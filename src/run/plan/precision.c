@@ -14,6 +14,7 @@ static const struct {
     {"estimator",          "the estimator needs exact gradients"        },
     {"compares_gradients", "the optimizer needs exact gradients"        },
     {"linear_model",       "a linear model can converge to many digits" },
+    {"no_hidden_layers",   "a linear model can converge to many digits" },
     {"unscaled_features",  "the features may have very different scales"},
 };
 

@@ -14,19 +14,46 @@ static bool is_annealed(const plan_job *j)
     return plan_has(j, "annealing");
 }
 
-/* Adam moves every input weight by the learning rate, so wide tables get a lower one.  The decay
- * falls with the rows as the weight of a prior does.  It keeps the final weights from overfitting a
- * small, noisy table, but would cripple a model with few weights, so only the default model has it. */
+/* The derived recipe goes by the layers of a model, however it is spelled. */
+static bool goes_by_layers(const plan_job *j)
+{
+    return j->settings->mode.derives && j->settings->request.is_command;
+}
+
+static bool is_linear(const plan_job *j)
+{
+    return plan_has(j, "linear_model") ||
+           (goes_by_layers(j) && j->facts->model.matrices < 2);
+}
+
+/* The decay falls with the rows as the weight of a prior does.  It keeps the final weights from
+ * overfitting a small, noisy table, but would cripple a model with few weights.  Adam has only an L2
+ * penalty, which it divides by the size of a gradient. */
+static void set_table_decay(plan_job *j)
+{
+    enum { FULL_WIDTH = 128 };
+
+    static const double gradient_size = 0.005;
+    const double full = fmin(400 * sqrt(j->facts->features) / j->facts->rows, 5);
+    const double decay =
+        goes_by_layers(j) ? full * fmin(j->facts->model.width / FULL_WIDTH, 1) : full;
+
+    if (goes_by_layers(j) ? is_linear(j) : !plan_choice(j, "model")->implied_by) return;
+    recipe_set(&j->recipe, "rule.decay", decay,
+               "weight decay 400 sqrt(features) / rows%s",
+               decay < full ? ", less for a narrow model" : "");
+    recipe_set(&j->recipe, "rule.l2", decay * gradient_size,
+               "an L2 penalty in place of the weight decay %.2g", decay);
+}
+
+/* Adam moves every input weight by the learning rate, so wide tables get a lower one. */
 static void set_table_rate(plan_job *j)
 {
     const double root = sqrt(j->facts->features);
 
-    recipe_set_rate(&j->recipe,
-                    (plan_has(j, "linear_model") ? 0.1 : 0.01) * fmin(1, 10 / root),
+    recipe_set_rate(&j->recipe, (is_linear(j) ? 0.1 : 0.01) * fmin(1, 10 / root),
                     "for a table of %.0f features", j->facts->features);
-    if (plan_choice(j, "model")->implied_by)
-        recipe_set(&j->recipe, "rule.decay", fmin(400 * root / j->facts->rows, 5),
-                   "weight decay 400 sqrt(features) / rows");
+    set_table_decay(j);
 }
 
 /* Steps of that size in random directions move a weight by 5 times its initial scale.  Attention
@@ -45,11 +72,10 @@ static void set_network_rate(plan_job *j)
                     steps, max);
 }
 
-/* A published model declares its rate.  A new head starts from random weights, and needs the rate
- * of training from scratch. */
+/* A published model declares its rate.  */
 static void set_tuning_rate(plan_job *j)
 {
-    const double rate = j->recipe.rate;
+    const double rate = tally_settings_implied_number(j->settings, "rate");
 
     recipe_set_rate(&j->recipe, rate, "%g for fine-tuning this model", rate);
     if (j->kind != RECIPE_CLASSIFIER) return;
@@ -57,15 +83,21 @@ static void set_tuning_rate(plan_job *j)
 
     if (plan_has(j, "text_encoder") && !plan_has(j, "adapter"))
         recipe_scale_rate(&j->recipe, recipe_clamp(768 / width, 0.5, 4), "its width");
-    const double head =
-        sqrt(j->facts->classes / (width * fmax(j->recipe.steps, MIN_STEPS)));
+}
 
-    if (j->facts->model.gets_new_head)
-        recipe_set(
-            &j->recipe, "rule.output_ratio",
-            recipe_clamp(head / (plan_choice(j, "rate")->given ? rate : j->recipe.rate),
-                         1, 400),
-            "the new head has the learning rate sqrt(classes / (fan-in x steps))");
+/* A new head starts from random weights, and needs the rate of training from scratch, also if the
+ * other layers get a given one.  base: their derived rate on one rank. */
+static void set_head_rate(plan_job *j, double base)
+{
+    const double head = sqrt(
+        j->facts->classes / (j->facts->model.width * fmax(j->recipe.steps, MIN_STEPS)));
+    const double change = plan_is_given(j->settings, "rate")
+                              ? j->settings->resolved->rate / j->recipe.rate
+                              : 1;
+
+    recipe_set(&j->recipe, "rule.output_ratio",
+               recipe_clamp(head / (base * change), 1, 400),
+               "the new head has the learning rate sqrt(classes / (fan-in x steps))");
 }
 
 static void derive_rate(plan_job *j)
@@ -73,21 +105,26 @@ static void derive_rate(plan_job *j)
     const bool tunes = plan_has(j, "pretrained_weights");
     const double growth =
         j->recipe.batch * j->recipe.workers / fmax(plan_base_batch(j), BASE_BATCH);
+    double base = 0;
 
     if (tunes) {
         set_tuning_rate(j);
+        base = j->recipe.rate;
         recipe_scale_rate(&j->recipe, recipe_clamp(sqrt(growth), 1, 2),
                           "the larger global batch");
-    } else if (j->kind == RECIPE_TABLE ||
-               (plan_has(j, "tabular") && plan_has(j, "linear_model"))) {
+    } else if (j->kind == RECIPE_TABLE || (plan_has(j, "tabular") && is_linear(j))) {
         set_table_rate(j);
     } else {
         set_network_rate(j);
         if (j->settings->resolved->start)
             recipe_scale_rate(&j->recipe, 0.2, "trained initial weights");
     }
-    if (!tunes && plan_has(j, "sign_updates")) synchronous_adapt_to_signs(&j->recipe);
+    if (!tunes && (plan_has(j, "sign_updates") ||
+                   (plan_has(j, "signs_only") && !plan_has(j, "mix"))))
+        synchronous_adapt_to_signs(&j->recipe);
     server_adapt_optimizer(&j->recipe);
+    if (tunes && j->kind == RECIPE_CLASSIFIER && j->facts->model.gets_new_head)
+        set_head_rate(j, base);
 }
 
 /* The curvature of the first layer grows with the number of standardized inputs. */

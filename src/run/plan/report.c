@@ -4,9 +4,22 @@
 
 #include "base/text.h"
 #include "run/config/precedence.h"
+#include "run/plan/job.h"
 #include "train/observer.h"
 
 #include <inttypes.h>
+
+static void warn_of_dropout(const tally_run *run)
+{
+    const plan_job j = plan_job_of(run, NULL);
+    const recipe *r = &j.recipe;
+
+    if (plan_has(&j, "pair_loss") &&
+        (r->get(r, "adapter.dropout") > 0 || r->get(r, "model.dropout") > 0))
+        run_warn(
+            run,
+            "the reference model has no dropout, so that of the trained model adds noise to the preference loss");
+}
 
 void plan_warn(const tally_run *run)
 {
@@ -21,6 +34,7 @@ void plan_warn(const tally_run *run)
                  run->options->global_batch);
 
     if (run->resume || run->like) return;
+    warn_of_dropout(run);
     if (run->options->recipe == RECIPE_DERIVED &&
         !tally_selection_has(&s->selection, "parallel_admm") && !s->mode.derives)
         run_warn(
@@ -34,4 +48,26 @@ void plan_warn(const tally_run *run)
                  " ranks, or more data or epochs",
                  run->comm->size, run->steps, tally_text_plural(run->steps),
                  run->sampler.batch, useful * run->options->pipeline);
+}
+
+void plan_print_notes(FILE *to, const tally_run *run)
+{
+    const settings *s = run->config;
+
+    if (!s || run->resume) return;
+    const derived_value *clip = tally_derived_find(s, "clip");
+
+    if (s->mode.why_fixed)
+        fprintf(to, "fixed defaults, since %s; --recipe derived derives the others\n",
+                s->mode.why_fixed);
+    if (s->warnings.higher_rate > 0)
+        fprintf(
+            to,
+            "--lr %g is far below the derived rate %g, so the run may need more steps\n",
+            run->options->rate, s->warnings.higher_rate);
+    for (size_t i = 0; i < s->selection.count; i++)
+        if (s->dropped[i]) fprintf(to, "%s\n", s->dropped[i]);
+    if (clip) fprintf(to, "--clip.scope local: %s\n", clip->reason);
+    if (s->request.omits_dropout)
+        fputs("the dropout of --init-from is not used with a preference loss\n", to);
 }

@@ -25,6 +25,15 @@ tally_status request_prepare(tally_run *request)
     return plan_resolve(request);
 }
 
+bool request_gives_optimizer_or_rate(const tally_run *request)
+{
+    const settings *s = request->config;
+    const setting *recipe = tally_settings_winner(s, "recipe");
+
+    return recipe && strcmp(recipe->value, "auto") == 0 &&
+           (tally_settings_winner(s, "rule") || tally_settings_winner(s, "rate"));
+}
+
 tally_status request_hand_over(const tally_run *request, tally_run *run,
                                bool (*wants)(const char *name))
 {
@@ -123,9 +132,13 @@ tally_status request_recall(tally_run *run)
     s->request.is_resumed = stored != NULL;
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         const char *value = json_string_value(json_object_get(stored, o->name));
+        const bool may_have_dropout =
+            s->request.omits_dropout &&
+            tally_config_field_is_of(o->name, "model adapter");
 
-        if (value &&
-            tally_config_field_is_of(o->name, PLANNED_OPTIONS " compute global_batch"))
+        if (value && (may_have_dropout ||
+                      tally_config_field_is_of(o->name, PLANNED_OPTIONS
+                                               " batch_norm compute global_batch")))
             TALLY_TRY(tally_run_set(run, o->name, value));
     }
     return TALLY_OK;

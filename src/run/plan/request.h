@@ -21,6 +21,9 @@ tally_status request_prepare(tally_run *request);
 tally_status request_prepare_resumed(tally_run *request, const char *folder,
                                      const json_t *description);
 
+/* Whether it has --recipe auto, and gives the optimizer or the learning rate. */
+bool request_gives_optimizer_or_rate(const tally_run *request);
+
 /* Gives a rank's run the settings that `wants` approves of (NULL: all). */
 tally_status request_hand_over(const tally_run *request, tally_run *run,
                                bool (*wants)(const char *name));

@@ -104,7 +104,7 @@ void cli_data_defaults_print(FILE *to)
         tally_config_close(&run);
     }
     fputs(
-        "  * Derived from the data, the model, the strategy and the ranks.  With --lr or\n"
-        "    --optimizer the defaults are fixed ones; --dry-run shows those of a command.\n",
+        "  * Derived from the data, the model, the strategy and the ranks.  A value that\n"
+        "    you give replaces only itself; --dry-run shows those of a command.\n",
         to);
 }

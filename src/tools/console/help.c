@@ -190,6 +190,6 @@ void cli_help_train(FILE *to, const cli_flag *flags, bool all)
         "  tally train --resume runs/a --epochs 20\n"
         "  tally train --model SmolLM2-135M-Instruct/ --adapter lora --data chats.jsonl\n"
         "  tally launch -n 4 train --data photos/ --model resnet --compression topk:k=0.01\n"
-        "  tally launch -n 4 train --data digits --strategy vote --lr 1e-3\n",
+        "  tally launch -n 4 train --data digits --strategy vote\n",
         to);
 }

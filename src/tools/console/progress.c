@@ -12,12 +12,14 @@
 
 #include "base/declaration.h"
 #include "base/digits.h"
+#include "base/spec/pairs.h"
 #include "base/system/clock.h"
 #include "base/text.h"
 #include "data/sequences.h"
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
 #include "run/internals.h"
+#include "run/plan/report.h"
 #include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
@@ -301,6 +303,13 @@ static void print_way(FILE *to, const tally_run *run)
             o->rate);
 }
 
+static double number_in(const char *spec, const char *key)
+{
+    const char *value = tally_spec_value(NULL, spec, key).at;
+
+    return value ? strtod(value, NULL) : 0;
+}
+
 /* With the optimizer and its learning rate, which print_way has. */
 static void print_recipe(FILE *to, const tally_run *run)
 {
@@ -314,7 +323,11 @@ static void print_recipe(FILE *to, const tally_run *run)
             batch * (unsigned long long)run->workers, batch,
             (unsigned long long)run->steps, tally_text_plural(run->steps));
     if (o->warmup) fprintf(to, "%llu of warm-up, ", (unsigned long long)o->warmup);
-    fprintf(to, "%.*s schedule\n", name_length(o->schedule), o->schedule);
+    fprintf(to, "%.*s schedule, weight decay %g", name_length(o->schedule), o->schedule,
+            number_in(o->rule, "decay"));
+    if (number_in(o->rule, "l2") > 0)
+        fprintf(to, ", L2 penalty %g", number_in(o->rule, "l2"));
+    fputc('\n', to);
 }
 
 static void print_frozen(FILE *to, const tally_net *net)
@@ -384,6 +397,7 @@ void cli_progress_begin(cli_progress *p, const tally_run *run, const cli_facts *
     print_recipe(p->to, run);
     print_what(p->to, run);
     cli_stages_print(p->to, run);
+    plan_print_notes(p->to, run);
     fflush(p->to);
 }
 

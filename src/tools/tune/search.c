@@ -158,7 +158,7 @@ static tally_status tune(const tune_job *j, tune_group *g, tally_lock *lock)
 
 tally_status tune_search_run(tally_comm *c, void *context)
 {
-    const tune_job *j = context;
+    tune_job own = *(const tune_job *)context, *j = &own;
     tune_scheduler scheduler = {0};
     tune_group g = {
         .plan = &j->plan, .all = c, .scheduler = c->rank == 0 ? &scheduler : NULL};

@@ -7,6 +7,7 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
+#include "run/plan/request.h"
 #include "tools/tune/tune.h"
 
 #include <string.h>
@@ -30,6 +31,10 @@ tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const dou
         tally_range_print(&plan->ranges[d], at[d], text);
         TALLY_TRY(tally_run_set(run, plan->ranges[d].name, text));
     }
+    const char *recipe = plan->chooses_recipe ? plan->recipe : "manual";
+
+    if (recipe && request_gives_optimizer_or_rate(run))
+        TALLY_TRY(tally_run_set(run, "recipe", recipe));
     if (!validate) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)validate);
     return tally_run_set(run, "validate", text);

@@ -9,10 +9,13 @@
 #include "tally/tally.h"
 
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/training/hooks.h"
 #include "tools/tune/tune.h"
 
 #include <math.h>
+#include <stdlib.h>
+#include <string.h>
 
 typedef struct trial {
     tune_group *group;
@@ -177,18 +180,48 @@ static tally_status check_run(tune_group *g, const tally_run *run,
     return TALLY_OK;
 }
 
+/* The position of the lowest number in a range. */
+static double lowest_of(const tally_range *r)
+{
+    double at = 0, lowest = (double)INFINITY;
+    char text[TALLY_CHOSEN_MOST];
+
+    for (int i = 0; i < r->count; i++) {
+        tally_range_print(r, (i + 0.5) / r->count, text);
+        if (strtod(text, NULL) >= lowest) continue;
+        lowest = strtod(text, NULL);
+        at = (i + 0.5) / r->count;
+    }
+    return at;
+}
+
+/* A high rate alone selects SGD, so all trials get the recipe of the lowest one. */
+static const char *recipe_for_all(const tally_run *lowest)
+{
+    const settings *s = lowest->config;
+
+    if (tally_settings_winner(s, "rule")) return NULL;
+    return s->mode.derives ? "derived" : s->mode.why_fixed ? "manual" : NULL;
+}
+
 tally_status tune_group_prepare(tune_group *g, const tally_search *s)
 {
-    double middle[TALLY_RANGES_MOST];
+    double at[TALLY_RANGES_MOST] = {0};
+    char field[TALLY_LABEL_MOST];
     tally_run run = {0};
     tally_comm *c;
 
-    for (size_t d = 0; d < TALLY_RANGES_MOST; d++)
-        middle[d] = 0.5;
+    for (size_t d = 0; d < g->plan->range_count; d++) {
+        const tally_range *r = &g->plan->ranges[d];
+
+        at[d] = strcmp(tally_config_field(r->name, field), "rate") == 0 ? lowest_of(r)
+                                                                        : 0.5;
+    }
     TALLY_TRY(tally_comm_split(g->comm, 0, g->comm->rank, &c));
-    tally_status status = tune_settings_take(&run, g->plan, middle, 0);
+    tally_status status = tune_settings_take(&run, g->plan, at, 0);
     if (!status) status = tally_run_open(&run, c);
     if (!status) status = check_run(g, &run, s);
+    if (!status) g->plan->recipe = recipe_for_all(&run);
     tally_run_close(&run);
     close_comm(c, status);
     return status;

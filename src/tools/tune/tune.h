@@ -20,7 +20,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* The parsed command line: the same on every rank, and constant. */
+/* The parsed command line: the same on every rank. */
 typedef struct tune_plan {
     tally_run asked; /* only its settings are used */
     tally_range ranges[TALLY_RANGES_MOST];
@@ -32,6 +32,10 @@ typedef struct tune_plan {
     const json_t *record; /* of a resumed search; NULL: a new one */
     bool
         derives_precision; /* for each trial; not in the searches of earlier releases */
+    bool
+        chooses_recipe; /* likewise; those have --recipe manual with an optimizer or a rate */
+    const char
+        *recipe; /* of all trials, once tune_group_prepare has chosen it; or NULL */
     bool quiet;
 } tune_plan;
 
@@ -109,13 +113,13 @@ typedef struct tune_scheduler {
 
 /* What the trials of a group have in common. */
 typedef struct tune_group {
-    const tune_plan *plan;
+    tune_plan *plan;           /* this rank's copy */
     tally_comm *all, *comm;    /* every rank; those of the group */
     tune_scheduler *scheduler; /* on rank 0 */
     uint64_t validate;         /* default size of the validation set */
 } tune_group;
 
-/* Sets g->validate to a tenth of the training set if there is no validation set, and
+/* Sets g->validate to a tenth of the training set if there is no validation set, chooses the recipe, and
  * rejects options that cannot be searched.  Collective over the group. */
 tally_status tune_group_prepare(tune_group *g, const tally_search *s);
 

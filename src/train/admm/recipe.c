@@ -5,21 +5,23 @@
 
 #include "train/recipe.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const struct key {
     const char *name, *for_classes, *for_regression;
+    bool is_coupled; /* a value far from these needs other values of the rest */
 } keys[] = {
-    {"trainer.precondition", "true",     "true"    },
-    {"trainer.init",         "mirrored", "mirrored"},
-    {"trainer.grow",         "none",     "none"    },
-    {"trainer.refresh",      "10",       "10"      },
-    {"trainer.nu",           "0.01",     "0.01"    },
-    {"trainer.rho",          "0.042",    "0.042"   },
-    {"trainer.mu",           "0.01",     "0.01"    },
-    {"trainer.input_norm",   "1.5",      "4"       },
-    {"trainer.first",        "0.3",      "0.5"     },
-    {"trainer.iterations",   "40",       "100"     },
+    {"trainer.precondition", "true",     "true",     false},
+    {"trainer.init",         "mirrored", "mirrored", false},
+    {"trainer.grow",         "none",     "none",     false},
+    {"trainer.refresh",      "10",       "10",       false},
+    {"trainer.nu",           "0.01",     "0.01",     true },
+    {"trainer.rho",          "0.042",    "0.042",    true },
+    {"trainer.mu",           "0.01",     "0.01",     true },
+    {"trainer.input_norm",   "1.5",      "4",        false},
+    {"trainer.first",        "0.3",      "0.5",      true },
+    {"trainer.iterations",   "40",       "100",      false},
 };
 
 static const char *value_of(const recipe *r, const struct key *key)
@@ -36,14 +38,16 @@ static bool has_growth_stages(const recipe *r)
            (iterations.at && memchr(iterations.at, 'x', iterations.length));
 }
 
-bool admm_is_hand_tuned(const recipe *r)
+bool admm_is_hand_tuned(const recipe *r, bool accepts_near)
 {
-    static const char *const tuned[] = {"trainer.nu", "trainer.rho", "trainer.mu",
-                                        "trainer.deviation", "trainer.first"};
+    for (const struct key *key = keys; key < keys + sizeof keys / sizeof *keys; key++) {
+        if (!key->is_coupled || !r->given(r, key->name).at) continue;
+        const double ratio = r->get(r, key->name) / strtod(value_of(r, key), NULL);
 
-    for (size_t i = 0; i < sizeof tuned / sizeof *tuned; i++)
-        if (r->given(r, tuned[i]).at) return true;
-    return r->has(r, "fixed_grid") || has_growth_stages(r);
+        if (!accepts_near || ratio < 0.5 || ratio > 2) return true;
+    }
+    return r->given(r, "trainer.deviation").at || r->has(r, "fixed_grid") ||
+           has_growth_stages(r);
 }
 
 void admm_choose_keys(recipe *r)

@@ -22,7 +22,7 @@ void rounds_choose_last(recipe *r)
 /* Outer momentum needs many rounds to correct its overshoot, and error feedback to send what it
  * holds.  In very few rounds, a rank keeps all that it has not sent.  With a round length of their
  * own, the user or --strategy auto has decided what the link can carry. */
-void rounds_adapt(recipe *r)
+void rounds_adapt(recipe *r, double preset)
 {
     enum { MIN_ROUND_STEPS = 15, FEW_ROUNDS = 30 };
 
@@ -37,13 +37,15 @@ void rounds_adapt(recipe *r)
 
     if (momentum < r->get(r, "outer.beta"))
         recipe_set(r, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
-    if (!r->is_open(r, "mix.every")) return;
+    if (fabs(r->get(r, "mix.every") - fmin(every, preset)) > 0) return;
     if (!r->has(r, "pretrained_weights") && !r->has(r, "groups"))
         recipe_scale_rate(r, fmin(sqrt(r->batch / RECIPE_SMALL_BATCH), 1),
                           "small local batches");
     if (density > r->get(r, "codec.k"))
         recipe_set(r, "codec.k", density, "a higher density for %.0f rounds", rounds);
-    if (rounds >= FEW_ROUNDS || !r->is_open(r, "mix.residual")) return;
+    if (rounds >= FEW_ROUNDS ||
+        !(r->is_open(r, "mix.residual") || r->get(r, "mix.residual") >= 1))
+        return;
     recipe_set(r, "mix.residual", 1, "unsent updates stay for %.0f rounds", rounds);
     if (r->get(r, "exchange.decay") > 0)
         recipe_set(r, "exchange.decay", 1, "unsent updates stay for %.0f rounds",

@@ -10,25 +10,57 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/plan/describe.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
 #include "run/weights/hub.h"
 
 #include <stdio.h>
 #include <string.h>
 
-tally_status identity_resolve(history *h, elastic_job *job)
+/* Options without this key are those of release 0.6. */
+static const char version_key[] = "plan_version";
+
+static tally_status describe(const tally_run *request, json_t **portable)
 {
-    tally_run *run = &job->settings;
     json_auto_t *options = NULL;
 
-    if (!job->folder || job->resumes) return TALLY_OK;
-    h->derives_precision = !tally_config_says(run, "compute");
-    TALLY_TRY(plan_describe(run, run, false, &options));
+    TALLY_TRY(plan_describe(request, request, false, &options));
     json_object_del(options, "out");
     TALLY_SCOPED char *text = json_dumps(options, 0);
 
     if (text) tally_hub_remove_cache_path(text);
-    h->options = json_loads(text, 0, NULL);
-    return h->options ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
+    *portable = json_loads(text, 0, NULL);
+    return *portable ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
+}
+
+/* In release 0.6, --lr or --optimizer alone selected what is --recipe manual.  A command that fails
+ * with it has no run of that release. */
+static void describe_as_manual(const tally_run *request, json_t **options)
+{
+    tally_run manual = {0};
+
+    if (!request_gives_optimizer_or_rate(request)) return;
+    if (tally_config_copy(&manual, request, NULL) ||
+        tally_run_set(&manual, "recipe", "manual") || plan_resolve(&manual) ||
+        describe(&manual, options))
+        tally_error_clear();
+    else
+        json_object_set_new(*options, "recipe", json_string("auto"));
+    tally_config_close(&manual);
+}
+
+tally_status identity_resolve(history *h, elastic_job *job)
+{
+    const tally_run *request = &job->settings;
+
+    if (!job->folder || job->resumes) return TALLY_OK;
+    h->derives_precision = !tally_config_says(request, "compute");
+    h->omits_dropout = ((const settings *)request->config)->request.omits_dropout;
+    describe_as_manual(request, &h->manual_options);
+    TALLY_TRY(describe(request, &h->options));
+    if (json_object_set_new(h->options, version_key, json_string("2")) == 0)
+        return TALLY_OK;
+    return TALLY_FAIL(MEMORY, "no memory for the options");
 }
 
 /* An earlier release has not stored the options that were added since. */
@@ -41,22 +73,38 @@ static const char *value_of(const json_t *options, const char *name)
     return !value && o && o->initial ? o->initial : "not given";
 }
 
-/* Release 0.6 stored its fixed default of what train/synchronous/recipe.c derives. */
-static bool was_fixed(const history *h, const char *name)
+typedef struct comparison {
+    const history *history;
+    json_t *ours, *theirs;
+    bool is_earlier, has_same_arguments; /* the stored run */
+} comparison;
+
+/* Release 0.6 stored its own default of some values that are derived now. */
+static bool may_differ(const comparison *c, const char *name)
 {
-    return json_is_null(json_object_get(h->options, name)) &&
-           !json_is_null(json_object_get(h->options, "mix")) &&
-           tally_config_field_is_of(name, "bucket exchange");
+    if (strcmp(name, "compute") == 0) return c->history->derives_precision;
+    if (!c->is_earlier) return false;
+    if (json_is_null(json_object_get(c->ours, name)) &&
+        !json_is_null(json_object_get(c->ours, "mix")) &&
+        tally_config_field_is_of(name, "bucket exchange"))
+        return true;
+    return strcmp(name, version_key) == 0 ||
+           (c->has_same_arguments &&
+            (tally_config_field_is_of(name,
+                                      "trainer consistency mix clip batch_norm") ||
+             (c->history->omits_dropout &&
+              tally_config_field_is_of(name, "model adapter"))));
 }
 
-static const char *first_difference(const history *h, json_t *a, const json_t *b)
+static const char *first_difference(const comparison *c, json_t *names)
 {
-    for (void *at = json_object_iter(a); at; at = json_object_iter_next(a, at)) {
+    for (void *at = json_object_iter(names); at;
+         at = json_object_iter_next(names, at)) {
         const char *name = json_object_iter_key(at);
 
-        if (h->derives_precision && strcmp(name, "compute") == 0) continue;
-        if (was_fixed(h, name)) continue;
-        if (strcmp(value_of(a, name), value_of(b, name)) != 0) return name;
+        if (!may_differ(c, name) &&
+            strcmp(value_of(c->ours, name), value_of(c->theirs, name)) != 0)
+            return name;
     }
     return NULL;
 }
@@ -64,19 +112,23 @@ static const char *first_difference(const history *h, json_t *a, const json_t *b
 bool identity_matches(const history *h, const json_t *stored,
                       char difference[MAX_DIFFERENCE_BYTES])
 {
-    json_t *theirs = json_object_get(stored, "options");
+    comparison c = {
+        .history = h, .ours = h->options, .theirs = json_object_get(stored, "options")};
     char flag[TALLY_LABEL_MOST];
 
     difference[0] = '\0';
-    if (!theirs || !h->options)
-        return stored && strcmp(message_text(stored, "command"), h->command) == 0;
-    const char *name = first_difference(h, h->options, theirs);
+    c.has_same_arguments =
+        stored && strcmp(message_text(stored, "command"), h->command) == 0;
+    if (!c.theirs || !c.ours) return c.has_same_arguments;
+    c.is_earlier = !json_object_get(c.theirs, version_key);
+    if (c.is_earlier && h->manual_options) c.ours = h->manual_options;
+    const char *name = first_difference(&c, c.ours);
 
-    if (!name) name = first_difference(h, theirs, h->options);
+    if (!name) name = first_difference(&c, c.theirs);
     if (name)
         snprintf(difference, MAX_DIFFERENCE_BYTES,
                  " (--%s is %.140s there and %.140s here)",
-                 tally_flag_label(name, flag), value_of(theirs, name),
-                 value_of(h->options, name));
+                 tally_flag_label(name, flag), value_of(c.theirs, name),
+                 value_of(c.ours, name));
     return !name;
 }

@@ -196,6 +196,7 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
         return TALLY_OK;
     }
     TALLY_TRY(status);
+    if (c->rank == 0 && !job->quiet) plan_print_notes(stderr, run);
     TALLY_TRY(tally_broadcast(c, 0, &builds, sizeof builds));
     if (!builds) return TALLY_OK;
     TALLY_TRY(tally_dry_run_open_rest(run));

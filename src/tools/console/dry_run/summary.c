@@ -164,7 +164,7 @@ static void print_derived(FILE *to, const char *name, const char *value,
 }
 
 /* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
- * an edited learning rate would change the optimizer. */
+ * an edited learning rate could select the fixed defaults. */
 void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
                                 const tally_run *opened)
 {
