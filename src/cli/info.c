@@ -17,8 +17,8 @@
 #include "kernels/machine/isa.h"
 #include "kernels/machine/topology.h"
 #include "model/precision/precision.h"
-#include "run/auto/options.h"
 #include "run/config/precedence.h"
+#include "run/plan/preset.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/layers.h"
@@ -102,13 +102,14 @@ static void print_options(const tally_about *about)
 
 static void print_row(const tally_about *about)
 {
+    preset_value values[PRESET_VALUES_MAX];
+    const size_t count = plan_describe_preset(about, values);
     char label[TALLY_LABEL_MOST];
 
     puts("\nSets");
-    for (const char *const *option = tally_strategy_options; *option; option++) {
-        const char *value = auto_describe_value(about, *option);
-
-        if (value) printf("  %-11s %s\n", tally_flag_label(*option, label), value);
+    for (const preset_value *v = values; v < values + count; v++) {
+        printf("  %-11s %s\n", tally_flag_label(v->option, label), v->text);
+        if (v->note[0]) printf("  %-11s (%s)\n", "", v->note);
     }
 }
 
@@ -150,6 +151,7 @@ static void print_member(const tally_family *family, const tally_about *about)
                ((const tally_aggregate_ops *)(const void *)about)->needs);
     if (cli_words_defaults(about, defaults, sizeof defaults))
         printf("\nImplied defaults\n  %s\n", defaults);
+    if (plan_note_on_defaults(about)) printf("\n%s\n", plan_note_on_defaults(about));
     if (about->options && about->options->name) {
         puts("\nOptions: name, kind, default, range, meaning");
         print_options(about);

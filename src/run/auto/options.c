@@ -45,13 +45,6 @@ bool auto_sets(const char *name)
     return false;
 }
 
-const char *auto_describe_value(const tally_about *strategy, const char *option)
-{
-    return tally_provides(strategy, NULL, "automatic_strategy") && auto_sets(option)
-               ? "chosen at the start"
-               : tally_strategy_value(strategy, option);
-}
-
 /* ---- what the user has decided ---- */
 
 /* The option that the user has set and that decides c, or NULL. */

@@ -12,9 +12,6 @@ bool auto_is_requested(const tally_run *run);
 /* Whether the strategy sets the option with this stored name. */
 bool auto_sets(const char *name);
 
-/* For help: what any strategy gives to an option, in words if it chooses; NULL: nothing. */
-const char *auto_describe_value(const tally_about *strategy, const char *option);
-
 /* text <- the flags of a resolved run that leave nothing to choose, such as "--compression and
  * --mix"; false if there are none.  Those that a strategy has set do not count. */
 bool auto_fixed_flags(const tally_run *run, char *text, size_t size);

@@ -10,8 +10,8 @@
 #include "tally/run.h"
 
 #include "base/aliases.h"
-#include "run/auto/options.h"
 #include "run/config/precedence.h"
+#include "run/plan/preset.h"
 #include "tools/console/words.h"
 
 #include <string.h>
@@ -65,15 +65,14 @@ static void state(FILE *to, const tally_about *about)
 /* What a strategy chooses. */
 static void row(FILE *to, const tally_about *about)
 {
+    preset_value values[PRESET_VALUES_MAX];
+    const size_t count = plan_describe_preset(about, values);
     char label[TALLY_LABEL_MOST];
 
     fputs("| option | value |\n|---|---|\n", to);
-    for (const char *const *option = tally_strategy_options; *option; option++) {
-        const char *value = auto_describe_value(about, *option);
-
-        if (value)
-            fprintf(to, "| %s | `%s` |\n", tally_flag_label(*option, label), value);
-    }
+    for (const preset_value *v = values; v < values + count; v++)
+        fprintf(to, "| %s | `%s`%s%s |\n", tally_flag_label(v->option, label), v->text,
+                v->note[0] ? "; " : "", v->note);
     fputc('\n', to);
 }
 
@@ -118,6 +117,8 @@ static void member(FILE *to, const tally_family *family, const tally_about *abou
                 ((const tally_aggregate_ops *)(const void *)about)->needs);
     if (cli_words_defaults(about, defaults, sizeof defaults))
         fprintf(to, "Implied defaults: `%s`.\n\n", defaults);
+    if (plan_note_on_defaults(about))
+        fprintf(to, "%s\n\n", plan_note_on_defaults(about));
     if (about->options && about->options->name) options(to, about, false);
     if (about->slots && about->slots->name) state(to, about);
 }
@@ -129,7 +130,11 @@ void cli_markdown_family(FILE *to, const tally_family *family)
 
     fputs(generated, to);
     fprintf(to, "# %s\n\n%s.\n\n", tally_family_label(family), family->brief);
-    if (cli_words_flag(family, flag)[0])
+    if (family == &tally_strategy_family)
+        fputs(
+            "`--strategy NAME`; keys are set on its components, as in `--mix.every 20`.\n\n",
+            to);
+    else if (cli_words_flag(family, flag)[0])
         fprintf(to, "`%s NAME[:KEY=VALUE,...]`; to set one key, `%s.KEY VALUE`.\n\n",
                 flag, flag);
     fputs("| name | description |\n|---|---|\n", to);
