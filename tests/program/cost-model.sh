@@ -49,7 +49,7 @@ for keys in ("delay=0", "delay=1", "delay=4,bits=32"):
 for options in ("--mix outer:state=average", "--mix outer:delay=1", "--mix outer --groups 2", "--mix streaming:every=6",
                 "--mix gossip", "--mix gossip:method=choco,graph=ring --compression topk", "--mix federated:method=scaffold",
                 "--zero", "--aggregate geometric_median"):
-    compare(predict(f"{MLP} {options}")["custom"], f"{RUN} {options}")
+    compare(predict(f"{MLP} --recipe fixed {options}")["custom"], f"{RUN} {options}")
 for options in ("--trainer server:servers=2", "--trainer server:servers=all --compression topk:k=0.1"):
     compare(predict(f"{MLP} --recipe fixed {options}")["server, asynchronous"], f"{RUN} {options}")
 for options in ("--trainer server --consistency bsp", "--trainer server --consistency downpour:pull=10"):

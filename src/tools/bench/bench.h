@@ -66,12 +66,6 @@ typedef struct bench_call {
  * deadlock is told anyway. */
 tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job);
 
-/* *options <- those of a run as the words say, resolved,
- * owned by the caller; of so many steps (NULL: as tally train), unless
- * the words say how many.  Reads the words anew.  The first options give the call its comm
- * and timeout, and must outlive it.  Returns TALLY_OPTION or TALLY_MEMORY. */
-tally_status bench_run_options(bench_call *call, const char *steps, json_t **options);
-
 /* Gives the call the comm and timeout of these options, unless it has those of earlier ones. */
 void bench_call_adopt(bench_call *call, const json_t *options);
 

@@ -3,9 +3,6 @@
 
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
-#include "run/config/config.h"
-#include "run/config/precedence.h"
-#include "run/plan/plan.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
@@ -24,30 +21,6 @@ tally_status bench_check_steps(const tally_config *options)
     if (options->steps != 1) return TALLY_OK;
     return TALLY_FAIL(
         OPTION, "steps=1: the first step is not timed, so at least two are needed");
-}
-
-static tally_status resolve(tally_run *run, const bench_call *call, const char *steps)
-{
-    TALLY_TRY(tally_config_from(run, TALLY_FROM_FILE, NULL));
-    if (steps) TALLY_TRY(tally_run_set(run, "steps", steps));
-    TALLY_TRY(tally_config_from(run, TALLY_FROM_COMMAND, NULL));
-    TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, run));
-    ((settings *)run->config)->request.derives_precision = true;
-    TALLY_TRY(plan_resolve(run));
-    return bench_check_steps(run->options);
-}
-
-tally_status bench_run_options(bench_call *call, const char *steps, json_t **options)
-{
-    tally_run run = {0};
-    tally_status status = resolve(&run, call, steps);
-
-    if (!status) *options = tally_config_json(run.options);
-    tally_config_close(&run);
-    TALLY_TRY(status);
-    if (!*options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-    bench_call_adopt(call, *options);
-    return TALLY_OK;
 }
 
 void bench_write_times(cli_table *table, bench_times times)

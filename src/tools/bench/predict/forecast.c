@@ -22,6 +22,7 @@ static const cli_column columns[] = {
     {"bytes_per_step",   "bytes/step",  12,  0},
     {"statistics_bytes", "statistics",  10,  0},
     {"control_bytes",    "control",     8,   0},
+    {"batch",            "batch",       6,   0},
     {NULL,               NULL,          0,   0},
 };
 
@@ -42,6 +43,7 @@ static void write_row(bench_predictor *b, int ranks, const bench_step *o, double
     cli_table_number(t, step_cost_communication(&o->cost).bytes);
     cli_table_number(t, o->cost.statistics.bytes);
     cli_table_number(t, o->cost.control.bytes);
+    cli_table_number(t, o->batch);
 }
 
 static void note(bench_predictor *b, const char *format, ...) TALLY_PRINTF(2, 3);

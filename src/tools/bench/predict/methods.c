@@ -56,13 +56,14 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
     tally_run *run = calloc(1, sizeof *run);
 
     if (!run) return TALLY_FAIL(MEMORY, "no memory for the options");
-    m->at[m->count++] = (bench_method){
-        .name = p.name, .run = run, .is_hierarchical = p.is_hierarchical};
+    m->at[m->count++] = (bench_method){.name = p.name,
+                                       .option = p.option,
+                                       .value = p.value ? p.value : p.name,
+                                       .run = run,
+                                       .is_hierarchical = p.is_hierarchical};
     TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
     if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
     if (p.consistency) TALLY_TRY(tally_run_set(run, "consistency", p.consistency));
-    if (!m->has_recipe && strcmp(p.name, "pdadmm") == 0)
-        TALLY_TRY(tally_run_set(run, "recipe", "auto"));
     return plan_resolve(run);
 }
 
@@ -116,18 +117,36 @@ static tally_status add_all(bench_methods *m, const json_t *options, bool has_st
             TALLY_TRY(add(m, options, presets[i]));
     if (tally_spec_provides(&tally_codec_family, codec, "uncompressed"))
         return TALLY_OK;
-    return add(m, options, (struct preset){"gather", "codec", codec});
+    return add(m, options,
+               (struct preset){"gather", "codec",
+                               json_string_value(json_object_get(options, "codec"))});
 }
 
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                bool has_strategy, bool has_recipe)
+                                const tally_run *request)
 {
     tally_run given = {0};
 
-    m->has_recipe = has_recipe;
-    const tally_status status = add_all(m, options, has_strategy, &given);
+    m->request = request;
+    const tally_status status =
+        add_all(m, options, tally_config_says(request, "strategy"), &given);
 
     tally_config_close(&given);
+    return status;
+}
+
+tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
+                               const plan_facts *facts, tally_run *plan)
+{
+    tally_run request = {0};
+
+    if (!row->option) return plan_compute(m->request, facts, NULL, plan);
+    *plan = (tally_run){0};
+    tally_status status = tally_config_copy(&request, m->request, bench_methods_share);
+
+    if (!status) status = tally_run_set(&request, row->option, row->value);
+    if (!status) status = plan_compute(&request, facts, NULL, plan);
+    tally_config_close(&request);
     return status;
 }
 

@@ -5,29 +5,36 @@
 
 #include "tally/run.h"
 
+#include "run/plan/facts.h"
+
 #include <jansson.h>
 
 enum { BENCH_METHODS_MAX = 24 };
 
 typedef struct bench_method {
     const char *name;
-    tally_run *run;       /* owned; resolved, not open */
-    double work;          /* seconds of its exchange on one rank */
-    bool is_given;        /* by the options */
-    bool is_hierarchical; /* it needs several nodes of several ranks */
+    const char *option, *value; /* that select a preset; NULL: the given method */
+    tally_run *run;             /* owned; resolved, not open */
+    double work;                /* seconds of its exchange on one rank */
+    bool is_given;              /* by the options */
+    bool is_hierarchical;       /* it needs several nodes of several ranks */
 } bench_method;
 
 typedef struct bench_methods {
     bench_method at[BENCH_METHODS_MAX];
     size_t count;
-    bool has_recipe; /* --recipe was given; otherwise pdADMM has that of tally train */
+    const tally_run *request; /* borrowed */
 } bench_methods;
 
-/* options: of a run.  has_strategy: they come from a --strategy.  *m is zeroed, and must be closed
+/* options: of a run; borrowed.  request: that they come from.  *m is zeroed, and must be closed
  * after a failure too.  Returns TALLY_OPTION if they conflict or have no cost model. */
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
-                                bool has_strategy, bool has_recipe);
+                                const tally_run *request);
 void bench_methods_close(bench_methods *m);
+
+/* *plan <- that of tally train for a row.  The caller closes its options, after a failure too. */
+tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
+                               const plan_facts *facts, tally_run *plan);
 
 /* NULL if the options select none. */
 const bench_method *bench_methods_given(const bench_methods *m);

@@ -10,6 +10,7 @@
 #include "run/config/config.h"
 #include "run/config/validation.h"
 #include "run/memory/fit.h"
+#include "run/plan/plan.h"
 #include "run/setup/stages.h"
 #include "run/step_cost.h"
 #include "run/training/task.h"
@@ -37,6 +38,7 @@ static const cli_column columns[] = {
     {"tokens_per_s",   "tokens/s",       10,  1},
     {"speedup",        "speedup",        8,   2},
     {"exchange_bytes", "exchange bytes", 14,  0},
+    {"batch",          "batch",          6,   0},
     {NULL,             NULL,             0,   0},
 };
 
@@ -51,6 +53,7 @@ typedef struct forecast {
     double rows, tokens; /* of a micro-batch; of a replica's step, or NAN */
     double memory;       /* bytes of the largest stage */
     const char *basis;   /* of b->plan.compute */
+    plan_facts facts;
 } forecast;
 
 /* ---- the model ---- */
@@ -85,6 +88,12 @@ static tally_status describe(forecast *f)
 
     if (!o->accumulate)
         return TALLY_FAIL(OPTION, "a prediction needs --accumulate 1 or more");
+    tally_run placed = *run;
+
+    placed.comm = f->b->comm;
+    placed.trainer = &tally_trainer_lockstep;
+    placed.workers = 1;
+    f->facts = plan_facts_of(&placed);
     f->job = (memory_job){*o, &run->source, .replicas = 1, .sharers = 1, .hosts = 1};
     TALLY_TRY(run_task_describe(o, &run->source,
                                 (net_split){.stages = (size_t)o->pipeline}, &f->first));
@@ -201,7 +210,8 @@ static bench_line link_after(const bench_cluster *c, int replicas, size_t stage)
 static void write_row(forecast *f, int replicas, const bench_step *step)
 {
     const double stages = (double)f->graphs->partition.count,
-                 alone = f->b->plan.compute;
+                 share = step->batch / f->b->plan.batch,
+                 alone = f->b->plan.compute * share;
     cli_table *t = &f->b->table;
 
     cli_table_number(t, stages * replicas);
@@ -211,9 +221,41 @@ static void write_row(forecast *f, int replicas, const bench_step *step)
     cli_table_number(t, 1e3 * step->step);
     cli_table_number(t, 1 - alone / (stages * step->step));
     cli_table_number(t, step->samples);
-    cli_table_number(t, replicas * f->tokens / step->step);
+    cli_table_number(t, replicas * share * f->tokens / step->step);
     cli_table_number(t, replicas * alone / step->step);
     cli_table_number(t, step->cost.exchange.bytes);
+    cli_table_number(t, step->batch);
+}
+
+/* stage->batch and ->compute <- with the micro-batches that tally train derives on so many ranks. */
+static tally_status simulate_stages(const forecast *f,
+                                    const pipeline_schedule *schedule, int ranks,
+                                    bench_plan *stage)
+{
+    TALLY_SCOPED bench_stage *stages = tally_allocate(schedule->stages, sizeof *stages);
+    plan_facts facts = f->facts;
+    tally_run plan;
+
+    if (!stages) return TALLY_FAIL(MEMORY, "no memory for the stages");
+    facts.ranks = ranks;
+    facts.workers = ranks / (int)schedule->stages;
+    const tally_status status = plan_compute(&f->b->job->request, &facts, NULL, &plan);
+    const tally_config o = *(status ? f->run.options : plan.options);
+
+    tally_config_close(&plan);
+    TALLY_TRY(status);
+    stage->batch = (double)(o.batch * o.accumulate);
+    const double count =
+        ceil((double)(f->count * o.accumulate) / (double)f->run.options->accumulate);
+    const double size = stage->batch / count / (f->b->plan.batch / (double)f->count);
+
+    for (size_t s = 0; s < schedule->stages; s++) {
+        stages[s] = f->stages[s];
+        stages[s].forward *= size;
+        stages[s].backward *= size;
+        stages[s].bytes *= size;
+    }
+    return bench_pipeline_step(schedule, stages, (size_t)count, &stage->compute);
 }
 
 /* The replicas of the first stage finish last, and then exchange their gradient. */
@@ -224,12 +266,12 @@ static tally_status write_rows(forecast *f, int ranks)
     const pipeline_schedule schedule =
         run_stage_schedule(f->run.options, &f->run.source,
                            c->node && ranks > c->node ? ranks / c->node : 1);
-    bench_plan stage = {.methods = f->b->plan.methods, .batch = f->b->plan.batch};
+    bench_plan stage = {.methods = f->b->plan.methods};
     bench_step steps[BENCH_METHODS_MAX];
 
     for (size_t s = 0; s < schedule.stages; s++)
         f->stages[s].link = link_after(c, replicas, s);
-    TALLY_TRY(bench_pipeline_step(&schedule, f->stages, f->count, &stage.compute));
+    TALLY_TRY(simulate_stages(f, &schedule, ranks, &stage));
     stage.job.sizes = cost_sizes_of(&f->first, (size_t)f->b->job->given.factors);
     f->run.trainer = &tally_trainer_lockstep;
     f->run.workers = replicas;
@@ -238,8 +280,9 @@ static tally_status write_rows(forecast *f, int ranks)
     const int count = replicas > 1 ? bench_steps(&stage, c, replicas, steps) : 1;
 
     if (replicas == 1)
-        *steps =
-            (bench_step){.step = stage.compute, .samples = stage.batch / stage.compute};
+        *steps = (bench_step){.batch = stage.batch,
+                              .step = stage.compute,
+                              .samples = stage.batch / stage.compute};
     for (int k = 0; k < count; k++)
         if (replicas == 1 || steps[k].is_lockstep) write_row(f, replicas, &steps[k]);
     return TALLY_OK;

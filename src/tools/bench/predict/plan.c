@@ -18,6 +18,7 @@
 #include "comm/comm.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
+#include "run/internals.h"
 #include "run/step_cost.h"
 #include "tools/bench/bench.h"
 
@@ -141,6 +142,8 @@ static tally_status look_at(planner *m, tally_run *run)
                         .net = run->f,
                         .samples = (size_t)run->sampler.train_count};
     run_describe_statistics(run, &p->job);
+    p->facts = &run_internals_of(run)->facts;
+    p->is_compute_given = !isnan(m->given->compute);
     p->strong = m->given->strong || o->global_batch || !o->accumulate;
     p->batch = (double)(o->accumulate ? o->batch * o->accumulate : p->job.samples);
     for (size_t k = 0; k < p->methods.count && !m->given->bare; k++)

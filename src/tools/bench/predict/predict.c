@@ -10,17 +10,16 @@
 
 #include "tools/bench/predict/predict.h"
 
-#include "base/declaration.h"
 #include "base/digits.h"
 #include "base/text.h"
 #include "comm/measurement.h"
 #include "comm/nodes.h"
 #include "comm/transport/sim/sim.h"
 #include "run/auto/options.h"
-#include "run/config/advice/remedy.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
+#include "run/plan/request.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
 
@@ -28,7 +27,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { ROUNDS = 3 };
+enum { ROUNDS = 3, MEASURED_STEPS = 10 };
 
 static tally_status measure_net(bench_predictor *b)
 {
@@ -141,11 +140,12 @@ static tally_status run(bench_predictor *b)
 
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, check_ranks(b)));
-    TALLY_TRY(
-        tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
-                                          b->job->has_strategy, b->job->has_recipe)));
+    TALLY_TRY(tally_agree(
+        c, bench_methods_open(&b->plan.methods, b->job->options, &b->job->request)));
     if (b->job->stages > 1) return bench_predict_pipeline(b);
     TALLY_TRY(bench_plan_measure(c, b->job->options, &b->job->given, &b->plan));
+    TALLY_TRY(tally_agree(
+        c, bench_plan_fix_batch(&b->plan, &b->cluster, (int)b->job->ranks.at[0])));
     TALLY_TRY(tally_agree(c, check_given_method(b)));
     return c->rank == 0 ? report(b) : TALLY_OK;
 }
@@ -184,34 +184,22 @@ static tally_status check_compression(const tally_run *run)
                       x->value);
 }
 
-static bool copy_option(json_t *to, const json_t *from, const char *name)
+/* The measured run takes a few steps, unless the arguments give its length. */
+static tally_status describe_measured_run(bench_request *j)
 {
-    return json_object_set(to, name, json_object_get(from, name)) == 0;
-}
+    const tally_run *request = &j->request;
+    tally_config o = *request->options;
 
-/* These are as in a new run of tally train, whose recipe sets their defaults. */
-static tally_status take_derived_defaults(const tally_run *given, json_t *options)
-{
-    tally_run run = {0};
-
-    if (!given->config || tally_config_says(given, "recipe")) return TALLY_OK;
-    const tally_status status =
-        tally_remedy_apply(&(tally_remedy){.added = " --recipe auto"}, given, &run);
-    json_auto_t *all = status ? NULL : tally_config_json(run.options);
-
-    tally_config_close(&run);
-    TALLY_TRY(status);
-    if (!all) return TALLY_FAIL(MEMORY, "no memory for the options");
-    const char *trainer = json_string_value(json_object_get(all, "trainer"));
-    const bool has_other_server = !json_equal(json_object_get(options, "consistency"),
-                                              json_object_get(all, "consistency"));
-
-    if (!copy_option(options, all, "batch_norm") ||
-        (tally_spec_provides(&tally_trainer_family, trainer, "parallel_admm") &&
-         !copy_option(options, all, "trainer")) ||
-        (has_other_server && !(copy_option(options, all, "consistency") &&
-                               copy_option(options, all, "rule"))))
-        return TALLY_FAIL(MEMORY, "no memory for the options");
+    TALLY_TRY(bench_check_steps(&o));
+    if (!o.steps && !tally_config_says(request, "epochs")) o.steps = MEASURED_STEPS;
+    o.warmup = 0;
+    j->options = tally_config_json(&o);
+    if (!j->options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
+    if (o.global_batch && !tally_config_says(request, "batch"))
+        json_object_del(j->options, "batch");
+    if (o.global_batch && !tally_config_says(request, "accumulate"))
+        json_object_del(j->options, "accumulate");
+    bench_call_adopt(&j->call, j->options);
     return TALLY_OK;
 }
 
@@ -224,15 +212,9 @@ static tally_status read_values(void *context, const tally_run *given)
         return TALLY_FAIL(
             OPTION,
             "--strategy auto chooses when a run starts; see its choice with tally train --dry-run --comm sim");
-    j->has_strategy = given->config && tally_config_says(given, "strategy");
-    j->has_recipe = given->config && tally_config_says(given, "recipe");
-    TALLY_TRY(bench_run_options(&j->call, "10", &j->options));
-    TALLY_TRY(take_derived_defaults(given, j->options));
-    if (given->config && tally_config_says(given, "global_batch")) {
-        if (!tally_config_says(given, "batch")) json_object_del(j->options, "batch");
-        if (!tally_config_says(given, "accumulate"))
-            json_object_del(j->options, "accumulate");
-    }
+    TALLY_TRY(tally_config_copy(&j->request, given, NULL));
+    TALLY_TRY(request_prepare(&j->request));
+    TALLY_TRY(describe_measured_run(j));
     return bench_request_read(j);
 }
 
@@ -279,7 +261,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
         {"memory",          &j.memory_words,           NULL,          "X",
          "memory GB/s of a target core (measured here)"                                                                 },
         {"scaling",         &j.scaling,                NULL,          "weak|strong",
-         "fixed batch size per rank, or fixed global batch size (weak)"                                                 },
+         "the batch size per rank of tally train, or a fixed global one (weak)"                                         },
         {"factors",         &j.factor_words,           NULL,          "N",
          "rank of the PowerSGD approximation (4)"                                                                       },
         {"own-links",       NULL,                      &j.own_links,  NULL,
@@ -300,5 +282,6 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     tally_status status = bench_launch(&j.call, flags, &j);
 
     json_decref(j.options);
+    tally_config_close(&j.request);
     return status;
 }

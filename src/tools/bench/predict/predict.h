@@ -10,7 +10,7 @@
 
 /* The command line, as text and parsed. */
 typedef struct bench_request {
-    bool own_links, has_strategy;
+    bool own_links;
     const char *rank_words, *net_words, *compute_words, *scaling, *factor_words;
     const char *product_words, *memory_words;
     bench_given given;
@@ -19,9 +19,9 @@ typedef struct bench_request {
     sim net;         /* of --net */
     bench_failure_flags failure_flags;
     bench_failures failure_model; /* between is 0 without --failures */
-    json_t *options;              /* of the run; owned */
+    json_t *options;              /* of the run that is measured; owned */
     bench_call call;
-    bool has_recipe; /* --recipe was given */
+    tally_run request; /* as tally train would prepare it */
 } bench_request;
 
 /* On one rank. */

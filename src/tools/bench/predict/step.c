@@ -17,6 +17,7 @@
 
 #include "base/declaration.h"
 #include "run/config/config.h"
+#include "run/plan/plan.h"
 #include "run/step_cost.h"
 
 #include <math.h>
@@ -45,15 +46,18 @@ double bench_load_seconds(const bench_load *l, const bench_core *core, double sh
            (l->sample_bytes * share + l->weight_bytes) / core->memory;
 }
 
-/* Of the one of so many ranks that has most of the batch which they share. */
-static double compute_of(const bench_plan *p, int ranks)
+static double compute_of_share(const bench_plan *p, double share)
 {
-    double share = ceil(p->batch / ranks) / p->batch;
-
-    if (!p->strong) return p->compute;
     if (!(p->load.flops > 0)) return p->compute * share;
     return p->compute * bench_load_seconds(&p->load, &p->core, share) /
            bench_load_seconds(&p->load, &p->core, 1);
+}
+
+/* Of the one of so many ranks that has most of the batch which they share. */
+static double compute_of(const bench_plan *p, int ranks)
+{
+    return p->strong ? compute_of_share(p, ceil(p->batch / ranks) / p->batch)
+                     : p->compute;
 }
 
 /* Samples of a step of so many ranks. */
@@ -79,8 +83,14 @@ static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ran
     return run_step_cost(job, cost);
 }
 
-static tally_status predict(const bench_plan *p, const bench_cluster *c, int ranks,
-                            const bench_method *m, bench_step *s)
+static bool has_replicas(const bench_step *s, const tally_config *o)
+{
+    return s->cost.workers &&
+           !tally_spec_provides(&tally_trainer_family, o->trainer, "layer_stages");
+}
+
+static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
+                                  int ranks, const bench_method *m, bench_step *s)
 {
     const tally_config *o = m->run->options;
     step_cost alone;
@@ -95,16 +105,89 @@ static tally_status predict(const bench_plan *p, const bench_cluster *c, int ran
     s->work = s->cost.work;
     s->step = s->cost.compute + s->work + s->exchange;
     s->overlapped = step_cost_seconds(&s->cost);
+    s->batch = s->cost.workers ? samples_of(p, s->cost.workers) / s->cost.workers
+                               : (double)NAN;
     s->samples = samples_of(p, s->cost.workers) / s->step;
     s->speedup = s->samples * p->compute / p->batch;
-    if (s->cost.workers &&
-        !tally_spec_provides(&tally_trainer_family, o->trainer, "layer_stages"))
-        return TALLY_OK;
+    if (has_replicas(s, o)) return TALLY_OK;
     /* These methods do other arithmetic, so they are compared with themselves on one rank. */
     TALLY_TRY(cost_of(p, c, 1, m, &alone));
     if (!s->cost.workers) s->samples = (double)p->job.samples / s->step;
     s->speedup = alone.compute / s->step;
     return TALLY_OK;
+}
+
+/* A preset keeps the rounds and the server that its name stands for. */
+static tally_config options_of_row(const bench_method *m, const tally_config *planned)
+{
+    tally_config o = m->is_given ? *planned : *m->run->options;
+
+    o.batch = planned->batch;
+    o.accumulate = planned->accumulate;
+    o.bucket = planned->bucket;
+    o.exchange = planned->exchange;
+    return o;
+}
+
+static tally_status predict_planned(const bench_plan *p, const bench_cluster *c,
+                                    int ranks, const bench_method *m,
+                                    const tally_config *planned, bench_step *s)
+{
+    tally_config o = options_of_row(m, planned);
+    tally_run run = {.options = &o};
+    bench_method row = *m;
+    bench_plan sized = *p;
+
+    row.run = &run;
+    if (p->is_compute_given) {
+        o.batch = (uint64_t)ceil(p->batch / fmax((double)o.accumulate, 1));
+        return predict_as_is(p, c, ranks, &row, s);
+    }
+    sized.batch = (double)(o.batch * o.accumulate);
+    sized.compute = compute_of_share(p, sized.batch / p->batch);
+    TALLY_TRY(predict_as_is(&sized, c, ranks, &row, s));
+    if (has_replicas(s, &o)) s->speedup = s->samples * p->compute / p->batch;
+    return TALLY_OK;
+}
+
+static plan_facts facts_on(const bench_plan *p, const bench_cluster *c, int ranks)
+{
+    plan_facts facts = *p->facts;
+
+    facts.ranks = facts.workers = ranks;
+    facts.hosts = network_of(c, ranks).nodes;
+    return facts;
+}
+
+tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ranks)
+{
+    if (p->strong || !p->is_compute_given) return TALLY_OK;
+    const plan_facts facts = facts_on(p, c, ranks);
+    tally_run plan;
+    const tally_status status = plan_compute(p->methods.request, &facts, NULL, &plan);
+    const double batch =
+        status ? p->batch : (double)(plan.options->batch * plan.options->accumulate);
+
+    p->load.flops *= batch / p->batch;
+    p->load.sample_bytes *= batch / p->batch;
+    p->batch = batch;
+    tally_config_close(&plan);
+    return status;
+}
+
+/* With the options that tally train derives on so many ranks. */
+static tally_status predict(const bench_plan *p, const bench_cluster *c, int ranks,
+                            const bench_method *m, bench_step *s)
+{
+    if (p->strong || !p->facts) return predict_as_is(p, c, ranks, m, s);
+    const plan_facts facts = facts_on(p, c, ranks);
+    tally_run plan;
+    const tally_status status = bench_method_plan(&p->methods, m, &facts, &plan)
+                                    ? predict_as_is(p, c, ranks, m, s)
+                                    : predict_planned(p, c, ranks, m, plan.options, s);
+
+    tally_config_close(&plan);
+    return status;
 }
 
 static int by_samples(const void *a, const void *b)

@@ -33,15 +33,18 @@ typedef struct bench_plan {
     double batch, compute; /* samples of a step on one rank, its seconds on `core` */
     bench_load load;
     bench_core core;
-    bool strong;       /* the ranks share one batch; else each has one */
-    tally_run run;     /* that was measured; it owns job.net */
-    tally_comm *alone; /* of that run; owned */
+    const plan_facts *facts; /* of `run`; NULL: every row has `batch` */
+    bool is_compute_given;   /* for `batch`, which all rows then have */
+    bool strong;             /* the ranks share one batch; else each has one */
+    tally_run run;           /* that was measured; it owns job.net */
+    tally_comm *alone;       /* of that run; owned */
 } bench_plan;
 
 /* Seconds of a step by one exchange; samples a second, of all ranks. */
 typedef struct bench_step {
     const char *name;
     double exchange, work, step, overlapped, samples;
+    double batch;   /* samples of a worker */
     double speedup; /* over one rank */
     step_cost cost;
     bool is_given, has_local_steps, is_lockstep;
@@ -49,6 +52,9 @@ typedef struct bench_step {
 
 /* Seconds that a core would need for so much of a batch by its rates alone. */
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share);
+
+/* A given compute time is that of the batch which tally train derives on so many ranks. */
+tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ranks);
 
 /* All methods that suit so many ranks, fastest first, but full-batch trainers last: how many. */
 int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
