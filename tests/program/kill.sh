@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kill.sh [TIMES [SEED]]: kill -9 of one rank at random moments, some inside a checkpoint;
+# kill.sh [TIMES [SEED [OPTIONS]]]: kill -9 of one rank at random moments, some inside a checkpoint;
 # after each, the run goes on from a checkpoint, and ends with the weights of the
 # undisturbed run.  A kill counts when it hit a rank of a run that was not over.
 . "$(dirname "$0")/lib.sh"
@@ -9,8 +9,8 @@ times=${1:-$times}
 RANDOM=${2:-7}
 
 steps=$((1000 * times)) # far more than go by between two kills
-options="--data digits --model mlp:hidden=64 --batch 16 --steps $steps --rate 0.003 --seed 3
-    --threads 1 --exchange vote --rule signum --schedule cosine --quiet --json"
+method=${3:---batch 16 --rate 0.003 --exchange vote --rule signum --schedule cosine}
+options="--data digits --model mlp:hidden=64 --steps $steps --seed 3 --threads 1 --quiet --json $method"
 whole=$(ranks 2 train $options | field final_weights_xxh3)
 [ -n "$whole" ] || fail "the undisturbed run printed no hash"
 

@@ -76,11 +76,12 @@ if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|Ope
 fi
 
 # start ARGUMENTS...: a run on 3 ranks that goes on without some; returns once it trains.
+tuned="--rate 0.02 --batch 32"
 start() {
     rm -rf "$work/run"
     mark
     timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 "$TALLY" train --strategy async --data digits --model mlp:hidden=24 \
-        --rate 0.02 --batch 32 --trainer.nap 0.02 --threads 1 --patience 1 --checkpoint-every 10 --json --out "$work/run" "$@" \
+        $tuned --trainer.nap 0.02 --threads 1 --patience 1 --checkpoint-every 10 --json --out "$work/run" "$@" \
         >"$work/out" 2>"$work/err" &
     job=$!
     await compgen -G "$work/run/checkpoints/step-????????????" >/dev/null
@@ -105,6 +106,15 @@ wait $job
 [ "$(field lost_workers <"$work/out")" = 1 ] || fail "not one worker lost: $(cat "$work/out" "$work/err")"
 [ "$(field samples <"$work/out")" = $((10 * 1437)) ] || fail "not every row 10 times: $(cat "$work/out")"
 said "worker rank 2 has been silent"
+
+# The same at the derived defaults, where rank 0 computes too.
+tuned="" start --epochs 4
+kill -9 "$(rank_process 2)"
+wait $job
+[[ $(field consistency <"$work/out") == lookahead* ]] || fail "not the derived defaults: $(cat "$work/out" "$work/err")"
+[ "$(field lost_workers <"$work/out")" = 1 ] || fail "not one worker lost: $(cat "$work/out" "$work/err")"
+[ "$(field samples <"$work/out")" = $((4 * 1437)) ] || fail "not every row 4 times: $(cat "$work/out")"
+within 0.2 "$(field test_accuracy <"$work/out")" 0.9 || fail "a poor model: $(cat "$work/out")"
 
 # A worker is stopped and woken.  Then a signal ends the run, and no worker has forgotten what its pushes left out.
 start --epochs 100000 --codec sign

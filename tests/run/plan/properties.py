@@ -1,0 +1,70 @@
+"""properties.py SEED COUNT: over random data, strategies and ranks,
+
+restating any one resolved value or key changes nothing, and what a run prints gives the same plan.
+"""
+
+import random
+import shlex
+import sys
+from pathlib import Path
+
+from dry_runs import dry_run, inputs, options_of, plan
+
+JOBS = [
+    "--data digits --model mlp:hidden=16x16",
+    "--data table.csv --label kind",
+    "--data table.csv --target price",
+    "--data photos",
+    "--data book.txt --model transformer:layers=2,heads=1,width=8,block=8",
+    "--data chats.jsonl --model llama --adapter lora",
+    "--data reviews.csv --label kind --model bert",
+    "--data synthetic:train=10000 --model mlp:hidden=8",
+]
+STRATEGIES = ["allreduce", "vote", "powersgd", "diloco", "sparseloco", "async", "async --consistency local_sgd",
+              "async --trainer.servers all", "pdadmm"]
+METHODS = [*(f"--strategy {name}" for name in STRATEGIES), "--compression bf16", "--pipeline 2"]
+GIVEN = ["", "", "", "--epochs 40", "--batch-size 16", "--steps 700", "--accumulate 2", "--weight-decay 0.2"]
+PLANNED = "model rule rate schedule warmup clip batch accumulate epochs trainer consistency mix outer exchange codec".split()
+
+
+def restatements(options, rng):
+    """Each option that the plan decides, and a sample of the other options and of all keys."""
+    if options["pipeline"] != "1":  # without --accumulate, --batch-size is that of all micro-batches together
+        options = {name: value for name, value in options.items() if name != "batch"}
+    keys = [(f"{name}.{pair.split('=')[0]}", pair.split("=")[1])
+            for name in PLANNED if ":" in options.get(name, "") for pair in options[name].split(":", 1)[1].split(",")]
+    yield from ((name, options[name]) for name in PLANNED if name in options)
+    yield "rule", options["rule"].split(":")[0]
+    yield from rng.sample([item for item in options.items() if item[0] not in PLANNED], 2)
+    yield from rng.sample([key for key in keys if key[0] != "model.sync"], 5)  # which stands for --batch-norm
+
+
+def check(command, done, rng):
+    options = options_of(done)
+    Path("run.ini").write_text(done.stdout, encoding="utf-8")
+    variants = [f"{command} --{name}={shlex.quote(value)}" for name, value in restatements(options, rng)]
+    printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
+    for variant in [*variants, "run.ini", shlex.join(f"--{name}={value}" for name, value in printed)]:
+        changed = dict(plan(variant).items() - options.items())
+        if changed:
+            yield f"{variant}\n    changes {command} to {changed}"
+
+
+def main(seed, count):
+    rng, failures, checked = random.Random(seed), [], 0
+    for _ in range(50 * count):
+        command = (f"{rng.choice(JOBS)} {METHODS[checked % len(METHODS)]} {rng.choice(GIVEN)} "
+                   f"--comm sim:ranks={rng.choice([1, 2, 3, 4, 6, 12])}")
+        done = dry_run(command)
+        if done.returncode == 2:  # the method does not suit the model or the ranks
+            continue
+        assert done.returncode == 0, (command, done.stderr)
+        failures += check(command, done, rng)
+        checked += 1
+        if checked == count:
+            return "\n".join(failures) or None
+    return f"only {checked} commands were accepted"
+
+
+with inputs():
+    sys.exit(main(*map(int, sys.argv[1:])))

@@ -1,0 +1,121 @@
+"""A given value replaces only itself: the exceptions, what a run says, and the commands that share its plan."""
+
+import json
+import math
+import os
+import shlex
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+
+from dry_runs import dry_run, inputs, options_of, plan
+
+MLP = "--data digits --model mlp:hidden=16"  # its derived rate is 0.02
+TABLE = "--data table.csv --label kind"
+LORA = "--data chats.jsonl --model llama --adapter lora"
+
+
+def tally(words):
+    done = subprocess.run([os.environ["TALLY"], *shlex.split(words), "--threads", "1", "--json"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 0, (words, done.stderr)
+    return dict(json.loads(done.stdout), said=done.stderr)
+
+
+class Rule(unittest.TestCase):
+    def test_a_rate_replaces_only_itself(self):
+        for job, rate in (MLP, "0.04"), (f"{MLP} --optimizer.beta1 0.8", "0.02"), (TABLE, "0.001"), \
+                (f"{MLP} --strategy async --comm sim:ranks=4", "0.01"), (LORA, "0.009"):
+            done = dry_run(f"{job} --lr {rate}")
+            self.assertEqual(options_of(done), dict(plan(job), rate=rate))
+            self.assertNotIn("fixed defaults", done.stderr)
+
+    def test_adam_has_the_recipe(self):
+        self.assertEqual(dict(plan(f"{TABLE} --optimizer adam"), rule=""), dict(plan(TABLE), rule=""))
+
+    def test_adam_is_regularized_and_adapted_to_the_vote(self):
+        self.assertIn("l2=0.007", plan(f"{TABLE} --optimizer adam")["rule"])
+        self.assertEqual(plan(f"{MLP} --strategy vote --optimizer adam")["rate"], "0.006")
+
+    def test_a_low_rate_is_named(self):
+        self.assertIn("far below the derived rate 0.02", dry_run(f"{MLP} --lr 1e-3").stderr)
+
+    def test_exceptions_say_so(self):
+        for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lion", "--optimizer.beta 0.8", "--mix gossip", \
+                "--strategy pdadmm --trainer.nu 0.1":
+            done = dry_run(f"{MLP} {flags}")
+            self.assertEqual(done.stderr.count("--recipe derived"), 1, flags)
+            self.assertEqual(dict(options_of(done), recipe="manual"), plan(f"{MLP} {flags} --recipe manual"))
+            self.assertEqual(options_of(done)["schedule"], "constant")
+        self.assertRegex(tally(f"train {MLP} --lr 0.1 --weight-decay 0.002 --steps 2")["said"],
+                         r"(?s)weight decay 0.002\n.*meant for SGD; --recipe derived")
+
+    def test_spellings(self):
+        for a, b in ("", "--model mlp:hidden=128x128"), ("--model.hidden 8", "--model mlp:hidden=8"), \
+                ("--model softmax", "--model.hidden none"), ("--strategy async", "--trainer server"), \
+                ("--strategy diloco", "--mix outer:every=30,lr=0.7 --outer nesterov"):
+            first, second = (dict(plan(f"{TABLE} --comm sim:ranks=2 {flags}"), model="") for flags in (a, b))
+            self.assertIn("rate", first)
+            self.assertEqual(first, second)
+
+    def test_keys_of_derived_members(self):
+        options = plan(f"{MLP} --strategy async --comm sim:ranks=2 --schedule.least 0.1 --consistency.horizon 4")
+        self.assertEqual(options["schedule"], "cosine:least=0.1")
+        self.assertRegex(options["consistency"], "lookahead:.*horizon=4")
+
+    def test_printed_sizes(self):
+        job = f"{MLP} --comm sim:ranks=4"
+        for name, value in ("steps", "450"), ("global_batch", "32"):
+            self.assertEqual(plan(f"{job} --{name} {value}"), {**plan(job), name: value})
+
+    def test_a_default_that_gives_way_is_named(self):
+        job = f"{LORA} --strategy async --trainer.servers all --comm sim:ranks=2"
+        derived, fixed = dry_run(job), dry_run(f"{job} --recipe fixed")
+        self.assertIn("scope=local,max=1", options_of(derived)["clip"])
+        self.assertIn("each worker clips", derived.stderr)
+        self.assertRegex(fixed.stderr, "--clip norm .* is not used with --trainer server:servers=all")
+
+    def test_resuming_with_the_same_command(self):
+        for flags in "--optimizer adamw", "--lr 0.015", "--mix outer --outer nesterov", "--exchange gather --compression bf16":
+            job = f"train {TABLE} {flags} --comm sim:ranks=3 --steps 20 --checkpoint-every 16"
+            whole = tally(f"{job} --output run")
+            shutil.rmtree("run/checkpoints/step-000000000020")
+            os.remove("run/metrics.jsonl")
+            self.assertEqual(tally(f"{job} --resume run")["final_weights_xxh3"], whole["final_weights_xxh3"], flags)
+            shutil.rmtree("run")
+
+    def test_dpo_inherits_no_dropout(self):
+        tally(f"train {LORA}:dropout=0.2 --lr 0.009 --steps 10 --output first")
+        dpo = "train --init-from first --data pairs.jsonl --loss dpo --lr 1e-12 --steps 1 --precision float"
+        for flags in "", "--adapter lora":
+            self.assertAlmostEqual(tally(f"{dpo} {flags}")["train_loss"], math.log(2), 3)
+        self.assertRegex(tally(f"{dpo} --adapter.dropout 0.1")["said"], "warning: .*dropout")
+
+    def test_tune_has_one_optimizer(self):
+        for rates, optimizer in ("0.1|1e-6", "adamw"), ("0.1|0.2", "momentum"):
+            best = tally(f"tune {MLP} --epochs 1 --vary lr={rates} --search random --trials 6 --output {optimizer}")
+            again = tally(best["command"].removeprefix("tally "))
+            self.assertGreaterEqual(float(again["options"]["rate"]), 0.1)
+            self.assertEqual(again["options"]["rule"].split(":")[0], optimizer)
+            self.assertEqual(again["validate_loss"], best["validate_loss"])
+        record = json.loads(Path("adamw/tune.json").read_text(encoding="utf-8"))
+        del record["chooses_recipe"]  # as release 0.6 wrote it
+        Path("adamw/tune.json").write_text(json.dumps(record), encoding="utf-8")
+        self.assertIn("--recipe manual", tally("tune --resume adamw")["command"])
+
+    def test_predict_has_the_batch_of_train(self):
+        for flags, more in ("", "--ranks 2,8"), ("--lr 0.1", "--ranks 8 --compute 1"), ("--pipeline 2", "--ranks 2,8 --compute 1"):
+            rows = tally(f"bench predict {MLP} {flags} {more} --net sim --matmul 1 --memory 1 --bare")["rows"]
+            for ranks in {row["ranks"] for row in rows}:
+                options = plan(f"{MLP} {flags} --comm sim:ranks={ranks}")
+                row = next(r for r in rows if r["exchange"] in ("allreduce", "none") and r["ranks"] == ranks)
+                self.assertEqual(row["batch"], int(options["batch"]) * int(options["accumulate"]))
+
+    def test_info_names_what_train_uses(self):
+        for strategy, line in ("async", "optimizer +adamw"), ("vote", "lr +derived"), ("pdadmm", "rho=0.042"):
+            self.assertRegex(subprocess.check_output([os.environ["TALLY"], "info", "strategy", strategy], text=True), line)
+
+
+with inputs():
+    unittest.main()
