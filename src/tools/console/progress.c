@@ -310,6 +310,17 @@ static double number_in(const char *spec, const char *key)
     return value ? strtod(value, NULL) : 0;
 }
 
+/* --weight-decay is the key l2 of SGD and Adam, and the key decay of AdamW. */
+static void print_decay(FILE *to, const char *optimizer)
+{
+    const double decay = number_in(optimizer, "decay"), l2 = number_in(optimizer, "l2");
+
+    if (l2 > 0 && decay > 0)
+        fprintf(to, "weight decay %g and %g (L2)\n", decay, l2);
+    else
+        fprintf(to, "weight decay %g%s\n", decay + l2, l2 > 0 ? " (L2)" : "");
+}
+
 /* With the optimizer and its learning rate, which print_way has. */
 static void print_recipe(FILE *to, const tally_run *run)
 {
@@ -323,11 +334,8 @@ static void print_recipe(FILE *to, const tally_run *run)
             batch * (unsigned long long)run->workers, batch,
             (unsigned long long)run->steps, tally_text_plural(run->steps));
     if (o->warmup) fprintf(to, "%llu of warm-up, ", (unsigned long long)o->warmup);
-    fprintf(to, "%.*s schedule, weight decay %g", name_length(o->schedule), o->schedule,
-            number_in(o->rule, "decay"));
-    if (number_in(o->rule, "l2") > 0)
-        fprintf(to, ", L2 penalty %g", number_in(o->rule, "l2"));
-    fputc('\n', to);
+    fprintf(to, "%.*s schedule, ", name_length(o->schedule), o->schedule);
+    print_decay(to, o->rule);
 }
 
 static void print_frozen(FILE *to, const tally_net *net)

@@ -49,7 +49,7 @@ class Rule(unittest.TestCase):
             self.assertEqual(dict(options_of(done), recipe="manual"), plan(f"{MLP} {flags} --recipe manual"))
             self.assertEqual(options_of(done)["schedule"], "constant")
         self.assertRegex(tally(f"train {MLP} --lr 0.1 --weight-decay 0.002 --steps 2")["said"],
-                         r"(?s)weight decay 0.002\n.*meant for SGD; --recipe derived")
+                         r"(?s)weight decay 0.002 \(L2\)\n.*meant for SGD; --recipe derived")
 
     def test_spellings(self):
         for a, b in ("", "--model mlp:hidden=128x128"), ("--model.hidden 8", "--model mlp:hidden=8"), \
