@@ -107,13 +107,11 @@ static bench_check check_of(const tally_exchange *x)
 
 static bench_tie tie_of(const tally_exchange *x)
 {
-    char text[512];
+    char tie[TALLY_OPTION_TEXT_MOST];
 
-    if (tally_options_print(&x->ops->about, x->options, text, sizeof text))
-        return BENCH_TIE_EITHER;
-    return strstr(text, "tie=plus")   ? BENCH_TIE_PLUS
-           : strstr(text, "tie=zero") ? BENCH_TIE_ZERO
-                                      : BENCH_TIE_EITHER;
+    tally_options_get(&x->ops->about, x->options, "tie", tie);
+    if (strcmp(tie, "plus") == 0) return BENCH_TIE_PLUS;
+    return strcmp(tie, "zero") == 0 ? BENCH_TIE_ZERO : BENCH_TIE_EITHER;
 }
 
 static const tally_sizes *weights_of(const tally_exchange *x)
