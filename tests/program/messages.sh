@@ -13,7 +13,8 @@ for n in 2 3 8; do
     for flags in bf16 fp16 "bf16 --exchange gather" "bf16 --optimizer sgd --lr 0.1"; do
         read -ra more <<<"$flags"
         half=$(train "$n" --compression "${more[@]}" | field bytes_sent_per_rank_per_step)
-        within 0.01 "$((2 * ${half%.*}))" "$full" || fail "$flags on $n ranks sends $half bytes, and fp32 $full"
+        within 0.01 "$(awk -v half="$half" 'BEGIN { print 2 * half }')" "$full" ||
+            fail "$flags on $n ranks sends $half bytes, and fp32 $full"
     done
 done
 for flags in "--exchange.back full" "--exchange.form all" "--recipe fixed" "--aggregate median"; do
