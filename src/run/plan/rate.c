@@ -151,12 +151,28 @@ static void set_warmup(plan_job *j)
                      "%.0f %% of the steps, at most %.0f", percent, max);
 }
 
+/* At a low rate a new transformer ends far from converged, and warm-up and cosine would halve the
+ * sum of its steps. */
+static bool needs_full_rate(const plan_job *j)
+{
+    const settings *s = j->settings;
+
+    return j->facts->model.is_transformer && !plan_has(j, "pretrained_weights") &&
+           !s->resolved->start && plan_is_new_command(s) &&
+           s->resolved->recipe == RECIPE_AUTO && plan_is_given(s, "rate") &&
+           !plan_choice(j, "schedule")->given && s->resolved->rate < j->recipe.rate / 3;
+}
+
 void plan_choose_rate(plan_job *j)
 {
     const plan_mode *mode = &j->settings->mode;
 
-    if (mode->derives && is_annealed(j)) set_warmup(j);
     if (mode->derives && plan_has(j, "derived_rate")) derive_rate(j);
+    if (mode->derives && needs_full_rate(j))
+        j->recipe.choose(&j->recipe, "schedule", "constant",
+                         "a --lr below a third of the derived rate is small enough");
+    else if (mode->derives && is_annealed(j))
+        set_warmup(j);
     if (!mode->derives && plan_choice(j, "rule")->is_fallback) set_table_rate(j);
     if (mode->limits_rate) limit_momentum_rate(j);
 }

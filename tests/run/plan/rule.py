@@ -41,6 +41,13 @@ class Rule(unittest.TestCase):
     def test_a_low_rate_is_named(self):
         self.assertIn("far below the derived rate 0.02", dry_run(f"{MLP} --lr 1e-3").stderr)
 
+    def test_a_transformer_keeps_all_of_a_low_rate(self):
+        job = "--data book.txt --model transformer:layers=1,heads=1,width=8,block=8"
+        self.assertEqual(plan(f"{job} --lr 1e-3"), dict(plan(job), rate="0.001", schedule="constant", warmup="0"))
+        self.assertEqual(plan(f"{job} --lr 1e-3 --schedule constant"), plan(f"{job} --lr 1e-3"))
+        self.assertEqual(plan(f"{job} --lr 1e-3 --schedule cosine"), dict(plan(job), rate="0.001"))
+        self.assertEqual(plan(f"{job} --lr 9e-3"), dict(plan(job), rate="0.009"))
+
     def test_exceptions_say_so(self):
         for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lion", "--optimizer.beta 0.8", "--mix gossip", \
                 "--strategy pdadmm --trainer.nu 0.1":
