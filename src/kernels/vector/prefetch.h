@@ -32,7 +32,7 @@ static inline void tally_prefetch_next(tally_prefetch a[2], size_t lines)
 static inline void tally_prefetch_for_write(const void *at)
 {
 #ifdef __AVX2__
-    __asm__("prefetchw %a0" : : "p"(at));
+    __asm__("prefetchw %0" : : "m"(*(const char *)at));
 #else
     __builtin_prefetch(at, 1);
 #endif
