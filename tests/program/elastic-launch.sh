@@ -57,8 +57,8 @@ done
 printf '#!/bin/sh\ncat listed\n' >discover
 chmod +x discover
 : >listed
-echo "seed = 2" >run.ini
-training=(train run.ini "${tiny[@]}" --strategy vote --steps 60)
+printf 'seed = 2\nsteps = 60\n' >run.ini
+training=(train run.ini "${tiny[@]}" --strategy vote)
 hash=$("$TALLY" "${training[@]}" --ranks 2 --reproducible | field final_weights_xxh3)
 mark
 timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover env "$TALLY" "${training[@]}" \
@@ -67,7 +67,7 @@ job=$!
 await grep -q "0 hosts are available, and --min-hosts is 1: waiting" err
 echo localhost:2 >listed
 await grep -qs '"saved": [1-9]' run/elastic.json
-echo "seed = 3" >run.ini
+printf 'seed = 3\nsteps = 60\n' >run.ini
 kill -KILL "$(rank_process 1)"
 wait $job || fail "after a killed process: $(cat err)"
 [ "$(field final_weights_xxh3 <out)" = "$hash" ] || fail "other weights after a killed process"

@@ -136,9 +136,10 @@ tally_status request_recall(tally_run *run)
             s->request.omits_dropout &&
             tally_config_field_is_of(o->name, "model adapter");
 
-        if (value && (may_have_dropout ||
-                      tally_config_field_is_of(o->name, PLANNED_OPTIONS
-                                               " batch_norm compute global_batch")))
+        if (value &&
+            (may_have_dropout ||
+             tally_config_field_is_of(o->name, PLANNED_OPTIONS
+                                      " batch_norm compute global_batch steps")))
             TALLY_TRY(tally_run_set(run, o->name, value));
     }
     return TALLY_OK;
