@@ -72,6 +72,18 @@ Test(schedule, warmup_then_cosine)
     }
 }
 
+Test(schedule, cosine_holds_the_rate_before_it_decays)
+{
+    tally_schedule s;
+
+    expect_ok(tally_schedule_open(&s, "cosine:hold=0.6", 2, 10, 110));
+    cr_expect(fabs(tally_schedule_rate(&s, 40) - 2) < 1e-12);
+    cr_expect(fabs(tally_schedule_rate(&s, 70) - 2) < 1e-12);
+    cr_expect(fabs(tally_schedule_rate(&s, 90) - 1) < 1e-12);
+    cr_expect(tally_schedule_rate(&s, 109) < 0.01);
+    tally_schedule_close(&s);
+}
+
 Test(schedule, invsqrt_counts_from_the_end_of_warmup)
 {
     for (size_t i = 0; i < 2; i++) {
