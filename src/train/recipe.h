@@ -46,7 +46,8 @@ double recipe_clamp(double x, double min, double max);
 
 /* ---- synchronous/recipe.c ---- */
 
-void synchronous_adapt_to_signs(recipe *r);
+/* growth: the steps of one rank whose work a step does. */
+void synchronous_adapt_to_signs(recipe *r, double growth);
 bool synchronous_sizes_buckets(const recipe *r);
 bool synchronous_codes_replies(const recipe *r);
 void synchronous_choose_messages(recipe *r);

@@ -28,11 +28,11 @@ gpt=(--data book.txt --model "transformer:layers=1,heads=1,width=8,block=8")
 
 resolves 1 "rule=adamw.* schedule=cosine.* batch=32 epochs=10 warmup=90 rate=0.02" "${mlp[@]}"
 grep -q '^# derived: rate = 0.02 (.*fan-in' run.ini || fail "no origin: $(cat run.ini)"
-resolves 4 "batch=8 epochs=10 rate=0.02" "${mlp[@]}"
-resolves 16 "batch=8 epochs=20" "${mlp[@]}"
+resolves 4 "batch=24 epochs=10 rate=0.02 rule=adamw:beta1=0.8,beta2=0.95,.* schedule=.*hold=0.6" "${mlp[@]}"
+resolves 16 "batch=6 epochs=10" "${mlp[@]}"
 [ ! -s err ] || fail "a warning on 16 ranks: $(cat err)"
-resolves 32 "batch=4 epochs=20" "${mlp[@]}"
-grep -q "too small for 32 ranks.*at most 16 ranks" err || fail "no warning on 32 ranks: $(cat err)"
+resolves 32 "batch=4 epochs=11" "${mlp[@]}"
+grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "rule=signum.* schedule=cosine.* rate=0.006" "${mlp[@]}" --strategy vote
 resolves 5 "rule=adamw:beta1=0,.* rate=0.005" "${mlp[@]}" --strategy async --consistency async
 resolves 4 "consistency=lookahead.* rule=adamw:beta1=0.97,beta2=0.95.* rate=0.0071" "${mlp[@]}" --strategy async
@@ -50,6 +50,21 @@ for strategy in allreduce vote async sparseloco; do
     resolves 4 "epochs=100 schedule=cosine.*" --data table.csv --label label --strategy $strategy --lr 0.003
 done
 resolves 32 "batch=8" --data digits --model 'file:lines=dense out=16;batch_norm;relu;dense' --strategy async
+
+# ---- large batches ----
+
+resolves 4 "epochs=15" "${mlp[@]}" --batch-size 50
+resolves 4 "batch=8 epochs=10 rule=adamw:beta1=0.9,.*" "${mlp[@]}" --compression topk
+resolves 4 "batch=8" "${mlp[@]}" --schedule constant
+resolves 1 "rule=muon:beta=0.8,.* schedule=cosine.* epochs=6" "${mlp[@]}" --optimizer muon
+resolves 1 "schedule=constant rate=0.02 epochs=10" "${mlp[@]}" --optimizer muon --recipe manual
+rates=()
+for batch in 32 128 512; do
+    resolves 1 "" "${gpt[@]}" --model.width 64 --epochs 100 --batch-size $batch
+    rates+=("$(sed -n 's/^rate = //p' run.ini)")
+done
+grep -q '^clip = norm' run.ini || fail "a transformer's large batch is not clipped"
+awk "BEGIN { exit !(${rates[1]} > ${rates[0]} && ${rates[2]} >= ${rates[0]}) }" || fail "a larger batch lowers the rate: ${rates[*]}"
 
 # ---- what is given keeps its meaning ----
 

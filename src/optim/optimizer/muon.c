@@ -286,7 +286,7 @@ const tally_rule_ops tally_rule_muon = {
                 .slots = slots,
                 .brings = "rate=0.02\n"
                    "provides layerwise_update repeatable_work\n"
-                   "if tensors=hidden provides output_layer_option\n"
+                   "if tensors=hidden provides output_layer_option orthogonal_updates\n"
                    "if tensors=hidden uses output adamw_ratio beta1 beta2 epsilon"},
     .whole = true,
     .open = open,

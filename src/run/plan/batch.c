@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "run/config/micro_batches.h"
-#include "run/plan/job.h"
+#include "run/plan/scaling.h"
 #include "run/setup/batch_norm.h"
 
 #include <inttypes.h>
@@ -18,8 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The batch grows with the ranks while a run keeps AMPLE_STEPS, and falls below RECIPE_SMALL_BATCH
- * per rank rather than leave fewer than NEEDED_STEPS. */
+/* Where scaling.c does not apply, the batch grows with the ranks while a run keeps AMPLE_STEPS, and
+ * falls below RECIPE_SMALL_BATCH per rank rather than leave fewer than NEEDED_STEPS. */
 enum { AMPLE_STEPS = 2000, MAX_TABLE_BATCH = 1024, MAX_EPOCHS = 100 };
 
 typedef struct quantity {
@@ -190,6 +190,69 @@ static void add_epochs(sizes *z)
         set(&z->epochs, more, "x %.2g for the larger global batch", more / epochs);
 }
 
+/* ---- large batches ---- */
+
+/* The update and the exchange cost time per weight, which is negligible beside USES multiplications
+ * with it.  A larger batch would only take more memory, of which a published model has none to spare. */
+static double max_local_batch(const plan_job *j)
+{
+    enum { USES = 4096, MAX_BATCH = 512, MAX_INPUTS = 1 << 22 };
+
+    const double useful = fmin(fmin(USES / j->facts->model.uses, MAX_BATCH),
+                               MAX_INPUTS / fmax(j->facts->features, 1));
+
+    return fmax(plan_base_batch(j),
+                plan_has(j, "pretrained") || j->kind == RECIPE_CLASSIFIER ? 0 : useful);
+}
+
+/* To 1, 2, ... 8, 10, 12, 14, 16, 20, 24, ...: sizes that fill the tiles of the kernels. */
+static double round_batch(double batch)
+{
+    const double unit = fmax(ldexp(1, ilogb(batch) - 2), 1);
+
+    return unit * rint(batch / unit);
+}
+
+static void set_large_batch(sizes *z)
+{
+    const plan_job *j = z->job;
+    const double critical = scaling_critical_batch(j, count_samples(z));
+    const double limit =
+        z->epochs.is_open ? scaling_max_batch(j, count_samples(z)) : critical;
+    const double max = fmax(limit, 4 * default_batch(j));
+    const double batches = count_batches(z), small = default_batch(j) / 4;
+    const double min = j->facts->model.needs_batches
+                           ? RECIPE_SMALL_BATCH
+                           : fmax(fmin(small / 2, floor(max / batches)), 1);
+
+    if (can_resize_batch(z) && batches > 1)
+        set(&z->batch,
+            fmax(round_batch(fmin(critical / batches, max_local_batch(j))), min),
+            "a global batch size of up to about %.0f needs no more samples than one rank",
+            critical);
+    else
+        set_batch(z);
+    const double useful = fmax(1.5 * critical, 4 * default_batch(j));
+
+    if (z->workers * small > useful && (z->batch.is_open || global_batch(z) > useful))
+        z->warnings.useful_workers = (uint64_t)(useful / small);
+}
+
+static void scale_epochs(sizes *z)
+{
+    const double epochs = z->epochs.value;
+    const double factor =
+        scaling_sample_factor(z->job, count_samples(z), global_batch(z));
+    const double scaled = fmin(rint(factor * epochs - 0.25), MAX_EPOCHS);
+
+    if (scaled > epochs)
+        set(&z->epochs, scaled, "x %.2g for the larger global batch", scaled / epochs);
+    else if (factor < 1 && scaled >= 1)
+        set(&z->epochs, scaled, "x %.2g for this optimizer", scaled / epochs);
+}
+
+/* ---- a given global batch size ---- */
+
 /* --global-batch-size decides the batch size per rank, or with that the accumulation. */
 static tally_status divide_global_batch(sizes *z)
 {
@@ -238,6 +301,11 @@ static void set_micro_batches(sizes *z)
 static void derive(sizes *z)
 {
     set_epochs(z, plan_base_batch(z->job));
+    if (scaling_applies(z->job) && !(z->given_steps > 0)) {
+        set_large_batch(z);
+        scale_epochs(z);
+        return;
+    }
     set_batch(z);
     limit_batch(z, NEEDED_STEPS);
     add_epochs(z);

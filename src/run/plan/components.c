@@ -140,7 +140,7 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
     const bool is_general = !is_named && is_general_default(&s->selection, optimizer);
     const bool is_replaceable = is_general && keys_suit_adamw(s);
     const bool is_standard = suits_adaptive_optimizer(&s->selection);
-    const bool has_rules = is_general ? is_replaceable : plan_has(j, "derived_rate");
+    const bool has_rules = is_general ? is_replaceable : plan_derives_rate(j);
     const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
 
     if (is_auto) mode->why_fixed = why_fixed(j, has_rules, rate_is_for_sgd);
@@ -223,11 +223,12 @@ static void keep_stored_keys(plan_job *j)
     static const struct {
         const char *option, *keys;
     } derivable[] = {
-        {"rule",     "beta1 beta2 decay l2 output_ratio"},
-        {"mix",      "every residual last"              },
-        {"outer",    "beta"                             },
-        {"codec",    "k"                                },
-        {"exchange", "back decay"                       },
+        {"rule",     "beta beta1 beta2 decay l2 output_ratio adamw_ratio"},
+        {"schedule", "hold"                                              },
+        {"mix",      "every residual last"                               },
+        {"outer",    "beta"                                              },
+        {"codec",    "k"                                                 },
+        {"exchange", "back decay"                                        },
     };
 
     char name[TALLY_LABEL_MOST], text[TALLY_OPTION_TEXT_MOST];

@@ -25,6 +25,7 @@ typedef struct plan_job {
     const plan_facts
         *facts; /* NULL while components are chosen, which are resolved afterwards */
     recipe_kind kind;
+    bool keeps_steps;    /* the given learning rate is too low for a large batch */
     tally_status status; /* of the first value that could not be set */
 } plan_job;
 
@@ -56,6 +57,9 @@ tally_status plan_choose_batch(plan_job *j);
 
 /* The global batch size of one rank. */
 double plan_base_batch(const plan_job *j);
+
+/* Whether rate.c has rules for the optimizer. */
+bool plan_derives_rate(const plan_job *j);
 
 /* rate.c: sets j->recipe.rate, the warm-up, and keys of the optimizer. */
 void plan_choose_rate(plan_job *j);

@@ -5,7 +5,7 @@
 #include "base/option.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
-#include "run/plan/job.h"
+#include "run/plan/scaling.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -83,23 +83,37 @@ tally_status plan_resolve(tally_run *request)
     return plan_choose_components(request, true);
 }
 
+/* Fewer steps at a rate that was chosen for a small batch would learn less. */
+static bool is_rate_too_low(const plan_job *j)
+{
+    return scaling_applies(j) && scaling_growth(j) > 1 &&
+           j->settings->resolved->rate < j->recipe.rate / 1.5;
+}
+
+static tally_status choose_with(tally_run *plan, const plan_facts *facts,
+                                bool rate_is_for_sgd, plan_job *j)
+{
+    TALLY_TRY(plan_choose_components(plan, rate_is_for_sgd));
+    *j = plan_job_of(plan, facts);
+    TALLY_TRY(choose_numbers(j));
+    if (!is_rate_too_low(j) || plan_is_given(j->settings, "batch")) return TALLY_OK;
+    TALLY_TRY(plan_choose_components(plan, rate_is_for_sgd));
+    *j = plan_job_of(plan, facts);
+    j->keeps_steps = true;
+    return choose_numbers(j);
+}
+
 /* A rate is meant for SGD if it is over twice the derived one. */
 static tally_status choose_all(tally_run *plan, const plan_facts *facts)
 {
-    tally_status status = plan_choose_components(plan, false);
     plan_job j;
+    const tally_status status = choose_with(plan, facts, false, &j);
 
-    if (!status) {
-        j = plan_job_of(plan, facts);
-        status = choose_numbers(&j);
-    }
     if (!depends_on_rate(plan)) return status;
     if (!status && !has_conflict(plan) && plan->options->rate <= 2 * j.recipe.rate)
         return TALLY_OK;
     tally_error_clear();
-    TALLY_TRY(plan_choose_components(plan, true));
-    j = plan_job_of(plan, facts);
-    return choose_numbers(&j);
+    return choose_with(plan, facts, true, &j);
 }
 
 tally_status plan_compute(const tally_run *request, const plan_facts *facts,

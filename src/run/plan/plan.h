@@ -4,6 +4,7 @@
  *     facts.c                    the data, the model and the machine
  *     components.c, precision.c  what needs no facts: the mode, optimizer, schedule and precision
  *     batch.c                    batch size, accumulation and epochs
+ *     scaling.c                  the largest batch size that keeps the quality
  *     rate.c                     learning rate, warm-up and weight decay
  *     train/recipe.h             what each method changes
  *     describe.c, report.c       a plan as JSON, and its messages

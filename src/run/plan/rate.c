@@ -1,11 +1,24 @@
 /* rate.c — the learning rate, the warm-up and the weight decay of a run. */
 
-#include "run/plan/job.h"
+#include "kernels/vector/elementary.h"
+#include "run/plan/scaling.h"
 
 #include <math.h>
 #include <stdlib.h>
 
 enum { BASE_BATCH = 32 };
+
+bool plan_derives_rate(const plan_job *j)
+{
+    return plan_has(j, "derived_rate") ||
+           (plan_has(j, "orthogonal_updates") && scaling_suits_muon(j));
+}
+
+/* Adam's rate follows the square root of the batch size (Malladi et al., arXiv:2205.10287). */
+static double growth_factor(const plan_job *j, double max)
+{
+    return recipe_clamp(sqrt(scaling_growth(j)), 1, max);
+}
 
 /* Under any other schedule the learning rate does not depend on the length of the run, which can
  * then be extended as if it had been planned so. */
@@ -54,22 +67,55 @@ static void set_table_rate(plan_job *j)
     recipe_set_rate(&j->recipe, (is_linear(j) ? 0.1 : 0.01) * fmin(1, 10 / root),
                     "for a table of %.0f features", j->facts->features);
     set_table_decay(j);
+    if (scaling_applies(j))
+        recipe_scale_rate(&j->recipe, growth_factor(j, 3), "the larger global batch");
 }
 
-/* Steps of that size in random directions move a weight by 5 times its initial scale.  Attention
- * is unstable above a rate that falls with the width itself, and is lower after a short warm-up. */
+/* Attention is unstable above a rate that falls with the width.  That rate is lower after a warm-up
+ * of few samples, and higher with a large batch. */
+static double max_attention_rate(const plan_job *j)
+{
+    const double steps = j->recipe.steps, rate = 1 / j->facts->model.fan_in;
+
+    if (!is_annealed(j)) return 0.2 * rate;
+    if (!scaling_applies(j)) return recipe_clamp(steps / 800, 0.2, 1) * rate;
+    return recipe_clamp(steps * fmax(scaling_growth(j), 1) / 800, 0.2, 1) * rate *
+           growth_factor(j, recipe_clamp(steps / 200, 1, 2));
+}
+
+/* An orthogonal update has the same spectral norm in a layer of any size. */
+static void set_muon_rate(plan_job *j)
+{
+    recipe *r = &j->recipe;
+    const double max = j->facts->model.is_transformer ? 0.025 : 0.06;
+    const double steps = is_annealed(j) ? r->steps : 10000;
+
+    recipe_set_rate(r, fmin(0.55 / sqrt(steps), max),
+                    "0.55 / sqrt(%.0f steps), at most %.2g", steps, max);
+    recipe_set(r, "rule.adamw_ratio", fmin(5 / sqrt(j->facts->model.width), 0.5),
+               "the rate of the other tensors falls with the width");
+}
+
+/* A transformer needs all the rate that it tolerates; other networks generalize worse with more. */
+static bool is_rate_held(const plan_job *j)
+{
+    return scaling_is_step_limited(j) && !j->facts->model.is_transformer;
+}
+
+/* Steps of that size in random directions move a weight by 5 times its initial scale.  A late decay
+ * doubles the sum of their squares. */
 static void set_network_rate(plan_job *j)
 {
     const model_facts model = j->facts->model;
-    const double length = is_annealed(j) ? j->recipe.steps : 10000;
-    const double steps = recipe_clamp(length, NEEDED_STEPS, 50000);
-    const double stable =
-        (is_annealed(j) ? recipe_clamp(length / 800, 0.2, 1) : 0.2) / model.fan_in;
-    const double max = model.is_transformer ? fmin(stable, 0.02) : 0.02;
+    const double scale = is_rate_held(j) ? 3.5 : 5;
+    const double steps =
+        recipe_clamp(is_annealed(j) ? j->recipe.steps : 10000,
+                     is_rate_held(j) ? MIN_STEPS : NEEDED_STEPS, 50000);
+    const double max = model.is_transformer ? fmin(max_attention_rate(j), 0.02) : 0.02;
 
-    recipe_set_rate(&j->recipe, fmin(5 / sqrt(model.fan_in * steps), max),
-                    "5 / sqrt(fan-in %.0f x %.0f steps), at most %.2g", model.fan_in,
-                    steps, max);
+    recipe_set_rate(&j->recipe, fmin(scale / sqrt(model.fan_in * steps), max),
+                    "%g / sqrt(fan-in %.0f x %.0f steps), at most %.2g", scale,
+                    model.fan_in, steps, max);
 }
 
 /* A published model declares its rate.  */
@@ -100,18 +146,47 @@ static void set_head_rate(plan_job *j, double base)
                "the new head has the learning rate sqrt(classes / (fan-in x steps))");
 }
 
+/* A language model ends far from converged, so the sum of its steps must stay.  Holding the rate
+ * provides the rest of that. */
+static double tuning_factor(const plan_job *j)
+{
+    if (j->kind != RECIPE_LANGUAGE_MODEL || !scaling_is_step_limited(j))
+        return growth_factor(j, 2);
+    return fmin(tally_math_pow(scaling_growth(j), 0.75), 4);
+}
+
+/* With little noise to average, long moments only delay the few steps, and an early decay wastes
+ * them.  A transformer tolerates its higher rate better with clipping. */
+static void adapt_to_few_steps(plan_job *j)
+{
+    recipe *r = &j->recipe;
+
+    recipe_set(r, "rule.beta", 0.8, "short moments for few steps");
+    recipe_set(r, "rule.beta1", 0.8, "short moments for few steps");
+    if (!plan_has(j, "sign_updates"))
+        recipe_set(r, "rule.beta2", 0.95, "short moments for few steps");
+    recipe_set(r, "schedule.hold", 0.6, "a late decay for few steps");
+    if (j->facts->model.is_transformer && !plan_has(j, "pretrained") &&
+        j->kind != RECIPE_CLASSIFIER && !plan_has(j, "signs_only") &&
+        !plan_has(j, "orthogonal_updates") && !plan_has(j, "clip"))
+        r->choose(r, "clip", "norm:scope=agreed,max=1,order=2",
+                  "a high rate for few steps");
+}
+
 static void derive_rate(plan_job *j)
 {
     const bool tunes = plan_has(j, "pretrained_weights");
-    const double growth =
-        j->recipe.batch * j->recipe.workers / fmax(plan_base_batch(j), BASE_BATCH);
     double base = 0;
 
+    if (scaling_is_step_limited(j) ||
+        (plan_has(j, "orthogonal_updates") && j->recipe.steps < 4 * NEEDED_STEPS))
+        adapt_to_few_steps(j);
     if (tunes) {
         set_tuning_rate(j);
         base = j->recipe.rate;
-        recipe_scale_rate(&j->recipe, recipe_clamp(sqrt(growth), 1, 2),
-                          "the larger global batch");
+        recipe_scale_rate(&j->recipe, tuning_factor(j), "the larger global batch");
+    } else if (plan_has(j, "orthogonal_updates")) {
+        set_muon_rate(j);
     } else if (j->kind == RECIPE_TABLE || (plan_has(j, "tabular") && is_linear(j))) {
         set_table_rate(j);
     } else {
@@ -121,7 +196,7 @@ static void derive_rate(plan_job *j)
     }
     if (!tunes && (plan_has(j, "sign_updates") ||
                    (plan_has(j, "signs_only") && !plan_has(j, "mix"))))
-        synchronous_adapt_to_signs(&j->recipe);
+        synchronous_adapt_to_signs(&j->recipe, is_rate_held(j) ? scaling_growth(j) : 1);
     server_adapt_optimizer(&j->recipe);
     if (tunes && j->kind == RECIPE_CLASSIFIER && j->facts->model.gets_new_head)
         set_head_rate(j, base);
@@ -167,7 +242,7 @@ void plan_choose_rate(plan_job *j)
 {
     const plan_mode *mode = &j->settings->mode;
 
-    if (mode->derives && plan_has(j, "derived_rate")) derive_rate(j);
+    if (mode->derives && plan_derives_rate(j)) derive_rate(j);
     if (mode->derives && needs_full_rate(j))
         j->recipe.choose(&j->recipe, "schedule", "constant",
                          "a --lr below a third of the derived rate is small enough");

@@ -55,7 +55,7 @@ void plan_print_notes(FILE *to, const tally_run *run)
     const settings *s = run->config;
 
     if (!s || run->resume) return;
-    const derived_value *clip = tally_derived_find(s, "clip");
+    const derived_value *clip = tally_derived_find(s, "clip.scope");
 
     if (s->mode.why_fixed)
         fprintf(to, "fixed defaults, since %s; --recipe derived derives the others\n",

@@ -6,10 +6,11 @@
 
 /* A sign moves a weight by the whole learning rate, and Adam by about a third of it; by
  * less in a long run, whose gradients become small. */
-void synchronous_adapt_to_signs(recipe *r)
+void synchronous_adapt_to_signs(recipe *r, double growth)
 {
-    const double factor =
-        r->has(r, "annealing") ? recipe_clamp(10 / sqrt(r->steps), 0.1, 0.3) : 0.3;
+    const double factor = r->has(r, "annealing")
+                              ? recipe_clamp(10 / sqrt(r->steps * growth), 0.1, 0.3)
+                              : 0.3;
 
     recipe_scale_rate(r, factor, "sign updates");
     if (r->get(r, "rule.decay") > 0)

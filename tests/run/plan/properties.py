@@ -56,7 +56,7 @@ def main(seed, count):
         command = (f"{rng.choice(JOBS)} {METHODS[checked % len(METHODS)]} {rng.choice(GIVEN)} "
                    f"--comm sim:ranks={rng.choice([1, 2, 3, 4, 6, 12])}")
         done = dry_run(command)
-        if done.returncode == 2:  # the method does not suit the model or the ranks
+        if done.returncode in (2, 10):  # the method does not suit the model or the ranks
             continue
         assert done.returncode == 0, (command, done.stderr)
         failures += check(command, done, rng)

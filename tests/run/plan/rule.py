@@ -73,7 +73,7 @@ class Rule(unittest.TestCase):
 
     def test_printed_sizes(self):
         job = f"{MLP} --comm sim:ranks=4"
-        for name, value in ("steps", "450"), ("global_batch", "32"):
+        for name, value in ("steps", "150"), ("global_batch", "96"):
             self.assertEqual(plan(f"{job} --{name} {value}"), {**plan(job), name: value})
 
     def test_a_default_that_gives_way_is_named(self):

@@ -1,0 +1,91 @@
+/* scaling.c — large-batch training.  For a job of S steps at one rank's batch size b:
+ *
+ *     critical batch size    C = b sqrt(S) / c         c: a constant of the kind of model
+ *     samples at size B      max(1, (1 + B / C) / 2)   times those of one rank
+ *
+ * The critical batch size grows with about the square root of the data, and hardly with the model
+ * (Zhang et al., How Does Critical Batch Size Scale in Pre-training?, arXiv:2410.21676).  Beyond it
+ * the samples grow linearly (McCandlish et al., arXiv:1812.06162).  bench/critical-batch compares
+ * this rule with the gradient noise scale. */
+
+#include "run/plan/scaling.h"
+
+#include <math.h>
+
+enum { MAX_SAMPLE_FACTOR = 2 };
+
+static bool averages_each_step(const plan_job *j)
+{
+    return plan_has(j, "synchronous") && !plan_has(j, "mix") &&
+           (!plan_has(j, "codec") || plan_has(j, "low_distortion"));
+}
+
+bool scaling_applies(const plan_job *j)
+{
+    return j->settings->mode.derives && !j->keeps_steps && averages_each_step(j) &&
+           plan_derives_rate(j) && plan_has(j, "annealing") && j->kind != RECIPE_HEAD;
+}
+
+bool scaling_suits_muon(const plan_job *j)
+{
+    return averages_each_step(j) && !plan_has(j, "signs_only") &&
+           !plan_has(j, "pretrained_weights") && !plan_has(j, "tabular") &&
+           !plan_has(j, "linear_model") && !j->settings->resolved->start;
+}
+
+/* The fewest steps that do the work of so many smaller ones.  Attention takes long to form. */
+static double min_steps(const plan_job *j, double steps)
+{
+    if (j->kind == RECIPE_LANGUAGE_MODEL && plan_has(j, "pretrained_weights"))
+        return 3 * sqrt(steps);
+    const bool learns_attention =
+        j->facts->model.is_transformer && !plan_has(j, "pretrained_weights");
+
+    return learns_attention ? fmax(10 * sqrt(steps), 4 * MIN_STEPS)
+                            : fmax(7 * sqrt(steps), MIN_STEPS);
+}
+
+/* A batch that is much of the data set has too little noise to generalize. */
+double scaling_critical_batch(const plan_job *j, double samples)
+{
+    enum { MIN_EPOCH_STEPS = 10 };
+
+    const double base = plan_base_batch(j);
+
+    return fmax(base, fmin(samples / min_steps(j, samples / base),
+                           j->facts->rows / MIN_EPOCH_STEPS));
+}
+
+/* A language model would memorize its examples in more epochs. */
+double scaling_max_batch(const plan_job *j, double samples)
+{
+    return scaling_critical_batch(j, samples) *
+           (j->kind == RECIPE_LANGUAGE_MODEL ? 1.5 : 2 * MAX_SAMPLE_FACTOR - 1);
+}
+
+static double optimizer_factor(const plan_job *j)
+{
+    if (!plan_has(j, "orthogonal_updates") || j->facts->model.matrices < 2) return 1;
+    return j->facts->model.is_transformer ? 0.8 : 0.6;
+}
+
+double scaling_sample_factor(const plan_job *j, double samples, double batch)
+{
+    const double factor = (1 + batch / scaling_critical_batch(j, samples)) / 2;
+
+    if (j->kind == RECIPE_LANGUAGE_MODEL) return 1;
+    return optimizer_factor(j) * recipe_clamp(factor, 1, MAX_SAMPLE_FACTOR);
+}
+
+double scaling_growth(const plan_job *j)
+{
+    return j->recipe.batch * j->recipe.workers / plan_base_batch(j);
+}
+
+bool scaling_is_step_limited(const plan_job *j)
+{
+    const double growth = scaling_growth(j), steps = j->recipe.steps;
+
+    return scaling_applies(j) && growth >= 1.5 &&
+           steps < 4 * min_steps(j, steps * growth);
+}

@@ -1,0 +1,30 @@
+/* scaling.h — large-batch training: which global batch size keeps the quality of one rank, and with
+ * how many samples.  batch.c and rate.c apply it. */
+
+#ifndef TALLY_RUN_PLAN_SCALING_H
+#define TALLY_RUN_PLAN_SCALING_H
+
+#include "run/plan/job.h"
+
+/* Whether these rules hold for the job.  Stale, local or sparse updates need many steps instead, and
+ * so does a learning rate that cannot follow the batch size. */
+bool scaling_applies(const plan_job *j);
+
+/* Global batch sizes of a job in which one rank takes so many samples: the largest that needs no more
+ * of them, and the largest for which more samples make up. */
+double scaling_critical_batch(const plan_job *j, double samples);
+double scaling_max_batch(const plan_job *j, double samples);
+
+/* The samples that the run needs with this global batch size, divided by those of one rank. */
+double scaling_sample_factor(const plan_job *j, double samples, double batch);
+
+/* The global batch size of j->recipe, divided by that of one rank. */
+double scaling_growth(const plan_job *j);
+
+/* Whether the batch of j->recipe is so large that the run is limited by its steps, not by noise. */
+bool scaling_is_step_limited(const plan_job *j);
+
+/* Whether Muon has a recipe for the job's model, data and method.  Needs no facts. */
+bool scaling_suits_muon(const plan_job *j);
+
+#endif
