@@ -201,7 +201,15 @@ static void compare_quality(const tally_run *run, quality model, quality constan
                  constant.loss);
 }
 
-static tally_status compare_with_constant(tally_run *run, char *finding, size_t size)
+/* The training loss is far below both the held-out loss and that of a constant prediction. */
+static bool is_overfitted(const tally_run *run, quality model, quality constant)
+{
+    return split_of(run) != TALLY_TRAIN &&
+           run->result.train_loss < 0.7 * fmin(model.loss, constant.loss);
+}
+
+static tally_status compare_with_constant(tally_run *run, char *finding, size_t size,
+                                          bool *overfits)
 {
     const tally_result *r = &run->result;
     const tally_source *s = &run->source;
@@ -225,20 +233,27 @@ static tally_status compare_with_constant(tally_run *run, char *finding, size_t 
         status = find_constant(run, rows, &constant);
     tally_attack_pause_labels(&run->attack, false);
     compare_quality(run, model, constant, finding, size);
+    *overfits = is_overfitted(run, model, constant);
     return tally_agree(run->crew, status);
 }
 
 tally_status run_baseline_check(tally_run *run, bool *warned)
 {
     char finding[256] = "";
+    bool overfits = false;
 
     *warned = false;
     if (!is_supervised(run)) return TALLY_OK;
     TALLY_TRY(compare_with_initial(run, finding, sizeof finding));
     if (!run_fine_tunes(run) || !(run->source.label_bytes[TALLY_TRAIN] > 0))
-        TALLY_TRY(compare_with_constant(run, finding, sizeof finding));
+        TALLY_TRY(compare_with_constant(run, finding, sizeof finding, &overfits));
     *warned = finding[0] != '\0';
-    if (*warned)
+    if (*warned && overfits)
+        run_warn(
+            run,
+            "the model has learned little or nothing that holds for new samples: %s; with a training loss of %.4g it is overfitted, so try --early-stop 3, a smaller model or more data",
+            finding, run->result.train_loss);
+    else if (*warned)
         run_warn(run, "the model has learned little or nothing: %s; %s", finding,
                  run_outcome_advice(&run_internals_of(run)->outcome, run));
     return TALLY_OK;

@@ -28,7 +28,8 @@
 enum {
     MIN_STEPS_FOR_ERROR = 20, /* a warm-up or a threshold may delay the first update */
     MIN_STEPS_FOR_LOSSES = 50,
-    INITIAL_STEPS = 5, /* the initial loss covers so many, or this many samples: */
+    MIN_ITERATIONS = 10, /* of ADMM, whose losses may rise from then on */
+    INITIAL_STEPS = 5,   /* the initial loss covers so many, or this many samples: */
     INITIAL_SAMPLES = 128,
     WINDOW_STEPS =
         50, /* a window has so many and WINDOW_SAMPLES, or ends with an epoch */
@@ -87,7 +88,9 @@ static double untrained_loss(const run_outcome *o, const tally_run *run)
 const char *run_outcome_advice(const run_outcome *o, const tally_run *run)
 {
     if (!tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
-        return "try more iterations, or --strategy allreduce";
+        return run->step < MIN_ITERATIONS
+                   ? "try more iterations, or --strategy allreduce"
+                   : "try --early-stop 3, or --strategy allreduce";
     if (o->has_collapsed)
         return "try a tenth of the learning rate, --warmup or --clip 1";
     if (run->step < (uint64_t)2 * MIN_STEPS_FOR_LOSSES)
