@@ -64,11 +64,16 @@ void tally_micro_batches_read(resumed_batch *b, const json_t *description)
 {
     const uint64_t stages = tally_description_count(description, "pipeline");
     const json_int_t ranks = json_integer_value(json_object_get(description, "ranks"));
+    const uint64_t share = tally_description_count(description, "batch") *
+                           tally_description_count(description, "accumulate");
 
     b->stages = stages ? stages : 1;
     b->replicas = (uint64_t)ranks / b->stages;
-    b->global = tally_description_count(description, "batch") *
-                tally_description_count(description, "accumulate") * b->replicas;
+    b->global = share * b->replicas;
+    b->requested = share ? tally_description_count(description, "global_batch") : 0;
+    b->servers = b->requested && b->requested < b->global
+                     ? (b->global - b->requested) / share
+                     : 0;
 }
 
 static bool derives(const resumed_batch *stored, const tally_config *o)
@@ -87,11 +92,14 @@ static uint64_t largest_divisor(uint64_t of, uint64_t most)
 bool tally_micro_batches_fit(const resumed_batch *stored, uint64_t ranks,
                              tally_config *o)
 {
-    const uint64_t replicas = ranks / o->pipeline;
+    const bool is_requested = stored->requested && o->accumulate && !o->global_batch;
+    const uint64_t global = is_requested ? stored->requested : stored->global;
+    const uint64_t replicas =
+        (ranks > stored->servers ? ranks - stored->servers : ranks) / o->pipeline;
 
-    if (!derives(stored, o) || !replicas || stored->global % replicas != 0)
+    if (!(is_requested || derives(stored, o)) || !replicas || global % replicas != 0)
         return false;
-    const uint64_t share = stored->global / replicas;
+    const uint64_t share = global / replicas;
     const uint64_t given = stored->gives_accumulate ? o->accumulate : o->batch;
 
     if (o->batch * o->accumulate == share) return true;

@@ -20,11 +20,13 @@ void tally_micro_batches_inherit(tally_run *run, const tally_run *given);
 
 /* ---- resuming ---- */
 
-/* A resumed run that has or had stages keeps its global batch size: what the user does not
+/* A resumed run that has or had stages, or was given --global-batch-size, keeps its global batch size: what the user does not
  * give of --batch-size and --accumulate follows from it. */
 typedef struct resumed_batch {
     uint64_t global;           /* 0: nothing is derived */
     uint64_t stages, replicas; /* as stored */
+    uint64_t requested,
+        servers; /* the stored --global-batch-size or 0, and ranks without a share of it */
     bool gives_batch, gives_accumulate;
 } resumed_batch;
 

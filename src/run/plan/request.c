@@ -90,7 +90,7 @@ static void keep_stored_strategy(settings *s)
 }
 
 /* The folder may have moved, the communicator is that of this start, and a trace is that of one
- * process.  The stored batch size has the effect of --global-batch-size. */
+ * process.  request_fit_stored_batch restores --global-batch-size. */
 static bool is_resumed(const char *name)
 {
     return !tally_config_field_is_of(name, "out comm trace global_batch");
@@ -115,6 +115,9 @@ tally_status request_fit_stored_batch(const tally_run *request,
     char count[24];
 
     if (!tally_micro_batches_fit(stored, (uint64_t)ranks, &o)) return TALLY_OK;
+    snprintf(count, sizeof count, "%" PRIu64, stored->requested);
+    if (stored->requested && !o.global_batch)
+        TALLY_TRY(tally_run_set(run, "global_batch", count));
     snprintf(count, sizeof count, "%" PRIu64, o.batch);
     TALLY_TRY(tally_run_set(run, "batch", count));
     snprintf(count, sizeof count, "%" PRIu64, o.accumulate);
