@@ -16,8 +16,10 @@
 #include "run/health/outcome.h"
 #include "run/health/stall.h"
 #include "run/plan/facts.h"
+#include "run/training/statistics.h"
 #include "run/training/task.h"
 #include "run/usage.h"
+#include "train/batch.h"
 #include "train/learner/learner.h"
 
 typedef struct run_internals {
@@ -26,6 +28,8 @@ typedef struct run_internals {
     struct pipeline *pipeline;     /* owned; NULL: every rank has the whole model */
     struct run_features *features; /* owned; NULL: none are cached */
     tally_class_weights class_weights;
+    batch_weighting weighting;
+    fitted_statistics statistics;
     /* Of a regression with the squared loss: a unit of the labels in the target's unit
      * (else 0), and the variance of the labels of each split. */
     double target_unit, target_variance[3];

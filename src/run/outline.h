@@ -18,10 +18,12 @@ typedef struct job_outline {
     const tally_layout *model; /* all weights; `layout` may be one pipeline stage */
     const tally_span *buckets;
     size_t bucket_count;
-    const tally_source *source;       /* NULL: the job reads no data */
-    const tally_sampler *sampler;     /* of the source */
-    const struct auto_choice *choice; /* for the manifest; NULL: none */
-    bool balances_tokens;             /* for the manifest */
+    const tally_source *source;        /* NULL: the job reads no data */
+    const tally_sampler *sampler;      /* of the source */
+    const struct auto_choice *choice;  /* for the manifest; NULL: none */
+    bool balances_tokens;              /* for the manifest */
+    bool has_dataset_objective;        /* for the manifest */
+    const struct batch_shares *shares; /* for the manifest; NULL: none */
 } job_outline;
 
 /* Of a run whose objective and buckets are open. */

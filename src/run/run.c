@@ -29,6 +29,7 @@
 #include "run/footprint.h"
 #include "run/health/binding.h"
 #include "run/health/identity.h"
+#include "run/health/method_limits.h"
 #include "run/health/reproducibility.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
@@ -41,6 +42,7 @@
 #include "run/setup/setup.h"
 #include "run/setup/sum_order.h"
 #include "run/setup/transfer.h"
+#include "run/setup/weighting.h"
 #include "run/training/observe.h"
 #include "run/weights/base_model.h"
 
@@ -250,8 +252,10 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(run_open_communication(run));
     TALLY_TRY(run_open_shares(run));
     TALLY_TRY(run_choose_batch_split(run));
+    TALLY_TRY(run_choose_weighting(run));
     tally_unused_warn(run);
     plan_warn(run);
+    run_warn_of_method_limits(run);
     run_note_batch_norm_latency(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;

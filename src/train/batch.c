@@ -1,5 +1,10 @@
 /* batch.c — the samples of a gradient, and its simulated cost.
  *
+ * Dividing by the class weights or the tokens of a worker's own batch would cancel them in small
+ * batches.  So class weights are divided by their expected sum, which is the number of samples, and
+ * tokens by those of the global batch.  A sample of a small shard is drawn more often, and counts less
+ * each time.
+ *
  *     rate factor(t), B samples     becomes     rate, B / factor(t) samples
  *
  * Smith, Kindermans, Ying and Le, Don't Decay the Learning Rate, Increase the Batch
@@ -13,27 +18,87 @@
 #include "base/declaration.h"
 #include "comm/transport/sim/sim.h"
 #include "data/sequences.h"
+#include "data/shards.h"
 #include "data/source.h"
 
 #include <math.h>
 
-/* The sum of the class weights in a batch, which replaces its number of samples; 0 if
- * nothing does.  With a partition a rank does not know the samples of the others, whose
- * mean weight is 1.  rows is scratch. */
-static double class_weight_sum(const tally_sampler *sampler,
-                               const tally_class_weights *w, uint64_t step, int part,
-                               bool alone, uint64_t *rows)
+/* What the sum over a global batch is divided by.  With a partition a rank does not know the
+ * samples of the others.  rows is scratch. */
+static double global_divisor(const tally_sampler *sampler, const batch_weighting *w,
+                             uint64_t step, uint64_t *rows)
 {
     double sum = 0;
 
-    if (!w || (sampler->shards && !alone)) return 0;
-    for (int r = alone ? part : 0; r < (alone ? part + 1 : sampler->size); r++)
-        sum = tally_class_weights_add(w, rows,
+    if (!w || !w->classes || w->is_of_dataset || sampler->shards)
+        return (double)tally_sampler_global(sampler, step);
+    for (int r = 0; r < sampler->size; r++)
+        sum = tally_class_weights_add(w->classes, rows,
                                       tally_sampler_train(sampler, step, r, rows), sum);
     return sum;
 }
 
-tally_samples trainer_batch(const tally_sampler *sampler, const tally_class_weights *w,
+/* ---- tokens ---- */
+
+/* The counted tokens per example of a global batch; 0 without texts.  rows is scratch. */
+static double mean_tokens(const tally_sampler *sampler, const batch_weighting *w,
+                          uint64_t step, uint64_t *rows)
+{
+    size_t tokens = 0;
+
+    if (!w || !w->texts) return 0;
+    if (sampler->shards) return w->mean_tokens;
+    for (int r = 0; r < sampler->size; r++)
+        tokens += tally_sequences_counted(w->texts, TALLY_TRAIN, rows,
+                                          tally_sampler_train(sampler, step, r, rows));
+    return (double)tokens / (double)tally_sampler_global(sampler, step);
+}
+
+/* Without peers, data/packing.c divides by the mean tokens of s.  This replaces them by `mean`. */
+static void divide_by_tokens(const batch_weighting *w, double mean, tally_samples *s)
+{
+    if (mean > 0 && s->count > 0)
+        s->weight *=
+            (double)tally_sequences_counted(w->texts, s->split, s->rows, s->count) /
+            (double)s->count / mean;
+}
+
+void trainer_batch_weigh_tokens(const tally_sampler *sampler, const batch_weighting *w,
+                                int part, uint64_t *rows, tally_samples *s)
+{
+    if (!w || !w->texts) return;
+    const double mean = mean_tokens(sampler, w, s->step, rows);
+
+    tally_sampler_train(sampler, s->step, part, rows);
+    divide_by_tokens(w, mean, s);
+}
+
+/* ---- shards ---- */
+
+/* The mean number of steps between two uses of a sample. */
+static double shard_period(const tally_sampler *sampler, int part)
+{
+    const double batches =
+        (double)sampler->shards->count[part] / (double)sampler->batch;
+
+    return sampler->anew ? fmax(batches, 1) : ceil(batches);
+}
+
+double trainer_batch_shard_weight(const tally_sampler *sampler,
+                                  const batch_weighting *w, uint64_t step, int part)
+{
+    double sum = 0;
+
+    if (!w || !w->weighs_shards) return 1;
+    for (int r = 0; r < sampler->size; r++)
+        sum += shard_period(sampler, r) * (double)tally_sampler_count(sampler, step, r);
+    return shard_period(sampler, part) * (double)tally_sampler_global(sampler, step) /
+           sum;
+}
+
+/* ---- batches ---- */
+
+tally_samples trainer_batch(const tally_sampler *sampler, const batch_weighting *w,
                             int workers, uint64_t step, int part, bool alone,
                             uint64_t *rows)
 {
@@ -44,50 +109,38 @@ tally_samples trainer_batch(const tally_sampler *sampler, const tally_class_weig
         s.weight = alone ? 1 : 1.0 / workers;
         return s;
     }
-    double weights = class_weight_sum(sampler, w, step, part, alone, rows);
+    const double tokens = alone ? mean_tokens(sampler, w, step, rows) : 0;
 
+    if (!alone)
+        s.weight = trainer_batch_shard_weight(sampler, w, step, part) /
+                   global_divisor(sampler, w, step, rows);
     s.rows = rows;
     s.count = tally_sampler_train(sampler, step, part, rows);
-    if (!alone) s.weight = 1.0 / (double)tally_sampler_global(sampler, step);
-    if (alone && s.count) s.weight = 1.0 / (double)s.count;
-    if (weights > 0) s.weight = 1 / weights;
+    if (!alone || s.count == 0) return s;
+    s.weight =
+        w && w->weighs_shards && !w->mix_weighs_shards
+            ? shard_period(sampler, part) * workers / (double)sampler->train_count
+            : 1.0 / (double)s.count;
+    divide_by_tokens(w, tokens, &s);
     return s;
 }
 
-tally_samples trainer_batch_span(const tally_sampler *sampler,
-                                 const tally_class_weights *w, uint64_t step,
-                                 tally_span positions, bool alone, uint64_t *rows)
+tally_samples trainer_batch_span(const tally_sampler *sampler, const batch_weighting *w,
+                                 uint64_t step, tally_span positions, bool alone,
+                                 uint64_t *rows)
 {
-    double weights = alone ? 0 : class_weight_sum(sampler, w, step, 0, false, rows);
+    const double tokens = alone ? mean_tokens(sampler, w, step, rows) : 0;
+    const double divisor =
+        alone ? (double)positions.count : global_divisor(sampler, w, step, rows);
+    tally_samples s = {.split = TALLY_TRAIN,
+                       .rows = rows,
+                       .count = positions.count,
+                       .weight = divisor > 0 ? 1 / divisor : 0,
+                       .step = step};
 
     tally_sampler_span(sampler, step, positions, rows);
-    if (alone && w) weights = tally_class_weights_add(w, rows, positions.count, 0);
-    if (!(weights > 0))
-        weights =
-            (double)(alone ? positions.count : tally_sampler_global(sampler, step));
-    return (tally_samples){.split = TALLY_TRAIN,
-                           .rows = rows,
-                           .count = positions.count,
-                           .weight = weights > 0 ? 1 / weights : 0,
-                           .step = step};
-}
-
-void trainer_batch_weigh_tokens(const tally_sampler *sampler,
-                                const tally_source *source, int part, uint64_t *rows,
-                                tally_samples *s)
-{
-    size_t own = 0, all = 0;
-
-    if (!source || !tally_sequences_of(source) || s->count == 0) return;
-    for (int k = 1; k <= sampler->size;
-         k++) { /* its own rows last, so that they stay */
-        const size_t n =
-            tally_sampler_train(sampler, s->step, (part + k) % sampler->size, rows);
-
-        own = tally_sequences_counted(source, s->split, rows, n);
-        all += own;
-    }
-    s->weight = (double)own / (double)all / (double)s->count;
+    divide_by_tokens(w, tokens, &s);
+    return s;
 }
 
 bool trainer_batch_grows(const tally_schedule *growth)

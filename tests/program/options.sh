@@ -67,7 +67,7 @@ expect 0 "passes=1 has no effect without --shards" tiny --mix federated:passes=1
 expect 0 "power=2 has no effect with damp=none" tiny --trainer server:power=2
 expect 0 "l2=0.1 has no effect with --consistency eamsgd" tiny --trainer server --consistency eamsgd --rule sgd:l2=0.1
 expect 0 "dropout1 has no effect" tiny --model mlp:hidden=4,dropout=0.5 --estimator zeroth
-for options in "--mix federated:method=fedprox,pull=0.5" "--trainer admm --model gamlp:hidden=4"; do
+for options in "--mix federated:method=fedprox,pull=0.5 --lr 0.05" "--trainer admm --model gamlp:hidden=4"; do
     # shellcheck disable=SC2086
     ! tiny $options 2>&1 >out | grep -v "learned little" || fail "a warning about $options"
 done

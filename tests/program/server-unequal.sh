@@ -31,7 +31,7 @@ parts=(--shards labels:k=4 --optimizer sgd --lr 0.05)
 synchronous=$(train "${parts[@]}" --comm sim:ranks=3 --exchange ordered | field final_weights_xxh3)
 [ "$(served "${parts[@]}" --consistency bsp | field final_weights_xxh3)" = "$synchronous" ] || fail "bsp with --shards"
 holds "$(served --shards labels:k=4 --trainer.nap 0.01 | field test_accuracy) > 0.85" "equal speeds"
-served --shards labels:k=4 --trainer.nap 0.1 --comm.speeds 1000x1x1x1 >"$work/out" 2>"$work/err"
+served --shards labels:k=4 --trainer.computes true --trainer.nap 0.1 --comm.speeds 1000x1x1x1 >"$work/out" 2>"$work/err"
 holds "$(field test_accuracy <"$work/out") < 0.6" "one worker's classes"
 grep -q "favors its part" "$work/err" || fail "no warning: $(cat "$work/err")"
 finish

@@ -1,5 +1,6 @@
 """class_weights.py TALLY FOLDER — a step with --class-weights is that of PyTorch's weighted cross-entropy.
 
+Except with --recipe fixed, the divisor is the expected sum of the weights.
 Sample i has only feature i, so the columns of the weight matrix that change tell which samples a step took.
 """
 
@@ -31,8 +32,9 @@ def check(name: str, spec: str, weights: list[float], smoothing: float, ranks: i
     with torch.enable_grad():
         model = torch.nn.Linear(ROWS, 3)
         model.load_state_dict(start)
-        F.cross_entropy(model(torch.eye(ROWS)[taken]), labels[taken], torch.tensor(weights),
-                        label_smoothing=smoothing).backward()
+        w = torch.tensor(weights)
+        loss = F.cross_entropy(model(torch.eye(ROWS)[taken]), labels[taken], w, label_smoothing=smoothing)
+        (loss if "fixed" in more else loss * w[labels[taken]].mean() / w[labels].mean()).backward()
     torch.optim.SGD(model.parameters(), LR).step()
     for key, theirs in model.state_dict().items():
         expect_close("PyTorch", theirs, ours[key], f"{name}: {key}")
@@ -41,4 +43,5 @@ def check(name: str, spec: str, weights: list[float], smoothing: float, ranks: i
 check("balanced", "balanced", [60 / 120, 60 / 42, 60 / 18], 0, 1)
 check("ranks", "1,5,0.25", [1, 5, 0.25], 0, 3)
 check("smoothed", "1,5,0.25", [1, 5, 0.25], 0.2, 4)
+check("fixed", "1,5,0.25", [1, 5, 0.25], 0.2, 4, "--recipe", "fixed")
 report()

@@ -1,11 +1,11 @@
 /* class_weights.c — the weight of each class in the training loss.
  *
- *     loss = sum_i w[y_i] loss_i / sum_i w[y_i]      over the samples of a step
+ *     loss = sum_i w[y_i] loss_i / sum_i w[y_i]      over the training set
  *     balanced: w[c] = samples / (classes samples[c])
  *
- * This is PyTorch's CrossEntropyLoss(weight=w), with scikit-learn's balanced weights.  The
- * quotient does not depend on the scale of w.  It is chosen so that the mean weight of a
- * training sample is 1, which makes the mean loss of an epoch the same quotient. */
+ * This is PyTorch's CrossEntropyLoss(weight=w) of a full batch, with scikit-learn's balanced weights.
+ * w is scaled so that the mean weight of a training sample is 1.  The mean of w[y_i] loss_i over a
+ * batch of any size is then an unbiased estimate. */
 
 #include "model/loss/class_weights.h"
 

@@ -57,7 +57,8 @@ const tally_codec_ops tally_codec_randblock = {
               .paper = "Vogels et al. 2019, arXiv:1905.13727",
               .options = tally_chosen_options,
               .options_size = sizeof(codec_chosen),
-              .brings = "rule=sgd"},
+              .brings = "provides high_distortion\n"
+                        "rule=sgd"},
     .bytes = "c sizeof(real), c = ceil(k n)",
     .summable = true,
     .open = tally_chosen_open,

@@ -90,7 +90,8 @@ const tally_codec_ops tally_codec_randk = {
               .paper = "Stich et al. 2018, arXiv:1809.07599",
               .options = tally_chosen_options,
               .options_size = sizeof(codec_chosen),
-              .brings = "rule=sgd"},
+              .brings = "provides high_distortion\n"
+                        "rule=sgd"},
     .bytes = "c sizeof(real), c = ceil(k n)",
     .summable = true,
     .open = open,

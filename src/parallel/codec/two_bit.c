@@ -93,7 +93,8 @@ const tally_codec_ops tally_codec_two_bit = {
               .paper = "Strom 2015; MXNet",
               .options = options,
               .options_size = sizeof(codec_two_bit),
-              .brings = "rule=sgd"},
+              .brings = "provides high_distortion\n"
+                        "rule=sgd"},
     .bytes = "ceil(n / 4)",
     .biased = true,
     .bound = bound,

@@ -48,6 +48,7 @@ const tally_shards_ops tally_shards_dirichlet = {
                   "non-IID: each class is spread over the ranks by a Dirichlet sample", .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
               .options = options,
               .options_size = sizeof(dirichlet),
-              .brings = "rejects sequences: examples of tokens have no class"},
+              .brings = "provides label_skew\n"
+                        "rejects sequences: examples of tokens have no class"},
     .assign = assign,
 };

@@ -12,6 +12,8 @@
 #include "base/allocation.h"
 #include "train/balance/batch_shares.h"
 
+#include <jansson.h>
+
 typedef struct run_balance {
     batch_shares shares;  /* samples.workers is 0 where all batches are equal */
     uint64_t micro_batch; /* with batch normalization, this rank's largest; else 0 */
@@ -40,6 +42,10 @@ tally_status run_open_shares(tally_run *run);
 void run_close_shares(tally_run *run);
 
 /* Sets the changes of b->shares to those of a run folder on the host of rank 0.  Collective. */
-tally_status run_read_shares(run_balance *b, const char *folder, tally_comm *c);
+tally_status run_read_shares(run_balance *b, const char *folder, const char *resumed,
+                             tally_comm *c);
+
+/* Adds the changes that were read to a manifest, before the first step.  False: no memory. */
+bool run_store_shares(const batch_shares *s, json_t *manifest);
 
 #endif

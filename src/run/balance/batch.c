@@ -155,8 +155,9 @@ static tally_status take_given(const tally_run *run, run_balance *b, double *rat
     const char *text = run->options->batch_shares;
     batch_shares *s = &b->shares;
 
-    TALLY_TRY(tally_shares_parse(text, NULL) ? take_ratios(run, s, ratios)
-                                             : run_read_shares(b, text, run->comm));
+    TALLY_TRY(tally_shares_parse(text, NULL)
+                  ? take_ratios(run, s, ratios)
+                  : run_read_shares(b, text, run->resume, run->comm));
     for (size_t i = 0; i < s->change_count; i++)
         TALLY_TRY(
             check_limits(&s->samples, s->changes + i * (1 + s->samples.workers) + 1));

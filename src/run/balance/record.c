@@ -1,17 +1,22 @@
 /* record.c — reads the batch shares of an earlier run from its metrics.
  *
  * A change is one line per replica, in their order.  A resumed run logs its first shares again,
- * and these replace a change of the same step, which a kill may have left incomplete. */
+ * and these replace a change of the same step, which a kill may have left incomplete.
+ * A run that repeats them keeps a copy in its manifest, so it resumes without the earlier folder. */
 
 #include "tally/collective.h"
 
 #include "base/file.h"
 #include "base/text.h"
+#include "data/json.h"
 #include "run/balance/balance.h"
+#include "run/checkpoint/description.h"
 #include "run/metrics/metrics.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+static const char manifest_key[] = "batch_share_changes";
 
 typedef struct record {
     const char *folder;
@@ -59,13 +64,57 @@ static bool divides_batch(const tally_items *samples, const uint64_t *counts)
     uint64_t sum = 0;
 
     for (size_t k = 0; k < samples->workers; k++) {
-        if (counts[k] < samples->min) return false;
+        if (counts[k] < samples->min || counts[k] > samples->total) return false;
         sum += counts[k];
     }
     return sum == samples->total;
 }
 
-static tally_status read_changes(record *r)
+bool run_store_shares(const batch_shares *s, json_t *manifest)
+{
+    const size_t width = 1 + s->samples.workers;
+    json_auto_t *changes = json_array();
+    int failed = 0;
+
+    for (size_t i = 0; i < s->change_count; i++) {
+        json_t *change = json_array();
+
+        for (size_t k = 0; k < width; k++)
+            failed |= json_array_append_new(
+                change, json_integer((json_int_t)s->changes[i * width + k]));
+        failed |= json_array_append_new(changes, change);
+    }
+    return !failed &&
+           (!s->change_count || json_object_set(manifest, manifest_key, changes) == 0);
+}
+
+/* Reads nothing if the resumed run has no copy of that folder's shares. */
+static tally_status read_copy(record *r, const char *resumed)
+{
+    const size_t width = width_of(r);
+    json_auto_t *description = NULL;
+
+    TALLY_TRY(tally_description_find(&description, resumed));
+    const json_t *changes = json_object_get(description, manifest_key);
+
+    if (strcmp(
+            tally_json_text_at(json_object_get(description, "options"), "batch_shares"),
+            r->folder) != 0)
+        return TALLY_OK;
+    for (; r->count < json_array_size(changes); r->count++) {
+        const json_t *change = json_array_get(changes, r->count);
+
+        if (json_array_size(change) != width) return fail_mismatch(r);
+        TALLY_TRY(tally_array_reserve(&r->changes, &r->capacity, r->count + 1,
+                                      width * sizeof *r->changes));
+        for (size_t k = 0; k < width; k++)
+            r->changes[r->count * width + k] =
+                (uint64_t)json_integer_value(json_array_get(change, k));
+    }
+    return TALLY_OK;
+}
+
+static tally_status read_metrics(record *r)
 {
     char path[TALLY_PATH_MOST];
 
@@ -76,7 +125,13 @@ static tally_status read_changes(record *r)
             "--batch-shares %s is neither a run folder nor a list of positive "
             "numbers such as 1x1x2x4",
             r->folder);
-    TALLY_TRY(tally_metrics_visit(path, BATCH_SHARE_METRIC, add_line, r));
+    return tally_metrics_visit(path, BATCH_SHARE_METRIC, add_line, r);
+}
+
+static tally_status read_changes(record *r, const char *resumed)
+{
+    if (resumed) TALLY_TRY(read_copy(r, resumed));
+    if (r->count == 0) TALLY_TRY(read_metrics(r));
     if (r->count == 0)
         return TALLY_FAIL(OPTION, "--batch-shares %s: that run has recorded no shares",
                           r->folder);
@@ -86,10 +141,11 @@ static tally_status read_changes(record *r)
     return TALLY_OK;
 }
 
-tally_status run_read_shares(run_balance *b, const char *folder, tally_comm *c)
+tally_status run_read_shares(run_balance *b, const char *folder, const char *resumed,
+                             tally_comm *c)
 {
     record r = {.folder = folder, .samples = &b->shares.samples};
-    const tally_status status = c->rank == 0 ? read_changes(&r) : TALLY_OK;
+    const tally_status status = c->rank == 0 ? read_changes(&r, resumed) : TALLY_OK;
     const size_t bytes = width_of(&r) * sizeof *r.changes;
     TALLY_SCOPED uint64_t *own = r.changes;
 

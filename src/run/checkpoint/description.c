@@ -2,6 +2,8 @@
 
 #include "run/checkpoint/description.h"
 
+#include "tally/collective.h"
+
 #include "base/allocation.h"
 #include "base/text.h"
 #include "comm/transport/mpi/launcher.h"
@@ -247,4 +249,16 @@ uint64_t tally_description_run(const json_t *description)
     const char *text = json_string_value(json_object_get(description, "run"));
 
     return text ? strtoull(text, NULL, 16) : 0;
+}
+
+tally_status tally_description_recall_flag(const char *folder, tally_comm *c,
+                                           const char *key, bool *is_on)
+{
+    json_auto_t *description = NULL;
+
+    if (!folder) return TALLY_OK;
+    TALLY_TRY(tally_agree(c, c->rank == 0 ? tally_description_find(&description, folder)
+                                          : TALLY_OK));
+    if (description) *is_on = json_is_true(json_object_get(description, key));
+    return tally_broadcast(c, 0, is_on, sizeof *is_on);
 }

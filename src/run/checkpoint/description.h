@@ -9,6 +9,7 @@
 #ifndef TALLY_RUN_CHECKPOINT_DESCRIPTION_H
 #define TALLY_RUN_CHECKPOINT_DESCRIPTION_H
 
+#include "tally/comm.h"
 #include "tally/status.h"
 
 #include <jansson.h>
@@ -49,5 +50,10 @@ uint64_t tally_description_count(const json_t *description, const char *option);
 /* Returns the id of the run, which its processes and checkpoints share; 0 if
  * unknown. */
 uint64_t tally_description_run(const json_t *description);
+
+/* *is_on <- whether the description on rank 0 has that key as true; it stays if there is none, or if
+ * folder is NULL.  Collective. */
+tally_status tally_description_recall_flag(const char *folder, tally_comm *c,
+                                           const char *key, bool *is_on);
 
 #endif

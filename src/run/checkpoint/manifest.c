@@ -7,12 +7,14 @@
 #include "base/allocation.h"
 #include "kernels/machine/topology.h"
 #include "run/auto/choice.h"
+#include "run/balance/balance.h"
 #include "run/balance/batch_split.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/saved_schema.h"
 #include "run/config/config.h"
 #include "run/setup/sum_order.h"
+#include "run/setup/weighting.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -40,6 +42,9 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
             json_object_set_new(manifest, "auto", auto_choice_json(job->choice)) == 0;
     if (whole && job->balances_tokens)
         whole = json_object_set_new(manifest, BALANCE_TOKENS_KEY, json_true()) == 0;
+    if (whole && job->has_dataset_objective)
+        whole = json_object_set_new(manifest, DATASET_OBJECTIVE_KEY, json_true()) == 0;
+    if (whole && job->shares) whole = run_store_shares(job->shares, manifest);
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 
     TALLY_TRY(tally_agree(

@@ -23,6 +23,7 @@
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
 #include "run/setup/stages.h"
+#include "run/training/statistics.h"
 #include "run/usage.h"
 #include "train/learner/learner.h"
 #include "train/learner/shared_weights.h"
@@ -35,7 +36,7 @@
 
 enum { BUFFERS_PART = 10, MAX_DEFERRED_BYTES = 64 << 20 /* on one host */ };
 
-tally_status tally_policy_weights(tally_run *run, tally_real **w)
+static tally_status take_snapshot(tally_run *run, tally_real **w)
 {
     bool differs = tally_mix_differs(&run->mix, run->step);
     tally_real *common = differs ? tally_mix_common(&run->mix) : NULL;
@@ -45,6 +46,12 @@ tally_status tally_policy_weights(tally_run *run, tally_real **w)
                                      differs && !common, w));
     if (common) *w = common;
     return TALLY_OK;
+}
+
+tally_status tally_policy_weights(tally_run *run, tally_real **w)
+{
+    TALLY_TRY(take_snapshot(run, w));
+    return run_fit_statistics(run, *w);
 }
 
 bool tally_policy_resyncs(const tally_run *run)
@@ -169,7 +176,7 @@ tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_
     *samples = step_samples(run);
     *validate = holdout_size(run);
     what->buffers = run->learner->buffers.mean;
-    return tally_policy_weights(run, &what->w);
+    return take_snapshot(run, &what->w);
 }
 
 /* none: stands in for a part that is not saved. */
@@ -179,6 +186,7 @@ static tally_status collect_checked(tally_run *run,
 {
     TALLY_TRY(tally_policy_collect(run, parts, what));
     TALLY_TRY(check_weights(run, what->w));
+    if (run->folder) TALLY_TRY(run_fit_statistics(run, what->w));
     if (!rank_buffers_differ(&run->learner->buffers)) parts[BUFFERS_PART].state = none;
     return check_buffers(run, what->buffers);
 }

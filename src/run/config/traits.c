@@ -81,6 +81,7 @@ static void of_consistency(parts *p, const void *member)
         "rejects global_clipping: gradients are not combined; use --clip.scope local\n"
         "rejects codec: workers send weights, not gradients");
     add(p, c->local != NULL,
+        "provides worker_steps\n"
         "rejects false_gradients: the workers take local steps; use --consistency async");
     add(p, c->trainer != NULL,
         "rejects trainer.servers trainer.computes trainer.damp trainer.compensate trainer.record "

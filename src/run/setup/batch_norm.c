@@ -148,18 +148,20 @@ bool run_compresses_gradients(const tally_config *o)
            !tally_config_is_default("codec", o->codec);
 }
 
-static bool exchanges_statistics(const tally_run *run)
+bool run_shares_batch_statistics(const tally_run *run)
 {
     return trains_model_on_batches(run) && count_sharing_replicas(run) > 1 &&
            narrowest_of(run->options->model, &run->source, 1).any_shares;
 }
 
-/* The links have no say, so that a run gives the same weights on any network. */
+/* The links have no say, so that a run gives the same weights on any network.  The statistics of
+ * a shard are not those of the data. */
 bool run_batch_norm_is_local(const tally_run *run, bool compresses)
 {
     const int mode = run->options->batch_norm;
 
     if (mode != BATCH_NORM_AUTO || !compresses) return mode == BATCH_NORM_LOCAL;
+    if (!tally_config_is_default("shards", run->options->shards)) return false;
     if (!trains_model_on_batches(run) || count_samples(run) < 2) return false;
     return narrowest_of(run->options->model, &run->source, 1).values *
                count_samples(run) >=
@@ -169,7 +171,7 @@ bool run_batch_norm_is_local(const tally_run *run, bool compresses)
 tally_status run_choose_batch_norm(tally_run *run)
 {
     if (run->options->batch_norm != BATCH_NORM_AUTO ||
-        !run_compresses_gradients(run->options) || !exchanges_statistics(run))
+        !run_compresses_gradients(run->options) || !run_shares_batch_statistics(run))
         return TALLY_OK;
     if (!run_batch_norm_is_local(run, true))
         return tally_config_record(run, "batch_norm", "sync");
@@ -182,7 +184,7 @@ tally_status run_choose_batch_norm(tally_run *run)
 
 void run_note_batch_norm_latency(const tally_run *run)
 {
-    if (tally_network_has_latency(run->comm) && exchanges_statistics(run))
+    if (tally_network_has_latency(run->comm) && run_shares_batch_statistics(run))
         run_say(
             run,
             "synchronized batch normalization waits for the network twice per layer and step; "

@@ -18,6 +18,9 @@ bool run_compresses_gradients(const tally_config *o);
  * compresses the gradients or with one that does not.  Local, as are the next two. */
 bool run_batch_norm_is_local(const tally_run *run, bool compresses);
 
+/* Whether a layer takes its statistics over several ranks. */
+bool run_shares_batch_statistics(const tally_run *run);
+
 /* Records what --batch-norm auto means for this run. */
 tally_status run_choose_batch_norm(tally_run *run);
 

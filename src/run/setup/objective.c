@@ -97,6 +97,7 @@ static tally_status open_class_weights(tally_run *run)
     if (!tally_is_net(run->f))
         return TALLY_FAIL(OPTION, "--class-weights needs a network with a loss");
     TALLY_TRY(tally_class_weights_open(w, spec, &run->source, &run->sampler));
+    run_internals_of(run)->weighting.classes = w;
     tally_loss_weigh(tally_net_loss(run->f), w);
     if (run->observer.said && run->comm->rank == 0) report_class_weights(run, w);
     return TALLY_OK;
@@ -205,6 +206,7 @@ void run_close_objective(tally_run *run)
     run_close_features(run);
     if (run->learner) {
         run_task_close(&run_internals_of(run)->task);
+        free(run_internals_of(run)->statistics.buffers);
         tally_class_weights_close(&run_internals_of(run)->class_weights);
     }
     if (run->adversary) tally_adversary_close(run->adversary);

@@ -101,7 +101,7 @@ static tally_status open_learner(tally_run *run)
     TALLY_TRY(tally_prox_open(&run->prox, o->prox));
     *l = (tally_learner){
         .rule = &run->rule, .clip = &run->clip, .prox = &run->prox, .shards = o->zero};
-    if (o->class_weights) l->class_weights = &run_internals_of(run)->class_weights;
+    l->weighting = &run_internals_of(run)->weighting;
     byzantine_wrap(l, &run->attack);
     TALLY_TRY(tally_learner_open(l, run->f, rule, o->clip, o->seed));
     run->w = l->w;

@@ -27,6 +27,8 @@ static tally_status open_folder(tally_run *run, const char *path)
     job_outline job = job_outline_of(run);
 
     job.choice = &run_internals_of(run)->choice;
+    job.has_dataset_objective = run_internals_of(run)->weighting.is_of_dataset;
+    job.shares = run->learner->shares;
     job.balances_tokens = run->learner->balances_tokens;
     if (!run->resume || run->step < run->steps)
         TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));

@@ -5,6 +5,8 @@
 
 #include "tally/run.h"
 
+#include "run/training/subset.h"
+
 /* Puts the loss and accuracy of TALLY_VALIDATE or TALLY_TEST into run->result, and logs
  * them.  Collective over the holders. */
 tally_status run_evaluate(tally_run *run, tally_split split);
@@ -12,17 +14,7 @@ tally_status run_evaluate(tally_run *run, tally_split split);
 /* The same, but logs nothing if the metrics have that result for this step already. */
 tally_status run_evaluate_again(tally_run *run, tally_split split);
 
-/* At most so many samples of a split, always the same ones. */
-typedef struct sample_subset {
-    tally_sampler sampler;
-    tally_split split;
-    uint64_t count, total;
-} sample_subset;
-
-sample_subset run_subset(const tally_run *run, tally_split split, uint64_t max);
-uint64_t run_subset_row(const sample_subset *s, uint64_t i);
-
-/* Scores such a subset; a trainer that does its own scoring takes the whole split.  Collective over
+/* Scores run_subset; a trainer that does its own scoring takes the whole split.  Collective over
  * the holders. */
 tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
                               tally_score *score);

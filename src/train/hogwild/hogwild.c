@@ -130,7 +130,7 @@ static tally_status compute(worker *h, uint64_t ticket, tally_step t,
     const hogwild *o = h->options;
     uint64_t parts = (uint64_t)h->comm->size;
     tally_samples s =
-        trainer_batch(h->sampler, h->learner.class_weights, c->size, ticket / parts,
+        trainer_batch(h->sampler, h->learner.weighting, c->size, ticket / parts,
                       (int)(ticket % parts), true, h->rows);
     double begin = tally_now(c), busy = trainer_busy(c),
            lingered = tally_learner_delayed(&h->learner);

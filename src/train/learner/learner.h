@@ -62,8 +62,8 @@ struct tally_learner {
     /* With a pipeline, f is one stage of the model, and this has one rank of each stage in
      * their order; else NULL.  Borrowed; set before a checkpoint is read. */
     tally_comm *stage_comm;
-    struct pipeline *pipeline;                       /* borrowed: of that stage */
-    const struct tally_class_weights *class_weights; /* borrowed; NULL: none */
+    struct pipeline *pipeline;               /* borrowed: of that stage */
+    const struct batch_weighting *weighting; /* borrowed; may be NULL */
     struct batch_shares *shares; /* borrowed; NULL: all replicas have equal batches */
     bool can_balance;     /* on rank 0: --balance is off, and would divide the batch */
     bool balances_tokens; /* texts are divided by balance/token_balance.h */

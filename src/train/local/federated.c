@@ -478,6 +478,7 @@ tally_status mix_cost_federated(const void *chosen, const cost_job *job,
 }
 
 static const char declaration[] = "rule=sgd\n"
+                                  "provides federated_rounds\n"
                                   "if method=fedprox uses pull\n"
                                   "if !shards ignores .passes: without --shards";
 

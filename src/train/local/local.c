@@ -12,6 +12,7 @@
 #include "train/local/local.h"
 
 #include "comm/network.h"
+#include "train/batch.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
 
@@ -60,7 +61,9 @@ static tally_status compute_gradient(local_loop *local)
     TALLY_TRY(tally_learner_gradient(l->learner, &l->t, w, s, local->g,
                                      (tally_listener){poll_mix, l->mix}, &l->score));
     train_loop_end_gradient(l);
-    l->mix->mine = (double)s.count;
+    l->mix->mine =
+        (double)s.count * trainer_batch_shard_weight(l->sampler, l->learner->weighting,
+                                                     l->step, l->replicas->rank);
     if (!l->mix->group) return TALLY_OK;
     TALLY_TRY(comm_timer_enter(&l->timing.comm, COMM_SEND));
     TALLY_TRY(average_in_group(&local->sum, l->learner->g, l->learner->f->layout.length,

@@ -41,10 +41,10 @@ static tally_samples batch_in_order(train_loop *l, uint64_t step, bool alone)
         const tally_span own = batch_shares_span(
             shares, tally_sampler_global(l->sampler, step), l->replicas->rank);
 
-        return trainer_batch_span(l->sampler, l->learner->class_weights, step, own,
-                                  alone, l->rows);
+        return trainer_batch_span(l->sampler, l->learner->weighting, step, own, alone,
+                                  l->rows);
     }
-    return trainer_batch(l->sampler, l->learner->class_weights, l->run->workers, step,
+    return trainer_batch(l->sampler, l->learner->weighting, l->run->workers, step,
                          l->replicas->rank, alone, l->rows);
 }
 

@@ -25,6 +25,7 @@
 #include "run/config/precedence.h"
 #include "run/config/validation.h"
 #include "run/dry_run.h"
+#include "run/health/method_limits.h"
 #include "run/plan/describe.h"
 #include "run/plan/report.h"
 #include "run/plan/request.h"
@@ -202,6 +203,7 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     TALLY_TRY(tally_dry_run_open_rest(run));
     run->observer.warned = print_warning;
     plan_warn(run);
+    run_warn_of_method_limits(run);
     report_choice(job, run);
     return TALLY_OK;
 }

@@ -10,7 +10,8 @@
  *
  * Only an accepted push changes B, and B is what is evaluated and saved.  So bsp does
  * not depend on the order of arrival, and resumes bit for bit.  State: B, and three
- * copies of it per worker.  Sent: the buffers once or twice per push. */
+ * copies of it per worker.  Sent: the buffers once or twice per push.  run/training/statistics.c
+ * replaces asynchronous statistics before they are evaluated or saved. */
 
 #include "model/buffers.h"
 

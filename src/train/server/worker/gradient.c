@@ -100,11 +100,12 @@ static tally_samples select_batch(worker *w, uint64_t ticket)
         step = job->first_step + w->taken;
         part = job->comm->rank - (job->comm->size - job->workers);
     }
-    tally_samples s = trainer_batch(job->sampler, w->learner.class_weights,
-                                    job->workers, step, part, !gathers, w->rows);
+    tally_samples s = trainer_batch(job->sampler, w->learner.weighting, job->workers,
+                                    step, part, !gathers, w->rows);
 
     if (gathers)
-        trainer_batch_weigh_tokens(job->sampler, job->f->source, part, w->rows, &s);
+        trainer_batch_weigh_tokens(job->sampler, w->learner.weighting, part, w->rows,
+                                   &s);
     return s;
 }
 

@@ -1,0 +1,126 @@
+/* method_limits.c — warns before training of a method that does not suit the problem.
+ *
+ * docs/distributed/quality.md lists these limits, and bench/quality measures them. */
+
+#include "run/health/method_limits.h"
+
+#include "run/internals.h"
+#include "run/plan/job.h"
+#include "run/setup/batch_norm.h"
+#include "train/observer.h"
+
+#include <math.h>
+
+enum { SHORT_RUN_STEPS = 2000 };
+
+/* Of the tokens in a global batch, over their squared mean.  It is also about the relative bias of
+ * dividing by them. */
+static const double max_token_variance = 0.25;
+
+static bool has(const tally_run *run, const char *word)
+{
+    return tally_selection_has(&((const settings *)run->config)->selection, word);
+}
+
+static void warn(const tally_run *run, const char *limit, const char *remedy)
+{
+    run_warn(run, "%s, so the run may end with a worse model; %s", limit, remedy);
+}
+
+static bool takes_local_steps(const tally_run *run)
+{
+    return has(run, "mix") || has(run, "worker_steps");
+}
+
+static void check_compressor(const tally_run *run)
+{
+    if (!has(run, "codec") || has(run, "low_distortion")) return;
+    if (has(run, "worker_steps"))
+        warn(run, "sparse or coarse replies cannot keep up with a server's local steps",
+             "use --compression qsgd:norm=inf,levels=7, or --strategy sparseloco");
+    else if (has(run, "high_distortion") && run->steps < SHORT_RUN_STEPS &&
+             ((const settings *)run->config)->mode.derives)
+        warn(run, "this compressor needs thousands of steps to make up for its error",
+             "use --compression topk, or more epochs");
+}
+
+static void check_recipe(const tally_run *run)
+{
+    const settings *s = run->config;
+
+    if (s->mode.why_fixed && !plan_is_given(s, "rate") && !plan_is_given(s, "rule") &&
+        (has(run, "mix") || has(run, "codec") || has(run, "server_ranks")))
+        warn(run, "no learning rate is derived for this method",
+             "give --lr, which tally tune can find");
+}
+
+static void check_shards(const tally_run *run)
+{
+    const bool is_skewed = has(run, "label_skew");
+
+    if (is_skewed && run_has_batch_norm(run) && !run_shares_batch_statistics(run))
+        warn(run, "each worker normalizes by the batch statistics of its own classes",
+             "use layer_norm or group_norm, or all-reduce with --batch-norm sync");
+    if (has(run, "sign_updates") || has(run, "aggregate"))
+        warn(
+            run,
+            "a vote or a robust aggregate follows the majority of the shards and not of the samples",
+            "use a mean, as --strategy powersgd does");
+    else if (is_skewed && takes_local_steps(run))
+        warn(run, "local steps drift apart on shards with different classes",
+             "use fewer steps per round, or --strategy powersgd");
+    else if (has(run, "worker_steps"))
+        warn(run,
+             "a server weights local steps by speed and not by the size of a shard",
+             "use --strategy diloco");
+    else if (is_skewed && has(run, "codec") && !has(run, "low_distortion"))
+        warn(run, "compression errors are large on shards with different classes",
+             "use --compression bf16, or --strategy powersgd");
+    if (has(run, "server_ranks") && !has(run, "gathered_pushes") &&
+        run->holders < run->workers && run->workers == run->comm->size)
+        warn(run,
+             "the server's rank waits for no link and trains on its shard most often",
+             "use --trainer.computes false");
+}
+
+/* A sample that outweighs a whole batch makes an outlier of its gradient. */
+static void check_class_weights(const tally_run *run, const tally_class_weights *w)
+{
+    const bool is_per_worker = !has(run, "synchronous") || has(run, "mix") ||
+                               has(run, "sign_updates") || has(run, "aggregate");
+    double largest = 0;
+
+    for (size_t c = 0; c < run->source.classes; c++)
+        largest = fmax(largest, w->of_class[c]);
+    if (largest > (double)run->sampler.batch * (is_per_worker ? 1 : run->workers) &&
+        (has(run, "clip") || has(run, "sign_updates") || has(run, "aggregate")))
+        warn(
+            run,
+            "clipping, signs and robust aggregates reduce the weight of a class that most batches lack",
+            "raise --batch-size");
+}
+
+static void check_tokens(const tally_run *run, const batch_weighting *w)
+{
+    const double batch = (double)run->sampler.batch * run->workers;
+
+    if (w->token_variance * (1 / batch - 1 / (double)run->sampler.train_count) >
+        max_token_variance)
+        warn(
+            run,
+            "the mean over the tokens of a few very unequal texts favors the short ones",
+            "raise --batch-size or --accumulate");
+}
+
+void run_warn_of_method_limits(const tally_run *run)
+{
+    const batch_weighting *w = &run_internals_of(run)->weighting;
+
+    if (run->like || !run->f->source || run->objective) return;
+    if (w->classes) check_class_weights(run, w->classes);
+    if (w->texts) check_tokens(run, w);
+    if (run->comm->size < 2) return;
+    check_compressor(run);
+    check_recipe(run);
+    if (run->sampler.shards && run->workers > 1) check_shards(run);
+}

@@ -1,0 +1,166 @@
+/* statistics.c — recomputes the statistics of batch normalization for given weights.
+ *
+ * The running statistics of a worker belong to its own weights and samples, and not to those of a
+ * server or to an average.  So rank 0 passes random training batches through the model, and takes the
+ * mean of their statistics (Izmailov et al., Averaging Weights Leads to Wider Optima and Better
+ * Generalization, 2018, arXiv:1803.05407).  A pass moves a running value b to b', so
+ *
+ *     the batch's statistic = b + (b' - b) / momentum
+ *
+ * which leaves a frozen layer as it is. */
+
+#include "run/training/statistics.h"
+
+#include "tally/collective.h"
+
+#include "base/allocation.h"
+#include "base/declaration.h"
+#include "base/option.h"
+#include "base/scalar.h"
+#include "kernels/random/random.h"
+#include "model/buffers.h"
+#include "model/net.h"
+#include "run/config/precedence.h"
+#include "run/internals.h"
+#include "run/training/subset.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum {
+    MIN_SAMPLES = 256,
+    MAX_SAMPLES = 2048,
+    TRAINED_PER_SAMPLE = 32 /* so that the forward passes cost about 1 % of an epoch */
+};
+
+static bool needs_fitting(const tally_run *run)
+{
+    const tally_selection *s = &((const settings *)run->config)->selection;
+
+    if (run->workers < 2 || run->step == 0 || run->like || run->objective ||
+        run->trainer->objective || !tally_is_net(&run->net) ||
+        !tally_buffers_statistics(&run->net) || run_pipeline_of(run) ||
+        tally_selection_has(s, "task"))
+        return false;
+    if (tally_selection_has(s, "server_ranks") &&
+        !tally_selection_has(s, "gathered_pushes"))
+        return true;
+    return run_internals_of(run)->weighting.is_of_dataset &&
+           (run->sampler.shards || tally_selection_has(s, "mix") ||
+            tally_selection_has(s, "shared_weights"));
+}
+
+static uint64_t count_samples(const tally_run *run)
+{
+    const tally_sampler *p = &run->sampler;
+    const uint64_t wanted = tally_max(p->train_count / TRAINED_PER_SAMPLE, MIN_SAMPLES);
+
+    return tally_min(tally_min(wanted, MAX_SAMPLES), p->train_count);
+}
+
+/* 0 if the layer has no running statistics. */
+static double momentum_of(const tally_layer *l)
+{
+    const tally_option *o = tally_options_find(&l->ops->about, "momentum");
+    char text[TALLY_OPTION_TEXT_MOST];
+
+    if (!o || l->buffers < 2 ||
+        !tally_provides(&l->ops->about, l->options, "batch_statistics") ||
+        tally_option_print(o, l->options, text, sizeof text))
+        return 0;
+    return strtod(text, NULL);
+}
+
+/* change: the mean of b' - b.  A layer's first buffer is its mean, and the second its spread. */
+static void apply_change(const tally_objective *net, const double *change,
+                         tally_real *b)
+{
+    size_t count;
+    const tally_layer *layers = tally_net_layers(net, &count);
+
+    for (const tally_layer *l = layers; l < layers + count; l++) {
+        const double momentum = momentum_of(l);
+
+        for (size_t k = 0; momentum > 0 && k < 2; k++) {
+            const tally_span s = net->kept.tensors[l->first_buffer + k].span;
+
+            for (size_t i = s.first; i < s.first + s.count; i++) {
+                b[i] = (tally_real)((double)b[i] + change[i] / momentum);
+                if (k == 1 && b[i] < 0) b[i] = 0; /* by rounding */
+            }
+        }
+    }
+}
+
+/* b: the running statistics, and then the result.  A server does not serve meanwhile, since the state
+ * of a checkpoint must stay that of w. */
+static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b)
+{
+    tally_objective *net = &run->net;
+    const sample_subset all = run_subset(run, TALLY_TRAIN, UINT64_MAX);
+    const size_t samples = count_samples(run),
+                 size = tally_min(run->options->batch, samples);
+    const size_t batches = samples / size, length = net->kept.length;
+    TALLY_SCOPED uint64_t *rows = tally_allocate(size, sizeof *rows);
+    TALLY_SCOPED double *change = tally_allocate(length, sizeof *change);
+    TALLY_SCOPED tally_real *own = tally_allocate(length, sizeof *own);
+
+    if (!rows || !change || !own)
+        return TALLY_FAIL(MEMORY, "no memory for %zu batch statistics", length);
+    for (size_t k = 0; k < batches; k++) {
+        const tally_samples s = {.split = TALLY_TRAIN,
+                                 .rows = rows,
+                                 .count = size,
+                                 .weight = 1,
+                                 .step = run->step};
+
+        for (size_t i = 0; i < size; i++)
+            rows[i] = run_subset_row(
+                &all, tally_random_permute(run->options->seed, TALLY_FOR_DRAWS, 0,
+                                           all.count, k * size + i));
+        tally_buffers_save(net, own);
+        tally_buffers_restore(net, b);
+        const tally_status status =
+            tally_net_batch_loss(net, w, s, true, &(tally_score){0});
+
+        for (size_t i = 0; i < length; i++)
+            change[i] += ((double)net->buffers[i] - (double)b[i]) / (double)batches;
+        tally_buffers_restore(net, own);
+        TALLY_TRY(status);
+    }
+    apply_change(net, change, b);
+    return TALLY_OK;
+}
+
+static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
+                             size_t bytes)
+{
+    fitted_statistics *last = &run_internals_of(run)->statistics;
+    const uint64_t key =
+        XXH3_64bits_withSeed(w, run->net.layout.length * sizeof *w, run->step);
+    const uint64_t start = XXH3_64bits(b, bytes);
+
+    if (last->buffers && last->key == key &&
+        (last->start == start || memcmp(b, last->buffers, bytes) == 0)) {
+        memcpy(b, last->buffers, bytes);
+        return TALLY_OK;
+    }
+    TALLY_TRY(recompute(run, w, b));
+    if (!last->buffers) TALLY_TRY(tally_buffers_allocate(&run->net, &last->buffers));
+    memcpy(last->buffers, b, bytes);
+    last->key = key;
+    last->start = start;
+    return TALLY_OK;
+}
+
+tally_status run_fit_statistics(tally_run *run, const tally_real *w)
+{
+    if (!needs_fitting(run)) return TALLY_OK;
+    tally_real *b = run->learner->buffers.mean;
+    const size_t bytes = tally_buffers_statistics(&run->net) * sizeof *b;
+
+    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0 ? fit_once(run, w, b, bytes)
+                                                          : TALLY_OK));
+    return tally_broadcast(run->crew, 0, b, bytes);
+}

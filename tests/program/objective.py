@@ -1,0 +1,120 @@
+"""objective.py TALLY — problems whose solution is known, under each kind of trainer."""
+import json
+import math
+import random
+import shutil
+import struct
+import subprocess
+import sys
+from pathlib import Path
+
+rng = random.Random(1)
+SERVER = "--strategy async --trainer.nap 0.01"
+SGD = "--optimizer sgd --lr 0.1 --schedule cosine --clip none --precision float"
+
+
+def run(flags, ranks):
+    done = subprocess.run([sys.argv[1], "train", "--comm", f"sim:ranks={ranks}", "--threads", "1", "--quiet", "--json", *flags.split()],
+                          capture_output=True, text=True)
+    assert done.returncode == 0, (flags, done.stderr)
+    return done
+
+
+def train(flags, ranks=4):
+    return json.loads(run(flags, ranks).stdout)
+
+
+def saved(flags, ranks=4):
+    shutil.rmtree("run", ignore_errors=True)
+    train(flags + " --output run", ranks)
+    raw = max(Path("run/checkpoints").glob("step-*/weights.safetensors")).read_bytes()
+    end = 8 + int.from_bytes(raw[:8], "little")
+    return {name: struct.unpack_from(f"{math.prod(t['shape'])}f", raw, end + t["data_offsets"][0])
+            for name, t in json.loads(raw[8:end]).items() if "shape" in t}
+
+
+def table(name, rows):
+    Path(name).write_text("".join(",".join(map(str, row)) + "\n" for row in rows))
+    return f"--data csv:train={name},label={len(rows[0])},scale=none,header=false --validate 0"
+
+
+def expect_prior(expected, flags, ranks):
+    """The feature says nothing, so the best model predicts the weighted share of the rare class."""
+    data = table("prior.csv", [(0.001 * (i % 2), int(i < 20)) for i in range(200)])
+    common, rare = saved(f"{data} --model softmax {SGD} --epochs 10 {flags}", ranks)["dense1.bias"]
+    share = 1 / (1 + math.exp(common - rare))
+    assert abs(share - expected) < 0.04, (flags, share)
+
+
+def class_weights():
+    for method in "", SERVER, f"{SERVER} --consistency bsp", "--mix outer:every=2", "--mix outer:every=2 --batch-shares 1x3":
+        expect_prior(0.5, f"--class-weights balanced --batch-size 2 {method}", 2)
+    expect_prior(0.5, "--class-weights balanced --batch-size 1", 1)
+    expect_prior(0.1, "--class-weights balanced --batch-size 1 --recipe fixed", 1)
+
+
+def unequal_shards():
+    for method in "", "--mix outer:every=1", "--mix gossip", "--mix federated:every=1", SERVER, f"{SERVER} --consistency bsp":
+        flags, ranks = f"--shards labels:k=1 --batch-size 2 {method}", 2 + (SERVER in method)
+        expect_prior(0.1, flags, ranks)
+        expect_prior(0.5, flags + " --class-weights balanced", ranks)
+
+
+def tokens():
+    Path("texts.jsonl").write_text("".join(json.dumps({"prompt": "q", "completion": "ab" * 12 if i % 4 == 0 else "ac"}) + "\n" for i in range(32)))
+    flags = f"--data texts.jsonl --data.vocabulary 259 --test-data texts.jsonl --model transformer:layers=1,heads=1,width=8,block=32 {SGD} --steps 8 --warmup 0"
+    expected = train(flags + " --batch-size 8", 1)["test_loss"]
+    for method in "", "--batch-shares 1x1x1x5", "--groups 2":
+        assert math.isclose(train(f"{flags} --batch-size 2 --mix outer:every=1 {method}")["test_loss"], expected, rel_tol=1e-4), method
+    assert "favors the short" in run(flags + " --batch-size 1 --dry-run", 1).stderr
+
+
+def batch_statistics():
+    x = [round(rng.gauss(3 * (i % 4), 1), 3) for i in range(256)]
+    data = table("norm.csv", [(value, i % 4) for i, value in enumerate(x)])
+    mean = sum(x) / len(x)
+    variance = sum((value - mean) ** 2 for value in x) / len(x)
+    Path("norm.txt").write_text("dense out=3\nbatch_norm momentum=0.02\nrelu\ndense\n")
+    for method in (SERVER, f"{SERVER} --consistency local_sgd", f"{SERVER} --trainer.servers 2", "--strategy diloco", "--mix gossip",
+                   "--shards labels:k=1 --batch-norm local"):
+        t = saved(f"{data} --model file:path=norm.txt --batch-size 16 --epochs 3 --precision float {method}")
+        for w, b, m, v in zip(t["dense1.weight"], t["dense1.bias"], t["batch_norm1.mean"], t["batch_norm1.variance"]):
+            assert abs(m - (w * mean + b)) < 1e-3 and math.isclose(v, w * w * variance, rel_tol=0.1), method
+
+
+def warnings():
+    norm = "--model file:lines=dense;batch_norm;dense --shards labels:k=4"
+    for words, flags in [("cannot keep up", f"{SERVER} --consistency local_sgd --compression topk"),
+                         ("thousands of steps", f"{SERVER} --compression two_bit"),
+                         ("no learning rate", "--mix gossip"),
+                         ("its own classes", f"{norm} --batch-norm local"),
+                         ("majority", "--shards sizes --strategy vote"),
+                         ("drift apart", "--shards dirichlet --strategy diloco"),
+                         ("by speed", f"--shards sizes {SERVER} --consistency local_sgd"),
+                         ("compression errors", "--shards dirichlet --compression topk"),
+                         ("most often", f"--shards sizes {SERVER} --trainer.servers 1 --trainer.computes true"),
+                         ("most batches lack", "--class-weights 99,1,1,1,1,1,1,1,1,1 --batch-size 1 --clip 1")]:
+        assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
+    for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", "--strategy sparseloco --class-weights balanced":
+        assert "worse model" not in run(f"--data digits --dry-run {flags}", 4).stderr, flags
+    noise = table("noise.csv", [(*(round(rng.gauss(0, 1), 2) for _ in range(20)), int(i % 4 == 0)) for i in range(300)])
+    assert "overfitted, so try --early-stop" in run(f"{noise} --validate 0.5 --strategy layerwise --model.hidden 64 --epochs 100", 1).stderr
+
+
+def resuming():
+    flags = "--data digits --model softmax --class-weights balanced --schedule constant --lr 0.001 --warmup 0 --global-batch-size 48"
+    expected = train(flags + " --steps 12")["test_loss"]
+    train(flags + " --steps 4 --output global")
+    train("--resume global --steps 8", 2)
+    assert math.isclose(train("--resume global --steps 12", 3)["test_loss"], expected, rel_tol=1e-5)
+
+    train(flags + " --steps 6 --batch-shares 1x1x2x4 --output source")
+    expected = train("--resume source --steps 12 --batch-shares 4x2x1x1")["final_model_xxh3"]
+    train(flags + " --steps 4 --batch-shares source --output copy")
+    shutil.rmtree("source")
+    train("--resume copy --steps 5")
+    assert train("--resume copy --steps 12")["final_model_xxh3"] == expected
+
+
+for check in class_weights, unequal_shards, tokens, batch_statistics, warnings, resuming:
+    check()
