@@ -341,6 +341,7 @@ tally_program_test(plan-rule TIER quick IN sanitize SECONDS 15)
 tally_program_test(plan-table TIER ci SECONDS 40)
 tally_program_test(plan-properties TIER ci SECONDS 60)
 tally_program_test(defaults TIER ci SECONDS 120)
+tally_program_test(objective TIER ci IN sanitize SECONDS 10)
 tally_program_test(hosted TIER ci IN nompi SECONDS 30)
 tally_program_test(bad-input TIER quick IN sanitize:all nompi SECONDS 60)
 tally_program_test(hops TIER quick)
@@ -483,6 +484,8 @@ tally_check(launch_aarch64 STEP aarch64 TIER all USES aarch64 COMMAND ${PROJECT_
 # ---- bench ----
 tally_check(bench_traffic TIER all USES hosts NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 40
   COMMAND ${tests_dir}/bench/traffic.sh ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
+tally_check(bench_quality TIER ci NEEDS tally_cli SECONDS 15
+  COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli> --sample 20)
 tally_check(bench_listed TIER quick COMMAND ${tests_dir}/bench/smallest)
 function(tally_bench_test group)
   tally_check(bench_${group} TIER all PINNED COMMAND ${tests_dir}/bench/smallest $<TARGET_FILE:tally_cli> ${group}
