@@ -57,7 +57,7 @@ static double mean_tokens(const tally_sampler *sampler, const batch_weighting *w
 /* Without peers, data/packing.c divides by the mean tokens of s.  This replaces them by `mean`. */
 static void divide_by_tokens(const batch_weighting *w, double mean, tally_samples *s)
 {
-    if (mean > 0 && s->count > 0)
+    if (w && mean > 0 && s->count > 0)
         s->weight *=
             (double)tally_sequences_counted(w->texts, s->split, s->rows, s->count) /
             (double)s->count / mean;

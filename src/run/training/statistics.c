@@ -22,6 +22,7 @@
 #include "model/net.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
+#include "run/setup/batch_norm.h"
 #include "run/training/subset.h"
 
 #include <stdlib.h>
@@ -47,8 +48,8 @@ static bool needs_fitting(const tally_run *run)
         !tally_selection_has(s, "gathered_pushes"))
         return true;
     return run_internals_of(run)->weighting.is_of_dataset &&
-           (run->sampler.shards || tally_selection_has(s, "mix") ||
-            tally_selection_has(s, "shared_weights"));
+           ((run->sampler.shards && !run_shares_batch_statistics(run)) ||
+            tally_selection_has(s, "mix") || tally_selection_has(s, "shared_weights"));
 }
 
 static uint64_t count_samples(const tally_run *run)
