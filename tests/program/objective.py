@@ -85,7 +85,8 @@ def batch_statistics():
 def warnings():
     norm = "--model file:lines=dense;batch_norm;dense --shards labels:k=4"
     for words, flags in [("cannot keep up", f"{SERVER} --consistency local_sgd --compression topk"),
-                         ("thousands of steps", f"{SERVER} --compression two_bit"),
+                         ("needs more steps", "--compression topk:k=0.001"),
+                         ("needs more steps", f"{SERVER} --compression two_bit"),
                          ("no learning rate", "--mix gossip"),
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),

@@ -11,7 +11,7 @@
 
 #include <math.h>
 
-enum { SHORT_RUN_STEPS = 2000 };
+enum { SHORT_RUN_STEPS = 2000, MIN_SENDS_PER_WEIGHT = 4 };
 
 /* Of the tokens in a global batch, over their squared mean.  It is also about the relative bias of
  * dividing by them. */
@@ -32,16 +32,26 @@ static bool takes_local_steps(const tally_run *run)
     return has(run, "mix") || has(run, "worker_steps");
 }
 
+static bool is_too_short_for_compressor(const tally_run *run)
+{
+    const plan_job j = plan_job_of(run, NULL);
+    const double density = j.recipe.get(&j.recipe, "codec.k");
+
+    if (!j.settings->mode.derives) return false;
+    if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
+    return !has(run, "mix") && density > 0 && density < 1 &&
+           density * (double)run->steps < MIN_SENDS_PER_WEIGHT;
+}
+
 static void check_compressor(const tally_run *run)
 {
     if (!has(run, "codec") || has(run, "low_distortion")) return;
     if (has(run, "worker_steps"))
         warn(run, "sparse or coarse replies cannot keep up with a server's local steps",
              "use --compression qsgd:norm=inf,levels=7, or --strategy sparseloco");
-    else if (has(run, "high_distortion") && run->steps < SHORT_RUN_STEPS &&
-             ((const settings *)run->config)->mode.derives)
-        warn(run, "this compressor needs thousands of steps to make up for its error",
-             "use --compression topk, or more epochs");
+    else if (is_too_short_for_compressor(run))
+        warn(run, "this compressor needs more steps to make up for its error",
+             "compress less, train longer, or use --strategy powersgd");
 }
 
 static void check_recipe(const tally_run *run)
