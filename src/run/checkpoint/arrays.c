@@ -224,6 +224,8 @@ bool tally_arrays_may_lack(const tally_arrays *a, const char *name)
 {
     return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||
            strncmp(name, "mix.final", 9) == 0 || strcmp(name, "trainer.kernel") == 0 ||
+           strcmp(name, "trainer.progress") == 0 ||
+           strncmp(name, "trainer.outer_", 14) == 0 ||
            (a->model_only && is_of_training(name));
 }
 

@@ -141,12 +141,13 @@ static json_t *list_workers(const tally_tale *t)
     for (size_t i = 0; i < t->count; i++) {
         const tally_worker_tale *w = &t->worker[i];
         json_t *one = json_pack(
-            "{s:i, s:b, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "rank", w->rank, "lost",
-            (int)w->lost, "pushes", (json_int_t)w->pushes, "dropped",
+            "{s:i, s:b, s:I, s:I, s:I, s:o, s:o, s:o, s:o, s:o}", "rank", w->rank,
+            "lost", (int)w->lost, "pushes", (json_int_t)w->pushes, "dropped",
             (json_int_t)w->dropped, "refused", (json_int_t)w->refused,
             "computing_seconds", cli_json_number(w->computing), "starved_seconds",
             cli_json_number(w->starved), "waiting_seconds", cli_json_number(w->waiting),
-            "staleness_mean", cli_json_number(w->staleness / (double)w->pushes));
+            "staleness_mean", cli_json_number(w->staleness / (double)w->pushes),
+            "share", cli_json_number(tally_server_stats_share(t, w)));
 
         json_array_append_new(list, one);
     }
@@ -171,6 +172,9 @@ static int put_tale(json_t *json, const tally_tale *t)
     bad |= put_tally(json, "bytes_replied", t, x->bytes_replied);
     bad |= json_object_set_new(json, "staleness_mean",
                                cli_json_number(x->staleness_sum / (double)x->pushes));
+    bad |= json_object_set_new(json, "staleness_mean_remote",
+                               t ? json_real(tally_server_stats_remote_staleness(t))
+                                 : json_null());
     bad |=
         json_object_set_new(json, "server_idle", t ? json_real(t->idle) : json_null());
     bad |= json_object_set_new(json, "staleness", t ? list_staleness(t) : json_null());

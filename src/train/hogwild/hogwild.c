@@ -199,6 +199,7 @@ static tally_status process_ticket(worker *h, uint64_t ticket)
     TALLY_TRY(apply_update(h, t));
     __atomic_store_n(&h->state->rejected_in_a_row, 0, __ATOMIC_RELAXED);
     add_score(&h->sums[rank], &score);
+    h->mine.worker.speed += (double)score.count;
     done = __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
     tally_server_stats_count(&h->mine.stats, &h->mine.worker, done - before);
     return TALLY_OK;

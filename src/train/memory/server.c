@@ -57,6 +57,7 @@ static tally_status read_consistency(const char *spec, roles *r)
     r->consistency = (const void *)about;
     if (r->consistency->becomes) r->consistency = r->consistency->becomes(options);
     r->buffers = r->consistency->slices;
+    if (r->saves && r->consistency->has_outer_momentum) r->buffers *= r->servers;
     if (tally_options_get(about, options, "buffers", buffers)[0]) {
         const double count = strtod(buffers, NULL);
 

@@ -23,7 +23,9 @@ typedef struct server_job {
     size_t plan_count;
     const char *codec, *aggregate; /* specs */
     uint64_t seed, steps;
-    uint64_t first_step;       /* steps before the start or resume */
+    uint64_t first_step;  /* steps before the start or resume */
+    uint64_t first_batch; /* batches that this rank has computed by then */
+    bool is_resumed;
     uint64_t checkpoint_every; /* steps; 0: the run is not saved */
     double patience;           /* --stall-timeout */
     int in_flight;             /* the most batches that a worker may hold at once */

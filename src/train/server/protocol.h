@@ -74,7 +74,8 @@ typedef struct tally_push {
     uint64_t clock;     /* pushes of this worker before */
     uint64_t ticket;    /* the rows */
     uint64_t version;   /* of the weights that the gradient was taken at */
-    uint32_t in_flight; /* batches that the worker wants to hold from here on */
+    uint16_t in_flight; /* batches that the worker wants to hold from here on */
+    uint16_t stop;      /* the worker or one of its servers has received a signal */
     uint32_t batches;   /* tickets from `ticket` on */
     tally_score score;
     double computing, starved, waiting; /* seconds so far */
@@ -86,8 +87,9 @@ typedef struct tally_reply {
     uint16_t end;     /* no weights follow: there is nothing left to do */
     uint16_t whole; /* the weights as they are, whatever the codec; then, perhaps, what
                        the worker remembered */
-    uint32_t remember; /* say with the next push, or now that all ends, what pushes left
+    uint16_t remember; /* say with the next push, or now that all ends, what pushes left
                           out */
+    uint16_t stop;     /* this server has received a signal: pass it on to server 0 */
     uint32_t lost;     /* ranks that are gone */
 } tally_reply;
 

@@ -43,7 +43,7 @@ static void adapt_to_lookahead(recipe *r)
     recipe_scale_rate(
         r, tally_math_pow(updates, r->has(r, "pretrained_weights") ? -0.5 : -0.75),
         "several stale updates per step");
-    recipe_set(r, "rule.beta1", 1 - 0.1 / updates,
+    recipe_set(r, "rule.beta1", fmin(1 - 0.1 / updates, 0.99),
                "more momentum for %.2g updates per step", updates);
     recipe_set(r, "rule.beta2", 0.95,
                "a short second moment, since gradients are stale");

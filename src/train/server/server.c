@@ -173,6 +173,7 @@ static server_job job_of(tally_run *run)
                         .seed = o->seed,
                         .steps = run->steps,
                         .first_step = run->step,
+                        .is_resumed = run->resume != NULL,
                         .after_push = run->breathe && !run->crew ? call_breathe : NULL,
                         .context = run,
                         .checkpoint_every = o->out || run->resume ? every : 0,
@@ -232,7 +233,7 @@ static tally_status open(tally_run *run)
             run->attack.ops->about.name, run->comm->rank, run->holders,
             run->comm->size - 1);
     if (run->comm->rank == 0) TALLY_TRY(check_replay(&job));
-    return tally_recall_open(&job, &run->trainer_state);
+    return tally_store_open_state(&job, &run->trainer_state);
 }
 
 static tally_status snapshot(tally_run *run)
@@ -285,6 +286,7 @@ static tally_status train(tally_run *run)
 
     if (!status && serves) status = tally_store_open(&s);
     status = tally_agree(run->comm, status);
+    if (!status) status = tally_store_share_positions(&s, &job);
     run->comm->limit = 0; /* from here on the server says who is lost */
     if (serves) {
         run->held = &s;

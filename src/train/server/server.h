@@ -39,4 +39,10 @@ static inline bool tally_server_overlap_pays(double period, double limit)
     return period > 1.25 * limit;
 }
 
+/* Whether one of equally fast workers computes so much that the others add little. */
+static inline bool tally_server_share_is_excessive(double share, int workers)
+{
+    return share > 0.7 || (share > 0.25 && share * workers > 2);
+}
+
 #endif

@@ -28,6 +28,12 @@ tally_status tally_server_stats_open(tally_result *result, int workers);
 /* Counts a push of worker w, of staleness tau. */
 void tally_server_stats_count(tally_tale *t, tally_worker_tale *w, uint64_t tau);
 
+/* A worker's part of all samples that were computed. */
+double tally_server_stats_share(const tally_tale *t, const tally_worker_tale *w);
+
+/* The mean staleness without the pushes of rank 0, which cross no link. */
+double tally_server_stats_remote_staleness(const tally_tale *t);
+
 /* For rank 0.  codec: a spec. */
 tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
                                        const tally_observer *o);

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { WORKERS_TOLD = 16 };
+enum { WORKERS_TOLD = 16, MIN_STEPS_FOR_SHARES = 50 };
 
 static void say(const tally_observer *o, const char *format, ...) TALLY_PRINTF(2, 3);
 
@@ -60,6 +60,27 @@ void tally_server_stats_count(tally_tale *t, tally_worker_tale *w, uint64_t tau)
     w->staleness += (double)tau;
 }
 
+double tally_server_stats_share(const tally_tale *t, const tally_worker_tale *w)
+{
+    double samples = 0;
+
+    for (size_t m = 0; m < t->count; m++)
+        samples += t->worker[m].speed;
+    return samples > 0 ? w->speed / samples : 0;
+}
+
+double tally_server_stats_remote_staleness(const tally_tale *t)
+{
+    double sum = 0, pushes = 0;
+
+    for (const tally_worker_tale *w = t->worker; w < t->worker + t->count; w++) {
+        if (w->rank == 0) continue;
+        sum += w->staleness;
+        pushes += (double)w->pushes;
+    }
+    return sum / fmax(pushes, 1);
+}
+
 static double all_time(const tally_worker_tale *w)
 {
     return per_push(w, w->computing);
@@ -87,17 +108,19 @@ static tally_status find_median(const tally_tale *t,
     return TALLY_OK;
 }
 
-static void tell_of_worker(const tally_observer *o, const tally_worker_tale *w)
+static void tell_of_worker(const tally_observer *o, const tally_tale *t,
+                           const tally_worker_tale *w)
 {
     double all = w->computing + w->waiting;
 
     say(o,
         "rank %d: %llu pushes, %s ms of computing each, %.0f %% of its time "
-        "waiting, staleness %.2f%s",
+        "waiting, staleness %.2f, %.0f %% of the samples%s",
         w->rank, (unsigned long long)w->pushes,
         TALLY_DIGITS(1000 * per_push(w, w->computing), 3),
         all > 0 ? 100 * w->waiting / all : 0,
-        w->pushes ? w->staleness / (double)w->pushes : 0, w->lost ? "; lost" : "");
+        w->pushes ? w->staleness / (double)w->pushes : 0,
+        100 * tally_server_stats_share(t, w), w->lost ? "; lost" : "");
 }
 
 static tally_status tell_of_straggler(const tally_observer *o, const tally_tale *t)
@@ -165,6 +188,29 @@ static void warn_of_uneven_partition(const tally_store *s)
             "one worker trained on more than twice the samples of another, so the model favors its part of the data; --consistency ssp keeps the workers level");
 }
 
+/* A fast rank 0 may rightly compute the most, but then the others do not wait. */
+static void warn_of_idle_workers(const tally_store *s)
+{
+    const tally_tale *t = s->tale;
+    const double share = tally_server_stats_share(t, t->worker);
+    double computing = 0, waiting = 0;
+    char message[320];
+
+    for (size_t m = 1; m < t->count; m++) {
+        computing += t->worker[m].computing;
+        waiting += t->worker[m].waiting;
+    }
+    if (t->worker->rank != 0 || s->job->comm->nodes < 2 || waiting <= computing ||
+        !tally_server_share_is_excessive(share, s->count))
+        return;
+    snprintf(
+        message, sizeof message,
+        "rank 0 computed %.0f %% of the samples, while the other workers waited for the server "
+        "%.0f %% of their time; one host may be as fast, or try --consistency local_sgd with a larger --consistency.every",
+        100 * share, 100 * waiting / (waiting + computing));
+    tally_store_warn(s, message);
+}
+
 tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
                                        const tally_observer *o)
 {
@@ -181,6 +227,9 @@ tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
         (unsigned long long)t->staleness_most, (unsigned long long)t->dropped,
         (unsigned long long)t->refused, (unsigned long long)t->lost, t->count,
         tally_text_plural(t->count), (unsigned long long)t->returned);
+    if (t->bytes_pushed && t->worker->rank == 0)
+        say(o, "the pushes of other ranks than 0 had a staleness of %.2f on average",
+            tally_server_stats_remote_staleness(t));
     if (t->bytes_pushed)
         say(o,
             "server 0 received %s MB of pushes and sent %s MB of weights, "
@@ -188,7 +237,7 @@ tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
             TALLY_DIGITS((double)t->bytes_pushed / 1e6, 3),
             TALLY_DIGITS((double)t->bytes_replied / 1e6, 3), codec, 100 * t->idle);
     for (size_t m = 0; m < t->count && m < WORKERS_TOLD; m++)
-        tell_of_worker(o, &t->worker[m]);
+        tell_of_worker(o, t, &t->worker[m]);
     return tell_of_straggler(o, t);
 }
 
@@ -230,6 +279,7 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
     if (s->index > 0) return TALLY_OK;
     warn_of_few_updates(s, (uint64_t)steps);
     warn_of_uneven_partition(s);
+    if (steps >= MIN_STEPS_FOR_SHARES) warn_of_idle_workers(s);
     tell_of_overlap(s);
     return tally_server_stats_report(s->tale, job->codec, job->observer);
 }

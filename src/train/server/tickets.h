@@ -49,4 +49,26 @@ bool tally_tickets_settled(const tally_tickets *t, uint64_t ticket);
 /* Settles a turn.  False: it was settled before. */
 bool tally_tickets_settle(tally_tickets *t, tally_turn turn);
 
+/* ---- the tickets that remain at a checkpoint ---- */
+
+enum { TICKET_RANGES_MAX = 256 };
+
+/* Some ranges, and all tickets from `tail` on.  A full set lowers its tail, and so loses none. */
+typedef struct ticket_set {
+    uint64_t tail, count;
+    tally_turn ranges[TICKET_RANGES_MAX];
+} ticket_set;
+
+void ticket_set_reset(ticket_set *set, uint64_t tail);
+void ticket_set_add(ticket_set *set, tally_turn turn);
+void ticket_set_merge(ticket_set *set, const ticket_set *other);
+
+/* For steps of `parts` tickets instead of `before`: all of each step of which the set has any. */
+void ticket_set_repartition(ticket_set *set, uint64_t before, uint64_t parts);
+
+void tally_tickets_remaining(const tally_tickets *t, ticket_set *set);
+
+/* Settles all other tickets of a newly opened t, but leaves at least one. */
+tally_status tally_tickets_restore(tally_tickets *t, const ticket_set *remaining);
+
 #endif

@@ -43,6 +43,45 @@ Test(lost, the_others_do_its_rows)
     expect_lost("bsp", "sim:ranks=5");
 }
 
+static double one_leaves_later(int rank, uint64_t call)
+{
+    return rank == 3 && call > 12 ? 1000 : 0.1 + 0.01 * rank;
+}
+
+Test(lost, in_mid_run_under_every_consistency_model)
+{
+    static const char *const models[] = {"async",
+                                         "ssp",
+                                         "bsp",
+                                         "backup:need=5",
+                                         "buffered",
+                                         "buffered:buffers=2",
+                                         "lookahead rule=momentum",
+                                         "lookahead:pushes=3 rule=momentum",
+                                         "local_sgd",
+                                         "downpour",
+                                         "easgd",
+                                         "eamsgd"};
+    static const char *const servers[] = {"computes=true", "computes=false",
+                                          "servers=2"};
+
+    for (size_t k = 0; k < 3 * sizeof models / sizeof *models; k++) {
+        char settings[256];
+        errand e = {.rows = 60, .settings = settings, .delay = one_leaves_later};
+
+        if (k % 3 == 2 && (k / 3 == 2 || k / 3 == 3)) continue; /* these end the run */
+        snprintf(
+            settings, sizeof settings,
+            "trainer=server:%s rule=sgd rate=0.01 batch=1 epochs=4 patience=2 consistency=%s",
+            servers[k % 3], models[k / 3]);
+        expect_ok(errand_run(&e, "sim:ranks=5"));
+        cr_assert(eq(u64, e.rank[0].tale.lost, 1), "%s", settings);
+        cr_assert(eq(u64, e.rank[0].result.samples, 4 * 60), "%s", settings);
+        cr_assert(le(dbl, e.rank[0].result.seconds, 100), "%s", settings);
+        errand_close(&e);
+    }
+}
+
 Test(lost, bsp_is_lockstep_all_the_same)
 {
     errand a = {.rows = 40,

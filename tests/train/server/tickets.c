@@ -68,3 +68,33 @@ Test(tickets, a_turn_that_is_given_back_keeps_its_length)
     cr_assert(eq(int, tally_tickets_has(&t, turn), 0));
     tally_tickets_close(&t);
 }
+
+/* Beyond the capacity of a set, some are dealt a second time. */
+Test(tickets, a_restore_deals_all_that_remain)
+{
+    uint32_t random = 1;
+
+    for (uint64_t end = 100; end < 4000; end += 333) {
+        tally_tickets before, after;
+        ticket_set remaining;
+        tally_turn turn;
+
+        cr_assert(eq(int, tally_tickets_open(&before, 7, end, 1), TALLY_OK));
+        cr_assert(eq(int, tally_tickets_open(&after, 50, end, 1), TALLY_OK));
+        for (uint64_t k = 7; k < end - 5; k++) {
+            random = random * 1664525U + 1013904223U;
+            if (k < 80 || random >> 30)
+                tally_tickets_settle(&before, (tally_turn){k, 1});
+        }
+        tally_tickets_remaining(&before, &remaining);
+        cr_assert(eq(int, tally_tickets_restore(&after, &remaining), TALLY_OK));
+        while (tally_tickets_deal(&after, 3, &turn))
+            for (uint64_t k = 0; k < turn.count; k++)
+                cr_assert(
+                    tally_tickets_settle(&before, (tally_turn){turn.first + k, 1}) ||
+                    remaining.count == TICKET_RANGES_MAX);
+        cr_assert(eq(u64, before.settled, end));
+        tally_tickets_close(&before);
+        tally_tickets_close(&after);
+    }
+}

@@ -15,7 +15,7 @@
  * but never fewer than the aggregate's condition allows.  A rejected push or a lost worker
  * is a fault: its buffer is left out if possible, and is otherwise infinitely distant.
  *
- * State: B + 1 slices, which a resume empties. */
+ * State: B + 1 slices, whose batches a resume computes again. */
 
 #include "base/scalar.h"
 #include "base/text.h"
@@ -271,7 +271,7 @@ static tally_status open(tally_store *s)
     const size_t workers = (size_t)s->count, length = s->slice.count;
     const size_t count = o->buffers ? (size_t)o->buffers : workers;
 
-    s->version /= count; /* after a resume: the updates of equally fast workers */
+    if (!s->restored) s->version /= count; /* the updates of equally fast workers */
     basgd *b = s->inner = tally_arena_allocate(&s->arena, 1, sizeof *b);
 
     if (b) {

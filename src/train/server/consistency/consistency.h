@@ -24,6 +24,7 @@ typedef struct tally_consistency_ops {
                                      NULL: one */
     bool overlaps_by_default;         /* between hosts: worker/overlap.c */
     bool server_computes;             /* by default */
+    bool has_outer_momentum;          /* which checkpoints hold: store/resume.c */
     /* How many gradients of a step become one update; NULL: each is one of its own. */
     int (*need)(const tally_store *s);
     tally_status (*arrive)(tally_store *s, tally_client *p);

@@ -12,8 +12,9 @@
  * arrival and not from a clock, so a replay repeats them.  H_m starts at 1 and at most doubles, so
  * that a slow worker is known before it gets a long turn.
  *
- * State: D and v, which are zero after a resume. */
+ * State: D and v, which checkpoints hold. */
 
+#include "base/scalar.h"
 #include "train/server/worker/local.h"
 
 #include <math.h>
@@ -46,8 +47,8 @@ typedef struct outer_state {
 static double measure_share(const tally_store *s, const tally_client *p, throughput *t)
 {
     static const double decay = 0.7;
-    const double all =
-        p->received == 1 ? s->count : (double)(s->tickets.settled - t->settled);
+    const double all = p->received == 1 ? (double)s->count * p->push.batches
+                                        : (double)(s->tickets.settled - t->settled);
 
     t->own = decay * t->own + p->push.batches;
     t->all = decay * t->all + fmax(all, p->push.batches);
@@ -97,15 +98,14 @@ static tally_status open(tally_store *s)
     outer_state *l = s->inner = tally_arena_allocate(&s->arena, 1, sizeof *l);
 
     if (l) {
-        l->sum = tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->sum);
-        l->velocity =
-            tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->velocity);
+        l->sum = tally_store_saved_slice(s, "outer_sum");
+        l->velocity = tally_store_saved_slice(s, "outer_velocity");
         l->workers =
             tally_arena_allocate(&s->arena, (size_t)s->count, sizeof *l->workers);
     }
     for (int m = 0; l && l->workers && m < s->count; m++) {
         l->workers[m].settled = s->tickets.settled;
-        s->clients[m].turn_length = 1;
+        s->clients[m].turn_length = tally_max(s->clients[m].saved_turn_length, 1);
     }
     return tally_arena_check(&s->arena, "the momentum of %zu weights", s->slice.count);
 }
@@ -135,6 +135,7 @@ const tally_consistency_ops tally_consistency_local_sgd = {
               .brings = declaration},
     .local = &local,
     .server_computes = true,
+    .has_outer_momentum = true,
     .slices = 2,
     .open = open,
     .arrive = arrive,

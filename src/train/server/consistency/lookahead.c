@@ -13,7 +13,7 @@
  *
  * The prediction: Kosson et al., Pipelined Backpropagation at Scale, 2021, arXiv:2003.11666.  The
  * buffer: Nguyen et al., Federated Learning with Buffered Asynchronous Aggregation, 2022,
- * arXiv:2106.06639.  State: G and u, which are zero after a resume. */
+ * arXiv:2106.06639.  State: G and u.  A resume computes the batches of G again. */
 
 #include "base/scalar.h"
 #include "train/server/store/store.h"
@@ -116,7 +116,7 @@ static tally_status open(tally_store *s)
         l->sum = tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->sum);
         l->step = tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->step);
         l->staleness = tally_arena_allocate(&s->arena, workers, sizeof *l->staleness);
-        s->version /= l->pushes; /* after a resume */
+        if (!s->restored) s->version /= l->pushes;
     }
     return tally_arena_check(&s->arena, "the prediction of %zu weights",
                              s->slice.count);

@@ -38,6 +38,8 @@ struct tally_client {
     tally_turn last[IN_FLIGHT_MAX]; /* tickets of the last pushes, by their number */
     tally_turn turn; /* what it was dealt last; on other servers than 0, pushed last */
     uint64_t turn_length; /* of its next turn; a consistency model may change it */
+    uint64_t saved_turn_length; /* that of the checkpoint; 0: unknown */
+    uint64_t batches;           /* that it has computed in the whole run */
     uint64_t dealt;   /* steps of which it was dealt its own part; gathering alone */
     uint64_t version; /* of the weights it was sent last */
     uint64_t replies; /* that it was sent in this session */

@@ -101,10 +101,13 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
     s->changed = true;
     TALLY_TRY(announce_loss(s, p, false));
     TALLY_TRY(record_event(s, TALLY_LOST, p));
-    snprintf(message, sizeof message,
-             "worker rank %d has been silent for %s s: it counts as lost, and its "
-             "samples go to the other workers",
-             p->rank, TALLY_DIGITS(s->job->patience, 3));
+    snprintf(
+        message, sizeof message,
+        "worker rank %d has been silent for %s s: it counts as lost, and %s", p->rank,
+        TALLY_DIGITS(s->job->patience, 3),
+        s->job->sampler && s->job->sampler->shards && !s->consistency->need
+            ? "the run continues without its part of --shards, which the model may forget"
+            : "its samples go to the other workers");
     tally_store_warn(s, message);
     if (tally_store_present(s) == 0)
         return TALLY_FAIL(NETWORK,

@@ -53,6 +53,7 @@ static tally_status update(tally_store *s, tally_client *p)
 static tally_status release(tally_store *s, tally_client *p)
 {
     p->last[(p->received - 1) % IN_FLIGHT_MAX] = tally_push_turn(&p->push);
+    p->batches += p->push.batches;
     p->oldest = (p->oldest + 1) % p->in_flight;
     return --p->pending > 0 ? tally_store_expect_push(s, p) : TALLY_OK;
 }

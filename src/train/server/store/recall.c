@@ -23,22 +23,7 @@ enum { KNOWN, MEMORY, ANSWERED };
 
 enum { NOTHING, ANSWERED_IT, NOT_YET };
 
-static const tally_slot slots[] = {
-    {"known",    TALLY_PRIVATE, TALLY_OWN_LENGTH},
-    {"memory",   TALLY_PRIVATE, TALLY_OWN_LENGTH},
-    {"answered", TALLY_PRIVATE, TALLY_OWN_LENGTH},
-    TALLY_END
-};
-
-static const tally_slot slots_and_mean_square[] = {
-    {"known",       TALLY_PRIVATE, TALLY_OWN_LENGTH },
-    {"memory",      TALLY_PRIVATE, TALLY_OWN_LENGTH },
-    {"answered",    TALLY_PRIVATE, TALLY_OWN_LENGTH },
-    {"mean_square", TALLY_SHARED,  TALLY_EACH_WEIGHT},
-    TALLY_END
-};
-
-static bool is_wanted(const server_job *job)
+bool tally_recall_is_wanted(const server_job *job)
 {
     return tally_coding_wanted(job->codec) && job->comm->rank < job->servers &&
            job->checkpoint_every;
@@ -46,20 +31,12 @@ static bool is_wanted(const server_job *job)
 
 tally_status tally_recall_open(const server_job *job, tally_state *state)
 {
-    bool adapts = tally_compensate_adapts(job->options);
     size_t workers = (size_t)job->workers;
-
-    if (!is_wanted(job))
-        return adapts
-                   ? tally_state_open(state, slots_and_mean_square + 3, &job->f->layout)
-                   : TALLY_OK;
     tally_span *slices = calloc((size_t)job->servers, sizeof *slices);
     if (!slices) return TALLY_FAIL(MEMORY, "no memory for %d slices", job->servers);
     tally_slices(&job->f->layout, job->servers, slices);
     size_t count = slices[job->comm->rank].count;
     free(slices);
-    TALLY_TRY(tally_state_open(state, adapts ? slots_and_mean_square : slots,
-                               &job->f->layout));
     TALLY_TRY(tally_state_resize(state, KNOWN, workers * count));
     TALLY_TRY(tally_state_resize(state, MEMORY, workers * count));
     return tally_state_resize(state, ANSWERED, workers);
@@ -77,7 +54,7 @@ void tally_recall_keep(tally_store *s)
 {
     size_t bytes = s->slice.count * sizeof(tally_real);
 
-    for (int m = 0; is_wanted(s->job) && m < s->count; m++) {
+    for (int m = 0; tally_recall_is_wanted(s->job) && m < s->count; m++) {
         tally_client *p = &s->clients[m];
         bool remembers = p->left && p->left_good;
 
@@ -94,9 +71,11 @@ bool tally_recall_load(tally_store *s, tally_client *p, bool *answered)
 {
     size_t bytes = s->slice.count * sizeof(tally_real);
 
-    if (!is_wanted(s->job) || *part_of(s, ANSWERED, p) <= NOTHING) return false;
+    if (!tally_recall_is_wanted(s->job) || *part_of(s, ANSWERED, p) <= NOTHING)
+        return false;
     memcpy(p->newest->sent, part_of(s, KNOWN, p), bytes);
     if (p->left) memcpy(p->left, part_of(s, MEMORY, p), bytes);
+    p->left_good = true;
     *answered = *part_of(s, ANSWERED, p) <= ANSWERED_IT;
     return true;
 }
@@ -107,7 +86,8 @@ bool tally_recall_is_due(const tally_store *s, tally_turn turn)
     uint64_t every = job->checkpoint_every, parts = (uint64_t)s->count;
     uint64_t last = turn.first + turn.count - 1;
 
-    if (!is_wanted(job) || !tally_coding_remembers(&s->coding)) return false;
+    if (!tally_recall_is_wanted(job) || !tally_coding_remembers(&s->coding))
+        return false;
     /* The turn holds, or ends in, a step after which one is due, or the last one. */
     return (last / parts + 1) / every > turn.first / parts / every ||
            last / parts + 1 >= step_reporter_total(&s->reporter);
@@ -132,8 +112,8 @@ bool tally_recall_asks_at_the_end(const tally_store *s)
     const server_job *job = s->job;
     bool apart = job->servers + job->workers <= job->comm->size;
 
-    return s->stopping && !tally_store_ended_early(s) && apart && is_wanted(job) &&
-           tally_coding_remembers(&s->coding);
+    return s->stopping && !tally_store_ended_early(s) && apart &&
+           tally_recall_is_wanted(job) && tally_coding_remembers(&s->coding);
 }
 
 /* Whoever does not say it in time is taken to have forgotten. */

@@ -56,7 +56,7 @@ static tally_status take_piece(tally_store *s, tally_client *p, size_t bytes)
     size_t k = p->arrived++;
     tally_span piece = s->pieces[k];
 
-    s->tale->bytes_pushed += bytes;
+    if (tally_store_is_remote(s, p)) s->tale->bytes_pushed += bytes;
     if (s->coding.coded)
         TALLY_TRY(decode_piece(s, p, k, bytes));
     else if (bytes != piece.count * sizeof(tally_real))
@@ -73,7 +73,7 @@ static void check_shared_gradient(tally_store *s, tally_client *p)
     tally_near_hear();
     tally_count_read(s->job->comm, p->rank,
                      tally_server_tag(s->job, p->rank, TAG_PIECE), bytes);
-    s->tale->bytes_pushed += bytes;
+    if (tally_store_is_remote(s, p)) s->tale->bytes_pushed += bytes;
     p->finite = tally_all_finite(p->inbox, s->slice.count);
 }
 
@@ -85,6 +85,7 @@ static void take_header(tally_store *s, tally_client *p, size_t bytes)
         p->push = (tally_push){0}; /* nothing that it says is to be trusted */
     }
     if (p->near) check_shared_gradient(s, p);
+    if (p->push.stop) s->stop_requested = true;
     p->ready = true;
 }
 

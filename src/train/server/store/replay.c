@@ -12,10 +12,19 @@ static tally_status apply_event(tally_store *s, const tally_arrival *event,
                                      : tally_store_give_up(s, p);
 }
 
+/* A run that stops deals no more batches, and so leaves the recorded order. */
+static tally_status take_ready_pushes(tally_store *s)
+{
+    for (tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->ready) TALLY_TRY(tally_store_take_push(s, p, p->push.in_flight));
+    return TALLY_OK;
+}
+
 tally_status tally_store_replay(tally_store *s)
 {
     const tally_arrival *next;
 
+    if (s->stopping && !tally_store_ended_early(s)) return take_ready_pushes(s);
     while ((next = tally_arrivals_next(&s->arrivals))) {
         tally_client *p = &s->clients[next->worker];
         bool works = p->presence == WORKING;

@@ -6,6 +6,7 @@
  *
  * What a worker is sent is a copy, so the weights go on changing while it travels. */
 
+#include "base/stop.h"
 #include "comm/comm.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
@@ -91,7 +92,7 @@ static tally_status send_weights(tally_store *s, tally_client *p)
                                     &a->sends[SEND_WEIGHTS]));
     }
     p->knows = true;
-    s->tale->bytes_replied += bytes;
+    if (tally_store_is_remote(s, p)) s->tale->bytes_replied += bytes;
     return TALLY_OK;
 }
 
@@ -116,6 +117,7 @@ static tally_status send_reply(tally_store *s, tally_client *p, bool end)
                              .ticket = p->turn.first,
                              .batches = (uint32_t)p->turn.count,
                              .end = end,
+                             .stop = tally_stop_requested(),
                              .remember = end ? tally_recall_asks_at_the_end(s)
                                              : tally_recall_is_due(s, p->turn),
                              .lost = (uint32_t)s->tale->lost};

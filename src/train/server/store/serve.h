@@ -10,6 +10,7 @@
  *     failure_detection.c   who is silent, and who speaks again
  *     faults.c     which pushes are refused
  *     replay.c     a recording of arrivals in place of the clock
+ *     resume.c     which batches a checkpoint has yet to train on
  *     snapshot.c   the weights as they are, for evaluation and checkpoints */
 
 #ifndef TALLY_TRAINER_SERVER_SERVE_H
@@ -149,7 +150,20 @@ tally_status tally_store_check_updates(const tally_store *s, uint64_t done);
 /* All of a recording that may happen now: a push must have come in first. */
 tally_status tally_store_replay(tally_store *s);
 
+/* ---- resume.c ---- */
+
+/* The turn is settled, but is not in the weights until their version changes. */
+void tally_store_note_unapplied(tally_store *s, tally_turn turn);
+
+/* To and from the trainer's state.  The first is collective over the servers. */
+tally_status tally_store_save_progress(tally_store *s);
+tally_status tally_store_restore_progress(tally_store *s);
+
 /* ---- recall.c: the memories of codecs, in checkpoints ---- */
+
+/* Whether this rank keeps any; sizes their slots, which are the first of the state. */
+bool tally_recall_is_wanted(const server_job *job);
+tally_status tally_recall_open(const server_job *job, tally_state *state);
 
 /* Writes them to the trainer's state. */
 void tally_recall_keep(tally_store *s);

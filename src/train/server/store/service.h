@@ -5,8 +5,11 @@
 
 #include "train/server/store/store.h"
 
-/* Opens the trainer's state: what codecs remember, and what compensate=adaptive does. */
-tally_status tally_recall_open(const server_job *job, tally_state *state);
+/* Opens the trainer's state, which checkpoints hold. */
+tally_status tally_store_open_state(const server_job *job, tally_state *state);
+
+/* Sets job->first_batch from server 0, whose store is open.  Collective over all ranks. */
+tally_status tally_store_share_positions(const tally_store *s, server_job *job);
 
 tally_status tally_store_open(tally_store *s);
 void tally_store_close(tally_store *s);

@@ -61,6 +61,7 @@ tally_status tally_store_snapshot(tally_store *s)
     const server_job *job = s->job;
 
     tally_recall_keep(s);
+    TALLY_TRY(tally_store_save_progress(s));
     TALLY_TRY(tally_store_publish_buffers(s));
     memcpy(job->learner->w + s->slice.first, s->live + s->slice.first,
            s->slice.count * sizeof *job->learner->w);

@@ -51,8 +51,9 @@ tally_status tally_store_expect_step(tally_store *s)
 
 void tally_store_heed_stop(tally_store *s)
 {
-    bool told = tally_store_coordinates(s) ? step_reporter_wants_stop(&s->reporter)
-                                           : s->wire->step_due && s->wire->step.stop;
+    bool told = tally_store_coordinates(s)
+                    ? s->stop_requested || step_reporter_wants_stop(&s->reporter)
+                    : s->wire->step_due && s->wire->step.stop;
 
     if (!(told || tally_store_ended_early(s)) || s->stopping) return;
     s->stopping = s->changed = true;

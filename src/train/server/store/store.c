@@ -3,6 +3,7 @@
  * Besides the weights and the optimizer's state it has two slices per worker, for the push and
  * the reply, and one more for each further batch in flight or when gradients are gathered. */
 
+#include "base/scalar.h"
 #include "base/status.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
@@ -11,7 +12,7 @@
 
 uint64_t tally_store_step(const tally_store *s)
 {
-    return s->tickets.settled / (uint64_t)s->count;
+    return tally_max(s->tickets.settled / (uint64_t)s->count, s->reporter.first);
 }
 
 uint64_t tally_store_slowest(const tally_store *s)
@@ -100,7 +101,7 @@ static void open_client(tally_store *s, int m)
     p->in_flight = 1;
     p->assignments = p->newest =
         tally_arena_allocate(&s->arena, (size_t)p->capacity, sizeof *p->assignments);
-    p->dealt = step_reporter_done(&s->reporter);
+    p->dealt = p->batches = step_reporter_done(&s->reporter);
     p->turn_length = local ? local->turn(s->job->consistency_options) : 1;
     p->turn = (tally_turn){s->tickets.first + (uint64_t)m, p->turn_length};
     p->tale = &s->tale->worker[m];
@@ -156,6 +157,7 @@ tally_status tally_store_open(tally_store *s)
         open_client(s, m);
     TALLY_TRY(tally_arena_check(&s->arena, "the gradients of %d workers", s->count));
     TALLY_TRY(tally_store_open_buffers(s));
+    TALLY_TRY(tally_store_restore_progress(s));
     if (s->consistency->open) TALLY_TRY(s->consistency->open(s));
     s->first_version = s->version;
     return TALLY_OK;

@@ -20,7 +20,7 @@ struct tally_store {
     const server_job *job;
     const tally_near *near;
     tally_comm *group;  /* of the servers */
-    tally_state *state; /* in checkpoints: see tally_recall_open */
+    tally_state *state; /* in checkpoints: see resume.c */
     tally_result *result;
     step_reporter reporter;
 
@@ -43,6 +43,9 @@ struct tally_store {
     tally_real *buffers, *part_buffers;
     bool *part_has_buffers; /* owned */
     tally_tickets tickets;
+    ticket_set unapplied; /* settled while the weights had this version: */
+    uint64_t unapplied_version;
+    bool restored; /* tickets and version are those of a checkpoint */
     tally_arrivals arrivals;
     tally_client *clients; /* owned: one per worker */
     int count;
@@ -56,6 +59,7 @@ struct tally_store {
     uint64_t in_vain;                /* pushes refused in a row */
     const char *fault;   /* of the last push that was refused; NULL: none was */
     double idle, beaten; /* beaten: the last heartbeat */
+    bool stop_requested; /* by a signal to another rank */
     bool stopping, reporting;
     bool changed; /* since the last answer: workers that wait may be free to start */
     struct tally_wire *wire; /* owned: serve.c's */
@@ -87,7 +91,19 @@ uint64_t tally_store_slowest(const tally_store *s);
 /* Workers that are not lost. */
 int tally_store_present(const tally_store *s);
 
+/* This server's slice of a vector of resume.c; from s->arena if the run is not saved. */
+tally_real *tally_store_saved_slice(tally_store *s, const char *name);
+
+/* Whether p's messages leave this rank. */
+static inline bool tally_store_is_remote(const tally_store *s, const tally_client *p)
+{
+    return p->rank != s->job->comm->rank;
+}
+
 /* ---- update.c ---- */
+
+/* Divides a score among the steps from `first` on that are done, or else adds it to that step. */
+void tally_store_add_score(tally_store *s, uint64_t first, const tally_score *score);
 
 /* w <- w moved by p's gradient alone. */
 tally_status tally_store_apply(tally_store *s, tally_client *p);

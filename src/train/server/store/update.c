@@ -59,15 +59,8 @@ tally_status tally_store_update(tally_store *s, tally_real *g)
     return TALLY_OK;
 }
 
-/* The loss of a turn, in equal shares to the steps that it ends. */
-void tally_store_count(tally_store *s, tally_client *p)
+void tally_store_add_score(tally_store *s, uint64_t first, const tally_score *score)
 {
-    uint64_t first = tally_store_step(s);
-    const tally_score *score = &p->push.score;
-
-    tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
-    tally_store_move_buffers(s, p);
-    tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
     uint64_t ended = tally_store_step(s) - first;
     uint64_t n = ended < 1 ? 1 : ended < SCORES_KEPT / 2 ? ended : SCORES_KEPT / 2;
     for (uint64_t k = 0; k < n; k++) {
@@ -77,6 +70,17 @@ void tally_store_count(tally_store *s, tally_client *p)
 
         tally_score_add(&s->scores[(first + k) % SCORES_KEPT], &share);
     }
+}
+
+void tally_store_count(tally_store *s, tally_client *p)
+{
+    const uint64_t first = tally_store_step(s);
+
+    tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
+    tally_store_move_buffers(s, p);
+    tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
+    tally_store_note_unapplied(s, tally_push_turn(&p->push));
+    tally_store_add_score(s, first, &p->push.score);
 }
 
 /* Whether what a push leaves is what its reply will hold. */

@@ -97,7 +97,7 @@ static tally_samples select_batch(worker *w, uint64_t ticket)
     int part = (int)(ticket % (uint64_t)job->workers);
 
     if (job->sampler && job->sampler->shards && !gathers) {
-        step = job->first_step + w->taken;
+        step = job->first_batch + w->taken;
         part = job->comm->rank - (job->comm->size - job->workers);
     }
     tally_samples s = trainer_batch(job->sampler, w->learner.weighting, job->workers,
@@ -140,8 +140,10 @@ static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *
 static void begin_gradient(worker *w, uint64_t ticket)
 {
     uint64_t step = ticket / (uint64_t)w->job->workers;
+    /* A checkpoint has the local optimizer of the ranks that also serve. */
+    const bool continues = w->steps && w->steps->own && w->own && w->own->restored;
 
-    w->t = (tally_step){.number = w->taken + 1,
+    w->t = (tally_step){.number = (continues ? w->job->first_batch : 0) + w->taken + 1,
                         .rate = tally_schedule_rate(w->job->schedule, step)};
 }
 

@@ -16,6 +16,7 @@
 #include "train/server/worker/worker.h"
 
 #include "base/digits.h"
+#include "base/stop.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "model/buffers.h"
@@ -296,6 +297,13 @@ static tally_status grow_ring(worker *w, int in_flight)
     return TALLY_OK;
 }
 
+static bool knows_of_signal(const worker *w)
+{
+    for (int s = 0; s < w->servers; s++)
+        if (w->slot->with[s].reply.stop) return true;
+    return tally_stop_requested();
+}
+
 static tally_status push(worker *w)
 {
     worker_slot *slot = w->slot;
@@ -305,6 +313,8 @@ static tally_status push(worker *w)
     tally_trace_do(w->job->comm, "push");
     tally_near_tell();
     TALLY_TRY(grow_ring(w, tally_worker_choose_in_flight(w)));
+    const bool stop = knows_of_signal(w);
+
     for (int s = 0; s < w->servers; s++) {
         round_trip *r = &slot->with[s];
 
@@ -313,7 +323,8 @@ static tally_status push(worker *w)
                                .ticket = w->turn.first,
                                .batches = (uint32_t)w->turn.count,
                                .version = r->reply.version,
-                               .in_flight = (uint32_t)w->in_flight,
+                               .in_flight = (uint16_t)w->in_flight,
+                               .stop = stop,
                                .score = score,
                                .computing = w->computing,
                                .starved = w->starved,
