@@ -1,6 +1,6 @@
 /* server.c — the memory of the parameter server's ranks, in vectors as long as the weights.
  *
- *     a server    train/server/store/store.c, wire.c, recall.c and consistency/buffered.c
+ *     a server    train/server/store/open.c, wire.c, recall.c and consistency/buffered.c
  *     a worker    train/server/worker/workroom.c
  *     a host      the window of train/server/near.c, all of which its first rank touches */
 

@@ -25,7 +25,7 @@ typedef struct server_job {
     uint64_t seed, steps;
     uint64_t first_step;  /* steps before the start or resume */
     uint64_t first_batch; /* batches that this rank has computed by then */
-    bool is_resumed;
+    bool is_resumed, saves_codec_state;
     uint64_t checkpoint_every; /* steps; 0: the run is not saved */
     double patience;           /* --stall-timeout */
     int in_flight;             /* the most batches that a worker may hold at once */

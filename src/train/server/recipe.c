@@ -57,9 +57,29 @@ static void shorten_moments(recipe *r)
     recipe_set(r, "rule.beta2", 0.95, "a short second moment");
 }
 
+/* The momentum moves from the workers to the server, where it averages over all of them.  It lengthens
+ * the steps by 1 / (1 - momentum), and needs enough rounds to correct its overshoot. */
+static void adapt_to_predicted_rounds(recipe *r)
+{
+    const double rounds = r->steps / r->get(r, "consistency.every");
+
+    recipe_set(r, "consistency.momentum", recipe_clamp(1 - 8 / rounds, 0, 0.8),
+               "for %.0f rounds", rounds);
+    const double gain = 1 / (1 - r->get(r, "consistency.momentum"));
+
+    recipe_scale_rate(r, fmin(sqrt(fmin(r->workers, 4)) / gain, 1),
+                      "the server's momentum");
+    recipe_set(r, "rule.beta1", 0, "the server has the momentum");
+    recipe_set(r, "rule.beta2", 0.99, "the server has the momentum");
+    recipe_set(r, "schedule.hold", 0.6, "a late decay, since the server averages");
+}
+
 void server_adapt_optimizer(recipe *r)
 {
     if (r->has(r, "update_per_push")) adapt_to_staleness(r);
     if (r->has(r, "predicted_weights")) adapt_to_lookahead(r);
-    if (r->has(r, "asynchronous_rounds")) shorten_moments(r);
+    if (r->has(r, "predicted_rounds"))
+        adapt_to_predicted_rounds(r);
+    else if (r->has(r, "asynchronous_rounds"))
+        shorten_moments(r);
 }

@@ -139,6 +139,18 @@ static tally_status call_breathe(void *context)
     return run->breathe(run);
 }
 
+/* A prediction is less exact than such messages.  Without their state, any number of ranks can resume. */
+static bool saves_codec_state(const tally_run *run)
+{
+    const bool predicts = tally_provides(run->consistency, run->consistency_options,
+                                         "predicted_rounds") ||
+                          (run->workers > 1 &&
+                           tally_provides(run->consistency, NULL, "predicted_weights"));
+
+    return !predicts || !tally_spec_provides(&tally_codec_family, run->options->codec,
+                                             "low_distortion");
+}
+
 static server_job job_of(tally_run *run)
 {
     const tally_config *o = run->options;
@@ -173,6 +185,7 @@ static server_job job_of(tally_run *run)
                         .seed = o->seed,
                         .steps = run->steps,
                         .first_step = run->step,
+                        .saves_codec_state = saves_codec_state(run),
                         .is_resumed = run->resume != NULL,
                         .after_push = run->breathe && !run->crew ? call_breathe : NULL,
                         .context = run,
@@ -183,7 +196,9 @@ static server_job job_of(tally_run *run)
 /* The default survives the loss of a worker, but all traffic crosses one host's link. */
 static void suggest_more_servers(const tally_run *run)
 {
-    if (run->holders > 1 || run->workers < 2 || run->comm->nodes < 2) return;
+    if (run->holders > 1 || run->workers < 2 || run->comm->nodes < 2 ||
+        tally_consistency_of(run)->local)
+        return;
     run_say(
         run,
         "the traffic of %d workers crosses the link of one server; on a slow network "

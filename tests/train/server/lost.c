@@ -59,6 +59,7 @@ Test(lost, in_mid_run_under_every_consistency_model)
                                          "lookahead rule=momentum",
                                          "lookahead:pushes=3 rule=momentum",
                                          "local_sgd",
+                                         "local_sgd:form=predicted",
                                          "downpour",
                                          "easgd",
                                          "eamsgd"};

@@ -29,8 +29,8 @@ typedef struct tally_consistency_ops {
     int (*need)(const tally_store *s);
     tally_status (*arrive)(tally_store *s, tally_client *p);
     bool (*may_start)(const tally_store *s, const tally_client *p); /* NULL: always */
-    /* Optional: the slice to send to p, in place of the weights; it may be in s->room. */
-    const tally_real *(*reply)(tally_store *s, const tally_client *p);
+    /* Optional: the slice to send to p, in place of the weights; it may be written to `to`. */
+    const tally_real *(*reply)(tally_store *s, const tally_client *p, tally_real *to);
     int slices; /* vectors of a slice that `open` allocates, if their number is fixed */
     /* Optional: p's push was rejected; and s->inner, which is closed after a failure too. */
     tally_status (*rejected)(tally_store *s, tally_client *p);

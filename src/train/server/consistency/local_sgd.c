@@ -12,6 +12,12 @@
  * arrival and not from a clock, so a replay repeats them.  H_m starts at 1 and at most doubles, so
  * that a slow worker is known before it gets a long turn.
  *
+ * form=predicted has Nesterov momentum in every push, and replies that predict the weights, as in
+ * lookahead.c.  A worker's own d stands for the turns under way:
+ *
+ *     each push          v <- v + share_m (d - (1 - momentum) v);   w <- w + rate share_m (d + momentum v)
+ *     its reply          w + rate (1 - share_m) (d / 2 + momentum v)
+ *
  * State: D and v, which checkpoints hold. */
 
 #include "base/scalar.h"
@@ -19,9 +25,12 @@
 
 #include <math.h>
 
+enum { DELAYED, PREDICTED };
+
 typedef struct local_sgd {
     uint64_t every;
     double rate, momentum;
+    int form;
 } local_sgd;
 
 static const tally_option options[] = {
@@ -29,6 +38,9 @@ static const tally_option options[] = {
                  "local steps per push of a worker of average speed"),
     TALLY_OPTION(REAL, local_sgd, rate, "1", "(0, inf)", "outer learning rate"),
     TALLY_OPTION(REAL, local_sgd, momentum, "0.3", "[0, 1)", "outer Nesterov momentum"),
+    TALLY_OPTION(
+        CHOICE, local_sgd, form, "delayed", "delayed|predicted",
+        "predicted: momentum in every push, and replies that predict the weights"),
     TALLY_END,
 };
 
@@ -36,6 +48,7 @@ static const tally_option options[] = {
 typedef struct throughput {
     double own, all;
     uint64_t settled; /* tickets, after its last push */
+    double lead;      /* the factor of the prediction in the reply to that push */
 } throughput;
 
 typedef struct outer_state {
@@ -67,30 +80,69 @@ static void apply_momentum(const local_sgd *o, outer_state *l, size_t d, tally_r
     }
 }
 
-static tally_status arrive(tally_store *s, tally_client *p)
+static void update_delayed(tally_store *s, const tally_real *d, double share)
 {
     const local_sgd *o = s->job->consistency_options;
+    const tally_real weight = (tally_real)share, rate = (tally_real)(o->rate * share);
     outer_state *l = s->inner;
     tally_real *w = s->live + s->slice.first;
 
-    tally_store_count(s, p);
-    const double share = measure_share(s, p, &l->workers[p - s->clients]);
-    const double steps = round((double)o->every * s->count * share);
-    const tally_real weight = (tally_real)share, rate = (tally_real)(o->rate * share);
+    for (size_t i = 0; i < s->slice.count; i++) {
+        l->sum[i] += weight * d[i];
+        w[i] += rate * d[i];
+    }
+    if (s->version % (uint64_t)s->count == 0) apply_momentum(o, l, s->slice.count, w);
+}
+
+static void update_predicted(tally_store *s, const tally_real *d, double share)
+{
+    const local_sgd *o = s->job->consistency_options;
+    const tally_real weight = (tally_real)share, rate = (tally_real)(o->rate * share),
+                     momentum = (tally_real)o->momentum;
+    tally_real *w = s->live + s->slice.first, *v = ((outer_state *)s->inner)->velocity;
 
     for (size_t i = 0; i < s->slice.count; i++) {
-        l->sum[i] += weight * p->inbox[i];
-        w[i] += rate * p->inbox[i];
+        v[i] += weight * (d[i] - (1 - momentum) * v[i]);
+        w[i] += rate * (d[i] + momentum * v[i]);
     }
-    if (++s->version % (uint64_t)s->count == 0) apply_momentum(o, l, s->slice.count, w);
+}
+
+static tally_status arrive(tally_store *s, tally_client *p)
+{
+    const local_sgd *o = s->job->consistency_options;
+    throughput *own = &((outer_state *)s->inner)->workers[p - s->clients];
+
+    tally_store_count(s, p);
+    const double share = measure_share(s, p, own);
+    double steps = round((double)o->every * s->count * share);
+
+    s->version++;
+    if (o->form == PREDICTED) {
+        update_predicted(s, p->inbox, share);
+        own->lead = o->rate * (1 - share);
+        /* Shorter turns at the end let all workers finish together. */
+        steps =
+            fmin(steps, ceil(share * (double)(s->tickets.end - s->tickets.settled)));
+    } else {
+        update_delayed(s, p->inbox, share);
+    }
     p->turn_length = (uint64_t)fmax(1, fmin(steps, 2 * (double)p->turn_length));
     return TALLY_OK;
 }
 
-static const tally_real *reply(tally_store *s, const tally_client *p)
+static const tally_real *reply(tally_store *s, const tally_client *p, tally_real *to)
 {
-    (void)p;
-    return s->live + s->slice.first;
+    const local_sgd *o = s->job->consistency_options;
+    const outer_state *l = s->inner;
+    throughput *own = &l->workers[p - s->clients];
+    const tally_real *w = s->live + s->slice.first;
+    const tally_real lead = (tally_real)own->lead, momentum = (tally_real)o->momentum;
+
+    if (!(lead > 0)) return w;
+    own->lead = 0; /* the next push may be rejected */
+    for (size_t i = 0; i < s->slice.count; i++)
+        to[i] = w[i] + lead * (p->inbox[i] / 2 + momentum * l->velocity[i]);
+    return to;
 }
 
 static tally_status open(tally_store *s)
@@ -123,6 +175,7 @@ static const tally_local_ops local = {.turn = turn,
 
 static const char declaration[] =
     "provides tolerates_momentum asynchronous_rounds\n"
+    "if form=predicted provides predicted_rounds\n"
     "rejects trainer.damp trainer.compensate: no gradient reaches a server\n"
     "rejects prox: the outer update would undo it";
 

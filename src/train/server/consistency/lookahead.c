@@ -39,9 +39,9 @@ static const tally_option options[] = {
 };
 
 typedef struct predictor {
-    uint64_t pushes, count; /* K, and those in G */
-    tally_real *sum, *step; /* G and u */
-    uint64_t *staleness;    /* of each worker */
+    uint64_t pushes, count;   /* K, and those in G */
+    tally_real *sum, *before; /* G and w - u */
+    uint64_t *staleness;      /* of each worker */
 } predictor;
 
 uint64_t tally_lookahead_pushes(uint64_t chosen, uint64_t batches)
@@ -54,20 +54,19 @@ static double mean_staleness(const tally_store *s)
     return s->tale->staleness_sum / fmax(1, (double)s->tale->pushes);
 }
 
-static tally_status update(tally_store *s)
+/* Adds a push to G, and returns that.  With K = 1, G is the push itself. */
+static tally_real *accumulate(const predictor *l, tally_real share, size_t d,
+                              tally_real *g)
 {
-    predictor *l = s->inner;
-    const tally_real *w = s->live + s->slice.first;
-    const size_t d = s->slice.count;
-
-    memcpy(l->step, w, d * sizeof *w);
-    TALLY_TRY(tally_store_optimize(s, l->sum));
-    for (size_t i = 0; i < d; i++) {
-        l->step[i] = w[i] - l->step[i];
-        l->sum[i] = 0;
+    if (l->pushes == 1) {
+        for (size_t i = 0; share < 1 && i < d; i++)
+            g[i] *= share;
+        return g;
     }
-    l->count = 0;
-    return TALLY_OK;
+    if (l->count == 0) memset(l->sum, 0, d * sizeof *g);
+    for (size_t i = 0; i < d; i++)
+        l->sum[i] += share * g[i];
+    return l->sum;
 }
 
 static tally_status arrive(tally_store *s, tally_client *p)
@@ -79,18 +78,20 @@ static tally_status arrive(tally_store *s, tally_client *p)
         (tally_real)(o->horizon / fmax((double)tau, o->horizon) / (double)l->pushes);
 
     l->staleness[p - s->clients] = tau;
-    for (size_t i = 0; i < s->slice.count; i++)
-        l->sum[i] += share * p->inbox[i];
+    tally_real *sum = accumulate(l, share, s->slice.count, p->inbox);
     const bool is_last = s->tickets.settled + 1 == s->tickets.end;
     const bool updates = ++l->count == l->pushes || is_last;
 
-    if (updates) TALLY_TRY(update(s));
+    if (updates) {
+        TALLY_TRY(tally_store_optimize(s, sum, l->before));
+        l->count = 0;
+    }
     tally_store_count(s, p);
     s->version += updates;
     return TALLY_OK;
 }
 
-static const tally_real *reply(tally_store *s, const tally_client *p)
+static const tally_real *reply(tally_store *s, const tally_client *p, tally_real *to)
 {
     const lookahead *o = s->job->consistency_options;
     const predictor *l = s->inner;
@@ -100,8 +101,8 @@ static const tally_real *reply(tally_store *s, const tally_client *p)
         (tally_real)(tau + o->lead * fmin(mean_staleness(s), o->horizon));
 
     for (size_t i = 0; i < s->slice.count; i++)
-        s->room[i] = w[i] + ahead * l->step[i];
-    return s->room;
+        to[i] = w[i] + ahead * (w[i] - l->before[i]);
+    return to;
 }
 
 static tally_status open(tally_store *s)
@@ -114,7 +115,7 @@ static tally_status open(tally_store *s)
         l->pushes = tally_lookahead_pushes(
             o->pushes, workers * tally_max(s->job->options->in_flight, 1));
         l->sum = tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->sum);
-        l->step = tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->step);
+        l->before = tally_arena_allocate(&s->arena, s->slice.count, sizeof *l->before);
         l->staleness = tally_arena_allocate(&s->arena, workers, sizeof *l->staleness);
         if (!s->restored) s->version /= l->pushes;
     }

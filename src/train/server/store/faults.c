@@ -83,7 +83,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
 tally_status tally_store_check_updates(const tally_store *s, uint64_t done)
 {
     if (done < step_reporter_total(&s->reporter)) return TALLY_OK;
-    if (s->tale->pushes > 0 && tally_store_updates(s) == 0)
+    if (s->tale->pushes > 0 && (s->restored ? s->version : tally_store_updates(s)) == 0)
         return TALLY_FAIL(DIVERGED,
                           "no update was applied: server %d never had enough valid "
                           "gradients for its aggregate; pushes rejected: %llu, "

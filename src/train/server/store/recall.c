@@ -26,7 +26,7 @@ enum { NOTHING, ANSWERED_IT, NOT_YET };
 bool tally_recall_is_wanted(const server_job *job)
 {
     return tally_coding_wanted(job->codec) && job->comm->rank < job->servers &&
-           job->checkpoint_every;
+           job->checkpoint_every && job->saves_codec_state;
 }
 
 tally_status tally_recall_open(const server_job *job, tally_state *state)

@@ -20,7 +20,7 @@ static tally_status choose_weights(tally_store *s, const tally_client *p,
     const tally_step t = {.number = s->version + 1};
 
     if (s->consistency->reply) {
-        *at = s->consistency->reply(s, p);
+        *at = s->consistency->reply(s, p, s->coding.coded ? s->room : p->newest->sent);
         return TALLY_OK;
     }
     TALLY_TRY(tally_rule_place(s->job->learner->rule, &t, s->live, s->room, at));
@@ -70,7 +70,7 @@ static tally_status fill_reply(tally_store *s, tally_client *p, const void **mes
         return tally_coding_reply(&s->coding, slice, at, a->sent, a->message, bytes);
     }
     if (s->coding.coded) return fill_first(s, p, at, message, bytes);
-    memcpy(a->sent, at, *bytes);
+    if (at != a->sent) memcpy(a->sent, at, *bytes);
     return TALLY_OK;
 }
 

@@ -100,14 +100,6 @@ tally_real *tally_store_saved_slice(tally_store *s, const char *name)
 
 /* ---- saving ---- */
 
-void tally_store_note_unapplied(tally_store *s, tally_turn turn)
-{
-    if (s->unapplied_version != s->version)
-        ticket_set_reset(&s->unapplied, s->tickets.end);
-    s->unapplied_version = s->version;
-    ticket_set_add(&s->unapplied, turn);
-}
-
 static tally_status find_remaining(const tally_store *s, ticket_set *remaining)
 {
     TALLY_SCOPED ticket_set *all = NULL;

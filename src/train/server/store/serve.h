@@ -152,9 +152,6 @@ tally_status tally_store_replay(tally_store *s);
 
 /* ---- resume.c ---- */
 
-/* The turn is settled, but is not in the weights until their version changes. */
-void tally_store_note_unapplied(tally_store *s, tally_turn turn);
-
 /* To and from the trainer's state.  The first is collective over the servers. */
 tally_status tally_store_save_progress(tally_store *s);
 tally_status tally_store_restore_progress(tally_store *s);

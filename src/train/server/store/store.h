@@ -108,8 +108,9 @@ void tally_store_add_score(tally_store *s, uint64_t first, const tally_score *sc
 /* w <- w moved by p's gradient alone. */
 tally_status tally_store_apply(tally_store *s, tally_client *p);
 
-/* Updates the weights by g, of the slice, at the current learning rate.  The second also advances the version. */
-tally_status tally_store_optimize(tally_store *s, tally_real *g);
+/* Updates the weights by g, of the slice, at the current learning rate.
+ * before: NULL, or gets the old weights.  The second also advances the version. */
+tally_status tally_store_optimize(tally_store *s, tally_real *g, tally_real *before);
 tally_status tally_store_update(tally_store *s, tally_real *g);
 
 /* Counts p's push as accepted: its samples, loss and staleness. */

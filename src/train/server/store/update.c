@@ -22,9 +22,10 @@ static double rate_now(const tally_store *s)
     return tally_schedule_rate(s->job->schedule, tally_min(tally_store_step(s), last));
 }
 
-/* Block by block, so that the weights are copied while they are in the cache.  g and
- * copy: of the slice; copy: NULL or where the weights go. */
-static tally_status move(tally_store *s, tally_step t, tally_real *g, tally_real *copy)
+/* Block by block, so that the weights are copied while they are in the cache.  g: of the slice.
+ * before, copy: NULL, or where its old and its new weights go. */
+static tally_status move(tally_store *s, tally_step t, tally_real *g,
+                         tally_real *before, tally_real *copy)
 {
     const tally_learner *l = s->job->learner;
     size_t most = l->rule->ops->whole ? s->slice.count : BLOCK;
@@ -37,6 +38,8 @@ static tally_status move(tally_store *s, tally_step t, tally_real *g, tally_real
         size_t left = s->slice.count - done;
         tally_span block = {s->slice.first + done, left < most ? left : most};
 
+        if (before)
+            memcpy(before + done, s->live + block.first, block.count * sizeof *before);
         TALLY_TRY(tally_rule_apply(l->rule, &t, block, s->live,
                                    (tally_view){.values = g - s->slice.first},
                                    s->room));
@@ -47,14 +50,14 @@ static tally_status move(tally_store *s, tally_step t, tally_real *g, tally_real
     return TALLY_OK;
 }
 
-tally_status tally_store_optimize(tally_store *s, tally_real *g)
+tally_status tally_store_optimize(tally_store *s, tally_real *g, tally_real *before)
 {
-    return move(s, (tally_step){.rate = rate_now(s)}, g, NULL);
+    return move(s, (tally_step){.rate = rate_now(s)}, g, before, NULL);
 }
 
 tally_status tally_store_update(tally_store *s, tally_real *g)
 {
-    TALLY_TRY(tally_store_optimize(s, g));
+    TALLY_TRY(tally_store_optimize(s, g, NULL));
     s->version++;
     return TALLY_OK;
 }
@@ -72,6 +75,15 @@ void tally_store_add_score(tally_store *s, uint64_t first, const tally_score *sc
     }
 }
 
+/* The turn is settled, but is not in the weights until their version changes. */
+static void note_unapplied(tally_store *s, tally_turn turn)
+{
+    if (s->unapplied_version != s->version)
+        ticket_set_reset(&s->unapplied, s->tickets.end);
+    s->unapplied_version = s->version;
+    ticket_set_add(&s->unapplied, turn);
+}
+
 void tally_store_count(tally_store *s, tally_client *p)
 {
     const uint64_t first = tally_store_step(s);
@@ -79,7 +91,7 @@ void tally_store_count(tally_store *s, tally_client *p)
     tally_server_stats_count(s->tale, p->tale, s->version - p->push.version);
     tally_store_move_buffers(s, p);
     tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
-    tally_store_note_unapplied(s, tally_push_turn(&p->push));
+    note_unapplied(s, tally_push_turn(&p->push));
     tally_store_add_score(s, first, &p->push.score);
 }
 
@@ -101,7 +113,7 @@ tally_status tally_store_apply(tally_store *s, tally_client *p)
     tally_assignment *next = tally_client_assignment(p, p->pending);
 
     tally_compensate(s, p);
-    TALLY_TRY(move(s, t, p->inbox, copies(s, p) ? next->sent : NULL));
+    TALLY_TRY(move(s, t, p->inbox, NULL, copies(s, p) ? next->sent : NULL));
     tally_store_count(s, p);
     s->version++;
     if (copies(s, p)) next->holds = s->version;

@@ -76,6 +76,12 @@ static tally_status ready(void *context, tally_span s)
     return send_from(w, s.first);
 }
 
+static tally_status serve_between_layers(void *context, tally_span s)
+{
+    (void)s;
+    return tally_worker_poll(context);
+}
+
 /* The attack's own sleep would also stop the server on this rank. */
 static tally_status straggle(worker *w)
 {
@@ -128,9 +134,12 @@ static tally_status take_gradient(worker *w, uint64_t ticket, const tally_real *
     tally_status status = tally_worker_begin_serving(w);
 
     if (!status)
-        status =
-            tally_learner_gradient(&w->learner, &w->t, at, s, g,
-                                   (tally_listener){late ? NULL : ready, w}, score);
+        status = tally_learner_gradient(&w->learner, &w->t, at, s, g,
+                                        (tally_listener){!late    ? ready
+                                                         : w->own ? serve_between_layers
+                                                                  : NULL,
+                                                         w},
+                                        score);
     TALLY_TRY(tally_worker_end_serving(w, status));
     if (w->learner.g != g) /* an attack has replaced it */
         memcpy(g, w->learner.g, job->f->layout.length * sizeof *g);

@@ -49,3 +49,24 @@ Test(local_sgd, unequal_workers_push_equally_often)
     }
     errand_close(&e);
 }
+
+/* The first push of two workers has the share 1 / 2, so that v = d / 2. */
+Test(local_sgd, a_predicted_reply_leads_the_weights)
+{
+    errand e = {
+        .rows = 40,
+        .settings =
+            "trainer=server:nap=1 consistency=local_sgd:every=1,form=predicted,rate=0.7,momentum=0.6 rule=sgd rate=0.1 batch=4 steps=4"};
+    const double moved = 0.7 * 0.5 * (1 + 0.6 * 0.5),
+                 lead = 0.7 * 0.5 * (0.5 + 0.6 * 0.5);
+    double g[ERRAND_LENGTH];
+
+    expect_ok(errand_run(&e, "sim:ranks=2,speeds=1.5x1"));
+    const errand_call *call = e.rank[0].call;
+
+    errand_gradient(call[0].at, call[0].rows, 4, 0.25, g);
+    for (size_t i = 0; i < ERRAND_LENGTH; i++)
+        cr_assert(epsilon_eq(dbl, call[1].at[i],
+                             call[0].at[i] - 0.1 * (moved + lead) * g[i], 1e-6));
+    errand_close(&e);
+}
