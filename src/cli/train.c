@@ -10,6 +10,8 @@
 #include "cli/elastic/roles.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
+#include "run/auto/forecast.h"
+#include "run/auto/hosts.h"
 #include "run/auto/suggestion.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
@@ -74,7 +76,7 @@ static tally_status resolve(job *j, tally_run *run)
 }
 
 static tally_status report(const job *j, const tally_run *run, cli_facts *facts,
-                           cli_progress *p)
+                           cli_progress *p, const run_forecast *forecast)
 {
     json_t *json;
 
@@ -83,6 +85,7 @@ static tally_status report(const job *j, const tally_run *run, cli_facts *facts,
     auto_suggest(run, j->given);
     if (!j->json || run->comm->rank != 0) return TALLY_OK;
     TALLY_TRY(cli_json_result(run, facts, &json));
+    json_object_set_new(json, "forecast", forecast_json(forecast));
     TALLY_TRY(cli_json_print(json));
     return TALLY_OK;
 }
@@ -100,6 +103,7 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
                           elastic_run *elastic)
 {
     const cli_dry_job dry = dry_job_of(j);
+    run_forecast forecast = {j->given, j->quiet};
     cli_facts facts;
 
     TALLY_TRY(cli_meet(c, j->asked));
@@ -108,6 +112,7 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     TALLY_TRY(request_hand_over(j->given, run, NULL));
     TALLY_TRY(request_fit_stored_batch(j->given, &j->stored_batch, c->size, run));
     run->resume = j->resume;
+    if (!supervision_find().launch) auto_allow_fewer_hosts(run);
     TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
     TALLY_TRY(elastic_choose_kernels(elastic, run, j->given));
     if (run->resume && !j->resume) TALLY_TRY(tally_agree(c, request_recall(run)));
@@ -115,16 +120,21 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     const comm_bytes earlier = comm_bytes_of_setup(c);
 
     TALLY_TRY(tally_run_open(run, c));
+    if (auto_is_idle(run)) {
+        tally_stop_on_signals(); /* it must outlive the others' last checkpoint */
+        return TALLY_OK;
+    }
     run_usage_add(run, &earlier);
     TALLY_TRY(cli_facts_gather(run, &facts));
     tally_stop_on_signals();
     cli_progress_begin(p, run, &facts);
     TALLY_TRY(elastic_begin(elastic, run));
+    forecast_begin(&forecast, run);
     const tally_status trained = tally_run_train(run);
 
     if (!trained) cli_evaluation_save(run);
     TALLY_TRY(elastic_end(elastic, run, trained));
-    TALLY_TRY(report(j, run, &facts, p));
+    TALLY_TRY(report(j, run, &facts, p, &forecast));
     return TALLY_OK;
 }
 
@@ -136,7 +146,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     cli_progress progress = cli_progress_on(stderr);
 
     if (j->quiet) progress.to = NULL;
-    tally_status status = train(j, &run, c, &progress, &elastic);
+    tally_status status = auto_rejoin(&run, train(j, &run, c, &progress, &elastic));
 
     cli_progress_release(&progress);
     elastic_report(c, status);

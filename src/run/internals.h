@@ -37,6 +37,7 @@ typedef struct run_internals {
     run_outcome outcome;
     run_usage usage;
     auto_choice choice;
+    tally_comm *job_comm; /* if run->comm is a part of it, which the run owns */
     plan_facts facts;
     run_balance balance;
     checkpoint_schedule checkpoints;

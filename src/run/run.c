@@ -17,6 +17,7 @@
 #include "kernels/machine/isa.h"
 #include "run/accounting.h"
 #include "run/auto/auto.h"
+#include "run/auto/hosts.h"
 #include "run/balance/batch_split.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
@@ -142,11 +143,12 @@ static tally_status open_after_data(tally_run *run, const tally_saved_schema *ea
 }
 
 /* Opens the trainer again if the plan has given it other roles: those of a parameter server, or of
- * another consistency model. */
+ * another consistency model, or on fewer ranks. */
 static tally_status follow_plan(tally_run *run)
 {
-    if (run->consistency ==
-        tally_spec_member(&tally_consistency_family, run->options->consistency))
+    if (!run_internals_of(run)->job_comm &&
+        run->consistency ==
+            tally_spec_member(&tally_consistency_family, run->options->consistency))
         return TALLY_OK;
     run_close_trainer(run);
     TALLY_TRY(run_open_trainer(run));
@@ -199,6 +201,11 @@ static const trial_ops trials = {open_trial, close_trial};
 static tally_status decide_distribution(tally_run *run, tally_status earlier)
 {
     TALLY_TRY(auto_choose(run, run_balance_stages(run, earlier), &trials));
+    if (auto_is_idle(run)) return TALLY_OK;
+    if (run_internals_of(run)->job_comm) { /* idle ranks may have left it their cores */
+        tally_gemm_threads(tally_run_threads(run));
+        TALLY_TRY(blas_buffers_reserve(tally_run_threads(run)));
+    }
     return follow_plan(run);
 }
 
@@ -207,7 +214,7 @@ static tally_status open_alone(tally_run *run)
     tally_saved_schema earlier = {0};
     tally_status status = decide_distribution(run, open_data(run, &earlier));
 
-    if (!status) status = open_after_data(run, &earlier);
+    if (!status && !auto_is_idle(run)) status = open_after_data(run, &earlier);
     free(earlier.schema);
     return status;
 }
@@ -264,7 +271,10 @@ static tally_status open_together(tally_run *run, tally_status alone)
 tally_status tally_run_open(tally_run *run, tally_comm *comm)
 {
     run->comm = comm;
-    TALLY_TRY(open_together(run, open_alone(run)));
+    const tally_status alone = open_alone(run);
+
+    if (auto_is_idle(run)) return alone;
+    TALLY_TRY(open_together(run, alone));
     TALLY_TRY(run_open_records(run));
     TALLY_TRY(run_cache_features(run));
     TALLY_TRY(tally_footprint_share_on_host(run));
@@ -296,8 +306,9 @@ tally_status tally_dry_run_open_rest(tally_run *run)
     tally_status status =
         decide_distribution(run, tally_saved_schema_find(&earlier, run));
 
-    if (!status) status = open_after_data(run, &earlier);
+    if (!status && !auto_is_idle(run)) status = open_after_data(run, &earlier);
     free(earlier.schema);
+    if (auto_is_idle(run)) return status;
     TALLY_TRY(open_together(run, status));
     return run_check_records(run);
 }
@@ -314,6 +325,7 @@ void tally_run_close(tally_run *run)
     run_close_optimization(run);
     run_close_objective(run);
     run_close_reproducible(run);
+    auto_close_hosts(run);
     run_usage_close(run);
     free(run_internals_of(run));
     tally_source_close(&run->source);

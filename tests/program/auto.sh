@@ -3,7 +3,7 @@
 . "$(dirname "$0")/lib.sh"
 
 what="--data digits --model mlp:hidden=64 --optimizer adam --lr 0.004 --batch-size 16 --steps 120 --threads 1"
-what+=" --trainer.flops 2e8"
+what+=" --trainer.flops 2e8 --accumulate 1" # so that fewer hosts cannot take the same samples
 fast="--comm sim:ranks=3,alpha=5e-6,beta=8e-10"
 slow="--comm sim:ranks=3,alpha=0.02,beta=8e-6"
 
@@ -47,18 +47,19 @@ assert result["options"]["rule"].startswith("adam:") and result["options"]["rate
 assert "sparseloco" in result["auto"]["flags"] and "1 Mbit/s and 20 ms" in result["auto"]["reason"]
 assert result["test_accuracy"] > 0.8
 PYTHON
-chosen=$(flags_of auto) seconds=$(field seconds <"$work/auto.json") whole=$(hash_of auto)
+chosen=$(flags_of auto) seconds=$(nested seconds <"$work/auto.json") whole=$(hash_of auto)
 
 # What has state or defaults of its own that a trial step could change.
 printf '%s\n' 'dense out=16' batch_norm relu dropout dense >"$work/layers.txt"
-chooses 'sparseloco' --data digits --model "file:path=$work/layers.txt" --validate 0.2 --augment mixup --steps 60 --threads 1 $slow
+chooses 'sparseloco' --data digits --model "file:path=$work/layers.txt" --validate 0.2 --augment mixup --steps 60 --accumulate 1 \
+    --threads 1 $slow
 awk 'BEGIN { print "x,y,kind"; for (i = 0; i < 400; i++) print i % 17 "," i % 5 "," (i % 17 > 8 ? "a" : "b") }' \
     >"$work/table.csv"
-chooses 'sparseloco' --data "$work/table.csv" --label kind --epochs 10 --threads 1 $slow
+chooses 'sparseloco' --data "$work/table.csv" --label kind --steps 120 --accumulate 1 --optimizer adamw --threads 1 $slow
 
 # Only what suits the other options.
-chooses 'powersgd|bf16' $what $slow --steps 20 --batch-schedule cosine
-chooses 'powersgd|bf16' $what $slow --steps 20 --shards dirichlet
+chooses 'powersgd|bf16|qsgd' $what $slow --steps 20 --batch-schedule cosine
+chooses 'powersgd|bf16|qsgd' $what $slow --steps 20 --shards dirichlet
 chooses 'vote' $what --comm sim:ranks=3,beta=8e-6 --steps 20 --shards dirichlet --optimizer signum
 chooses 'sparseloco|streaming' $what --pipeline 2 --comm sim:ranks=4,alpha=0.02,beta=8e-6 --steps 60
 chooses "$exact" $what --pipeline 2 --comm sim:ranks=2,alpha=0.02,beta=8e-6 --steps 4
@@ -78,7 +79,7 @@ done
 single="$what $fast,speeds=1x1x8 --batch-size 1 --trainer.flops 2e7" # a batch that cannot be divided
 chooses "$exact" $single --trainer lockstep
 chooses '^--trainer server' $single
-derived="--data digits --model mlp:hidden=64 --threads 1 --trainer.flops 2e7 --steps 120"
+derived="--data digits --model mlp:hidden=64 --threads 1 --trainer.flops 2e7 --steps 120 --accumulate 1"
 chooses '^--trainer server' $derived $fast,speeds=1x1x8 --batch-size 1
 chooses '^--strategy allreduce --balance true$' $derived $fast,speeds=1x1x4
 chooses 'sparseloco' $derived $slow --lr 0.015

@@ -81,6 +81,6 @@ refuses "longer than a round" --mix streaming:every=2,overlap=3
 refuses "servers=4 is neither" --trainer server:servers=4
 refuses "only with --failures" --checkpoint-every 5
 refuses "no unequal speeds" --net sim:speeds=1x1x2x4
-refuses "chooses when a run starts" --strategy auto
+refuses "auto is not predicted with" --strategy auto --failures 100
 refuses "trainer admm" --strategy pdadmm --model resnet
 finish

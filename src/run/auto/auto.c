@@ -1,21 +1,22 @@
-/* auto.c — --strategy auto: chooses how the ranks of a run communicate.
+/* auto.c — --strategy auto: plans a run for the shortest time.
  *
- *     each rank    finds the methods that suit the other options and fit its memory, and times a
- *                  few steps and the compressors (trial.c)
+ *     each rank    times a few gradients (trial.c), and its share of the methods
  *     all          gather that; the slowest rank counts, unless work can follow speed (speeds.c)
- *     each rank    predicts every method on the measured links (prediction.c), and takes the
- *                  best as if its flags had been given (run/plan) */
+ *     each rank    finds the best plan with those methods on the measured links (search.c)
+ *     all          take the best of these that fits their memory, as if its flags had been given */
 
 #include "run/auto/auto.h"
 
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "base/status.h"
+#include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/measurement.h"
-#include "comm/transport/sim/sim.h"
+#include "run/auto/hosts.h"
 #include "run/auto/options.h"
-#include "run/auto/prediction.h"
+#include "run/auto/search.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
@@ -28,19 +29,14 @@
 #include <math.h>
 #include <stdio.h>
 
-/* Methods take a few vectors more than all-reduce.  Below this size nobody checks that they fit. */
-static const size_t small_vector_bytes = (size_t)16 << 20;
-
-typedef struct measurement {
-    trial_result trial;
-    double pass;
-    auto_terms terms[AUTO_METHODS];
-} measurement;
+/* Below so many bytes of weights and activations, nobody checks that a plan fits. */
+static const double small_bytes = 16 << 20;
 
 /* Where the time of a step comes from: one of the two is NULL. */
 typedef struct step_source {
     const trial_ops *ops;
-    const trial_result *of_program;
+    const workload *of_program;
+    uint64_t steps; /* of that program */
 } step_source;
 
 const auto_choice *auto_choice_of(const tally_run *run)
@@ -50,93 +46,7 @@ const auto_choice *auto_choice_of(const tally_run *run)
     return run_internals_of(run) ? &run_internals_of(run)->choice : &none;
 }
 
-/* ---- one rank ---- */
-
-static const tally_exchange_ops *exchange_of(const tally_config *o)
-{
-    return (const void *)tally_spec_member(&tally_exchange_family, o->exchange);
-}
-
-/* The vote is for an optimizer that sends signs anyway.  The expected steps of local methods are
- * those on IID data. */
-static bool keeps_the_problem(const tally_config *o, const auto_method *method)
-{
-    const tally_rule_ops *rule =
-        (const void *)tally_spec_member(&tally_rule_family, o->rule);
-
-    if (exchange_of(o)->form == TALLY_BITS) return rule->takes_bits && rule->propose;
-    return !method->local || tally_config_is_default("shards", o->shards);
-}
-
-static bool fits_memory(const tally_run *run, const tally_config *chosen,
-                        size_t weights)
-{
-    const size_t ranks =
-        (size_t)(run->comm->ops->spend ? run->comm->size : run->comm->node_size);
-    tally_config options = *run->options;
-
-    if (run->objective || ranks * weights * sizeof(tally_real) < small_vector_bytes)
-        return true;
-    options.exchange = chosen->exchange;
-    options.codec = chosen->codec;
-    options.mix = chosen->mix;
-    options.outer = chosen->outer;
-    options.trainer = chosen->trainer;
-    options.consistency = chosen->consistency;
-    return !tally_footprint_exceeds(run, &options);
-}
-
-/* Compression is free where only FLOPs are counted. */
-static tally_status measure_work(const tally_run *run, const tally_config *o,
-                                 size_t weights, auto_terms *terms)
-{
-    if (sim_counts_flops(run->comm) ||
-        tally_provides(&exchange_of(o)->about, NULL, "exact_mean"))
-        return TALLY_OK;
-    TALLY_TRY(trial_time_exchange(o->exchange, o->codec, &terms->work));
-    terms->work *= (double)weights / sim_speed_of(run->comm);
-    return TALLY_OK;
-}
-
-/* *changed <- the run with the method's flags.  The choice will give a round length, with which the
- * recipe keeps the density of the messages. */
-static void assess(const tally_run *run, const auto_method *method, size_t weights,
-                   tally_run *changed, auto_terms *terms)
-{
-    const plan_facts *facts =
-        run_internals_of(run) ? &run_internals_of(run)->facts : NULL;
-    const bool has_mix = method->local && method != &auto_methods[AUTO_SERVER];
-    char flags[AUTO_FLAGS_MAX];
-
-    snprintf(flags, sizeof flags, "%s%s", method->flags,
-             has_mix ? " --mix.every 8" : "");
-    terms->usable = !auto_try_flags(run, facts, flags, changed) &&
-                    keeps_the_problem(changed->options, method) &&
-                    fits_memory(run, changed->options, weights) &&
-                    !measure_work(run, changed->options, weights, terms);
-    tally_error_clear();
-}
-
-static tally_status measure(const tally_run *run, step_source steps,
-                            tally_run *candidates, measurement *m)
-{
-    enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
-
-    if (steps.of_program)
-        m->trial = *steps.of_program;
-    else
-        TALLY_TRY(trial_take_steps(run, steps.ops, &m->trial));
-    if (!sim_counts_flops(run->comm) &&
-        !trial_time_exchange("gather", "fp32", &m->pass))
-        m->pass *=
-            (double)m->trial.sizes.weights / GATHER_PASSES / sim_speed_of(run->comm);
-    for (size_t k = AUTO_EXACT + 1; k < AUTO_METHODS; k++)
-        assess(run, &auto_methods[k], m->trial.sizes.weights, &candidates[k],
-               &m->terms[k]);
-    return TALLY_OK;
-}
-
-/* ---- all ranks ---- */
+/* ---- measuring ---- */
 
 /* The stages of a pipeline differ. */
 static void take_largest(cost_sizes *a, const cost_sizes *b)
@@ -149,112 +59,161 @@ static void take_largest(cost_sizes *a, const cost_sizes *b)
         a->factors[i] = tally_max(a->factors[i], b->factors[i]);
 }
 
-static void take_slowest(auto_conditions *c, const measurement *m)
+static void take_slowest(auto_timings *a, const auto_timings *b)
 {
-    c->job.compute = fmax(c->job.compute, m->trial.step_seconds);
-    c->job.pass = fmax(c->job.pass, m->pass);
-    c->steps = tally_max(c->steps, m->trial.steps);
-    take_largest(&c->job.sizes, &m->trial.sizes);
-    for (size_t k = 0; k < AUTO_METHODS; k++) {
-        auto_terms *t = &c->terms[k];
-
-        t->usable = t->usable && m->terms[k].usable;
-        t->work = fmax(t->work, m->terms[k].work);
-    }
+    a->load.per_sample = fmax(a->load.per_sample, b->load.per_sample);
+    a->load.per_batch = fmax(a->load.per_batch, b->load.per_batch);
+    a->load.update = fmax(a->load.update, b->load.update);
+    a->load.per_evaluated = fmax(a->load.per_evaluated, b->load.per_evaluated);
+    a->load.features = fmax(a->load.features, b->load.features);
+    take_largest(&a->load.sizes, &b->load.sizes);
+    a->flop = fmax(a->flop, b->flop);
+    a->pass = fmax(a->pass, b->pass);
+    for (size_t k = 0; k < AUTO_METHODS; k++)
+        a->work[k] = fmax(a->work[k], b->work[k]);
 }
 
-static tally_status compare_speeds(const tally_run *run, const measurement *all,
-                                   auto_conditions *c)
+static double step_seconds_of(const tally_run *run, const auto_timings *t)
 {
-    TALLY_SCOPED double *seconds =
-        tally_allocate((size_t)run->workers, sizeof *seconds);
+    return workload_step(&t->load, (double)run->options->batch,
+                         fmax((double)run->options->accumulate, 1));
+}
 
-    if (!seconds) return TALLY_FAIL(MEMORY, "no memory for %d times", run->workers);
-    for (int r = 0; r < run->comm->size; r++)
-        seconds[r % run->workers] =
-            fmax(seconds[r % run->workers], all[r].trial.step_seconds);
-    TALLY_TRY(auto_compare_speeds(run, seconds, &c->speeds));
-    if (c->speeds.given > 0) c->job.compute = c->speeds.given;
+/* times: zeroed, for each replica; the conditions borrow it. */
+static tally_status measure(const tally_run *run, step_source steps, double *times,
+                            auto_conditions *c)
+{
+    TALLY_SCOPED auto_timings *all = NULL;
+
+    if (steps.of_program)
+        c->timings.load = *steps.of_program;
+    else
+        TALLY_TRY(trial_measure(run, steps.ops, &c->timings.load));
+    TALLY_TRY(auto_assess_methods(c, run->comm));
+    TALLY_TRY(tally_gather_new(run->comm, &c->timings, sizeof *all, &all));
+    c->timings = all[0];
+    for (int r = 0; r < run->comm->size; r++) {
+        take_slowest(&c->timings, &all[r]);
+        times[r % run->workers] =
+            fmax(times[r % run->workers], step_seconds_of(run, &all[r]));
+    }
+    c->steps = (double)steps.steps;
+    c->job.sizes = c->timings.load.sizes;
+    run_describe_statistics(run, &c->job);
+    TALLY_TRY(auto_compare_speeds(run, times, &c->speeds));
+    for (int r = 0; r < run->workers; r++)
+        times[r] = times[r] > 0 ? times[r] / step_seconds_of(run, &c->timings) : 1;
+    c->times = times;
     return TALLY_OK;
 }
 
-static tally_status gather_conditions(const tally_run *run, step_source steps,
-                                      tally_run *candidates, auto_conditions *c)
-{
-    TALLY_SCOPED measurement *all = NULL;
-    measurement mine = {0};
+/* ---- choosing ---- */
 
-    TALLY_TRY(measure(run, steps, candidates, &mine));
-    TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
-    for (size_t k = 0; k < AUTO_METHODS; k++) {
-        c->terms[k].usable = true;
-        c->options[k] = k == AUTO_EXACT ? run->options : candidates[k].options;
-    }
-    for (int r = 0; r < run->comm->size; r++)
-        take_slowest(c, &all[r]);
-    run_describe_statistics(run, &c->job);
-    return compare_speeds(run, all, c);
+static tally_status search(tally_comm *comm, const auto_conditions *c, auto_plan *best)
+{
+    TALLY_SCOPED auto_plan *all = NULL;
+
+    *best = auto_best_plan(c);
+    TALLY_TRY(tally_gather_new(comm, best, sizeof *best, &all));
+    *best = all[0];
+    for (int r = 1; r < comm->size; r++)
+        auto_keep_better(best, all[r]);
+    return TALLY_OK;
 }
 
-static tally_status choose_exact(auto_choice *choice, const char *reason)
+/* The default plan is left for the run itself to refuse. */
+static tally_status check_memory(const tally_run *run, const auto_conditions *c,
+                                 const auto_plan *plan, bool *fits)
+{
+    const workload *w = &c->timings.load;
+    const double bytes = (double)(w->sizes.weights * sizeof(tally_real)) +
+                         plan->micro_batch * w->bytes_per_sample;
+    TALLY_SCOPED bool *all = NULL;
+    char flags[AUTO_FLAGS_MAX];
+    tally_run planned;
+
+    *fits = true;
+    if (run->objective || run->comm->size * bytes < small_bytes ||
+        (plan->method == AUTO_EXACT &&
+         plan->micro_batch <= (double)run->options->batch))
+        return TALLY_OK;
+    auto_write_flags(plan, flags);
+    if (!auto_options_on(c, plan->hosts, flags, &planned)) {
+        tally_config options = *planned.options;
+
+        options.model = run->options->model;
+        options.data = run->options->data;
+        *fits = !tally_footprint_exceeds(run, &options);
+    }
+    tally_config_close(&planned);
+    TALLY_TRY(tally_gather_new(run->comm, fits, sizeof *fits, &all));
+    for (int r = 0; r < run->comm->size; r++)
+        *fits = *fits && all[r];
+    return TALLY_OK;
+}
+
+static tally_status choose_exact(const tally_run *run, auto_choice *choice,
+                                 const char *reason)
 {
     snprintf(choice->flags, sizeof choice->flags, "%s", auto_methods[AUTO_EXACT].flags);
     snprintf(choice->reason, sizeof choice->reason, "%s", reason);
+    choice->ranks = run->comm->size;
+    choice->hosts = run->comm->nodes;
     return TALLY_OK;
 }
 
-/* The replicas of a pipeline stage are consecutive ranks. */
-static tally_status choose_among(const tally_run *run, step_source steps,
-                                 tally_run *candidates, auto_choice *choice)
+/* Without a network there is only the recipe to choose, and the number of ranks. */
+static bool has_alternatives(const tally_run *run, const auto_conditions *c)
 {
-    tally_comm *comm = run->comm;
-    auto_conditions c = {0};
-
-    if (run->workers == 1)
-        return choose_exact(choice, "a single replica has no gradients to exchange");
-    TALLY_TRY(tally_network_measure(comm));
-    const tally_network all = tally_network_of(comm);
-
-    c.job.network = tally_network_block(&all, (int)run->options->pipeline);
-    if (c.job.network.nodes == 1)
-        return choose_exact(choice, "the replicas share one host, so no gradient "
-                                    "crosses a network");
-    const double begin = tally_now(comm);
-
-    TALLY_TRY(gather_conditions(run, steps, candidates, &c));
-    choice->seconds = tally_now(comm) - begin;
-    if (c.job.sizes.weights == 0)
-        return choose_exact(choice, "no trial step could be taken");
-    const auto_plan plan = auto_best_plan(&c);
-
-    auto_explain(&c, &plan, choice);
-    return TALLY_OK;
+    return c->job.network.nodes > 1 || (c->may_drop_hosts && run->workers > 1) ||
+           (c->facts && run->options->pipeline == 1 && auto_derives_recipe(run));
 }
 
 static tally_status choose(const tally_run *run, step_source steps, auto_choice *choice)
 {
-    TALLY_SCOPED tally_run *candidates =
-        tally_allocate(AUTO_METHODS, sizeof *candidates);
+    TALLY_SCOPED double *times = tally_allocate((size_t)run->workers, sizeof *times);
+    tally_comm *comm = run->comm;
+    auto_plan plan;
 
-    if (!candidates) return TALLY_FAIL(MEMORY, "no memory for the options");
-    const tally_status status = choose_among(run, steps, candidates, choice);
+    if (!times) return TALLY_FAIL(MEMORY, "no memory for %d times", run->workers);
+    TALLY_TRY(tally_comm_explore(comm));
+    TALLY_TRY(tally_network_measure(comm));
+    auto_conditions c = auto_conditions_of(run, run);
+    const double begin = tally_now(comm);
 
-    for (size_t k = 0; k < AUTO_METHODS; k++)
-        tally_config_close(&candidates[k]);
-    return status;
+    c.part = comm->rank;
+    c.parts = comm->size;
+    if (!has_alternatives(run, &c))
+        return choose_exact(
+            run, choice,
+            run->workers == 1
+                ? "a single replica has no gradients to exchange"
+                : "the replicas share one host, so no gradient crosses a network");
+    TALLY_TRY(measure(run, steps, times, &c));
+    if (c.job.sizes.weights == 0)
+        return choose_exact(run, choice, "no trial step could be taken");
+    for (bool fits = false; !fits;) {
+        TALLY_TRY(search(comm, &c, &plan));
+        if (!isfinite(plan.cost))
+            return choose_exact(run, choice, "these options have no cost model");
+        TALLY_TRY(check_memory(run, &c, &plan, &fits));
+        if (!fits) c.too_large[plan.method] = plan.micro_batch;
+    }
+    choice->seconds = tally_now(comm) - begin;
+    auto_explain(&c, &plan, choice);
+    return TALLY_OK;
 }
 
 tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_seconds,
                             uint64_t steps, auto_choice *choice)
 {
-    trial_result trial = {.step_seconds = step_seconds, .steps = steps};
+    const workload load = {workload_sizes_of(run->objective), .update = step_seconds};
     tally_run placed = *run;
 
     placed.comm = comm;
     placed.workers = comm->size;
-    trial.sizes = trial_sizes_of(run->objective);
     *choice = (auto_choice){0};
-    return choose(&placed, (step_source){.of_program = &trial}, choice);
+    return choose(&placed, (step_source){.of_program = &load, .steps = steps}, choice);
 }
 
 /* ---- the run ---- */
@@ -276,14 +235,65 @@ static tally_status adopt_stored(tally_run *run, const json_t *options)
     return plan_apply(run, &run_internals_of(run)->facts, NULL);
 }
 
+static void report_idle_ranks(const tally_run *run)
+{
+    const auto_choice *choice = auto_choice_of(run);
+
+    if (run_internals_of(run)->job_comm)
+        run_warn(
+            run,
+            "--strategy auto uses %d of %d ranks, on %d host%s, since more would not be faster; the others stay idle",
+            choice->ranks, run_internals_of(run)->job_comm->size, run->comm->nodes,
+            tally_text_plural((uint64_t)run->comm->nodes));
+}
+
+void auto_report(const tally_run *run)
+{
+    if (auto_is_idle(run)) return;
+    run_say(run, "--strategy auto chose: %s", auto_choice_of(run)->flags);
+    run_say(run, "because %s", auto_choice_of(run)->reason);
+    report_idle_ranks(run);
+}
+
+static uint64_t stored_count(const json_t *description, const char *name)
+{
+    const char *text = json_string_value(
+        json_object_get(json_object_get(description, "options"), name));
+    uint64_t count;
+
+    return text && tally_text_count(text, &count) ? count : 0;
+}
+
+/* With another batch size, the user divides the same global batch among other ranks. */
+static tally_status resume_on_same_ranks(tally_run *run, tally_status earlier,
+                                         const json_t *description)
+{
+    auto_choice *choice = &run_internals_of(run)->choice;
+
+    if (!choice->idle_ranks || !auto_allows_fewer_hosts(run)) return earlier;
+    TALLY_TRY(tally_agree(run->comm, earlier));
+    if (run->options->batch * run->options->accumulate !=
+        stored_count(description, "batch") * stored_count(description, "accumulate"))
+        choice->idle_ranks = 0;
+    if (!choice->idle_ranks || run->comm->size <= choice->ranks) return TALLY_OK;
+    TALLY_TRY(auto_open_hosts(run));
+    if (!auto_is_idle(run)) report_idle_ranks(run);
+    return TALLY_OK;
+}
+
 /* The manifest is written again, so the choice is read even without the strategy. */
-static tally_status resume(tally_run *run, auto_choice *choice)
+static tally_status resume(tally_run *run, tally_status earlier, auto_choice *choice)
 {
     json_auto_t *description = NULL;
+    tally_error error;
 
-    TALLY_TRY(tally_description_find(&description, run->resume));
+    tally_error_save(&error);
+    const tally_status found = tally_description_find(&description, run->resume);
+
+    if (earlier) tally_error_restore(&error);
     auto_choice_read(choice, json_object_get(description, "auto"));
-    if (!description || !auto_is_requested(run)) return TALLY_OK;
+    TALLY_TRY(resume_on_same_ranks(run, earlier ? earlier : found, description));
+    if (!description || auto_is_idle(run) || !auto_is_requested(run)) return TALLY_OK;
     if (choice->flags[0])
         run_say(run, "--strategy auto keeps its choice: %s", choice->flags);
     else
@@ -295,7 +305,8 @@ tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *
 {
     char fixed[AUTO_FLAGS_MAX];
 
-    if (run->resume && !earlier) return resume(run, &run_internals_of(run)->choice);
+    if (run->resume && run_internals_of(run))
+        return resume(run, earlier, &run_internals_of(run)->choice);
     if (run->resume || !auto_is_requested(run)) return earlier;
     TALLY_TRY(tally_agree(run->comm, earlier));
     auto_choice *choice = &run_internals_of(run)->choice;
@@ -312,7 +323,7 @@ tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *
     if (tally_rollback_recall_choice(run, choice))
         return adopt_flags(run, choice->flags);
     TALLY_TRY(choose(run, (step_source){.ops = ops}, choice));
-    run_say(run, "--strategy auto chose: %s", choice->flags);
-    run_say(run, "because %s", choice->reason);
-    return adopt_flags(run, choice->flags);
+    if (choice->idle_ranks) TALLY_TRY(auto_open_hosts(run));
+    auto_report(run);
+    return auto_is_idle(run) ? TALLY_OK : adopt_flags(run, choice->flags);
 }

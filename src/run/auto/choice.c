@@ -2,13 +2,30 @@
 
 #include "run/auto/choice.h"
 
+#include <limits.h>
 #include <stdio.h>
+
+static int read_count(const json_t *json, const char *key)
+{
+    const json_int_t count = json_integer_value(json_object_get(json, key));
+
+    return count > 0 && count <= INT_MAX ? (int)count : 0;
+}
+
+static json_t *seconds_json(double seconds)
+{
+    return seconds > 0 ? json_real(seconds) : NULL;
+}
 
 json_t *auto_choice_json(const auto_choice *choice)
 {
     if (!choice->flags[0]) return json_null();
-    return json_pack("{s:s, s:s, s:f}", "flags", choice->flags, "reason",
-                     choice->reason, "seconds", choice->seconds);
+    return json_pack("{s:s, s:s, s:f, s:i, s:i, s:i, s:o?, s:o?}", "flags",
+                     choice->flags, "reason", choice->reason, "seconds",
+                     choice->seconds, "ranks", choice->ranks, "hosts", choice->hosts,
+                     "idle_ranks", choice->idle_ranks, "expected_seconds",
+                     seconds_json(choice->expected_seconds), "one_host_seconds",
+                     seconds_json(choice->one_host_seconds));
 }
 
 void auto_choice_read(auto_choice *choice, const json_t *json)
@@ -21,4 +38,11 @@ void auto_choice_read(auto_choice *choice, const json_t *json)
     snprintf(choice->flags, sizeof choice->flags, "%s", flags);
     snprintf(choice->reason, sizeof choice->reason, "%s", reason);
     choice->seconds = json_number_value(json_object_get(json, "seconds"));
+    choice->ranks = read_count(json, "ranks");
+    choice->hosts = read_count(json, "hosts");
+    choice->idle_ranks = choice->ranks ? read_count(json, "idle_ranks") : 0;
+    choice->expected_seconds =
+        json_number_value(json_object_get(json, "expected_seconds"));
+    choice->one_host_seconds =
+        json_number_value(json_object_get(json, "one_host_seconds"));
 }

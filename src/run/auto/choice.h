@@ -12,10 +12,13 @@ enum { AUTO_FLAGS_MAX = 256, AUTO_REASON_MAX = 512 };
 typedef struct auto_choice {
     char flags[AUTO_FLAGS_MAX]; /* that give the same run in place of --strategy auto */
     char reason[AUTO_REASON_MAX];
-    double seconds; /* that measuring took; 0: nothing was measured */
+    double seconds;   /* that measuring took; 0: nothing was measured */
+    int ranks, hosts; /* that train; 0: all */
+    int idle_ranks;
+    double expected_seconds, one_host_seconds; /* of the run; 0: not predicted */
 } auto_choice;
 
-/* {"flags", "reason", "seconds"}, or null if nothing was chosen; owned by the caller. */
+/* An object of these fields, or null if nothing was chosen; owned by the caller. */
 json_t *auto_choice_json(const auto_choice *choice);
 
 /* Reads that object; anything else zeroes the choice. */

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
-#include "run/plan/plan.h"
 
 #include <string.h>
 
@@ -78,30 +77,34 @@ bool auto_fixed_flags(const tally_run *run, char *text, size_t size)
 
 /* ---- candidates ---- */
 
-/* Derived numbers may follow the method, but no other value or member. */
-static tally_status check_others_stay(const tally_selection *before,
-                                      const tally_selection *after)
+bool auto_derives_recipe(const tally_run *plan)
 {
+    const settings *s = plan->config;
+
+    return s->mode.derives && s->request.is_command;
+}
+
+bool auto_batch_is_open(const tally_run *request)
+{
+    return !tally_config_says(request, "batch") && !request->options->global_batch &&
+           request->options->accumulate > 0;
+}
+
+/* Derived numbers may follow the method, but no other value or member. */
+bool auto_keeps_options(const tally_run *exact, const tally_run *candidate,
+                        bool sets_optimizer)
+{
+    const tally_selection *before = &((const settings *)exact->config)->selection,
+                          *after = &((const settings *)candidate->config)->selection;
+
+    if (tally_conflict_find(after, &(tally_conflict){0})) return false;
+    if (sets_optimizer) return auto_derives_recipe(candidate);
     for (const tally_option *o = tally_config_about.options; o->name; o++) {
         const char *a = tally_selection_option(before, o->name)->value;
         const char *b = tally_selection_option(after, o->name)->value;
 
         if (auto_sets(o->name) || is_dividing(o->name)) continue;
-        if (strcmp(a ? a : "", b ? b : "") != 0)
-            return TALLY_FAIL(OPTION, "option %s would change", o->name);
+        if (strcmp(a ? a : "", b ? b : "") != 0) return false;
     }
-    return TALLY_OK;
-}
-
-tally_status auto_try_flags(const tally_run *run, const plan_facts *facts,
-                            const char *flags, tally_run *plan)
-{
-    tally_conflict conflict;
-
-    TALLY_TRY(plan_compute(run, facts, flags, plan));
-    const tally_selection *s = &((const settings *)plan->config)->selection;
-
-    if (tally_conflict_find(s, &conflict))
-        return TALLY_FAIL(OPTION, "%s conflicts with the other options", flags);
-    return check_others_stay(&((const settings *)run->config)->selection, s);
+    return true;
 }

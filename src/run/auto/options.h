@@ -1,5 +1,6 @@
 /* options.h — the options that --strategy auto sets: --exchange, --compression, --mix and
- * --outer; on unequal hosts also --balance, --trainer and --consistency.  Local. */
+ * --outer; with a derived recipe the batch size, steps and optimizer;
+ * on unequal hosts also --balance, --trainer and --consistency.  Local. */
 
 #ifndef TALLY_RUN_AUTO_OPTIONS_H
 #define TALLY_RUN_AUTO_OPTIONS_H
@@ -16,9 +17,15 @@ bool auto_sets(const char *name);
  * --mix"; false if there are none.  Those that a strategy has set do not count. */
 bool auto_fixed_flags(const tally_run *run, char *text, size_t size);
 
-/* plan_compute for a candidate.  Returns TALLY_OPTION if its flags conflict with the options of the run,
- * or would change any other. */
-tally_status auto_try_flags(const tally_run *run, const plan_facts *facts,
-                            const char *flags, tally_run *plan);
+/* Whether a plan derives the numbers that follow from another batch size or optimizer. */
+bool auto_derives_recipe(const tally_run *plan);
+
+/* Whether the request gives no batch size, per rank or global. */
+bool auto_batch_is_open(const tally_run *request);
+
+/* Whether a candidate's plan has no conflict, and differs from the plan with all-reduce only in what
+ * the strategy may change. */
+bool auto_keeps_options(const tally_run *exact, const tally_run *candidate,
+                        bool sets_optimizer);
 
 #endif

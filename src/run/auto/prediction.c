@@ -1,238 +1,143 @@
-/* prediction.c — the methods that --strategy auto chooses from, and their time to a given loss.
+/* prediction.c — the time of a whole run with one method, batch size and number of hosts.
  *
- *     time = seconds of a step x steps relative to all-reduce
+ *     time = planned steps x the method's factor x seconds of a step + evaluation
  *
- *     with local steps: steps = S + D log2 H + (L H + 8 tau) / length of the run, at most 2
- *
- * H: steps per round, tau of them overlapped.  The seconds are those of train/cost.h.
- *
- * A few steps cannot show how fast a method converges.  S, D and L are rounded from runs of an MLP and
- * a GPT: bench/results/auto.md and unequal-hosts.md.  Overlapping more than half of a round slowed the MLP down. */
+ * The steps are those of run/plan, the factor that of methods.c, and the seconds of train/cost.h. */
 
 #include "run/auto/prediction.h"
 
-#include "base/digits.h"
-#include "base/option.h"
-#include "base/text.h"
+#include "base/declaration.h"
+#include "base/status.h"
+#include "comm/subset.h"
 #include "run/step_cost.h"
 
 #include <math.h>
-#include <stdio.h>
 
-/* clang-format off */
-const auto_method auto_methods[AUTO_METHODS] = {
-    {"all-reduce", "--strategy allreduce", false, 1},
-    {"bf16 gradients", "--strategy allreduce --exchange gather:back=coded --compression bf16",
-     false, 1},
-    {"the majority vote", "--strategy allreduce --exchange vote", false, 1.1},
-    {"PowerSGD", "--strategy powersgd", false, 1.6},
-    {"local SGD", "--strategy allreduce --mix streaming:fragments=1,merge=carry",
-     true, 1, 0.08, 8},
-    {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", true, 1.05, 0.08, 8},
-    {"SparseLoCo", "--strategy sparseloco", true, 1, 0.1, 16},
-    [AUTO_SERVER] = {"asynchronous local SGD", "--trainer server --consistency local_sgd",
-     true, 1.2, 0.02, 8},
-};
-/* clang-format on */
+/* Latencies that a run waits for outside its steps: at its start and end, and in an evaluation. */
+enum { START_HOPS = 20, END_HOPS = 25, EVALUATION_HOPS = 4 };
 
-static const double exact_margin = 1.1; /* by which all-reduce may be slower */
-static const double steps_per_overlap = 8;
-/* The length of the run is the user's, so a method that needs more steps ends at a higher loss. */
-static const double max_steps = 2;
+enum { FINAL_AVERAGES = 2 };
 
-enum { MAX_MIX_SPEC = 512 };
+/* Of a core, for TCP to send a message and receive one. */
+static const double message_seconds = 20e-6;
 
-/* ---- one method ---- */
+static double global_batch(const auto_conditions *c, const tally_config *o,
+                           int replicas)
+{
+    return o->accumulate ? (double)(o->batch * o->accumulate) * replicas
+                         : c->timings.load.rows;
+}
+
+static double steps_per_epoch(const auto_conditions *c, const tally_config *o,
+                              int replicas)
+{
+    return fmax(ceil(c->timings.load.rows / global_batch(c, o, replicas)), 1);
+}
+
+double auto_count_steps(const auto_conditions *c, const tally_config *o, int replicas)
+{
+    if (!c->facts) return c->steps;
+    return o->steps ? (double)o->steps
+                    : (double)o->epochs * steps_per_epoch(c, o, replicas);
+}
+
+static double latency(const tally_network *net)
+{
+    return net->ranks > 1 ? tally_network_slowest(net).alpha : 0;
+}
+
+double auto_evaluation_seconds(const workload *w, const tally_network *net,
+                               double epochs)
+{
+    const double count = w->epoch_rows > 0 ? ceil(epochs) : 0;
+
+    return w->per_evaluated * (w->test_rows + count * w->epoch_rows) / net->ranks +
+           (count * EVALUATION_HOPS + END_HOPS) * latency(net);
+}
+
+double auto_relative_time(const auto_conditions *c, const auto_plan *plan)
+{
+    const int ranks = auto_network_on(c, plan->hosts).ranks;
+    double slowest = 0;
+
+    if (plan->method == AUTO_SERVER) return c->speeds.asynchronous;
+    if (plan->balances) return c->speeds.balanced;
+    if (ranks == c->job.network.ranks && c->speeds.given > 0) return c->speeds.given;
+    if (!c->times || !c->comm) return 1;
+    for (int r = 0; r < c->comm->size; r++)
+        if (subset_contains(c->comm, ranks, r)) slowest = fmax(slowest, c->times[r]);
+    return slowest;
+}
+
+/* The ranks divide the matrices, unless sending the results takes longer than computing them. */
+static double orthogonalization_seconds(const workload *w, double flop,
+                                        const tally_network *net)
+{
+    const double flops = fmax(w->matrix_flops / net->ranks, w->max_matrix_flops);
+    const double weights = fmax(w->matrix_weights / net->ranks, w->max_matrix_weights);
+
+    return fmin(
+        w->matrix_flops * flop,
+        flops * flop +
+            tally_cost_all_to_all(net, weights * sizeof(tally_real), 1).seconds);
+}
 
 /* Infinite for options without a cost. */
-static double step_seconds(const auto_conditions *c, size_t method,
-                           const tally_config *options)
+static double step_seconds(cost_job job)
 {
-    cost_job job = c->job;
     step_cost cost;
 
-    job.options = options;
-    if (method == AUTO_SERVER) job.compute = c->speeds.asynchronous;
-    job.work = c->terms[method].work;
+    if (job.network.ranks == 1) return job.compute;
     if (!run_step_cost(job, &cost)) return step_cost_seconds(&cost);
     tally_error_clear();
     return (double)INFINITY;
 }
 
-static tally_status set_count(const tally_about *mix, void *options, const char *name,
-                              uint64_t count)
-{
-    char text[24];
-
-    snprintf(text, sizeof text, "%llu", (unsigned long long)count);
-    return tally_option_set(mix->name, tally_options_find(mix, name), name, options,
-                            text);
-}
-
-static double server_step_seconds(const auto_conditions *c, uint64_t every)
-{
-    tally_config options = *c->options[AUTO_SERVER];
-    char spec[64];
-
-    snprintf(spec, sizeof spec, "local_sgd:every=%llu", (unsigned long long)every);
-    options.consistency = spec;
-    return step_seconds(c, AUTO_SERVER, &options);
-}
-
-static double local_step_seconds(const auto_conditions *c, size_t method,
-                                 uint64_t every, uint64_t overlap)
-{
-    tally_config options = *c->options[method];
-    char spec[MAX_MIX_SPEC];
-    const tally_about *mix;
-    void *keys;
-
-    if (method == AUTO_SERVER)
-        return overlap ? (double)INFINITY : server_step_seconds(c, every);
-    if (tally_family_open(&tally_mix_family, options.mix, &mix, &keys))
-        return (double)INFINITY;
-    const bool failed = set_count(mix, keys, "every", every) ||
-                        set_count(mix, keys, "overlap", overlap) ||
-                        tally_spec_print(mix, keys, spec, sizeof spec);
-
-    tally_options_close(mix, keys);
-    options.mix = spec;
-    return failed ? (double)INFINITY : step_seconds(c, method, &options);
-}
-
-static auto_plan predict_synchronous(const auto_conditions *c, size_t method)
-{
-    return (auto_plan){.method = method,
-                       .step_seconds = step_seconds(c, method, c->options[method]),
-                       .steps = auto_methods[method].steps};
-}
-
-static double time_of(auto_plan plan)
-{
-    return plan.step_seconds * plan.steps;
-}
-
-static auto_plan predict_local(const auto_conditions *c, size_t method)
-{
-    const auto_method *m = &auto_methods[method];
-    auto_plan best = {.method = method, .step_seconds = (double)INFINITY, .steps = 1};
-
-    for (unsigned k = 1; 1u << k <= AUTO_MAX_LOCAL_STEPS; k++) {
-        const uint64_t every = (uint64_t)1 << k;
-
-        for (uint64_t overlap = 0; overlap <= every / 2;
-             overlap += overlap ? overlap : 1) {
-            const auto_plan plan = {.method = method,
-                                    .every = every,
-                                    .overlap = overlap,
-                                    .step_seconds =
-                                        local_step_seconds(c, method, every, overlap),
-                                    .steps = m->steps + m->steps_per_doubling * k +
-                                             (m->rounds_lost * (double)every +
-                                              steps_per_overlap * (double)overlap) /
-                                                 (double)c->steps};
-
-            if (plan.steps <= max_steps && time_of(plan) < time_of(best)) best = plan;
-        }
-    }
-    return best;
-}
-
-auto_plan auto_predict(const auto_conditions *c, size_t method)
-{
-    return auto_methods[method].local ? predict_local(c, method)
-                                      : predict_synchronous(c, method);
-}
-
-static auto_plan best_synchronous_plan(const auto_conditions *c)
-{
-    const auto_plan exact = auto_predict(c, AUTO_EXACT);
-    auto_plan best = exact;
-
-    for (size_t m = 0; m < AUTO_SERVER; m++) {
-        if (!c->terms[m].usable) continue;
-        const auto_plan plan = auto_predict(c, m);
-
-        if (time_of(plan) < time_of(best)) best = plan;
-    }
-    return time_of(exact) <= exact_margin * time_of(best) ? exact : best;
-}
-
-auto_plan auto_best_plan(const auto_conditions *c)
-{
-    auto_plan best = best_synchronous_plan(c);
-
-    if (c->speeds.balanced > 0) {
-        auto_conditions balanced = *c;
-
-        balanced.job.compute = c->speeds.balanced;
-        auto_plan plan = best_synchronous_plan(&balanced);
-
-        plan.balances = true;
-        if (exact_margin * time_of(plan) < time_of(best)) best = plan;
-    }
-    if (c->speeds.asynchronous > 0 && c->terms[AUTO_SERVER].usable) {
-        const auto_plan plan = auto_predict(c, AUTO_SERVER);
-
-        if (exact_margin * time_of(plan) < time_of(best)) best = plan;
-    }
-    return best;
-}
-
-/* ---- in words ---- */
-
-#define MILLISECONDS(seconds) TALLY_DIGITS(1e3 * (seconds), 3)
-
-static void write_flags(const auto_plan *plan, char flags[AUTO_FLAGS_MAX])
+void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *plan)
 {
     const auto_method *method = &auto_methods[plan->method];
-    const unsigned long long every = plan->every, overlap = plan->overlap;
-    size_t used = 0;
+    const tally_network net = auto_network_on(c, plan->hosts);
+    const double time = auto_relative_time(c, plan);
+    const double planned = auto_count_steps(c, o, net.ranks);
+    const double per_epoch = steps_per_epoch(c, o, net.ranks);
+    workload w = c->timings.load;
+    cost_job job = c->job;
 
-    tally_text_append(flags, AUTO_FLAGS_MAX, &used, "%s", method->flags);
-    if (plan->method == AUTO_SERVER)
-        tally_text_append(flags, AUTO_FLAGS_MAX, &used, " --consistency.every %llu",
-                          every);
-    else if (method->local)
-        tally_text_append(flags, AUTO_FLAGS_MAX, &used,
-                          " --mix.every %llu --mix.overlap %llu", every, overlap);
-    if (plan->balances)
-        tally_text_append(flags, AUTO_FLAGS_MAX, &used, " --balance true");
-}
+    workload_scale(&w, time);
+    plan->micro_batch = (double)o->batch;
+    plan->global_batch = global_batch(c, o, net.ranks);
+    /* The last batch of an epoch may be smaller. */
+    const double filled = w.rows > 0 ? w.rows / per_epoch / plan->global_batch : 1;
 
-void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *choice)
-{
-    const auto_method *method = &auto_methods[plan->method];
-    const tally_link_cost link = tally_network_slowest(&c->job.network);
-    char *text = choice->reason;
-    const size_t size = sizeof choice->reason;
-    size_t used = 0;
+    job.compute = workload_step(&w, filled * plan->micro_batch,
+                                plan->global_batch / net.ranks / plan->micro_batch);
+    job.options = o;
+    job.network = net;
+    job.sizes = w.sizes;
+    job.pass = c->timings.pass;
+    job.work = c->timings.work[plan->method];
+    /* A compressed exchange has two messages for each peer, too short for the link to hide that. */
+    if (job.work > 0 && net.nodes > 1)
+        job.work += 2 * (net.ranks - 1) * message_seconds;
+    plan->compute = job.compute;
+    plan->step_seconds = step_seconds(job);
+    if (tally_spec_provides(&tally_rule_family, o->rule, "orthogonal_updates"))
+        plan->step_seconds +=
+            method->is_local
+                ? w.matrix_flops * time * c->timings.flop
+                : orthogonalization_seconds(&w, time * c->timings.flop, &net);
+    plan->step_factor = auto_step_factor(method, net.ranks, plan->rounds, planned);
+    plan->extends = plan->step_factor > 1 && !auto_has_fixed_length(c);
+    plan->steps = plan->extends ? ceil(planned * plan->step_factor) : planned;
+    /* Local weights are averaged for each evaluation, and a few times at the end. */
+    const double averages =
+        method->is_local
+            ? FINAL_AVERAGES + (w.epoch_rows > 0 ? plan->steps / per_epoch : 0)
+            : 0;
+    const double rest = averages * cost_of_vector_sum(&job).seconds +
+                        auto_evaluation_seconds(&w, &net, plan->steps / per_epoch) +
+                        w.features / net.ranks + START_HOPS * latency(&net);
 
-    write_flags(plan, choice->flags);
-    tally_text_append(text, size, &used,
-                      "a step computes for %s ms; at %s Mbit/s and %s ms latency it "
-                      "takes %s ms with all-reduce",
-                      MILLISECONDS(c->job.compute),
-                      link.beta > 0 ? TALLY_DIGITS(8e-6 / link.beta, 3) : "unlimited",
-                      MILLISECONDS(link.alpha),
-                      MILLISECONDS(auto_predict(c, AUTO_EXACT).step_seconds));
-    if (plan->balances || plan->method == AUTO_SERVER)
-        tally_text_append(text, size, &used, " on hosts of unequal speed");
-    if (plan->method == AUTO_EXACT && plan->balances)
-        tally_text_append(text, size, &used,
-                          ", and %s ms with batches in proportion to speed",
-                          MILLISECONDS(plan->step_seconds));
-    else if (plan->method == AUTO_EXACT)
-        tally_text_append(text, size, &used,
-                          ", which is exact, and no compatible method is expected to "
-                          "save more than %.0f %%",
-                          100 * (exact_margin - 1));
-    else
-        tally_text_append(text, size, &used,
-                          ", and %s ms with %s%s, which is expected to need %.1f times "
-                          "the steps",
-                          MILLISECONDS(plan->step_seconds),
-                          plan->balances ? "balanced " : "", method->name, plan->steps);
-    tally_text_append(text, size, &used, " (measured in %s ms)",
-                      MILLISECONDS(choice->seconds));
+    plan->seconds = plan->steps * plan->step_seconds + rest;
+    plan->cost = planned * plan->step_factor * plan->step_seconds + rest;
 }

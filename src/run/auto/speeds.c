@@ -9,6 +9,7 @@
 #include "run/auto/speeds.h"
 
 #include "base/declaration.h"
+#include "comm/transport/sim/sim.h"
 #include "run/balance/balance.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
@@ -26,7 +27,8 @@ static bool is_open(const tally_run *run)
     const tally_config *o = run->options;
 
     return o->recipe != RECIPE_FIXED && !run->objective && o->pipeline == 1 &&
-           !tally_config_says(run, "balance") && strcmp(o->batch_shares, "none") == 0 &&
+           run->comm->nodes > 1 && !tally_config_says(run, "balance") &&
+           strcmp(o->batch_shares, "none") == 0 &&
            !tally_provides(&run->comm->ops->about, NULL, "virtual_ranks");
 }
 
@@ -72,17 +74,17 @@ tally_status auto_compare_speeds(const tally_run *run, const double *seconds,
 
     if (tally_shares_parse(o->batch_shares, NULL) == n) {
         tally_shares_parse(o->batch_shares, ratios);
-        result->given = seconds_with_shares(run, ratios, speeds, counts);
+        result->given = seconds_with_shares(run, ratios, speeds, counts) / slowest;
     } else if (o->balance) {
-        result->given = seconds_with_shares(run, speeds, speeds, counts);
+        result->given = seconds_with_shares(run, speeds, speeds, counts) / slowest;
     }
     if (!is_open(run) || slowest < min_speedup * mean ||
-        (!run->comm->ops->spend && slowest - mean < min_saving))
+        (!sim_counts_flops(run->comm) && slowest - mean < min_saving))
         return TALLY_OK;
     if (run_can_balance(run))
-        result->balanced = seconds_with_shares(run, speeds, speeds, counts);
+        result->balanced = seconds_with_shares(run, speeds, speeds, counts) / slowest;
     if (!tally_config_says(run, "consistency") &&
         !tally_settings_winner(run->config, "trainer"))
-        result->asynchronous = mean;
+        result->asynchronous = mean / slowest;
     return TALLY_OK;
 }

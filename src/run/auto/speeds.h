@@ -5,7 +5,8 @@
 
 #include "tally/run.h"
 
-/* Seconds that a step computes.  0: the run cannot divide its work in that way. */
+/* The time that a step computes, relative to the slowest replica's with equal batches.  0: the run
+ * cannot divide its work in that way. */
 typedef struct auto_speeds {
     double given;        /* with the shares that the user has asked for */
     double balanced;     /* with --balance added */

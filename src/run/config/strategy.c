@@ -22,11 +22,12 @@
 #include <string.h>
 
 static const tally_strategy_ops automatic = {
-    .about = {.name = "auto",
-              .brief =
-                  "measures the links and a few steps, and chooses among all-reduce, "
-                  "compression, local steps and load balancing", .paper = "",
-              .brings = "provides automatic_strategy"},
+    .about =
+        {.name = "auto",
+                .brief =
+             "measures the links and a few steps, and chooses the method, batch size, "
+             "optimizer and hosts that end soonest", .paper = "",
+                .brings = "provides automatic_strategy"},
 };
 
 static const tally_strategy_ops allreduce = {

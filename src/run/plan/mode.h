@@ -13,8 +13,9 @@ enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED, RECIPE_MANUAL };
 typedef struct request_kind {
     bool is_command;
     bool derives_precision;
-    bool is_resumed;    /* its settings include the stored options */
-    bool omits_dropout; /* that --init-from would pass on */
+    bool is_resumed;         /* its settings include the stored options */
+    bool omits_dropout;      /* that --init-from would pass on */
+    bool allows_fewer_hosts; /* see run/auto/hosts.h */
 } request_kind;
 
 /* All zero: the fixed defaults. */

@@ -159,14 +159,26 @@ static tally_status allocate(tally_run *run, size_t width)
                : TALLY_FAIL(MEMORY, "no memory for the features of %zu samples", all);
 }
 
-tally_status run_cache_features(tally_run *run)
+static bool fits(const tally_source *s, size_t width)
 {
-    const tally_source *s = &run->source;
-    const size_t width = count_features(run);
     const double samples = (double)(s->train_count + s->validate_count + s->test_count);
 
+    return samples * (double)width * sizeof(tally_real) <= max_bytes;
+}
+
+bool run_will_cache_features(const tally_run *run)
+{
+    const size_t width = count_features(run);
+
+    return width > 0 && !run_internals_of(run)->features && fits(&run->source, width);
+}
+
+tally_status run_cache_features(tally_run *run)
+{
+    const size_t width = count_features(run);
+
     if (width == 0) return TALLY_OK;
-    if (samples * (double)width * sizeof(tally_real) > max_bytes) {
+    if (!fits(&run->source, width)) {
         run_say(
             run,
             "the features of the frozen backbone would take over 2 GiB, so each step computes its own");

@@ -17,6 +17,9 @@ tally_status run_transfer_weights(const tally_run *run, const tally_layout *layo
 /* features.c: computes the output of a frozen backbone once for all samples, if that is what
  * each step would compute.  Collective. */
 tally_status run_cache_features(tally_run *run);
+
+/* Whether that is still to come.  Local. */
+bool run_will_cache_features(const tally_run *run);
 void run_close_features(tally_run *run);
 
 /* Whether the output layer of a published classifier starts from random weights.  The data must be

@@ -82,10 +82,6 @@ enum { BENCH_TAG = TALLY_TAG(TALLY_USER, 1) };
 /* Receives such a message, but the core is left to those who are measured. */
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n);
 
-/* The same with so many seconds between polls; below 1. */
-tally_status bench_receive_asleep(tally_comm *c, int from, void *p, size_t n,
-                                  double interval);
-
 /* ---- rates: machine.c ---- */
 
 typedef struct bench_times {

@@ -3,6 +3,7 @@
 
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
+#include "comm/subset.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
@@ -54,22 +55,5 @@ tally_status bench_print_json(json_t *head, cli_table *table)
 
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n)
 {
-    return bench_receive_asleep(c, from, p, n, 200e-6);
-}
-
-tally_status bench_receive_asleep(tally_comm *c, int from, void *p, size_t n,
-                                  double interval)
-{
-    const struct timespec nap = {.tv_nsec = (long)(1e9 * interval)};
-    tally_request r = {0};
-    bool done = false;
-
-    if (c->ops->spend || tally_provides(&c->ops->about, NULL, "virtual_ranks"))
-        return tally_receive(c, from, BENCH_TAG, p, n);
-    TALLY_TRY(tally_irecv(c, from, BENCH_TAG, p, n, &r));
-    while (!done) {
-        nanosleep(&nap, NULL);
-        TALLY_TRY(tally_test(c, &r, &done, NULL));
-    }
-    return TALLY_OK;
+    return subset_receive_asleep(c, from, BENCH_TAG, p, n, 200e-6);
 }

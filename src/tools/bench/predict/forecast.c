@@ -1,7 +1,7 @@
 /* forecast.c — the table and the notes of `tally bench predict`. */
 
 #include "base/text.h"
-#include "run/auto/prediction.h"
+#include "run/auto/methods.h"
 #include "tools/bench/predict/predict.h"
 
 #include <math.h>
@@ -180,6 +180,7 @@ static void write_rows(bench_predictor *b)
         if (ranks > 1) note_speedup(b, ranks, rows, count, &best, &best_ranks);
         if (ranks > 1) advise(b, ranks, rows, count);
         note_batch_norm(b, ranks, rows, count);
+        bench_note_best_plan(b, ranks);
     }
     note_meaning(b);
 }

@@ -86,7 +86,7 @@ static void print_head(const bench_predictor *b)
 static tally_status print_json(bench_predictor *b)
 {
     return bench_print_json(
-        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:o s:O}", "bench",
+        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:o s:O s:O}", "bench",
                   "predict", "weights", (json_int_t)b->plan.job.sizes.weights, "batch",
                   b->plan.batch, "compute_ms", 1e3 * b->plan.compute, "compute_gflop",
                   b->plan.load.flops / 1e9, "compute_mb",
@@ -94,7 +94,7 @@ static tally_status print_json(bench_predictor *b)
                   "product_gflop_per_s", b->plan.core.products / 1e9, "memory_gb_per_s",
                   b->plan.core.memory / 1e9, "ranks_a_node", b->cluster.node, "scaling",
                   b->plan.strong ? "strong" : "weak", "links", bench_describe_links(b),
-                  "notes", b->notes),
+                  "notes", b->notes, "plans", b->plans),
         &b->table);
 }
 
@@ -152,10 +152,12 @@ static tally_status run(bench_predictor *b)
 
 static tally_status on_rank(tally_comm *c, const void *context)
 {
-    bench_predictor b = {.job = context, .comm = c, .notes = json_array()};
+    bench_predictor b = {
+        .job = context, .comm = c, .notes = json_array(), .plans = json_array()};
     tally_status status = run(&b);
 
     json_decref(b.notes);
+    json_decref(b.plans);
     cli_table_close(&b.table);
     bench_plan_close(&b.plan);
     return status;
@@ -208,14 +210,15 @@ static tally_status read_values(void *context, const tally_run *given)
     bench_request *j = context;
 
     TALLY_TRY(check_compression(given));
-    if (auto_is_requested(given))
-        return TALLY_FAIL(
-            OPTION,
-            "--strategy auto chooses when a run starts; see its choice with tally train --dry-run --comm sim");
     TALLY_TRY(tally_config_copy(&j->request, given, NULL));
     TALLY_TRY(request_prepare(&j->request));
     TALLY_TRY(describe_measured_run(j));
-    return bench_request_read(j);
+    TALLY_TRY(bench_request_read(j));
+    if (auto_is_requested(given) && (j->stages > 1 || j->failure_model.between > 0))
+        return TALLY_FAIL(
+            OPTION,
+            "--strategy auto is not predicted with --pipeline or --failures; see its choice with tally train --dry-run --comm sim");
+    return TALLY_OK;
 }
 
 static const bench_topic topic = {
@@ -225,6 +228,7 @@ static const bench_topic topic = {
         "network, from the links' latency (alpha) and inverse bandwidth (beta), one rank's compute\n"
         "time, and the cost of encoding. Takes the options of tally train: --compression adds the\n"
         "row gather, and --strategy, --trainer, --mix, --aggregate or --zero a row of their own.\n"
+        "Without those it also shows the plan and the time of a run with --strategy auto.\n"
         "With --pipeline it simulates the stages, also of a model that does not fit here.\n",
     .examples =
         "  tally bench predict --ranks 8,64,512 --net sim:alpha=50e-6,beta=8e-9 --model.hidden 2048x2048\n"

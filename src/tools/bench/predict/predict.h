@@ -31,6 +31,7 @@ typedef struct bench_predictor {
     bench_plan plan;
     bench_cluster cluster;
     json_t *notes; /* owned: an array of strings */
+    json_t *plans; /* owned: an array of choices of --strategy auto */
     cli_table table;
 } bench_predictor;
 
@@ -41,6 +42,9 @@ tally_status bench_request_read(bench_request *j);
 /* forecast.c: opens the table and writes a row for each exchange and number of ranks,
  * or the goodput with --failures.  Fills b->notes. */
 void bench_forecast_write(bench_predictor *b, cli_style style);
+
+/* best_plan.c: adds the choice of --strategy auto to b->plans and b->notes, unless a method is given. */
+void bench_note_best_plan(bench_predictor *b, int ranks);
 
 /* pipeline.c: measures and prints all of a prediction with --pipeline.  Collective. */
 tally_status bench_predict_pipeline(bench_predictor *b);

@@ -24,7 +24,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static tally_network network_of(const bench_cluster *c, int ranks)
+tally_network bench_network_of(const bench_cluster *c, int ranks)
 {
     const bench_line near = c->line[BENCH_NODE], far = c->line[BENCH_NETWORK];
     const tally_link_cost within = {near.alpha, near.beta, near.gap},
@@ -73,7 +73,7 @@ static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ran
     cost_job job = p->job;
 
     job.options = m->run->options;
-    job.network = network_of(c, ranks);
+    job.network = bench_network_of(c, ranks);
     job.compute = compute_of(p, ranks);
     job.work = m->work;
     job.flops = p->core.products;
@@ -155,7 +155,7 @@ static plan_facts facts_on(const bench_plan *p, const bench_cluster *c, int rank
     plan_facts facts = *p->facts;
 
     facts.ranks = facts.workers = ranks;
-    facts.hosts = network_of(c, ranks).nodes;
+    facts.hosts = bench_network_of(c, ranks).nodes;
     return facts;
 }
 

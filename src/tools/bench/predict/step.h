@@ -50,6 +50,8 @@ typedef struct bench_step {
     bool is_given, has_local_steps, is_lockstep;
 } bench_step;
 
+tally_network bench_network_of(const bench_cluster *c, int ranks);
+
 /* Seconds that a core would need for so much of a batch by its rates alone. */
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share);
 

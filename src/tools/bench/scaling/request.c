@@ -9,6 +9,8 @@
 #include "comm/network.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/sim.h"
+#include "run/auto/hosts.h"
+#include "run/auto/options.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/health/reproducibility.h"
@@ -169,7 +171,12 @@ tally_status scaling_request_read(void *request, const tally_run *given)
                           "--link describes simulated links, but these ranks are real");
     if (r->baseline_text) TALLY_TRY(bench_compare_check_baseline(r->baseline_text));
     TALLY_TRY(open_candidate(r, NULL, &r->job));
-    TALLY_TRY(open_candidate(r, r->baseline_text, &r->baseline));
+    auto_allow_fewer_hosts(&r->job.given);
+    /* --strategy auto is compared with the defaults, whose quality it is to keep. */
+    const bool is_auto = !r->baseline_text && auto_is_requested(given);
+
+    TALLY_TRY(
+        open_candidate(r, is_auto ? "allreduce" : r->baseline_text, &r->baseline));
     return simulates && !gives_key(given, "ranks") ? size_simulator(r) : TALLY_OK;
 }
 

@@ -129,6 +129,8 @@ const char *scaling_conclusion(const json_t *result, char text[SCALING_TEXT_MAX]
         tally_text_append(text, SCALING_TEXT_MAX, &used,
                           "%s deliver the same quality %.2f times as fast as one.",
                           html_text(best, "label"), html_number(best, "speedup"));
+    if (html_number(json_object_get(best, "auto"), "idle_ranks") > 0)
+        tally_text_append(text, SCALING_TEXT_MAX, &used, " Some of them stay idle.");
     if (fastest != best)
         tally_text_append(text, SCALING_TEXT_MAX, &used,
                           "\n%s are %.2f times as fast, with a worse model.",
@@ -198,7 +200,11 @@ void scaling_print_text(const json_t *result)
         const json_t *row = json_array_get(rows, i);
         const char *flags = html_text(json_object_get(row, "auto"), "flags");
 
-        if (*flags) printf("On %s, auto chose %s\n", html_text(row, "label"), flags);
+        if (!*flags) continue;
+        printf("On %s, auto chose %s", html_text(row, "label"), flags);
+        if (html_number(json_object_get(row, "auto"), "idle_ranks") > 0)
+            printf(", and used only %.0f of the ranks", html_number(row, "ranks"));
+        putchar('\n');
     }
     puts(scaling_conclusion(result, text));
 }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "comm/transport/sim/sim.h"
 #include "run/auto/auto.h"
+#include "run/auto/hosts.h"
 #include "run/health/binding.h"
 #include "tools/bench/scaling/request.h"
 #include "tools/bench/scaling/result.h"
@@ -111,6 +112,7 @@ static tally_status train(tally_comm *c, tally_run *run, void *context)
     if (b->round == 0) run->observer.warned = print_warning;
     TALLY_TRY(bench_candidate_open_run(p->hosts == 1 ? &r->baseline : &r->job, c,
                                        b->round, run));
+    if (auto_is_idle(run)) return TALLY_OK;
     const tally_status status = scaling_measure(run, &result);
 
     if (shows_progress) clear_progress();

@@ -19,6 +19,8 @@
 #include "base/writable.h"
 #include "data/io/private.h"
 #include "run/auto/auto.h"
+#include "run/auto/forecast.h"
+#include "run/auto/hosts.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
@@ -26,7 +28,9 @@
 #include "run/config/validation.h"
 #include "run/dry_run.h"
 #include "run/health/method_limits.h"
+#include "run/internals.h"
 #include "run/plan/describe.h"
+#include "run/plan/plan.h"
 #include "run/plan/report.h"
 #include "run/plan/request.h"
 #include "tools/console/dry_run/summary.h"
@@ -48,6 +52,7 @@ static bool is_not_trace(const char *name)
 static tally_status configure(tally_run *run, const cli_dry_job *job, int ranks)
 {
     TALLY_TRY(request_hand_over(job->given, run, is_not_trace));
+    auto_allow_fewer_hosts(run);
     run->resume = job->resume;
     return request_fit_stored_batch(job->given, job->stored_batch, ranks, run);
 }
@@ -161,15 +166,18 @@ static void report_choice(const cli_dry_job *job, const tally_run *run)
     const auto_choice *choice = auto_choice_of(run);
     char fixed[AUTO_FLAGS_MAX];
 
-    if (!auto_is_requested(job->given) || run->comm->rank != 0) return;
+    if (!auto_is_requested(job->given)) return;
     if (!choice->flags[0] && !job->resume &&
         auto_fixed_flags(job->given, fixed, sizeof fixed))
         cli_say(stderr, "tally: warning: --strategy auto has nothing to choose with ",
                 fixed);
-    if (choice->flags[0] && !job->quiet) {
-        cli_say(stderr, "--strategy auto chose: ", choice->flags);
-        cli_say(stderr, "because ", choice->reason);
-    }
+    if (choice->flags[0]) auto_report(run);
+}
+
+static void print_note(void *context, const char *message)
+{
+    (void)context;
+    cli_say(stderr, "", message);
 }
 
 static void print_warning(void *context, const char *message)
@@ -200,27 +208,57 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     if (c->rank == 0 && !job->quiet) plan_print_notes(stderr, run);
     TALLY_TRY(tally_broadcast(c, 0, &builds, sizeof builds));
     if (!builds) return TALLY_OK;
-    TALLY_TRY(tally_dry_run_open_rest(run));
+    TALLY_TRY(auto_rejoin(run, tally_dry_run_open_rest(run)));
+    if (c->rank != 0) return TALLY_OK;
+    if (!job->quiet) run->observer.said = print_note;
     run->observer.warned = print_warning;
     plan_warn(run);
     run_warn_of_method_limits(run);
     report_choice(job, run);
+    if (!job->quiet && !auto_choice_of(run)->flags[0])
+        forecast_without_steps(&(run_forecast){job->given}, run);
     return TALLY_OK;
 }
 
-/* A run file keeps --strategy auto unless the links were measured: the job may be meant for other
- * hosts. */
-static tally_status print_plan(const tally_run *given, const tally_run *run)
+static tally_status print_options(const tally_run *given, const tally_run *run,
+                                  bool has_chosen)
 {
     json_auto_t *options = NULL;
 
-    TALLY_TRY(plan_describe(given, run->options ? run : given,
-                            auto_choice_of(run)->seconds > 0, &options));
+    TALLY_TRY(plan_describe(given, run->options ? run : given, has_chosen, &options));
+    /* Fewer hosts may need another accumulation. */
+    if (auto_is_requested(given) && !has_chosen && given->options->pipeline == 1 &&
+        !tally_config_says(given, "accumulate"))
+        json_object_del(options, "accumulate");
     if (isatty(STDOUT_FILENO))
         cli_summary_print(stdout, given, options, run);
     else
         cli_summary_print_run_file(stdout, given, options, run);
     return TALLY_OK;
+}
+
+/* A run file keeps --strategy auto unless the links were measured, since the job may be meant for other
+ * hosts.  Nor can it leave hosts out. */
+static tally_status print_plan(const tally_run *given, const tally_run *run)
+{
+    const auto_choice *choice = auto_choice_of(run);
+    tally_run plan, unchosen = *run;
+    tally_status status;
+
+    if (!choice->flags[0] || run->resume)
+        return print_options(given, run, choice->seconds > 0);
+    if (isatty(STDOUT_FILENO) ||
+        (choice->seconds > 0 && choice->hosts > 1 && !choice->idle_ranks)) {
+        status = plan_compute(given, NULL, choice->flags, &plan);
+        if (!status) status = print_options(&plan, run, true);
+    } else {
+        status = plan_compute(given, &run_internals_of(run)->facts, NULL, &plan);
+        unchosen.config = plan.config;
+        unchosen.options = plan.options;
+        if (!status) status = print_options(given, &unchosen, false);
+    }
+    tally_config_close(&plan);
+    return status;
 }
 
 tally_status cli_dry_run(const cli_dry_job *job, tally_comm *c)

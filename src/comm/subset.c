@@ -1,0 +1,60 @@
+/* subset.c — work on the first hosts of a communicator, while its other ranks sleep. */
+
+#include "comm/subset.h"
+
+#include "base/declaration.h"
+#include "comm/collective/blocking.h"
+#include "comm/comm.h"
+#include "comm/nodes.h"
+
+#include <stdio.h>
+#include <time.h>
+
+enum { TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_CLOCK + 2) };
+
+static const double poll_seconds = 0.02;
+
+int subset_count_ranks(const tally_comm *c, int hosts)
+{
+    return c->nodes > 1 ? c->topology->first[hosts] : hosts;
+}
+
+bool subset_contains(const tally_comm *c, int ranks, int rank)
+{
+    const tally_nodes *t = c->topology;
+
+    return t->first[t->node[rank]] + t->place[rank] < ranks;
+}
+
+tally_status subset_receive_asleep(tally_comm *c, int from, int tag, void *p, size_t n,
+                                   double interval)
+{
+    const struct timespec pause = {.tv_nsec = (long)(1e9 * interval)};
+    tally_request r = {0};
+    bool done = false;
+
+    if (c->ops->spend || tally_provides(&c->ops->about, NULL, "virtual_ranks"))
+        return tally_receive(c, from, tag, p, n);
+    TALLY_TRY(tally_irecv(c, from, tag, p, n, &r));
+    while (!done) {
+        nanosleep(&pause, NULL);
+        TALLY_TRY(tally_test(c, &r, &done, NULL));
+    }
+    return TALLY_OK;
+}
+
+tally_status subset_share_status(tally_comm *c, int ranks, tally_status status)
+{
+    struct {
+        tally_status status;
+        char message[TALLY_SENTENCE_MOST];
+    } o = {.status = status};
+
+    if (status) snprintf(o.message, sizeof o.message, "%s", tally_error_sentence());
+    if (!subset_contains(c, ranks, c->rank))
+        TALLY_TRY(subset_receive_asleep(c, 0, TAG, &o, sizeof o, poll_seconds));
+    for (int r = 1; c->rank == 0 && r < c->size; r++)
+        if (!subset_contains(c, ranks, r))
+            TALLY_TRY(tally_send(c, r, TAG, &o, sizeof o));
+    return o.status ? tally_error_adopt(o.status, o.message) : TALLY_OK;
+}

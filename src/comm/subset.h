@@ -1,0 +1,25 @@
+/* subset.h — work on the first hosts of a communicator, while its other ranks sleep.
+ *
+ * Ranks are ordered by host, so rank 0 is in every subset.  c must have its topology. */
+
+#ifndef TALLY_COMM_SUBSET_H
+#define TALLY_COMM_SUBSET_H
+
+#include "tally/comm.h"
+
+/* The ranks of the first hosts.  If all ranks share one, each of them stands for a host.  Local. */
+int subset_count_ranks(const tally_comm *c, int hosts);
+
+/* Whether `rank` is among the first `ranks`.  Local. */
+bool subset_contains(const tally_comm *c, int ranks, int rank);
+
+/* tally_receive with so many seconds (below 1) between polls.  A rank that waits in MPI would use
+ * its core. */
+tally_status subset_receive_asleep(tally_comm *c, int from, int tag, void *p, size_t n,
+                                   double interval);
+
+/* The other ranks sleep until rank 0 calls it, and return its status and message.  The first
+ * `ranks` must have agreed on that status.  Collective. */
+tally_status subset_share_status(tally_comm *c, int ranks, tally_status status);
+
+#endif

@@ -1,0 +1,66 @@
+/* conditions.h — all that --strategy auto knows about a job, on hosts that need not exist.  Local. */
+
+#ifndef TALLY_RUN_AUTO_CONDITIONS_H
+#define TALLY_RUN_AUTO_CONDITIONS_H
+
+#include "run/auto/methods.h"
+#include "run/auto/speeds.h"
+#include "run/auto/workload.h"
+#include "run/plan/facts.h"
+
+/* In seconds on one rank.  It has no pointers, so ranks can gather it. */
+typedef struct auto_timings {
+    workload load;
+    double flop;               /* of a matrix product */
+    double pass;               /* over all weights */
+    double work[AUTO_METHODS]; /* of encoding and decoding; infinite: it is ruled out */
+} auto_timings;
+
+/* All pointers are borrowed. */
+typedef struct auto_conditions {
+    const tally_run *request;
+    const plan_facts *facts; /* NULL for a program, which gives its steps */
+    double steps;
+    cost_job job;           /* only the network of all replicas, and the statistics */
+    const tally_comm *comm; /* with its topology; NULL: all hosts have as many ranks */
+    bool may_drop_hosts;
+    auto_timings timings; /* of the slowest rank */
+    const double *times;  /* of each rank of comm, relative to that; NULL: equal */
+    auto_speeds speeds;
+    double samples; /* on which one rank would train; 0: not known */
+    double
+        max_batch; /* the largest global one that keeps the quality; 0: the batch size stays */
+    double too_large[AUTO_METHODS]; /* a batch size that exceeds the memory, or 0 */
+    int part, parts; /* ranks may divide the methods among them; 0: they do not */
+} auto_conditions;
+
+static inline bool auto_is_own_method(const auto_conditions *c, size_t method)
+{
+    return !c->parts || (int)method % c->parts == c->part;
+}
+
+/* Without timings, for the ranks of a run whose trainer and data are open. */
+auto_conditions auto_conditions_of(const tally_run *request, const tally_run *run);
+
+/* Whether fewer ranks can train on the same samples with these options. */
+bool auto_suits_fewer_hosts(const tally_run *request);
+
+/* Whether the user has given the steps or the epochs. */
+bool auto_has_fixed_length(const auto_conditions *c);
+
+/* If all replicas share a host, each of them stands for one. */
+int auto_count_hosts(const auto_conditions *c);
+const char *auto_host_word(const auto_conditions *c);
+
+/* The same job on its first hosts. */
+tally_network auto_network_on(const auto_conditions *c, int hosts);
+
+/* *plan <- the options with these flags (may be NULL) on those hosts; see plan_compute. */
+tally_status auto_options_on(const auto_conditions *c, int hosts, const char *flags,
+                             tally_run *plan);
+
+/* Completes conditions that have their load: finds the batch sizes and methods that suit the request,
+ * and times those as on a rank of `clock`.  NULL: they take no time. */
+tally_status auto_assess_methods(auto_conditions *c, const tally_comm *clock);
+
+#endif

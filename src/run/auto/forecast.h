@@ -1,0 +1,34 @@
+/* forecast.h — what a run on several ranks gains over one host, said after its first steps.
+ *
+ * Only rank 0 computes it.  It sends no message, and does not change the result.  Local. */
+
+#ifndef TALLY_RUN_AUTO_FORECAST_H
+#define TALLY_RUN_AUTO_FORECAST_H
+
+#include "run/auto/choice.h"
+#include "run/auto/workload.h"
+#include "run/training/hooks.h"
+
+/* The caller sets the first two fields, and zeroes the others. */
+typedef struct run_forecast {
+    const tally_run *request; /* what the user said; resolved, not opened */
+    bool is_quiet;            /* a short run then gives no warning */
+    step_hook hook;
+    uint64_t first_step, window_step; /* of this process; of the steps that are timed */
+    tally_spent window_spent;
+    double setup_seconds;
+    workload load;
+    double seconds, one_host_seconds; /* 0: not known */
+    auto_choice better;               /* if the run gains too little */
+} run_forecast;
+
+/* Before an open run trains; it borrows the forecast. */
+void forecast_begin(run_forecast *f, tally_run *run);
+
+/* The same messages for a dry run, from a few gradients and the cost model. */
+void forecast_without_steps(run_forecast *f, const tally_run *run);
+
+/* Null if there was none; owned by the caller. */
+json_t *forecast_json(const run_forecast *f);
+
+#endif

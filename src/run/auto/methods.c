@@ -1,0 +1,52 @@
+/* methods.c — the methods that --strategy auto chooses from, and the steps that they lose.
+ *
+ *     factor = 1 + (replicas / 4)^p (S + D log2 H + (L H + 8 tau) / planned steps)
+ *
+ * H: steps per round, tau of them overlapped.  p is 0.5, and 0.75 for local steps on over 4 replicas.
+ * What a larger batch or another optimizer needs is part of the planned steps (run/plan).
+ *
+ * A few steps cannot show how fast a method converges.  S, D and L are rounded from runs of an MLP and
+ * a GPT: bench/results/auto.md and unequal-hosts.md. */
+
+#include "run/auto/methods.h"
+
+#include <math.h>
+
+#define EXACT "--strategy allreduce"
+#define BF16  EXACT " --exchange gather:back=coded --compression bf16"
+#define INT8                                                                           \
+    EXACT " --exchange gather:back=coded --compression qsgd:levels=127,norm=inf"
+
+/* clang-format off */
+const auto_method auto_methods[AUTO_METHODS] = {
+    {"all-reduce", EXACT, .suits_one_host = true},
+    {"bf16 gradients", BF16},
+    {"Muon", EXACT " --optimizer muon", .sets_muon = true, .suits_one_host = true},
+    {"Muon on bf16 gradients", BF16 " --optimizer muon", .sets_muon = true},
+    {"8-bit gradients", INT8, 0.02},
+    {"Muon on 8-bit gradients", INT8 " --optimizer muon", 0.02, .sets_muon = true},
+    {"the majority vote", "--strategy vote", 0.05, .sets_signum = true},
+    {"the majority vote", EXACT " --exchange vote", 0.1},
+    {"PowerSGD", "--strategy powersgd", 0.6},
+    {"local SGD", EXACT " --mix streaming:fragments=1,merge=carry", 0, true, 0.08, 8},
+    {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", 0.05, true, 0.08, 8},
+    {"SparseLoCo", "--strategy sparseloco", 0, true, 0.1, 16},
+    [AUTO_SERVER] = {"asynchronous local SGD", "--trainer server --consistency local_sgd",
+     0.2, true, 0.02, 8},
+};
+/* clang-format on */
+
+static const double steps_per_overlap = 8;
+
+double auto_step_factor(const auto_method *m, int replicas, auto_rounds rounds,
+                        double steps)
+{
+    double extra = m->extra_steps;
+
+    if (rounds.every)
+        extra += m->steps_per_doubling * log2((double)rounds.every) +
+                 (m->rounds_lost * (double)rounds.every +
+                  steps_per_overlap * (double)rounds.overlap) /
+                     steps;
+    return 1 + pow(replicas / 4.0, m->is_local && replicas > 4 ? 0.75 : 0.5) * extra;
+}

@@ -1,0 +1,30 @@
+/* methods.h — the methods that --strategy auto chooses from, and the steps that they lose. */
+
+#ifndef TALLY_RUN_AUTO_METHODS_H
+#define TALLY_RUN_AUTO_METHODS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+typedef struct auto_method {
+    const char *name, *flags;
+    double extra_steps; /* to a given loss, as a share of the planned ones */
+    bool is_local;      /* it takes rounds of local steps */
+    double steps_per_doubling, rounds_lost; /* what longer rounds add to the steps */
+    bool sets_muon, sets_signum;
+    bool suits_one_host; /* it saves more than bytes */
+} auto_method;
+
+enum { AUTO_EXACT = 0, AUTO_SERVER = 12, AUTO_METHODS, AUTO_MAX_LOCAL_STEPS = 512 };
+
+extern const auto_method auto_methods[AUTO_METHODS];
+
+typedef struct auto_rounds {
+    uint64_t every, overlap; /* 0 without local steps */
+} auto_rounds;
+
+/* The factor on the planned steps with which a method keeps the quality. */
+double auto_step_factor(const auto_method *m, int replicas, auto_rounds rounds,
+                        double steps);
+
+#endif

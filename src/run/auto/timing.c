@@ -1,0 +1,134 @@
+/* timing.c — times the parts of a step besides the gradient, each in a few milliseconds. */
+
+#include "run/auto/timing.h"
+
+#include "tally/tally.h"
+
+#include "base/allocation.h"
+#include "base/scalar.h"
+#include "base/system/clock.h"
+#include "comm/transport/sim/sim.h"
+#include "kernels/gemm/gemm.h"
+
+#include <math.h>
+
+enum { SIDE = 128, VALUES = SIDE * SIDE, MAX_UPDATED = 1 << 18, REPEATS = 3 };
+
+double timing_now(const tally_comm *c)
+{
+    return c->ops->spend ? tally_thread_seconds() / sim_speed_of(c)
+                         : tally_monotonic_seconds();
+}
+
+static void fill(tally_real *v, size_t count)
+{
+    uint32_t state = 1;
+
+    for (size_t i = 0; i < count; i++) {
+        state = state * 1664525U + 1013904223U;
+        v[i] = (tally_real)((double)state / UINT32_MAX - 0.5);
+    }
+}
+
+typedef tally_status operation(void *context, uint64_t repeat, tally_real *v);
+
+/* *seconds <- the shortest call on so many random values. */
+static tally_status time_repeats(const tally_comm *c, operation *call, void *context,
+                                 size_t count, double *seconds)
+{
+    TALLY_SCOPED tally_real *v = tally_allocate(count, sizeof *v);
+
+    if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu values", count);
+    *seconds = (double)INFINITY;
+    fill(v, count);
+    for (uint64_t i = 0; i < REPEATS; i++) {
+        fill(v, tally_min(count, VALUES)); /* an exchange overwrites them */
+        const double start = timing_now(c);
+
+        TALLY_TRY(call(context, i, v));
+        *seconds = fmin(*seconds, timing_now(c) - start);
+    }
+    return TALLY_OK;
+}
+
+static tally_status update(void *context, uint64_t repeat, tally_real *v)
+{
+    tally_rule *optimizer = context;
+    const size_t count = optimizer->layout->length;
+
+    return tally_rule_apply(
+        optimizer, &(tally_step){.number = repeat + 1, .rate = 1e-3},
+        (tally_span){0, count}, v, (tally_view){.values = v + count}, NULL);
+}
+
+tally_status timing_of_update(const tally_comm *c, size_t weights, double *seconds)
+{
+    const size_t count = tally_min(weights, MAX_UPDATED);
+    tally_layout layout = {0};
+    tally_rule optimizer = {0};
+
+    *seconds = 0;
+    if (sim_counts_flops(c) || count == 0) return TALLY_OK;
+    tally_status status = tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &count);
+
+    if (!status) status = tally_rule_open(&optimizer, "adamw", &layout);
+    if (!status)
+        status = time_repeats(c, update, &optimizer, 2 * layout.length, seconds);
+    tally_rule_close(&optimizer);
+    tally_layout_close(&layout);
+    *seconds *= (double)weights / (double)count;
+    return status;
+}
+
+static tally_status multiply(void *context, uint64_t repeat, tally_real *v)
+{
+    (void)context, (void)repeat;
+    tally_gemm_nt((tally_product){SIDE, SIDE, SIDE}, v, v, false, v + VALUES);
+    return TALLY_OK;
+}
+
+tally_status timing_of_flop(const tally_comm *c, double *seconds)
+{
+    *seconds = 0;
+    if (sim_counts_flops(c)) return TALLY_OK;
+    TALLY_TRY(time_repeats(c, multiply, NULL, (size_t)2 * VALUES, seconds));
+    *seconds /= 2.0 * SIDE * VALUES;
+    return TALLY_OK;
+}
+
+typedef struct exchange_trial {
+    const tally_comm *clock;
+    const char *exchange, *codec;
+    double *seconds;
+} exchange_trial;
+
+static tally_status exchange_all(void *x, uint64_t repeat, tally_real *v)
+{
+    return tally_exchange_all(x, repeat, v);
+}
+
+static tally_status time_exchange(tally_comm *c, void *context)
+{
+    static const size_t shape[] = {SIDE, SIDE};
+    static const tally_span all = {0, VALUES};
+    const exchange_trial *t = context;
+    tally_exchange x = {.codec = t->codec};
+    tally_layout layout = {0};
+    tally_status status = tally_layout_add(&layout, "w", TALLY_WEIGHT, 2, shape);
+
+    if (!status) status = tally_exchange_open(&x, t->exchange, c, &layout, &all, 1, 1);
+    if (!status) status = time_repeats(t->clock, exchange_all, &x, VALUES, t->seconds);
+    tally_exchange_close(&x);
+    tally_layout_close(&layout);
+    *t->seconds /= VALUES;
+    return status;
+}
+
+tally_status timing_of_exchange(const tally_comm *c, const char *exchange,
+                                const char *codec, double *seconds)
+{
+    *seconds = 0;
+    if (sim_counts_flops(c)) return TALLY_OK;
+    return tally_launch_alone(time_exchange,
+                              &(exchange_trial){c, exchange, codec, seconds});
+}

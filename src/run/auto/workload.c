@@ -1,0 +1,238 @@
+/* workload.c — what one rank computes in a run, in seconds.
+ *
+ *     seconds of a gradient = c (FLOPs + 5 bytes + overhead)
+ *
+ * The model states the FLOPs and bytes of any batch, so timing one batch size gives c, and with it
+ * the time of all others.  That is shorter and less noisy than fitting a line to two timings. */
+
+#include "run/auto/workload.h"
+
+#include "base/allocation.h"
+#include "base/option.h"
+#include "base/scalar.h"
+#include "comm/transport/sim/sim.h"
+#include "data/holdout.h"
+#include "model/buffers.h"
+#include "parallel/exchange/exchange.h"
+#include "run/auto/timing.h"
+#include "run/config/config.h"
+#include "run/internals.h"
+#include "run/setup/transfer.h"
+#include "run/training/score.h"
+#include "train/recipe.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { MAX_ROWS = 256, MIN_REPEATS = 2, MAX_REPEATS = 6 };
+
+static const double flops_per_byte = 5, overhead_flops = 5e5;
+
+double workload_step(const workload *w, double batch, double micro_batches)
+{
+    return micro_batches * (w->per_batch + batch * w->per_sample) + w->update;
+}
+
+void workload_scale(workload *w, double factor)
+{
+    w->per_sample *= factor;
+    w->per_batch *= factor;
+    w->update *= factor;
+    w->per_evaluated *= factor;
+    w->features *= factor;
+}
+
+cost_sizes workload_sizes_of(const tally_objective *f)
+{
+    const char *rank =
+        tally_options_find(&tally_exchange_powersgd.about, "rank")->initial;
+
+    return cost_sizes_of(f, strtoul(rank, NULL, 10));
+}
+
+/* ---- the work, in FLOPs ---- */
+
+static tally_samples draw(const tally_run *run, size_t count, uint64_t rows[MAX_ROWS])
+{
+    if (!run->f->source) return (tally_samples){.count = 1, .weight = 1};
+    const sample_subset subset =
+        run_subset(run, TALLY_TRAIN, tally_min(count, MAX_ROWS));
+
+    for (uint64_t i = 0; i < subset.count; i++)
+        rows[i] = run_subset_row(&subset, i);
+    return (tally_samples){TALLY_TRAIN, rows, subset.count, 1 / (double)subset.count};
+}
+
+/* Frozen weights are read in both passes, but are not part of the objective's cost. */
+static double work_of(const tally_run *run, tally_samples s)
+{
+    const tally_objective *f = run->f;
+    const run_internals *in = run_internals_of(run);
+
+    if (!f->ops->cost) return (double)s.count;
+    const tally_cost cost = f->ops->cost(f, s);
+    const double frozen =
+        in->features || in->pipeline
+            ? 0
+            : fmax(in->facts.model.weights - (double)f->layout.length, 0);
+
+    if (sim_counts_flops(run->comm)) return cost.flops;
+    return cost.flops + overhead_flops +
+           flops_per_byte * (cost.bytes + 2 * frozen * sizeof(tally_real));
+}
+
+/* Five iterations of three products each. */
+static void count_matrices(const tally_layout *layout, workload *w)
+{
+    bool is_output = true;
+
+    for (size_t i = layout->count; i-- > 0;) {
+        const tally_tensor *t = &layout->tensors[i];
+
+        if (t->kind != TALLY_WEIGHT || t->dimensions < 2 || !t->span.count) continue;
+        const double count = (double)t->span.count;
+        const double side = fmin((double)t->shape[0], count / (double)t->shape[0]);
+        const double flops = 5 * (4 * side * count + 2 * side * side * side);
+
+        if (!is_output && !strstr(t->name, "embed")) {
+            w->matrix_flops += flops;
+            w->matrix_weights += count;
+            w->max_matrix_flops = fmax(w->max_matrix_flops, flops);
+            w->max_matrix_weights = fmax(w->max_matrix_weights, count);
+        }
+        is_output = false;
+    }
+}
+
+void workload_count_evaluations(workload *w, const tally_run *run,
+                                const tally_config *o)
+{
+    w->epoch_rows = (double)run->sampler.validate_count;
+    if (!run->sampler.validate_count && o->out && run->source.ops &&
+        tally_source_has_classes(&run->source))
+        w->epoch_rows = fmin(w->test_rows, w->rows / 3);
+}
+
+/* The forward pass is a third of a gradient, or half of it if most weights are frozen. */
+static workload count_work(const tally_run *run)
+{
+    uint64_t rows[MAX_ROWS];
+    const tally_objective *f = run->f;
+    const tally_samples some = draw(run, MAX_ROWS, rows);
+    workload w = {.sizes = workload_sizes_of(f),
+                  .per_batch = work_of(run, (tally_samples){0}),
+                  .rows = (double)run->sampler.train_count,
+                  .test_rows = (double)run->sampler.test_count};
+
+    w.per_sample = (work_of(run, some) - w.per_batch) / (double)some.count;
+    if (f->ops->cost)
+        w.bytes_per_sample = f->ops->cost(f, some).bytes / (double)some.count;
+    if (!sim_counts_flops(run->comm))
+        w.per_evaluated =
+            w.per_sample /
+            (tally_config_is_default("adapter", run->options->adapter) ? 3 : 2);
+    count_matrices(&f->layout, &w);
+    workload_count_evaluations(&w, run, run->options);
+    return w;
+}
+
+/* ---- its seconds ---- */
+
+static double trainer_key(const tally_run *run, const char *key)
+{
+    char text[TALLY_OPTION_TEXT_MOST];
+
+    tally_options_get(&run->trainer->about, run->trainer_options, key, text);
+    return strtod(text, NULL);
+}
+
+static double sleep_seconds(const tally_run *run)
+{
+    return trainer_key(run, "nap") / sim_speed_of(run->comm);
+}
+
+workload workload_of_steps(const tally_run *run, double gradient, double update)
+{
+    const tally_config *o = run->options;
+    const double batch = (double)o->batch, sleep = fmin(sleep_seconds(run), gradient);
+    workload w = count_work(run);
+    const double work = workload_step(&w, batch,
+                                      o->accumulate ? (double)o->accumulate
+                                                    : w.rows / run->workers / batch);
+
+    workload_scale(&w, work > 0 ? (gradient - sleep) / work : 0);
+    w.update = update + sleep;
+    return w;
+}
+
+/* The first gradient prepares the kernels.  *seconds <- the median of the others. */
+static tally_status time_gradients(const tally_run *run, tally_samples s,
+                                   size_t repeats, double *seconds)
+{
+    tally_objective *f = run->f;
+    TALLY_SCOPED tally_real *g = tally_allocate(f->layout.length + 1, sizeof *g);
+    TALLY_SCOPED tally_real *buffers = NULL;
+    tally_status status = TALLY_OK;
+    double times[MAX_REPEATS] = {0};
+
+    if (!g) return TALLY_FAIL(MEMORY, "no memory for a trial gradient");
+    TALLY_TRY(tally_buffers_allocate(f, &buffers));
+    tally_buffers_save(f, buffers);
+    for (size_t i = 0; i < repeats && !status; i++) {
+        const double start = timing_now(run->comm);
+
+        status =
+            f->ops->gradient(f, run->w, s, g, (tally_listener){0}, &(tally_score){0});
+        times[i] = timing_now(run->comm) - start;
+    }
+    tally_buffers_restore(f, buffers);
+    qsort(times + 1, repeats - 1, sizeof *times, tally_compare_doubles);
+    *seconds = times[repeats / 2];
+    return status;
+}
+
+static tally_status time_work(const tally_run *run, double samples, double *per_flop)
+{
+    const double batch = (double)run->options->batch;
+    const double min = run->f->kept.length ? 2 : 1; /* for batch normalization */
+    const double count = fmin(fmax(samples / (MIN_REPEATS + 1), min), batch);
+    uint64_t rows[MAX_ROWS];
+    const tally_samples s = draw(run, (size_t)count, rows);
+    double seconds = 0;
+
+    TALLY_TRY(time_gradients(
+        run, s, (size_t)recipe_clamp(samples / count, MIN_REPEATS, MAX_REPEATS),
+        &seconds));
+    *per_flop = seconds / work_of(run, s);
+    return TALLY_OK;
+}
+
+/* The trial has timed the backbone's forward pass, which the run computes once for each sample. */
+static void cache_features(const tally_run *run, double per_flop, workload *w)
+{
+    const double head = per_flop * (double)w->sizes.weights;
+
+    if (!sim_counts_flops(run->comm))
+        w->features = w->per_sample * (w->rows + w->test_rows + w->epoch_rows);
+    w->per_sample = 6 * head;
+    w->per_evaluated = 2 * head;
+    w->per_batch =
+        per_flop * overhead_flops + 3 * sizeof(tally_real) * flops_per_byte * head;
+}
+
+tally_status workload_measure(const tally_run *run, double samples, workload *w)
+{
+    double per_flop = 0;
+
+    if (sim_counts_flops(run->comm))
+        per_flop = 1 / (trainer_key(run, "flops") * sim_speed_of(run->comm));
+    else
+        TALLY_TRY(time_work(run, samples, &per_flop));
+    *w = count_work(run);
+    workload_scale(w, per_flop);
+    if (run_will_cache_features(run)) cache_features(run, per_flop, w);
+    TALLY_TRY(timing_of_update(run->comm, w->sizes.weights, &w->update));
+    w->update += sleep_seconds(run);
+    return TALLY_OK;
+}

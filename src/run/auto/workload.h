@@ -1,0 +1,42 @@
+/* workload.h — what one rank computes in a run, in seconds.  All functions are local. */
+
+#ifndef TALLY_RUN_AUTO_WORKLOAD_H
+#define TALLY_RUN_AUTO_WORKLOAD_H
+
+#include "train/cost.h"
+
+/* It has no pointers, so ranks can gather it. */
+typedef struct workload {
+    cost_sizes sizes;
+    double per_sample, per_batch; /* of a gradient; a batch is a micro-batch */
+    double update;                /* of an elementwise optimizer */
+    double per_evaluated;         /* sample */
+    double features; /* of all samples, if a frozen backbone's are cached */
+    /* Of the hidden matrices, for Muon: all of them, and the largest. */
+    double matrix_flops, max_matrix_flops, matrix_weights, max_matrix_weights;
+    double bytes_per_sample; /* of memory traffic */
+    double rows, test_rows,
+        epoch_rows; /* trained; evaluated at the end, and in each epoch */
+} workload;
+
+/* The seconds of a step, without Muon's orthogonalization. */
+double workload_step(const workload *w, double batch, double micro_batches);
+
+/* For a rank that needs `factor` times as long. */
+void workload_scale(workload *w, double factor);
+
+/* Of an open run whose steps take so long, at its own batch size. */
+workload workload_of_steps(const tally_run *run, double gradient, double update);
+
+/* Times gradients of an open run without a pipeline, on about so many samples in all.  Its weights
+ * and buffers stay as they are. */
+tally_status workload_measure(const tally_run *run, double samples, workload *w);
+
+/* Sets the rows that are evaluated in each epoch, for a run with these options. */
+void workload_count_evaluations(workload *w, const tally_run *run,
+                                const tally_config *o);
+
+/* With the default rank of PowerSGD. */
+cost_sizes workload_sizes_of(const tally_objective *f);
+
+#endif

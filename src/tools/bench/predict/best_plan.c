@@ -1,0 +1,58 @@
+/* best_plan.c — what --strategy auto would choose on the ranks of `tally bench predict`. */
+
+#include "base/status.h"
+#include "base/text.h"
+#include "run/auto/options.h"
+#include "run/auto/search.h"
+#include "run/auto/timing.h"
+#include "run/config/config.h"
+#include "tools/bench/predict/predict.h"
+
+#include <math.h>
+
+static tally_status choose(const bench_predictor *b, int ranks, auto_choice *choice)
+{
+    const bench_plan *p = &b->plan;
+    const tally_run *request = &b->job->request;
+    const tally_comm *clock = b->job->given.bare ? NULL : p->alone;
+    auto_conditions c = {.request = request,
+                         .facts = p->facts,
+                         .job = p->job,
+                         .may_drop_hosts = auto_suits_fewer_hosts(request)};
+    const double batches = fmax((double)p->run.options->accumulate, 1);
+    double update = 0;
+
+    if (clock) TALLY_TRY(timing_of_update(clock, p->job.sizes.weights, &update));
+    update = fmin(update, p->compute / 2);
+    c.job.network = bench_network_of(&b->cluster, ranks);
+    c.timings.load = workload_of_steps(&p->run, p->compute - update, update);
+    /* A given compute time may be that of another batch size than the measured run's. */
+    workload_scale(&c.timings.load,
+                   p->compute /
+                       workload_step(&c.timings.load, p->batch / batches, batches));
+    TALLY_TRY(auto_assess_methods(&c, clock));
+    const auto_plan plan = auto_best_plan(&c);
+
+    if (isfinite(plan.cost)) auto_explain(&c, &plan, choice);
+    return TALLY_OK;
+}
+
+void bench_note_best_plan(bench_predictor *b, int ranks)
+{
+    char fixed[AUTO_FLAGS_MAX];
+    auto_choice choice = {0};
+
+    if (!auto_is_requested(&b->job->request) &&
+        tally_config_says(&b->job->request, "strategy"))
+        return;
+    if (!b->plan.facts || auto_fixed_flags(&b->job->request, fixed, sizeof fixed))
+        return;
+    if (choose(b, ranks, &choice)) tally_error_clear();
+    if (!choice.flags[0]) return;
+    json_array_append_new(b->plans, json_pack("{s:i s:o}", "ranks", ranks, "auto",
+                                              auto_choice_json(&choice)));
+    json_array_append_new(
+        b->notes,
+        json_sprintf("%d rank%s: --strategy auto would choose %s, because %s", ranks,
+                     tally_text_plural((uint64_t)ranks), choice.flags, choice.reason));
+}
