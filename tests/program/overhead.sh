@@ -78,6 +78,10 @@ balanced() {
     [[ $(field final_model_xxh3 <auto.json) != "$(field final_model_xxh3 <fixed.json)" ]] || fail "no text moves with $*"
 }
 balanced --data texts.jsonl --model transformer:layers=1,width=16,heads=2 --batch-shares 1x2x2
-balanced --data texts.csv --model "$golden/classifiers/bert" --class-weights 1,3
+balanced --data texts.csv --model "$golden/classifiers/bert"
+weighted=(--data texts.csv --model "$golden/classifiers/bert" --class-weights "1,3" --optimizer sgd --lr 0.05 --steps 6
+    --global-batch-size 15 --precision float)
+within 1e-4 "$(train "${weighted[@]}" --comm sim:ranks=3 | field train_loss)" "$(train "${weighted[@]}" | field train_loss)" ||
+    fail "class weights give another loss than on one rank"
 
 finish
