@@ -16,6 +16,7 @@
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "run/accounting.h"
+#include "run/async/fit.h"
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
 #include "run/balance/batch_split.h"
@@ -200,6 +201,7 @@ static const trial_ops trials = {open_trial, close_trial};
 /* earlier: how the setup of this rank has ended so far. */
 static tally_status decide_distribution(tally_run *run, tally_status earlier)
 {
+    earlier = async_choose(run, earlier, &trials);
     TALLY_TRY(auto_choose(run, run_balance_stages(run, earlier), &trials));
     if (auto_is_idle(run)) return TALLY_OK;
     if (run_internals_of(run)->job_comm) { /* idle ranks may have left it their cores */

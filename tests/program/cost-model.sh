@@ -36,7 +36,7 @@ for name in ("allreduce", "vote", "powersgd", "diloco"):
     compare(rows[name], f"{RUN} --strategy {name}")
 compare(rows["sparseloco"], f"{RUN} --strategy sparseloco", 0.15)  # its messages vary in length
 compare(rows["gather"], f"{RUN} --compression topk")
-compare(rows["async"], f"{MLP} --strategy async --batch-size 1 --steps 240 --trainer.nap 0.02")
+compare(rows["async"], f"{MLP} --trainer server --batch-size 1 --steps 240 --trainer.nap 0.02")
 compare(rows["server, asynchronous"], f"{RUN} --strategy async")
 compare(rows["server:servers=all"], f"{RUN} --trainer server:servers=all")
 compare(rows["pdadmm"], f"{MLP} --strategy pdadmm")

@@ -90,7 +90,8 @@ static const struct {
 static const tally_strategy_ops async = {
     .about = {.name = "async",
               .brief = "asynchronous SGD with a parameter server",
-              .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks"},
+              .paper = "Dean et al. 2012, Large Scale Distributed Deep Networks",
+              .brings = "provides fitted_server"},
     .trainer = "server",
     .rule = "sgd", /* staleness acts as momentum: arXiv:1605.09774 */
 };

@@ -174,3 +174,10 @@ tally_launcher tally_launcher_of_version(const char *text)
         return TALLY_HYDRA;
     return TALLY_OTHER_LAUNCHER;
 }
+
+bool tally_launcher_survives(tally_variables get)
+{
+    const char *recovers = get("OMPI_MCA_orte_enable_recovery");
+
+    return (recovers && strcmp(recovers, "1") == 0) || get("OMPI_MCA_mpi_ft_enable");
+}

@@ -29,6 +29,9 @@ typedef enum tally_launcher {
 /* Which one started this process, so that its flags can be named. */
 tally_launcher tally_launcher_kind(tally_variables get);
 
+/* Whether it says that the job survives the death of a rank. */
+bool tally_launcher_survives(tally_variables get);
+
 /* How many processes the launcher started; 0 when none says. */
 uint64_t tally_launcher_count(tally_variables get);
 
