@@ -196,10 +196,10 @@ static void add_epochs(sizes *z)
  * with it.  A larger batch would only take more memory, of which a published model has none to spare. */
 static double max_local_batch(const plan_job *j)
 {
-    enum { USES = 4096, MAX_BATCH = 512, MAX_INPUTS = 1 << 22 };
+    enum { USES = 8192, MAX_BATCH = 512, MAX_ACTIVATIONS = 1 << 25 };
 
     const double useful = fmin(fmin(USES / j->facts->model.uses, MAX_BATCH),
-                               MAX_INPUTS / fmax(j->facts->features, 1));
+                               MAX_ACTIVATIONS / j->facts->model.activations);
 
     return fmax(plan_base_batch(j),
                 plan_has(j, "pretrained") || j->kind == RECIPE_CLASSIFIER ? 0 : useful);

@@ -10,27 +10,29 @@
 
 #include <math.h>
 
-/* A multiplication and an addition in the forward pass, and twice that in the backward pass. */
-static double count_uses(const tally_net *net)
+/* Each use of a weight is a multiplication and an addition in each of three passes.  These move each
+ * weight three times, and each activation six times. */
+static void describe_sample(const tally_net *net, model_facts *model)
 {
-    const tally_batch_size sample = {.examples = 1, .rows = 1, .counted = 1};
+    const tally_cost cost =
+        tally_net_cost(net, (tally_batch_size){.examples = 1, .rows = 1, .counted = 1});
+    const double weights = fmax((double)net->layout->length, 1);
 
-    return fmax(tally_net_cost(net, sample).flops / 6 /
-                    fmax((double)net->layout->length, 1),
-                1);
+    model->uses = fmax(cost.flops / 6 / weights, 1);
+    model->activations = fmax((cost.bytes / sizeof(tally_real) - 3 * weights) / 6, 1);
 }
 
 static model_facts describe_model(const tally_run *run)
 {
     tally_layout weights = {0}, buffers = {0};
     tally_net net = {.layout = &weights, .kept = &buffers};
-    model_facts model = {.fan_in = 1, .width = 1, .uses = 1};
+    model_facts model = {.fan_in = 1, .width = 1, .uses = 1, .activations = 1};
     double sum = 0, count = 0;
 
     if (tally_net_build(&net, run->options->model, &run->source))
         tally_error_clear();
     else
-        model.uses = count_uses(&net);
+        describe_sample(&net, &model);
     for (size_t i = 0; i < weights.count; i++) {
         const tally_tensor *t = &weights.tensors[i];
 

@@ -10,7 +10,8 @@ typedef struct model_facts {
     double fan_in; /* inputs of a unit: the mean over all weights */
     double width;  /* inputs of the output layer */
     double weights, matrices;
-    double uses; /* multiplications with a weight per sample, as a mean */
+    double uses;        /* multiplications with a weight per sample, as a mean */
+    double activations; /* of a sample */
     bool is_transformer, gets_new_head;
     bool needs_batches;   /* a layer cannot normalize a single sample */
     uint64_t norm_values; /* of a pipeline: see run_batch_norm_values */

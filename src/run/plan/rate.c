@@ -96,18 +96,19 @@ static void set_muon_rate(plan_job *j)
                "the rate of the other tensors falls with the width");
 }
 
-/* A transformer needs all the rate that it tolerates; other networks generalize worse with more. */
+/* A transformer's rate is limited by its stability instead. */
 static bool is_rate_held(const plan_job *j)
 {
     return scaling_is_step_limited(j) && !j->facts->model.is_transformer;
 }
 
 /* Steps of that size in random directions move a weight by 5 times its initial scale.  A late decay
- * doubles the sum of their squares. */
+ * doubles the sum of their squares, which dense layers do not tolerate.  A convolution's gradient is
+ * a mean over many positions, and has so little noise that few steps must be longer. */
 static void set_network_rate(plan_job *j)
 {
     const model_facts model = j->facts->model;
-    const double scale = is_rate_held(j) ? 3.5 : 5;
+    const double scale = !is_rate_held(j) ? 5 : model.uses < 2 ? 3.5 : 7;
     const double steps =
         recipe_clamp(is_annealed(j) ? j->recipe.steps : 10000,
                      is_rate_held(j) ? MIN_STEPS : NEEDED_STEPS, 50000);

@@ -41,7 +41,7 @@ static double min_steps(const plan_job *j, double steps)
     const bool learns_attention =
         j->facts->model.is_transformer && !plan_has(j, "pretrained_weights");
 
-    return learns_attention ? fmax(10 * sqrt(steps), 4 * MIN_STEPS)
+    return learns_attention ? fmax(13 * sqrt(steps), 4 * MIN_STEPS)
                             : fmax(7 * sqrt(steps), MIN_STEPS);
 }
 
