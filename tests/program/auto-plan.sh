@@ -79,6 +79,9 @@ for comm in ("--comm sim:ranks=4", "--comm sim:ranks=2", "", "--comm sim:ranks=4
     done = tally(f"train --resume run {comm} --json")
     assert "resumed from step 40" in done.stderr, done.stderr
     assert json.loads(done.stdout)["final_model_xxh3"] == whole["final_model_xxh3"], comm
+train(4, SLOW, "--strategy auto --global-batch-size 64 --epochs 1 --output global")
+for flags, ranks in (("--epochs 2", 1), ("--epochs 3 --global-batch-size 64", 1), ("--epochs 4 --batch-size 16", 4)):
+    assert json.loads(tally(f"train --resume global --comm sim:ranks=4 {flags} --json").stdout)["ranks"] == ranks, flags
 for link in (SLOW, f"{SLOW},node=2"):
     for flags in ("--output run", "--optimizer sgd --lr 1e30"):
         alone = subprocess.run([sys.argv[1], *command(1, link, flags).split()], capture_output=True)

@@ -22,6 +22,7 @@
 #include "run/config/config.h"
 #include "run/footprint.h"
 #include "run/internals.h"
+#include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/step_cost.h"
 #include "train/observer.h"
@@ -255,15 +256,6 @@ void auto_report(const tally_run *run)
     report_idle_ranks(run);
 }
 
-static uint64_t stored_count(const json_t *description, const char *name)
-{
-    const char *text = json_string_value(
-        json_object_get(json_object_get(description, "options"), name));
-    uint64_t count;
-
-    return text && tally_text_count(text, &count) ? count : 0;
-}
-
 /* With another batch size, the user divides the same global batch among other ranks. */
 static tally_status resume_on_same_ranks(tally_run *run, tally_status earlier,
                                          const json_t *description)
@@ -272,13 +264,17 @@ static tally_status resume_on_same_ranks(tally_run *run, tally_status earlier,
 
     if (!choice->idle_ranks || !auto_allows_fewer_hosts(run)) return earlier;
     TALLY_TRY(tally_agree(run->comm, earlier));
-    if (run->options->batch * run->options->accumulate !=
-        stored_count(description, "batch") * stored_count(description, "accumulate"))
+    if (run->options->pipeline > 1) choice->idle_ranks = 0;
+    if (plan_is_given(run->config, "batch") &&
+        run->options->batch * run->options->accumulate !=
+            tally_description_count(description, "batch") *
+                tally_description_count(description, "accumulate"))
         choice->idle_ranks = 0;
     if (!choice->idle_ranks || run->comm->size <= choice->ranks) return TALLY_OK;
     TALLY_TRY(auto_open_hosts(run));
-    if (!auto_is_idle(run)) report_idle_ranks(run);
-    return TALLY_OK;
+    if (auto_is_idle(run)) return TALLY_OK;
+    report_idle_ranks(run);
+    return adopt_flags(run, NULL);
 }
 
 /* The manifest is written again, so the choice is read even without the strategy. */

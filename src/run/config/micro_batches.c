@@ -69,6 +69,8 @@ void tally_micro_batches_read(resumed_batch *b, const json_t *description)
 
     b->stages = stages ? stages : 1;
     b->replicas = (uint64_t)ranks / b->stages;
+    b->has_idle_ranks = json_integer_value(json_object_get(
+                            json_object_get(description, "auto"), "idle_ranks")) > 0;
     b->global = share * b->replicas;
     b->requested = share ? tally_description_count(description, "global_batch") : 0;
     b->servers = b->requested && b->requested < b->global
@@ -92,6 +94,9 @@ static uint64_t largest_divisor(uint64_t of, uint64_t most)
 bool tally_micro_batches_fit(const resumed_batch *stored, uint64_t ranks,
                              tally_config *o)
 {
+    if (stored->has_idle_ranks && ranks > stored->replicas && o->pipeline == 1 &&
+        !stored->gives_batch && !stored->gives_accumulate)
+        return false;
     const bool is_requested = stored->requested && o->accumulate && !o->global_batch;
     const uint64_t global = is_requested ? stored->requested : stored->global;
     const uint64_t replicas =

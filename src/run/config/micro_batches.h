@@ -27,6 +27,7 @@ typedef struct resumed_batch {
     uint64_t stages, replicas; /* as stored */
     uint64_t requested,
         servers; /* the stored --global-batch-size or 0, and ranks without a share of it */
+    bool has_idle_ranks; /* --strategy auto has left them out, and will again */
     bool gives_batch, gives_accumulate;
 } resumed_batch;
 
