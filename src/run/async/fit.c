@@ -10,6 +10,7 @@
 #include "run/async/fit.h"
 
 #include "base/digits.h"
+#include "base/option.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/measurement.h"
@@ -119,17 +120,18 @@ static bool may_shard(const search *s)
            !option_of(run, "patience")->given && !tally_launcher_survives(getenv);
 }
 
-/* A worker's own optimizer needs batches that represent the data.  Local steps learn too little
+/* A worker's own Adam needs batches that represent the data.  Local steps learn too little
  * on many workers, and on tables. */
 static bool may_take_local_steps(const tally_run *run)
 {
     enum { MAX_WORKERS = 8 };
 
     return run->workers <= MAX_WORKERS && !has(run, "csv_columns") &&
-           !option_of(run, "consistency")->given && !option_of(run, "rule")->given &&
-           !option_of(run, "rate")->given && !has(run, "shards") &&
-           !has(run, "class_weights") && !has(run, "pretrained_weights") &&
-           run->options->batch >= RECIPE_SMALL_BATCH;
+           !option_of(run, "consistency")->given &&
+           tally_options_find(option_of(run, "rule")->member, "beta2") &&
+           !has(run, "whole_vector_update") && !has(run, "sign_updates") &&
+           !has(run, "shards") && !has(run, "class_weights") &&
+           !has(run, "pretrained_weights") && run->options->batch >= RECIPE_SMALL_BATCH;
 }
 
 static bool may_grow_batch(const tally_run *run)
