@@ -4,6 +4,7 @@
 
 job=(--data digits --model mlp:hidden=64 --threads 1 --strategy async --trainer.nap 0.002)
 slow=(--comm "sim:ranks=4,beta=8e-7")
+large=(--comm.ranks 12 --comm.beta 4e-8 --model.hidden 1400)
 holds() { python3 -c 'import json, sys; sys.exit(not eval(sys.argv[1], json.load(sys.stdin)))' "$1" <"$work/json" || fail "$1"; }
 train() { "$TALLY" train --json "$@" >"$work/json" 2>"$work/said" || fail "$*: $(cat "$work/said")"; }
 choice() { "$TALLY" train "${job[@]}" --dry-run "$@" 2>&1 | sed -n 's/^--strategy async chose: //p'; }
@@ -38,8 +39,8 @@ omits compression --compression fp32
 omits local_sgd --consistency lookahead
 omits local_sgd --shards labels:k=4
 omits local_sgd --trainer.in_flight 2
-omits servers --comm.ranks 16 --trainer.servers 1
-[[ $(choice "${slow[@]}" --comm.ranks 16) == *"servers all"* ]] || fail "no sharded servers"
-OMPI_MCA_orte_enable_recovery=1 omits servers --comm.ranks 16
+omits servers "${large[@]}" --trainer.servers 1
+[[ $(choice "${slow[@]}" "${large[@]}") == *"servers all"* ]] || fail "no sharded servers"
+OMPI_MCA_orte_enable_recovery=1 omits servers "${large[@]}"
 [[ $(choice "${slow[@]}" --consistency lookahead --epochs 2000) == *batch-size* ]] || fail "no larger batch"
 finish

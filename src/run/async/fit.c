@@ -112,12 +112,18 @@ static bool has_choice(const tally_run *run)
 /* Every rank then waits for the slowest server, and none may be lost. */
 static bool may_shard(const search *s)
 {
+    enum {
+        MIN_SLICE = 8192
+    }; /* weights; below that, the cost of each message dominates */
+
     const tally_run *run = s->run;
 
     return run->comm->nodes > 1 && run->workers == run->comm->size &&
-           s->has_equal_speeds && !has(run, "attack") &&
-           !gives_trainer_key(run, "servers") && !gives_trainer_key(run, "computes") &&
-           !option_of(run, "patience")->given && !tally_launcher_survives(getenv);
+           s->has_equal_speeds &&
+           s->work.sizes.weights >= MIN_SLICE * (size_t)run->workers &&
+           !has(run, "attack") && !gives_trainer_key(run, "servers") &&
+           !gives_trainer_key(run, "computes") && !option_of(run, "patience")->given &&
+           !tally_launcher_survives(getenv);
 }
 
 /* A worker's own Adam needs batches that represent the data.  Local steps learn too little
