@@ -101,6 +101,12 @@ def train(tally, *options, may_diverge=False):
     return result([tally, "train", *options, "--threads", "1", "--quiet", "--json"], may_diverge)
 
 
+def plan(command):
+    """The options that a command of `tally train` resolves."""
+    lines = output([*command, "--dry-run"]).splitlines()
+    return dict(line.split(" = ", 1) for line in lines if not line.startswith("#") and " = " in line)
+
+
 def evaluate(tally, checkpoint, *options):
     return result([tally, "eval", "--checkpoint", checkpoint, *options, "--threads", "1", "--json"])
 
