@@ -20,7 +20,7 @@
 
 /* Where scaling.c does not apply, the batch grows with the ranks while a run keeps AMPLE_STEPS, and
  * falls below RECIPE_SMALL_BATCH per rank rather than leave fewer than NEEDED_STEPS. */
-enum { AMPLE_STEPS = 2000, MAX_TABLE_BATCH = 1024, MAX_EPOCHS = 100 };
+enum { AMPLE_STEPS = 2000, MAX_EPOCHS = 100 };
 
 typedef struct quantity {
     double value;
@@ -68,31 +68,6 @@ static double count_steps(const sizes *z)
 
 /* ---- one rank ---- */
 
-static bool is_tabular(const plan_job *j)
-{
-    return j->kind == RECIPE_TABLE || j->kind == RECIPE_HEAD;
-}
-
-static double default_batch(const plan_job *j)
-{
-    const char *batch =
-        tally_implied_default(plan_choice(j, "model")->member, "batch").at;
-
-    return strtod(batch ? batch : tally_settings_option("batch")->initial, NULL);
-}
-
-double plan_base_batch(const plan_job *j)
-{
-    enum { EPOCH_STEPS = 1000 };
-
-    double batch = default_batch(j);
-
-    while (is_tabular(j) && batch < MAX_TABLE_BATCH &&
-           j->facts->rows > batch * EPOCH_STEPS)
-        batch *= 2;
-    return batch;
-}
-
 /* A small data set needs MIN_STEPS also because the running statistics of batch normalization keep
  * 0.9^steps of their initial values. */
 static void set_epochs(sizes *z, double batch)
@@ -109,7 +84,7 @@ static void set_epochs(sizes *z, double batch)
                                                           : MIN_STEPS;
 
     if (z->given_steps > 0 || j->kind == RECIPE_LANGUAGE_MODEL) return;
-    if (is_tabular(j))
+    if (plan_is_tabular(j))
         set(&z->epochs,
             fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, MIN_TABLE_EPOCHS, max),
                  ceil(MAX_TABLE_SAMPLES / z->rows)),
@@ -145,10 +120,10 @@ static double count_batches(const sizes *z)
 static void set_batch(sizes *z)
 {
     const plan_job *j = z->job;
-    const bool shares_base = is_tabular(j) || j->kind == RECIPE_CLASSIFIER;
+    const bool shares_base = plan_is_tabular(j) || j->kind == RECIPE_CLASSIFIER;
     const bool follows_length = j->settings->mode.derives && can_resize_batch(z);
     double batch =
-        shares_base && !follows_length ? RECIPE_SMALL_BATCH : default_batch(j);
+        shares_base && !follows_length ? RECIPE_SMALL_BATCH : plan_default_batch(j);
 
     if (z->given_global_batch > 0) return;
     while (follows_length && batch > RECIPE_SMALL_BATCH &&
@@ -164,9 +139,9 @@ static void set_batch(sizes *z)
 static void limit_batch(sizes *z, double steps)
 {
     const plan_job *j = z->job;
-    const double max =
-        fmax(fmax(4 * default_batch(j), plan_base_batch(j)), count_samples(z) / steps);
-    const double useful = floor(4 * max / default_batch(j));
+    const double max = fmax(fmax(4 * plan_default_batch(j), plan_base_batch(j)),
+                            count_samples(z) / steps);
+    const double useful = floor(4 * max / plan_default_batch(j));
 
     if (z->given_steps > 0 || global_batch(z) <= max) return;
     if (z->workers > useful) z->warnings.useful_workers = (uint64_t)useful;
@@ -219,8 +194,8 @@ static void set_large_batch(sizes *z)
     const double critical = scaling_critical_batch(j, count_samples(z));
     const double limit =
         z->epochs.is_open ? scaling_max_batch(j, count_samples(z)) : critical;
-    const double max = fmax(limit, 4 * default_batch(j));
-    const double batches = count_batches(z), small = default_batch(j) / 4;
+    const double max = fmax(limit, 4 * plan_default_batch(j));
+    const double batches = count_batches(z), small = plan_default_batch(j) / 4;
     const double min = j->facts->model.needs_batches
                            ? RECIPE_SMALL_BATCH
                            : fmax(fmin(small / 2, floor(max / batches)), 1);
@@ -232,7 +207,7 @@ static void set_large_batch(sizes *z)
             critical);
     else
         set_batch(z);
-    const double useful = fmax(1.5 * critical, 4 * default_batch(j));
+    const double useful = fmax(1.5 * critical, 4 * plan_default_batch(j));
 
     if (z->workers * small > useful && (z->batch.is_open || global_batch(z) > useful))
         z->warnings.useful_workers = (uint64_t)(useful / small);
@@ -316,7 +291,7 @@ static void apply_fixed(sizes *z)
 {
     const plan_job *j = z->job;
 
-    if (is_tabular(j) || j->kind == RECIPE_CLASSIFIER) {
+    if (plan_is_tabular(j) || j->kind == RECIPE_CLASSIFIER) {
         if (z->batch.is_open && z->accumulate.is_open) z->accumulate.value = 1;
         set_batch(z);
     }

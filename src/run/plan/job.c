@@ -185,3 +185,30 @@ plan_job plan_job_of(const tally_run *run, const plan_facts *facts)
     j.recipe.weights = facts->model.weights;
     return j;
 }
+
+/* ---- the batch size of one rank ---- */
+
+bool plan_is_tabular(const plan_job *j)
+{
+    return j->kind == RECIPE_TABLE || j->kind == RECIPE_HEAD;
+}
+
+double plan_default_batch(const plan_job *j)
+{
+    const char *batch =
+        tally_implied_default(plan_choice(j, "model")->member, "batch").at;
+
+    return strtod(batch ? batch : tally_settings_option("batch")->initial, NULL);
+}
+
+double plan_base_batch(const plan_job *j)
+{
+    enum { EPOCH_STEPS = 1000, MAX_TABLE_BATCH = 1024 };
+
+    double batch = plan_default_batch(j);
+
+    while (plan_is_tabular(j) && batch < MAX_TABLE_BATCH &&
+           j->facts->rows > batch * EPOCH_STEPS)
+        batch *= 2;
+    return batch;
+}

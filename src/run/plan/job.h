@@ -46,6 +46,12 @@ bool plan_is_new_command(const settings *s);
 /* The steps of a round in the strategy whose local steps the run takes; 0 if there is none. */
 double plan_preset_round(const plan_job *j);
 
+bool plan_is_tabular(const plan_job *j);
+
+/* The model's default batch size, and the global one of one rank, which a large table raises. */
+double plan_default_batch(const plan_job *j);
+double plan_base_batch(const plan_job *j);
+
 /* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
 tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 
@@ -55,10 +61,7 @@ void plan_choose_precision(plan_job *j);
 /* batch.c: also sets the steps and the batch of j->recipe. */
 tally_status plan_choose_batch(plan_job *j);
 
-/* The global batch size of one rank. */
-double plan_base_batch(const plan_job *j);
-
-/* Whether rate.c has rules for the optimizer. */
+/* scaling.c: whether rate.c has rules for the optimizer. */
 bool plan_derives_rate(const plan_job *j);
 
 /* rate.c: sets j->recipe.rate, the warm-up, and keys of the optimizer. */

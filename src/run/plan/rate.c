@@ -8,12 +8,6 @@
 
 enum { BASE_BATCH = 32 };
 
-bool plan_derives_rate(const plan_job *j)
-{
-    return plan_has(j, "derived_rate") ||
-           (plan_has(j, "orthogonal_updates") && scaling_suits_muon(j));
-}
-
 /* Adam's rate follows the square root of the batch size (Malladi et al., arXiv:2205.10287). */
 static double growth_factor(const plan_job *j, double max)
 {

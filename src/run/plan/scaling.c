@@ -20,6 +20,12 @@ static bool averages_each_step(const plan_job *j)
            (!plan_has(j, "codec") || plan_has(j, "low_distortion"));
 }
 
+bool plan_derives_rate(const plan_job *j)
+{
+    return plan_has(j, "derived_rate") ||
+           (plan_has(j, "orthogonal_updates") && scaling_suits_muon(j));
+}
+
 bool scaling_applies(const plan_job *j)
 {
     return j->settings->mode.derives && !j->keeps_steps && averages_each_step(j) &&
