@@ -1,0 +1,51 @@
+/* group.h — the ranks that open a data set together.
+ *
+ * The group is thread-local, and is set while a run opens its data.  Without one, a process
+ * does all the work.  A rank may fail or return at any point: the others notice that it is
+ * absent from a collective call, and never wait for it. */
+
+#ifndef TALLY_DATA_BLOCKS_GROUP_H
+#define TALLY_DATA_BLOCKS_GROUP_H
+
+#include "base/strbuf.h"
+
+/* What each rank has given to a collective call.  Starts as {0}. */
+typedef struct tally_gathered {
+    tally_passage *of; /* by rank, aligned to 8 bytes; at is NULL for an absent rank */
+    void *bytes;
+} tally_gathered;
+
+void tally_gathered_close(tally_gathered *g);
+#define TALLY_SCOPED_GATHERED                                                          \
+    __attribute__((cleanup(tally_gathered_close))) tally_gathered
+
+typedef struct tally_group {
+    int rank, size, hosts;
+    const int *host; /* of each rank, from 0 */
+    bool local;      /* --shards local: each host has its own files */
+    tally_status (*gather)(void *context, uint64_t topic, tally_passage own,
+                           tally_gathered *all);
+    void *context;
+} tally_group;
+
+/* Sets the group of this thread, or none, and returns the previous one. */
+const tally_group *tally_group_set(const tally_group *group);
+
+/* Never NULL: without a group, one of a single rank. */
+const tally_group *tally_group_get(void);
+
+/* All-gather.  Ranks that call with another topic count as absent. */
+tally_status tally_group_gather(const char *topic, tally_passage own,
+                                tally_gathered *all);
+
+typedef enum tally_group_scope { TALLY_PER_JOB, TALLY_PER_HOST } tally_group_scope;
+
+/* Appends to `result` what `compute` appends on the first rank of the job or of each host,
+ * or fails as it does: a list of files, the types of columns, a vocabulary.  `compute` runs
+ * without a group.  key: unless 0, the result is cached on disk under topic and key, which
+ * must then cover the stamps of the input; pass 0 for small data. */
+tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64_t key,
+                              tally_status (*compute)(void *context, tally_strbuf *out),
+                              void *context, tally_strbuf *result);
+
+#endif

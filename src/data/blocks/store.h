@@ -1,0 +1,133 @@
+/* store.h — the block store: rows of any kind, prepared once by all ranks and threads.
+ *
+ * A source divides the input of one split into units, which depend on the files alone, and
+ * gives a function that turns a unit into blocks of rows and a summary.  After
+ * tally_store_open every rank has all summaries, to merge in unit order, and can read any
+ * row.  A block that is missing or damaged is built again when it is read.
+ *
+ * Small data stays in memory, once per host.  Other data is mapped from the cache folder,
+ * where the next start finds it. */
+
+#ifndef TALLY_DATA_BLOCKS_STORE_H
+#define TALLY_DATA_BLOCKS_STORE_H
+
+#include "base/strbuf.h"
+
+enum { TALLY_BLOCK_ARRAYS = 4 };
+
+typedef struct tally_store tally_store;
+typedef struct tally_unit_writer tally_unit_writer;
+
+/* ---- preparation ---- */
+
+/* A range of lines, a compressed file, a row group, a tar shard or a group of images. */
+typedef struct tally_unit {
+    const char *path; /* for messages and for arrays in place; may be NULL */
+    uint64_t offset;  /* or another number that tells the units of a file apart */
+    uint64_t bytes;   /* of input: the unit's share of the work */
+    uint64_t stamp;   /* changes with the input; see tally_unit_of_file */
+} tally_unit;
+
+/* *unit <- a whole file, stamped with its real path, size and times.  Borrows path. */
+tally_status tally_unit_of_file(tally_unit *unit, const char *path);
+
+/* Sizes to aim at: of a unit's input (4 MiB), and of a block (1 MiB). */
+size_t tally_unit_bytes(void);
+size_t tally_block_bytes(void);
+
+typedef struct tally_store_input {
+    const char *kind; /* with the version of its layout, such as "table 1" */
+    uint64_t
+        settings; /* a hash of all else that `build` depends on; no paths or times */
+    const tally_unit *units; /* copied, with their paths */
+    size_t count;            /* may be 0 */
+    uint64_t bytes;          /* estimated size of all blocks; 0: that of the input */
+
+    /* Builds units[unit], always to the same bytes (clear the padding of structs).  Runs on
+     * several threads at once, and at any time until the store is closed.  *workspace
+     * starts as NULL and is kept between the calls of one thread, for a decoder or a child
+     * process.  A thread gets its units in rising order. */
+    tally_status (*build)(void *context, size_t unit, void **workspace,
+                          tally_unit_writer *w);
+    void (*close_workspace)(void *workspace); /* may be NULL */
+    void *context;                            /* must outlive the store */
+
+    int max_threads;    /* 0: those of the rank; 1: calls of `build` never overlap */
+    bool transient;     /* the input has no stamp, as a pipe: nothing is reused */
+    bool persistent;    /* costly to build: cached on disk even if it is small */
+    const char *folder; /* NULL: the cache folder of the settings */
+} tally_store_input;
+
+typedef struct tally_block_array {
+    const void *at; /* when read: aligned to 64 bytes, unless it is in place */
+    size_t bytes;
+    bool in_place;   /* not copied: the bytes lie in the unit's file, */
+    uint64_t offset; /* here */
+} tally_block_array;
+
+/* Appends a block of up to TALLY_BLOCK_ARRAYS arrays, such as values, offsets and labels.
+ * A unit may have any number of blocks.  A block without rows is left out. */
+tally_status tally_unit_add_block(tally_unit_writer *w, size_t rows,
+                                  const tally_block_array *arrays, size_t count);
+
+/* The unit's summary, to append to; the store checks its status.  It is sent to all hosts
+ * and read at each start, so it should be small and hold no rows. */
+tally_strbuf *tally_unit_summary(tally_unit_writer *w);
+
+/* Collective over the group of this thread (group.h), if there is one.  Fails as the first
+ * unit that fails, on all ranks.  *store is NULL after a failure. */
+tally_status tally_store_open(tally_store **store, const tally_store_input *input);
+void tally_store_close(tally_store *store); /* local; NULL is allowed */
+
+/* ---- the index ---- */
+
+typedef struct tally_unit_info {
+    tally_passage summary; /* aligned to 8 bytes */
+    uint64_t first_row, rows;
+    size_t first_block, blocks;
+    size_t input; /* its place in tally_store_input.units; SIZE_MAX: another host's */
+    int lane;     /* lanes.h */
+    int host;     /* with local shards, the only host that can read it; otherwise -1 */
+} tally_unit_info;
+
+typedef struct tally_block_info {
+    uint64_t first_row, rows, bytes;
+    size_t unit;
+} tally_block_info;
+
+/* With local shards it has the units of all hosts, in host order. */
+typedef struct tally_store_index {
+    const tally_unit_info *unit;
+    const tally_block_info *block;
+    size_t units, blocks;
+    uint64_t rows, bytes;
+    uint64_t hash; /* of all summaries and blocks, without the arrays in place */
+    bool on_disk;  /* false: small data, of which reading all rows is cheap */
+} tally_store_index;
+
+const tally_store_index *tally_store_index_of(const tally_store *store);
+
+/* ---- reading: local and thread-safe ---- */
+
+/* Keeps one block readable until it moves or is released.  Starts as {0}. */
+typedef struct tally_cursor {
+    const tally_block_array *array; /* the block's, as they were added */
+    size_t row, rows;               /* the place in the block, and the block's rows */
+    size_t block, unit;
+    tally_store *store;
+} tally_cursor;
+
+/* Moves to a row below index.rows, or to the start of a block.  Takes no lock if the block
+ * has been read before.  Fails if it must be built again and the input has changed. */
+tally_status tally_store_seek(tally_store *store, uint64_t row, tally_cursor *c);
+tally_status tally_store_seek_block(tally_store *store, size_t block, tally_cursor *c);
+
+void tally_cursor_release(tally_cursor *c);
+#define TALLY_SCOPED_CURSOR __attribute__((cleanup(tally_cursor_release))) tally_cursor
+
+/* Hints that return at once.  The first has a background thread read the block, or build
+ * it, in the order of the calls.  The second gives up the block's memory. */
+void tally_store_will_need(tally_store *store, size_t block);
+void tally_store_done_with(tally_store *store, size_t block);
+
+#endif
