@@ -18,6 +18,7 @@
 #include <iconv.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -28,7 +29,8 @@ typedef struct source {
     const char *name; /* the stream's */
     int file;         /* -1: memory */
     const uint8_t *memory;
-    size_t left;
+    size_t left;      /* bytes of the memory, or of the range of the file */
+    bool is_mapped;   /* the window */
     tally_gzip *gzip; /* owned; NULL: not gzip */
     tally_unpacker unpacker;
     bool any_bytes;         /* binary data is accepted */
@@ -57,12 +59,13 @@ static tally_status read_file(source *r, uint8_t *to, size_t most, size_t *got)
         return TALLY_OK;
     }
     do
-        n = read(r->file, to, most);
+        n = read(r->file, to, r->left < most ? r->left : most);
     while (n < 0 && errno == EINTR);
     if (n < 0)
         return TALLY_FAIL(FILE, "cannot read %s at byte %llu: %s", r->name,
                           (unsigned long long)r->total, strerror(errno));
     *got = (size_t)n;
+    r->left -= *got;
     r->total += *got;
     return TALLY_OK;
 }
@@ -202,12 +205,25 @@ static tally_status check_text(const tally_stream *s)
     return TALLY_OK;
 }
 
+static void map_file(tally_stream *s, source *r)
+{
+    void *at = mmap(NULL, s->size, PROT_READ, MAP_PRIVATE, r->file, 0);
+
+    if (at == MAP_FAILED) return;
+    free(s->at);
+    s->at = at;
+    s->used = s->size;
+    s->ended = r->is_mapped = true;
+}
+
 /* If the size is unknown, memory is checked each time the window has doubled. */
 tally_status tally_stream_whole(tally_stream *s)
 {
     double checked = (double)s->size;
 
-    TALLY_TRY(tally_memory_check(checked, "the bytes of %s", s->name));
+    if (s->binary && s->used < s->size && !((source *)s->inner)->any_bytes)
+        map_file(s, s->inner);
+    if (!s->ended) TALLY_TRY(tally_memory_check(checked, "the bytes of %s", s->name));
     while (!s->ended) {
         if ((double)s->used > checked) {
             checked = 2 * (double)s->used;
@@ -310,6 +326,7 @@ static tally_status allocate(tally_stream *s, const char *name)
     if (!r || !s->name) return TALLY_FAIL(MEMORY, "%s: no memory to read it", name);
     r->name = s->name;
     r->file = -1;
+    r->left = SIZE_MAX;
     r->converter = (iconv_t)-1;
     return TALLY_OK;
 }
@@ -343,6 +360,45 @@ tally_status tally_stream_open_raw(tally_stream *s, const char *path,
     return open_file(s, path, encoding, true);
 }
 
+/* Moves *at forward to the start of a line, or to the end of the file. */
+static tally_status find_line(source *r, uint64_t *at)
+{
+    char text[4096];
+
+    if (*at == 0) return TALLY_OK;
+    for (--*at;;) {
+        const ssize_t n = pread(r->file, text, sizeof text, (off_t)*at);
+
+        if (n < 0)
+            return TALLY_FAIL(FILE, "cannot read %s: %s", r->name, strerror(errno));
+        const char *newline = memchr(text, '\n', (size_t)n);
+
+        *at += (uint64_t)(newline ? newline + 1 - text : n);
+        if (newline || n == 0) return TALLY_OK;
+    }
+}
+
+tally_status tally_stream_open_range(tally_stream *s, const char *path, uint64_t first,
+                                     uint64_t end)
+{
+    TALLY_TRY(allocate(s, path));
+    source *r = s->inner;
+
+    r->file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (r->file < 0)
+        return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    TALLY_TRY(find_line(r, &first));
+    TALLY_TRY(find_line(r, &end));
+    if (lseek(r->file, (off_t)first, SEEK_SET) < 0)
+        return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
+    r->total = first;
+    s->size = r->left = end - first;
+    s->type = (tally_file_type){TALLY_FILE_TEXT, "text", ""};
+    TALLY_TRY(fill(s, r));
+    if (first == 0 && memcmp(s->at, "\xef\xbb\xbf", 3) == 0) s->skip = 3;
+    return TALLY_OK;
+}
+
 tally_status tally_stream_expect_table(const tally_stream *s)
 {
     return s->type.kind == TALLY_FILE_DOCUMENT ? refuse(s, "a table in CSV") : TALLY_OK;
@@ -371,8 +427,11 @@ void tally_stream_close(tally_stream *s)
         XXH3_freeState(r->hash);
         free(r->raw);
     }
+    if (r && r->is_mapped)
+        munmap(s->at, s->used);
+    else
+        free(s->at);
     free(r);
     free(s->name);
-    free(s->at);
     *s = (tally_stream){0};
 }

@@ -38,6 +38,11 @@ tally_status tally_stream_open(tally_stream *s, const char *path, const char *en
 tally_status tally_stream_open_raw(tally_stream *s, const char *path,
                                    const char *encoding);
 
+/* The lines that start in bytes [first, end) of a file whose stream has a size.  There may be
+ * none.  Nothing is detected. */
+tally_status tally_stream_open_range(tally_stream *s, const char *path, uint64_t first,
+                                     uint64_t end);
+
 /* Returns TALLY_FORMAT for a text that is known to be no table, such as JSON. */
 tally_status tally_stream_expect_table(const tally_stream *s);
 
@@ -49,7 +54,8 @@ tally_status tally_stream_over(tally_stream *s, const char *name, const uint8_t 
 tally_status tally_stream_move(tally_stream *s, size_t done);
 
 /* Reads the rest of the file into the window.  Returns TALLY_MEMORY if it would not
- * fit, and TALLY_FORMAT if a text goes on with binary data. */
+ * fit, and TALLY_FORMAT if a text goes on with binary data.  A plain file of arrays is mapped
+ * instead, read-only and without the zero padding. */
 tally_status tally_stream_whole(tally_stream *s);
 
 /* Call seed at the first window to hash all bytes; later calls do nothing.  After the
