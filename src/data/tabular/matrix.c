@@ -7,12 +7,13 @@
  *     x_train, y_train, x_test, ...    the same with two splits
  *
  * These are the outputs of numpy.save, savez and savez_compressed.  A multidimensional
- * sample is flattened in row-major order.  Memory: the file and its decompressed
- * contents, until the rows have been copied. */
+ * sample is flattened in row-major order.  A plain .npy file is mapped; an archive is
+ * in memory until the rows have been copied. */
 
 #include "data/tabular/matrix.h"
 
 #include "base/text.h"
+#include "data/name_list.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -53,13 +54,14 @@ static const char *find_key(const tally_npz *z, const char *stem, const char *su
 /* The keys of a split; x is NULL if the archive lacks it. */
 static struct pair find_pair(const tally_npz *z, tally_matrix_part part)
 {
-    static const char *const suffixes[][3] = {
-        [TALLY_PART_TRAIN] = {"",      "_train", NULL    },
-        [TALLY_PART_TEST] = {"",      "_test",  "_train"},
-        [TALLY_PART_OTHER] = {"_test", NULL,     NULL    }
-    };
+    static const char *const train[] = {"", "_train", NULL};
+    static const char *const test[] = {"", "_test", "_train", NULL};
+    static const char *const other[] = {"_test", NULL};
+    static const char *const validation[] = {"_val", "_valid", "_validation", "_dev",
+                                             "",     "_test",  "_train",      NULL};
+    static const char *const *const suffixes[] = {train, test, other, validation};
 
-    for (size_t e = 0; e < 3 && suffixes[part][e]; e++) {
+    for (size_t e = 0; suffixes[part][e]; e++) {
         for (size_t i = 0; i < PAIRS; i++) {
             const char *x = find_key(z, pairs[i].x, suffixes[part][e]);
 
@@ -99,6 +101,41 @@ static tally_status find_arrays(tally_matrix *a, tally_matrix_part part)
     a->key = keys.y;
     a->has_other = part == TALLY_PART_TRAIN && find_pair(z, TALLY_PART_OTHER).x;
     return TALLY_OK;
+}
+
+static bool is_of_part(const tally_npz *z, const char *key, tally_matrix_part part)
+{
+    const struct pair keys = find_pair(z, part);
+
+    return key == keys.x || key == keys.y;
+}
+
+void tally_matrix_describe_unused(const tally_matrix *a, bool validates, char *note,
+                                  size_t capacity)
+{
+    const tally_npz *z = &a->archive;
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+    tally_name_list unused = {0};
+    size_t used = strlen(note);
+    bool has_validation = false;
+
+    for (size_t i = 0; i < z->count && !a->is_whole; i++) {
+        const char *key = z->members[i].key;
+        const bool is_validation = is_of_part(z, key, TALLY_PART_VALIDATION);
+
+        if (is_of_part(z, key, TALLY_PART_TRAIN) ||
+            is_of_part(z, key, TALLY_PART_OTHER) || (is_validation && validates))
+            continue;
+        has_validation |= is_validation;
+        tally_name_list_add(&unused, key, NULL);
+    }
+    if (unused.count)
+        tally_text_append(note, capacity, &used, "; arrays left out: %s",
+                          tally_name_list_print(&unused, 4, names));
+    if (has_validation)
+        tally_text_append(note, capacity, &used,
+                          " (--validation-data %s uses its validation arrays)",
+                          z->name);
 }
 
 /* ---- their shape ---- */

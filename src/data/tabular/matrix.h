@@ -8,9 +8,10 @@
 
 /* Which split of an archive to read. */
 typedef enum tally_matrix_part {
-    TALLY_PART_TRAIN, /* x, or else x_train */
-    TALLY_PART_TEST,  /* x, or else x_test, or else x_train */
-    TALLY_PART_OTHER  /* x_test of the training archive */
+    TALLY_PART_TRAIN,     /* x, or else x_train */
+    TALLY_PART_TEST,      /* x, or else x_test, or else x_train */
+    TALLY_PART_OTHER,     /* x_test of the training archive */
+    TALLY_PART_VALIDATION /* x_val, or else as for a test */
 } tally_matrix_part;
 
 typedef struct tally_matrix {
@@ -33,6 +34,11 @@ typedef struct tally_matrix {
  * with the name and what was expected, or TALLY_MEMORY.  Local. */
 tally_status tally_matrix_open(tally_matrix *a, tally_stream *s,
                                tally_matrix_part part);
+
+/* Appends the arrays of a training archive that no split reads to a note.  validates: the archive
+ * is also the validation file. */
+void tally_matrix_describe_unused(const tally_matrix *a, bool validates, char *note,
+                                  size_t capacity);
 
 double tally_matrix_value(const tally_matrix *a, size_t row, size_t column);
 

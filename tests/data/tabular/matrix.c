@@ -146,6 +146,33 @@ Test(matrix, an_archive_may_have_test_rows)
     tally_source_close(&s);
 }
 
+Test(matrix, validation_arrays_are_named_or_used)
+{
+    static const double other[] = {8, 9};
+    const array arrays[] = {
+        {"x_train", "<f4", 4, features, "(2, 2)"},
+        {"y_train", "<i8", 2, labels,   "(2,)"  },
+        {"x_val",   "<f4", 2, other,    "(1, 2)"},
+        {"y_val",   "<i8", 1, labels,   "(1,)"  },
+        {"weights", "<f4", 2, other,    "(2,)"  }
+    };
+    char more[1100];
+    tally_source s;
+
+    archive_write("a.npz", arrays, 5, 0);
+    expect_ok(opened(&s, "a.npz", ""));
+    cr_assert(strstr(s.note, "x_val, y_val") && strstr(s.note, "--validation-data"),
+              "%s", s.note);
+    tally_source_close(&s);
+    snprintf(more, sizeof more, ",validation=%s", scratch_path("a.npz"));
+    expect_ok(opened(&s, "a.npz", more));
+    cr_assert(s.validate_count == 1 && !strstr(s.note, "x_val") &&
+                  strstr(s.note, "left out: weights"),
+              "%s", s.note);
+    expect_row(&s, TALLY_VALIDATE, 0, other, 1);
+    tally_source_close(&s);
+}
+
 Test(matrix, a_number_is_predicted_when_it_is_the_target)
 {
     static const double prices[] = {1.5, -2.5};

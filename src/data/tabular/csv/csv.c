@@ -220,6 +220,12 @@ static tally_status read_part(tally_source *s, tally_csv_reader *r, tally_frame 
 
     if (!status && f == &t->train && !t->schema.exact)
         tally_csv_describe_table(s->note, sizeof s->note, &r->values);
+    if (!status && f == &t->train)
+        tally_matrix_describe_unused(
+            &r->matrix,
+            r->options->validation &&
+                strcmp(r->options->validation, r->options->train) == 0,
+            s->note, sizeof s->note);
     if (!status && f != &t->train)
         tally_csv_describe_split(s->note, sizeof s->note, &r->values,
                                  f == &t->test ? "test" : "validation");
@@ -244,8 +250,10 @@ static tally_status read_split(tally_source *s, const tally_file_list *files,
 {
     const table *t = s->inner;
     const tally_csv *o = s->options;
-    const tally_matrix_part part =
-        is_one_file(o) || f != &t->train ? TALLY_PART_TEST : TALLY_PART_TRAIN;
+    const tally_matrix_part part = f == &t->validation ? TALLY_PART_VALIDATION
+                                   : is_one_file(o) || f != &t->train
+                                       ? TALLY_PART_TEST
+                                       : TALLY_PART_TRAIN;
     tally_csv_reader r = {o, *files->path, true, part, s->hash};
 
     r.shard = files->path + 1;
