@@ -1,0 +1,149 @@
+/* row_set.c — some rows of a matrix: the gradient of an embedding table.
+ *
+ * Distinct rows are found by a hash table with linear probing.  Its size follows the batch,
+ * so it stays in the cache however large the matrix is. */
+
+#include "base/rows/row_set.h"
+
+#include "base/allocation.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* tally_tensor is public and cannot gain a field, so the name identifies the table. */
+const tally_tensor *tally_layout_table(const tally_layout *layout)
+{
+    const tally_tensor *t = layout->tensors;
+
+    if (layout->count == 0 || strcmp(t->name, "embedding_bag1.table") != 0) return NULL;
+    return t->dimensions == 2 && t->span.count == t->shape[0] * t->shape[1] ? t : NULL;
+}
+
+static tally_status reserve_rows(tally_row_set *s, size_t count)
+{
+    return tally_array_reserve(&s->row, &s->row_capacity, count + 1, sizeof *s->row);
+}
+
+tally_status tally_row_set_resize(tally_row_set *s, size_t count)
+{
+    TALLY_TRY(reserve_rows(s, count));
+    TALLY_TRY(tally_array_reserve(&s->value, &s->value_capacity, count * s->width + 1,
+                                  sizeof *s->value));
+    s->count = count;
+    return TALLY_OK;
+}
+
+/* A slot holds a position + 1, or 0.  Whether an index is new is unpredictable, so only
+ * collisions branch: an empty slot points to the next position, which has the index. */
+static size_t find_distinct(uint32_t *restrict slot, unsigned bits,
+                            uint32_t *restrict index, size_t n, uint32_t *restrict row)
+{
+    const size_t mask = ((size_t)1 << bits) - 1;
+    uint32_t count = 0;
+
+    memset(slot, 0, (mask + 1) * sizeof *slot);
+    for (size_t i = 0; i < n; i++) {
+        const uint32_t key = index[i];
+        size_t h = (size_t)(key * UINT64_C(0x9E3779B97F4A7C15) >> (64 - bits));
+        uint32_t position;
+
+        row[count] = key;
+        for (;; h = (h + 1) & mask) {
+            position = slot[h] - 1 < count ? slot[h] - 1 : count;
+            if (row[position] == key) break;
+        }
+        slot[h] = position + 1;
+        index[i] = position;
+        count += position == count;
+    }
+    return count;
+}
+
+/* A radix sort of the pairs (row, position). */
+static void sort_rows(tally_row_set *s, uint32_t *index, size_t n)
+{
+    enum { BITS = 11, DIGITS = 1 << BITS };
+
+    uint64_t *from = s->workspace, *to = from + s->count, any = 0;
+
+    for (size_t i = 0; i < s->count; i++)
+        any |= from[i] = (uint64_t)s->row[i] << 32 | i;
+    for (unsigned shift = 32; shift < 64 && any >> shift; shift += BITS) {
+        uint32_t next[DIGITS + 1] = {0};
+        uint64_t *sorted = to;
+
+        for (size_t i = 0; i < s->count; i++)
+            next[(from[i] >> shift) % DIGITS + 1]++;
+        for (size_t d = 1; d < DIGITS; d++)
+            next[d] += next[d - 1];
+        for (size_t i = 0; i < s->count; i++)
+            sorted[next[(from[i] >> shift) % DIGITS]++] = from[i];
+        to = from;
+        from = sorted;
+    }
+    for (size_t i = 0; i < s->count; i++) {
+        s->row[i] = (uint32_t)(from[i] >> 32);
+        to[(uint32_t)from[i]] = i;
+    }
+    for (size_t i = 0; i < n; i++)
+        index[i] = (uint32_t)to[index[i]];
+}
+
+tally_status tally_row_set_collect(tally_row_set *s, uint32_t *index, size_t n,
+                                   bool sorts)
+{
+    unsigned bits = 1;
+
+    while (((size_t)1 << bits) < 2 * n)
+        bits++;
+    TALLY_TRY(reserve_rows(s, n));
+    TALLY_TRY(tally_array_reserve(&s->workspace, &s->workspace_capacity,
+                                  (size_t)1 << bits, sizeof *s->workspace));
+    TALLY_TRY(tally_row_set_resize(
+        s, find_distinct((uint32_t *)s->workspace, bits, index, n, s->row)));
+    memset(s->value, 0, s->count * s->width * sizeof *s->value);
+    if (sorts) sort_rows(s, index, n);
+    return TALLY_OK;
+}
+
+void tally_row_set_close(tally_row_set *s)
+{
+    free(s->row);
+    free(s->value);
+    free(s->workspace);
+    *s = (tally_row_set){.width = s->width};
+}
+
+/* ---- copies ---- */
+
+enum { LINE = 64 / sizeof(tally_real), AHEAD = 16 };
+
+/* Copies of a constant size are inlined. */
+static inline void copy_row(const tally_real *from, size_t width, tally_real *to)
+{
+    if (width == 1)
+        *to = *from;
+    else if (width == 2)
+        memcpy(to, from, 2 * sizeof *to);
+    else if (width == 16)
+        memcpy(to, from, 16 * sizeof *to);
+    else
+        memcpy(to, from, width * sizeof *to);
+}
+
+void tally_rows_gather(const tally_real *table, size_t width, const uint32_t *row,
+                       size_t count, tally_real *packed)
+{
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; width > 2 && k < width && i + AHEAD < count; k += LINE)
+            __builtin_prefetch(table + row[i + AHEAD] * width + k);
+        copy_row(table + row[i] * width, width, packed + i * width);
+    }
+}
+
+void tally_rows_scatter(const tally_real *packed, size_t width, const uint32_t *row,
+                        size_t count, tally_real *table)
+{
+    for (size_t i = 0; i < count; i++)
+        copy_row(packed + i * width, width, table + row[i] * width);
+}
