@@ -1,29 +1,104 @@
-"""arrow.py — reads the rows of a Parquet or Arrow file with pyarrow, a few at a time."""
+"""arrow.py — reads a Parquet or Arrow file with pyarrow, and sends batches of raw columns to rows/arrow.c."""
 
 from __future__ import annotations
 
+import collections
+import functools
+import itertools
 import json
 import math
-from typing import Any, Iterator
+import os
+import struct
+from typing import Any, Callable, Iterator
 
-import pyarrow
-import pyarrow.ipc
-import pyarrow.parquet
+os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")  # the others keep what is freed
+os.environ["OPENBLAS_NUM_THREADS"] = "1"  # pyarrow imports NumPy
 
-ROWS = 64  # in a reply
+import pyarrow  # noqa: E402
+import pyarrow.ipc  # noqa: E402
+import pyarrow.parquet  # noqa: E402
+from pyarrow import types  # noqa: E402
+
+INT64, FLOAT32, FLOAT64, TEXT, BYTES, JSON = range(6)  # tally_arrow_type
+NUMBER_TYPES = [pyarrow.int64(), pyarrow.float32(), pyarrow.float64()]
+BATCH_BYTES, BATCH_ROWS_MAX, VECTOR_WIDTH_MAX, PREVIEW_ROWS = 2 << 20, 16384, 16384, 1000
 
 
-def read_batches(path: str) -> Iterator[Any]:
-    with open(path, "rb") as file:
-        magic = file.read(6)
-        file.seek(0)
-        if magic.startswith(b"PAR1"):
-            yield from pyarrow.parquet.ParquetFile(file).iter_batches(ROWS, use_threads=False)
-        elif magic == b"ARROW1":
-            reader = pyarrow.ipc.open_file(file)
-            yield from map(reader.get_batch, range(reader.num_record_batches))
-        else:
-            yield from pyarrow.ipc.open_stream(file)
+def batch_rows(rows: int, size: int, columns: int) -> int:
+    return max(1, min(BATCH_ROWS_MAX, rows * max(BATCH_BYTES, 4096 * columns) // max(size, 8 * rows * columns, 1)))
+
+
+class ParquetFile:
+    def __init__(self, path: str):
+        self.file = pyarrow.parquet.ParquetFile(pyarrow.OSFile(path), buffer_size=1 << 18, pre_buffer=False)
+        self.schema = self.file.schema_arrow
+        groups = map(self.file.metadata.row_group, range(self.file.num_row_groups))
+        self.groups = [(group.num_rows, group.total_byte_size) for group in groups]
+
+    def batches(self, first: int, end: int | None, names: set[str], columns: int) -> Iterator[tuple[int, Any]]:
+        """Each batch with its first row."""
+        row, chosen = sum(rows for rows, _ in self.groups[:first]), range(len(self.groups))[first:end]
+        rows, size = (sum(self.groups[i][k] for i in chosen) for k in (0, 1))
+        subset = None if names == set(self.schema.names) else list(names) or self.schema.names[:1]
+        for batch in self.file.iter_batches(batch_rows(rows, size, columns), chosen, subset, False) if rows else []:
+            yield row, batch
+            row += batch.num_rows
+
+
+class ArrowFile:
+    def __init__(self, path: str):
+        self.bytes = pyarrow.memory_map(path).read_buffer()
+        self.file = pyarrow.ipc.open_file(self.bytes) if self.bytes[:6].to_pybytes() == b"ARROW1" else None
+        self.schema = (self.file or pyarrow.ipc.open_stream(self.bytes)).schema
+
+    def read(self, first: int, end: int | None) -> Iterator[Any]:
+        if self.file:
+            return map(self.file.get_batch, range(self.file.num_record_batches)[first:end])
+        return itertools.islice(pyarrow.ipc.open_stream(self.bytes), first, end)
+
+    @functools.cached_property
+    def groups(self) -> list[tuple[int, int]]:
+        return [(batch.num_rows, batch.get_total_buffer_size()) for batch in self.read(0, None)]
+
+    def batches(self, first: int, end: int | None, names: set[str], columns: int) -> Iterator[tuple[int, Any]]:
+        row = sum(rows for rows, _ in self.groups[:first]) if first else 0
+        for batch in self.read(first, end):
+            batch.validate(full=True)
+            step = batch_rows(batch.num_rows, batch.nbytes, columns)
+            yield from ((row + i, batch.slice(i, step)) for i in range(0, batch.num_rows, step))
+            row += batch.num_rows
+
+
+@functools.lru_cache(maxsize=1)
+def open_file(path: str, modified: int) -> ParquetFile | ArrowFile:
+    with open(path, "rb", buffering=0) as file:
+        return ParquetFile(path) if file.read(4) == b"PAR1" else ArrowFile(path)
+
+
+# ---- types ----
+
+def number_type(kind: Any) -> int | None:
+    if types.is_integer(kind) and not types.is_uint64(kind):
+        return INT64
+    return FLOAT64 if types.is_float64(kind) else FLOAT32 if types.is_floating(kind) else None
+
+
+def item_type(kind: Any) -> int | None:
+    """Of a list of numbers."""
+    is_list = types.is_list(kind) or types.is_large_list(kind) or types.is_fixed_size_list(kind)
+    return number_type(kind.value_type) if is_list else None
+
+
+def field_names(kind: Any) -> set[str]:
+    return {field.name for field in kind} if types.is_struct(kind) else set()
+
+
+def is_binary(kind: Any) -> bool:
+    return str(kind) in ("binary", "large_binary", "binary_view")
+
+
+def is_spark_vector(kind: Any) -> bool:
+    return field_names(kind) == {"type", "size", "indices", "values"}
 
 
 def plain(value: Any, kind: Any, drops_nulls: bool) -> Any:
@@ -33,10 +108,10 @@ def plain(value: Any, kind: Any, drops_nulls: bool) -> Any:
     if getattr(kind, "extension_name", None) == "arrow.json":
         return json.loads(value)
     kind = getattr(kind, "storage_type", kind)
-    if pyarrow.types.is_struct(kind):
+    if types.is_struct(kind):
         return {field.name: plain(value[field.name], field.type, drops_nulls) for field in kind
                 if not drops_nulls or value[field.name] is not None}
-    if pyarrow.types.is_map(kind):
+    if types.is_map(kind):
         return {str(key): plain(item, kind.item_type, drops_nulls) for key, item in value}
     if isinstance(value, list):
         return [plain(item, kind.value_type, drops_nulls) for item in value]
@@ -47,40 +122,183 @@ def plain(value: Any, kind: Any, drops_nulls: bool) -> Any:
     return value if isinstance(value, (str, int)) else str(value)
 
 
-def class_names(schema: Any) -> dict[str, list[str]]:
-    """Of each column that the datasets library has stored as a ClassLabel."""
+def read_features(schema: Any) -> dict[str, dict]:
+    """The types that the datasets library has recorded."""
     info = json.loads((schema.metadata or {}).get(b"huggingface", "{}")).get("info", {})
-    return {name: feature["names"] for name, feature in (info.get("features") or {}).items()
-            if isinstance(feature, dict) and feature.get("_type") == "ClassLabel" and feature.get("names")
-            and name in schema.names and pyarrow.types.is_integer(schema.field(name).type)}
+    return {name: feature for name, feature in (info.get("features") or {}).items() if isinstance(feature, dict)}
 
 
-def read_column(column: Any, names: list[str] | None, drops_nulls: bool) -> list:
-    values, kind = column.to_pylist(), column.type
-    if names:
-        return [None if i is None or i < 0 else names[i] for i in values]
-    if pyarrow.types.is_integer(kind) or pyarrow.types.is_floating(kind):
-        return [x if x is not None and math.isfinite(x) else None for x in values]
-    return [plain(value, kind, drops_nulls) for value in values]
+# ---- buffers: for each column its null flags, offsets and values ----
+
+def null_flags(array: Any) -> Any:
+    return array.is_null().cast(pyarrow.uint8()).buffers()[1][:len(array)] if array.null_count else None
 
 
-def read_replies(path: str, names_classes: bool, drops_nulls: bool) -> Iterator[dict]:
-    classes = None
-    for batch in read_batches(path):
-        keys = batch.schema.names
-        classes = class_names(batch.schema) if classes is None else classes
-        for first in range(0, batch.num_rows, ROWS):
-            columns = [read_column(column, classes.get(key) if names_classes else None, drops_nulls)
-                       for key, column in zip(keys, batch.slice(first, ROWS).columns)]
-            yield {"rows": [dict(zip(keys, row)) for row in zip(*columns)], "classes": classes}
+def encode_numbers(array: Any, code: int) -> list:
+    kind = NUMBER_TYPES[code]
+    array, size = array if array.type == kind else array.cast(kind), kind.bit_width // 8
+    values = array.buffers()[1].slice(array.offset * size, len(array) * size) if len(array) else b""
+    return [null_flags(array), None, values]
+
+
+def encode_bytes(array: Any) -> list:
+    array.validate(full=True)
+    array = array.dictionary_decode() if types.is_dictionary(array.type) else array
+    _, offsets, values = pyarrow.concat_arrays([array.cast(pyarrow.large_binary())]).buffers()  # only the slice
+    return [null_flags(array), offsets, values or b""]
+
+
+def encode_lists(array: Any, code: int) -> list:
+    array = pyarrow.concat_arrays([array.cast(pyarrow.large_list(NUMBER_TYPES[code]))])
+    if array.flatten().null_count:
+        raise ValueError("a list has a missing value")
+    return [null_flags(array), array.buffers()[1], encode_numbers(array.values, code)[2]]
+
+
+def encode_texts(texts: list[str | None]) -> list:
+    values = [(text or "").encode() for text in texts]
+    return [bytes(text is None for text in texts) if None in texts else None,
+            struct.pack(f"{len(texts) + 1}q", 0, *itertools.accumulate(map(len, values))), b"".join(values)]
+
+
+def dense_vectors(array: Any) -> Any:
+    def dense(vector: dict) -> list:
+        if vector["type"]:
+            return vector["values"]
+        if vector["size"] > VECTOR_WIDTH_MAX:
+            return []
+        values = [0.0] * vector["size"]
+        for i, x in zip(vector["indices"], vector["values"]):
+            values[i] = x
+        return values
+
+    if not is_spark_vector(array.type):
+        return array
+    if not array.null_count and all(array.field("type").to_pylist()):
+        return array.field("values")
+    return pyarrow.array([vector and dense(vector) for vector in array.to_pylist()], pyarrow.list_(pyarrow.float64()))
+
+
+def vector_widths(array: Any) -> set[int]:
+    return set(array.value_lengths().unique().to_pylist()) - {None}
+
+
+def encode_vectors(array: Any, name: str, width: int, code: int) -> list:
+    from pyarrow.compute import list_element
+
+    array = dense_vectors(array)
+    for other in vector_widths(array) - {width}:
+        raise ValueError(f"column {name} has a list of {other} values, expected {width}; --data.ignore {name} drops it")
+    return [buffer for i in range(width) for buffer in encode_numbers(list_element(array, i), code)]
+
+
+# ---- requests ----
+
+class Reader:
+    def open(self, path: str, partitions: dict, table: dict | None, keeps_binary: bool, names_classes: bool,
+             drops_nulls: bool) -> dict:
+        self.file = open_file(path, os.stat(path).st_mtime_ns)
+        self.keeps_binary, self.drops_nulls = keeps_binary, drops_nulls
+        self.columns: list[dict] = []
+        self.encoders: list[tuple[str, range, Callable]] = []  # for each field, with the columns that it becomes
+        kinds, features = {field.name: field.type for field in self.file.schema}, read_features(self.file.schema)
+        classes = {name: feature["names"] for name, feature in features.items() if name in kinds
+                   and feature.get("_type") == "ClassLabel" and feature.get("names") and types.is_integer(kinds[name])}
+        widths = self.find_vectors(kinds, **table) if table else {}
+        for name, kind in kinds.items():
+            if widths.get(name):
+                code = FLOAT64 if is_spark_vector(kind) else item_type(kind)
+                self.add(name, lambda array, rest=(name, widths[name], code): encode_vectors(array, *rest),
+                         [{"name": f"{name}[{i}]", "type": code} for i in range(widths[name])])
+                continue
+            code, encode = self.choose_encoder(kind, classes.get(name) if names_classes else None)
+            is_image = ("bytes" in field_names(kind) and features.get(name, {}).get("_type", "Image") == "Image"
+                        or is_binary(kind) and name.lower() in ("image", "img", "jpg", "jpeg", "png", "content"))
+            self.add(name, encode, [{"name": name, "type": code, "is_image": is_image,
+                                     "is_list": keeps_binary and item_type(kind) is not None}])
+        for name, value in partitions.items():
+            if name.lower() not in map(str.lower, kinds):
+                self.add(name, lambda batch, value=value: encode_texts([value] * len(batch)),
+                         [{"name": name, "type": TEXT}])
+        return {"columns": self.columns, "classes": classes}
+
+    def add(self, name: str, encode: Callable, columns: list[dict]) -> None:
+        self.encoders.append((name, range(len(self.columns), len(self.columns) + len(columns)), encode))
+        self.columns += columns
+
+    def find_vectors(self, kinds: dict, trained: list[str] | None, options: list[str]) -> dict[str, int]:
+        """The width of each field that becomes several columns.  Options keep their meaning: a field that they name
+        stays one column, as do those before a column that they give by number."""
+        names = [name for name, kind in kinds.items() if is_spark_vector(kind) or item_type(kind) is not None]
+        if trained is not None:
+            counts = collections.Counter(name.rpartition("[")[0] for name in trained if name not in kinds)
+            return {name: counts[name] for name in names}
+        listed, widths = "+".join(options).lower().split("+"), {}
+        numbered = list(kinds)[:max([int(word) for word in listed if word.isdecimal()], default=0)]
+        for name in names:
+            is_ids = item_type(kinds[name]) == INT64 and not types.is_fixed_size_list(kinds[name])
+            if is_ids or name in numbered or name.lower() in listed:
+                continue
+            seen = set()
+            for row, batch in self.file.batches(0, None, {name}, 1):
+                seen |= vector_widths(dense_vectors(batch.column(name)[:PREVIEW_ROWS]))
+                if row + len(batch) >= PREVIEW_ROWS:
+                    break
+            if len(seen) == 1 and max(seen) <= VECTOR_WIDTH_MAX:
+                widths[name] = max(seen)
+        return widths
+
+    def choose_encoder(self, kind: Any, classes: list[str] | None) -> tuple[int, Callable]:
+        def each(convert: Callable) -> Callable:
+            return lambda array: encode_texts([None if x is None else convert(x) for x in array.to_pylist()])
+
+        kind = kind.value_type if types.is_dictionary(kind) else kind
+        number, item = number_type(kind), item_type(kind)
+        if classes:
+            return TEXT, each(lambda i: None if i < 0 else classes[i])
+        if number is not None:
+            return number, functools.partial(encode_numbers, code=number)
+        if str(kind) in ("string", "large_string", "string_view"):
+            return TEXT, encode_bytes
+        if types.is_temporal(kind) or types.is_decimal(kind):
+            return TEXT, each(str)
+        if types.is_boolean(kind):
+            return JSON, lambda array: encode_bytes(array.cast(pyarrow.string()))
+        if self.keeps_binary and item is not None:
+            return item, functools.partial(encode_lists, code=item)
+        if self.keeps_binary and is_binary(kind):
+            return BYTES, encode_bytes
+        if self.keeps_binary and "bytes" in field_names(kind):
+            return BYTES, lambda array: encode_bytes(array.flatten()[kind.get_field_index("bytes")])
+        dump = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
+        return JSON, each(lambda value: dump(plain(value, kind, self.drops_nulls)))
+
+    def list_groups(self) -> dict:
+        return {"groups": [{"rows": rows, "bytes": size} for rows, size in self.file.groups]}
+
+    def select(self, first: int, count: int, wanted: list[bool]) -> dict:
+        self.wanted = {name for name, columns, _ in self.encoders if any(wanted[k] for k in columns)}
+        self.batches = self.file.batches(first, first + count if count else None,
+                                         self.wanted & set(self.file.schema.names), sum(wanted))
+        return {}
+
+    def next(self) -> dict:
+        """Each buffer starts at a multiple of 8 bytes, and at least 16 zeros follow it."""
+        row, batch = next(self.batches, (0, None))
+        if batch is None:
+            return {}
+        arrays, payload, starts, size = dict(zip(batch.schema.names, batch.columns)), [], [], 0
+        for name, columns, encode in self.encoders:
+            for buffer in encode(arrays.get(name, batch)) if name in self.wanted else [None] * 3 * len(columns):
+                starts.append(None if buffer is None else size)
+                if buffer is not None:
+                    payload += [buffer, bytes(16 + -len(buffer) % 8)]
+                    size += len(buffer) + len(payload[-1])
+        return {"rows": len(batch), "first_row": row, "starts": starts, "payload": payload}
 
 
 def handle(request: dict) -> dict:
-    """A request with a path starts a file.  The reply has no rows at its end."""
-    global replies
-    if "path" in request:
-        replies = read_replies(**request)
-    return next(replies, {})
+    return getattr(reader, request.pop("call"))(**request)
 
 
-replies: Iterator[dict] = iter([])
+reader = Reader()

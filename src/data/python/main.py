@@ -1,6 +1,7 @@
 """main.py — the child process of python.c: loads one script, and answers requests with its function `handle`.
 
 Requests and replies are lines of JSON on the socket that is standard input.  The first request holds the script.
+A reply's "payload" is a list of buffers: the line has their size, and an empty request fetches them.
 """
 
 import sys
@@ -33,9 +34,19 @@ except ImportError as error:
     reply({"error": str(error)})
     sys.exit()
 reply({})
+payload: list = []
 for line in requests:
+    if line == b"\n":
+        replies.writelines(payload)
+        replies.flush()
+        payload.clear()
+        continue
     try:
-        reply(script["handle"](json.loads(line)))
+        result = script["handle"](json.loads(line))
+        if "payload" in result:
+            payload = result["payload"]
+            result["payload"] = sum(map(len, payload))
+        reply(result)
     except Exception as error:
         text = " ".join(str(error).split()) or type(error).__name__
         reply({"error": text.encode(errors="replace").decode()})

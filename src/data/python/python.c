@@ -7,6 +7,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "data/io/file.h"
 #include "data/json.h"
 
 #include <dlfcn.h>
@@ -151,6 +152,20 @@ tally_status tally_python_call(tally_python *p, json_t *request, json_t **reply)
         return TALLY_FAIL(FORMAT, "%.600s", tally_json_text_at(json, "error"));
     *reply = json_incref(json);
     return TALLY_OK;
+}
+
+tally_status tally_python_receive(tally_python *p, const json_t *reply,
+                                  tally_strbuf *to)
+{
+    const size_t n = (size_t)json_integer_value(json_object_get(reply, "payload"));
+    size_t received = 0;
+
+    to->n = 0;
+    if (!tally_strbuf_extend(to, n)) return tally_strbuf_status(to);
+    return send_all(p, "\n", 1) && tally_read_up_to(p->socket, to->at, n, &received) &&
+                   received == n
+               ? TALLY_OK
+               : fail_ended(p);
 }
 
 /* ---- the interpreter ---- */

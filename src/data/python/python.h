@@ -20,7 +20,7 @@ typedef struct tally_script {
 
 /* scripts.c */
 extern const tally_script tally_script_chat, tally_script_arrow, tally_script_card,
-    tally_script_hub;
+    tally_script_delta, tally_script_hub;
 extern const char tally_python_main[];
 
 /* A zeroed struct is closed. */
@@ -40,6 +40,10 @@ tally_status tally_python_open(tally_python *p, const tally_script *script,
  * Returns TALLY_FORMAT with the script's error message, TALLY_UNSUPPORTED if the process has
  * ended, or TALLY_MEMORY. */
 tally_status tally_python_call(tally_python *p, json_t *request, json_t **reply);
+
+/* to <- the bytes of the reply's "payload".  No other call may come between the two. */
+tally_status tally_python_receive(tally_python *p, const json_t *reply,
+                                  tally_strbuf *to);
 
 void tally_python_close(tally_python *p);
 

@@ -11,11 +11,11 @@
     ".incbin \"" TALLY_PYTHON_SCRIPTS "/" name ".py\"\n"                               \
     ".byte 0\n"
 __asm__(".pushsection .rodata\n" INCLUDE_TEXT("main") INCLUDE_TEXT("chat")
-            INCLUDE_TEXT("arrow") INCLUDE_TEXT("card")
-                INCLUDE_TEXT("hub") ".popsection\n");
+            INCLUDE_TEXT("arrow") INCLUDE_TEXT("card") INCLUDE_TEXT("hub")
+                INCLUDE_TEXT("delta") ".popsection\n");
 
 extern const char tally_python_chat[], tally_python_arrow[], tally_python_card[],
-    tally_python_hub[];
+    tally_python_hub[], tally_python_delta[];
 
 const tally_script tally_script_chat = {
     tally_python_chat, "Jinja2",
@@ -24,5 +24,7 @@ const tally_script tally_script_arrow = {tally_python_arrow, "pyarrow",
                                          "python3 -m pip install pyarrow"};
 const tally_script tally_script_card = {tally_python_card, "PyYAML",
                                         "python3 -m pip install pyyaml"};
+const tally_script tally_script_delta = {tally_python_delta, "deltalake",
+                                         "python3 -m pip install deltalake"};
 const tally_script tally_script_hub = {tally_python_hub, "huggingface_hub",
                                        "python3 -m pip install huggingface_hub"};

@@ -15,21 +15,15 @@
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/note.h"
+#include "data/rows/listing.h"
 #include "data/rows/metadata.h"
+#include "data/rows/partitions.h"
 
 #include <ctype.h>
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <glob.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
-#include <unistd.h>
-
-enum { DEPTH_MAX = 8 };
 
 typedef enum split {
     TRAIN,
@@ -41,140 +35,14 @@ typedef enum split {
 
 const char *const tally_split_words[] = {"training", "validation", "test"};
 
-static const char shards[] =
-    ".jsonl .ndjson .json .parquet .pq .arrow .feather .csv .tsv",
-                  texts[] = ".txt .text .md",
-                  images[] = ".png .jpg .jpeg .bmp .tif .tiff .webp .gif";
-
-bool tally_file_is_arrow(const char *path)
-{
-    char head[6] = "";
-    const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-
-    if (file < 0) return false;
-    const bool whole = pread(file, head, sizeof head, 0) == (ssize_t)sizeof head;
-
-    close(file);
-    return whole &&
-           (memcmp(head, "PAR1\x15", 5) == 0 || memcmp(head, "ARROW1", 6) == 0 ||
-            memcmp(head, "\xff\xff\xff\xff", 4) == 0);
-}
-
-/* ---- lists ---- */
-
-static tally_status add(tally_file_list *l, const char *path)
-{
-    TALLY_TRY(
-        tally_array_reserve(&l->path, &l->capacity, l->count + 1, sizeof *l->path));
-    l->path[l->count] = strdup(path);
-    if (!l->path[l->count]) return TALLY_FAIL(MEMORY, "no memory to list %s", path);
-    l->count++;
-    return TALLY_OK;
-}
-
-static void close_list(tally_file_list *l)
-{
-    for (size_t i = 0; i < l->count; i++)
-        free(l->path[i]);
-    free(l->path);
-    *l = (tally_file_list){0};
-}
-
-static int compare_paths(const void *a, const void *b)
-{
-    return strverscmp(*(char *const *)a, *(char *const *)b);
-}
-
-static void sort(tally_file_list *l)
-{
-    if (l->count) qsort(l->path, l->count, sizeof *l->path, compare_paths);
-}
-
 void tally_example_files_close(tally_example_files *f)
 {
     for (size_t i = 0; i < 3; i++)
-        close_list(&f->of[i]);
+        tally_file_list_close(&f->of[i]);
     json_decref(f->card);
 }
 
 /* ---- a folder ---- */
-
-typedef struct listing {
-    tally_file_list shards, texts;
-    bool stops_at_image, has_image;
-} listing;
-
-static void close_listing(listing *l)
-{
-    close_list(&l->shards);
-    close_list(&l->texts);
-}
-
-/* Hidden, or a description of the data. */
-static bool is_skipped(const char *name)
-{
-    static const char *const starts[] = {
-        ".",          "__",           "README.",
-        "LICENSE",    "dataset_info", "dataset_dict.json",
-        "state.json", "cache-"};
-
-    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
-        if (strncasecmp(name, starts[i], strlen(starts[i])) == 0)
-            return *starts[i] != 'c' || tally_name_ends_in(name, ".arrow");
-    return false;
-}
-
-static tally_status list_folder(listing *l, const char *folder, int depth);
-
-static tally_status list_entry(listing *l, const char *folder, const char *name,
-                               int depth)
-{
-    char path[TALLY_PATH_MOST];
-    struct stat facts;
-
-    if (is_skipped(name)) return TALLY_OK;
-    l->has_image |= tally_name_ends_in(name, images);
-    TALLY_TRY(tally_path(path, "%s%s%s", folder,
-                         folder[strlen(folder) - 1] == '/' ? "" : "/", name));
-    const bool is_shard = tally_name_is_of(name, shards),
-               is_text = tally_name_is_of(name, texts);
-
-    if (stat(path, &facts) != 0)
-        return is_shard || is_text
-                   ? TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno))
-                   : TALLY_OK;
-    if (S_ISDIR(facts.st_mode)) return list_folder(l, path, depth + 1);
-    if (facts.st_size == 0 || !(is_shard || is_text)) return TALLY_OK;
-    return add(is_shard ? &l->shards : &l->texts, path);
-}
-
-static tally_status list_folder(listing *l, const char *folder, int depth)
-{
-    tally_status status = TALLY_OK;
-
-    if (depth > DEPTH_MAX)
-        return TALLY_FAIL(FILE, "%s is more than %d folders deep", folder, DEPTH_MAX);
-    DIR *entries = opendir(folder);
-
-    if (!entries)
-        return TALLY_FAIL(FILE, "cannot open %s: %s", folder, strerror(errno));
-    for (const struct dirent *e; !status && !(l->stops_at_image && l->has_image) &&
-                                 (e = readdir(entries)) != NULL;)
-        status = list_entry(l, folder, e->d_name, depth);
-    closedir(entries);
-    return status;
-}
-
-bool tally_folder_has_examples(const char *path, bool is_table)
-{
-    __attribute__((cleanup(close_listing))) listing l = {.stops_at_image = true};
-
-    if (list_folder(&l, path, 0) != TALLY_OK) tally_error_clear();
-    for (size_t i = 0; !l.has_image && i < l.shards.count; i++)
-        if (!tally_name_is_of(l.shards.path[i], is_table ? ".json" : ".csv .tsv .json"))
-            return true;
-    return false;
-}
 
 /* By the last word of the path that names one. */
 static split split_of(const char *path, bool whole_names)
@@ -210,45 +78,106 @@ static split split_of(const char *path, bool whole_names)
     return found;
 }
 
-/* The length of a shard's path up to its number. */
-static int stem_length(const char *path)
+/* Whether a partition such as split=train divides the splits, unlike mode=train beside mode=bus. */
+static bool names_splits(const tally_file_list *l, size_t root, tally_passage key)
 {
-    const char *name = strrchr(path, '/');
+    char value[32];
+    tally_partition p;
+    bool has_train = false;
 
-    return (int)((size_t)(name - path) + strcspn(name, "0123456789"));
+    if (tally_partition_is_listed("split/", key)) return true;
+    for (size_t i = 0; i < l->count; i++)
+        for (const char *rest = l->path[i] + root; tally_partition_next(&rest, &p);) {
+            if (p.key.n != key.n || memcmp(p.key.at, key.at, key.n) != 0) continue;
+            snprintf(value, sizeof value, "%.*s", (int)p.value.n, p.value.at);
+            if (split_of(value, false) == UNNAMED) return false;
+            has_train |= split_of(value, false) == TRAIN;
+        }
+    return has_train;
+}
+
+/* Only folders after the first `root` bytes of a path are partitions. */
+static tally_status find_partitions(tally_file_list *l, size_t root)
+{
+    char seen[sizeof l->partitions] = "";
+    size_t used = 0, seen_used = 0;
+    tally_partition p;
+
+    for (size_t i = 0; i < l->count && !l->are_documents; i++)
+        for (const char *rest = l->path[i] + root; tally_partition_next(&rest, &p);) {
+            if (tally_partition_is_listed(seen, p.key)) continue;
+            if (!tally_text_append(seen, sizeof seen, &seen_used, "%.*s/", (int)p.key.n,
+                                   p.key.at))
+                return TALLY_FAIL(FORMAT, "%s: too many partition columns", l->path[i]);
+            if (!names_splits(l, root, p.key))
+                tally_text_append(l->partitions, sizeof l->partitions, &used, "%.*s/",
+                                  (int)p.key.n, p.key.at);
+        }
+    return TALLY_OK;
+}
+
+/* to <- the name without the folders that are columns. */
+static void remove_partitions(const tally_file_list *l, const char *name,
+                              char to[TALLY_PATH_MOST])
+{
+    size_t used = 0;
+    tally_partition p;
+
+    for (const char *rest = name; tally_partition_next(&rest, &p);) {
+        if (!tally_partition_is_listed(l->partitions, p.key)) continue;
+        tally_text_append(to, TALLY_PATH_MOST, &used, "%.*s", (int)(p.key.at - name),
+                          name);
+        name = rest;
+    }
+    tally_text_append(to, TALLY_PATH_MOST, &used, "%s", name);
+}
+
+/* The length of a shard's path up to its first partition, its number or its UUID. */
+static int stem_length(const char *path, const char *folder)
+{
+    const char *name = strrchr(path, '/') + 1, *rest = path + strlen(folder);
+    tally_partition p;
+
+    if (tally_partition_next(&rest, &p)) return (int)(p.value.at - path);
+    return (int)((size_t)(name - path) + (strspn(name, "0123456789abcdef-") >= 32
+                                              ? 0
+                                              : strcspn(name, "0123456789")));
 }
 
 /* A data set may have several configurations or training splits, which are alternatives. */
 static tally_status check_one_set(const tally_file_list *l, const char *folder)
 {
-    const char *first = l->count ? l->path[0] : "";
+    const char *first = l->path[0];
+    const int n = stem_length(first, folder);
 
     for (size_t i = 1; i < l->count; i++)
-        if (stem_length(l->path[i]) != stem_length(first) ||
-            strncmp(l->path[i], first, (size_t)stem_length(first)) != 0)
+        if (stem_length(l->path[i], folder) != n ||
+            strncmp(l->path[i], first, (size_t)n) != 0)
             return TALLY_FAIL(
                 OPTION,
                 "%s has several training sets, such as %s and %s; name the "
                 "files of one, as in --data 'jsonl:train=%.*s*'",
-                folder, first, l->path[i], stem_length(first), first);
+                folder, first, l->path[i], n, first);
     return TALLY_OK;
 }
 
 /* As in the datasets library, the name of a folder counts before that of a file. */
 static split find_split(const tally_example_files *f, const char *path,
-                        const char *name, bool is_document)
+                        const char *name, const tally_file_list *all)
 {
     const json_t *listed = json_object_get(f->card, "files");
-    const char *slash = strrchr(name, '/');
-    char folders[TALLY_PATH_MOST];
+    char folders[TALLY_PATH_MOST], plain[TALLY_PATH_MOST];
 
     if (tally_shard_is_stale(path) || (listed && !json_object_get(listed, name)))
         return UNUSED;
     if (*tally_json_text_at(listed, name))
         return split_of(tally_json_text_at(listed, name), false);
-    snprintf(folders, sizeof folders, "%.*s", slash ? (int)(slash - name) : 0, name);
+    remove_partitions(all, name, plain);
+    const char *slash = strrchr(plain, '/');
+
+    snprintf(folders, sizeof folders, "%.*s", slash ? (int)(slash - plain) : 0, plain);
     return split_of(folders, true) != UNNAMED ? split_of(folders, true)
-                                              : split_of(name, is_document);
+                                              : split_of(plain, all->are_documents);
 }
 
 /* A split that is there in several formats is read in the most common one. */
@@ -290,7 +219,7 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
         const char *name = name_in(folder, all->path[i]);
 
         of[i] = is_legacy ? split_of(name, all->are_documents)
-                          : find_split(f, all->path[i], name, all->are_documents);
+                          : find_split(f, all->path[i], name, all);
         count[of[i]]++;
         is_one_set |=
             strcmp(tally_json_text_at(json_object_get(f->card, "files"), name),
@@ -310,7 +239,7 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
         if (to[of[i]] == UNUSED)
             tally_name_list_add(&f->left_out, name_in(folder, all->path[i]), NULL);
         else
-            TALLY_TRY(add(&f->of[to[of[i]]], all->path[i]));
+            TALLY_TRY(tally_file_list_add(&f->of[to[of[i]]], all->path[i]));
     if (!f->of[TRAIN].count)
         return TALLY_FAIL(
             FILE, "%s lacks the files that its README.md or state.json lists", folder);
@@ -319,26 +248,33 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
 }
 
 static tally_status find_in_folder(tally_example_files *f, const char *folder,
-                                   split role, bool is_legacy)
+                                   split role, const char *extensions, bool is_legacy)
 {
-    __attribute__((cleanup(close_listing))) listing l = {.texts.are_documents = true};
+    TALLY_SCOPED_LISTING l = {extensions, .is_legacy = is_legacy};
 
-    TALLY_TRY(list_folder(&l, folder, 0));
+    TALLY_TRY(tally_listing_read(&l, folder));
     tally_file_list *all = l.shards.count ? &l.shards : &l.texts;
 
+    if (all->count == 0 && l.hidden.count)
+        return TALLY_FAIL(FILE, "%s has only uncommitted parts, such as %s", folder,
+                          name_in(folder, *l.hidden.path));
     if (all->count == 0)
-        return TALLY_FAIL(
-            FILE, "%s has no JSON Lines, Parquet, Arrow, CSV or text files", folder);
+        return TALLY_FAIL(FILE, "%s has no %s files", folder,
+                          extensions ? extensions
+                                     : "JSON Lines, Parquet, Arrow, CSV or text");
     const tally_status status =
         is_legacy ? TALLY_OK : tally_card_read(folder, &f->card);
 
     f->is_folder = true;
     f->lacks_yaml = status == TALLY_UNSUPPORTED;
     if (!f->lacks_yaml) TALLY_TRY(status);
-    sort(&l.shards);
-    sort(&l.texts);
-    for (size_t i = 0; i < 3; i++)
+    if (!is_legacy) TALLY_TRY(find_partitions(all, strlen(folder)));
+    for (size_t i = 0; i < 3; i++) {
         f->of[i].are_documents = all->are_documents;
+        memcpy(f->of[i].partitions, all->partitions, sizeof all->partitions);
+    }
+    for (size_t i = 0; i < l.hidden.count; i++)
+        tally_name_list_add(&f->left_out, name_in(folder, l.hidden.path[i]), NULL);
     for (size_t i = 0; l.shards.count && i < l.texts.count; i++)
         tally_name_list_add(&f->left_out, name_in(folder, l.texts.path[i]), NULL);
     return choose_splits(f, all, folder, role, is_legacy);
@@ -346,54 +282,54 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
 
 /* ---- any path ---- */
 
-static tally_status find_matches(tally_file_list *l, const char *pattern)
-{
-    glob_t matches = {0};
-    tally_status status = glob(pattern, GLOB_NOSORT, NULL, &matches) == 0
-                              ? TALLY_OK
-                              : TALLY_FAIL(FILE, "no file matches %s", pattern);
-
-    l->are_documents = true;
-    for (size_t i = 0; !status && i < matches.gl_pathc; i++) {
-        l->are_documents &= tally_name_is_of(matches.gl_pathv[i], texts);
-        status = add(l, matches.gl_pathv[i]);
-    }
-    globfree(&matches);
-    sort(l);
-    return status;
-}
-
 static tally_status find(tally_example_files *f, const char *path, split role,
-                         bool is_legacy)
+                         const char *extensions, bool is_legacy)
 {
     struct stat facts;
     const bool exists = stat(path, &facts) == 0;
 
     *f = (tally_example_files){0};
     if (exists && S_ISDIR(facts.st_mode))
-        return find_in_folder(f, path, role, is_legacy);
-    return (!exists && strpbrk(path, "*?[") ? find_matches : add)(&f->of[TRAIN], path);
+        return find_in_folder(f, path, role, extensions, is_legacy);
+    if (exists || !strpbrk(path, "*?["))
+        return tally_file_list_add(&f->of[TRAIN], path);
+    const char *slash = memrchr(path, '/', strcspn(path, "*?[\\"));
+
+    TALLY_TRY(tally_file_list_match(&f->of[TRAIN], path));
+    return find_partitions(&f->of[TRAIN], slash ? (size_t)(slash - path) : 0);
 }
 
-tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
-                                      bool is_legacy)
+static tally_status find_splits(tally_example_files *f, const char *const path[3],
+                                const char *extensions, bool is_legacy)
 {
-    TALLY_TRY(find(f, path[TRAIN], TRAIN, is_legacy));
+    TALLY_TRY(find(f, path[TRAIN], TRAIN, extensions, is_legacy));
     for (split s = VALIDATION; s <= TEST; s++) {
         __attribute__((cleanup(tally_example_files_close)))
         tally_example_files other = {0};
         split from = s;
 
         if (!path[s]) continue;
-        TALLY_TRY(find(&other, path[s], s, is_legacy));
+        TALLY_TRY(find(&other, path[s], s, extensions, is_legacy));
         while (from > TRAIN && !other.of[from].count)
             from--;
-        close_list(&f->of[s]);
+        tally_file_list_close(&f->of[s]);
         f->of[s] = other.of[from];
         f->lacks_yaml |= other.lacks_yaml;
         other.of[from] = (tally_file_list){0};
     }
     return TALLY_OK;
+}
+
+tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
+                                      bool is_legacy)
+{
+    return find_splits(f, path, NULL, is_legacy);
+}
+
+tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
+                              const char *extensions)
+{
+    return find_splits(f, path, extensions, false);
 }
 
 void tally_example_files_describe(const tally_example_files *f, char *text,

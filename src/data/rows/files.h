@@ -15,7 +15,8 @@ extern const char *const tally_split_words[3]; /* "training", "validation", "tes
 typedef struct tally_file_list {
     char **path; /* owned, as are the strings; sorted */
     size_t count, capacity;
-    bool are_documents; /* text files, each one example */
+    bool are_documents;   /* text files, each one example */
+    char partitions[512]; /* the keys of its KEY=VALUE folders, as in "year/month/" */
 } tally_file_list;
 
 typedef struct tally_example_files {
@@ -31,6 +32,13 @@ typedef struct tally_example_files {
  * TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY. */
 tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
                                       bool is_legacy);
+
+/* The same for parts of another format.  extensions: such as ".npy .npz". */
+tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
+                              const char *extensions);
+
+/* Whether a folder has such parts, and no images. */
+bool tally_folder_has_parts(const char *path, const char *extensions);
 
 /* Appends "; 2 training files, ..." to a text, unless the training set is a file. */
 void tally_example_files_describe(const tally_example_files *f, char *text,

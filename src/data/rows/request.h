@@ -28,6 +28,10 @@ typedef struct tally_row_request {
     const tally_schema *trained; /* read only while the file is opened */
     bool may_be_one_column;      /* of texts */
     bool is_legacy;              /* data/rows/version.h */
+    const char *partitions; /* of the file's list; without effect if `trained` is set */
+    const char *column_lists[3]; /* further options that name columns, such as "id+7" */
+    size_t first_group,
+        groups; /* to read of a Parquet or Arrow file; 0 groups: the rest */
 } tally_row_request;
 
 #endif

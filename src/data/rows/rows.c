@@ -2,15 +2,16 @@
  *
  *     delimited text      dialect.c finds the columns, and records.c the cells
  *     JSON Lines, JSON    objects.c; the columns are the keys of the first objects
- *     Parquet, Arrow      the same objects, from python/arrow.py */
+ *     Parquet, Arrow      arrow.c; the same cells and objects as in JSON */
 
 #include "data/rows/rows.h"
 
 #include "base/text.h"
 #include "data/io/file_name.h"
+#include "data/rows/arrow_rows.h"
 #include "data/rows/files.h"
+#include "data/rows/partitions.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -24,7 +25,7 @@ static bool repeats_header(const tally_row_reader *r)
     const tally_cell *c = r->record.cell;
     bool has_letters = false;
 
-    for (size_t k = 0; name && k < r->dialect.columns; k++) {
+    for (size_t k = 0; name && k < r->record.columns; k++) {
         const size_t bom = k == 0 && !r->request.is_legacy && c->n >= 3 &&
                                    memcmp(c->at, "\xef\xbb\xbf", 3) == 0
                                ? 3
@@ -36,7 +37,7 @@ static bool repeats_header(const tally_row_reader *r)
         has_letters |= *name[k] > '9';
     }
     return r->request.content == TALLY_ROWS_TABLE ? has_letters
-                                                  : name && r->dialect.columns > 1;
+                                                  : name && r->record.columns > 1;
 }
 
 /* A line of another width that begins with # is a comment.  A text may begin like a Markdown
@@ -44,7 +45,7 @@ static bool repeats_header(const tally_row_reader *r)
 static bool is_blank(const tally_row_reader *r)
 {
     const tally_cell *c = r->record.cell;
-    const bool fits = r->record.count == r->dialect.columns;
+    const bool fits = r->record.count == r->record.columns;
 
     if (r->request.content >= TALLY_ROWS_TEXTS && !r->request.is_legacy && fits &&
         (c->n ? *c->at == '`' : *c->at == '"'))
@@ -64,7 +65,7 @@ static tally_status check_record(tally_row_reader *r, bool *is_row)
         q->content == TALLY_ROWS_TABLE
             ? ""
             : "; put texts with a separator or a line break in double quotes";
-    const size_t want = r->dialect.columns;
+    const size_t want = c->columns;
     size_t n = c->count;
 
     if (c->is_malformed) return TALLY_FORMAT;
@@ -85,6 +86,16 @@ static tally_status check_record(tally_row_reader *r, bool *is_row)
     return TALLY_OK;
 }
 
+static tally_status append_partitions(tally_row_reader *r)
+{
+    tally_records *c = &r->record;
+
+    c->count = r->dialect.columns;
+    TALLY_TRY(tally_array_reserve(&c->cell, &c->capacity, c->count, sizeof *c->cell));
+    memcpy(c->cell + c->columns, r->partition, r->partition_count * sizeof *c->cell);
+    return TALLY_OK;
+}
+
 static tally_status next_delimited(tally_row_reader *r, bool *found)
 {
     for (bool is_row = false; !is_row;) {
@@ -98,7 +109,7 @@ static tally_status next_delimited(tally_row_reader *r, bool *found)
             r->record.next_line > r->record.line + 1 ? NULL : r->unusable,
             r->record.name, r->record.line));
     }
-    return TALLY_OK;
+    return *found && r->partition_count ? append_partitions(r) : TALLY_OK;
 }
 
 static tally_status open_delimited(tally_row_reader *r)
@@ -117,7 +128,10 @@ static tally_status open_delimited(tally_row_reader *r)
         .columns = d->columns,
         .exact = d->notation.exact || r->request.content == TALLY_ROWS_EXAMPLES ||
                  (d->separator == '\n' && d->quotes == TALLY_QUOTES_FALSE)};
-    return TALLY_OK;
+    return r->request.content == TALLY_ROWS_LIST
+               ? TALLY_OK
+               : tally_partitions_append(&r->dialect, r->partitions, &r->partition,
+                                         &r->partition_count);
 }
 
 /* ---- objects ---- */
@@ -131,28 +145,6 @@ static tally_status enqueue(tally_row_reader *r, json_t *object, size_t line,
     return TALLY_FAIL(MEMORY, "no memory for a row of %s", r->dialect.file);
 }
 
-static tally_status read_arrow(tally_row_reader *r)
-{
-    const tally_row_request *q = &r->request;
-    json_auto_t *reply = NULL;
-
-    if (tally_python_call(&r->python,
-                          json_pack("{s:s*, s:b, s:b}", "path",
-                                    r->at ? NULL : r->dialect.file, "names_classes",
-                                    q->content < TALLY_ROWS_TEXTS, "drops_nulls",
-                                    q->content == TALLY_ROWS_EXAMPLES && !q->is_legacy),
-                          &reply))
-        return TALLY_FAIL(FORMAT, "cannot read %s: %s", r->dialect.file,
-                          tally_error_sentence());
-    const json_t *rows = json_object_get(reply, "rows");
-
-    if (!r->class_names)
-        r->class_names = json_incref(json_object_get(reply, "classes"));
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        TALLY_TRY(enqueue(r, json_array_get(rows, i), ++r->at, NULL));
-    return TALLY_OK;
-}
-
 /* *object <- entry i of the queue, which is at most one too short; NULL at the end of the file. */
 static tally_status peek(tally_row_reader *r, size_t i, json_t **object)
 {
@@ -160,8 +152,8 @@ static tally_status peek(tally_row_reader *r, size_t i, json_t **object)
     json_auto_t *next = NULL;
 
     if (i == json_array_size(r->queue))
-        TALLY_TRY(r->stream.name ? tally_objects_next(&r->objects, &next)
-                                 : read_arrow(r));
+        TALLY_TRY(tally_objects_next(&r->objects, &next));
+    json_object_update_missing(next, r->partitions);
     if (next)
         TALLY_TRY(
             enqueue(r, next, o->line, json_stringn_nocheck(o->text.at, o->text.n)));
@@ -183,8 +175,7 @@ static tally_status split_object(tally_row_reader *r, const json_t *object)
         const json_t *value = json_object_get(object, json_object_iter_key(k));
         const bool is_text = !value || json_is_null(value) || json_is_string(value);
         TALLY_SCOPED char *json =
-            is_text ? NULL
-                    : json_dumps(value, JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));
+            is_text ? NULL : json_dumps(value, TALLY_CELL_JSON_FLAGS);
         const size_t n = json ? strlen(json) : json_string_length(value);
         char *text = tally_arena_allocate(&r->cells, n + TALLY_STREAM_ZEROS, 1);
 
@@ -273,27 +264,26 @@ static void close_file(tally_row_reader *r)
     json_decref(r->class_names);
     json_decref(r->queue);
     json_decref(r->keys);
+    json_decref(r->partitions);
+    if (r->arrow.path) json_decref(r->object); /* otherwise the queue has owned it */
+    r->arrow.path = NULL;
     *r = (tally_row_reader){r->request, r->unusable, .counts = r->counts,
-                            .python = r->python};
+                            .arrow = r->arrow, .text = r->text};
 }
 
 tally_status tally_row_reader_open(tally_row_reader *r, const char *path)
 {
     const tally_row_content content = r->request.content;
     const tally_stream *s = &r->stream;
-    char purpose[400];
 
     if (path) close_file(r);
-    if (path && tally_file_is_arrow(path)) {
-        snprintf(purpose, sizeof purpose, "%.300s is Parquet or Arrow, which", path);
-        if (!r->python.child)
-            TALLY_TRY(tally_python_open(&r->python, &tally_script_arrow, purpose));
-        return open_objects(r, path);
-    }
+    if (path && tally_file_is_arrow(path)) return tally_arrow_rows_open(r, path);
     if (path) TALLY_TRY(tally_stream_open(&r->stream, path, r->request.encoding));
     const char *name = s->member ? s->member : s->name;
 
     if (s->binary && content == TALLY_ROWS_TABLE) return TALLY_OK;
+    json_decref(r->partitions);
+    TALLY_TRY(tally_partitions_read(s->name, &r->request, &r->partitions));
     if (!tally_name_is_of(name, ".csv .tsv") &&
         (content == TALLY_ROWS_EXAMPLES ||
          tally_name_is_of(name, ".jsonl .ndjson .json") ||
@@ -306,11 +296,13 @@ tally_status tally_row_reader_open(tally_row_reader *r, const char *path)
 
 tally_status tally_row_reader_next(tally_row_reader *r, bool *found)
 {
+    if (r->arrow.path) return tally_arrow_rows_next(r, found);
     return r->has_objects ? next_object(r, found) : next_delimited(r, found);
 }
 
 void tally_row_reader_close(tally_row_reader *r)
 {
     close_file(r);
-    tally_python_close(&r->python);
+    tally_arrow_close(&r->arrow);
+    tally_strbuf_close(&r->text);
 }

@@ -3,7 +3,7 @@
 #ifndef TALLY_DATA_ROWS_ROWS_H
 #define TALLY_DATA_ROWS_ROWS_H
 
-#include "data/python/python.h"
+#include "data/rows/arrow.h"
 #include "data/rows/objects.h"
 #include "data/rows/unusable.h"
 #include "data/tabular/csv/dialect.h"
@@ -25,14 +25,18 @@ typedef struct tally_row_reader {
     json_t *class_names;   /* by column, of the indices in a Parquet or Arrow file */
     bool has_objects;      /* the file is not delimited text */
     tally_records record;  /* the current row */
-    json_t *object;        /* the same, if the file has objects */
-    const char *json;      /* and its text, unless the file is Parquet or Arrow */
+    json_t *object;   /* the same, if the file has objects; NULL in a table of Arrow */
+    const char *json; /* and its text, unless the file is Parquet or Arrow */
     tally_row_counts counts;
     uint64_t hash; /* of the cells of objects */
 
-    size_t at; /* in the stream's window; or the rows that pyarrow has sent */
+    size_t at; /* in the stream's window; or the next row of the Arrow batch */
     tally_objects objects;
-    tally_python python;
+    tally_arrow_reader arrow; /* its path is set if the file is Parquet or Arrow */
+    tally_strbuf text;        /* of the cells of its current row */
+    json_t *partitions;       /* partitions.h */
+    tally_cell *partition;    /* the last cells of each row of delimited text */
+    size_t partition_count;
     json_t *queue; /* [object, line, text] of each row that has been read ahead */
     size_t taken;  /* of those */
     json_t *keys;  /* of the columns */

@@ -11,6 +11,7 @@
 
 #include "base/allocation.h"
 #include "data/io/file_name.h"
+#include "data/rows/arrow_rows.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -192,8 +193,12 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
 /* The same of an object of the input, on one line.  Its own text has the digits of any number. */
 static tally_status keep_original(predict_writer *w, const tally_row_reader *row)
 {
-    const bool has_text = row->json && json_object_size(row->object);
-    TALLY_SCOPED char *dumped = has_text ? NULL : json_dumps(row->object, JSON_COMPACT);
+    json_auto_t *object = json_incref(row->object);
+
+    if (!object) TALLY_TRY(tally_arrow_rows_object(row, &object));
+    const bool has_text =
+        row->json && json_object_size(object) && !json_object_size(row->partitions);
+    TALLY_SCOPED char *dumped = has_text ? NULL : json_dumps(object, JSON_COMPACT);
     const char *text = has_text ? row->json : dumped;
     const size_t from = w->used;
 
@@ -209,7 +214,7 @@ tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
 {
     *from = w->used;
     if (w->json)
-        return row && row->object ? keep_original(w, row) : keep_object(w, cells);
+        return row && row->has_objects ? keep_original(w, row) : keep_object(w, cells);
     for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
         const tally_cell *c = &cells->cell[k];
         char *text = text_of(c);

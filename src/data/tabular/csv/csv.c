@@ -258,6 +258,7 @@ static tally_status read_split(tally_source *s, const tally_file_list *files,
 
     r.shard = files->path + 1;
     r.shards = files->count - 1;
+    r.values.file.request.partitions = files->partitions;
     r.values.file.unusable = unusable;
     return read_part(s, &r, f);
 }

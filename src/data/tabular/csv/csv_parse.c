@@ -20,14 +20,17 @@
 
 static tally_row_request request_of(const tally_csv *o, const tally_schema *schema)
 {
-    return (tally_row_request){.encoding = o->encoding,
-                               .header = o->header,
-                               .separator = o->separator,
-                               .notation.missing = o->missing,
-                               .notation.no_defaults = !o->default_missing,
-                               .notation.exact = schema->exact,
-                               .label = o->target ? o->target : o->label,
-                               .trained = schema->count ? schema : NULL};
+    return (tally_row_request){
+        .encoding = o->encoding,
+        .header = o->header,
+        .separator = o->separator,
+        .notation.missing = o->missing,
+        .notation.no_defaults = !o->default_missing,
+        .notation.exact = schema->exact,
+        .label = o->target ? o->target : o->label,
+        .column_lists = {o->ignore, o->words, o->numbers},
+        .trained = schema->count ? schema : NULL
+    };
 }
 
 /* Finds the columns of the schema in the file that has just been opened. */
@@ -239,9 +242,11 @@ tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
     const tally_csv *o = r->options;
     tally_row_reader *file = &r->values.file;
     tally_dialect *d = &file->dialect;
+    const char *partitions = file->request.partitions;
 
     r->values = (tally_csv_values){o, *file, schema, f, learns};
     file->request = request_of(o, schema);
+    file->request.partitions = partitions;
     TALLY_TRY(tally_row_reader_open(file, r->path));
     if (file->stream.binary) TALLY_TRY(open_matrix(r));
     r->values.path = r->shards ? r->path : d->file;

@@ -233,7 +233,7 @@ static tally_status read_word(tally_csv_values *v, const tally_csv_slot *s,
         return refuse_mark(v, s, c);
     if (!v->learns || s->to->declared)
         return refuse_word(v, s, place_of(v, s), excerpt(c, word));
-    if (gaps->missing == v->rows && !v->file.dialect.profile[s->cell].values) {
+    if (gaps->missing == v->rows && !v->file.dialect.profile[s->cell].numbers) {
         s->to->kind = TALLY_CATEGORY; /* its first value */
         return read_category(v, s, c, to);
     }

@@ -1,0 +1,235 @@
+/* listing.c — lists the data files in a folder, or those that match a pattern. */
+
+#include "data/rows/listing.h"
+
+#include "base/allocation.h"
+#include "base/file.h"
+#include "data/io/file_name.h"
+#include "data/rows/table_log.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { DEPTH_MAX = 16 };
+
+static const char shards[] =
+    ".jsonl .ndjson .json .parquet .pq .arrow .feather .csv .tsv",
+                  texts[] = ".txt .text .md",
+                  images[] = ".png .jpg .jpeg .bmp .tif .tiff .webp .gif";
+
+bool tally_file_is_arrow(const char *path)
+{
+    char head[6] = "";
+    const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+
+    if (file < 0) return false;
+    const bool whole = pread(file, head, sizeof head, 0) == (ssize_t)sizeof head;
+
+    close(file);
+    return whole &&
+           (memcmp(head, "PAR1\x15", 5) == 0 || memcmp(head, "ARROW1", 6) == 0 ||
+            memcmp(head, "\xff\xff\xff\xff", 4) == 0);
+}
+
+/* ---- lists ---- */
+
+tally_status tally_file_list_add(tally_file_list *l, const char *path)
+{
+    TALLY_TRY(
+        tally_array_reserve(&l->path, &l->capacity, l->count + 1, sizeof *l->path));
+    l->path[l->count] = strdup(path);
+    if (!l->path[l->count]) return TALLY_FAIL(MEMORY, "no memory to list %s", path);
+    l->count++;
+    return TALLY_OK;
+}
+
+void tally_file_list_close(tally_file_list *l)
+{
+    for (size_t i = 0; i < l->count; i++)
+        free(l->path[i]);
+    free(l->path);
+    *l = (tally_file_list){0};
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strverscmp(*(char *const *)a, *(char *const *)b);
+}
+
+static void sort(tally_file_list *l)
+{
+    if (l->count) qsort(l->path, l->count, sizeof *l->path, compare_paths);
+}
+
+/* ---- a folder ---- */
+
+void tally_listing_close(tally_listing *l)
+{
+    tally_file_list_close(&l->shards);
+    tally_file_list_close(&l->texts);
+    tally_file_list_close(&l->hidden);
+}
+
+/* Hidden, or a description of the data. */
+static bool is_skipped(const char *name)
+{
+    static const char *const starts[] = {
+        ".",          "README.", "LICENSE", "dataset_info", "dataset_dict.json",
+        "state.json", "cache-"};
+
+    if (strncmp(name, "__", 2) == 0) return !strchr(name, '=');
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+        if (strncasecmp(name, starts[i], strlen(starts[i])) == 0)
+            return *starts[i] != 'c' || tally_name_ends_in(name, ".arrow");
+    return false;
+}
+
+/* As in Spark, a name that starts with _ is not data, unless it is a partition. */
+static bool is_hidden(const char *path)
+{
+    for (; *path; path += strcspn(path, "/")) {
+        path += strspn(path, "/");
+        if (*path == '_' && path[strcspn(path, "=/")] != '=') return true;
+    }
+    return false;
+}
+
+/* Hive, Trino and Athena write Parquet files without an extension. */
+static bool is_shard(const tally_listing *l, const char *path, const char *name)
+{
+    if (l->extensions) return tally_name_is_of(name, l->extensions);
+    return tally_name_is_of(name, shards) ||
+           (!l->is_legacy && *name != '_' && !strchr(name, '.') &&
+            tally_file_is_arrow(path));
+}
+
+static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
+                                int depth);
+
+/* root: the length of the path of the top folder. */
+static tally_status list_entry(tally_listing *l, const char *folder, const char *name,
+                               size_t root, int depth)
+{
+    char path[TALLY_PATH_MOST];
+    struct stat facts;
+
+    TALLY_TRY(tally_path(path, "%s%s%s", folder,
+                         folder[strlen(folder) - 1] == '/' ? "" : "/", name));
+    const int error = stat(path, &facts) == 0 ? 0 : errno;
+
+    if (!error && S_ISDIR(facts.st_mode)) return list_folder(l, path, root, depth + 1);
+    tally_file_list *to = is_shard(l, path, name)                           ? &l->shards
+                          : !l->extensions && tally_name_is_of(name, texts) ? &l->texts
+                                                                            : NULL;
+
+    l->has_image |= tally_name_ends_in(name, images);
+    if (!to) return TALLY_OK;
+    if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
+    if (to == &l->shards && !l->is_legacy && is_hidden(path + root)) to = &l->hidden;
+    return facts.st_size ? tally_file_list_add(to, path) : TALLY_OK;
+}
+
+static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
+                                int depth)
+{
+    json_auto_t *current = NULL;
+    tally_status status = TALLY_OK;
+
+    if (depth > DEPTH_MAX)
+        return TALLY_FAIL(FILE, "%s is more than %d folders deep", folder, DEPTH_MAX);
+    if (!l->is_probe && !l->is_legacy && !is_hidden(folder + root))
+        TALLY_TRY(tally_table_log_read(folder, depth == 0, &current));
+    for (size_t i = 0; i < json_array_size(current); i++)
+        TALLY_TRY(list_entry(l, folder, json_string_value(json_array_get(current, i)),
+                             root, depth));
+    if (current) return TALLY_OK;
+    DIR *entries = opendir(folder);
+
+    if (!entries)
+        return TALLY_FAIL(FILE, "cannot open %s: %s", folder, strerror(errno));
+    for (const struct dirent *e;
+         !status && !(l->is_probe && l->has_image) && (e = readdir(entries)) != NULL;)
+        if (!is_skipped(e->d_name))
+            status = list_entry(l, folder, e->d_name, root, depth);
+    closedir(entries);
+    return status;
+}
+
+tally_status tally_listing_read(tally_listing *l, const char *folder)
+{
+    l->texts.are_documents = true;
+    TALLY_TRY(list_folder(l, folder, strlen(folder), 0));
+    bool has_only_hidden = l->shards.count == 0;
+
+    for (size_t i = 0; i < l->hidden.count; i++)
+        has_only_hidden &= !strstr(l->hidden.path[i] + strlen(folder), "_temporary/");
+    if (has_only_hidden) { /* such as train/_annotations.csv */
+        l->shards = l->hidden;
+        l->hidden = (tally_file_list){0};
+    }
+    sort(&l->shards);
+    sort(&l->texts);
+    sort(&l->hidden);
+    return TALLY_OK;
+}
+
+bool tally_folder_has_examples(const char *path, bool is_table)
+{
+    TALLY_SCOPED_LISTING l = {.is_probe = true};
+
+    if (tally_listing_read(&l, path) != TALLY_OK) tally_error_clear();
+    for (size_t i = 0; !l.has_image && i < l.shards.count; i++) {
+        const char *name = strrchr(l.shards.path[i], '/');
+
+        if (tally_name_is_of(name, ".json")
+                ? strpbrk(name, "0123456789") != NULL
+                : is_table || !tally_name_is_of(name, ".csv .tsv"))
+            return true;
+    }
+    return !l.has_image && !l.shards.count && l.hidden.count;
+}
+
+bool tally_folder_has_parts(const char *path, const char *extensions)
+{
+    TALLY_SCOPED_LISTING l = {extensions, .is_probe = true};
+
+    if (tally_listing_read(&l, path) != TALLY_OK) tally_error_clear();
+    return !l.has_image && l.shards.count;
+}
+
+/* ---- a pattern ---- */
+
+/* What Spark leaves beside its parts, such as _SUCCESS. */
+static bool is_bookkeeping(const char *path, const char *pattern)
+{
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+
+    return (*name == '_' && !strchr(name, '.')) ||
+           (strstr(path, "/_temporary/") && !strstr(pattern, "_temporary"));
+}
+
+tally_status tally_file_list_match(tally_file_list *l, const char *pattern)
+{
+    glob_t matches = {0};
+    tally_status status = TALLY_OK;
+
+    if (glob(pattern, GLOB_NOSORT, NULL, &matches) == GLOB_NOSPACE)
+        status = TALLY_FAIL(MEMORY, "no memory to list %s", pattern);
+    l->are_documents = true;
+    for (size_t i = 0; !status && i < matches.gl_pathc; i++) {
+        if (is_bookkeeping(matches.gl_pathv[i], pattern)) continue;
+        l->are_documents &= tally_name_is_of(matches.gl_pathv[i], texts);
+        status = tally_file_list_add(l, matches.gl_pathv[i]);
+    }
+    globfree(&matches);
+    sort(l);
+    return status || l->count ? status
+                              : TALLY_FAIL(FILE, "no file matches %s", pattern);
+}
