@@ -1,11 +1,11 @@
-/* dataset.c — opens the data set of a run, once per host where possible.
+/* dataset.c — opens the data set of a run.
  *
- *     the first rank of a host    reads the data, and sends the others its location
- *     the other ranks             map it from there, or else read it themselves
- *     simulated ranks             share the source that rank 0 has opened
+ *     a source on the block store   all ranks open it together
+ *     a source that lends           the first rank of a host reads it, and the others map it
+ *     simulated ranks               share the source that rank 0 has opened
  *
- * Every rank sends and receives its messages, even if it has failed or was given other
- * data.  The agreement that follows reports such cases. */
+ * Every rank takes part, even if it has failed or was given other data.  The agreement that
+ * follows reports such cases. */
 
 #include "run/dataset.h"
 
@@ -13,11 +13,11 @@
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
-#include "comm/nodes.h"
+#include "data/blocks/group.h"
 #include "data/json.h"
-#include "data/progress.h"
 #include "data/shared_source.h"
 #include "data/source.h"
+#include "run/data/loading.h"
 #include "run/setup/class_order.h"
 
 #include <stdlib.h>
@@ -92,61 +92,42 @@ static tally_status open_source(tally_run *run, const char *schema, char **loan)
 
 /* ---- sharing ---- */
 
-static tally_status tell(tally_comm *c, int node, const char *loan)
+typedef struct lender {
+    tally_run *run;
+    const char *schema;
+} lender;
+
+static tally_status lend(void *context, tally_strbuf *out)
 {
-    const tally_nodes *t = c->topology;
-    uint64_t length = loan ? strlen(loan) + 1 : 0;
+    const lender *l = context;
+    TALLY_SCOPED char *loan = NULL;
 
-    for (int place = 1; place < tally_nodes_width(t, node); place++) {
-        int to = tally_nodes_rank(t, node, place);
-
-        TALLY_TRY(tally_send(c, to, LOAN_TAG, &length, sizeof length));
-        if (length) TALLY_TRY(tally_send(c, to, LOAN_TAG, loan, length));
-    }
+    TALLY_TRY(open_source(l->run, l->schema, &loan));
+    tally_strbuf_add_text(out, loan);
     return TALLY_OK;
 }
 
-/* *loan <- NULL, or a text that the caller owns. */
-static tally_status hear(tally_comm *c, int first, char **loan)
-{
-    uint64_t length;
-
-    *loan = NULL;
-    TALLY_TRY(tally_receive(c, first, LOAN_TAG, &length, sizeof length));
-    if (length == 0) return TALLY_OK;
-    *loan = malloc(length);
-    if (!*loan) return TALLY_FAIL(MEMORY, "no memory for %zu bytes", (size_t)length);
-    return tally_receive(c, first, LOAN_TAG, *loan, length);
-}
-
-static tally_status lend(tally_run *run, int node, tally_status status,
-                         const char *schema)
-{
-    TALLY_SCOPED char *loan = NULL;
-
-    if (!status) status = open_source(run, schema, &loan);
-    tally_status told = tell(run->comm, node, loan);
-    return status ? status : told;
-}
-
-static tally_status borrow(tally_run *run, int first, tally_status status,
-                           const char *schema)
+static tally_status read_or_borrow(tally_run *run, const void *schema)
 {
     const char *data = run->options->data;
-    bool waits = !status && tally_source_lends(data);
-    double patience = run->comm->patience;
-    TALLY_SCOPED char *loan = NULL;
+    TALLY_SCOPED_STRBUF loan = {0};
+    int place;
 
-    if (!status && !waits) status = open_source(run, schema, NULL);
-    if (waits) run->comm->patience = 0; /* a large file is no reason for a warning */
-    tally_status heard = hear(run->comm, first, &loan);
-    run->comm->patience = patience;
-    bool has = !heard && waits && loan &&
-               tally_source_borrow(&run->source, data, loan) == TALLY_OK;
-    if (status || heard) return status ? status : heard;
-    if (has || !waits) return TALLY_OK;
+    if (run->sourceless) return TALLY_OK;
+    if (!tally_source_lends(data) || tally_group_host_ranks(&place) == 1)
+        return open_source(run, schema, NULL);
+    TALLY_TRY(tally_group_once("loan", TALLY_PER_HOST, 0, lend, &(lender){run, schema},
+                               &loan));
+    if (run->source.ops ||
+        (loan.n && !tally_source_borrow(&run->source, data, loan.at)))
+        return TALLY_OK;
     tally_error_clear();
     return open_source(run, schema, NULL);
+}
+
+static bool is_simulated(const tally_run *run)
+{
+    return tally_provides(&run->comm->ops->about, NULL, "simulated_ranks");
 }
 
 /* Among simulated ranks: rank 0 opens it for all. */
@@ -156,7 +137,7 @@ static tally_status share(tally_run *run, tally_status status, const char *schem
     tally_comm *c = run->comm;
 
     if (c->rank == 0) {
-        if (!status) status = open_source(run, schema, NULL);
+        status = run_loading(run, status, true, read_or_borrow, schema);
         if (!status) common = tally_shared_source_create(&run->source);
         for (int to = 1; to < c->size; to++)
             TALLY_TRY(tally_send(c, to, LOAN_TAG, &common, sizeof common));
@@ -168,34 +149,41 @@ static tally_status share(tally_run *run, tally_status status, const char *schem
     return open_source(run, schema, NULL);
 }
 
-static tally_status read_or_borrow(tally_run *run, tally_status earlier,
-                                   const char *schema)
-{
-    tally_comm *c = run->comm;
-
-    if (tally_provides(&c->ops->about, NULL, "simulated_ranks"))
-        return share(run, earlier, schema);
-    TALLY_TRY(tally_comm_explore(c));
-    int node = c->topology->node[c->rank],
-        first = tally_nodes_rank(c->topology, node, 0);
-
-    if (tally_nodes_width(c->topology, node) == 1)
-        return earlier ? earlier : open_source(run, schema, NULL);
-    return c->rank == first ? lend(run, node, earlier, schema)
-                            : borrow(run, first, earlier, schema);
-}
-
 tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *schema)
 {
-    tally_progress progress = {.context = run->observer.context};
+    if (run->objective) return earlier; /* it needs none */
+    if (is_simulated(run))
+        return run->sourceless ? earlier : share(run, earlier, schema);
+    return run_loading(run, earlier, false, read_or_borrow, schema);
+}
 
-    if (run->objective || run->sourceless) return earlier; /* it needs none */
-    if (!earlier && run->comm->rank == 0) {
-        progress.tell = run->observer.said;
-        progress.source = run->options->data;
+/* ---- the blocks that a rank reads ---- */
+
+typedef struct extent_list {
+    const tally_block_extent *extent;
+    size_t count;
+} extent_list;
+
+static tally_status complete(tally_run *run, const void *context)
+{
+    const extent_list *l = context;
+    TALLY_SCOPED size_t *blocks = tally_allocate(l->count + 1, sizeof *blocks);
+
+    (void)run;
+    if (!blocks)
+        return TALLY_FAIL(MEMORY, "no memory for a list of %zu blocks", l->count);
+    for (size_t i = 0, n = 0; i < l->count; i++) {
+        blocks[n++] = l->extent[i].block;
+        if (i + 1 < l->count && l->extent[i + 1].store == l->extent[i].store) continue;
+        TALLY_TRY(tally_store_complete(l->extent[i].store, blocks, n));
+        n = 0;
     }
-    tally_progress_listen(&progress);
-    tally_status status = read_or_borrow(run, earlier, schema);
-    tally_progress_listen(NULL);
-    return status;
+    return TALLY_OK;
+}
+
+tally_status tally_rows_prepare(tally_run *run, const tally_block_extent *extents,
+                                size_t count)
+{
+    return run_loading(run, TALLY_OK, is_simulated(run), complete,
+                       &(extent_list){extents, count});
 }

@@ -9,25 +9,26 @@
 #include "data/blocks/store.h"
 
 /* Consecutive samples of a split, as `fetch` numbers them. */
-typedef struct tally_extent {
+typedef struct tally_block_extent {
     uint64_t first, rows, bytes;
     int lane, host; /* as in tally_unit_info */
-    tally_store *store;
+    tally_block_store *store;
     size_t block;
-} tally_extent;
+} tally_block_extent;
 
 /* For a source's `open`: appends the blocks of a store to a split.  samples: how many
  * start in each block, where 0 leaves it out; NULL: its rows.  The entries last until the
  * store is closed. */
 tally_status tally_source_add_extents(const tally_source *s, tally_split split,
-                                      tally_store *store, const uint64_t *samples);
+                                      tally_block_store *store,
+                                      const uint64_t *samples);
 
 /* The extents of a split, in order; NULL and 0 for a source without a store.  Takes a lock,
  * so keep the result.  A source is recognized by s->options, which its copies share. */
-const tally_extent *tally_source_extents(const tally_source *s, tally_split split,
-                                         size_t *count);
+const tally_block_extent *tally_source_extents(const tally_source *s, tally_split split,
+                                               size_t *count);
 
-/* For tally_store_close. */
-void tally_extents_forget(const tally_store *store);
+/* For tally_block_store_close. */
+void tally_extents_forget(const tally_block_store *store);
 
 #endif

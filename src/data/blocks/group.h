@@ -19,26 +19,36 @@ void tally_gathered_close(tally_gathered *g);
 #define TALLY_SCOPED_GATHERED                                                          \
     __attribute__((cleanup(tally_gathered_close))) tally_gathered
 
-typedef struct tally_group {
+typedef enum tally_group_scope { TALLY_PER_JOB, TALLY_PER_HOST } tally_group_scope;
+
+typedef struct tally_data_group {
     int rank, size, hosts;
     const int *host; /* of each rank, from 0 */
     bool local;      /* --shards local: each host has its own files */
-    tally_status (*gather)(void *context, uint64_t topic, tally_passage own,
-                           tally_gathered *all);
+    size_t threads;  /* of this rank; 0: all cores */
+    tally_status (*gather)(void *context, tally_group_scope scope, uint64_t topic,
+                           tally_passage own, tally_gathered *all);
     void *context;
-} tally_group;
+} tally_data_group;
 
 /* Sets the group of this thread, or none, and returns the previous one. */
-const tally_group *tally_group_set(const tally_group *group);
+const tally_data_group *tally_group_set(const tally_data_group *group);
 
 /* Never NULL: without a group, one of a single rank. */
-const tally_group *tally_group_get(void);
+const tally_data_group *tally_group_get(void);
+
+tally_data_group tally_group_of_one(size_t threads);
 
 /* All-gather.  Ranks that call with another topic count as absent. */
 tally_status tally_group_gather(const char *topic, tally_passage own,
                                 tally_gathered *all);
 
-typedef enum tally_group_scope { TALLY_PER_JOB, TALLY_PER_HOST } tally_group_scope;
+/* The same call of all ranks, in which nothing leaves a host: other hosts count as absent. */
+tally_status tally_group_gather_host(const char *topic, tally_passage own,
+                                     tally_gathered *all);
+
+/* The ranks of this host; *place <- how many of them come before this one. */
+int tally_group_host_ranks(int *place);
 
 /* Appends to `result` what `compute` appends on the first rank of the job or of each host,
  * or fails as it does: a list of files, the types of columns, a vocabulary.  `compute` runs

@@ -2,7 +2,7 @@
  *
  * A source divides the input of one split into units, which depend on the files alone, and
  * gives a function that turns a unit into blocks of rows and a summary.  After
- * tally_store_open every rank has all summaries, to merge in unit order, and can read any
+ * tally_block_store_open every rank has all summaries, to merge in unit order, and can read any
  * row.  A block that is missing or damaged is built again when it is read.
  *
  * Small data stays in memory, once per host.  Other data is mapped from the cache folder,
@@ -13,9 +13,11 @@
 
 #include "base/strbuf.h"
 
+#include <sys/stat.h>
+
 enum { TALLY_BLOCK_ARRAYS = 4 };
 
-typedef struct tally_store tally_store;
+typedef struct tally_block_store tally_block_store;
 typedef struct tally_unit_writer tally_unit_writer;
 
 /* ---- preparation ---- */
@@ -28,12 +30,16 @@ typedef struct tally_unit {
     uint64_t stamp;   /* changes with the input; see tally_unit_of_file */
 } tally_unit;
 
+/* A hash of a file's size and times. */
+uint64_t tally_file_stamp(const struct stat *info);
+
 /* *unit <- a whole file, stamped with its real path, size and times.  Borrows path. */
 tally_status tally_unit_of_file(tally_unit *unit, const char *path);
 
-/* Sizes to aim at: of a unit's input (4 MiB), and of a block (1 MiB). */
-size_t tally_unit_bytes(void);
-size_t tally_block_bytes(void);
+/* Sizes to aim at, for a split of `total` bytes: of a unit's input, and of a block.  The
+ * sample order of stored runs depends on them. */
+size_t tally_unit_bytes(uint64_t total);
+size_t tally_block_bytes(uint64_t total);
 
 typedef struct tally_store_input {
     const char *kind; /* with the version of its layout, such as "table 1" */
@@ -46,14 +52,14 @@ typedef struct tally_store_input {
     /* Builds units[unit], always to the same bytes (clear the padding of structs).  Runs on
      * several threads at once, and at any time until the store is closed.  *workspace
      * starts as NULL and is kept between the calls of one thread, for a decoder or a child
-     * process.  A thread gets its units in rising order. */
+     * process.  A thread gets its units in rising order.  It must not use team.h. */
     tally_status (*build)(void *context, size_t unit, void **workspace,
                           tally_unit_writer *w);
     void (*close_workspace)(void *workspace); /* may be NULL */
     void *context;                            /* must outlive the store */
 
     int max_threads;    /* 0: those of the rank; 1: calls of `build` never overlap */
-    bool transient;     /* the input has no stamp, as a pipe: nothing is reused */
+    bool transient;     /* the input has no stamp, as a pipe: it stays in memory */
     bool persistent;    /* costly to build: cached on disk even if it is small */
     const char *folder; /* NULL: the cache folder of the settings */
 } tally_store_input;
@@ -76,13 +82,15 @@ tally_strbuf *tally_unit_summary(tally_unit_writer *w);
 
 /* Collective over the group of this thread (group.h), if there is one.  Fails as the first
  * unit that fails, on all ranks.  *store is NULL after a failure. */
-tally_status tally_store_open(tally_store **store, const tally_store_input *input);
-void tally_store_close(tally_store *store); /* local; NULL is allowed */
+tally_status tally_block_store_open(tally_block_store **store,
+                                    const tally_store_input *input);
+void tally_block_store_close(tally_block_store *store); /* local; NULL is allowed */
 
 /* ---- the index ---- */
 
 typedef struct tally_unit_info {
     tally_passage summary; /* aligned to 8 bytes */
+    const char *path;      /* NULL also for another host's */
     uint64_t first_row, rows;
     size_t first_block, blocks;
     size_t input; /* its place in tally_store_input.units; SIZE_MAX: another host's */
@@ -105,29 +113,31 @@ typedef struct tally_store_index {
     bool on_disk;  /* false: small data, of which reading all rows is cheap */
 } tally_store_index;
 
-const tally_store_index *tally_store_index_of(const tally_store *store);
+const tally_store_index *tally_store_index_of(const tally_block_store *store);
 
 /* ---- reading: local and thread-safe ---- */
 
-/* Keeps one block readable until it moves or is released.  Starts as {0}. */
+/* A place in a block, whose arrays last until the store is closed.  Starts as {0}. */
 typedef struct tally_cursor {
     const tally_block_array *array; /* the block's, as they were added */
     size_t row, rows;               /* the place in the block, and the block's rows */
     size_t block, unit;
-    tally_store *store;
 } tally_cursor;
 
 /* Moves to a row below index.rows, or to the start of a block.  Takes no lock if the block
  * has been read before.  Fails if it must be built again and the input has changed. */
-tally_status tally_store_seek(tally_store *store, uint64_t row, tally_cursor *c);
-tally_status tally_store_seek_block(tally_store *store, size_t block, tally_cursor *c);
+tally_status tally_store_seek(tally_block_store *store, uint64_t row, tally_cursor *c);
+tally_status tally_store_seek_block(tally_block_store *store, size_t block,
+                                    tally_cursor *c);
 
-void tally_cursor_release(tally_cursor *c);
-#define TALLY_SCOPED_CURSOR __attribute__((cleanup(tally_cursor_release))) tally_cursor
+/* Builds those of these blocks that this host lacks, on all threads.  Nobody may read
+ * meanwhile. */
+tally_status tally_store_complete(tally_block_store *store, const size_t *blocks,
+                                  size_t count);
 
 /* Hints that return at once.  The first has a background thread read the block, or build
  * it, in the order of the calls.  The second gives up the block's memory. */
-void tally_store_will_need(tally_store *store, size_t block);
-void tally_store_done_with(tally_store *store, size_t block);
+void tally_store_will_need(tally_block_store *store, size_t block);
+void tally_store_done_with(tally_block_store *store, size_t block);
 
 #endif

@@ -12,6 +12,7 @@
 #include "data/io/file.h"
 #include "data/io/gzip.h"
 #include "data/io/unpack.h"
+#include "data/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -64,6 +65,7 @@ static tally_status read_file(source *r, uint8_t *to, size_t most, size_t *got)
     if (n < 0)
         return TALLY_FAIL(FILE, "cannot read %s at byte %llu: %s", r->name,
                           (unsigned long long)r->total, strerror(errno));
+    tally_progress_advance();
     *got = (size_t)n;
     r->left -= *got;
     r->total += *got;

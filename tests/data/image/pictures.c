@@ -1,6 +1,5 @@
 #include "data/image/cache_folder.h"
 #include "data/image/image_writer.h"
-#include "data/progress.h"
 #include "data/source.h"
 #include "support/expect.h"
 
@@ -287,29 +286,6 @@ Test(image_folder, an_unwritable_cache_is_reported)
     write_text("cache", "a file");
     snprintf(spec, sizeof spec, "pictures:dir=%s/photos,cache=%s/cache", root, root);
     expect_fail(tally_source_open(&s, spec), FILE, "cache");
-}
-
-static void keep(void *context, const char *sentence)
-{
-    snprintf(context, 128, "%s", sentence);
-}
-
-Test(image_folder, slow_decoding_reports_progress)
-{
-    char said[128] = "";
-    tally_progress p = {.tell = keep, .context = said, .source = "pictures:dir=x"};
-    tally_source s;
-
-    paint_classes(animals, 10);
-    tally_progress_listen(&p);
-    expect_ok(open_as(&s, "", NULL));
-    tally_source_close(&s);
-    cr_assert(eq(str, said, ""));
-    p.last -= 11;
-    expect_ok(open_as(&s, "", NULL));
-    tally_source_close(&s);
-    tally_progress_listen(NULL);
-    cr_assert(eq(str, said, "data pictures: 20 of 20 files are decoded"));
 }
 
 Test(image_folder, lack_of_disk_space_is_reported_before_decoding)

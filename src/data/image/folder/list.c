@@ -12,7 +12,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
-#include "base/mirror.h"
+#include "data/blocks/store.h"
 #include "data/image/folder/unread.h"
 #include "data/tabular/csv/cells.h"
 
@@ -24,7 +24,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 /* ---- classes ---- */
 
@@ -109,15 +108,11 @@ static tally_status add_file(tally_image_list *l, const FTSENT *entry, int32_t c
     TALLY_TRY(tally_array_reserve(&l->file, &l->file_capacity, l->count + 1,
                                   sizeof *l->file));
     const struct stat *info = entry->fts_statp;
-    /* Each job of --sync changes the ctime of a stored file, whose mtime follows from its content. */
-    const struct timespec changed =
-        info->st_nlink > 1 && getenv(TALLY_SYNC_ROOT) ? info->st_mtim : info->st_ctim;
-    const int64_t written[] = {info->st_size, info->st_mtim.tv_sec,
-                               info->st_mtim.tv_nsec, changed.tv_sec, changed.tv_nsec};
+
     l->file[l->count++] = (tally_image_file){
         .name = (uint32_t)l->names.n,
         .kilobytes = (uint32_t)(info->st_size >> 10),
-        .stamp = XXH3_64bits(written, sizeof written),
+        .stamp = tally_file_stamp(info),
         .class = class,
         .set = part == TALLY_NO_SPLIT ? TALLY_TRAIN : (tally_split)part,
         .part = (int16_t)part,

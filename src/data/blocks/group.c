@@ -1,0 +1,158 @@
+/* group.c — the ranks that open a data set together. */
+
+#include "data/blocks/group.h"
+
+#include "data/blocks/cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+static const int only_host;
+static const tally_data_group alone = {.size = 1, .hosts = 1, .host = &only_host};
+static _Thread_local const tally_data_group *current;
+
+const tally_data_group *tally_group_set(const tally_data_group *group)
+{
+    const tally_data_group *previous = current;
+
+    current = group;
+    return previous;
+}
+
+const tally_data_group *tally_group_get(void)
+{
+    return current ? current : &alone;
+}
+
+tally_data_group tally_group_of_one(size_t threads)
+{
+    tally_data_group g = alone;
+
+    g.threads = threads;
+    return g;
+}
+
+int tally_group_host_ranks(int *place)
+{
+    const tally_data_group *g = tally_group_get();
+    int count = 1;
+
+    *place = 0;
+    for (int r = 0; r < g->size; r++) {
+        if (r == g->rank || g->host[r] != g->host[g->rank]) continue;
+        *place += r < g->rank;
+        count++;
+    }
+    return count;
+}
+
+void tally_gathered_close(tally_gathered *g)
+{
+    free(g->of);
+    free(g->bytes);
+    *g = (tally_gathered){0};
+}
+
+static tally_status gather(const char *topic, tally_group_scope scope,
+                           tally_passage own, tally_gathered *all)
+{
+    const tally_data_group *g = tally_group_get();
+
+    tally_gathered_close(all);
+    if (g->size > 1)
+        return g->gather(g->context, scope,
+                         XXH3_64bits_withSeed(topic, strlen(topic), scope), own, all);
+    all->of = malloc(sizeof *all->of);
+    all->bytes = malloc(own.n + 1);
+    if (!all->of || !all->bytes)
+        return TALLY_FAIL(MEMORY, "no memory for %zu bytes", own.n);
+    if (own.n) memcpy(all->bytes, own.at, own.n);
+    all->of[0] = (tally_passage){all->bytes, own.n};
+    return TALLY_OK;
+}
+
+tally_status tally_group_gather(const char *topic, tally_passage own,
+                                tally_gathered *all)
+{
+    return gather(topic, TALLY_PER_JOB, own, all);
+}
+
+tally_status tally_group_gather_host(const char *topic, tally_passage own,
+                                     tally_gathered *all)
+{
+    return gather(topic, TALLY_PER_HOST, own, all);
+}
+
+/* ---- once ---- */
+
+typedef struct computation {
+    const char *topic;
+    uint64_t key;
+    tally_status (*compute)(void *context, tally_strbuf *out);
+    void *context;
+} computation;
+
+static tally_status load_or_compute(const computation *c, tally_strbuf *out)
+{
+    const uint64_t key = XXH3_64bits_withSeed(c->topic, strlen(c->topic), c->key);
+    const tally_data_group one = tally_group_of_one(tally_group_get()->threads);
+    tally_cache cache;
+
+    if (c->key) {
+        TALLY_TRY(tally_cache_open(&cache, NULL));
+        TALLY_TRY(tally_cache_locate(&cache));
+        if (tally_cache_load(&cache, key, out, NULL)) return TALLY_OK;
+    }
+    const tally_data_group *group = tally_group_set(&one);
+    const tally_status status = c->compute(c->context, out);
+
+    tally_group_set(group);
+    TALLY_TRY(status);
+    TALLY_TRY(tally_strbuf_status(out));
+    if (c->key) tally_cache_save(&cache, key, tally_strbuf_text(out));
+    return TALLY_OK;
+}
+
+/* The result or the error message, and then a byte with the status. */
+static void answer(const computation *c, tally_strbuf *out)
+{
+    const uint8_t status = (uint8_t)load_or_compute(c, out);
+
+    if (status) {
+        tally_strbuf_close(out);
+        tally_strbuf_add_text(out, tally_error_sentence());
+    }
+    tally_strbuf_add(out, &status, 1);
+}
+
+tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64_t key,
+                              tally_status (*compute)(void *context, tally_strbuf *out),
+                              void *context, tally_strbuf *result)
+{
+    const computation c = {topic, key, compute, context};
+    const tally_data_group *g = tally_group_get();
+    TALLY_SCOPED_GATHERED all = {0};
+    TALLY_SCOPED_STRBUF own = {0};
+    int first = 0;
+
+    while (scope == TALLY_PER_HOST && g->host[first] != g->host[g->rank])
+        first++;
+    if (g->rank == first) answer(&c, &own);
+    TALLY_TRY(tally_strbuf_status(&own));
+    if (g->size > 1) TALLY_TRY(gather(topic, scope, tally_strbuf_text(&own), &all));
+    tally_passage got = all.of ? all.of[first] : tally_strbuf_text(&own);
+
+    if (!got.n) { /* the first rank is absent */
+        answer(&c, &own);
+        TALLY_TRY(tally_strbuf_status(&own));
+        got = tally_strbuf_text(&own);
+    }
+    const tally_status status = (tally_status)got.at[--got.n];
+
+    if (status)
+        return tally_fail(status, __FILE__, __LINE__, __func__, "%.*s", (int)got.n,
+                          got.at);
+    tally_strbuf_add(result, got.at, got.n);
+    return tally_strbuf_status(result);
+}

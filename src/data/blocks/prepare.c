@@ -1,0 +1,342 @@
+/* prepare.c — divides the units among ranks, and gives each rank the index of all.
+ *
+ *     1. The ranks tell each other whether they have the index.  If all do, that is all.
+ *     2. Each builds its units, or finds them in the cache, and their records are all-gathered.
+ *     3. Small data was built by the first rank of each host, which shares its memory.
+ *
+ * Ranks whose input has other sizes use another topic, and so prepare their data apart. */
+
+#include "base/system/memory.h"
+#include "data/blocks/group.h"
+#include "data/blocks/internal.h"
+#include "data/blocks/lanes.h"
+#include "data/progress.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+typedef struct rank_state {
+    uint64_t units;
+    uint32_t on_disk, has_index;
+} rank_state;
+
+/* In a message it precedes a unit_record or, after a failure, the error message. */
+typedef struct unit_header {
+    uint64_t unit;
+    int32_t lane, status;
+} unit_header;
+
+typedef struct preparation {
+    tally_block_store *store;
+    const tally_data_group *group;
+    tally_arena arena;
+    tally_gathered states, records;
+    uint64_t topic;
+    bool has_index, all_have_index;
+    int builders, builder; /* ranks that divide this input; this one's place, or -1 */
+    int *lane, *builder_of;
+} preparation;
+
+static uint64_t topic_of(const tally_store_input *in, bool local)
+{
+    uint64_t hash =
+        XXH3_64bits_withSeed(in->kind, strlen(in->kind), local ? 0 : in->settings);
+
+    for (size_t i = 0; i < in->count && !local; i++)
+        hash = XXH3_64bits_withSeed(&in->units[i].bytes, sizeof(uint64_t), hash);
+    return hash;
+}
+
+static tally_status gather(const preparation *p, const char *phase, bool all_hosts,
+                           tally_passage own, tally_gathered *all)
+{
+    char topic[64];
+
+    snprintf(topic, sizeof topic, "%s %" PRIx64, phase, p->topic);
+    return all_hosts ? tally_group_gather(topic, own, all)
+                     : tally_group_gather_host(topic, own, all);
+}
+
+static tally_status rank_is_absent(void)
+{
+    return TALLY_FAIL(
+        ABORTED,
+        "the hosts have different data: all need the same format, columns and splits");
+}
+
+static const rank_state *state_of(const preparation *p, int rank)
+{
+    return (const void *)p->states.of[rank].at;
+}
+
+/* ---- who builds what ---- */
+
+static bool needs_disk(const tally_block_store *s)
+{
+    const tally_store_input *in = &s->input;
+
+    return !in->transient && in->count &&
+           (in->persistent || in->bytes >= s->cache.min_bytes ||
+            in->bytes > tally_memory_limit() / 8);
+}
+
+static tally_status open_cache(preparation *p)
+{
+    tally_block_store *s = p->store;
+
+    s->index.on_disk = true;
+    TALLY_TRY(tally_cache_locate(&s->cache));
+    TALLY_TRY(tally_cache_keep(&s->cache, s->key, s->input.count + 1));
+    p->has_index = store_load_index(s);
+    return TALLY_OK;
+}
+
+static tally_status exchange_states(preparation *p)
+{
+    tally_block_store *s = p->store;
+    const tally_data_group *g = p->group;
+
+    if (needs_disk(s)) TALLY_TRY(open_cache(p));
+    const rank_state own = {s->input.count, s->index.on_disk, p->has_index};
+
+    TALLY_TRY(gather(p, "states", true, (tally_passage){(const char *)&own, sizeof own},
+                     &p->states));
+    p->all_have_index = true;
+    for (int r = 0; r < g->size; r++) {
+        const rank_state *state = state_of(p, r);
+
+        if (!state && g->local) return rank_is_absent();
+        if (!state) continue;
+        if (g->host[r] == g->host[g->rank] && state->units != own.units)
+            return rank_is_absent();
+        if (state->on_disk && !s->index.on_disk) TALLY_TRY(open_cache(p));
+        if (!state->has_index) p->all_have_index = false;
+    }
+    return TALLY_OK;
+}
+
+static tally_status deal(preparation *p)
+{
+    const tally_block_store *s = p->store;
+    const tally_data_group *g = p->group;
+    const bool all_hosts = s->index.on_disk && !g->local;
+    const size_t count = s->input.count;
+
+    p->builder = -1;
+    for (int r = 0; r < g->size && (s->index.on_disk || !p->builders); r++) {
+        if (!state_of(p, r) || (!all_hosts && g->host[r] != g->host[g->rank])) continue;
+        if (r == g->rank) p->builder = p->builders;
+        p->builders++;
+    }
+    p->lane = tally_arena_allocate(&p->arena, count + 1, sizeof *p->lane);
+    p->builder_of = tally_arena_allocate(&p->arena, count + 1, sizeof *p->builder_of);
+    TALLY_TRY(tally_arena_check(&p->arena, "a list of %zu units", count));
+    tally_lanes_deal(s->input.units, count, p->builders, p->lane, p->builder_of);
+    return TALLY_OK;
+}
+
+/* ---- the records ---- */
+
+static tally_status build_and_gather(preparation *p)
+{
+    tally_block_store *s = p->store;
+    size_t *own = tally_arena_allocate(&p->arena, s->input.count + 1, sizeof *own);
+    size_t count = 0, failed = 0;
+    TALLY_SCOPED_STRBUF message = {0};
+
+    TALLY_TRY(tally_arena_check(&p->arena, "a list of %zu units", s->input.count));
+    for (size_t i = 0; i < s->input.count; i++)
+        if (p->builder_of[i] == p->builder) own[count++] = i;
+    const tally_status status =
+        p->has_index ? TALLY_OK : store_build_units(s, own, count, &failed);
+
+    if (status) {
+        tally_strbuf_add(&message, &(unit_header){failed, 0, (int32_t)status},
+                         sizeof(unit_header));
+        tally_strbuf_add(&message, tally_error_sentence(),
+                         strlen(tally_error_sentence()) + 1);
+    }
+    for (size_t i = 0; i < count && !status; i++) {
+        const tally_strbuf *record = &s->unit[own[i]].record;
+
+        TALLY_TRY(tally_strbuf_status(record));
+        tally_strbuf_add(&message, &(unit_header){own[i], p->lane[own[i]], 0},
+                         sizeof(unit_header));
+        tally_strbuf_add(&message, record->at, record->n);
+    }
+    TALLY_TRY(tally_strbuf_status(&message));
+    return gather(p, "records", s->index.on_disk || p->group->local,
+                  tally_strbuf_text(&message), &p->records);
+}
+
+static tally_status first_failure(const preparation *p)
+{
+    const unit_header *first = NULL;
+
+    for (int r = 0; r < p->group->size; r++) {
+        const unit_header *h = (const void *)p->records.of[r].at;
+
+        if (p->records.of[r].n && h->status && (!first || h->unit < first->unit))
+            first = h;
+    }
+    if (!first) return TALLY_OK;
+    return tally_fail((tally_status)first->status, __FILE__, __LINE__, __func__, "%s",
+                      (const char *)(first + 1));
+}
+
+static tally_status add_own_unit(const preparation *p, size_t i, int host)
+{
+    tally_block_store *s = p->store;
+
+    TALLY_TRY(tally_strbuf_status(&s->unit[i].record));
+    store_index_add(s, s->unit[i].record.at,
+                    (tally_unit_info){.path = s->input.units[i].path,
+                                      .input = i,
+                                      .lane = p->lane[i],
+                                      .host = host});
+    return TALLY_OK;
+}
+
+/* Adds the units that the ranks of a host have sent; -1: of all hosts. */
+static tally_status add_received(preparation *p, int host, size_t count)
+{
+    tally_block_store *s = p->store;
+    const tally_data_group *g = p->group;
+    const unit_header **header =
+        tally_arena_allocate(&p->arena, count + 1, sizeof(void *));
+
+    TALLY_TRY(tally_arena_check(&p->arena, "a list of %zu units", count));
+    for (int r = 0; r < g->size; r++)
+        for (size_t at = 0;
+             (host < 0 || g->host[r] == host) && at < p->records.of[r].n;) {
+            const unit_header *h = (const void *)(p->records.of[r].at + at);
+
+            if (h->unit < count) header[h->unit] = h;
+            at += sizeof *h + ((const unit_record *)(h + 1))->size;
+        }
+    for (size_t i = 0; i < count; i++) {
+        if (!header[i]) return rank_is_absent();
+        const unit_record *record = (const void *)(header[i] + 1);
+
+        if (host >= 0 && host != g->host[g->rank]) {
+            store_index_add(s, record,
+                            (tally_unit_info){.input = SIZE_MAX,
+                                              .lane = header[i]->lane,
+                                              .host = host});
+            continue;
+        }
+        s->unit[i].record.n = 0;
+        tally_strbuf_add(&s->unit[i].record, record, record->size);
+        TALLY_TRY(add_own_unit(p, i, host));
+    }
+    return TALLY_OK;
+}
+
+static tally_status add_each_host(preparation *p)
+{
+    const tally_data_group *g = p->group;
+
+    for (int host = 0; host < g->hosts; host++) {
+        int rank = 0;
+
+        while (g->host[rank] != host)
+            rank++;
+        TALLY_TRY(add_received(p, host, state_of(p, rank)->units));
+    }
+    tally_arena_adopt(&p->store->arena, p->records.bytes); /* the others' summaries */
+    p->records.bytes = NULL;
+    return TALLY_OK;
+}
+
+/* ---- small data ---- */
+
+static size_t data_bytes(const unit_state *u)
+{
+    return ((const unit_record *)u->record.at)->data_bytes;
+}
+
+static void move_to_shared_memory(tally_block_store *s)
+{
+    char *at = s->shared.at;
+
+    for (size_t i = 0; i < s->input.count; i++) {
+        unit_state *u = &s->unit[i];
+
+        if (u->memory.at) memcpy(at, u->memory.at, data_bytes(u));
+        store_unmap(&u->memory);
+        u->data = at;
+        at += data_bytes(u);
+    }
+}
+
+/* A rank that cannot reach the memory builds the units that it reads. */
+static tally_status share_memory(const preparation *p, int host_ranks)
+{
+    tally_block_store *s = p->store;
+    TALLY_SCOPED_GATHERED all = {0};
+    TALLY_SCOPED char *text = NULL;
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < s->input.count; i++)
+        bytes += data_bytes(&s->unit[i]);
+    if (p->builder == 0 && host_ranks > 1 && bytes &&
+        tally_shared_array_grow(&s->shared, bytes)) {
+        json_auto_t *handle = tally_shared_array_export(&s->shared);
+
+        move_to_shared_memory(s);
+        text = json_dumps(handle, JSON_COMPACT);
+    }
+    TALLY_TRY(gather(p, "memory", false, tally_passage_of(text), &all));
+    for (int r = 0; r < p->group->rank; r++) {
+        if (!all.of[r].n) continue;
+        json_auto_t *handle = json_loadb(all.of[r].at, all.of[r].n, 0, NULL);
+
+        if (!tally_shared_array_attach(&s->shared, handle)) move_to_shared_memory(s);
+        tally_error_clear();
+    }
+    return TALLY_OK;
+}
+
+static tally_status prepare(preparation *p)
+{
+    tally_block_store *s = p->store;
+    const bool local = p->group->local;
+    int place;
+    const int host_ranks = tally_group_host_ranks(&place);
+
+    /* A folder or a limit that the user has set is not ignored. */
+    s->fits_memory = s->cache.is_default && s->cache.limit == UINT64_MAX &&
+                     !s->input.persistent &&
+                     s->input.bytes < tally_memory_limit() / 2 / (uint64_t)host_ranks;
+    TALLY_TRY(exchange_states(p));
+    TALLY_TRY(deal(p));
+    if (p->all_have_index && !local) {
+        for (size_t i = 0; i < s->input.count; i++)
+            TALLY_TRY(add_own_unit(p, i, -1));
+        return TALLY_OK;
+    }
+    TALLY_TRY(build_and_gather(p));
+    TALLY_TRY(first_failure(p));
+    TALLY_TRY(local ? add_each_host(p) : add_received(p, -1, s->input.count));
+    if (!s->index.on_disk) return share_memory(p, host_ranks);
+    if (place == 0 && !p->all_have_index && !s->cache_failed) store_save_index(s);
+    return TALLY_OK;
+}
+
+tally_status store_prepare(tally_block_store *s)
+{
+    const tally_data_group *g = tally_group_get();
+    preparation p = {.store = s,
+                     .group = g,
+                     .topic = topic_of(&s->input, g->local) + s->input.transient};
+    const tally_status status = prepare(&p);
+
+    tally_progress_report(0, 0, NULL);
+    tally_gathered_close(&p.states);
+    tally_gathered_close(&p.records);
+    tally_arena_free(&p.arena);
+    return status ? status : store_index_finish(s);
+}

@@ -1,0 +1,292 @@
+/* read.c — maps and verifies a block at its first use, and reads blocks ahead.
+ *
+ * Mappings last until the store is closed, so a reader holds no lock.  Their pages belong to the
+ * page cache, which the kernel reclaims.  Its own read-ahead is off, because it would read far
+ * more than a row at each fault; whole blocks are requested instead. */
+
+#include "base/scalar.h"
+#include "base/system/thread.h"
+#include "data/blocks/group.h"
+#include "data/blocks/internal.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+enum {
+    ATTEMPTS = 3,
+    REQUEST_BYTES = 128 << 10 /* the kernel may cut longer requests short */
+};
+
+static uintptr_t page_bytes(void)
+{
+    return (uintptr_t)sysconf(_SC_PAGESIZE);
+}
+
+static void advise(uintptr_t start, size_t bytes, int advice)
+{
+    madvise((void *)start, bytes, advice); /* NOLINT(performance-no-int-to-ptr) */
+}
+
+static void request_pages(const void *at, size_t bytes)
+{
+    const uintptr_t end = (uintptr_t)at + bytes;
+
+    for (uintptr_t p = (uintptr_t)at & -page_bytes(); p < end; p += REQUEST_BYTES)
+        advise(p, tally_min(end - p, REQUEST_BYTES), MADV_WILLNEED);
+}
+
+/* The pages stay in the page cache, and are the first to be reclaimed. */
+static void release_pages(const void *at, size_t bytes)
+{
+    const uintptr_t page = page_bytes(), start = ((uintptr_t)at + page - 1) & -page;
+    const uintptr_t end = ((uintptr_t)at + bytes) & -page;
+
+    if (end <= start) return;
+#ifdef MADV_COLD
+    advise(start, end - start, MADV_COLD);
+#endif
+    advise(start, end - start, MADV_DONTNEED);
+}
+
+/* ---- mapping, under the store's lock ---- */
+
+/* Closes the file. */
+static tally_status map_file(tally_block_store *s, int file, size_t bytes, char **at)
+{
+    store_mapping m = {mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0), bytes};
+    const int error = errno;
+
+    close(file);
+    if (m.at == MAP_FAILED)
+        return TALLY_FAIL(
+            MEMORY,
+            "cannot map %zu more bytes of data: %s; see ulimit -v and vm.max_map_count",
+            bytes, strerror(error));
+    madvise(m.at, bytes, MADV_RANDOM);
+    tally_strbuf_add(&s->mappings, &m, sizeof m);
+    if (s->mappings.failed) store_unmap(&m);
+    *at = m.at;
+    return tally_strbuf_status(&s->mappings);
+}
+
+static tally_status map_if_cached(tally_block_store *s, size_t unit)
+{
+    unit_state *u = &s->unit[unit];
+    const unit_record *expected = u->record.at;
+    TALLY_SCOPED_STRBUF record = {0};
+    int file;
+
+    if (!s->index.on_disk || !tally_cache_load(&s->cache, s->key[unit], &record, &file))
+        return TALLY_OK;
+    u->is_file =
+        record.n == expected->size && memcmp(record.at, expected, record.n) == 0;
+    if (u->is_file) return map_file(s, file, expected->data_bytes, &u->data);
+    close(file);
+    return TALLY_OK;
+}
+
+/* damaged: a mapping of the unit that has failed a checksum, or NULL. */
+static tally_status map_data(tally_block_store *s, size_t unit, const char *damaged)
+{
+    unit_state *u = &s->unit[unit];
+
+    if (!u->data) TALLY_TRY(map_if_cached(s, unit));
+    if (u->data && u->data != damaged) return TALLY_OK;
+    u->data = NULL;
+    if (unit < s->next_unit) store_close_workspace(s, &s->workspace);
+    s->next_unit = unit + 1;
+    const tally_data_group *group = tally_group_set(NULL);
+    const tally_status status = store_build_unit(s, unit, &s->workspace);
+
+    tally_group_set(group);
+    return status || u->data ? status : map_if_cached(s, unit);
+}
+
+static bool has_path(const tally_block_store *s, size_t unit, const char *path)
+{
+    return unit < s->input.count && s->input.units[unit].path == path;
+}
+
+/* Consecutive units of a file share one mapping, and one copy of the path. */
+static tally_status map_input(tally_block_store *s, size_t unit)
+{
+    const char *path = s->input.units[unit].path;
+    const int file = open(path, O_RDONLY | O_CLOEXEC);
+    struct stat info;
+    char *at = NULL;
+
+    if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    if (fstat(file, &info) != 0 || !info.st_size) {
+        close(file);
+        return store_input_changed(s, unit);
+    }
+    TALLY_TRY(map_file(s, file, (size_t)info.st_size, &at));
+    while (unit && has_path(s, unit - 1, path))
+        unit--;
+    for (; has_path(s, unit, path); unit++) {
+        s->unit[unit].input = at;
+        s->unit[unit].input_bytes = (size_t)info.st_size;
+    }
+    return TALLY_OK;
+}
+
+/* u: the unit's state when the block was verified. */
+static tally_status publish(tally_block_store *s, size_t unit, const unit_state *u,
+                            const block_record *r, block_state *b)
+{
+    static const _Alignas(STORE_ALIGNMENT) char empty[1];
+
+    if (b->ready) return TALLY_OK;
+    for (size_t i = 0; i < TALLY_BLOCK_ARRAYS; i++) {
+        tally_block_array *a = &b->array[i];
+
+        *a = (tally_block_array){empty, r->array[i].bytes, r->in_place >> i & 1,
+                                 r->array[i].offset};
+        if (!a->bytes) continue;
+        if (a->in_place && a->offset + a->bytes > u->input_bytes)
+            return store_input_changed(s, unit);
+        a->at = (a->in_place ? u->input : u->data) + a->offset;
+        if (a->in_place) request_pages(a->at, a->bytes);
+        if (a->in_place || u->is_file) b->mapped |= (uint8_t)(1 << i);
+    }
+    b->ready = true;
+    return TALLY_OK;
+}
+
+/* ---- reading ---- */
+
+static bool is_intact(const unit_state *u, const block_record *r)
+{
+    if (!r->bytes) return true;
+    if (!u->data || !u->is_file) return u->data != NULL;
+    request_pages(u->data + r->offset, r->bytes);
+    return XXH3_64bits(u->data + r->offset, r->bytes) == r->checksum;
+}
+
+static tally_status load(tally_block_store *s, size_t block)
+{
+    const tally_unit_info *info = &s->index.unit[s->index.block[block].unit];
+    const size_t unit = info->input;
+    unit_state seen = {0};
+
+    if (unit == SIZE_MAX)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "this needs a sample of host %d, which --shards local keeps there",
+            info->host);
+    const unit_record *record = s->unit[unit].record.at;
+    const block_record *r = &record->block[block - info->first_block];
+
+    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+        pthread_mutex_lock(&s->lock);
+        tally_status status = r->bytes ? map_data(s, unit, seen.data) : TALLY_OK;
+
+        if (!status && r->in_place && !s->unit[unit].input) status = map_input(s, unit);
+        seen = s->unit[unit];
+        pthread_mutex_unlock(&s->lock);
+        TALLY_TRY(status);
+        if (!is_intact(&seen, r)) continue;
+        pthread_mutex_lock(&s->lock);
+        status = publish(s, unit, &seen, r, &s->block[block]);
+        pthread_mutex_unlock(&s->lock);
+        return status;
+    }
+    return TALLY_FAIL(
+        FILE, "a file in %s differs from what was just written; the disk may be faulty",
+        s->cache.folder);
+}
+
+tally_status tally_store_seek_block(tally_block_store *s, size_t block, tally_cursor *c)
+{
+    assert(block < s->index.blocks);
+    if (!s->block[block].ready) TALLY_TRY(load(s, block));
+    *c = (tally_cursor){.array = s->block[block].array,
+                        .rows = s->index.block[block].rows,
+                        .block = block,
+                        .unit = s->index.block[block].unit};
+    return TALLY_OK;
+}
+
+tally_status tally_store_seek(tally_block_store *s, uint64_t row, tally_cursor *c)
+{
+    assert(row < s->index.rows);
+    const tally_block_info *b = &s->index.block[s->block_near[row >> s->shift]];
+
+    while (row >= b->first_row + b->rows)
+        b++;
+    TALLY_TRY(tally_store_seek_block(s, (size_t)(b - s->index.block), c));
+    c->row = row - b->first_row;
+    return TALLY_OK;
+}
+
+/* ---- reading ahead ---- */
+
+static void for_mapped_arrays(const block_state *b,
+                              void (*call)(const void *at, size_t bytes))
+{
+    for (size_t i = 0; i < TALLY_BLOCK_ARRAYS; i++)
+        if (b->mapped >> i & 1) call(b->array[i].at, b->array[i].bytes);
+}
+
+static void *read_queue(void *context)
+{
+    tally_block_store *s = context;
+    read_ahead *a = &s->ahead;
+
+    pthread_mutex_lock(&a->lock);
+    while (!a->stop) {
+        if (a->head == a->tail) {
+            pthread_cond_wait(&a->wake, &a->lock);
+            continue;
+        }
+        const size_t block = a->queue[a->head++ % s->index.blocks];
+
+        s->block[block].queued = false;
+        pthread_mutex_unlock(&a->lock);
+        if (s->block[block].ready)
+            for_mapped_arrays(&s->block[block], request_pages);
+        else
+            load(s, block); /* whoever reads the block gets the error */
+        pthread_mutex_lock(&a->lock);
+    }
+    pthread_mutex_unlock(&a->lock);
+    return NULL;
+}
+
+void tally_store_will_need(tally_block_store *s, size_t block)
+{
+    read_ahead *a = &s->ahead;
+
+    if (!s->index.on_disk) return;
+    pthread_mutex_lock(&a->lock);
+    if (!a->started)
+        a->started = tally_thread_start(&a->thread, NULL, read_queue, s) == 0;
+    if (!s->block[block].queued) a->queue[a->tail++ % s->index.blocks] = block;
+    s->block[block].queued = true;
+    pthread_cond_signal(&a->wake);
+    pthread_mutex_unlock(&a->lock);
+}
+
+void tally_store_done_with(tally_block_store *s, size_t block)
+{
+    if (s->block[block].ready) for_mapped_arrays(&s->block[block], release_pages);
+}
+
+void store_stop_reading(tally_block_store *s)
+{
+    read_ahead *a = &s->ahead;
+
+    if (!a->started) return;
+    pthread_mutex_lock(&a->lock);
+    a->stop = true;
+    pthread_cond_signal(&a->wake);
+    pthread_mutex_unlock(&a->lock);
+    pthread_join(a->thread, NULL);
+    a->started = a->stop = false;
+}
