@@ -2,10 +2,14 @@
  *
  *     input (tools/predict) -> a batch of features -> tools/inference -> a line per sample
  *
- * Memory does not depend on the size of the file.  Under a launcher only rank 0 works. */
+ * Memory does not depend on the size of the input.  In each round every rank predicts one part,
+ * or one batch if the parts are few, and rank 0 writes the lines in the order of the input. */
+
+#include "tally/collective.h"
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "base/system/clock.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "model/model.h"
@@ -16,11 +20,13 @@
 #include "tools/console/words.h"
 #include "tools/inference/inference.h"
 #include "tools/predict/input.h"
+#include "tools/predict/ranks.h"
 #include "tools/predict/writer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 typedef struct job {
     const char **files; /* has room for all arguments */
@@ -29,6 +35,8 @@ typedef struct job {
     size_t option_count;
     const char *run, *data, *out, *format, *read, *like, *model;
     bool help, all_classes, quiet;
+    cli_failure *failure;
+    tally_status parsed; /* the status of the arguments */
 } job;
 
 static const char usage[] =
@@ -37,7 +45,8 @@ static const char usage[] =
     "RUN is a run folder of tally train --output, one checkpoint, a .safetensors file,\n"
     "or a Hugging Face classifier.\n"
     "FILE is data like that of training: a table with the same columns in any order, or LIBSVM\n"
-    "samples (default: standard input); an IDX file; or any number of image files and folders.\n"
+    "samples (default: standard input); an IDX file; images; or a folder of such files.\n"
+    "Under tally launch the ranks divide the work.\n"
     "--data.KEY VALUE sets an option of its data source, such as --data.header false; see\n"
     "tally info data csv.\n\n";
 
@@ -161,6 +170,8 @@ typedef struct predictor {
     size_t best[PREDICT_BATCH]; /* the predicted classes */
     predict_writer writer;
     size_t from[PREDICT_BATCH], count; /* of the batch's rows in the writer */
+    predict_ranks ranks;
+    double reported; /* the time of the last line of progress */
 } predictor;
 
 static tally_status open_input(const job *j, predictor *k)
@@ -180,6 +191,7 @@ static tally_status open_input(const job *j, predictor *k)
                                      .read = j->read,
                                      .options = j->options,
                                      .option_count = j->option_count,
+                                     .output = j->out,
                                      .run = j->run,
                                      .training_data = k->model->run.options->data,
                                      .schema = schema,
@@ -195,7 +207,6 @@ static tally_status load_model(predictor *k)
 
     TALLY_TRY(tally_inference_load(k->model, s));
     TALLY_TRY(tally_inference_check_predicts(k->model));
-    if (*k->model->warning) cli_say(stderr, "tally: warning: ", k->model->warning);
     k->x = tally_allocate(tally_inference_batch(s) * s->features, sizeof *k->x);
     k->y = tally_allocate(PREDICT_BATCH * s->classes, sizeof *k->y);
     if (k->x && k->y) return TALLY_OK;
@@ -204,7 +215,7 @@ static tally_status load_model(predictor *k)
 
 /* ---- batches ---- */
 
-static tally_status read_batch(predictor *k, bool *found)
+static tally_status read_batch(predictor *k, bool is_own, bool *found)
 {
     k->input.reader->begin_batch(&k->input);
     k->count = 0;
@@ -212,10 +223,11 @@ static tally_status read_batch(predictor *k, bool *found)
            tally_min(tally_inference_batch(&k->input.source), PREDICT_BATCH)) {
         TALLY_TRY(k->input.reader->next(&k->input, found));
         if (!*found) return TALLY_OK;
-        TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, k->input.row,
-                                      &k->from[k->count]));
+        if (is_own)
+            TALLY_TRY(predict_writer_keep(&k->writer, k->input.cells, k->input.row,
+                                          &k->from[k->count]));
         k->count++;
-        k->input.count++;
+        k->input.counts.samples++;
     }
     return TALLY_OK;
 }
@@ -236,40 +248,127 @@ static tally_status predict_batch(predictor *k)
         TALLY_TRY(predict_writer_row(&k->writer, k->from[i], k->best[i],
                                      k->y + i * s->classes));
     predict_writer_clear(&k->writer);
+    return predict_ranks_flush(&k->ranks);
+}
+
+/* ---- parts ---- */
+
+static void report_progress(const job *j, predictor *k, size_t part)
+{
+    enum { INTERVAL = 8 }; /* seconds */
+
+    const double now = tally_monotonic_seconds();
+
+    if (j->quiet || k->ranks.comm->rank > 0 || now - k->reported < INTERVAL) return;
+    k->reported = now;
+    fprintf(stderr, "tally: predicting part %zu of %zu; %zu samples are read%s\n",
+            part + 1, k->input.parts, k->input.counts.samples,
+            k->ranks.comm->size > 1 ? " on rank 0" : "");
+}
+
+static tally_status open_part(predictor *k, size_t part)
+{
+    if (part == 0) return TALLY_OK;
+    TALLY_TRY(k->input.reader->open_part(&k->input, part));
+    return predict_writer_begin_part(&k->writer);
+}
+
+static tally_status predict_part(const job *j, predictor *k, size_t part)
+{
+    if (part >= k->input.parts) return TALLY_OK;
+    TALLY_TRY(open_part(k, part));
+    for (bool found = true; found; report_progress(j, k, part)) {
+        TALLY_TRY(read_batch(k, true, &found));
+        TALLY_TRY(predict_batch(k));
+    }
+    return TALLY_OK;
+}
+
+static tally_status divide_parts(const job *j, predictor *k)
+{
+    const tally_comm *c = k->ranks.comm;
+
+    for (size_t first = 0; first < k->input.parts; first += (size_t)c->size)
+        TALLY_TRY(predict_ranks_collect(&k->ranks,
+                                        predict_part(j, k, first + (size_t)c->rank)));
+    return predict_ranks_sum(&k->ranks, &k->input.counts);
+}
+
+/* Reads a batch for each rank, and predicts its own. */
+static tally_status predict_round(predictor *k, bool *found)
+{
+    const tally_comm *c = k->ranks.comm;
+
+    for (int rank = 0; rank < c->size && *found; rank++) {
+        TALLY_TRY(read_batch(k, rank == c->rank, found));
+        if (rank == c->rank) TALLY_TRY(predict_batch(k));
+    }
+    return TALLY_OK;
+}
+
+static tally_status divide_batches(const job *j, predictor *k)
+{
+    tally_comm *c = k->ranks.comm;
+
+    for (size_t part = 0; part < k->input.parts; part++) {
+        TALLY_TRY(tally_agree(c, open_part(k, part)));
+        for (bool found = true; found; report_progress(j, k, part)) {
+            tally_status status = predict_round(k, &found);
+            size_t samples = status ? SIZE_MAX : k->input.counts.samples;
+
+            TALLY_TRY(tally_broadcast(c, 0, &samples, sizeof samples));
+            if (!status && samples != SIZE_MAX && samples != k->input.counts.samples)
+                status = TALLY_FAIL(FORMAT, "the input has other rows than on rank 0");
+            TALLY_TRY(predict_ranks_collect(&k->ranks, status));
+        }
+    }
     return TALLY_OK;
 }
 
 static void print_summary(const job *j, const predict_input *r)
 {
-    const size_t skipped = r->skipped_lines + r->skipped;
+    const predict_counts *n = &r->counts;
+    const size_t skipped = n->skipped_lines + n->skipped;
+    char text[4096];
 
     if (j->quiet && skipped)
         fprintf(stderr, "tally: warning: no prediction for %zu skipped %s%s\n", skipped,
-                r->skipped ? "file" : "line", tally_text_plural(skipped));
+                n->skipped ? "file" : "line", tally_text_plural(skipped));
     if (j->quiet) return;
     if (r->source.shape[0] && *r->source.note)
         cli_say(stderr, "tally: data: ", r->source.note);
-    fprintf(stderr, "predicted %zu sample%s", r->count, tally_text_plural(r->count));
-    if (r->missing)
-        fprintf(stderr, "; %zu missing %s replaced by the training mean", r->missing,
-                r->missing == 1 ? "value was" : "values were");
-    if (r->unknown)
-        fprintf(stderr, "; %zu %s a category that training did not see", r->unknown,
-                r->unknown == 1 ? "cell has" : "cells have");
-    if (r->skipped_lines)
-        fprintf(stderr,
-                "; %zu line%s of titles, names, units, totals or empty cells skipped",
-                r->skipped_lines, tally_text_plural(r->skipped_lines));
-    if (r->skipped)
-        fprintf(stderr, "; %zu unreadable file%s skipped", r->skipped,
-                tally_text_plural(r->skipped));
-    cli_say(stderr, "", r->omissions);
+    fprintf(stderr, "predicted %zu sample%s", n->samples,
+            tally_text_plural(n->samples));
+    predict_counts_describe(n, r->source.features, text, sizeof text);
+    tally_text_append(text, sizeof text, &(size_t){strlen(text)}, "%s", r->omissions);
+    cli_say(stderr, "", text);
 }
 
+/* Collective over k->ranks.comm. */
 static tally_status predict(const job *j, predictor *k)
 {
-    bool found = true;
+    tally_comm *c = k->ranks.comm;
+    const bool has_few_parts =
+        k->input.parts < (size_t)c->size && k->input.reader != &predict_images;
 
+    TALLY_TRY(
+        tally_agree(c, c->rank == 0 ? predict_writer_create(&k->writer) : TALLY_OK));
+    k->reported = tally_monotonic_seconds();
+    return has_few_parts ? divide_batches(j, k) : divide_parts(j, k);
+}
+
+static tally_status finish(const job *j, predictor *k)
+{
+    TALLY_TRY(predict_input_check_empty(&k->input));
+    TALLY_TRY(predict_writer_finish(&k->writer));
+    print_summary(j, &k->input);
+    return TALLY_OK;
+}
+
+/* ---- ranks ---- */
+
+static tally_status open_predictor(const job *j, predictor *k)
+{
     TALLY_TRY(open_input(j, k));
     TALLY_TRY(load_model(k));
     k->writer = (predict_writer){
@@ -279,26 +378,71 @@ static tally_status predict(const job *j, predictor *k)
         .schema = &k->input.schema,
         .text_columns = k->input.text_columns,
         .form = k->input.form};
-    TALLY_TRY(predict_writer_open(&k->writer));
-    while (found) {
-        TALLY_TRY(read_batch(k, &found));
-        TALLY_TRY(predict_batch(k));
-    }
-    TALLY_TRY(predict_writer_finish(&k->writer));
-    print_summary(j, &k->input);
+    return predict_writer_open(&k->writer);
+}
+
+static uint64_t fingerprint(const predictor *k)
+{
+    const tally_checkpoint *weights = &k->model->weights;
+
+    return XXH3_64bits_withSeed(weights->w,
+                                weights->layout->length * sizeof *weights->w,
+                                predict_input_fingerprint(&k->input));
+}
+
+/* Rank 0 opens first, and so fills the cache.  Another rank takes part if it finds the same input
+ * and weights: it may lack them, or see a later checkpoint. */
+static tally_status choose_ranks(const job *j, predictor *k, tally_comm *c, bool *works)
+{
+    TALLY_TRY(tally_agree(c, c->rank == 0 ? open_predictor(j, k) : TALLY_OK));
+    uint64_t wanted =
+        c->rank == 0 && c->size > 1 && !k->input.is_stdin ? fingerprint(k) : 0;
+
+    TALLY_TRY(tally_broadcast(c, 0, &wanted, sizeof wanted));
+    *works =
+        c->rank == 0 || (wanted && !open_predictor(j, k) && fingerprint(k) == wanted);
+    tally_error_clear();
+    TALLY_TRY(tally_comm_split(c, !*works, c->rank, &k->ranks.comm));
+    if (c->rank > 0) return TALLY_OK;
+    if (*k->model->warning) cli_say(stderr, "tally: warning: ", k->model->warning);
+    if (wanted && k->ranks.comm->size < c->size)
+        fprintf(
+            stderr,
+            "tally: warning: predicting on %d of %d ranks; the others cannot read the model and the input of rank 0\n",
+            k->ranks.comm->size, c->size);
     return TALLY_OK;
 }
 
-static tally_status run_locally(const void *context)
+static tally_status run_ranks(const job *j, predictor *k, tally_comm *c)
 {
-    predictor k = {0};
-    tally_status status = predict(context, &k);
+    bool works = false;
 
+    TALLY_TRY(cli_meet(c, j->parsed));
+    TALLY_TRY(choose_ranks(j, k, c, &works));
+    tally_status status = works ? predict(j, k) : TALLY_OK;
+
+    /* Only idle ranks remain to be told.  A failure in a transfer aborts the job. */
+    if (status && k->ranks.comm->size > 1 &&
+        (!tally_error_agreed() || k->ranks.comm->size == c->size))
+        return status;
+    if (!status && c->rank == 0) status = finish(j, k);
+    return tally_agree(c, status);
+}
+
+static tally_status on_rank(tally_comm *c, void *context)
+{
+    const job *j = context;
+    predictor k = {.ranks.writer = &k.writer};
+    tally_status status = run_ranks(j, &k, c);
+
+    predict_ranks_close(&k.ranks);
     predict_writer_close(&k.writer);
     tally_inference_close(k.model);
     predict_input_close(&k.input);
     free(k.x);
     free(k.y);
+    status = cli_failure_on_rank(j->failure, c, status);
+    if (k.ranks.comm) tally_comm_close(k.ranks.comm);
     return status;
 }
 
@@ -307,11 +451,11 @@ static tally_status run_predict(cli_failure *failure, int count, char *const *ar
     TALLY_SCOPED const char **files = tally_allocate((size_t)count + 1, sizeof *files);
     TALLY_SCOPED predict_option *options =
         tally_allocate((size_t)count + 1, sizeof *options);
-    job j = {.files = files, .options = options};
+    job j = {.files = files, .options = options, .failure = failure};
 
-    tally_status parsed = parse_arguments(&j, count, arguments);
+    j.parsed = parse_arguments(&j, count, arguments);
     if (j.help) return TALLY_OK;
-    return cli_launch_on_first_rank(failure, parsed, run_locally, &j);
+    return tally_launch("auto", on_rank, &j);
 }
 
 const cli_command cli_predict = {"predict", "predict classes or values for new samples",

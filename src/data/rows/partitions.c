@@ -50,6 +50,7 @@ static json_t *decode(tally_passage text)
 static bool is_wanted(const tally_row_request *q, const tally_partition *p,
                       const char *name)
 {
+    if (tally_partition_is_listed(q->extra_partitions, p->key)) return true;
     if (!q->trained)
         return tally_partition_is_listed(q->partitions, p->key) ||
                (q->label && strcmp(q->label, name) == 0);

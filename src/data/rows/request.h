@@ -29,6 +29,7 @@ typedef struct tally_row_request {
     bool may_be_one_column;      /* of texts */
     bool is_legacy;              /* data/rows/version.h */
     const char *partitions; /* of the file's list; without effect if `trained` is set */
+    const char *extra_partitions; /* the same, but also if the model lacks them */
     const char *column_lists[3]; /* further options that name columns, such as "id+7" */
     size_t first_group,
         groups; /* to read of a Parquet or Arrow file; 0 groups: the rest */

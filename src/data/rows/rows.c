@@ -267,8 +267,8 @@ static void close_file(tally_row_reader *r)
     json_decref(r->partitions);
     if (r->arrow.path) json_decref(r->object); /* otherwise the queue has owned it */
     r->arrow.path = NULL;
-    *r = (tally_row_reader){r->request, r->unusable, .counts = r->counts,
-                            .arrow = r->arrow, .text = r->text};
+    *r = (tally_row_reader){r->request,          r->unusable,       r->extra_partitions,
+                            .counts = r->counts, .arrow = r->arrow, .text = r->text};
 }
 
 tally_status tally_row_reader_open(tally_row_reader *r, const char *path)
@@ -277,6 +277,7 @@ tally_status tally_row_reader_open(tally_row_reader *r, const char *path)
     const tally_stream *s = &r->stream;
 
     if (path) close_file(r);
+    r->request.extra_partitions = r->extra_partitions;
     if (path && tally_file_is_arrow(path)) return tally_arrow_rows_open(r, path);
     if (path) TALLY_TRY(tally_stream_open(&r->stream, path, r->request.encoding));
     const char *name = s->member ? s->member : s->name;

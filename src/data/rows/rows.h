@@ -19,6 +19,7 @@ typedef struct tally_row_counts {
 typedef struct tally_row_reader {
     tally_row_request request;
     tally_unusable_rows *unusable; /* borrowed; NULL: a malformed row is an error */
+    const char *extra_partitions;  /* for the request of each file */
 
     tally_stream stream; /* if binary, it holds NumPy arrays, which the caller reads */
     tally_dialect dialect; /* the file's name and columns */

@@ -7,6 +7,7 @@
  * skipped with a warning. */
 
 #include "base/allocation.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "data/image/decode/decode.h"
 #include "data/image/folder/list.h"
@@ -20,13 +21,17 @@
 #include <string.h>
 #include <sys/stat.h>
 
+enum { PART_FILES = 256 };
+
+typedef struct part {
+    size_t first, end; /* in the input's files */
+    bool in_folder;    /* which may hold other files too */
+} part;
+
 typedef struct images {
-    const char *const *path; /* borrowed; of files and folders */
-    size_t next, count;
-    tally_image_list folder; /* the current one */
-    size_t next_file;
-    tally_name_list other_files, unread; /* in the folders */
-    bool has_archive;
+    part *part; /* owned */
+    size_t part_capacity;
+    part rest; /* of the current part */
     tally_image_decoder reader;
     tally_image_schema schema;
     tally_real value[256];
@@ -75,28 +80,60 @@ static bool is_folder(const char *path)
     return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
 }
 
-/* path <- the next file; *in_folder: it is in a folder, which may hold other files too. */
-static tally_status find_next(images *p, char path[4096], bool *in_folder, bool *found)
+static tally_status add_file(predict_input *r, const char *path, bool in_folder)
+{
+    images *p = r->inner;
+    const part *last = r->parts ? &p->part[r->parts - 1] : NULL;
+
+    if (!last || last->in_folder != in_folder ||
+        last->end - last->first == PART_FILES) {
+        TALLY_TRY(tally_array_reserve(&p->part, &p->part_capacity, r->parts + 1,
+                                      sizeof *p->part));
+        p->part[r->parts++] = (part){r->files.count, r->files.count, in_folder};
+    }
+    p->part[r->parts - 1].end++;
+    return tally_file_list_add(&r->files, path);
+}
+
+static tally_status add_path(predict_input *r, const char *name,
+                             tally_name_list *unread)
 {
     static const tally_image_layout no_splits;
+    __attribute__((cleanup(tally_image_list_close))) tally_image_list folder = {0};
+    char path[TALLY_PATH_MOST];
 
-    while (p->next_file == p->folder.count && p->next < p->count) {
-        const char *name = p->path[p->next++];
-
-        *in_folder = is_folder(name);
-        snprintf(path, 4096, "%s", name);
-        *found = true;
-        if (!*in_folder) return TALLY_OK;
-        tally_image_list_close(&p->folder);
-        p->next_file = 0;
-        TALLY_TRY(tally_image_list_read(&p->folder, name, &no_splits));
-        tally_name_list_join(&p->unread, &p->folder.skipped);
+    if (!is_folder(name)) return add_file(r, name, false);
+    TALLY_TRY(tally_image_list_read(&folder, name, &no_splits));
+    tally_name_list_join(unread, &folder.skipped);
+    for (size_t i = 0; i < folder.count; i++) {
+        TALLY_TRY(
+            tally_path(path, "%s/%s", folder.root, tally_image_list_name(&folder, i)));
+        TALLY_TRY(add_file(r, path, true));
     }
-    *in_folder = *found = p->next_file < p->folder.count;
-    if (*found)
-        snprintf(path, 4096, "%s/%s", p->folder.root,
-                 tally_image_list_name(&p->folder, p->next_file++));
     return TALLY_OK;
+}
+
+static tally_status open_part(predict_input *r, size_t number)
+{
+    images *p = r->inner;
+
+    p->rest = p->part[number];
+    return TALLY_OK;
+}
+
+static tally_status list_parts(predict_input *r, const predict_request *a)
+{
+    tally_name_list unread = {0};
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    r->parts = 0;
+    for (size_t i = 0; i < a->count; i++)
+        TALLY_TRY(add_path(r, a->files[i], &unread));
+    if (unread.count)
+        tally_text_append(r->omissions, sizeof r->omissions,
+                          &(size_t){strlen(r->omissions)}, "; not read: %s",
+                          tally_name_list_print(&unread, 2, names));
+    return r->parts ? open_part(r, 0) : TALLY_OK;
 }
 
 static void skip_file(predict_input *r, const char *path)
@@ -105,37 +142,18 @@ static void skip_file(predict_input *r, const char *path)
 
     snprintf(line, sizeof line, "%s: %s", path, tally_error_sentence());
     cli_say(stderr, "tally: warning: skipped: ", line);
-    r->skipped++;
-}
-
-static void describe_omissions(predict_input *r)
-{
-    enum { SHOWN = 2 };
-
-    const images *p = r->inner;
-    const size_t others = p->other_files.count;
-    char names[TALLY_NAME_LIST_TEXT_MAX];
-    size_t used = 0;
-
-    if (others)
-        tally_text_append(r->omissions, sizeof r->omissions, &used, "; %zu file%s: %s",
-                          others, others == 1 ? " is no image" : "s are no images",
-                          tally_name_list_print(&p->other_files, SHOWN, names));
-    if (p->unread.count)
-        tally_text_append(r->omissions, sizeof r->omissions, &used, "; not read: %s",
-                          tally_name_list_print(&p->unread, SHOWN, names));
+    r->counts.skipped++;
 }
 
 static tally_status next(predict_input *r, bool *found)
 {
     images *p = r->inner;
     const size_t bytes = tally_image_bytes(&p->reader.to.format);
-    char path[4096];
-    bool in_folder, foreign;
+    bool foreign;
 
-    for (;;) {
-        TALLY_TRY(find_next(p, path, &in_folder, found));
-        if (!*found) break;
+    for (*found = true; p->rest.first < p->rest.end;) {
+        const char *path = r->files.path[p->rest.first++];
+
         TALLY_TRY(tally_array_reserve(&p->pixels, &p->capacity, p->rows + 1, bytes));
         tally_status status =
             tally_image_decode(&p->reader, path, p->pixels + p->rows * bytes, &foreign);
@@ -145,17 +163,15 @@ static tally_status next(predict_input *r, bool *found)
             predict_id_column_set(&p->id, path);
             return TALLY_OK;
         }
-        p->has_archive |= foreign && tally_name_is_compressed(path);
-        if (in_folder && foreign)
-            tally_name_list_add(&p->other_files, path, NULL);
+        r->counts.archives += foreign && tally_name_is_compressed(path);
+        if (p->rest.in_folder && foreign)
+            tally_name_list_add(&r->counts.other_files, path, NULL);
         else
             skip_file(r, path);
         tally_error_clear();
     }
-    describe_omissions(r);
-    if (r->count) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "the input has no readable image%s%s",
-                      p->has_archive ? "; unpack archives first" : "", r->omissions);
+    *found = false;
+    return TALLY_OK;
 }
 
 /* ---- opening ---- */
@@ -174,8 +190,7 @@ static tally_status open(predict_input *r, const predict_request *a)
         p->schema.by *= 255 / p->schema.white;
     }
     tally_image_schema_values(&p->schema, p->value);
-    p->path = a->files;
-    p->count = a->count;
+    TALLY_TRY(list_parts(r, a));
     tally_image_format *form = &p->reader.to.format;
     memcpy(form->shape, p->schema.shape, sizeof form->shape);
     form->stretch = p->schema.fit == TALLY_FIT_STRETCH;
@@ -195,7 +210,7 @@ static void close(predict_input *r)
 {
     images *p = r->inner;
 
-    tally_image_list_close(&p->folder);
+    free(p->part);
     tally_image_decoder_close(&p->reader);
     tally_image_schema_close(&p->schema);
     free(p->pixels);
@@ -203,6 +218,7 @@ static void close(predict_input *r)
 
 const predict_reader predict_images = {.size = sizeof(images),
                                        .open = open,
+                                       .open_part = open_part,
                                        .begin_batch = begin_batch,
                                        .next = next,
                                        .close = close};

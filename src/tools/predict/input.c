@@ -1,15 +1,21 @@
 /* input.c — chooses the reader of `tally predict` by what the model was trained on.
  *
- *     a table         table.c: rows of a CSV file
+ *     a table         table.c: rows or arrays
  *     image files     images.c: files and folders of them
  *     labeled texts   texts.c: rows of a table or of JSON Lines
  *     anything else   source.c: the samples of a data source */
 
 #include "tools/predict/input.h"
 
+#include "base/text.h"
 #include "data/image/decode/decode.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <xxhash.h>
 
 static const predict_reader *choose_reader(const predict_request *a)
 {
@@ -24,11 +30,13 @@ static const predict_reader *choose_reader(const predict_request *a)
 tally_status predict_input_open(predict_input *r, const predict_request *a)
 {
     r->reader = choose_reader(a);
-    if (a->count > 1 && r->reader != &predict_images)
-        return TALLY_FAIL(OPTION,
-                          "tally predict takes several files only for a model of "
-                          "images, which %s is not; unexpected file %s",
-                          a->run, a->files[1]);
+    if (a->count > 1 && r->reader == &predict_source)
+        return TALLY_FAIL(
+            OPTION,
+            "tally predict takes several files only for a model of "
+            "images, tables or texts, which %s is not; unexpected file %s",
+            a->run, a->files[1]);
+    r->parts = 1;
     r->inner = calloc(1, r->reader->size);
     if (!r->inner) return TALLY_FAIL(MEMORY, "no memory for the input");
     return r->reader->open(r, a);
@@ -39,4 +47,99 @@ void predict_input_close(predict_input *r)
     if (r->inner) r->reader->close(r);
     free(r->inner);
     tally_schema_close(&r->schema);
+    tally_file_list_close(&r->files);
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat first, second;
+
+    return stat(a, &first) == 0 && stat(b, &second) == 0 &&
+           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+tally_status predict_input_list(predict_input *r, const char *path,
+                                const char *extensions, const char *output)
+{
+    __attribute__((cleanup(tally_example_files_close))) tally_example_files f = {0};
+    size_t used = strlen(r->omissions);
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    if (!extensions && !tally_folder_has_examples(path, true) &&
+        tally_folder_has_parts(path, ".npy .npz"))
+        extensions = ".npy .npz";
+    TALLY_TRY(tally_parts_find(&f, (const char *[3]){path}, extensions));
+    const tally_split split = f.of[TALLY_TEST].count ? TALLY_TEST : TALLY_TRAIN;
+    const tally_file_list *l = &f.of[split];
+
+    for (size_t i = 0; i < l->count; i++) {
+        if (output && strcmp(l->path[i], path) != 0 && is_same_file(output, l->path[i]))
+            return TALLY_FAIL(
+                OPTION,
+                "the output %s is one of the parts of %s; write it to another folder",
+                output, path);
+        TALLY_TRY(tally_file_list_add(&r->files, l->path[i]));
+    }
+    if (!*r->files.partitions)
+        memcpy(r->files.partitions, l->partitions, sizeof l->partitions);
+    if (split == TALLY_TEST || f.of[TALLY_VALIDATE].count)
+        tally_text_append(r->omissions, sizeof r->omissions, &used,
+                          "; only the %s split of %s", tally_split_words[split], path);
+    if (f.left_out.count)
+        tally_text_append(r->omissions, sizeof r->omissions, &used, "; not read: %s",
+                          tally_name_list_print(&f.left_out, 2, names));
+    r->is_stdin |= strcmp(path, "-") == 0;
+    return TALLY_OK;
+}
+
+tally_status predict_input_list_rows(predict_input *r, const predict_request *a,
+                                     const char *path)
+{
+    if (!a->count) TALLY_TRY(predict_input_list(r, path, NULL, a->output));
+    for (size_t i = 0; i < a->count; i++)
+        TALLY_TRY(predict_input_list(r, a->files[i], NULL, a->output));
+    r->parts = r->files.count;
+    return TALLY_OK;
+}
+
+static uint64_t sample_file(const char *path, uint64_t seed)
+{
+    const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    char middle[4096];
+
+    if (file < 0) return seed;
+    const off_t size = lseek(file, 0, SEEK_END);
+    const ssize_t n = pread(file, middle, sizeof middle, size / 2);
+
+    close(file);
+    return XXH3_64bits_withSeed(middle, n > 0 ? (size_t)n : 0, seed + (uint64_t)size);
+}
+
+uint64_t predict_input_fingerprint(const predict_input *r)
+{
+    uint64_t hash = r->source.hash;
+
+    for (size_t i = 0; i < r->files.count; i++) {
+        const char *path = r->files.path[i],
+                   *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+
+        hash = XXH3_64bits_withSeed(name, strlen(name), hash);
+        if (i % (r->files.count / r->parts) == 0) hash = sample_file(path, hash);
+    }
+    return hash;
+}
+
+tally_status predict_input_check_empty(const predict_input *r)
+{
+    char text[1024];
+
+    if (r->counts.samples) return TALLY_OK;
+    if (r->reader == &predict_texts)
+        return TALLY_FAIL(FORMAT, "%s holds no rows",
+                          r->is_stdin ? r->form->file : *r->files.path);
+    if (r->reader != &predict_images) return TALLY_OK;
+    predict_counts_describe(&r->counts, 0, text, sizeof text);
+    return TALLY_FAIL(FORMAT, "the input has no readable image%s%s%s",
+                      r->counts.archives ? "; unpack archives first" : "", text,
+                      r->omissions);
 }

@@ -6,8 +6,10 @@
 
 #include "tally/source.h"
 
+#include "data/rows/listing.h"
 #include "data/rows/rows.h"
 #include "data/schema.h"
+#include "tools/predict/counts.h"
 
 #include <jansson.h>
 
@@ -26,6 +28,7 @@ typedef struct predict_request {
     size_t count;
     const predict_option *options;
     size_t option_count;
+    const char *output;        /* is not read as a part; may be NULL */
     const char *run;           /* for error messages */
     const char *training_data; /* the data of that run, as --data has it */
     const json_t *schema;      /* of that data; NULL: the run has none */
@@ -39,9 +42,10 @@ typedef struct predict_input predict_input;
  * for any other source (source.c). */
 typedef struct predict_reader {
     size_t size; /* of r->inner, which is zeroed */
-    tally_status (*open)(predict_input *r, const predict_request *a);
+    tally_status (*open)(predict_input *r, const predict_request *a); /* at part 0 */
+    tally_status (*open_part)(predict_input *r, size_t part);         /* a later one */
     void (*begin_batch)(predict_input *r); /* of at most PREDICT_BATCH samples */
-    tally_status (*next)(predict_input *r, bool *found); /* false: none is left */
+    tally_status (*next)(predict_input *r, bool *found); /* false: the part has ended */
     void (*close)(predict_input *r);                     /* also after a failed open */
 } predict_reader;
 
@@ -57,11 +61,11 @@ struct predict_input {
     const tally_records *cells;  /* of the last sample */
     const tally_row_reader *row; /* that has read them, or NULL */
     const size_t *text_columns;  /* two, which never hold numbers; or NULL */
-    size_t count;                /* samples so far */
-    size_t missing, unknown;     /* cells: empty; of an unknown category */
-    size_t skipped;              /* files that cannot be decoded */
-    size_t skipped_lines;        /* of a table: titles, units, totals */
-    char omissions[1024];        /* other files and folders, each part after "; " */
+    tally_file_list files;       /* owned */
+    size_t parts; /* that ranks can read separately: files, or groups of images */
+    predict_counts counts;
+    bool is_stdin;
+    char omissions[1024]; /* other files and folders, each part after "; " */
     const predict_reader *reader;
     void *inner; /* owned */
 };
@@ -69,6 +73,21 @@ struct predict_input {
 /* r does not move, and must be closed also after a failure.  Fails as the source does, or
  * with TALLY_OPTION when the input does not fit the run. */
 tally_status predict_input_open(predict_input *r, const predict_request *a);
+
+/* Appends to r->files the parts in a file, a pattern or a folder: its test split, or else its
+ * training split.  extensions: of the parts; NULL: rows or arrays. */
+tally_status predict_input_list(predict_input *r, const char *path,
+                                const char *extensions, const char *output);
+
+/* The same for the files of the request, or else for `path`, with one part for each. */
+tally_status predict_input_list_rows(predict_input *r, const predict_request *a,
+                                     const char *path);
+
+/* Differs between ranks that see different inputs, as far as a sample of each file shows. */
+uint64_t predict_input_fingerprint(const predict_input *r);
+
+/* After all parts: returns TALLY_FORMAT if there was no image or text. */
+tally_status predict_input_check_empty(const predict_input *r);
 
 void predict_input_close(predict_input *r);
 

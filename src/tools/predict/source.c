@@ -123,6 +123,8 @@ static tally_status open(predict_input *r, const predict_request *a)
     const tally_source *s = &r->source;
 
     TALLY_TRY(open_source(&r->source, a));
+    r->is_stdin = a->data ? strstr(a->data, "=-") != NULL
+                          : !a->count || strcmp(*a->files, "-") == 0;
     if (s->labels > 1)
         return TALLY_FAIL(OPTION,
                           "data %s has %zu label%s per sample, but tally predict "

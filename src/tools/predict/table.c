@@ -48,11 +48,11 @@ static tally_status next(predict_input *r, bool *found)
     const tally_csv_values *v = &t->reader.values;
 
     TALLY_TRY(tally_csv_reader_next(&t->reader, found));
-    r->row = &v->file;
-    r->unknown = v->unknown;
-    r->missing = v->missing;
-    r->skipped_lines = v->file.counts.around + v->file.counts.headers +
-                       v->file.counts.empty + v->totals;
+    if (*found) return TALLY_OK;
+    r->counts.unknown += v->unknown;
+    r->counts.missing += v->missing;
+    r->counts.skipped_lines += v->file.counts.around + v->file.counts.headers +
+                               v->file.counts.empty + v->totals;
     return TALLY_OK;
 }
 
@@ -83,10 +83,22 @@ static tally_status open_options(table *t, const predict_request *a)
     return predict_read_options(a, t->about, t->options);
 }
 
-static const char *choose_file(const predict_request *a, const tally_csv *o)
+/* One Python process serves all parts. */
+static tally_status open_part(predict_input *r, size_t part)
 {
-    if (!a->data) return a->count ? a->files[0] : "-";
-    return o->test ? o->test : o->train;
+    table *t = r->inner;
+    tally_row_reader *file = &t->reader.values.file;
+    const tally_python python = file->arrow.python;
+
+    file->arrow.python = (tally_python){0};
+    tally_csv_reader_close(&t->reader);
+    tally_frame_close(&t->frame);
+    t->frame = (tally_frame){0};
+    t->reader = (tally_csv_reader){
+        .options = t->options, .path = r->files.path[part], .part = TALLY_PART_TEST};
+    file->arrow.python = python;
+    if (*r->schema.column[0].name) file->extra_partitions = r->files.partitions;
+    return tally_csv_reader_open(&t->reader, &r->schema, &t->frame);
 }
 
 static tally_status open(predict_input *r, const predict_request *a)
@@ -96,11 +108,12 @@ static tally_status open(predict_input *r, const predict_request *a)
     TALLY_TRY(tally_schema_parse(&r->schema, a->schema_text));
     TALLY_TRY(open_options(t, a));
     const tally_csv *o = t->options;
-    const char *file = choose_file(a, o);
+    const char *file = !a->data ? "-" : o->test ? o->test : o->train;
     if (!file)
         return TALLY_FAIL(OPTION, "--data csv names no file; expected csv:train=FILE");
-    t->reader = (tally_csv_reader){.options = o, .path = file, .part = TALLY_PART_TEST};
-    TALLY_TRY(tally_csv_reader_open(&t->reader, &r->schema, &t->frame));
+    TALLY_TRY(predict_input_list_rows(r, a, file));
+    TALLY_TRY(open_part(r, 0));
+    r->row = &t->reader.values.file;
     r->form = &t->reader.values.file.dialect;
     r->cells = &t->reader.values.file.record;
     r->source = (tally_source){.ops = &batch_source,
@@ -114,6 +127,7 @@ static tally_status open(predict_input *r, const predict_request *a)
 
 const predict_reader predict_table = {.size = sizeof(table),
                                       .open = open,
+                                      .open_part = open_part,
                                       .begin_batch = begin_batch,
                                       .next = next,
                                       .close = close};

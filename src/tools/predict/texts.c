@@ -21,7 +21,6 @@ typedef struct texts {
     size_t at[3];
     tally_strbuf tokens; /* of the current batch */
     size_t end[PREDICT_BATCH], count;
-    tally_name_list empty; /* rows */
 } texts;
 
 static tally_status fetch(const tally_source *s, tally_split split,
@@ -67,25 +66,12 @@ static tally_status finish(predict_input *r)
 {
     const texts *p = r->inner;
     const tally_row_reader *rows = &p->rows;
-    size_t used = strlen(r->omissions);
-    char names[TALLY_NAME_LIST_TEXT_MAX];
 
-    r->skipped_lines = rows->counts.around + rows->counts.headers + rows->counts.empty;
-    if (p->encoder.truncated)
-        tally_text_append(r->omissions, sizeof r->omissions, &used,
-                          "; %zu truncated to %zu tokens", p->encoder.truncated,
-                          p->schema.length);
-    if (p->empty.count)
-        tally_text_append(r->omissions, sizeof r->omissions, &used,
-                          "; the text is empty in %s",
-                          tally_name_list_print(&p->empty, 3, names));
-    if (rows->counts.unquoted)
-        tally_text_append(r->omissions, sizeof r->omissions, &used,
-                          "; quotes are read as text in %zu row%s",
-                          rows->counts.unquoted,
-                          tally_text_plural(rows->counts.unquoted));
-    return r->count ? TALLY_OK
-                    : TALLY_FAIL(FORMAT, "%s holds no rows", rows->dialect.file);
+    r->counts.skipped_lines =
+        rows->counts.around + rows->counts.headers + rows->counts.empty;
+    r->counts.truncated = p->encoder.truncated;
+    r->counts.unquoted = rows->counts.unquoted;
+    return TALLY_OK;
 }
 
 static tally_status next(predict_input *r, bool *found)
@@ -100,9 +86,21 @@ static tally_status next(predict_input *r, bool *found)
     TALLY_TRY(tally_text_encoder_run(&p->encoder, text, p->schema.texts, &p->tokens));
     p->end[p->count++] = p->tokens.n / sizeof(uint32_t);
     if (text->n == 0)
-        tally_row_list_add(&p->empty, p->rows.dialect.file, p->rows.record.line);
+        tally_row_list_add(&r->counts.empty, p->rows.dialect.file, p->rows.record.line);
     restore_blanks(&p->rows);
     return TALLY_OK;
+}
+
+static tally_status open_part(predict_input *r, size_t part)
+{
+    texts *p = r->inner;
+
+    if (*p->schema.name[0]) p->rows.extra_partitions = r->files.partitions;
+    TALLY_TRY(tally_text_rows_open(&p->rows, r->files.path[part], p->options,
+                                   &p->schema, false));
+    p->rows.dialect.point = '.';
+    return tally_text_columns_find(p->at, &p->rows.dialect, p->options, &p->schema,
+                                   false);
 }
 
 static tally_status open(predict_input *r, const predict_request *a)
@@ -119,10 +117,7 @@ static tally_status open(predict_input *r, const predict_request *a)
                                 &about, &p->options));
     TALLY_TRY(predict_read_options(a, about, p->options));
     const tally_labeled_text *o = p->options;
-    const char *file = a->count   ? a->files[0]
-                       : o->test  ? o->test
-                       : o->train ? o->train
-                                  : "-";
+    const char *file = o->test ? o->test : o->train ? o->train : "-";
 
     TALLY_TRY(tally_text_schema_parse(&p->schema, a->schema_text));
     const bool chooses = !*p->schema.name[0];
@@ -132,16 +127,16 @@ static tally_status open(predict_input *r, const predict_request *a)
         p->schema.length = tally_max((size_t)o->length, TALLY_MIN_TEXT_LENGTH);
     TALLY_TRY(tally_text_encoder_open(
         &p->encoder, o->tokenizer ? o->tokenizer : a->model_folder, &p->schema));
-    TALLY_TRY(tally_text_rows_open(&p->rows, file, o, &p->schema, false));
-    TALLY_TRY(tally_text_columns_find(p->at, &p->rows.dialect, o, &p->schema, false));
+    TALLY_TRY(predict_input_list_rows(r, a, file));
+    TALLY_TRY(open_part(r, 0));
     if (chooses || !p->rows.dialect.name) {
-        strcpy(r->omissions, "; ");
+        tally_text_append(r->omissions, sizeof r->omissions,
+                          &(size_t){strlen(r->omissions)}, "; ");
         tally_text_columns_describe(p->at, &p->rows.dialect, p->schema.texts,
-                                    r->omissions, sizeof r->omissions / 2);
+                                    r->omissions, sizeof r->omissions);
     }
     TALLY_TRY(
         tally_column_parse(&r->schema.target, json_object_get(a->schema, "label")));
-    p->rows.dialect.point = '.';
     r->form = &p->rows.dialect;
     r->cells = &p->rows.record;
     r->row = &p->rows;
@@ -171,6 +166,7 @@ static void close(predict_input *r)
 
 const predict_reader predict_texts = {.size = sizeof(texts),
                                       .open = open,
+                                      .open_part = open_part,
                                       .begin_batch = begin_batch,
                                       .next = next,
                                       .close = close};

@@ -36,6 +36,12 @@ static tally_status add(predict_writer *w, const char *text, size_t n)
 
 static tally_status put(predict_writer *w, const char *text, size_t n)
 {
+    tally_strbuf_add(&w->output, text, n);
+    return tally_strbuf_status(&w->output);
+}
+
+tally_status predict_writer_write(predict_writer *w, const char *text, size_t n)
+{
     if (w->path) return tally_file_write(&w->file, text, n);
     if (fwrite(text, 1, n, stdout) == n) return TALLY_OK;
     return TALLY_FAIL(FILE, "cannot write to standard output: %s", strerror(errno));
@@ -119,7 +125,7 @@ static tally_status write_header(predict_writer *w)
         TALLY_TRY(add_field(w, name, false));
     }
     w->line[w->used - 1] = '\n';
-    TALLY_TRY(put(w, w->line, w->used));
+    TALLY_TRY(predict_writer_write(w, w->line, w->used));
     w->used = 0;
     return TALLY_OK;
 }
@@ -215,8 +221,9 @@ tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
     *from = w->used;
     if (w->json)
         return row && row->has_objects ? keep_original(w, row) : keep_object(w, cells);
-    for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
-        const tally_cell *c = &cells->cell[k];
+    for (size_t i = 0; i < w->columns; i++) {
+        const size_t k = w->cell[i];
+        const tally_cell empty = {""}, *c = k < cells->count ? &cells->cell[k] : &empty;
         char *text = text_of(c);
         tally_status status = text ? add_field(w, text, is_literal(w, c, k, text))
                                    : TALLY_FAIL(MEMORY, "no memory for a cell");
@@ -249,7 +256,7 @@ static tally_status add_number(predict_writer *w, tally_real p)
 
     snprintf(text, sizeof text, "%.*g", digits, x);
     char *point = strchr(text, '.');
-    if (point) *point = w->form->point;
+    if (point) *point = w->point;
     return add_field(w, text, true);
 }
 
@@ -322,9 +329,49 @@ static char choose_separator(const predict_writer *w)
 
 tally_status predict_writer_open(predict_writer *w)
 {
+    w->separator = choose_separator(w);
+    w->point = w->form->point;
+    w->columns = w->form->columns;
+    w->names = w->form->name ? json_array() : NULL;
+    w->cell = tally_allocate(w->columns + 1, sizeof *w->cell);
+    if (!w->cell) return TALLY_FAIL(MEMORY, "no memory for %zu columns", w->columns);
+    for (size_t k = 0; k < w->columns; k++) {
+        w->cell[k] = k;
+        if (w->form->name &&
+            json_array_append_new(w->names, json_string_nocheck(w->form->name[k])) != 0)
+            return TALLY_FAIL(MEMORY, "no memory for %zu columns", w->columns);
+    }
+    return TALLY_OK;
+}
+
+tally_status predict_writer_begin_part(predict_writer *w)
+{
+    const tally_dialect *d = w->form;
+    size_t matched = 0;
+
+    for (size_t k = 0; k < w->columns; k++) {
+        const char *name =
+            d->name ? json_string_value(json_array_get(w->names, k)) : NULL;
+
+        if (name ? k < d->columns && strcmp(d->name[k], name) == 0
+                 : d->columns == w->columns)
+            w->cell[k] = k;
+        else if (!name ||
+                 tally_column_names_find(&d->index, name, false, &w->cell[k]) != 1)
+            w->cell[k] = SIZE_MAX;
+        matched += w->cell[k] != SIZE_MAX;
+    }
+    if (w->json || matched == d->columns) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT,
+        "%s has columns that the first file lacks; --format jsonl writes each row with its own",
+        d->file);
+}
+
+tally_status predict_writer_create(predict_writer *w)
+{
     struct stat facts;
 
-    w->separator = choose_separator(w);
     if (!w->path) return write_header(w);
     if (stat(w->path, &facts) == 0 && !S_ISREG(facts.st_mode))
         return TALLY_FAIL(
@@ -349,6 +396,9 @@ void predict_writer_close(predict_writer *w)
 {
     tally_file_close(&w->file);
     if (*w->temporary) unlink(w->temporary);
+    tally_strbuf_close(&w->output);
+    json_decref(w->names);
+    free(w->cell);
     free(w->line);
     w->line = NULL;
 }
