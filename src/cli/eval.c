@@ -11,6 +11,7 @@
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
+#include "run/training/score.h"
 #include "tools/console/command.h"
 #include "tools/console/eval/evaluation.h"
 #include "tools/console/eval/test_data.h"
@@ -152,6 +153,7 @@ static tally_status resolve(void *context, tally_run *run)
 typedef struct scores {
     uint64_t step; /* that the weights are of */
     tally_score plain, opposed;
+    double auc;
 } scores;
 
 static int add_opposed(json_t *json, const tally_run *run, const tally_score *s)
@@ -177,6 +179,7 @@ static tally_status print_json(const job *j, const tally_run *run, const scores 
     bad |= json_object_set_new(json, "split", json_string(cli_split_names[j->split]));
     double accuracy = run->f->classifies ? (double)s->correct / n : (double)NAN;
     bad |= json_object_set_new(json, "accuracy", cli_json_number(accuracy));
+    bad |= json_object_set_new(json, "auc", cli_json_number(of->auc));
     bad |= json_object_set_new(json, "loss", cli_json_number(s->loss_sum / n));
     double bits = tally_bits_per_byte(run, j->split, s->loss_sum / n);
     bad |= json_object_set_new(
@@ -224,6 +227,7 @@ static tally_status print_score(const job *j, const tally_run *run, const scores
     if (!j->is_published)
         printf(", weights of step %llu", (unsigned long long)of->step);
     putchar('\n');
+    if (!isnan(of->auc)) printf("AUC %.4f\n", of->auc);
     print_opposed(run, &of->opposed);
     cli_evaluation_print(stdout, v);
     return TALLY_OK;
@@ -250,7 +254,7 @@ static tally_status evaluate(const void *context, tally_run *run)
         j->split = run->source.validate_count ? TALLY_VALIDATE : TALLY_TRAIN;
     if (!j->is_published) TALLY_TRY(cli_saved_load(run, j->checkpoint, &of.step));
     cli_test_data_report(run, j->split, j->other_data);
-    TALLY_TRY(tally_run_score(run, j->split, &of.plain));
+    TALLY_TRY(run_score_split(run, j->split, &of.plain, &of.auc));
     if (of.plain.count == 0) TALLY_TRY(tally_agree(c, fail_empty_split(j)));
     TALLY_TRY(score_opposed(j, run, &of.opposed));
     tally_evaluation verdict;

@@ -1,6 +1,7 @@
 /* baseline.c — compares the saved model with one that needs no training.
  *
  *     classes, tokens    the frequencies of the labels, and the most frequent one
+ *     two classes        also a random ranking, whose AUC is 0.5
  *     a regression       the mean of the targets
  *     fine-tuning        also the initial weights, on the same samples
  *
@@ -26,7 +27,12 @@
 #include <math.h>
 #include <stdio.h>
 
-enum { MAX_LABELS = 1 << 16, MAX_SCORED = 256, MIN_SCORED = 8 };
+enum {
+    MAX_LABELS = 1 << 16,
+    MAX_SCORED = 256,
+    MIN_SCORED = 8,
+    MAX_TABLE_SCORED = 8192
+};
 
 static const double min_gain = 0.1;       /* of the baseline's loss */
 static const double min_corrected = 0.05; /* of its errors */
@@ -57,12 +63,12 @@ static const char *split_name(const tally_run *run)
 }
 
 /* An evaluation of so many costs about 2 % of the training. */
-static uint64_t affordable_samples(const tally_run *run)
+static uint64_t affordable_samples(const tally_run *run, double min, double max)
 {
     const double trained =
         (double)run->steps * (double)run->sampler.batch * run->workers;
 
-    return (uint64_t)fmin(fmax(trained / 16, MIN_SCORED), MAX_SCORED);
+    return (uint64_t)fmin(fmax(trained / 16, min), max);
 }
 
 static double mean_loss(tally_score score)
@@ -90,8 +96,10 @@ tally_status run_baseline_begin(tally_run *run)
     TALLY_TRY(tally_agree(run->comm, status));
     TALLY_TRY(tally_broadcast(run->comm, 0, initial, sizeof *initial));
     if (!isnan(initial->samples)) return TALLY_OK;
-    TALLY_TRY(run_score_initial(run, split_of(run), affordable_samples(run), &score));
-    *initial = (initial_score){mean_loss(score), (double)affordable_samples(run)};
+    const uint64_t samples = affordable_samples(run, MIN_SCORED, MAX_SCORED);
+
+    TALLY_TRY(run_score_initial(run, split_of(run), samples, &score));
+    *initial = (initial_score){mean_loss(score), (double)samples};
     TALLY_TRY(run_log(run, "initial/loss", initial->loss));
     return run_log(run, "initial/samples", initial->samples);
 }
@@ -102,7 +110,8 @@ static tally_status compare_with_initial(tally_run *run, char *finding, size_t s
     tally_score score;
 
     if (!(initial->samples >= 1 && initial->samples <= MAX_SCORED)) return TALLY_OK;
-    TALLY_TRY(run_score_subset(run, split_of(run), (uint64_t)initial->samples, &score));
+    TALLY_TRY(
+        run_score_subset(run, split_of(run), (uint64_t)initial->samples, &score, NULL));
     if (mean_loss(score) >= initial->loss)
         snprintf(finding, size,
                  "its loss on %s samples is %.4g, and was %.4g before fine-tuning",
@@ -113,12 +122,13 @@ static tally_status compare_with_initial(tally_run *run, char *finding, size_t s
 /* ---- the best constant prediction ---- */
 
 typedef struct quality {
-    double loss, accuracy; /* NAN: unknown */
+    double loss, accuracy, auc; /* NAN: unknown */
+    double samples;
 } quality;
 
 static quality of_frequencies(const uint64_t *counts, size_t classes, double total)
 {
-    quality q = {0};
+    quality q = {.samples = total};
 
     for (size_t c = 0; c < classes; c++) {
         const double p = (double)counts[c] / total;
@@ -163,6 +173,21 @@ static tally_status find_constant(const tally_run *run, uint64_t max_rows, quali
     return TALLY_OK;
 }
 
+/* Accuracy says little about rare or noisy classes.  An AUC must be two standard errors above 0.5,
+ * and higher if the probabilities are no better than constant ones. */
+static bool beats_frequencies(quality model, quality constant)
+{
+    const double p = constant.accuracy;
+
+    if (isnan(model.auc))
+        return p > 0.6 && model.loss < (1 - min_gain / 2) * constant.loss;
+    const double error = 1 / sqrt(12 * constant.samples * p * (1 - p));
+
+    if (model.auc < 0.5 + 2 * error) return false;
+    return model.loss < 0.995 * constant.loss ? model.auc > 0.55
+                                              : p > 0.6 && model.auc > 0.65;
+}
+
 /* An overconfident classifier has a high loss, so its loss counts only if it has also removed less
  * than a third of the baseline's errors, and has not fitted its training samples either. */
 static void compare_classifier(const tally_run *run, quality model, quality constant,
@@ -174,8 +199,18 @@ static void compare_classifier(const tally_run *run, quality model, quality cons
         fmin(model.loss, run->result.train_loss) > 0.8 * constant.loss &&
         model.loss > (1 - min_gain) * constant.loss;
 
-    if (constant.accuracy < 1 && !run->options->class_weights &&
-        corrected < (is_unfitted ? 1.0 / 3 : min_corrected))
+    const bool is_inaccurate = corrected < (is_unfitted ? 1.0 / 3 : min_corrected);
+    run_outcome *outcome = &run_internals_of(run)->outcome;
+
+    if (!(constant.accuracy < 1)) return;
+    outcome->beats_baseline = beats_frequencies(model, constant);
+    if (outcome->beats_baseline)
+        outcome->needs_threshold =
+            corrected < min_corrected && !run->options->class_weights;
+    else if (is_inaccurate && model.auc < 0.55)
+        snprintf(finding, size, "its %s AUC is %.3f, and guessing gives 0.5",
+                 split_name(run), model.auc);
+    else if (is_inaccurate && !run->options->class_weights)
         snprintf(
             finding, size,
             "its %s accuracy is %.1f %%, and the most frequent class alone gives %.1f %%",
@@ -221,12 +256,16 @@ static tally_status compare_with_constant(tally_run *run, char *finding, size_t 
     tally_status status = TALLY_OK;
     tally_score score;
 
+    model.auc = run_auc(run, split_of(run));
     if (split_of(run) == TALLY_TRAIN) {
         if (!run->score)
-            rows = has(run, "tabular") ? MAX_SCORED : affordable_samples(run);
-        TALLY_TRY(run_score_subset(run, TALLY_TRAIN, rows, &score));
-        model = (quality){mean_loss(score),
-                          (double)score.correct / fmax((double)score.count, 1)};
+            rows = has(run, "tabular")
+                       ? affordable_samples(run, MAX_SCORED, MAX_TABLE_SCORED)
+                       : affordable_samples(run, MIN_SCORED, MAX_SCORED);
+        TALLY_TRY(run_score_subset(run, TALLY_TRAIN, rows, &score, &model.auc));
+        model =
+            (quality){mean_loss(score),
+                      (double)score.correct / fmax((double)score.count, 1), model.auc};
     }
     tally_attack_pause_labels(&run->attack, true);
     if (run->comm->rank == 0 && !has(run, "sequences"))

@@ -19,6 +19,7 @@
 #include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "model/forward_gradient.h"
+#include "run/internals.h"
 #include "train/observer.h"
 
 #include <inttypes.h>
@@ -32,7 +33,7 @@ enum {
     INITIAL_STEPS = 5,   /* the initial loss covers so many, or this many samples: */
     INITIAL_SAMPLES = 128,
     WINDOW_STEPS =
-        50, /* a window has so many and WINDOW_SAMPLES, or ends with an epoch */
+        50, /* a window has so many, and WINDOW_SAMPLES unless it ends an epoch */
     WINDOW_SAMPLES = 1000
 };
 
@@ -59,10 +60,13 @@ static uint64_t hash_weights(const tally_run *run)
 
 void run_outcome_begin(run_outcome *o, const tally_run *run)
 {
-    *o = (run_outcome){.first_step = run->step,
-                       .first_hash = hash_weights(run),
-                       .window_step = run->step,
-                       .best_window = (double)INFINITY};
+    *o = (run_outcome){
+        .first_step = run->step,
+        .first_hash = hash_weights(run),
+        .window_step = run->step,
+        .auc = {(double)NAN, (double)NAN, (double)NAN},
+        .best_window = (double)INFINITY
+    };
 }
 
 /* With local steps the first score may come late; and the first update may diverge. */
@@ -75,12 +79,15 @@ static bool is_initial(const loss_mean *initial, const tally_run *run,
                blowup_factor * initial->sum * (double)score->count;
 }
 
-/* Random weights may be worse than giving every class the same probability.  NAN: unknown. */
+/* Random weights may be worse than giving every class the same probability.  A standardized target
+ * has the variance 1, of which the first batches miss most if it is skewed.  NAN: unknown. */
 static double untrained_loss(const run_outcome *o, const tally_run *run)
 {
     const double initial =
         o->initial.count > 0 ? o->initial.sum / o->initial.count : (double)NAN;
 
+    if (run->source.schema && run_internals_of(run)->target_unit > 0 && initial < 1)
+        return 1;
     if (run->source.classes < 2 || run->penalty.ops) return initial;
     return fmin(initial, log((double)run->source.classes));
 }
@@ -109,15 +116,21 @@ static bool is_collapse(const run_outcome *o, const tally_run *run, double loss)
            start > 0;
 }
 
+/* With two noisy classes, a useful AUC of 0.6 lowers the loss by only 2 %. */
+static bool has_improved(const tally_run *run, double loss, double start)
+{
+    return !(loss > (1 - min_improvement / (run->source.classes == 2 ? 6 : 1)) * start);
+}
+
+/* A spike or an outlier raises the mean of a window, but not most of its steps. */
 static void close_window(run_outcome *o, const tally_run *run, bool ends_epoch)
 {
     const double loss = o->window.sum / o->window.count, start = untrained_loss(o, run);
     const bool is_stuck =
         ends_epoch && run->step >= run->options->warmup + (uint64_t)4 * WINDOW_STEPS &&
-        o->first_step == 0 && loss > (1 - min_improvement) * start &&
-        !run_fine_tunes(run);
+        o->first_step == 0 && !has_improved(run, loss, start) && !run_fine_tunes(run);
 
-    o->has_collapsed = is_collapse(o, run, loss);
+    o->has_collapsed = o->bad_lead > 0 && is_collapse(o, run, loss);
     o->has_warned = o->has_collapsed || is_stuck;
     if (o->has_warned)
         run_warn(run,
@@ -127,6 +140,7 @@ static void close_window(run_outcome *o, const tally_run *run, bool ends_epoch)
                  loss, start, run_outcome_advice(o, run));
     o->best_window = fmin(o->best_window, loss);
     o->window = (loss_mean){0};
+    o->bad_lead = 0;
     o->window_step = run->step;
 }
 
@@ -140,9 +154,10 @@ static void watch_loss(run_outcome *o, const tally_run *run, const tally_score *
         return;
     o->window.sum += score->loss_sum;
     o->window.count += (double)score->count;
+    o->bad_lead += is_collapse(o, run, score->loss_sum / (double)score->count) ? 1 : -1;
+    if (run->step - o->window_step < WINDOW_STEPS) return;
     if (ends_epoch ? o->window.count >= INITIAL_SAMPLES
                    : o->window.count >= WINDOW_SAMPLES &&
-                         run->step - o->window_step >= WINDOW_STEPS &&
                          run->steps_per_epoch - run->step % run->steps_per_epoch >=
                              WINDOW_STEPS)
         close_window(o, run, ends_epoch);
@@ -209,7 +224,7 @@ void run_outcome_compare_losses(const run_outcome *o, const tally_run *run)
     const double held_out =
         has_test ? run->result.test_loss : run->result.validate_loss;
 
-    if (recent > (1 - min_improvement) * initial)
+    if (!o->beats_baseline && !has_improved(run, recent, initial))
         run_warn(run,
                  "the model has learned little or nothing: after %" PRIu64 " steps the "
                  "training loss is %.4g, and that of an untrained model is %.4g",

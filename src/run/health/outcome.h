@@ -18,8 +18,12 @@ typedef struct run_outcome {
     loss_mean initial, recent;       /* of the training loss */
     loss_mean window;                /* of the training loss since window_step */
     uint64_t window_step;
+    int64_t bad_lead;   /* its steps with the loss of a collapse, minus the others */
     double best_window; /* the lowest mean of an earlier one */
     bool has_collapsed, has_warned;
+    double auc[3];        /* by split, of its last evaluation; NAN: none */
+    bool beats_baseline;  /* the final model does, by its loss or its AUC */
+    bool needs_threshold; /* and yet its accuracy is that of the most frequent class */
     initial_score before_tuning;
     bool has_bad_loss[3]; /* by split: its last evaluation was not finite */
 } run_outcome;

@@ -111,8 +111,8 @@ static tally_status log_test_accuracy(tally_run *run)
         !tally_config_is_default("task", o->task))
         return TALLY_OK;
     const double begin = tally_trace_enter(run->comm);
-    const tally_status status =
-        run_score_subset(run, TALLY_TEST, run->sampler.train_count / 3 + 1, &score);
+    const tally_status status = run_score_subset(
+        run, TALLY_TEST, run->sampler.train_count / 3 + 1, &score, NULL);
 
     tally_trace_leave(run->comm, "evaluate", begin);
     TALLY_TRY(status);
@@ -130,7 +130,7 @@ static tally_status log_sampled_rewards(tally_run *run)
     if (run->crew == run->comm || !run->options->out || !run_pairs_of(run))
         return TALLY_OK;
     run_rewards_begin_evaluation(run);
-    TALLY_TRY(run_score_subset(run, TALLY_TRAIN, PAIRS, &score));
+    TALLY_TRY(run_score_subset(run, TALLY_TRAIN, PAIRS, &score, NULL));
     return run_rewards_log_evaluation(run, TALLY_TRAIN);
 }
 

@@ -9,6 +9,9 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
+#include "data/holdout.h"
+#include "model/forward_gradient.h"
+#include "model/graphs.h"
 #include "model/score.h"
 #include "parallel/attack/attack.h"
 #include "run/accounting.h"
@@ -18,6 +21,7 @@
 #include "run/metrics/metrics.h"
 #include "run/metrics/rewards.h"
 #include "run/setup/stages.h"
+#include "run/training/auc.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -50,16 +54,33 @@ static tally_status score_own_samples(tally_run *run, tally_comm *among,
     return status;
 }
 
+static void start_recording(const tally_run *run, auc_recorder *recorder)
+{
+    if (recorder) auc_start(recorder, &tally_net_graphs(&run->net)->loss);
+}
+
+static tally_status score_by_trainer(tally_run *run, tally_split split,
+                                     auc_recorder *recorder, tally_score *score)
+{
+    start_recording(run, recorder);
+    const tally_status status = run->score(run, split, score);
+
+    auc_stop(recorder);
+    return status;
+}
+
 /* Uses the mean of the ranks' weights and buffers. */
 static tally_status score_locally(tally_run *run, const sample_subset *subset,
-                                  tally_score *score)
+                                  auc_recorder *recorder, tally_score *score)
 {
     tally_real *w;
 
     TALLY_TRY(tally_policy_weights(run, &w));
     if (!run->f->source) return TALLY_OK;
     rank_buffers_swap(&run->learner->buffers);
+    start_recording(run, recorder);
     tally_status status = score_own_samples(run, run->crew, w, subset, score);
+    auc_stop(recorder);
     rank_buffers_swap(&run->learner->buffers);
     return status;
 }
@@ -78,18 +99,30 @@ static tally_status add_scores(tally_comm *c, tally_status status, tally_score *
     return TALLY_OK;
 }
 
+static bool has_two_classes(const tally_run *run)
+{
+    return tally_is_net(&run->net) && run->source.classes == 2 &&
+           tally_source_has_classes(&run->source) && run->net.source->classes == 2;
+}
+
 tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
-                              tally_score *score)
+                              tally_score *score, double *auc)
 {
     const sample_subset subset = run_subset(run, split, max);
+    __attribute__((cleanup(auc_close))) auc_recorder margins = {0};
+    auc_recorder *recorder = auc && has_two_classes(run) ? &margins : NULL;
 
     *score = (tally_score){0};
+    if (auc) *auc = (double)NAN;
     TALLY_TRY(run_usage_settle(run));
     const comm_purpose before = comm_usage_switch(run->comm, COMM_EVALUATION);
-    const tally_status status =
-        run->score ? run->score(run, split, score)
-                   : add_scores(run->crew, score_locally(run, &subset, score), score);
+    tally_status status =
+        run->score ? score_by_trainer(run, split, recorder, score)
+                   : add_scores(run->crew, score_locally(run, &subset, recorder, score),
+                                score);
 
+    if (!status && recorder && score->count)
+        status = auc_compute(recorder, run->crew, score->count, auc);
     comm_usage_switch(run->comm, before);
     return status;
 }
@@ -104,17 +137,30 @@ tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
                       score_own_samples(run, run->comm, run->w, &subset, score), score);
 }
 
-tally_status tally_run_score(tally_run *run, tally_split split, tally_score *score)
+tally_status run_score_split(tally_run *run, tally_split split, tally_score *score,
+                             double *auc)
 {
     const run_task *task = &run_internals_of(run)->task;
     double begin = tally_trace_enter(run->comm);
 
     if (split == TALLY_TEST) run_task_begin_test(task, run);
-    tally_status status = run_score_subset(run, split, UINT64_MAX, score);
+    tally_status status = run_score_subset(run, split, UINT64_MAX, score, auc);
     if (!status && split == TALLY_TEST && score->count)
         status = run_task_log_test(task, run);
     tally_trace_leave(run->comm, "evaluate", begin);
     return status;
+}
+
+tally_status tally_run_score(tally_run *run, tally_split split, tally_score *score)
+{
+    return run_score_split(run, split, score, NULL);
+}
+
+double run_auc(const tally_run *run, tally_split split)
+{
+    return run->learner && has_two_classes(run)
+               ? run_internals_of(run)->outcome.auc[split]
+               : (double)NAN;
 }
 
 /* ---- results and metrics ---- */
@@ -145,6 +191,8 @@ static tally_status log_result(tally_run *run, tally_split split, double loss,
         TALLY_TRY(run_log(run, metric_name(split, "perplexity", name), exp(loss)));
     }
     if (!run->f->classifies) return TALLY_OK;
+    if (!isnan(run_auc(run, split)))
+        TALLY_TRY(run_log(run, metric_name(split, "auc", name), run_auc(run, split)));
     return run_log(run, metric_name(split, "accuracy", name), accuracy);
 }
 
@@ -156,7 +204,8 @@ tally_status run_evaluate(tally_run *run, tally_split split)
     tally_score score;
 
     run_rewards_begin_evaluation(run);
-    TALLY_TRY(tally_run_score(run, split, &score));
+    TALLY_TRY(run_score_split(run, split, &score,
+                              &run_internals_of(run)->outcome.auc[split]));
     TALLY_TRY(run_rewards_log_evaluation(run, split));
     *loss = *accuracy = (double)NAN;
     if (!score.count) return TALLY_OK;

@@ -17,7 +17,14 @@ tally_status run_evaluate_again(tally_run *run, tally_split split);
 /* Scores run_subset; a trainer that does its own scoring takes the whole split.  Collective over
  * the holders. */
 tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
-                              tally_score *score);
+                              tally_score *score, double *auc);
+
+/* tally_run_score.  Here and above, *auc <- the AUC of two classes, or NAN; auc may be NULL. */
+tally_status run_score_split(tally_run *run, tally_split split, tally_score *score,
+                             double *auc);
+
+/* That of the last evaluation during training.  Local. */
+double run_auc(const tally_run *run, tally_split split);
 
 /* The same before the first step, when every rank has the weights.  Collective. */
 tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,

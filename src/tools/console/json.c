@@ -9,6 +9,7 @@
 #include "run/config/config.h"
 #include "run/evaluation.h"
 #include "run/setup/stages.h"
+#include "run/training/score.h"
 #include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
 #include "train/server/stats.h"
@@ -84,6 +85,14 @@ static int put_regression(json_t *json, const tally_run *run)
            json_object_set_new(json, "test_r2", cli_json_number(test.r2)) |
            json_object_set_new(json, "validate_rmse", cli_json_number(validate.rmse)) |
            json_object_set_new(json, "validate_r2", cli_json_number(validate.r2));
+}
+
+static int put_auc(json_t *json, const tally_run *run)
+{
+    return json_object_set_new(json, "test_auc",
+                               cli_json_number(run_auc(run, TALLY_TEST))) |
+           json_object_set_new(json, "validate_auc",
+                               cli_json_number(run_auc(run, TALLY_VALIDATE)));
 }
 
 static int put_result(json_t *json, const tally_result *r)
@@ -243,7 +252,7 @@ tally_status cli_json_result(const tally_run *run, const cli_facts *facts,
     json_t *object = json_object();
 
     if (put_result(object, &run->result) || put_bits(object, run) ||
-        put_regression(object, run) ||
+        put_regression(object, run) | put_auc(object, run) ||
         json_object_set_new(object, "ledger", ledger(run)) ||
         json_object_set_new(object, "traffic", cli_usage_traffic_json(run)) ||
         json_object_set_new(object, "time", cli_usage_time_json(run)) ||

@@ -20,6 +20,7 @@
 #include "run/evaluation.h"
 #include "run/internals.h"
 #include "run/plan/report.h"
+#include "run/training/score.h"
 #include "tools/console/cost/usage.h"
 #include "tools/console/split/stages.h"
 #include "tools/console/words.h"
@@ -423,6 +424,7 @@ static void print_score(FILE *to, const tally_run *run, tally_split split,
         fputs(", ", to);
     }
     fprintf(to, "loss %.4f", loss);
+    if (!isnan(run_auc(run, split))) fprintf(to, ", AUC %.4f", run_auc(run, split));
     if (!isnan(bits))
         fprintf(to, ", perplexity %s, %.3f bits per byte", TALLY_DIGITS(exp(loss), 4),
                 bits);
@@ -450,6 +452,10 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
     cli_usage_print(p->to, run);
     print_score(p->to, run, TALLY_VALIDATE, r->validate_accuracy, r->validate_loss);
     print_score(p->to, run, TALLY_TEST, r->test_accuracy, r->test_loss);
+    if (run->learner && run_internals_of(run)->outcome.needs_threshold)
+        fputs(
+            "to find more samples of a rare class, use --class-weights balanced, or a threshold on tally predict --probabilities\n",
+            p->to);
     fprintf(
         p->to,
         "%llu step%s in %.2f s%s, median step %s, %s sent per rank and step, peak memory %.0f MiB\n",
