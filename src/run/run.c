@@ -22,6 +22,7 @@
 #include "run/balance/batch_split.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "run/config/precision.h"
 #include "run/config/preflight.h"
 #include "run/config/unused.h"
@@ -144,10 +145,11 @@ static tally_status open_after_data(tally_run *run, const tally_saved_schema *ea
 }
 
 /* Opens the trainer again if the plan has given it other roles: those of a parameter server, or of
- * another consistency model, or on fewer ranks. */
+ * another consistency model, or on fewer ranks; or keys that follow from the data. */
 static tally_status follow_plan(tally_run *run)
 {
     if (!run_internals_of(run)->job_comm &&
+        !tally_derived_find(run->config, "trainer.input_norm") &&
         run->consistency ==
             tally_spec_member(&tally_consistency_family, run->options->consistency))
         return TALLY_OK;

@@ -71,4 +71,7 @@ void rounds_adapt(recipe *r, double preset);
 bool admm_is_hand_tuned(const recipe *r, bool accepts_near);
 void admm_choose_keys(recipe *r);
 
+/* penalty: per row, the largest that a ridge regression on the table tolerates. */
+void admm_adapt_to_table(recipe *r, double features, double penalty);
+
 #endif

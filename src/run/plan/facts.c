@@ -4,11 +4,12 @@
 
 #include "data/holdout.h"
 #include "model/net.h"
-#include "run/plan/mode.h"
+#include "run/plan/job.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
 
 #include <math.h>
+#include <string.h>
 
 /* Each use of a weight is a multiplication and an addition in each of three passes.  These move each
  * weight three times, and each activation six times. */
@@ -64,6 +65,17 @@ static double count_held_out(const tally_run *run)
     return (double)tally_holdout_count(size, run->source.train_count);
 }
 
+/* All ranks must see the same rows, on a known scale. */
+static bool uses_ridge(const tally_run *run)
+{
+    const plan_job j = plan_job_of(run, NULL);
+
+    return j.settings->request.is_command && run->options->recipe != RECIPE_FIXED &&
+           !run->like && plan_has(&j, "csv_columns") &&
+           !plan_has(&j, "unscaled_features") &&
+           strcmp(run->options->shards, "local") != 0;
+}
+
 plan_facts plan_facts_of(const tally_run *run)
 {
     plan_facts facts = {.rows = (double)run->source.train_count,
@@ -77,6 +89,7 @@ plan_facts plan_facts_of(const tally_run *run)
     if (!run->source.train_count) return facts;
     facts.held_out = count_held_out(run);
     if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run);
+    if (uses_ridge(run)) facts.ridge = ridge_facts_of(&run->source);
     if (run->options->pipeline > 1)
         facts.model.norm_values = run_batch_norm_values(run);
     return facts;

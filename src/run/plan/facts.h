@@ -5,6 +5,8 @@
 
 #include "tally/run.h"
 
+#include "run/plan/ridge.h"
+
 /* An invalid model has the sizes 1, and is reported when the run opens it. */
 typedef struct model_facts {
     double fan_in; /* inputs of a unit: the mean over all weights */
@@ -22,6 +24,7 @@ typedef struct plan_facts {
     double rows, held_out; /* the rows include those held out */
     double features, classes;
     model_facts model;
+    ridge_facts ridge;
     int ranks, hosts;
     int workers; /* the ranks that take a batch; a parameter server counts its own */
     bool only_evaluates;

@@ -48,6 +48,9 @@ static tally_status choose_numbers(plan_job *j)
     TALLY_TRY(plan_choose_batch(j));
     if (!(j->facts->rows > 0)) return TALLY_OK;
     plan_choose_rate(j);
+    if (j->facts->ridge.penalty > 0 &&
+        tally_derived_find(j->settings, "trainer.input_norm"))
+        admm_adapt_to_table(r, j->facts->features, j->facts->ridge.penalty);
     if (j->settings->mode.derives && has_preset_rounds(j))
         rounds_adapt(r, plan_preset_round(j));
     if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);

@@ -33,6 +33,17 @@ static bool is_linear(const plan_job *j)
            (goes_by_layers(j) && j->facts->model.matrices < 2);
 }
 
+/* A table tolerates little decay if it has little noise, or if its signal lies in small differences
+ * between correlated columns. */
+static double max_table_decay(const plan_job *j)
+{
+    const ridge_facts ridge = j->facts->ridge;
+
+    return goes_by_layers(j) && ridge.penalty > 0
+               ? fmin(64 * ridge.penalty, 12 * ridge.noise)
+               : (double)INFINITY;
+}
+
 /* The decay falls with the rows as the weight of a prior does.  It keeps the final weights from
  * overfitting a small, noisy table, but would cripple a model with few weights.  Adam has only an L2
  * penalty, which it divides by the size of a gradient. */
@@ -41,13 +52,15 @@ static void set_table_decay(plan_job *j)
     enum { FULL_WIDTH = 128 };
 
     static const double gradient_size = 0.005;
-    const double full = fmin(400 * sqrt(j->facts->features) / j->facts->rows, 5);
+    const double by_size = fmin(400 * sqrt(j->facts->features) / j->facts->rows, 5);
+    const double full = fmin(by_size, max_table_decay(j));
     const double decay =
         goes_by_layers(j) ? full * fmin(j->facts->model.width / FULL_WIDTH, 1) : full;
 
     if (goes_by_layers(j) ? is_linear(j) : !plan_choice(j, "model")->implied_by) return;
-    recipe_set(&j->recipe, "rule.decay", decay,
-               "weight decay 400 sqrt(features) / rows%s",
+    recipe_set(&j->recipe, "rule.decay", decay, "weight decay %s%s",
+               full < by_size ? "as low as a ridge regression needs it"
+                              : "400 sqrt(features) / rows",
                decay < full ? ", less for a narrow model" : "");
     recipe_set(&j->recipe, "rule.l2", decay * gradient_size,
                "an L2 penalty in place of the weight decay %.2g", decay);

@@ -5,6 +5,7 @@
 
 #include "train/recipe.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,4 +55,21 @@ void admm_choose_keys(recipe *r)
 {
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         r->choose(r, keys[i].name, value_of(r, &keys[i]), "the recipe of pdADMM");
+}
+
+/* Layer 1 is penalized by 1 / input_norm^2, and its random start grows with input_norm and the features.
+ * The iterations do not remove that start where the samples say little. */
+void admm_adapt_to_table(recipe *r, double features, double penalty)
+{
+    const bool needs_low_penalty = penalty < 0.01;
+
+    if (!needs_low_penalty && (features < 32 || penalty < 0.1)) return;
+    recipe_set(r, "trainer.first", r->get(r, "trainer.first") / 2,
+               "a smaller random start for this table");
+    if (needs_low_penalty)
+        recipe_set(r, "trainer.input_norm", fmin(2 / sqrt(penalty), 100),
+                   "a ridge regression needs a low penalty");
+    else if (penalty >= 2 || r->has(r, "data.target"))
+        recipe_set(r, "trainer.input_norm", r->get(r, "trainer.input_norm") * 0.4,
+                   "a ridge regression tolerates a high penalty");
 }
