@@ -207,6 +207,7 @@ endif()
 
 # ---- shards, mix and learner ----
 tally_test(shards parallel/partition/conformance.c)
+tally_test(order data/order/order.c)
 tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
   train/local/bowls.c train/local/federated.c train/local/streaming.c train/local/golden.c IN double)
 tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/learner/oracle.c train/learner/zero.c IN double)

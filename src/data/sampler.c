@@ -17,26 +17,19 @@
  * and 25.  Rows are not weighted and never repeated within an epoch.
  *
  * With shards a rank takes its own rows alone, in an order that is new each time that it
- * has seen them all; anew, a batch of them in an order that is new in each step. */
+ * has seen them all; anew, a batch of them in an order that is new in each step.
+ *
+ * With a block order, data/order takes the place of P and Q. */
 
 #include "tally/source.h"
 
 #include "base/scalar.h"
 #include "base/text.h"
-#include "data/shards.h"
+#include "data/order/order.h"
 #include "data/source.h"
 #include "kernels/random/random.h"
 
 #include <assert.h>
-
-tally_span tally_shard(uint64_t total, int part, int parts)
-{
-    assert(parts > 0 && part >= 0 && part < parts);
-    uint64_t r = (uint64_t)part, n = (uint64_t)parts;
-    uint64_t each = total / n, larger = total % n;
-
-    return (tally_span){r * each + (r < larger ? r : larger), each + (r < larger)};
-}
 
 tally_status tally_sampler_open(tally_sampler *p, const tally_source *s, uint64_t seed,
                                 uint64_t validate, uint64_t batch, int size)
@@ -163,15 +156,59 @@ static draw draw_of(const tally_sampler *p, uint64_t step, int rank)
     return d;
 }
 
+/* ---- rows in block order ---- */
+
+static order_shuffle *shuffle_of(const tally_sampler *p)
+{
+    return tally_sampler_order(p) && !p->anew ? p->shards->order->shuffle : NULL;
+}
+
+/* The last batch of an epoch is divided as a full one, so that a rank keeps to its lanes. */
+static shuffle_batch batch_of(const tally_sampler *p, uint64_t step, int rank)
+{
+    if (tally_sampler_is_partitioned(p)) {
+        const tally_span own = own_rows(p, step, (size_t)rank);
+        const uint64_t steps = (p->shards->count[rank] + p->batch - 1) / p->batch;
+
+        return (shuffle_batch){
+            step / steps, own.first, own.count, {0, own.count}
+        };
+    }
+    const draw d = draw_all(p, step, 1);
+    const uint64_t each = p->batch * (p->joined ? p->joined : 1);
+
+    return (shuffle_batch){
+        d.permutation,
+        d.first,
+        each * (uint64_t)p->size,
+        {each * (uint64_t)rank, each}
+    };
+}
+
+uint64_t tally_sampler_partner(const tally_sampler *p, uint64_t step, uint64_t row,
+                               double u)
+{
+    const tally_order *order = p->shards->order;
+    shuffle_batch batch =
+        batch_of(p, step, order->host ? order->rank - (order->ranks - p->size) : 0);
+
+    batch.part = (tally_span){0, batch.count};
+    return order_shuffle_partner(order->shuffle, batch, row, u);
+}
+
+/* ---- any order ---- */
+
 uint64_t tally_sampler_count(const tally_sampler *p, uint64_t step, int rank)
 {
-    return p->shards ? own_rows(p, step, (size_t)rank).count
-                     : draw_of(p, step, rank).count;
+    if (tally_sampler_is_partitioned(p)) return own_rows(p, step, (size_t)rank).count;
+    if (shuffle_of(p))
+        return order_shuffle_count(shuffle_of(p), batch_of(p, step, rank));
+    return draw_of(p, step, rank).count;
 }
 
 uint64_t tally_sampler_global(const tally_sampler *p, uint64_t step)
 {
-    if (p->shards) return count_own_rows(p, step);
+    if (tally_sampler_is_partitioned(p)) return count_own_rows(p, step);
     uint64_t sum = 0;
 
     if (!p->owned) return draw_all(p, step, p->joined ? p->joined : 1).count;
@@ -184,6 +221,8 @@ uint64_t tally_sampler_global(const tally_sampler *p, uint64_t step)
  * the held out ones, [train, train + held out). */
 static uint64_t row_of(const tally_sampler *p, uint64_t i)
 {
+    if (tally_sampler_order(p))
+        return tally_order_row(p->shards->order, TALLY_TRAIN, i);
     if (p->held_out == 0) return i;
     return tally_random_permute(p->apart, TALLY_FOR_HOLDOUT, 0,
                                 p->train_count + p->held_out, i);
@@ -220,8 +259,10 @@ static size_t take_rows(const tally_sampler *p, draw d, uint64_t *rows)
 size_t tally_sampler_train(const tally_sampler *p, uint64_t step, int rank,
                            uint64_t *rows)
 {
+    if (shuffle_of(p))
+        return order_shuffle_take(shuffle_of(p), batch_of(p, step, rank), rows);
     if (p->shards && p->shards->turn) return take_own_rows(p, *p->shards->turn, rows);
-    if (p->shards)
+    if (tally_sampler_is_partitioned(p))
         return take_own_rows(p, (tally_shards_turn){(size_t)rank, step}, rows);
     return take_rows(p, draw_of(p, step, rank), rows);
 }
@@ -231,7 +272,14 @@ void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positi
 {
     draw d = draw_all(p, step, p->joined ? p->joined : 1);
 
-    assert(!p->shards && !p->owned && positions.first + positions.count <= d.count);
+    assert(!tally_sampler_is_partitioned(p) && !p->owned &&
+           positions.first + positions.count <= d.count);
+    if (shuffle_of(p)) {
+        order_shuffle_take(shuffle_of(p),
+                           (shuffle_batch){d.permutation, d.first, d.count, positions},
+                           rows);
+        return;
+    }
     d.first += positions.first;
     d.count = positions.count;
     take_rows(p, d, rows);
@@ -250,22 +298,33 @@ static uint64_t split_count(const tally_sampler *p, tally_split split)
     return 0;
 }
 
+static tally_span share_of(const tally_sampler *p, tally_split split, int rank)
+{
+    return tally_sampler_order(p)
+               ? tally_order_share(p->shards->order, split, rank, p->size)
+               : tally_shard(split_count(p, split), rank, p->size);
+}
+
 uint64_t tally_sampler_share(const tally_sampler *p, tally_split split, int rank)
 {
-    return tally_shard(split_count(p, split), rank, p->size).count;
+    return share_of(p, split, rank).count;
 }
 
 void tally_sampler_rows(const tally_sampler *p, tally_split split, int rank,
                         uint64_t first, size_t n, uint64_t *rows)
 {
-    tally_span mine = tally_shard(split_count(p, split), rank, p->size);
+    tally_span mine = share_of(p, split, rank);
 
     assert(first <= mine.count && n <= mine.count - first);
     for (size_t k = 0; k < n; k++) {
         uint64_t i = mine.first + first + k;
 
-        if (split == TALLY_TRAIN) i = row_of(p, i);
-        if (split == TALLY_VALIDATE && p->held_out) i = row_of(p, p->train_count + i);
+        if (tally_sampler_order(p))
+            i = tally_order_row(p->shards->order, split, i);
+        else if (split == TALLY_TRAIN)
+            i = row_of(p, i);
+        else if (split == TALLY_VALIDATE && p->held_out)
+            i = row_of(p, p->train_count + i);
         rows[k] = i;
     }
 }

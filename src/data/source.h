@@ -41,4 +41,9 @@ tally_status tally_source_borrow(tally_source *s, const char *spec, const char *
 void tally_sampler_span(const tally_sampler *p, uint64_t step, tally_span positions,
                         uint64_t *rows);
 
+/* In block order: a training row to mix with `row` of this step, from blocks that are in memory.
+ * u in [0, 1) selects it. */
+uint64_t tally_sampler_partner(const tally_sampler *p, uint64_t step, uint64_t row,
+                               double u);
+
 #endif

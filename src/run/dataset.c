@@ -18,6 +18,7 @@
 #include "data/shared_source.h"
 #include "data/source.h"
 #include "run/data/loading.h"
+#include "run/internals.h"
 #include "run/setup/class_order.h"
 
 #include <stdlib.h>
@@ -92,6 +93,19 @@ static tally_status open_source(tally_run *run, const char *schema, char **loan)
 
 /* ---- sharing ---- */
 
+static tally_status record_hosts(tally_run *run)
+{
+    const tally_data_group *g = tally_group_get();
+
+    if (!g->local || g->hosts == 1) return TALLY_OK;
+    int *host = run_internals_of(run)->data_host =
+        calloc((size_t)g->size, sizeof *host);
+
+    if (!host) return TALLY_FAIL(MEMORY, "no memory for a list of %d ranks", g->size);
+    memcpy(host, g->host, (size_t)g->size * sizeof *host);
+    return TALLY_OK;
+}
+
 typedef struct lender {
     tally_run *run;
     const char *schema;
@@ -114,6 +128,7 @@ static tally_status read_or_borrow(tally_run *run, const void *schema)
     int place;
 
     if (run->sourceless) return TALLY_OK;
+    TALLY_TRY(record_hosts(run));
     if (!tally_source_lends(data) || tally_group_host_ranks(&place) == 1)
         return open_source(run, schema, NULL);
     TALLY_TRY(tally_group_once("loan", TALLY_PER_HOST, 0, lend, &(lender){run, schema},

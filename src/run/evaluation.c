@@ -11,6 +11,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "data/holdout.h"
+#include "data/shards.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/internals.h"
@@ -191,8 +192,18 @@ void tally_evaluation_close(tally_evaluation *v)
 
 /* ---- the loss in the user's terms ---- */
 
-static tally_status measure_variance(const tally_run *run, tally_split split,
-                                     double *variance)
+typedef struct moments {
+    double count, mean, squares;
+} moments;
+
+static double variance_of(moments m)
+{
+    return m.squares > 0 ? m.squares / m.count : (double)NAN;
+}
+
+/* Of the targets in the share of one of `size` ranks. */
+static tally_status measure_targets(const tally_run *run, tally_split split, int rank,
+                                    int size, moments *m)
 {
     tally_sampler all = run->sampler;
     tally_split from = split == TALLY_VALIDATE && all.held_out ? TALLY_TRAIN : split;
@@ -200,12 +211,12 @@ static tally_status measure_variance(const tally_run *run, tally_split split,
     uint64_t rows[BATCH];
     int32_t label[BATCH];
 
-    all.size = 1;
-    uint64_t count = tally_sampler_share(&all, split, 0);
+    all.size = size;
+    uint64_t count = tally_sampler_share(&all, split, rank);
     for (uint64_t first = 0; first < count; first += BATCH) {
         size_t n = tally_min(count - first, BATCH);
 
-        tally_sampler_rows(&all, split, 0, first, n, rows);
+        tally_sampler_rows(&all, split, rank, first, n, rows);
         TALLY_TRY(tally_source_labels(&run->source, from, rows, n, label));
         for (size_t i = 0; i < n; i++) {
             double y = label[i] * TALLY_TARGET_UNIT, away = y - mean;
@@ -214,7 +225,7 @@ static tally_status measure_variance(const tally_run *run, tally_split split,
             squares += away * (y - mean);
         }
     }
-    *variance = squares > 0 ? squares / (double)count : (double)NAN;
+    *m = (moments){(double)count, mean, squares};
     return TALLY_OK;
 }
 
@@ -229,8 +240,37 @@ tally_status tally_regression_prepare(tally_run *run)
     json_auto_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
 
     internals->target_unit = target_unit(schema);
-    for (tally_split split = TALLY_VALIDATE; split <= TALLY_TEST; split++)
-        TALLY_TRY(measure_variance(run, split, &internals->target_variance[split]));
+    if (tally_sampler_order(&run->sampler)) return TALLY_OK;
+    for (tally_split split = TALLY_VALIDATE; split <= TALLY_TEST; split++) {
+        moments m;
+
+        TALLY_TRY(measure_targets(run, split, 0, 1, &m));
+        internals->target_variance[split] = variance_of(m);
+    }
+    return TALLY_OK;
+}
+
+tally_status tally_regression_complete(tally_run *run, tally_split split)
+{
+    double *variance = &run_internals_of(run)->target_variance[split];
+    TALLY_SCOPED moments *all = NULL;
+    moments own = {0}, sum = {0};
+    tally_comm *c = run->crew;
+
+    if (!tally_sampler_order(&run->sampler) || split == TALLY_TRAIN ||
+        !(run_internals_of(run)->target_unit > 0) || fpclassify(*variance) != FP_ZERO)
+        return TALLY_OK;
+    TALLY_TRY(tally_agree(c, measure_targets(run, split, c->rank, c->size, &own)));
+    TALLY_TRY(tally_gather_new(c, &own, sizeof own, &all));
+    for (const moments *m = all; m < all + c->size; m++) {
+        const double distance = m->mean - sum.mean,
+                     share = m->count / fmax(sum.count + m->count, 1);
+
+        sum.squares += m->squares + distance * distance * sum.count * share;
+        sum.mean += distance * share;
+        sum.count += m->count;
+    }
+    *variance = variance_of(sum);
     return TALLY_OK;
 }
 

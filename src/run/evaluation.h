@@ -42,6 +42,10 @@ json_t *tally_class_names(const json_t *schema, size_t classes);
 /* Measures the targets of the validation and test sets, for tally_regression_of.  Local. */
 tally_status tally_regression_prepare(tally_run *run);
 
+/* In block order, the variance of a split is measured when it is first evaluated.  Collective over
+ * the ranks that hold weights. */
+tally_status tally_regression_complete(tally_run *run, tally_split split);
+
 typedef struct tally_regression {
     double rmse, r2;
 } tally_regression;

@@ -27,6 +27,9 @@ typedef struct run_internals {
     run_task task;
     struct pipeline *pipeline;     /* owned; NULL: every rank has the whole model */
     struct run_features *features; /* owned; NULL: none are cached */
+    struct tally_order *order;     /* owned; NULL: it does not follow the blocks */
+    int *
+        data_host; /* owned; under --shards local, whose files each rank has; else NULL */
     tally_class_weights class_weights;
     batch_weighting weighting;
     fitted_statistics statistics;

@@ -27,6 +27,8 @@
 #include "run/config/preflight.h"
 #include "run/config/unused.h"
 #include "run/config/validation.h"
+#include "run/data/full_batch.h"
+#include "run/data/order.h"
 #include "run/dataset.h"
 #include "run/dry_run.h"
 #include "run/footprint.h"
@@ -128,7 +130,9 @@ static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier
     if (tally_spec_provides(&tally_model_family, run->options->model, "tokenizer"))
         TALLY_TRY(tally_config_hold(run, &(bool){false}));
     if (!run->objective) TALLY_TRY(tally_config_fit(run));
-    return tally_saved_schema_find(earlier, run);
+    run_warn_of_full_batch(run);
+    TALLY_TRY(tally_saved_schema_find(earlier, run));
+    return run_inherit_order(run, earlier);
 }
 
 static tally_status open_after_data(tally_run *run, const tally_saved_schema *earlier)
@@ -173,6 +177,7 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
     TALLY_TRY(tally_rows_open(run, status, earlier->schema));
     run_internals_of(run)->facts = plan_facts_of(run);
     TALLY_TRY(plan_apply(run, &run_internals_of(run)->facts, NULL));
+    TALLY_TRY(run_choose_order(run, earlier));
     TALLY_TRY(tally_config_check(run, run->comm->size));
     return follow_plan(run);
 }
@@ -280,6 +285,8 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     if (auto_is_idle(run)) return alone;
     TALLY_TRY(open_together(run, alone));
     TALLY_TRY(run_open_records(run));
+    TALLY_TRY(run_prepare_blocks(run));
+    TALLY_TRY(run_count_classes(run));
     TALLY_TRY(run_cache_features(run));
     TALLY_TRY(tally_footprint_share_on_host(run));
     return run_usage_end_setup(run);
@@ -331,6 +338,7 @@ void tally_run_close(tally_run *run)
     run_close_reproducible(run);
     auto_close_hosts(run);
     run_usage_close(run);
+    if (run->learner) free(run_internals_of(run)->data_host);
     free(run_internals_of(run));
     tally_source_close(&run->source);
     tally_config_close(run);

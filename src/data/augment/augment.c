@@ -171,23 +171,30 @@ static void transform(const tally_augment *a, uint64_t step, const uint64_t *row
                       transform_range, &(samples){a, step, rows, x});
 }
 
+static uint64_t choose_partner(const tally_augment *a, uint64_t step, uint64_t row,
+                               double u)
+{
+    tally_sampler all = *a->partners.sampler;
+    const tally_shards *own = all.shards;
+
+    if (tally_sampler_order(&all)) return tally_sampler_partner(&all, step, row, u);
+    const uint64_t other =
+        (uint64_t)(u * (double)(own ? own->count[a->partners.rank] : all.train_count));
+
+    all.size = 1;
+    tally_sampler_rows(&all, TALLY_TRAIN, 0, own ? own->mine[other] : other, 1, &row);
+    return row;
+}
+
 /* Fetches a partner for each sample, chosen by the last number of its random stream. */
 static tally_status fetch_partners(tally_augment *a, uint64_t step,
                                    tally_augment_rng rng, const uint64_t *rows,
                                    size_t n)
 {
-    const tally_shards *own = a->partners.sampler->shards;
-    tally_sampler all = *a->partners.sampler;
-    double count = (double)(own ? own->count[a->partners.rank] : all.train_count);
-
-    all.size = 1;
     for (size_t i = 0; i < n; i++) {
         rng.row = rows[i];
-        uint64_t other =
-            (uint64_t)(tally_augment_rng_uniform(&rng, UINT64_MAX) * count);
-
-        if (own) other = own->mine[other];
-        tally_sampler_rows(&all, TALLY_TRAIN, 0, other, 1, &a->partner[i]);
+        a->partner[i] = choose_partner(a, step, rows[i],
+                                       tally_augment_rng_uniform(&rng, UINT64_MAX));
     }
     TALLY_TRY(
         tally_source_fetch(a->source, TALLY_TRAIN, a->partner, n, a->other, a->label));

@@ -1,14 +1,13 @@
-/* lanes.h — deals units to lanes, and to the ranks that prepare them. */
+/* lanes.h — puts units in a sequence, and divides that among the ranks that prepare them. */
 
 #ifndef TALLY_DATA_BLOCKS_LANES_H
 #define TALLY_DATA_BLOCKS_LANES_H
 
 #include "data/blocks/store.h"
 
-enum { TALLY_LANES = 64 };
-
-/* lane[i] <- the lane of unit i, which depends on the units alone.  rank[i] <- which of
- * `ranks` prepares it: the units, sorted by lane, are cut into parts of equal bytes. */
+/* lane[i] <- the place of unit i in the sequence, which depends on the units alone; data/order cuts
+ * it into lanes of equal rows.  rank[i] <- which of `ranks` prepares the unit: the sequence is cut
+ * into parts of equal bytes. */
 void tally_lanes_deal(const tally_unit *units, size_t count, int ranks, int *lane,
                       int *rank);
 

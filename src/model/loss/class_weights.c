@@ -10,12 +10,16 @@
 #include "model/loss/class_weights.h"
 
 #include "base/allocation.h"
+#include "base/scalar.h"
 #include "base/text.h"
 #include "data/holdout.h"
+#include "data/shards.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { CHUNK = 1024 };
 
 static tally_status parse_list(double *w, size_t classes, const char *spec)
 {
@@ -41,18 +45,32 @@ static tally_status parse_list(double *w, size_t classes, const char *spec)
                       tally_text_plural(count), classes);
 }
 
-/* samples: zeroed, one for each class. */
-static tally_status compute(tally_class_weights *w, const char *spec, size_t classes,
-                            tally_sampler p, double *samples)
+tally_status tally_class_weights_count(const tally_source *s, const tally_sampler *p,
+                                       int rank, double *samples)
 {
-    double all = (double)p.train_count;
-    uint64_t row;
+    const uint64_t share = tally_sampler_share(p, TALLY_TRAIN, rank);
+    uint64_t rows[CHUNK];
+    int32_t label[CHUNK];
 
-    p.size = 1;
-    for (uint64_t i = 0; i < p.train_count; i++) {
-        tally_sampler_rows(&p, TALLY_TRAIN, 0, i, 1, &row);
-        samples[w->label[row]]++;
+    for (uint64_t first = 0; first < share; first += CHUNK) {
+        const size_t n = tally_min(share - first, CHUNK);
+
+        tally_sampler_rows(p, TALLY_TRAIN, rank, first, n, rows);
+        TALLY_TRY(tally_source_labels(s, TALLY_TRAIN, rows, n, label));
+        for (size_t i = 0; i < n; i++)
+            samples[label[i]]++;
     }
+    return TALLY_OK;
+}
+
+tally_status tally_class_weights_set(tally_class_weights *w, const char *spec,
+                                     size_t classes, const double *samples)
+{
+    double all = 0;
+
+    w->scale = 0;
+    for (size_t c = 0; c < classes; c++)
+        all += samples[c];
     for (size_t c = 0; c < classes; c++)
         w->of_class[c] = samples[c] > 0 ? all / ((double)classes * samples[c]) : 1;
     if (strcmp(spec, "balanced") != 0)
@@ -61,6 +79,23 @@ static tally_status compute(tally_class_weights *w, const char *spec, size_t cla
         w->scale += w->of_class[c] * samples[c] / all;
     for (size_t c = 0; c < classes; c++)
         w->of_class[c] /= w->scale;
+    return TALLY_OK;
+}
+
+static tally_status read_labels(tally_class_weights *w, const tally_source *s,
+                                tally_sampler p, double *samples)
+{
+    uint64_t row;
+
+    w->label = calloc(s->train_count, sizeof *w->label);
+    if (!w->label)
+        return TALLY_FAIL(MEMORY, "no memory for %zu labels", s->train_count);
+    TALLY_TRY(tally_source_labels(s, TALLY_TRAIN, NULL, s->train_count, w->label));
+    p.size = 1;
+    for (uint64_t i = 0; i < p.train_count; i++) {
+        tally_sampler_rows(&p, TALLY_TRAIN, 0, i, 1, &row);
+        samples[w->label[row]]++;
+    }
     return TALLY_OK;
 }
 
@@ -75,11 +110,12 @@ tally_status tally_class_weights_open(tally_class_weights *w, const char *spec,
     TALLY_SCOPED double *samples = tally_allocate(s->classes, sizeof *samples);
 
     w->of_class = calloc(s->classes, sizeof *w->of_class);
-    w->label = calloc(s->train_count, sizeof *w->label);
-    if (!samples || !w->of_class || !w->label)
-        return TALLY_FAIL(MEMORY, "no memory for %zu labels", s->train_count);
-    TALLY_TRY(tally_source_labels(s, TALLY_TRAIN, NULL, s->train_count, w->label));
-    return compute(w, spec, s->classes, *p, samples);
+    if (!samples || !w->of_class)
+        return TALLY_FAIL(MEMORY, "no memory for %zu classes", s->classes);
+    if (!tally_sampler_order(p)) TALLY_TRY(read_labels(w, s, *p, samples));
+    for (size_t c = 0; !w->label && c < s->classes; c++)
+        samples[c] = 1;
+    return tally_class_weights_set(w, spec, s->classes, samples);
 }
 
 void tally_class_weights_close(tally_class_weights *w)

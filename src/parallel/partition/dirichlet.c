@@ -48,7 +48,7 @@ const tally_shards_ops tally_shards_dirichlet = {
                   "non-IID: each class is spread over the ranks by a Dirichlet sample", .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
               .options = options,
               .options_size = sizeof(dirichlet),
-              .brings = "provides label_skew\n"
+              .brings = "provides owned_samples label_skew\n"
                         "rejects sequences: examples of tokens have no class"},
     .assign = assign,
 };

@@ -40,7 +40,7 @@ const tally_shards_ops tally_shards_labels = {
               .paper = "McMahan et al. 2016, arXiv:1602.05629",
               .options = options,
               .options_size = sizeof(labels),
-              .brings = "provides label_skew\n"
+              .brings = "provides owned_samples label_skew\n"
                         "rejects sequences: examples of tokens have no class"},
     .assign = assign,
 };

@@ -238,7 +238,7 @@ tally_status tally_shards_open_for_workers(const char *spec, tally_comm *c,
 
 void tally_shards_close(const tally_shards *shards)
 {
-    if (!shards) return;
+    if (!shards || shards->order) return;
     free(shards->count);
     free(shards->mine);
     free(shards->first);

@@ -18,11 +18,23 @@ typedef struct shards_assignment {
 
 typedef struct tally_shards_ops {
     tally_about about;
-    /* NULL if ranks do not own samples.  Runs on rank 0 only. */
+    /* NULL if no samples are assigned.  Runs on rank 0 only. */
     tally_status (*assign)(const void *options, const shards_assignment *a);
 } tally_shards_ops;
 
 extern const tally_family tally_shards_family;
+
+/* The options and the declaration of the members that follow the blocks of the data. */
+typedef struct shards_blocks {
+    double window;
+} shards_blocks;
+
+extern const tally_option shards_block_options[];
+
+#define SHARDS_BLOCK_ORDER                                                                 \
+    "provides block_order\n"                                                               \
+    "rejects task own_objective: only supervised training of --model follows the blocks\n" \
+    "rejects sampling: independent batches would read all blocks\n"
 
 #define SHARDS(name) extern const tally_shards_ops tally_shards_##name;
 #include "parallel/partition/list.def"

@@ -35,6 +35,7 @@ const tally_shards_ops tally_shards_sizes = {
               .brief = "quantity skew: ranks have different numbers of samples",
               .paper = "",
               .options = options,
-              .options_size = sizeof(sizes)},
+              .options_size = sizeof(sizes),
+              .brings = "provides owned_samples"},
     .assign = assign,
 };

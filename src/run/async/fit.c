@@ -136,7 +136,7 @@ static bool may_take_local_steps(const tally_run *run)
            !option_of(run, "consistency")->given &&
            tally_options_find(option_of(run, "rule")->member, "beta2") &&
            !has(run, "whole_vector_update") && !has(run, "sign_updates") &&
-           !has(run, "shards") && !has(run, "class_weights") &&
+           !has(run, "owned_samples") && !has(run, "class_weights") &&
            !has(run, "pretrained_weights") && run->options->batch >= RECIPE_SMALL_BATCH;
 }
 

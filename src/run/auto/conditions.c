@@ -6,6 +6,7 @@
 #include "base/scalar.h"
 #include "base/status.h"
 #include "comm/subset.h"
+#include "parallel/partition/shards.h"
 #include "run/auto/hosts.h"
 #include "run/auto/options.h"
 #include "run/auto/timing.h"
@@ -27,7 +28,7 @@ bool auto_suits_fewer_hosts(const tally_run *request)
         return false;
     return o->pipeline == 1 && !o->groups && !o->ranks && !o->guard && !o->balance &&
            strcmp(o->batch_shares, "none") == 0 &&
-           tally_config_is_default("shards", o->shards) &&
+           !tally_spec_provides(&tally_shards_family, o->shards, "owned_samples") &&
            tally_config_is_default("attack", o->attack);
 }
 
@@ -108,7 +109,9 @@ static bool is_candidate(const auto_conditions *c, const tally_run *exact,
 {
     if (c->job.network.nodes == 1 && !m->suits_one_host) return false;
     if (m->is_local || m->sets_signum)
-        if (!tally_config_is_default("shards", exact->options->shards)) return false;
+        if (tally_spec_provides(&tally_shards_family, exact->options->shards,
+                                "owned_samples"))
+            return false;
     if (!m->sets_muon && !m->sets_signum) return true;
     const plan_job j = plan_job_of(exact, c->facts);
 

@@ -12,6 +12,7 @@
 #include "data/holdout.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
+#include "run/data/order.h"
 #include "run/health/binding.h"
 #include "run/setup/reference.h"
 
@@ -60,6 +61,7 @@ static tally_status configure(trial *t)
 
     if (!options) return TALLY_FAIL(MEMORY, "no memory for the options");
     TALLY_TRY(tally_config_take(&t->run, options, is_copied));
+    if (run_follows_blocks(real)) TALLY_TRY(tally_run_set(&t->run, "shards", "blocks"));
     TALLY_TRY(tally_holdout_parse(real->options->holdout, &size));
     if (isnan(size)) size = tally_holdout_default(&real->source);
     snprintf(count, sizeof count, "%llu",
@@ -111,6 +113,7 @@ static tally_status train_replica(tally_comm *c, void *context)
 
     if (!status) status = t->ops->open(&t->run, c, &t->real->source);
     if (!status) {
+        run_confine_order(&t->run, t->real);
         status = measure(t);
         workload_count_evaluations(t->result, &t->run, t->real->options);
     }

@@ -2,14 +2,17 @@
  *
  *     "schema": {...}      columns, scaling and classes, as the data source reports them
  *     "held_out": "1"      the seed of the validation split
+ *     "blocks": "9f..."    in block order, the hash of the division into blocks
  *
- * Both are in the run's description, and so in each checkpoint.  Older runs lack them:
+ * They are in the run's description, and so in each checkpoint.  Older runs lack them:
  * their tables are read as they were then, and their main seed made the split. */
 
 #include "run/checkpoint/saved_schema.h"
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
+#include "data/json.h"
+#include "data/order/order.h"
 #include "data/rows/version.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
@@ -30,6 +33,11 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     m->found = true;
     m->epochs = tally_description_count(description, "epochs");
     m->steps = tally_description_count(description, "steps");
+    m->holds_out = split_seed != NULL;
+    m->has_same_data =
+        strcmp(tally_json_text_at(options, "data"), run->options->data) == 0;
+    m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
+    snprintf(m->shards, sizeof m->shards, "%s", tally_json_text_at(options, "shards"));
     if (!split_seed) split_seed = json_object_get(options, "seed");
     if (json_is_string(split_seed))
         m->apart = strtoull(json_string_value(split_seed), NULL, 10);
@@ -77,6 +85,10 @@ tally_status tally_saved_schema_write(const job_outline *job, json_t *descriptio
     snprintf(split_seed, sizeof split_seed, "%" PRIu64, job->sampler->apart);
     if (job->sampler->held_out)
         bad |= json_object_set_new(description, "held_out", json_string(split_seed));
+    if (tally_sampler_order(job->sampler))
+        bad |= json_object_set_new(
+            description, "blocks",
+            json_sprintf("%016" PRIx64, tally_order_hash(job->sampler->shards->order)));
     if (s->schema && *s->schema)
         bad |= json_object_set_new(description, "schema",
                                    json_loads(s->schema, JSON_REJECT_DUPLICATES, NULL));

@@ -12,6 +12,9 @@ typedef struct tally_saved_schema {
     char *schema;           /* owned; as tally_source_open_as takes it; may be NULL */
     uint64_t apart;         /* seed of its validation split */
     uint64_t epochs, steps; /* its planned length */
+    bool holds_out, has_same_data; /* as far as --data tells */
+    uint64_t order;                /* in block order, the hash of its blocks; else 0 */
+    char shards[64];               /* its --shards, in block order */
 } tally_saved_schema;
 
 /* Reads the schema of the run that is resumed, supplies the initial weights, or is

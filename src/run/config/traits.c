@@ -85,7 +85,7 @@ static void of_consistency(parts *p, const void *member)
         "rejects false_gradients: the workers take local steps; use --consistency async");
     add(p, c->trainer != NULL,
         "rejects trainer.servers trainer.computes trainer.damp trainer.compensate trainer.record "
-        "trainer.replay shards: there are no servers");
+        "trainer.replay owned_samples: there are no servers");
     if (c->trainer) add(p, true, c->trainer->about.brings);
 }
 
@@ -281,7 +281,7 @@ typedef struct option_terms {
 /* clang-format off */
 #define UNEQUAL_BATCHES \
     "rejects task own_objective: only supervised training of --model has unequal batches\n" \
-    "rejects shards: the samples of fast ranks would count more than the others\n" \
+    "rejects owned_samples: the samples of fast ranks would count more than the others\n" \
     "rejects aggregate: robust aggregation compares gradients of equal batches\n" \
     "rejects estimator: the estimator assumes equal batches\n" \
     "if !local_steps rejects local_clipping: one bound does not suit unequal batches\n"
@@ -312,7 +312,7 @@ static const option_terms terms[] = {
      "rejects ranks guard: virtual ranks have no speed of their own"},
     {"batch_shares",   TALLY_UNREAD_FAILS, NULL, UNEQUAL_BATCHES},
     {"pipeline_shares", TALLY_UNREAD_FAILS},
-    {"shards",         TALLY_UNREAD_FAILS, NULL, "rejects batch_schedule"},
+    {"shards",         TALLY_UNREAD_FAILS, NULL, "if owned_samples rejects batch_schedule"},
     {"attack",         TALLY_UNREAD_FAILS, of_attack},
     {"estimator",      TALLY_UNREAD_FAILS, of_estimator},
     {"exchange",       TALLY_UNREAD_FAILS, of_exchange},

@@ -19,6 +19,7 @@
 #include "comm/transport/mpi/library.h"
 #include "data/blocks/group.h"
 #include "data/progress.h"
+#include "parallel/partition/shards.h"
 #include "run/health/binding.h"
 
 #include <math.h>
@@ -327,7 +328,8 @@ static tally_status find_hosts(loading *l, bool own, tally_arena *arena)
         .size = c->size,
         .host = host,
         .threads = l->group.threads,
-        .local = own && strcmp(l->run->options->shards, "local") == 0,
+        .local = own && tally_spec_provides(&tally_shards_family,
+                                            l->run->options->shards, "private_files"),
         .gather = gather,
         .context = l};
     for (int r = 0; r < c->size; r++) {

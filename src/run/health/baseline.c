@@ -268,7 +268,7 @@ static tally_status compare_with_constant(tally_run *run, char *finding, size_t 
                       (double)score.correct / fmax((double)score.count, 1), model.auc};
     }
     tally_attack_pause_labels(&run->attack, true);
-    if (run->comm->rank == 0 && !has(run, "sequences"))
+    if (run->comm->rank == 0 && !has(run, "sequences") && !has(run, "private_files"))
         status = find_constant(run, rows, &constant);
     tally_attack_pause_labels(&run->attack, false);
     compare_quality(run, model, constant, finding, size);

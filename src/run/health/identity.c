@@ -112,8 +112,11 @@ static bool contrast(const identity *all, int r, char *sentence, size_t most)
     }
     snprintf(sentence, most,
              "%s has %s (%llu %s, %016llx) than %s (%llu %s, %016llx); start all "
-             "ranks with the same model and data",
-             who, what, mine, unit, hash, whom, theirs, unit, other);
+             "ranks with the same model and data%s",
+             who, what, mine, unit, hash, whom, theirs, unit, other,
+             a->data != b->data && strcmp(a->host, b->host) != 0
+                 ? ", or use --shards local"
+                 : "");
     return true;
 }
 

@@ -4,6 +4,7 @@
 
 #include "run/health/method_limits.h"
 
+#include "data/shards.h"
 #include "run/internals.h"
 #include "run/plan/job.h"
 #include "run/setup/batch_norm.h"
@@ -68,6 +69,10 @@ static void check_shards(const tally_run *run)
 {
     const bool is_skewed = has(run, "label_skew");
 
+    if (has(run, "private_files") && run->holders < run->comm->size &&
+        run_internals_of(run)->data_host)
+        warn(run, "only the samples on the servers' hosts are evaluated",
+             "use --trainer.servers all");
     if (is_skewed && run_has_batch_norm(run) && !run_shares_batch_statistics(run))
         warn(run, "each worker normalizes by the batch statistics of its own classes",
              "use layer_norm or group_norm, or all-reduce with --batch-norm sync");
@@ -132,5 +137,6 @@ void run_warn_of_method_limits(const tally_run *run)
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_recipe(run);
-    if (run->sampler.shards && run->workers > 1) check_shards(run);
+    if (tally_sampler_is_partitioned(&run->sampler) && run->workers > 1)
+        check_shards(run);
 }

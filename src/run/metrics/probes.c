@@ -9,6 +9,7 @@
 #include "base/option.h"
 #include "comm/monitor/trace.h"
 #include "data/augment/augment.h"
+#include "data/shards.h"
 #include "run/checkpoint/policy.h"
 #include "run/metrics/probe_output.h"
 #include "run/training/observe.h"
@@ -157,7 +158,7 @@ static tally_status choose_rows(tally_run *run, size_t i)
     all.anew = true;
     all.owned = false;
     all.joined = 1;
-    all.shards = NULL;
+    if (tally_sampler_is_partitioned(&all)) all.shards = NULL;
     p->at[i].count = tally_sampler_train(&all, 0, 0, p->at[i].rows);
     return TALLY_OK;
 }

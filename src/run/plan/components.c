@@ -163,9 +163,14 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
         server_choose_consistency(r);
     if (mode->derives && plan_is_new_command(s)) clip_on_workers(j);
     if (plan_is_new_command(s) && plan_has(j, "server_ranks") &&
-        plan_has(j, "shards") && !plan_has(j, "trainer.servers"))
-        r->choose(r, "trainer.computes", "false",
-                  "the server's own shard would count most");
+        plan_has(j, "owned_samples") && !plan_has(j, "trainer.servers")) {
+        if (plan_has(j, "private_files"))
+            r->choose(r, "trainer.servers", "all",
+                      "each host trains and evaluates on its own files");
+        else
+            r->choose(r, "trainer.computes", "false",
+                      "the server's own shard would count most");
+    }
     if (!model_says_sync(j))
         r->choose(r, "batch_norm", "auto",
                   "local statistics if gradients are compressed");

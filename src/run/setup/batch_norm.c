@@ -13,6 +13,7 @@
 #include "data/sequences.h"
 #include "model/layer/norm.h"
 #include "model/net.h"
+#include "parallel/partition/shards.h"
 #include "run/config/config.h"
 #include "train/learner/batch_statistics.h"
 #include "train/observer.h"
@@ -161,7 +162,9 @@ bool run_batch_norm_is_local(const tally_run *run, bool compresses)
     const int mode = run->options->batch_norm;
 
     if (mode != BATCH_NORM_AUTO || !compresses) return mode == BATCH_NORM_LOCAL;
-    if (!tally_config_is_default("shards", run->options->shards)) return false;
+    if (tally_spec_provides(&tally_shards_family, run->options->shards,
+                            "owned_samples"))
+        return false;
     if (!trains_model_on_batches(run) || count_samples(run) < 2) return false;
     return narrowest_of(run->options->model, &run->source, 1).values *
                count_samples(run) >=

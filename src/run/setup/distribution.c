@@ -50,6 +50,7 @@ static tally_status open_shards(tally_run *run)
 {
     uint64_t owners;
 
+    if (tally_sampler_order(&run->sampler)) return TALLY_OK;
     TALLY_TRY(tally_mix_owners(run->options->mix, &owners));
     if (tally_trainer_has(run->trainer, TALLY_HAS_CONSISTENCY))
         return tally_shards_open_for_workers(run->options->shards, run->comm,

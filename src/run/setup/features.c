@@ -13,6 +13,7 @@
 #include "data/holdout.h"
 #include "model/pretrained/pretrained.h"
 #include "model/stage/cuts.h"
+#include "parallel/partition/shards.h"
 #include "run/config/config.h"
 #include "run/internals.h"
 #include "run/setup/transfer.h"
@@ -61,7 +62,9 @@ static size_t count_features(const tally_run *run)
     const tally_net *net = tally_net_of(&run->net);
 
     if (!net || !tally_pretrained_classifies(net->pretrained) || run->like ||
-        o->pipeline > 1 || !tally_config_is_default("augment", o->augment) ||
+        o->pipeline > 1 ||
+        tally_spec_provides(&tally_shards_family, o->shards, "private_files") ||
+        !tally_config_is_default("augment", o->augment) ||
         !tally_config_is_default("adversary", o->adversary) ||
         !tally_config_is_default("attack", o->attack) ||
         tally_net_trains_before(net, net->pretrained->head) ||

@@ -4,7 +4,8 @@
  *     fraction    the same, stratified if the samples have classes
  *     auto        a fraction that depends on the data; the run stores that fraction
  *
- * The stored option and the seed therefore identify the held-out rows. */
+ * The stored option and the seed therefore identify the held-out rows.  A block order holds out
+ * a part of each block instead: data/order/layout.c. */
 
 #include "data/holdout.h"
 
@@ -13,6 +14,7 @@
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
+#include "run/data/order.h"
 #include "run/setup/setup.h"
 
 #include <math.h>
@@ -44,7 +46,9 @@ tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier)
     TALLY_TRY(tally_holdout_parse(run->options->holdout, &size));
     if (isnan(size)) size = tally_holdout_default(s);
     if (size > 0) drop_validation_files(run);
-    if (!tally_source_has_classes(s) || !(size > 0 && size < 1)) return TALLY_OK;
+    if (run_follows_blocks(run) || !tally_source_has_classes(s) ||
+        !(size > 0 && size < 1))
+        return TALLY_OK;
     return tally_source_stratify(s,
                                  earlier->found ? earlier->apart : run->options->seed,
                                  tally_holdout_count(size, s->train_count));

@@ -9,9 +9,12 @@
 #include "tally/tally.h"
 
 #include "base/text.h"
+#include "comm/collective/blocking.h"
+#include "data/shards.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/config/config.h"
+#include "run/data/order.h"
 #include "run/evaluation.h"
 #include "run/footprint.h"
 #include "run/health/end_of_turn.h"
@@ -72,6 +75,7 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
 
 static void report_class_weights(const tally_run *run, const tally_class_weights *w)
 {
+    if (!run->observer.said || run->comm->rank != 0) return;
     const tally_source *s = &run->source;
     json_auto_t *schema = s->schema ? json_loads(s->schema, 0, NULL) : NULL;
     json_auto_t *names = tally_class_names(schema, s->classes);
@@ -99,7 +103,30 @@ static tally_status open_class_weights(tally_run *run)
     TALLY_TRY(tally_class_weights_open(w, spec, &run->source, &run->sampler));
     run_internals_of(run)->weighting.classes = w;
     tally_loss_weigh(tally_net_loss(run->f), w);
-    if (run->observer.said && run->comm->rank == 0) report_class_weights(run, w);
+    if (!tally_sampler_order(&run->sampler)) report_class_weights(run, w);
+    return TALLY_OK;
+}
+
+tally_status run_count_classes(tally_run *run)
+{
+    tally_class_weights *w = &run_internals_of(run)->class_weights;
+    const size_t classes = run->source.classes;
+    tally_sampler sampler = run->sampler;
+    tally_comm *c = run->comm;
+
+    if (!w->of_class || !tally_sampler_order(&sampler)) return TALLY_OK;
+    TALLY_SCOPED double *own = tally_allocate(classes, sizeof *own);
+    TALLY_SCOPED double *all = NULL;
+
+    sampler.size = c->size;
+    TALLY_TRY(tally_agree(
+        c, own ? tally_class_weights_count(&run->source, &sampler, c->rank, own)
+               : TALLY_FAIL(MEMORY, "no memory for %zu classes", classes)));
+    TALLY_TRY(tally_gather_new(c, own, classes * sizeof *own, &all));
+    for (size_t i = classes; i < classes * (size_t)c->size; i++)
+        all[i % classes] += all[i];
+    TALLY_TRY(tally_class_weights_set(w, run->options->class_weights, classes, all));
+    report_class_weights(run, w);
     return TALLY_OK;
 }
 
@@ -180,6 +207,7 @@ tally_status run_open_objective(tally_run *run, const tally_saved_schema *earlie
     TALLY_TRY(run_stratify(run, earlier));
     if (!run->objective) TALLY_TRY(open_net(run));
     TALLY_TRY(open_sampler(run, earlier));
+    TALLY_TRY(run_open_order(run, earlier));
     TALLY_TRY(open_class_weights(run));
     TALLY_TRY(tally_regression_prepare(run));
     TALLY_TRY(run_task_prepare(&run_internals_of(run)->task, run));
@@ -206,6 +234,7 @@ void run_close_objective(tally_run *run)
     run_close_features(run);
     if (run->learner) {
         run_task_close(&run_internals_of(run)->task);
+        run_close_order(run);
         free(run_internals_of(run)->statistics.buffers);
         tally_class_weights_close(&run_internals_of(run)->class_weights);
     }

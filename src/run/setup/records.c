@@ -1,5 +1,6 @@
 /* records.c — opens the folder of a run, and resumes from it. */
 
+#include "data/shards.h"
 #include "parallel/partition/shards.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/manifest.h"
@@ -33,7 +34,7 @@ static tally_status open_folder(tally_run *run, const char *path)
     if (!run->resume || run->step < run->steps)
         TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
     tally_status status = TALLY_OK;
-    if (run->comm->rank == 0 && run->sampler.shards)
+    if (run->comm->rank == 0 && tally_sampler_is_partitioned(&run->sampler))
         status = tally_shards_write(run->sampler.shards, path);
     if (run->comm->rank == 0 && !status && (!run->resume || run->step < run->steps))
         status = tally_model_copy_write(&run->net, path);

@@ -17,6 +17,9 @@ void run_close_trainer(tally_run *run);
 tally_status run_open_objective(tally_run *run, const tally_saved_schema *earlier);
 void run_close_objective(tally_run *run);
 
+/* Completes the class weights in block order, where each rank counts its share.  Collective. */
+tally_status run_count_classes(tally_run *run);
+
 /* holdout.c: --validate.  The source is stratified before the objective borrows it, and
  * options->validate is counted in the samples of the objective.  Local. */
 tally_status run_stratify(tally_run *run, const tally_saved_schema *earlier);

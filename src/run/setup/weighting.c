@@ -3,6 +3,7 @@
 #include "run/setup/weighting.h"
 
 #include "data/sequences.h"
+#include "data/shards.h"
 #include "run/checkpoint/description.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
@@ -45,10 +46,11 @@ tally_status run_choose_weighting(tally_run *run)
     batch_weighting *w = &run_internals_of(run)->weighting;
 
     if (!run->f->source || run->like) return TALLY_OK;
-    w->is_of_dataset = run->options->recipe != RECIPE_FIXED;
+    w->is_of_dataset =
+        run->options->recipe != RECIPE_FIXED || tally_sampler_order(&run->sampler);
     TALLY_TRY(tally_description_recall_flag(run->resume, run->comm,
                                             DATASET_OBJECTIVE_KEY, &w->is_of_dataset));
     if (tally_sequences_of(run->f->source)) count_tokens(run, w);
-    if (run->sampler.shards) choose_for_shards(run, w);
+    if (tally_sampler_is_partitioned(&run->sampler)) choose_for_shards(run, w);
     return TALLY_OK;
 }

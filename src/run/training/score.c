@@ -30,11 +30,11 @@
 enum { CHUNK = 1024, CHUNK_BETWEEN_POLLS = 128 };
 
 static tally_status score_own_samples(tally_run *run, tally_comm *among,
-                                      const tally_real *w, const sample_subset *subset,
-                                      tally_score *score)
+                                      const tally_real *w, tally_split split,
+                                      uint64_t max, tally_score *score)
 {
-    const tally_comm *c = run_replicas_of(run, among);
-    const tally_span own = tally_shard(subset->count, c->rank, c->size);
+    const sample_subset own =
+        run_subset_part(run, split, max, run_replicas_of(run, among));
     const uint64_t chunk = run->breathe ? CHUNK_BETWEEN_POLLS : CHUNK;
     uint64_t rows[CHUNK];
     tally_status status = TALLY_OK;
@@ -44,9 +44,8 @@ static tally_status score_own_samples(tally_run *run, tally_comm *among,
         size_t n = tally_min(own.count - first, chunk);
 
         for (size_t i = 0; i < n; i++)
-            rows[i] = run_subset_row(subset, own.first + first + i);
-        tally_samples s = {
-            .split = subset->split, .rows = rows, .count = n, .weight = 1};
+            rows[i] = run_subset_row(&own, first + i);
+        tally_samples s = {.split = split, .rows = rows, .count = n, .weight = 1};
         status = run->f->ops->value(run->f, w, s, score);
         if (!status && run->breathe) status = run->breathe(run);
     }
@@ -70,7 +69,7 @@ static tally_status score_by_trainer(tally_run *run, tally_split split,
 }
 
 /* Uses the mean of the ranks' weights and buffers. */
-static tally_status score_locally(tally_run *run, const sample_subset *subset,
+static tally_status score_locally(tally_run *run, tally_split split, uint64_t max,
                                   auc_recorder *recorder, tally_score *score)
 {
     tally_real *w;
@@ -79,7 +78,7 @@ static tally_status score_locally(tally_run *run, const sample_subset *subset,
     if (!run->f->source) return TALLY_OK;
     rank_buffers_swap(&run->learner->buffers);
     start_recording(run, recorder);
-    tally_status status = score_own_samples(run, run->crew, w, subset, score);
+    tally_status status = score_own_samples(run, run->crew, w, split, max, score);
     auc_stop(recorder);
     rank_buffers_swap(&run->learner->buffers);
     return status;
@@ -108,7 +107,6 @@ static bool has_two_classes(const tally_run *run)
 tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
                               tally_score *score, double *auc)
 {
-    const sample_subset subset = run_subset(run, split, max);
     __attribute__((cleanup(auc_close))) auc_recorder margins = {0};
     auc_recorder *recorder = auc && has_two_classes(run) ? &margins : NULL;
 
@@ -118,8 +116,8 @@ tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
     const comm_purpose before = comm_usage_switch(run->comm, COMM_EVALUATION);
     tally_status status =
         run->score ? score_by_trainer(run, split, recorder, score)
-                   : add_scores(run->crew, score_locally(run, &subset, recorder, score),
-                                score);
+                   : add_scores(run->crew,
+                                score_locally(run, split, max, recorder, score), score);
 
     if (!status && recorder && score->count)
         status = auc_compute(recorder, run->crew, score->count, auc);
@@ -130,11 +128,9 @@ tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
 tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
                                tally_score *score)
 {
-    const sample_subset subset = run_subset(run, split, max);
-
     *score = (tally_score){0};
-    return add_scores(run->comm,
-                      score_own_samples(run, run->comm, run->w, &subset, score), score);
+    return add_scores(
+        run->comm, score_own_samples(run, run->comm, run->w, split, max, score), score);
 }
 
 tally_status run_score_split(tally_run *run, tally_split split, tally_score *score,
@@ -145,6 +141,7 @@ tally_status run_score_split(tally_run *run, tally_split split, tally_score *sco
 
     if (split == TALLY_TEST) run_task_begin_test(task, run);
     tally_status status = run_score_subset(run, split, UINT64_MAX, score, auc);
+    if (!status) status = tally_regression_complete(run, split);
     if (!status && split == TALLY_TEST && score->count)
         status = run_task_log_test(task, run);
     tally_trace_leave(run->comm, "evaluate", begin);

@@ -17,6 +17,7 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/scalar.h"
+#include "data/shards.h"
 #include "kernels/random/random.h"
 #include "model/buffers.h"
 #include "model/net.h"
@@ -44,11 +45,16 @@ static bool needs_fitting(const tally_run *run)
         !tally_buffers_statistics(&run->net) || run_pipeline_of(run) ||
         tally_selection_has(s, "task"))
         return false;
+    /* One host's samples are not those of all, so the mean over the ranks is kept. */
+    if (tally_selection_has(s, "private_files") &&
+        !tally_selection_has(s, "server_ranks"))
+        return false;
     if (tally_selection_has(s, "server_ranks") &&
         !tally_selection_has(s, "gathered_pushes"))
         return true;
     return run_internals_of(run)->weighting.is_of_dataset &&
-           ((run->sampler.shards && !run_shares_batch_statistics(run)) ||
+           ((tally_sampler_is_partitioned(&run->sampler) &&
+             !run_shares_batch_statistics(run)) ||
             tally_selection_has(s, "mix") || tally_selection_has(s, "shared_weights"));
 }
 
@@ -99,8 +105,10 @@ static void apply_change(const tally_objective *net, const double *change,
 static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b)
 {
     tally_objective *net = &run->net;
-    const sample_subset all = run_subset(run, TALLY_TRAIN, UINT64_MAX);
-    const size_t samples = count_samples(run),
+    const sample_subset all = run_subset(
+        run, TALLY_TRAIN,
+        tally_sampler_order(&run->sampler) ? count_samples(run) : UINT64_MAX);
+    const size_t samples = tally_min(count_samples(run), all.count),
                  size = tally_min(run->options->batch, samples);
     const size_t batches = samples / size, length = net->kept.length;
     TALLY_SCOPED uint64_t *rows = tally_allocate(size, sizeof *rows);

@@ -10,9 +10,18 @@ typedef struct sample_subset {
     tally_sampler sampler;
     tally_split split;
     uint64_t count, total;
+    int rank;       /* whose share of the split it is drawn from */
+    uint64_t first; /* of a part of a subset */
+    bool is_random;
 } sample_subset;
 
+/* For one rank alone.  In block order it is drawn from that rank's share. */
 sample_subset run_subset(const tally_run *run, tally_split split, uint64_t max);
+
+/* This rank's part of a subset that the ranks of c divide. */
+sample_subset run_subset_part(const tally_run *run, tally_split split, uint64_t max,
+                              const tally_comm *c);
+
 uint64_t run_subset_row(const sample_subset *s, uint64_t i);
 
 #endif

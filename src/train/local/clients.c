@@ -33,7 +33,8 @@ uint64_t mix_clients_round(const mix_clients *c)
 
 static uint64_t rows_of(const mix_clients *c, uint64_t client)
 {
-    return c->sampler && c->sampler->shards ? c->sampler->shards->count[client] : 1;
+    return tally_sampler_is_partitioned(c->sampler) ? c->sampler->shards->count[client]
+                                                    : 1;
 }
 
 double mix_clients_part(const mix_clients *c, uint64_t client)
@@ -48,7 +49,7 @@ static uint64_t work_of(const mix_clients *c, uint64_t client, uint64_t before,
     uint64_t left = length > before ? length - before : 0,
              most = left < c->every ? left : c->every;
 
-    if (!c->passes || !c->sampler || !c->sampler->shards) return most;
+    if (!c->passes || !tally_sampler_is_partitioned(c->sampler)) return most;
     uint64_t batch = c->sampler->batch,
              all = c->passes * ((rows_of(c, client) + batch - 1) / batch);
     return all < most ? all : most;

@@ -38,6 +38,7 @@
 #include "tally/source.h"
 
 #include "base/declaration.h"
+#include "data/shards.h"
 #include "train/cost.h"
 #include "train/local/clients.h"
 #include "train/local/mix.h"
@@ -399,7 +400,7 @@ static tally_status open_hosted(tally_mix *m, parts *p)
     const federated *o = m->options;
     const tally_sampler *s = m->terms.sampler;
 
-    if (!s || !s->shards)
+    if (!tally_sampler_is_partitioned(s))
         return TALLY_FAIL(OPTION,
                           "--mix federated:clients=%llu needs a data partition for the "
                           "clients; add --shards dirichlet, labels or sizes",
@@ -480,7 +481,7 @@ tally_status mix_cost_federated(const void *chosen, const cost_job *job,
 static const char declaration[] = "rule=sgd\n"
                                   "provides federated_rounds\n"
                                   "if method=fedprox uses pull\n"
-                                  "if !shards ignores .passes: without --shards";
+                                  "if !owned_samples ignores .passes: without --shards";
 
 const tally_mix_ops tally_mix_federated = {
     .about = {.name = "federated",

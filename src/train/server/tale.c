@@ -8,6 +8,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
+#include "data/shards.h"
 #include "train/server/store/service.h"
 #include "train/synchronous/straggler.h"
 
@@ -177,7 +178,7 @@ static void warn_of_uneven_partition(const tally_store *s)
     const tally_observer *o = s->job->observer;
     double min = (double)INFINITY, max = 0;
 
-    if (!s->job->sampler || !s->job->sampler->shards || !o->warned) return;
+    if (!tally_sampler_is_partitioned(s->job->sampler) || !o->warned) return;
     for (int m = 0; m < s->count; m++) {
         min = fmin(min, s->tale->worker[m].speed);
         max = fmax(max, s->tale->worker[m].speed);

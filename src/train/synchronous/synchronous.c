@@ -32,7 +32,8 @@ static size_t largest_batch(const train_loop *l, tally_samples s)
     const batch_shares *shares = l->learner->shares;
 
     if (!sampler) return 1;
-    if (sampler->shards) return sampler->batch;
+    if (sampler->shards && !shares)
+        return sampler->batch * (sampler->joined ? sampler->joined : 1);
     if (!shares) return tally_sampler_count(sampler, s.step, 0);
     if (l->learner->f->kept.length == 0 && !l->learner->pipeline) return s.count;
     return batch_shares_largest(shares, tally_sampler_global(sampler, s.step));

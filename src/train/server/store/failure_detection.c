@@ -9,6 +9,7 @@
  * they would have to reassign its work identically, or if workers are also servers. */
 
 #include "base/digits.h"
+#include "data/shards.h"
 #include "train/server/store/serve.h"
 
 #include <stdio.h>
@@ -105,7 +106,7 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
         message, sizeof message,
         "worker rank %d has been silent for %s s: it counts as lost, and %s", p->rank,
         TALLY_DIGITS(s->job->patience, 3),
-        s->job->sampler && s->job->sampler->shards && !s->consistency->need
+        tally_sampler_is_partitioned(s->job->sampler) && !s->consistency->need
             ? "the run continues without its part of --shards, which the model may forget"
             : "its samples go to the other workers");
     tally_store_warn(s, message);

@@ -1,0 +1,231 @@
+/* order.c — --shards blocks and --shards local in a run. */
+
+#include "run/data/order.h"
+
+#include "tally/collective.h"
+
+#include "base/declaration.h"
+#include "base/scalar.h"
+#include "base/system/memory.h"
+#include "base/text.h"
+#include "data/order/order.h"
+#include "parallel/partition/shards.h"
+#include "run/config/config.h"
+#include "run/config/precedence.h"
+#include "run/dataset.h"
+#include "run/internals.h"
+#include "run/setup/transfer.h"
+#include "train/observer.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LARGE_DATA_BYTES = 256 << 20 };
+
+static bool provides(const char *spec, const char *capability)
+{
+    return tally_spec_provides(&tally_shards_family, spec, capability);
+}
+
+bool run_follows_blocks(const tally_run *run)
+{
+    return provides(run->options->shards, "block_order");
+}
+
+bool run_has_private_files(const tally_run *run)
+{
+    return provides(run->options->shards, "private_files");
+}
+
+/* ---- the default ---- */
+
+static uint64_t count_bytes(const tally_source *s)
+{
+    size_t count;
+    const tally_block_extent *extents = tally_source_extents(s, TALLY_TRAIN, &count);
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < count; i++)
+        bytes += extents[i].bytes;
+    return bytes;
+}
+
+/* With --reproducible the machine must not matter. */
+static bool is_large(const tally_run *run)
+{
+    const uint64_t bytes = count_bytes(&run->source);
+
+    return bytes >= LARGE_DATA_BYTES ||
+           (!run->options->reproducible && bytes > tally_memory_limit() / 2);
+}
+
+static bool accepts_blocks(const tally_run *run)
+{
+    const tally_selection *s = &((const settings *)run->config)->selection;
+
+    return tally_selection_option(s, "shards")->read && !run->objective &&
+           !tally_selection_has(s, "task") && !tally_selection_has(s, "sampling") &&
+           !tally_selection_has(s, "estimator");
+}
+
+tally_status run_inherit_order(tally_run *run, const tally_saved_schema *earlier)
+{
+    return run->like && earlier->order
+               ? tally_config_record(run, "shards", earlier->shards)
+               : TALLY_OK;
+}
+
+/* A run from the weights of another must not validate on what that one trained on. */
+tally_status run_choose_order(tally_run *run, const tally_saved_schema *earlier)
+{
+    tally_source *s = &run->source;
+    size_t used = strlen(s->note);
+
+    if (!s->ops || run->resume || run->like || tally_config_says(run, "shards") ||
+        !accepts_blocks(run))
+        return TALLY_OK;
+    const bool keeps_split = earlier->holds_out && earlier->has_same_data;
+
+    if (keeps_split ? !earlier->order : !is_large(run)) return TALLY_OK;
+    tally_text_append(s->note, sizeof s->note, &used,
+                      "%sshuffled block by block (--shards blocks)", used ? "; " : "");
+    return tally_config_record(run, "shards", "blocks:window=0");
+}
+
+/* ---- the order ---- */
+
+static tally_status choose_shuffle(const tally_run *run, shuffle_options *shuffle)
+{
+    const tally_about *about;
+    void *options;
+
+    TALLY_TRY(tally_family_open(&tally_shards_family, run->options->shards, &about,
+                                &options));
+    *shuffle = (shuffle_options){
+        .seed = run->options->seed,
+        .window = ((const shards_blocks *)options)->window,
+        .reads_ahead = !run_will_cache_features(run),
+        .releases = count_bytes(&run->source) / tally_max((size_t)run->comm->nodes, 1) >
+                    tally_memory_limit() / 2};
+    tally_options_close(about, options);
+    return TALLY_OK;
+}
+
+/* host: zeroed.  Simulated ranks share the files of one host. */
+static tally_status find_hosts(const tally_run *run, int *host)
+{
+    const tally_comm *c = run->comm;
+    size_t count;
+    const tally_block_extent *extents =
+        tally_source_extents(&run->source, TALLY_TRAIN, &count);
+
+    if (!run_internals_of(run)->data_host) return TALLY_OK;
+    if (!count || extents->host < 0)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "--shards local cannot combine data of type %s from several hosts; store it as tables, arrays, image folders or texts",
+            run->source.ops->about.name);
+    memcpy(host, run_internals_of(run)->data_host, (size_t)c->size * sizeof *host);
+    return TALLY_OK;
+}
+
+static tally_status check_workers(const tally_run *run, const tally_shards *shards)
+{
+    uint64_t unused = run->sampler.train_count;
+
+    for (int worker = 0; worker < run->workers; worker++) {
+        if (!shards->count[worker])
+            return TALLY_FAIL(
+                OPTION,
+                "--shards local: rank %d has no training samples; start fewer ranks on its host",
+                run->comm->size - run->workers + worker);
+        unused -= shards->count[worker];
+    }
+    if (!unused) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "--shards local: %" PRIu64
+        " training samples are on a host that has only servers; use --trainer.servers all, or start another rank there",
+        unused);
+}
+
+/* Other blocks would give another order and another validation set. */
+static tally_status check_blocks(const tally_run *run,
+                                 const tally_saved_schema *earlier)
+{
+    if (!(run->resume || (run->like && earlier->has_same_data && earlier->holds_out)) ||
+        !earlier->order ||
+        earlier->order == tally_order_hash(run_internals_of(run)->order))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        MISMATCH,
+        "the data has other blocks than when this run began; use the same files%s and the same TALLY_BLOCK_BYTES",
+        run_has_private_files(run) ? " on the same hosts" : "");
+}
+
+tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier)
+{
+    if (!run_follows_blocks(run)) return TALLY_OK;
+    const tally_comm *c = run->comm;
+    const bool is_private = run_has_private_files(run);
+    TALLY_SCOPED int *host = tally_allocate((size_t)c->size, sizeof *host);
+    tally_order *order = run_internals_of(run)->order = calloc(1, sizeof *order);
+    shuffle_options shuffle;
+
+    if (!host || !order) return TALLY_FAIL(MEMORY, "no memory for the sample order");
+    if (is_private) TALLY_TRY(find_hosts(run, host));
+    TALLY_TRY(choose_shuffle(run, &shuffle));
+    TALLY_TRY(tally_order_open(
+        order, &run->sampler, &run->source,
+        (order_ranks){c->rank, c->size, is_private ? host : NULL}, shuffle));
+    if (is_private && !run->like) TALLY_TRY(check_workers(run, &order->shards));
+    return check_blocks(run, earlier);
+}
+
+void run_confine_order(tally_run *trial, const tally_run *real)
+{
+    tally_order *order = run_internals_of(trial)->order;
+    const tally_comm *c = real->comm;
+    const int *host = run_internals_of(real)->data_host;
+
+    if (!order) return;
+    order_split *train = &order->layout.of[TALLY_TRAIN];
+    const tally_span own = host ? order_host_span(train, host[c->rank])
+                                : tally_shard(train->count, c->rank, c->size);
+
+    order_repeat_block(train, own.count ? own.first + own.count / 2 : 0);
+}
+
+void run_close_order(tally_run *run)
+{
+    tally_order *order = run_internals_of(run)->order;
+
+    if (order) tally_order_close(order);
+    free(order);
+}
+
+tally_status run_prepare_blocks(tally_run *run)
+{
+    const tally_order *order = run_internals_of(run)->order;
+
+    if (!order || run->like) return TALLY_OK;
+    const order_split *train = &order->layout.of[TALLY_TRAIN];
+    const int worker = run->options->pipeline > 1
+                           ? run_replica_of(run)
+                           : run->comm->rank - (run->comm->size - run->workers);
+    const tally_span own = worker < 0 ? (tally_span){0, 0}
+                                      : tally_order_reach(order, &run->sampler, worker);
+    TALLY_SCOPED tally_block_extent *extents =
+        tally_allocate(train->blocks, sizeof *extents);
+    size_t count = 0;
+
+    if (!extents)
+        return tally_agree(
+            run->comm, TALLY_FAIL(MEMORY, "no memory for %zu blocks", train->blocks));
+    TALLY_TRY(tally_agree(run->comm, TALLY_OK));
+    for (const order_block *b = train->block; b < train->block + train->blocks; b++)
+        if (b->extent.store && order_block_overlaps(b, own))
+            extents[count++] = b->extent;
+    return tally_rows_prepare(run, extents, count);
+}

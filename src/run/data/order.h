@@ -1,0 +1,30 @@
+/* order.h — --shards blocks and --shards local in a run. */
+
+#ifndef TALLY_RUN_DATA_ORDER_H
+#define TALLY_RUN_DATA_ORDER_H
+
+#include "tally/run.h"
+
+#include "run/checkpoint/saved_schema.h"
+
+bool run_follows_blocks(const tally_run *run);
+bool run_has_private_files(const tally_run *run);
+
+/* Before the data is opened: an evaluation takes the order of its run, which decides the
+ * held-out samples.  Local. */
+tally_status run_inherit_order(tally_run *run, const tally_saved_schema *earlier);
+
+/* Once it is open: records --shards blocks where that is the default.  Local. */
+tally_status run_choose_order(tally_run *run, const tally_saved_schema *earlier);
+
+/* After the sampler is opened.  Local. */
+tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier);
+void run_close_order(tally_run *run);
+
+/* Keeps a run that only measures speed to one block that this rank of the real run has. */
+void run_confine_order(tally_run *trial, const tally_run *real);
+
+/* Builds the blocks that this rank trains on, if its host lacks them.  Collective. */
+tally_status run_prepare_blocks(tally_run *run);
+
+#endif
