@@ -12,6 +12,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "base/text.h"
+#include "data/sparse_rows.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -79,7 +80,8 @@ bool tally_source_has_classes(const tally_source *s)
 tally_status tally_source_labels(const tally_source *s, tally_split split,
                                  const uint64_t *rows, size_t n, int32_t *label)
 {
-    TALLY_SCOPED tally_real *x = tally_allocate(CHUNK * s->features, sizeof *x);
+    TALLY_SCOPED tally_real *x =
+        tally_allocate(tally_sparse_source_of(s) ? 0 : CHUNK * s->features, sizeof *x);
     uint64_t chunk[CHUNK];
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory to read labels");
@@ -88,7 +90,7 @@ tally_status tally_source_labels(const tally_source *s, tally_split split,
 
         for (size_t i = 0; i < count; i++)
             chunk[i] = rows ? rows[first + i] : first + i;
-        TALLY_TRY(s->ops->fetch(s, split, chunk, count, x, label + first));
+        TALLY_TRY(tally_fetch_labels(s, split, chunk, count, x, label + first));
     }
     return TALLY_OK;
 }

@@ -22,27 +22,42 @@ size_t tally_loader_capacity(const tally_source *s, size_t batch)
     return q ? tally_packing_capacity(q, batch) : batch;
 }
 
-tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t batch)
+static tally_status open_loader(tally_loader *l, const tally_source *s, size_t batch,
+                                bool is_sparse)
 {
     const size_t capacity = tally_loader_capacity(s, batch);
 
-    *l = (tally_loader){
-        .source = s, .capacity = capacity, .sequences = tally_sequences_of(s)};
+    *l = (tally_loader){.source = s,
+                        .capacity = capacity,
+                        .is_sparse = is_sparse,
+                        .sequences = tally_sequences_of(s)};
     const bool is_packed = l->sequences || tally_source_is_padded(s);
 
     if (is_packed) {
         l->position = allocate(l, 1, sizeof *l->position);
         l->token_number = allocate(l, 2, sizeof *l->token_number);
     }
-    l->x = allocate(l, is_packed ? 1 : s->features, sizeof *l->x);
+    if (!is_sparse) l->x = allocate(l, is_packed ? 1 : s->features, sizeof *l->x);
     l->label = allocate(l, s->labels ? s->labels : 1, sizeof *l->label);
     l->prefetched.rows = allocate(l, 1, sizeof *l->prefetched.rows);
     return tally_arena_check(&l->memory, "%zu %s", capacity,
                              is_packed ? "tokens" : "samples");
 }
 
+tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t batch)
+{
+    return open_loader(l, s, batch, false);
+}
+
+tally_status tally_loader_open_sparse(tally_loader *l, const tally_source *s,
+                                      size_t batch)
+{
+    return open_loader(l, s, batch, true);
+}
+
 void tally_loader_close(tally_loader *l)
 {
+    tally_sparse_batch_close(&l->sparse);
     tally_arena_free(&l->memory);
     tally_unpadded_close(&l->texts);
     tally_augment_close(&l->augment);
@@ -89,6 +104,9 @@ static tally_status fetch(tally_loader *l, tally_samples s, bool training)
 
     l->prefetched.count = 0;
     if (prefetched) return TALLY_OK;
+    if (l->is_sparse)
+        return tally_sparse_fetch(source, tally_stored_split(source, s.split), s.rows,
+                                  s.count, &l->sparse, l->label);
     TALLY_TRY(tally_source_fetch(source, tally_stored_split(source, s.split), s.rows,
                                  s.count, l->x, l->label));
     return training ? augment(l, s) : TALLY_OK;
@@ -187,6 +205,7 @@ void tally_loader_describe(tally_loader *l, tally_samples s, size_t index,
         load_packed(l, s, index, batch);
         return;
     }
+    static const tally_sparse_batch empty = {0};
     const size_t first = index * l->capacity, parts = tally_loader_parts(l, s);
     const size_t left = s.count > first ? s.count - first : 0;
 
@@ -197,7 +216,8 @@ void tally_loader_describe(tally_loader *l, tally_samples s, size_t index,
                            .label = l->label,
                            .target = l->target,
                            .index = index,
-                           .is_last = index + 1 >= parts};
+                           .is_last = index + 1 >= parts,
+                           .sparse = s.count > 0 ? &l->sparse : &empty};
 }
 
 tally_status tally_loader_load(tally_loader *l, tally_samples s, size_t index,

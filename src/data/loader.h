@@ -17,6 +17,7 @@
 #include "data/augment/augment.h"
 #include "data/labeled/padded.h"
 #include "data/packing.h"
+#include "data/sparse_rows.h"
 
 enum { TALLY_NOT_COUNTED = -1 }; /* the label of a row that adds nothing to the loss */
 
@@ -33,6 +34,8 @@ typedef struct tally_batch {
     const tally_real *position; /* of each row in its example; 0 starts an example */
     size_t counted;             /* rows with a label */
     size_t examples;            /* with one label each */
+
+    const tally_sparse_batch *sparse; /* in the place of x, from a sparse loader */
 } tally_batch;
 
 typedef struct tally_loader {
@@ -42,6 +45,8 @@ typedef struct tally_loader {
     int32_t *label;
     tally_real *target;
     tally_augment augment;
+    bool is_sparse; /* fills `sparse`, and has no x */
+    tally_sparse_batch sparse;
 
     /* For packed examples. */
     const tally_sequences *sequences; /* borrowed; NULL: samples have a fixed size */
@@ -75,6 +80,8 @@ tally_split tally_stored_split(const tally_source *source, tally_split split);
 
 /* The loader must be closed after a failure, too. */
 tally_status tally_loader_open(tally_loader *l, const tally_source *s, size_t batch);
+tally_status tally_loader_open_sparse(tally_loader *l, const tally_source *s,
+                                      size_t batch);
 void tally_loader_close(tally_loader *l);
 
 /* Augments training samples from now on.  spec: members of the family augment, joined by

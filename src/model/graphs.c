@@ -19,7 +19,7 @@
 
 #include <stdlib.h>
 
-enum { RESULT, UNUSED }; /* output slots; the second forces the loss to be scored */
+enum { RESULT, UNUSED, PER_SAMPLE }; /* outputs; UNUSED forces the loss to be scored */
 
 /* From this vocabulary size on, the logits of a batch dominate its memory. */
 enum { LARGE_VOCABULARY = 4096 };
@@ -125,6 +125,27 @@ static void add_gradient(const builder *b)
     }
 }
 
+static void output_per_sample(const builder *b, tally_node *node)
+{
+    b->g->overwritten |= 1U << PER_SAMPLE;
+    tally_output(b->g, node, PER_SAMPLE, 0);
+}
+
+static void add_loss_from_sums(const builder *b)
+{
+    output_per_sample(b, b->logits);
+    add_loss(b);
+}
+
+/* The sums take the place of the table among the nodes. */
+static void add_gradient_from_sums(const builder *b)
+{
+    b->w.node[b->w.count] = b->w.y[0];
+    tally_gradient(b->g, loss(b, true), NULL, b->w.count + 1, b->w.node, b->scratch);
+    output_per_weight(b, b->scratch);
+    output_per_sample(b, b->scratch[b->w.count]);
+}
+
 static void add_hessian_product(const builder *b)
 {
     const size_t count = b->w.count;
@@ -178,7 +199,7 @@ static void add_quantization(const builder *b)
 static const struct recipe {
     void (*add)(const builder *b);
     tally_mode mode;
-    bool higher_order, perturbs;
+    bool higher_order, perturbs, reads_sums;
     bool emulates; /* bf16 too is rounded by nodes, not inside kernels */
 } recipes[NET_QUANTITIES] = {
   /* clang-format off */
@@ -198,6 +219,8 @@ static const struct recipe {
     [NET_UPDATING_LOSS] = {add_loss, TALLY_TRAINS},
     [NET_QUANTIZATION] = {add_quantization, TALLY_PROBES, .emulates = true},
     [NET_OUTPUT] = {add_output, TALLY_EVALUATES},
+    [NET_LOSS_FROM_SUMS] = {add_loss_from_sums, TALLY_EVALUATES, .reads_sums = true},
+    [NET_GRADIENT_FROM_SUMS] = {add_gradient_from_sums, TALLY_TRAINS, .reads_sums = true},
   /* clang-format on */
 };
 
@@ -228,6 +251,7 @@ static void build(net_graphs *n, tally_graph *g, const struct recipe *r)
                  .w = {.perturbs = r->perturbs},
                  .soft_targets = n->soft_targets && r->mode != TALLY_EVALUATES};
 
+    if (n->is_sparse) b.w.input = r->reads_sums ? NET_SUMS : NET_SPARSE;
     if (r->emulates && n->precision.ops->compute == TALLY_COMPUTE_BF16) {
         tally_graph_round_by(g, round_to_bf16, NULL);
     } else if (!r->higher_order) {
@@ -335,6 +359,7 @@ tally_status net_graphs_run(net_graphs *n, const net_call *call,
     pass.input[NET_HEADS] = n->heads.at;
     pass.output[RESULT] = call->result;
     pass.output[UNUSED] = &unused;
+    pass.output[PER_SAMPLE] = call->per_sample;
     pass.weight /= (double)n->net.labels;
     pass.score = call->score;
     if (recipes[call->quantity].mode == TALLY_TRAINS)

@@ -19,10 +19,12 @@ typedef enum net_quantity {
     NET_FORWARD_GRADIENT,     /* estimated by perturbing activations */
     NET_INPUT_GRADIENT_TRAIN, /* with dropout and batch statistics */
     NET_INPUT_GRADIENT_EVAL,
-    NET_BATCH_LOSS,    /* with batch statistics */
-    NET_UPDATING_LOSS, /* the same, and updates the running statistics */
-    NET_QUANTIZATION,  /* precision/quantization.h */
-    NET_OUTPUT,        /* of the layers before net_graphs.output_end */
+    NET_BATCH_LOSS,         /* with batch statistics */
+    NET_UPDATING_LOSS,      /* the same, and updates the running statistics */
+    NET_QUANTIZATION,       /* precision/quantization.h */
+    NET_OUTPUT,             /* of the layers before net_graphs.output_end */
+    NET_LOSS_FROM_SUMS,     /* of NET_SUMS; per sample: the logits */
+    NET_GRADIENT_FROM_SUMS, /* per sample: the gradient of the sums */
     NET_QUANTITIES
 } net_quantity;
 
@@ -34,6 +36,7 @@ typedef struct net_graphs {
     size_t classes;
     uint64_t seed;     /* of dropout masks */
     bool is_packed;    /* a row is one token, and may have no label */
+    bool is_sparse;    /* batches are sparse */
     bool soft_targets; /* training batches have class probabilities, as from mixup */
     bool recompute;    /* activation checkpointing, in first-order gradients */
     struct net_pairs
@@ -57,6 +60,7 @@ typedef struct net_call {
     tally_listener listener;      /* notified during the last micro-batch */
     tally_score *score;           /* added to; may be NULL */
     const net_boundary *boundary; /* of a pipeline stage; otherwise NULL */
+    tally_real *per_sample;       /* the second result of a quantity that has one */
 } net_call;
 
 /* Once the layers are built: keeps those of one stage, if there are several. */

@@ -3,6 +3,7 @@
  * tally_net_add appends a layer while a model is built.  tally_net_nodes adds all
  * layers to a graph, once for each graph that is needed. */
 
+#include "base/rows/row_set.h"
 #include "base/text.h"
 #include "data/sequences.h"
 #include "graph/graph.h"
@@ -10,9 +11,11 @@
 #include "model/model.h"
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
+#include "model/sparse/product.h"
 #include "model/tuning/tuning.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -139,11 +142,13 @@ static tally_shape shape_of_samples(const tally_source *s)
 tally_status tally_net_build(tally_net *net, const char *model, const tally_source *s)
 {
     const tally_sequences *packed = tally_sequences_of(s);
+    const tally_sparse_source *sparse = tally_sparse_source_of(s);
     const tally_about *about;
     void *options;
 
     net->samples = shape_of_samples(s);
     net->labels = s->labels ? s->labels : 1;
+    net->mean_entries = sparse ? sparse->mean_entries : (double)s->features;
     net->packed_length = packed ? packed->length : 0;
     net->longest = packed ? packed->longest : 0;
     net->has_example_labels = tally_source_is_padded(s);
@@ -167,6 +172,18 @@ tally_status tally_net_build(tally_net *net, const char *model, const tally_sour
         return TALLY_FAIL(MISMATCH, "model %.300s ends with %zu output%s, expected %zu",
                           model, width, tally_text_plural(width), wanted);
     return TALLY_OK;
+}
+
+bool tally_net_takes_sparse(const tally_net *net)
+{
+    if (!tally_layout_table(net->layout) || net->tuning || net->before || net->after ||
+        net->packed_length || net->layers[0].tensors == 0)
+        return false;
+    for (size_t i = 1; i < net->count; i++)
+        if (net->layers[i].shared || net->layers[i].reads[0] == 0 ||
+            tally_layer_has_callbacks(&net->layers[i]))
+            return false;
+    return true;
 }
 
 void tally_net_close(tally_net *net)
@@ -228,6 +245,7 @@ tally_graph_pass net_pass_of(const tally_batch *batch, tally_real *buffers,
     pass.input[NET_SAMPLES] = batch->x;
     pass.input[NET_TARGETS] = batch->target;
     pass.input[NET_POSITIONS] = batch->position;
+    tally_sparse_bind(&pass, batch->sparse);
     return pass;
 }
 
@@ -276,6 +294,14 @@ tally_cost tally_net_cost(const tally_net *net, tally_batch_size size)
                      (l->tensors && net_is_frozen(net, l->first_tensor) ? 2.0 / 3 : 1);
         values += 3 * (double)rows * ((double)l->in + (double)l->out);
     }
+    if (tally_net_takes_sparse(
+            net)) { /* zeros and their rows of the table are not read */
+        const double features = (double)net->layers[0].in, rows = (double)size.rows;
+
+        values -= 3 * rows * (features - net->mean_entries);
+        values -= 3 * fmax(features - rows * net->mean_entries, 0) *
+                  (double)net->layers[0].out;
+    }
     return (tally_cost){flops, values * (double)sizeof(tally_real)};
 }
 
@@ -293,10 +319,10 @@ void tally_net_weights_close(net_weights *w)
 static tally_node *add_weights(tally_graph *g, net_weights *w, size_t offset,
                                tally_shape shape)
 {
-    tally_node *node = tally_input(g, NET_WEIGHTS, offset, shape);
+    tally_node *node = tally_input(g, NET_WEIGHTS, offset - w->skipped, shape);
 
     w->node[w->count] = node;
-    w->offset[w->count++] = offset;
+    w->offset[w->count++] = offset - w->skipped;
     return node;
 }
 
@@ -405,6 +431,20 @@ static tally_node *read_samples(const tally_net *net, tally_graph *g, tally_node
     return permutes ? tally_permute(g, x, (size_t[]){0, 2, 3, 1}) : x;
 }
 
+/* The first layer, if the samples are not dense. */
+static tally_node *read_table(const tally_net *net, tally_graph *g, net_weights *w)
+{
+    tally_node *sums;
+
+    if (w->input == NET_SUMS) {
+        w->skipped = net->layout->tensors[0].span.count;
+        sums = w->y[0] = tally_input(g, NET_SAMPLES, 0, net->layers[0].to);
+    } else {
+        sums = tally_sparse_product(g, add_tensor(net, g, w, 0));
+    }
+    return tally_add(g, sums, add_tensor(net, g, w, 1));
+}
+
 static bool open_weights(const tally_net *net, net_weights *w)
 {
     size_t most = 2 * net->layout->count + 1; /* an adapter has two tensors */
@@ -412,6 +452,7 @@ static bool open_weights(const tally_net *net, net_weights *w)
     *w = (net_weights){.perturbs = w->perturbs,
                        .prefers_define = w->prefers_define,
                        .reads = w->reads,
+                       .input = w->input,
                        .node = calloc(most, sizeof(tally_node *)),
                        .offset = calloc(most, sizeof *w->offset),
                        .layer = calloc(most, sizeof *w->layer),
@@ -469,7 +510,9 @@ tally_node *tally_net_nodes(const tally_net *net, tally_graph *g, bool exact,
 
         snprintf(prefix, sizeof prefix, "layer %s", l->name);
         tally_graph_name(g, prefix);
-        if (runs_callbacks(l, g, w))
+        if (i == 0 && w->input != NET_DENSE)
+            *y = read_table(net, g, w);
+        else if (runs_callbacks(l, g, w))
             *y = compute(l, g, x[l->reads[0]], w);
         else
             *y = define(l, g, (tally_node *[]){x[l->reads[0]], x[l->reads[1]]}, w);

@@ -5,7 +5,9 @@
 #include "tally/layout.h"
 
 #include "base/allocation.h"
+#include "base/scalar.h"
 #include "model/graphs.h"
+#include "model/sparse/product.h"
 
 /* Large batches are split so that no activation has more values than this. */
 enum { ACTIVATION_MOST = 1 << 24 };
@@ -24,6 +26,7 @@ void tally_logits_close(tally_logits *l)
     tally_graph_plan_close(l->plan);
     tally_graph_close(l->graph);
     tally_objective_close(&l->net);
+    tally_sparse_batch_close(&l->compressed);
     *l = (tally_logits){0};
 }
 
@@ -39,7 +42,8 @@ static size_t largest_batch(const tally_net *net)
 static tally_status plan(tally_logits *l, const tally_net *net, size_t batch)
 {
     const tally_precision *precision = &tally_net_graphs(&l->net)->precision;
-    net_weights weights = {0};
+    net_weights weights = {.input =
+                               tally_net_takes_sparse(net) ? NET_SPARSE : NET_DENSE};
 
     tally_graph_plan_close(l->plan);
     tally_graph_close(l->graph);
@@ -100,6 +104,39 @@ static tally_status compute_texts(tally_logits *l, const tally_net *net,
     return TALLY_OK;
 }
 
+tally_status tally_logits_compute_sparse(tally_logits *l, const tally_real *w,
+                                         const tally_sparse_batch *x, tally_real *z)
+{
+    const tally_net *net = tally_net_of(&l->net);
+    const size_t batch = tally_min(x->count, largest_batch(net));
+
+    if (batch > l->capacity) TALLY_TRY(plan(l, net, batch));
+    for (size_t first = 0; first < x->count; first += batch) {
+        const tally_sparse_batch part =
+            tally_sparse_batch_slice(x, first, tally_min(x->count - first, batch));
+        tally_graph_pass pass = {.buffers = l->net.buffers, .weight = 1};
+
+        pass.count[0] = part.count;
+        tally_sparse_bind(&pass, &part);
+        pass.input[NET_WEIGHTS] = w;
+        pass.output[0] = z + first * net->layers[net->count - 1].out;
+        TALLY_TRY(tally_graph_plan_run(l->plan, &pass));
+    }
+    return TALLY_OK;
+}
+
+static tally_status compute_compressed(tally_logits *l, const tally_real *w,
+                                       const tally_real *x, size_t count, tally_real *z)
+{
+    const size_t features = l->net.source->features;
+
+    TALLY_TRY(tally_sparse_batch_begin(&l->compressed, count));
+    for (size_t i = 0; i < count; i++)
+        TALLY_TRY(
+            tally_sparse_batch_add_dense(&l->compressed, x + i * features, features));
+    return tally_logits_compute_sparse(l, w, &l->compressed, z);
+}
+
 tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
                                   const tally_real *x, size_t count, tally_real *z)
 {
@@ -109,6 +146,8 @@ tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
     if (layer_count == 0) return TALLY_FAIL(UNSUPPORTED, "the model has no layers");
     if (layers->net->has_example_labels)
         return compute_texts(l, layers->net, w, x, count, z);
+    if (tally_net_takes_sparse(layers->net))
+        return compute_compressed(l, w, x, count, z);
     const size_t most = largest_batch(layers->net), batch = count < most ? count : most;
 
     if (batch > l->capacity) TALLY_TRY(plan(l, layers->net, batch));

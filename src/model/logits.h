@@ -10,6 +10,8 @@ typedef struct tally_logits {
     tally_graph *graph;  /* owned, as is the plan; NULL before the first pass */
     tally_graph_plan *plan;
     size_t capacity; /* samples that the plan has memory for */
+    tally_sparse_batch
+        compressed; /* dense samples, for a network that takes sparse ones */
 } tally_logits;
 
 /* Builds a network; the loss and the batch size of o are not read.  l is zeroed before, does
@@ -21,5 +23,9 @@ void tally_logits_close(tally_logits *l);
  * of l->net.  Activation memory grows with the largest count, up to a limit. */
 tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
                                   const tally_real *x, size_t count, tally_real *z);
+
+/* The same for a network of which tally_net_takes_sparse holds. */
+tally_status tally_logits_compute_sparse(tally_logits *l, const tally_real *w,
+                                         const tally_sparse_batch *x, tally_real *z);
 
 #endif

@@ -13,6 +13,7 @@
 #include "model/hessian.h"
 #include "model/loss/pairs.h"
 #include "model/loss_scaling.h"
+#include "model/sparse/working_set.h"
 #include "model/tuning/tuning.h"
 
 #include <limits.h>
@@ -26,6 +27,19 @@ typedef struct network {
     net_scaling scaling;
 } network;
 
+/* For what modifies the samples, or differentiates by them. */
+static tally_status use_dense_batches(tally_objective *f)
+{
+    network *n = f->inner;
+
+    if (!n->graphs.is_sparse) return TALLY_OK;
+    n->graphs.is_sparse = false;
+    for (net_quantity i = 0; i < NET_QUANTITIES; i++)
+        net_graphs_release(&n->graphs, i);
+    tally_loader_close(&n->loader);
+    return tally_loader_open(&n->loader, f->source, n->graphs.batch_size);
+}
+
 static tally_status run(tally_objective *f, tally_samples s, const net_call *call)
 {
     network *n = f->inner;
@@ -34,6 +48,7 @@ static tally_status run(tally_objective *f, tally_samples s, const net_call *cal
     const bool hooked = n->hook.apply && !call->direction;
     tally_batch batch = {0};
 
+    if (hooked) TALLY_TRY(use_dense_batches(f));
     TALLY_TRY(tally_loader_begin(&n->loader, s, 1));
     for (size_t i = 0; !batch.is_last; i++) {
         TALLY_TRY(tally_loader_load(&n->loader, s, i, training, &batch));
@@ -179,6 +194,16 @@ const tally_net *tally_net_of(const tally_objective *f)
     return tally_is_net(f) ? &((const network *)f->inner)->graphs.net : NULL;
 }
 
+const tally_tensor *tally_net_table(const tally_objective *f)
+{
+    const network *n = f->inner;
+
+    if (!tally_is_net(f) || !n->graphs.is_sparse || n->hook.apply ||
+        net_scaling_is_on(&n->scaling))
+        return NULL;
+    return tally_layout_table(&f->layout);
+}
+
 net_graphs *tally_net_graphs(const tally_objective *f)
 {
     return &((network *)f->inner)->graphs;
@@ -196,6 +221,7 @@ tally_status tally_net_augment(tally_objective *f, const char *spec,
 {
     network *n = f->inner;
 
+    TALLY_TRY(use_dense_batches(f));
     TALLY_TRY(tally_loader_augment(&n->loader, spec, partners));
     if (!n->loader.augment.mixes) return TALLY_OK;
     n->graphs.soft_targets = true;
@@ -267,7 +293,7 @@ bool tally_net_quantizes(const tally_objective *f)
 {
     const net_graphs *n = tally_is_net(f) ? tally_net_graphs(f) : NULL;
 
-    return n && !n->net.tuning && !n->partition.count &&
+    return n && !n->net.tuning && !n->is_sparse && !n->partition.count &&
            (n->precision.ops->round || n->precision.ops->compute == TALLY_COMPUTE_BF16);
 }
 
@@ -308,6 +334,7 @@ tally_status tally_net_plan_blockwise(tally_objective *f, const tally_blockwise 
         return TALLY_FAIL(UNSUPPORTED,
                           "gradients by blocks of layers do not work with frozen "
                           "tensors, JSON Lines or labeled text; use --estimator exact");
+    TALLY_TRY(use_dense_batches(f));
     graphs->blockwise = *how;
     TALLY_TRY(net_graphs_plan(graphs, blockwise_quantity(graphs)));
     tally_net_release_gradient(f);
@@ -351,18 +378,22 @@ static tally_status open_network(tally_objective *f, const net_options *o)
     TALLY_TRY(tally_tuning_place(&graphs->net, &f->layout));
     TALLY_TRY(net_graphs_split(graphs, &f->layout, &o->split));
     TALLY_TRY(tally_tuning_lay_out(&graphs->net));
+    graphs->is_sparse = tally_net_takes_sparse(&graphs->net);
     if (o->split.describes) return TALLY_OK;
     TALLY_TRY(tally_tuning_allocate(&graphs->net));
-    TALLY_TRY(tally_memory_check((double)f->layout.length * sizeof(tally_real),
-                                 "the %.1f million weights of the model",
-                                 1e-6 * (double)f->layout.length));
+    if (!graphs->is_sparse) /* a table may be sharded */
+        TALLY_TRY(tally_memory_check((double)f->layout.length * sizeof(tally_real),
+                                     "the %.1f million weights of the model",
+                                     1e-6 * (double)f->layout.length));
     TALLY_TRY(net_scaling_open(&n->scaling, graphs->precision.ops->loss_scale,
                                graphs->precision.options, &f->kept));
-    TALLY_TRY(tally_loader_open(&n->loader, f->source, batch));
+    TALLY_TRY(graphs->is_sparse ? tally_loader_open_sparse(&n->loader, f->source, batch)
+                                : tally_loader_open(&n->loader, f->source, batch));
     TALLY_TRY(tally_net_allocate_buffers(&graphs->net, &f->buffers));
     net_scaling_reset(&n->scaling, f->buffers);
     if (o->is_inference) return TALLY_OK;
-    TALLY_TRY(net_graphs_plan(graphs, NET_GRADIENT));
+    TALLY_TRY(net_graphs_plan(graphs, graphs->is_sparse ? NET_GRADIENT_FROM_SUMS
+                                                        : NET_GRADIENT));
     TALLY_TRY(net_graphs_plan(graphs, NET_LOSS));
     return TALLY_OK;
 }

@@ -33,6 +33,7 @@ struct tally_net {
     tally_shape
         channels_first; /* a multi-channel image as the source stores it; else count 0 */
     size_t labels;      /* per sample */
+    double mean_entries; /* nonzero features of a sample; all of a dense one */
     /* Packed sequences (data/packing.h): a row is one token, whose position in its example
      * is in the input NET_POSITIONS and less than this.  0: rows are whole samples. */
     size_t packed_length;
@@ -57,14 +58,26 @@ static inline bool net_holds_layer(const tally_net *net, size_t i)
     return i >= net->before && i < net->count - net->after;
 }
 
-/* The weights and layer outputs of a forward pass.  The caller sets the first three. */
+/* Whether the first layer is an embedding bag that can read sparse batches. */
+bool tally_net_takes_sparse(const tally_net *net);
+
+/* The form of the samples; the last two are for such a network. */
+typedef enum net_input {
+    NET_DENSE,
+    NET_SPARSE,
+    NET_SUMS /* their product with the table, which NET_WEIGHTS then leaves out */
+} net_input;
+
+/* The weights and layer outputs of a forward pass.  The caller sets the first four. */
 typedef struct net_weights {
     bool perturbs;       /* perturb the output of each layer with weights */
     bool prefers_define; /* use callbacks only for layers without `define` */
     tally_node *reads;   /* the input, batch × values; NULL: the slot NET_SAMPLES */
-    tally_node **node;   /* owned, as is all below */
-    size_t *offset;      /* in the flat vector */
-    size_t *layer;       /* the index of the layer that owns it */
+    net_input input;
+    size_t skipped;    /* values of the flat vector before NET_WEIGHTS */
+    tally_node **node; /* owned, as is all below */
+    size_t *offset;    /* in the flat vector */
+    size_t *layer;     /* the index of the layer that owns it */
     size_t count;
     tally_node **y; /* y[0]: the samples; y[i + 1]: the output of layer i */
     struct net_activity *perturbed; /* the perturbation of each layer */

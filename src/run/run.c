@@ -45,6 +45,7 @@
 #include "run/plan/report.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
+#include "run/setup/sparse.h"
 #include "run/setup/sum_order.h"
 #include "run/setup/transfer.h"
 #include "run/setup/weighting.h"
@@ -141,6 +142,7 @@ static tally_status open_after_data(tally_run *run, const tally_saved_schema *ea
 
     TALLY_TRY(run_open_objective(run, earlier));
     TALLY_TRY(run_open_optimization(run));
+    run_choose_row_updates(run);
     TALLY_TRY(tally_probes_open(run));
     observe->call = tally_observe_hook;
     run_hooks_add(run,
@@ -272,6 +274,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     tally_unused_warn(run);
     plan_warn(run);
     run_warn_of_method_limits(run);
+    run_warn_of_dense_steps(run);
     run_note_batch_norm_latency(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;

@@ -15,6 +15,7 @@
 
 #include "base/text.h"
 #include "data/source.h"
+#include "data/sparse_rows.h"
 #include "data/tabular/sparse_schema.h"
 
 #include <math.h>
@@ -24,6 +25,7 @@
 #include <xxhash.h>
 
 typedef struct table {
+    tally_sparse_source sparse;
     tally_sparse_rows train, test;
     tally_labels labels;
     tally_sparse_scale scale;
@@ -140,6 +142,35 @@ static tally_status scale_table(table *t, size_t n)
         "features are too large or too small to be scaled; use --data.scale none");
 }
 
+/* ---- sparse batches ---- */
+
+static tally_status fetch_sparse(const tally_source *s, tally_split split,
+                                 const uint64_t *rows, size_t n, tally_sparse_batch *x,
+                                 int32_t *label)
+{
+    const tally_sparse_rows *r = tally_table_rows(s, split);
+
+    TALLY_TRY(tally_source_check_rows(s, rows, n, r->count));
+    for (size_t i = 0; i < n; i++) {
+        const size_t first = rows[i] ? r->end[rows[i] - 1] : 0, end = r->end[rows[i]];
+
+        TALLY_TRY(tally_sparse_batch_reserve(x, end - first));
+        for (size_t k = first; k < end; k++)
+            tally_sparse_batch_add(x, r->column[k], r->value[k]);
+        tally_sparse_batch_end_sample(x);
+        label[i] = r->label[rows[i]];
+    }
+    return TALLY_OK;
+}
+
+static void offer_sparse(table *t, size_t features)
+{
+    for (size_t i = 0; t->zero && i < features; i++)
+        if (fpclassify(t->zero[i]) != FP_ZERO) return;
+    t->sparse = (tally_sparse_source){fetch_sparse, (double)t->train.entries /
+                                                        (double)t->train.count};
+}
+
 /* ---- reading ---- */
 
 static tally_status read_rows(tally_source *s, tally_libsvm_input in, bool known,
@@ -184,6 +215,7 @@ tally_status tally_table_read(tally_source *s, tally_libsvm_input train,
     if (!known && o.scale != TALLY_TABLE_NONE && o.scale != TALLY_TABLE_AUTO)
         TALLY_TRY(learn_scale(t, s->features, o.scale));
     TALLY_TRY(scale_table(t, s->features));
+    offer_sparse(t, s->features);
     s->classes = t->labels.count;
     s->train_count = t->train.count;
     s->test_count = t->test.count;

@@ -30,6 +30,7 @@ typedef struct mlp {
     tally_sizes hidden;
     int activation, form, init;
     double slope, dropout;
+    char *sparse;
 } mlp;
 
 static const tally_option options[] = {
@@ -44,6 +45,7 @@ static const tally_option options[] = {
     TALLY_OPTION(CHOICE, mlp, init, "uniform", TALLY_INIT_WORDS,
                  "weight initialization; he suits deep relu networks"),
     TALLY_OPTION(REAL, mlp, dropout, "0", "[0, 1)", TALLY_MLP_DROPOUT),
+    TALLY_MLP_SPARSE_OPTION(mlp),
     TALLY_END,
 };
 
@@ -56,17 +58,35 @@ static tally_status add_dense(tally_net *net, uint64_t out, int how)
                           (int)length, init);
 }
 
-tally_status tally_mlp_build(tally_net *net, const tally_sizes *hidden,
-                             tally_mlp_between between, int init, size_t classes)
+tally_status tally_mlp_build_for(tally_net *net, const char *sparse,
+                                 const tally_sizes *hidden, tally_mlp_between between,
+                                 int init, size_t classes)
 {
+    const bool is_sparse = sparse && strcmp(sparse, "true") == 0;
+
+    if (sparse && !is_sparse && strcmp(sparse, "false") != 0)
+        return TALLY_FAIL(OPTION, "--model.sparse is %.64s, expected true or false",
+                          sparse);
+    if (is_sparse && hidden->count == 0) /* an unseen feature then has no effect */
+        return tally_net_addf(net, "embedding_bag:out=%zu,bound=0", classes);
     for (size_t i = 0; i < hidden->count; i++) {
-        TALLY_TRY(add_dense(net, hidden->at[i], init));
+        if (is_sparse && i == 0)
+            TALLY_TRY(
+                tally_net_addf(net, "embedding_bag:out=%zu", (size_t)hidden->at[0]));
+        else
+            TALLY_TRY(add_dense(net, hidden->at[i], init));
         if (between.activation) TALLY_TRY(tally_net_add(net, between.activation));
         if (between.dropout > 0)
             TALLY_TRY(tally_net_addf(net, "dropout:rate=%.17g", between.dropout));
     }
     TALLY_TRY(add_dense(net, classes, init));
     return TALLY_OK;
+}
+
+tally_status tally_mlp_build(tally_net *net, const tally_sizes *hidden,
+                             tally_mlp_between between, int init, size_t classes)
+{
+    return tally_mlp_build_for(net, NULL, hidden, between, init, classes);
 }
 
 /* "leaky_relu:slope=0.01": an option of the layer is the mlp's of the same name. */
@@ -105,12 +125,14 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     bool active = strcmp(name, "identity") != 0;
     if (active) TALLY_TRY(spell_activation(o, name, spec, sizeof spec));
     tally_mlp_between between = {active ? spec : NULL, o->dropout};
-    TALLY_TRY(tally_mlp_build(net, &o->hidden, between, o->init, classes));
+    TALLY_TRY(
+        tally_mlp_build_for(net, o->sparse, &o->hidden, between, o->init, classes));
     return TALLY_OK;
 }
 
 static const char declaration[] = "if activation=leaky_relu uses slope\n"
                                   "if activation=gelu uses form\n"
+                                  "if sparse=true provides sparse_table\n"
                                   "if hidden=none provides no_hidden_layers";
 
 const tally_model_ops tally_model_mlp = {

@@ -19,4 +19,15 @@ typedef struct tally_mlp_between {
 tally_status tally_mlp_build(tally_net *net, const tally_sizes *hidden,
                              tally_mlp_between between, int init, size_t classes);
 
+/* A text, so that it can be unset: the specs of dense models do not mention it. */
+#define TALLY_MLP_SPARSE_OPTION(type)                                                  \
+    TALLY_OPTION(                                                                      \
+        TEXT, type, sparse, NULL, NULL,                                                \
+        "true or false: the first layer is an embedding_bag; tally train sets it for sparse data")
+
+/* The same with the value of that option, which may be NULL. */
+tally_status tally_mlp_build_for(tally_net *net, const char *sparse,
+                                 const tally_sizes *hidden, tally_mlp_between between,
+                                 int init, size_t classes);
+
 #endif

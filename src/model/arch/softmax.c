@@ -10,11 +10,13 @@
 
 typedef struct softmax {
     int init;
+    char *sparse;
 } softmax;
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, softmax, init, "glorot", TALLY_INIT_WORDS,
                  "weight initialization"),
+    TALLY_MLP_SPARSE_OPTION(softmax),
     TALLY_END,
 };
 
@@ -25,15 +27,20 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     const tally_sizes hidden = {.count = 0};
 
     (void)features;
-    return tally_mlp_build(net, &hidden, (tally_mlp_between){0}, o->init, classes);
+    return tally_mlp_build_for(net, o->sparse, &hidden, (tally_mlp_between){0}, o->init,
+                               classes);
 }
 
 const tally_model_ops tally_model_softmax = {
-    .about = {.name = "softmax",
-              .brief = "multinomial logistic regression: one dense layer",
-              .paper = "",
-              .options = options,
-              .options_size = sizeof(softmax),
-              .brings = "provides linear_model"},
+    .about =
+        {.name = "softmax",
+                .brief = "multinomial logistic regression: one dense layer",
+                .paper = "",
+                .options = options,
+                .options_size = sizeof(softmax),
+                .brings =
+             "provides linear_model\n"
+             "if sparse=true provides sparse_table\n"
+             "if sparse=true ignores model.init: on sparse data, where the weights start at 0"},
     .build = build,
 };

@@ -17,6 +17,7 @@ typedef struct drawing {
     size_t tensor, n;
     double scale;
     tally_real *w;
+    size_t offset; /* of w in a uniform tensor */
 } drawing;
 
 static void draw_normal_pairs(const void *context, size_t first, size_t end)
@@ -50,7 +51,8 @@ static void draw_uniform(const void *context, size_t first, size_t end)
     for (; first < end; first += BLOCK) {
         const size_t count = tally_min(end - first, BLOCK);
 
-        tally_random_run(d->seed, TALLY_FOR_WEIGHTS, d->tensor, first, count, random);
+        tally_random_run(d->seed, TALLY_FOR_WEIGHTS, d->tensor, d->offset + first,
+                         count, random);
         for (size_t i = 0; i < count; i++) {
             const double u = (double)(int64_t)(random[i] >> 11) * 0x1p-53;
 
@@ -59,10 +61,17 @@ static void draw_uniform(const void *context, size_t first, size_t end)
     }
 }
 
+void tally_init_uniform_span(uint64_t seed, size_t tensor, double bound, tally_span s,
+                             tally_real *w)
+{
+    tally_share_range(s.count, 1, draw_uniform,
+                      &(drawing){seed, tensor, s.count, bound, w, s.first});
+}
+
 void tally_init_uniform(uint64_t seed, size_t tensor, double bound, size_t n,
                         tally_real *w)
 {
-    tally_share_range(n, 1, draw_uniform, &(drawing){seed, tensor, n, bound, w});
+    tally_init_uniform_span(seed, tensor, bound, (tally_span){0, n}, w);
 }
 
 void tally_init_layer(const tally_layer *l, tally_init how, uint64_t seed,

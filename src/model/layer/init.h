@@ -21,6 +21,10 @@ void tally_init_normal(uint64_t seed, size_t tensor, double deviation, size_t n,
 void tally_init_uniform(uint64_t seed, size_t tensor, double bound, size_t n,
                         tally_real *w);
 
+/* w[0..s.count) <- the values s of that uniform tensor. */
+void tally_init_uniform_span(uint64_t seed, size_t tensor, double bound, tally_span s,
+                             tally_real *w);
+
 /* The first tensor of a layer <- its weights; the last, if there is another, <- its `units`
  * biases.  Each output is a sum of `in` terms, and each input goes into `out` sums.  w: the
  * flat vector. */

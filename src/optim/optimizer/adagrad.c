@@ -81,7 +81,8 @@ const tally_rule_ops tally_rule_adagrad = {
                        "gradients", .paper = "Duchi, Hazan and Singer 2011",
               .options = options,
               .options_size = sizeof(adagrad),
-              .slots = slots},
+              .slots = slots,
+              .brings = "provides row_updates"},
     .open = open,
     .apply = apply,
 };

@@ -30,6 +30,6 @@ const tally_rule_ops tally_rule_adam = {
               .options = options,
               .options_size = sizeof(tally_two_moments),
               .slots = tally_two_moments_slots,
-              .brings = "rate=0.001\nprovides derived_rate"},
+              .brings = "rate=0.001\nprovides derived_rate row_updates sparse_adam"},
     .apply = tally_two_moments_apply,
 };

@@ -39,8 +39,9 @@ const tally_rule_ops tally_rule_adamw = {
               .options = options,
               .options_size = sizeof(tally_two_moments),
               .slots = tally_two_moments_slots,
-              .brings = "rate=0.001\n"
-                        "provides derived_rate output_layer_option\n"
-                        "if !.output_ratio ignores rule.output: without output_ratio"},
+              .brings =
+                  "rate=0.001\n"
+                  "provides derived_rate row_updates sparse_adam output_layer_option\n"
+                  "if !.output_ratio ignores rule.output: without output_ratio"},
     .apply = apply,
 };

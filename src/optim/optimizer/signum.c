@@ -181,9 +181,10 @@ const tally_rule_ops tally_rule_signum = {
               .options = options,
               .options_size = sizeof(signum),
               .slots = slots,
-              .brings = "rate=0.001\n"
-                        "provides derived_rate sign_updates output_layer_option\n"
-                        "if !.output_ratio ignores rule.output: without output_ratio"},
+              .brings =
+                  "rate=0.001\n"
+                  "provides derived_rate row_updates sign_updates output_layer_option\n"
+                  "if !.output_ratio ignores rule.output: without output_ratio"},
     .takes_bits = true,
     .propose = propose,
     .apply = apply,

@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "data/sequences.h"
+#include "data/sparse_rows.h"
 #include "kernels/random/gamma.h"
 #include "kernels/vector/elementary.h"
 
@@ -71,7 +72,8 @@ static tally_status read_labels(const tally_source *s, const tally_sampler *p,
     }
     const size_t labels = s->labels ? s->labels : 1;
     tally_sampler whole = *p;
-    TALLY_SCOPED tally_real *x = tally_allocate(FETCH_BATCH * s->features, sizeof *x);
+    TALLY_SCOPED tally_real *x = tally_allocate(
+        tally_sparse_source_of(s) ? 0 : FETCH_BATCH * s->features, sizeof *x);
     TALLY_SCOPED int32_t *y = tally_allocate(FETCH_BATCH * labels, sizeof *y);
 
     if (!x || !y) return TALLY_FAIL(MEMORY, "no memory for the labels of shards");
@@ -81,7 +83,7 @@ static tally_status read_labels(const tally_source *s, const tally_sampler *p,
         size_t n = count < FETCH_BATCH ? (size_t)count : FETCH_BATCH;
 
         tally_sampler_rows(&whole, TALLY_TRAIN, 0, first, n, rows);
-        TALLY_TRY(s->ops->fetch(s, TALLY_TRAIN, rows, n, x, y));
+        TALLY_TRY(tally_fetch_labels(s, TALLY_TRAIN, rows, n, x, y));
         for (size_t i = 0; i < n; i++)
             label[first + i] = s->classes > 1 ? y[i * labels] : 0; /* regression */
     }

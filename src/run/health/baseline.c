@@ -14,6 +14,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "data/holdout.h"
+#include "data/sparse_rows.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "parallel/attack/attack.h"
@@ -156,8 +157,8 @@ static tally_status find_constant(const tally_run *run, uint64_t max_rows, quali
     for (uint64_t i = 0; i < subset.count; i++) {
         const uint64_t row = run_subset_row(&subset, i);
 
-        TALLY_TRY(s->ops->fetch(s, is_held_out ? TALLY_TRAIN : subset.split, &row, 1, x,
-                                label));
+        TALLY_TRY(tally_fetch_labels(s, is_held_out ? TALLY_TRAIN : subset.split, &row,
+                                     1, x, label));
         for (size_t k = 0; k < labels; k++) {
             const double target = label[k] * TALLY_TARGET_UNIT;
 

@@ -51,21 +51,43 @@ static tally_status predict_tasks(tally_inference *m, const tally_real *x, size_
     return TALLY_OK;
 }
 
-tally_status tally_inference_predict_features(tally_inference *m, const tally_real *x,
-                                              size_t count, tally_real *y, size_t *best)
+static void decode_logits(const tally_inference *m, size_t count, tally_real *y,
+                          size_t *best)
 {
     const size_t classes = m->source.classes;
-    const size_t labels = m->source.labels ? m->source.labels : 1;
 
-    if (m->heads.kind == TALLY_HEADS_TASKS && labels == 1)
-        return predict_tasks(m, x, count, y, best);
-    TALLY_TRY(tally_logits_compute(&m->logits, m->weights.w, x, count, y));
-    for (size_t i = 0; i < count * labels; i++, y += classes) {
+    for (size_t i = 0; i < count; i++, y += classes) {
         size_t top =
             classes > 1 ? tally_probabilities(m->run.options->loss, y, classes) : 0;
 
         if (best) best[i] = top;
     }
+}
+
+bool tally_inference_takes_sparse(const tally_inference *m)
+{
+    return m->heads.kind != TALLY_HEADS_TASKS && m->source.labels <= 1 &&
+           tally_net_takes_sparse(tally_net_of(&m->logits.net));
+}
+
+tally_status tally_inference_predict_sparse(tally_inference *m,
+                                            const tally_sparse_batch *x, tally_real *y,
+                                            size_t *best)
+{
+    TALLY_TRY(tally_logits_compute_sparse(&m->logits, m->weights.w, x, y));
+    decode_logits(m, x->count, y, best);
+    return TALLY_OK;
+}
+
+tally_status tally_inference_predict_features(tally_inference *m, const tally_real *x,
+                                              size_t count, tally_real *y, size_t *best)
+{
+    const size_t labels = m->source.labels ? m->source.labels : 1;
+
+    if (m->heads.kind == TALLY_HEADS_TASKS && labels == 1)
+        return predict_tasks(m, x, count, y, best);
+    TALLY_TRY(tally_logits_compute(&m->logits, m->weights.w, x, count, y));
+    decode_logits(m, count * labels, y, best);
     return TALLY_OK;
 }
 

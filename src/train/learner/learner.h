@@ -66,6 +66,7 @@ struct tally_learner {
     const struct batch_weighting *weighting; /* borrowed; may be NULL */
     struct batch_shares *shares; /* borrowed; NULL: all replicas have equal batches */
     bool can_balance;     /* on rank 0: --balance is off, and would divide the batch */
+    bool updates_rows;    /* the gradient of the table is a row set */
     bool balances_tokens; /* texts are divided by balance/token_balance.h */
     learner_zero *zero;   /* owned; NULL: the optimizer's state is not sharded */
     struct host_weights *host; /* owned; NULL: no other process updates w */

@@ -18,6 +18,7 @@
 #include "train/learner/batch_statistics.h"
 #include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
+#include "train/synchronous/row_step.h"
 
 typedef struct synchronous {
     train_loop loop;
@@ -157,5 +158,6 @@ tally_status synchronous_train(tally_run *run, train_speed speed)
                                        drain};
     synchronous s = {0};
 
+    if (run->learner->updates_rows) return row_step_train(run, speed);
     return train_loop_run(&s.loop, &ops, run, speed);
 }

@@ -1,0 +1,72 @@
+/* sparse.c — whether a run on sparse features updates only the rows that a batch touches. */
+
+#include "run/setup/sparse.h"
+
+#include "model/sparse/working_set.h"
+#include "optim/clip/clip.h"
+#include "optim/rows/row_update.h"
+#include "run/config/precedence.h"
+#include "train/learner/learner.h"
+#include "train/observer.h"
+
+#include <math.h>
+
+/* What needs the dense gradient; NULL if nothing does. */
+static const char *find_obstacle(const tally_run *run)
+{
+    static const struct {
+        const char *option, *phrase;
+    } dense[] = {
+        {"mix",       "model averaging"},
+        {"codec",     "--compression"  },
+        {"aggregate", "--aggregate"    },
+        {"attack",    "--attack"       },
+        {"prox",      "--prox"         },
+        {"penalty",   "--penalty"      },
+        {"estimator", "--estimator"    },
+        {"adversary", "--adversary"    },
+        {"augment",   "--augment"      },
+        {"task",      "--task"         },
+        {"zero",      "--zero"         },
+        {"pipeline",  "a pipeline"     },
+    };
+
+    const tally_selection *s = &((const settings *)run->config)->selection;
+
+    if (!tally_selection_has(s, "synchronous")) return "this training method";
+    for (size_t i = 0; i < sizeof dense / sizeof *dense; i++)
+        if (tally_selection_has(s, dense[i].option)) return dense[i].phrase;
+    if (!tally_layout_table(&run->f->layout)) return "a dense first layer";
+    if (!tally_net_table(run->f)) return "frozen tensors or loss scaling";
+    if (!tally_rule_updates_rows(&run->rule))
+        return "an optimizer other than sgd, adagrad, adam, adamw or signum";
+    if (run->clip.ops && !tally_clip_steps_of(&run->clip)) return "this --clip";
+    if (tally_selection_has(s, "exchange") && !(tally_selection_has(s, "signs_only") &&
+                                                tally_selection_has(s, "sign_updates")))
+        return "this --exchange";
+    return run->comm->size > 1 ? "several ranks" : NULL;
+}
+
+void run_choose_row_updates(tally_run *run)
+{
+    run->learner->updates_rows = tally_net_table(run->f) && !find_obstacle(run);
+}
+
+void run_warn_of_dense_steps(const tally_run *run)
+{
+    enum { MIN_RATIO = 4 };
+
+    const tally_sparse_source *sparse = tally_sparse_source_of(&run->source);
+
+    if (!sparse || run->like || run->objective || run->learner->updates_rows) return;
+    const double features = (double)run->source.features;
+    const double touched =
+        ceil(fmax(sparse->mean_entries, 1) * (double)run->sampler.batch);
+
+    if (features < MIN_RATIO * touched) return;
+    run_warn(
+        run,
+        "with %s, each step processes the weights of all %.0f features (%.1f MB), about %.0f times as many as a batch touches",
+        find_obstacle(run), features,
+        1e-6 * (double)run->f->layout.length * sizeof(tally_real), features / touched);
+}

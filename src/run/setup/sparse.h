@@ -1,0 +1,14 @@
+/* sparse.h — whether a run on sparse features updates only the rows that a batch touches. */
+
+#ifndef TALLY_RUN_SETUP_SPARSE_H
+#define TALLY_RUN_SETUP_SPARSE_H
+
+#include "tally/run.h"
+
+/* Sets the learner's updates_rows, once the optimizer is open.  Local. */
+void run_choose_row_updates(tally_run *run);
+
+/* Says what dense steps cost, if that is much.  Local. */
+void run_warn_of_dense_steps(const tally_run *run);
+
+#endif

@@ -1,0 +1,11 @@
+/* row_step.h — synchronous training in which a step touches only some rows of a table. */
+
+#ifndef TALLY_TRAIN_SYNCHRONOUS_ROW_STEP_H
+#define TALLY_TRAIN_SYNCHRONOUS_ROW_STEP_H
+
+#include "train/loop/loop.h"
+
+/* For a learner that updates rows.  Collective. */
+tally_status row_step_train(tally_run *run, train_speed speed);
+
+#endif
