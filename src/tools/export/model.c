@@ -11,6 +11,7 @@
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "tools/export/export.h"
+#include "tools/export/sparse.h"
 #include "tools/export/translate.h"
 
 #include <float.h>
@@ -107,11 +108,13 @@ static tally_status one_hot(const tally_inference *m, onnx_graph *g, onnx_value 
     return TALLY_OK;
 }
 
-/* *x <- batch × features. */
-static tally_status write_input(const tally_inference *m, onnx_graph *g, onnx_value *x)
+/* Sets *sparse, or *x <- batch × features. */
+static tally_status write_input(const tally_inference *m, onnx_graph *g,
+                                onnx_sparse *sparse, onnx_value *x)
 {
     const tally_inference_array *in = &m->info.input;
 
+    if (onnx_has_sparse_inputs(m)) return onnx_sparse_inputs(m, g, sparse);
     *x = onnx_input(g, in->name, in->dimensions, in->shape);
     if (in->dimensions > 1)
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
@@ -128,7 +131,7 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g, onnx_va
 /* Layer by layer, so that names and error messages say where a node comes from.
  * *x <- the logits, a row for each label. */
 static tally_status translate_layers(const tally_inference *m, onnx_translator *t,
-                                     onnx_value *x)
+                                     const onnx_sparse *sparse, onnx_value *x)
 {
     size_t count;
     const tally_layer *layers = tally_net_layers(&m->logits.net, &count);
@@ -148,6 +151,8 @@ static tally_status translate_layers(const tally_inference *m, onnx_translator *
         snprintf(who, sizeof who, "layer %s", layers[i].name);
         tally_graph_name(t->g, who);
         t->out->scope = layers[i].name;
+        if (i == 0 && *sparse->indices.name)
+            onnx_write_embedding_bag(t, &nodes, sparse);
         onnx_translate(t, nodes.y[i + 1]);
     }
     tally_graph_name(t->g, NULL);
@@ -161,17 +166,19 @@ static tally_status translate_layers(const tally_inference *m, onnx_translator *
 }
 
 static tally_status write_network(const tally_inference *m, onnx_graph *g,
-                                  const onnx_texts *texts, onnx_value *x)
+                                  const onnx_texts *texts, const onnx_sparse *sparse,
+                                  onnx_value *x)
 {
     tally_torch_model tensors;
     onnx_translator t = onnx_translator_of(tally_graph_open(TALLY_EVALUATES), &tensors,
                                            g, *x, texts ? 1 : m->source.features);
 
     t.texts = texts;
+    if (*sparse->indices.name) t.samples = sparse->values; /* for the batch size */
     if (!t.g) return TALLY_FAIL(MEMORY, "no memory for a graph");
     t.g->widens_frozen = true; /* so an adapter is merged into its matrix */
     tally_status status = tally_torch_open(&tensors, &m->weights, &m->logits.net);
-    if (!status) status = translate_layers(m, &t, x);
+    if (!status) status = translate_layers(m, &t, sparse, x);
     onnx_translator_close(&t);
     tally_graph_close(t.g);
     tally_torch_close(&tensors);
@@ -228,7 +235,8 @@ tally_status export_onnx(const tally_inference *m, const export_metadata *metada
                                  metadata->description,
                                  NULL};
     onnx_graph g = {.scope = "input"};
-    onnx_value x;
+    onnx_sparse sparse = {0};
+    onnx_value x = {0};
 
     TALLY_TRY(tally_inference_check_encoding(m));
     if (!fits_float(target->from) || !fits_float(target->by))
@@ -238,12 +246,13 @@ tally_status export_onnx(const tally_inference *m, const export_metadata *metada
             target->name);
     const tally_pretrained *p = tally_net_of(&m->logits.net)->pretrained;
     const bool reads_texts = m->kind == TALLY_INPUT_LABELED_TEXT;
-    tally_status status = reads_texts ? TALLY_OK : write_input(m, &g, &x);
+    tally_status status = reads_texts ? TALLY_OK : write_input(m, &g, &sparse, &x);
     onnx_texts texts;
 
     if (reads_texts)
         x = onnx_text_inputs(&g, p && p->config.backbone.segments > 1, &texts);
-    if (!status) status = write_network(m, &g, reads_texts ? &texts : NULL, &x);
+    if (!status)
+        status = write_network(m, &g, reads_texts ? &texts : NULL, &sparse, &x);
     if (!status) write_output(m, &g, x);
     if (!status) status = onnx_write(&g, path, pairs);
     onnx_close(&g);

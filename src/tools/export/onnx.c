@@ -229,9 +229,10 @@ onnx_value onnx_slice(onnx_graph *g, onnx_value x, size_t axis, size_t first,
 
 /* ---- inputs and outputs ---- */
 
-/* A size of 0 is a number of tokens, which are integers. */
+/* A size of 0 is variable, and has the name `axis`. */
 static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name,
-                                 size_t dimensions, const size_t *shape)
+                                 int element, const char *axis, size_t dimensions,
+                                 const size_t *shape)
 {
     tally_strbuf info = {0}, type = {0}, tensor = {0}, sizes = {0}, size = {0};
     onnx_value v;
@@ -242,11 +243,10 @@ static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name
         if (shape[i])
             protobuf_varint(&size, SIZE_VALUE, (int64_t)shape[i]);
         else
-            protobuf_string(&size, SIZE_NAME, "tokens");
+            protobuf_string(&size, SIZE_NAME, axis);
         protobuf_nest(&sizes, SHAPE_SIZE, &size);
     }
-    protobuf_varint(&tensor, TENSOR_ELEMENT,
-                    dimensions && !shape[0] ? ONNX_INT64 : ONNX_FLOAT);
+    protobuf_varint(&tensor, TENSOR_ELEMENT, element);
     protobuf_nest(&tensor, TENSOR_SHAPE, &sizes);
     protobuf_nest(&type, TYPE_TENSOR, &tensor);
     protobuf_string(&info, INFO_NAME, name);
@@ -259,12 +259,18 @@ static onnx_value add_value_info(onnx_graph *g, unsigned field, const char *name
 onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
                       const size_t *shape)
 {
-    return add_value_info(g, GRAPH_INPUT, name, dimensions, shape);
+    return add_value_info(g, GRAPH_INPUT, name, ONNX_FLOAT, "", dimensions, shape);
+}
+
+onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
+                           const char *axis)
+{
+    return add_value_info(g, GRAPH_INPUT, name, element, axis, 1, &(size_t){0});
 }
 
 onnx_value onnx_token_input(onnx_graph *g, const char *name)
 {
-    return onnx_input(g, name, 1, &(size_t){0});
+    return onnx_list_input(g, name, ONNX_INT64, "tokens");
 }
 
 void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,
@@ -277,7 +283,7 @@ void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimension
     const onnx_value all[] = {x, onnx_integers(g, 1 + dimensions, sizes)};
 
     add_node(g, "Reshape", 2, all, NULL,
-             add_value_info(g, GRAPH_OUTPUT, name, dimensions, shape));
+             add_value_info(g, GRAPH_OUTPUT, name, ONNX_FLOAT, "", dimensions, shape));
 }
 
 /* ---- the file ---- */

@@ -75,6 +75,10 @@ onnx_value onnx_input(onnx_graph *g, const char *name, size_t dimensions,
 void onnx_output(onnx_graph *g, onnx_value x, const char *name, size_t dimensions,
                  const size_t *shape);
 
+/* An input of an element type, batch × an axis of any size with that name. */
+onnx_value onnx_list_input(onnx_graph *g, const char *name, int element,
+                           const char *axis);
+
 /* An input of 64-bit integers, batch × tokens. */
 onnx_value onnx_token_input(onnx_graph *g, const char *name);
 
