@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "run/config/micro_batches.h"
 #include "run/plan/scaling.h"
+#include "run/plan/sparse.h"
 #include "run/setup/batch_norm.h"
 
 #include <inttypes.h>
@@ -84,7 +85,9 @@ static void set_epochs(sizes *z, double batch)
                                                           : MIN_STEPS;
 
     if (z->given_steps > 0 || j->kind == RECIPE_LANGUAGE_MODEL) return;
-    if (plan_is_tabular(j))
+    if (sparse_applies(j))
+        set(&z->epochs, sparse_epochs(j, batch), "few, since rare features overfit");
+    else if (plan_is_tabular(j))
         set(&z->epochs,
             fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, MIN_TABLE_EPOCHS, max),
                  ceil(MAX_TABLE_SAMPLES / z->rows)),

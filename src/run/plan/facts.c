@@ -4,7 +4,7 @@
 
 #include "data/holdout.h"
 #include "model/net.h"
-#include "run/plan/job.h"
+#include "run/plan/sparse.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
 
@@ -21,16 +21,19 @@ static void describe_sample(const tally_net *net, model_facts *model)
 
     model->uses = fmax(cost.flops / 6 / weights, 1);
     model->activations = fmax((cost.bytes / sizeof(tally_real) - 3 * weights) / 6, 1);
+    if (tally_net_takes_sparse(net)) model->table_width = (double)net->layers[0].out;
 }
 
-static model_facts describe_model(const tally_run *run)
+static model_facts describe_model(const tally_run *run, const plan_facts *facts)
 {
+    const plan_job job = plan_job_of(run, facts);
+    char spec[TALLY_SPEC_MOST];
     tally_layout weights = {0}, buffers = {0};
     tally_net net = {.layout = &weights, .kept = &buffers};
     model_facts model = {.fan_in = 1, .width = 1, .uses = 1, .activations = 1};
     double sum = 0, count = 0;
 
-    if (tally_net_build(&net, run->options->model, &run->source))
+    if (tally_net_build(&net, sparse_model_spec(&job, spec), &run->source))
         tally_error_clear();
     else
         describe_sample(&net, &model);
@@ -87,8 +90,11 @@ plan_facts plan_facts_of(const tally_run *run)
                         .only_evaluates = run->like != NULL};
 
     if (!run->source.train_count) return facts;
+    const tally_sparse_source *sparse = tally_sparse_source_of(&run->source);
+
+    facts.entries = sparse ? sparse->mean_entries : 0;
     facts.held_out = count_held_out(run);
-    if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run);
+    if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run, &facts);
     if (uses_ridge(run)) facts.ridge = ridge_facts_of(&run->source);
     if (run->options->pipeline > 1)
         facts.model.norm_values = run_batch_norm_values(run);

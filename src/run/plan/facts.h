@@ -15,6 +15,8 @@ typedef struct model_facts {
     double uses;        /* multiplications with a weight per sample, as a mean */
     double activations; /* of a sample */
     bool is_transformer, gets_new_head;
+    double
+        table_width; /* of an embedding bag that reads the samples; 0: there is none */
     bool needs_batches;   /* a layer cannot normalize a single sample */
     uint64_t norm_values; /* of a pipeline: see run_batch_norm_values */
 } model_facts;
@@ -23,6 +25,7 @@ typedef struct model_facts {
 typedef struct plan_facts {
     double rows, held_out; /* the rows include those held out */
     double features, classes;
+    double entries; /* nonzero features of a sample, as a mean; 0: the data is dense */
     model_facts model;
     ridge_facts ridge;
     int ranks, hosts;

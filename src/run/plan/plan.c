@@ -6,6 +6,7 @@
 #include "run/config/names.h"
 #include "run/config/validation.h"
 #include "run/plan/scaling.h"
+#include "run/plan/sparse.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -45,6 +46,7 @@ static tally_status choose_numbers(plan_job *j)
 {
     recipe *r = &j->recipe;
 
+    sparse_choose_model(j);
     TALLY_TRY(plan_choose_batch(j));
     if (!(j->facts->rows > 0)) return TALLY_OK;
     plan_choose_rate(j);

@@ -3,6 +3,7 @@
  *     request.c, inheritance.c   what a command asks for: settings, each with its origin
  *     facts.c                    the data, the model and the machine
  *     components.c, precision.c  what needs no facts: the mode, optimizer, schedule and precision
+ *     sparse.c                   the model, epochs and rate for sparse features
  *     batch.c                    batch size, accumulation and epochs
  *     scaling.c                  the largest batch size that keeps the quality
  *     rate.c                     learning rate, warm-up and weight decay

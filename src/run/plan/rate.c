@@ -2,6 +2,7 @@
 
 #include "kernels/vector/elementary.h"
 #include "run/plan/scaling.h"
+#include "run/plan/sparse.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -195,6 +196,11 @@ static void derive_rate(plan_job *j)
         recipe_scale_rate(&j->recipe, tuning_factor(j), "the larger global batch");
     } else if (plan_has(j, "orthogonal_updates")) {
         set_muon_rate(j);
+    } else if (sparse_applies(j)) {
+        sparse_set_rate(j);
+        if (scaling_applies(j))
+            recipe_scale_rate(&j->recipe, growth_factor(j, 3),
+                              "the larger global batch");
     } else if (j->kind == RECIPE_TABLE || (plan_has(j, "tabular") && is_linear(j))) {
         set_table_rate(j);
     } else {

@@ -1,0 +1,116 @@
+/* sparse.c — the model and the recipe for sparse features. */
+
+#include "run/plan/sparse.h"
+
+#include "base/option.h"
+
+#include <math.h>
+
+/* ---- the model ---- */
+
+/* Initial weights and a whole spec, as a run stores it, describe a model that exists. */
+static bool gets_table(const plan_job *j)
+{
+    enum { MIN_FEATURES = 1000, MIN_FEATURES_PER_ENTRY = 10 };
+
+    static const char *const need_dense_layers[] = {"task", "pipeline", "adapter",
+                                                    "freeze"};
+    const tally_config *o = j->settings->resolved;
+    const plan_facts *f = j->facts;
+
+    if (!(f->entries > 0) || !plan_is_new_command(j->settings) || f->only_evaluates ||
+        o->recipe == RECIPE_FIXED || o->start)
+        return false;
+    if (plan_has(j, "sparse_table")) return true;
+    for (size_t i = 0; i < sizeof need_dense_layers / sizeof *need_dense_layers; i++)
+        if (plan_has(j, need_dense_layers[i])) return false;
+    return plan_choice(j, "task")->read &&
+           j->recipe.is_open(&j->recipe, "model.sparse") &&
+           !j->recipe.given(&j->recipe, "model.init").at &&
+           f->features >= fmax(MIN_FEATURES, MIN_FEATURES_PER_ENTRY * f->entries);
+}
+
+/* NULL if they are given, or the model has none.  Rows fewer than features are linearly separable. */
+static const char *hidden_widths(const plan_job *j)
+{
+    enum { MAX_WEIGHTS = 1 << 23, MIN_WIDTH = 16 };
+
+    const plan_facts *f = j->facts;
+    const tally_choice *model = plan_choice(j, "model");
+    bool is_default = !plan_is_given(j->settings, "model");
+
+    if (!j->recipe.is_open(&j->recipe, "model.hidden")) return NULL;
+    for (const tally_option *o = model->member->options; o->name; o++)
+        is_default &=
+            !o->initial || !tally_settings_key(j->settings, model, o->name).at;
+    if (is_default && f->rows < f->features && f->classes <= MIN_WIDTH &&
+        !plan_has(j, "csv_columns"))
+        return "none";
+    return 64 * f->features <= MAX_WEIGHTS   ? "64x64"
+           : 32 * f->features <= MAX_WEIGHTS ? "32x64"
+                                             : "16x64";
+}
+
+static tally_status print_model(const plan_job *j, const tally_about *model, void *keys,
+                                char *text)
+{
+    const char *hidden = hidden_widths(j);
+
+    if (hidden) TALLY_TRY(tally_options_set("recipe", model, keys, "hidden", hidden));
+    TALLY_TRY(tally_options_set("recipe", model, keys, "sparse", "true"));
+    return tally_spec_print(model, keys, text, TALLY_SPEC_MOST);
+}
+
+const char *sparse_model_spec(const plan_job *j, char text[TALLY_SPEC_MOST])
+{
+    const char *spec = j->settings->resolved->model;
+    const tally_about *model;
+    void *keys;
+
+    if (!gets_table(j) ||
+        tally_family_open(tally_settings_family("model"), spec, &model, &keys))
+        return spec;
+    if (print_model(j, model, keys, text) == TALLY_OK) spec = text;
+    tally_options_close(model, keys);
+    return spec;
+}
+
+void sparse_choose_model(plan_job *j)
+{
+    recipe *r = &j->recipe;
+
+    if (gets_table(j)) {
+        const char *hidden = hidden_widths(j);
+
+        r->choose(r, "model.sparse", "true", "an embedding bag for sparse features");
+        if (hidden)
+            r->choose(r, "model.hidden", hidden,
+                      "widths by the number of features and rows");
+    }
+    if (sparse_applies(j)) j->kind = RECIPE_TABLE;
+}
+
+/* ---- the recipe ---- */
+
+bool sparse_applies(const plan_job *j)
+{
+    return j->settings->mode.derives && j->facts->model.table_width > 0;
+}
+
+/* From the second epoch on, the rows of rare features memorize their samples (Zhang et al.,
+ * arXiv:2209.06053). */
+double sparse_epochs(const plan_job *j, double batch)
+{
+    return recipe_clamp(ceil(2 * NEEDED_STEPS * batch / j->facts->rows), 1, 10);
+}
+
+/* Adam moves every touched row by the learning rate, and a sample sums its rows. */
+void sparse_set_rate(plan_job *j)
+{
+    const plan_facts *f = j->facts;
+    const double entries = f->entries > 0 ? fmax(f->entries, 1) : f->features;
+    const double scale = f->model.matrices < 2 ? 0.1 : 0.03;
+
+    recipe_set_rate(&j->recipe, scale / sqrt(entries),
+                    "%g / sqrt(%.0f nonzero features in a row)", scale, entries);
+}
