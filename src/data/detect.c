@@ -22,6 +22,7 @@
 #include "data/io/npz.h"
 #include "data/io/stream.h"
 #include "data/rows/files.h"
+#include "data/tabular/blocks/dense_table.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -41,7 +42,8 @@ static tally_status detect_folder(const char *path, tally_data_hint hint,
                   ? "csv:train"
               : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path, false)
                   ? "jsonl:train"
-                  : "pictures:dir";
+              : tally_folder_has_arrays(path) ? "csv:train"
+                                              : "pictures:dir";
     return TALLY_OK;
 }
 

@@ -178,14 +178,19 @@ static tally_status read_schema(tally_schema *schema, const json_t *json)
     return tally_column_parse(&schema->target, json_object_get(json, "label"));
 }
 
-tally_status tally_schema_parse(tally_schema *schema, const char *text)
+tally_status tally_schema_parse_columns(tally_schema *schema, const char *text)
 {
     json_error_t error;
     json_auto_t *json = json_loads(text, 0, &error);
 
     *schema = (tally_schema){0};
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
-    TALLY_TRY(read_schema(schema, json));
+    return read_schema(schema, json);
+}
+
+tally_status tally_schema_parse(tally_schema *schema, const char *text)
+{
+    TALLY_TRY(tally_schema_parse_columns(schema, text));
     if (tally_schema_features(schema) == 0 || schema->target.kind == TALLY_IGNORED)
         return TALLY_FAIL(FORMAT, "schema: the features or the label are missing");
     return TALLY_OK;

@@ -36,6 +36,7 @@ tally_status tally_unusable_add(tally_unusable_rows *u, const char *file, size_t
     if (!u->places.count)
         snprintf(u->first, sizeof u->first, "%s", tally_error_sentence());
     tally_error_clear();
+    if (u->places.count < TALLY_NAMES_KEPT) u->line[u->places.count] = line;
     tally_row_list_add(&u->places, file, line);
     return u->places.count > EARLY_CHECK + u->usable ? tally_unusable_check(u)
                                                      : TALLY_OK;

@@ -12,6 +12,7 @@
 typedef struct tally_unusable_rows {
     size_t usable; /* counted by the caller */
     tally_name_list places;
+    size_t line[TALLY_NAMES_KEPT];   /* of the first places */
     char first[TALLY_SENTENCE_MOST]; /* error */
 } tally_unusable_rows;
 

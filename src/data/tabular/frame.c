@@ -1,4 +1,4 @@
-/* frame.c — a table in memory, and the conversion of its rows to samples.
+/* frame.c — rows of a table in memory, and their conversion to samples.
  *
  *     none        x
  *     standard    (x - mean) / std             per column, over the training rows
@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <xxhash.h>
 
 enum { HUGE = 1 << 21 };
 
@@ -35,7 +36,7 @@ static tally_status allocate(tally_frame *f, size_t columns)
 
 tally_status tally_frame_open(tally_frame *f, const tally_schema *schema)
 {
-    *f = (tally_frame){.lends = f->lends};
+    *f = (tally_frame){0};
     TALLY_TRY(allocate(f, schema->count));
     for (size_t c = 0; c < schema->count; c++)
         f->place[c] = schema->column[c].kind == TALLY_IGNORED ? 0 : f->width++;
@@ -45,21 +46,13 @@ tally_status tally_frame_open(tally_frame *f, const tally_schema *schema)
     return TALLY_OK;
 }
 
-/* Resizes the cells to `bytes`; on failure returns NULL and leaves them unchanged. */
-static tally_real *resize(tally_frame *f, size_t bytes)
-{
-    if (f->lends && tally_shared_array_grow(&f->pages, bytes)) return f->pages.at;
-    if (f->pages.at) return NULL;
-    f->lends = false;
-    return realloc(f->cell, bytes);
-}
-
 /* Requests huge pages (2 MiB), which cause far fewer page faults.  The advice covers the
  * first page too: otherwise it splits the mapping, which then cannot be remapped. */
 static bool grow(tally_frame *f, size_t capacity)
 {
     const size_t row = f->width * sizeof *f->cell;
-    tally_real *grown = capacity > SIZE_MAX / row ? NULL : resize(f, capacity * row);
+    tally_real *grown =
+        capacity > SIZE_MAX / row ? NULL : realloc(f->cell, capacity * row);
     const size_t offset = (uintptr_t)grown % 4096;
 
     if (!grown) return false;
@@ -84,6 +77,11 @@ tally_status tally_frame_next_row(tally_frame *f, tally_real **row)
                           f->width);
     *row = f->cell + f->count * f->width;
     return TALLY_OK;
+}
+
+uint32_t tally_category_hash(const char *text, size_t n)
+{
+    return (uint32_t)(XXH3_64bits(text, n) % TALLY_CATEGORY_HASHES);
 }
 
 void tally_frame_renumber(tally_frame *f, size_t i, const int32_t *order)
@@ -115,11 +113,11 @@ size_t tally_frame_count_incomplete(const tally_frame *f, const tally_schema *sc
     return count;
 }
 
-void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema)
+void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema, size_t first)
 {
-    size_t stored = 0;
+    size_t stored = first;
 
-    for (size_t r = 0; r < f->count; r++) {
+    for (size_t r = first; r < f->count; r++) {
         tally_real *row = f->cell + r * f->width;
 
         if (isnan(row[f->width - 1]) ||
@@ -185,20 +183,18 @@ static void measure_all(const tally_frame *f, const column_stats *m)
         add_squares(m, f->cell + r * n, n);
 }
 
-/* Sets the scaling of the column at position i. */
-static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
-                              double base, int scale)
+tally_status tally_column_fit(tally_column *c, const tally_column_range *r, int scale)
 {
-    bool constant = !(m->least[i] < m->most[i]);
-    double largest = fmax(fabs(base + m->least[i]), fabs(base + m->most[i]));
+    bool constant = !(r->min < r->max);
+    double largest = fmax(fabs(r->base + r->min), fabs(r->base + r->max));
 
-    c->empty = base + m->sum[i];
+    c->empty = r->base + r->mean;
     c->from = 0;
     c->by = 1;
     if (scale == TALLY_TABLE_UNIT && largest > 0) c->by = largest;
     if (scale == TALLY_TABLE_STANDARD || scale == TALLY_TABLE_AUTO) {
-        c->from = constant ? base + m->least[i] : c->empty;
-        if (!constant) c->by = sqrt(m->squares[i] / m->count[i]);
+        c->from = constant ? r->base + r->min : c->empty;
+        if (!constant) c->by = sqrt(r->squares / r->count);
     }
     /* Below 2^-500 the squared deviations lose precision or underflow. */
     if (isfinite(c->from) && isfinite(c->empty) && isfinite(c->by) && c->by > 0x1p-500)
@@ -207,6 +203,16 @@ static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
                       "column %s is too large or too small to be scaled; use "
                       "--data.scale none, or list it in --data.ignore",
                       c->name);
+}
+
+/* Sets the scaling of the column at position i. */
+static tally_status fit_scale(tally_column *c, const column_stats *m, size_t i,
+                              double base, int scale)
+{
+    const tally_column_range r = {base,       m->sum[i],     m->least[i],
+                                  m->most[i], m->squares[i], m->count[i]};
+
+    return tally_column_fit(c, &r, scale);
 }
 
 tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int scale)
@@ -240,20 +246,29 @@ tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int
 
 /* ---- samples ---- */
 
+static int32_t category_of(const tally_frame *f, size_t i, tally_real stored)
+{
+    return f->category ? f->category[i][(size_t)stored] : (int32_t)stored;
+}
+
 static int32_t label_of(const tally_frame *f, const tally_column *c, tally_real stored)
 {
     size_t i = f->width - 1;
 
     if (isnan(stored)) return 0;
-    if (c->kind == TALLY_CATEGORY) return (int32_t)stored;
+    if (c->kind == TALLY_CATEGORY) return category_of(f, i, stored);
     return tally_target_label(c, (double)stored + f->base[i]);
 }
 
 void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t i,
                         tally_real *x, int32_t *label)
 {
-    const tally_real *row = f->cell + i * f->width;
+    tally_frame_convert(f, schema, f->cell + i * f->width, x, label);
+}
 
+void tally_frame_convert(const tally_frame *f, const tally_schema *schema,
+                         const tally_real *row, tally_real *x, int32_t *label)
+{
     for (size_t k = 0; k < schema->count; k++) {
         const tally_column *c = &schema->column[k];
         tally_real stored = row[f->place[k]];
@@ -261,7 +276,7 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
         if (c->kind == TALLY_IGNORED) continue;
         if (c->kind == TALLY_CATEGORY) {
             memset(x, 0, c->words.count * sizeof *x);
-            if (stored >= 0) x[(size_t)stored] = 1;
+            if (stored >= 0) x[category_of(f, f->place[k], stored)] = 1;
             x += c->words.count;
         } else {
             double value =
@@ -274,47 +289,9 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
     *label = label_of(f, &schema->target, row[f->width - 1]);
 }
 
-/* ---- sharing rows between processes ---- */
-
-json_t *tally_frame_lend(const tally_frame *f)
-{
-    json_t *pages = tally_shared_array_export(&f->pages), *place, *base;
-
-    if (!pages) return NULL;
-    place = json_array();
-    base = json_array();
-    for (size_t c = 0; c < f->place_count; c++)
-        json_array_append_new(place, json_integer((json_int_t)f->place[c]));
-    for (size_t i = 0; i < f->width; i++) /* NAN: no row has a value */
-        json_array_append_new(base, json_real(isnan(f->base[i]) ? 0 : f->base[i]));
-    return json_pack("{s:o, s:I, s:o, s:o}", "pages", pages, "rows",
-                     (json_int_t)f->count, "place", place, "base", base);
-}
-
-tally_status tally_frame_borrow(tally_frame *f, const json_t *handle)
-{
-    const json_t *place = json_object_get(handle, "place");
-    const json_t *base = json_object_get(handle, "base");
-
-    *f = (tally_frame){.width = json_array_size(base)};
-    f->count = (size_t)json_integer_value(json_object_get(handle, "rows"));
-    TALLY_TRY(tally_shared_array_attach(&f->pages, json_object_get(handle, "pages")));
-    f->cell = f->pages.at;
-    if (f->width == 0 || f->width > json_array_size(place) + 1 ||
-        f->count > f->pages.bytes / sizeof *f->cell / f->width)
-        return TALLY_FAIL(FORMAT, "the table shared by another rank is truncated");
-    TALLY_TRY(allocate(f, json_array_size(place)));
-    for (size_t c = 0; c < f->place_count; c++)
-        f->place[c] = (size_t)json_integer_value(json_array_get(place, c));
-    for (size_t i = 0; i < f->width; i++)
-        f->base[i] = json_real_value(json_array_get(base, i));
-    return TALLY_OK;
-}
-
 void tally_frame_close(tally_frame *f)
 {
-    if (!f->pages.at) free(f->cell);
-    tally_shared_array_close(&f->pages);
+    free(f->cell);
     free(f->base);
     free(f->place);
     *f = (tally_frame){0};

@@ -1,14 +1,14 @@
-/* frame.h — a table in memory, and the conversion of its rows to samples. */
+/* frame.h — rows of a table in memory, and their conversion to samples. */
 
 #ifndef TALLY_DATA_TABULAR_FRAME_H
 #define TALLY_DATA_TABULAR_FRAME_H
 
 #include "tally/source.h"
 
-#include "data/io/shared_array.h"
 #include "data/schema.h"
 
 #include <math.h>
+#include <string.h>
 
 /* The choices of an option `scale`, in the order of tally_table_scale. */
 #define TALLY_TABLE_SCALES "none|standard|unit"
@@ -24,19 +24,20 @@ typedef enum tally_table_scale {
 } tally_table_scale;
 
 /* A row holds one value per column in use, then the label.  NAN means missing.  A
- * category is stored as its number, or as -1 if it did not occur in training. */
+ * category is stored as its number, as -1 if it did not occur in training, or as a
+ * hash (tally_frame_hashed) once its column has reached the limit of categories. */
 typedef struct tally_frame {
     size_t count, capacity, width;
-    tally_real *cell; /* count × width; owned, unless it lies in `pages` */
+    tally_real *cell; /* count × width; owned */
     double *base;     /* owned; per position: the offset subtracted before storing */
     size_t *place;    /* owned; position in a row of each schema column */
     size_t place_count;
-    bool lends; /* set before opening: store the cells in `pages` */
-    tally_shared_array pages;
+    int32_t **
+        category; /* borrowed; per position, the number of each stored id; NULL: they are equal */
 } tally_frame;
 
-/* Opens an empty frame for the columns of schema that are not ignored.  Only f->lends
- * is kept from before.  Returns TALLY_MEMORY. */
+/* Opens an empty frame for the columns of schema that are not ignored.  Returns
+ * TALLY_MEMORY. */
 tally_status tally_frame_open(tally_frame *f, const tally_schema *schema);
 
 /* *row <- space for one more row; increment f->count to keep it. */
@@ -52,6 +53,29 @@ static inline tally_real tally_frame_encode(tally_frame *f, size_t i, double val
     return (tally_real)(value - f->base[i]);
 }
 
+/* A hash is stored in the bits of a finite float that is -2 or less. */
+#define TALLY_CATEGORY_HASHES UINT32_C(0x3f800000)
+#define TALLY_HASHED_FIRST    UINT32_C(0xc0000000)
+
+uint32_t tally_category_hash(const char *text, size_t n);
+
+static inline tally_real tally_frame_hashed(uint32_t hash)
+{
+    const uint32_t bits = TALLY_HASHED_FIRST + hash;
+    float stored;
+
+    memcpy(&stored, &bits, sizeof stored);
+    return (tally_real)stored;
+}
+
+static inline uint32_t tally_frame_hash_of(tally_real stored)
+{
+    uint32_t bits;
+
+    memcpy(&bits, &(float){(float)stored}, sizeof bits);
+    return bits - TALLY_HASHED_FIRST;
+}
+
 /* Category k at position i becomes order[k]. */
 void tally_frame_renumber(tally_frame *f, size_t i, const int32_t *order);
 
@@ -61,24 +85,28 @@ void tally_frame_reserve(tally_frame *f, size_t rows);
 /* The rows that lack the value of a feature. */
 size_t tally_frame_count_incomplete(const tally_frame *f, const tally_schema *schema);
 
-/* Removes rows that lack a label or, unless the schema fills them, a value. */
-void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema);
+/* Removes the rows from `first` on that lack a label or, unless the schema fills them, a value. */
+void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema, size_t first);
 
-/* Sets from, by and empty of all numbers in the schema.  Returns TALLY_OPTION if they
- * cannot be scaled. */
+/* Of the values of a column.  Mean, min and max are offsets from base; squares is the sum of the
+ * squared deviations. */
+typedef struct tally_column_range {
+    double base, mean, min, max, squares, count;
+} tally_column_range;
+
+/* Sets from, by and empty.  Returns TALLY_OPTION if c cannot be scaled. */
+tally_status tally_column_fit(tally_column *c, const tally_column_range *r, int scale);
+
+/* The same for all numbers in the schema. */
 tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int scale);
 
 /* Row i as a sample.  For regression, *label is in units of TALLY_TARGET_UNIT. */
 void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t i,
                         tally_real *x, int32_t *label);
 
-/* A handle with which other processes of the machine can map the rows while f is open.
- * NULL: they must read the file themselves. */
-json_t *tally_frame_lend(const tally_frame *f);
-
-/* Maps the rows of another process.  Returns TALLY_FILE, TALLY_FORMAT or
- * TALLY_MEMORY. */
-tally_status tally_frame_borrow(tally_frame *f, const json_t *handle);
+/* The same for a row that is stored elsewhere in the layout of f. */
+void tally_frame_convert(const tally_frame *f, const tally_schema *schema,
+                         const tally_real *row, tally_real *x, int32_t *label);
 
 void tally_frame_close(tally_frame *f);
 

@@ -52,24 +52,40 @@ static bool correlates_better(const tally_column_values *v, double median,
     return fit[1] > fit[0];
 }
 
+bool tally_heavy_tails_possible(const tally_column *c, double reach, size_t count)
+{
+    return reach > LEAST_RATIO * c->by && count >= LEAST_ROWS;
+}
+
+double tally_heavy_tails_spread(const tally_column *c, double q10, double q90)
+{
+    const double spread = (q90 - q10) / 2.563;
+
+    return spread < 0x1p-100 || c->by <= LEAST_RATIO * spread ? 0 : spread;
+}
+
+void tally_heavy_tails_use(tally_column *c, double median, double spread)
+{
+    c->asinh = true;
+    c->from = c->empty = median;
+    c->by = spread;
+}
+
 void tally_heavy_tails_fit(tally_column *c, const tally_column_values *v)
 {
     const size_t step = v->count / SAMPLE + 1;
     tally_real sample[SAMPLE];
     size_t n = 0;
 
-    if (v->reach <= LEAST_RATIO * c->by) return;
+    if (!tally_heavy_tails_possible(c, v->reach, v->count)) return;
     for (size_t r = 0; r < v->count; r += step)
         if (!isnan(v->x[r * v->stride])) sample[n++] = v->x[r * v->stride];
     if (n < LEAST_ROWS) return;
     qsort(sample, n, sizeof *sample, compare);
     const double median = (double)sample[n / 2];
-    const double spread =
-        ((double)sample[n - 1 - n / 10] - (double)sample[n / 10]) / 2.563;
-    if (spread < 0x1p-100 || c->by <= LEAST_RATIO * spread ||
-        (v->target && !correlates_better(v, median, spread)))
-        return;
-    c->asinh = true;
-    c->from = c->empty = v->base + median;
-    c->by = spread;
+    const double spread = tally_heavy_tails_spread(c, (double)sample[n / 10],
+                                                   (double)sample[n - 1 - n / 10]);
+
+    if (spread > 0 && (!v->target || correlates_better(v, median, spread)))
+        tally_heavy_tails_use(c, v->base + median, spread);
 }

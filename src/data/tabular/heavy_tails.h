@@ -20,4 +20,9 @@ typedef struct tally_column_values {
 /* Replaces the standardization that c has by asinh, if that is needed. */
 void tally_heavy_tails_fit(tally_column *c, const tally_column_values *v);
 
+/* Its steps, for a column that is not in memory.  The spread is 0 if the standardization will do. */
+bool tally_heavy_tails_possible(const tally_column *c, double reach, size_t count);
+double tally_heavy_tails_spread(const tally_column *c, double q10, double q90);
+void tally_heavy_tails_use(tally_column *c, double median, double spread);
+
 #endif

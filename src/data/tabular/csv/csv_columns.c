@@ -110,6 +110,15 @@ static tally_column_kind infer_kind(const tally_dialect *f, size_t k)
                : TALLY_CATEGORY;
 }
 
+tally_labels tally_csv_categories(const tally_csv *o, bool is_label)
+{
+    return (tally_labels){.most =
+                              (size_t)(is_label ? o->classes_most : o->words_most + 1),
+                          .words = true,
+                          .reals = true,
+                          .as_typed = true};
+}
+
 static tally_status describe_column(tally_column *c, const tally_csv *o,
                                     const tally_dialect *f, size_t k, listing listed)
 {
@@ -123,10 +132,7 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
                                      : infer_kind(f, k);
     c->declared = listed != UNLISTED;
     c->by = 1;
-    c->words = (tally_labels){.most = (size_t)o->words_most + 1,
-                              .words = true,
-                              .reals = true,
-                              .as_typed = true};
+    c->words = tally_csv_categories(o, false);
     memcpy(c->unit, f->profile[k].unit, sizeof c->unit);
     if (why) snprintf(c->why, sizeof c->why, "%s", why);
     c->name = strdup(f->name ? f->name[k] : "");
@@ -141,10 +147,9 @@ static tally_status describe_label(tally_schema *schema, const tally_csv *o,
     c->kind = o->target ? TALLY_NUMBER : TALLY_CATEGORY;
     c->declared = true;
     c->by = 1;
-    c->words = (tally_labels){.most = (size_t)o->classes_most,
-                              .words = true,
-                              .reals = listed == IN_WORDS,
-                              .as_typed = !schema->exact};
+    c->words = tally_csv_categories(o, true);
+    c->words.reals = listed == IN_WORDS;
+    c->words.as_typed = !schema->exact;
     memcpy(c->unit, own->unit, sizeof c->unit);
     own->kind = TALLY_IGNORED;
     snprintf(own->why, sizeof own->why, "%s", "it is the label");

@@ -19,6 +19,9 @@ typedef struct tally_csv_slot {
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
                                 const tally_dialect *dialect);
 
+/* An empty set of categories or classes, with the limit of the options. */
+tally_labels tally_csv_categories(const tally_csv *o, bool is_label);
+
 /* "; ..." with the model to use, if a column has more than so many blanks per value; else "". */
 const char *tally_csv_text_advice(const tally_dialect *f, double blanks);
 

@@ -18,7 +18,7 @@
 
 /* ---- files ---- */
 
-static tally_row_request request_of(const tally_csv *o, const tally_schema *schema)
+tally_row_request tally_csv_request(const tally_csv *o, const tally_schema *schema)
 {
     return (tally_row_request){
         .encoding = o->encoding,
@@ -79,7 +79,7 @@ static tally_status open_shard(tally_csv_reader *r)
 bool tally_csv_is_unlabeled(const tally_csv *o, const tally_schema *schema,
                             const char *path)
 {
-    TALLY_SCOPED_ROW_READER file = {request_of(o, schema)};
+    TALLY_SCOPED_ROW_READER file = {tally_csv_request(o, schema)};
     size_t column;
 
     if (tally_row_reader_open(&file, path) || !file.dialect.name || !schema->named)
@@ -162,7 +162,7 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found)
         TALLY_TRY(next_of_text(r, found));
     }
     if (!*found) {
-        for (const tally_csv_slot *s = r->slot; s < end; s++)
+        for (const tally_csv_slot *s = r->slot; s < end && !r->is_partial; s++)
             TALLY_TRY(tally_csv_values_finish(&r->values, s));
         return TALLY_OK;
     }
@@ -217,19 +217,24 @@ static tally_status reserve_rows(tally_csv_reader *r)
     return TALLY_OK;
 }
 
+enum { NARROW = 4096, LARGE = 1 << 24 };
+
+double tally_column_base(const tally_column *c)
+{
+    return fabs(c->from) > NARROW * c->by ? c->from : 0;
+}
+
 /* A frame stores offsets from a base, by default a first value that is very large.  If that is
  * an outlier, the others lose their digits; so do values that differ only in late decimals.
  * Predictions use the schema, so that no row depends on another. */
 static void choose_base(const tally_csv_reader *r, const tally_csv_slot *s)
 {
-    enum { NARROW = 4096, LARGE = 1 << 24 };
-
     const tally_profile *p = &r->values.file.dialect.profile[s->cell];
     const double smallest = fmin(fmax(0, p->least), p->most), span = p->most - p->least;
     double *base = &r->values.frame->base[s->place];
 
     if (!r->labelled)
-        *base = fabs(s->to->from) > NARROW * s->to->by ? s->to->from : 0;
+        *base = tally_column_base(s->to);
     else if (r->values.schema->separator && span > 0 && !p->ambiguous &&
              fabs(smallest) < LARGE)
         *base = p->whole < p->numbers && fabs(smallest) > NARROW * span ? smallest : 0;
@@ -238,21 +243,27 @@ static void choose_base(const tally_csv_reader *r, const tally_csv_slot *s)
 tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
                                    tally_frame *f)
 {
-    const bool learns = schema->count == 0;
-    const tally_csv *o = r->options;
     tally_row_reader *file = &r->values.file;
-    tally_dialect *d = &file->dialect;
     const char *partitions = file->request.partitions;
 
-    r->values = (tally_csv_values){o, *file, schema, f, learns};
-    file->request = request_of(o, schema);
+    file->request = tally_csv_request(r->options, schema);
     file->request.partitions = partitions;
     TALLY_TRY(tally_row_reader_open(file, r->path));
+    return tally_csv_reader_begin(r, schema, f, schema->count == 0);
+}
+
+tally_status tally_csv_reader_begin(tally_csv_reader *r, tally_schema *schema,
+                                    tally_frame *f, bool learns)
+{
+    tally_row_reader *file = &r->values.file;
+    tally_dialect *d = &file->dialect;
+
+    r->values = (tally_csv_values){r->options, *file, schema, f, learns};
     if (file->stream.binary) TALLY_TRY(open_matrix(r));
     r->values.path = r->shards ? r->path : d->file;
-    if (learns) TALLY_TRY(tally_csv_describe(schema, r->options, d));
+    if (!schema->count) TALLY_TRY(tally_csv_describe(schema, r->options, d));
     TALLY_TRY(tally_frame_open(f, schema));
-    TALLY_TRY(reserve_rows(r));
+    if (learns && !r->is_partial) TALLY_TRY(reserve_rows(r));
     TALLY_TRY(tally_csv_values_open(&r->values));
     r->slot = calloc(schema->count + 1, sizeof *r->slot);
     if (!r->slot) return TALLY_FAIL(MEMORY, "no memory to read %s", d->file);

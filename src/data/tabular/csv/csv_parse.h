@@ -16,7 +16,8 @@ typedef struct tally_csv_reader {
     tally_csv_values values;
     char *const *shard; /* borrowed: the files that continue this one */
     size_t shards;
-    bool saw_total;       /* a row has started with the word Total */
+    bool is_partial; /* it sees only some rows of the table, and so judges no column */
+    bool saw_total;  /* a row has started with the word Total */
     tally_matrix matrix;  /* instead of a text */
     tally_csv_slot *slot; /* owned */
     size_t slots;
@@ -27,6 +28,15 @@ typedef struct tally_csv_reader {
  * field, or TALLY_MEMORY.  Local. */
 tally_status tally_csv_reader_open(tally_csv_reader *r, tally_schema *schema,
                                    tally_frame *f);
+
+/* The same for a caller that has opened values.file itself, with this request.  learns: the
+ * categories of the schema grow. */
+tally_row_request tally_csv_request(const tally_csv *o, const tally_schema *schema);
+tally_status tally_csv_reader_begin(tally_csv_reader *r, tally_schema *schema,
+                                    tally_frame *f, bool learns);
+
+/* The base in a frame of a column whose scaling is known. */
+double tally_column_base(const tally_column *c);
 
 /* Appends the next row to the frame; *found: false after the last. */
 tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found);

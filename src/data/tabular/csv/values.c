@@ -148,8 +148,17 @@ static void count_unknown(tally_csv_values *v, const tally_csv_slot *s,
     v->unknown++;
 }
 
-/* *id <- the number of a category; -1 if training did not have it.  A column that has
- * reached its limit of categories is dropped in the end, so its cells are not read. */
+static int32_t hashed_id(const tally_cell *c)
+{
+    char word[TALLY_WORD_MOST];
+    const bool is_word = c->n < TALLY_WORD_MOST && tally_cell_text(c, word);
+
+    return -2 - (int32_t)(is_word ? tally_category_hash(word, strlen(word))
+                                  : tally_category_hash(c->at, c->n));
+}
+
+/* *id <- the number of a category; -1 if training did not have it; -2 minus its hash if the column has
+ * reached its limit of categories. */
 static tally_status look_up(tally_csv_values *v, const tally_csv_slot *s,
                             const tally_cell *c, int32_t *id)
 {
@@ -162,8 +171,10 @@ static tally_status look_up(tally_csv_values *v, const tally_csv_slot *s,
         l->most = l->count;
         snprintf(s->to->why, sizeof s->to->why, "free text");
     }
-    *id = v->learns ? 0 : -1;
-    if (is_prose || (v->learns && !is_label && l->count == l->most)) return TALLY_OK;
+    if (is_prose || (v->learns && !is_label && l->count == l->most)) {
+        *id = v->learns ? hashed_id(c) : -1;
+        return TALLY_OK;
+    }
     TALLY_TRY(tally_cell_string(c, place_of(v, s), v->schema->exact, word,
                                 &v->file.dialect.transcoded));
     if (v->learns) return tally_labels_take(l, place_of(v, s), word, id);
@@ -192,8 +203,8 @@ static tally_status read_category(tally_csv_values *v, const tally_csv_slot *s,
             memcpy(m->bytes, c->at, c->n);
         }
     }
-    if (id < 0) count_unknown(v, s, c);
-    *to = (tally_real)id;
+    if (id == -1) count_unknown(v, s, c);
+    *to = id < -1 ? tally_frame_hashed((uint32_t)(-2 - id)) : (tally_real)id;
     return TALLY_OK;
 }
 

@@ -428,90 +428,19 @@ Test(csv, options_are_checked)
     expect_fail(tally_source_open(&s, "csv:train=/no/such,label=y"), FILE, "/no/such");
 }
 
-/* All that a source says of a row. */
-static void expect_same(const tally_source *a, const tally_source *b, tally_split split,
-                        size_t rows)
-{
-    tally_real *x = malloc(2 * a->features * sizeof *x);
-
-    for (uint64_t r = 0; r < rows; r++) {
-        int32_t first, second;
-
-        expect_ok(a->ops->fetch(a, split, &r, 1, x, &first));
-        expect_ok(b->ops->fetch(b, split, &r, 1, x + a->features, &second));
-        cr_assert(eq(int, first, second));
-        cr_assert(memcmp(x, x + a->features, a->features * sizeof *x) == 0);
-    }
-    free(x);
-}
-
-static void expect_lent(const char *more)
-{
-    tally_source owner, other;
-    char *loan;
-
-    expect_ok(tally_source_open_lending(&owner, spec(more), NULL, &loan));
-    cr_assert(loan != NULL);
-    expect_ok(tally_source_borrow(&other, spec(more), loan));
-    free(loan);
-    cr_assert(eq(sz, other.features, owner.features));
-    cr_assert(eq(sz, other.classes, owner.classes));
-    cr_assert(eq(sz, other.train_count, owner.train_count));
-    cr_assert(eq(sz, other.test_count, owner.test_count));
-    cr_assert(eq(u64, other.hash, owner.hash));
-    cr_assert(eq(str, other.schema, owner.schema));
-    expect_same(&owner, &other, TALLY_TRAIN, owner.train_count);
-    expect_same(&owner, &other, TALLY_TEST, owner.test_count);
-    tally_source_close(&owner); /* who borrows still has the rows */
-    expect_same(&other, &other, TALLY_TRAIN, other.train_count);
-    tally_source_close(&other);
-}
-
-Test(csv, another_process_has_the_same_rows_without_reading_them)
-{
-    char with_test[1024];
-
-    write_text("train", "a,town,b,kind\n1.5,Rome,,yes\n-2,Bonn,33554433,no\n"
-                        "0,Rome,33554435,no\n7,Oslo,1,yes\n");
-    write_text("test", "a,town,b,kind\n1,Bonn,5,no\n2,Bern,6,yes\n");
-    expect_lent(",label=kind");
-    expect_lent(",label=kind,fill=true,scale=none");
-    expect_lent(",target=a,ignore=kind");
-    snprintf(with_test, sizeof with_test, ",label=kind,fill=true,test=%s",
-             scratch_path("test"));
-    expect_lent(with_test);
-}
-
 /* Long first rows make the estimate too low, as it always is for a compressed file. */
-Test(csv, shared_rows_grow_beyond_a_huge_page)
+Test(csv, rows_grow_beyond_a_huge_page)
 {
     enum { LONG_ROWS = 1000, ROWS = 600000 };
 
     FILE *file = fopen(scratch_path("train"), "w");
     tally_source s;
-    char *loan;
 
     cr_assert(file != NULL);
     for (int i = 0; i < ROWS; i++)
         fprintf(file, "%.*f,%d\n", i < LONG_ROWS ? 20 : 0, (double)(i % 7), i % 2);
     fclose(file);
-    expect_ok(tally_source_open_lending(&s, spec(",label=2"), NULL, &loan));
+    expect_ok(tally_source_open(&s, spec(",label=2")));
     cr_assert(eq(sz, s.train_count, ROWS));
-    cr_assert(loan != NULL);
-    free(loan);
     tally_source_close(&s);
-}
-
-Test(csv, what_is_no_longer_lent_is_refused)
-{
-    tally_source owner, other;
-    char *loan;
-
-    write_text("train", "a,kind\n1.5,yes\n-2,no\n");
-    expect_ok(tally_source_open_lending(&owner, spec(",label=kind"), NULL, &loan));
-    expect_fail(tally_source_borrow(&other, spec(",label=kind,scale=none"), loan),
-                OPTION, "different data");
-    tally_source_close(&owner);
-    expect_fail(tally_source_borrow(&other, spec(",label=kind"), loan), FILE, "/proc/");
-    free(loan);
 }

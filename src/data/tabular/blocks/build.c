@@ -1,0 +1,216 @@
+/* build.c — turns one unit of a table into blocks and a summary (summary.h).
+ *
+ * Only one block is in memory.  With a plan, categories are numbered as they arrive in the unit. */
+
+#include "data/tabular/blocks/summary.h"
+#include "data/tabular/blocks/unit_reader.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct category_counts {
+    tally_category_sketch sketch; /* of the cells that are stored as hashes */
+    uint64_t rows[];              /* by id */
+} category_counts;
+
+typedef struct builder {
+    tally_unit_reader reader;
+    tally_row_statistics statistics; /* of the rows that are kept */
+    category_counts **counts;        /* by position; NULL until it has a category */
+    size_t incomplete;
+    tally_arena memory;
+} builder;
+
+static void close_builder(builder *b)
+{
+    tally_unit_reader_close(&b->reader);
+    tally_arena_free(&b->memory);
+}
+
+/* ---- rows ---- */
+
+static tally_status count_categories(builder *b, const tally_real *row)
+{
+    const tally_csv_reader *r = &b->reader.csv;
+
+    for (const tally_csv_slot *s = r->slot; s < r->slot + r->slots; s++) {
+        const tally_real stored = row[s->place];
+        category_counts **c = &b->counts[s->place];
+
+        if (s->to->kind != TALLY_CATEGORY || isnan(stored)) continue;
+        if (!*c)
+            *c = tally_arena_allocate(
+                &b->memory, 1, sizeof **c + s->to->words.most * sizeof(uint64_t));
+        if (!*c)
+            return TALLY_FAIL(MEMORY, "no memory for the categories of %s",
+                              s->to->name);
+        if (stored >= 0)
+            (*c)->rows[(size_t)stored]++;
+        else
+            tally_category_sketch_add(&(*c)->sketch, tally_frame_hash_of(stored), 1);
+    }
+    return TALLY_OK;
+}
+
+/* For a row that lacks a value. */
+static bool keeps(builder *b, const tally_real *row)
+{
+    const tally_csv_reader *r = &b->reader.csv;
+    const tally_table_plan *plan = b->reader.job->plan;
+    const tally_csv_slot *label = r->slot + r->slots - 1;
+    bool is_incomplete = false;
+
+    for (const tally_csv_slot *s = r->slot; s < label; s++)
+        is_incomplete |=
+            isnan(row[s->place]) && (!plan || plan->column[s->column].is_required);
+    b->incomplete += is_incomplete;
+    return !isnan(row[label->place]) && (!is_incomplete || r->values.schema->fills);
+}
+
+static tally_status write_rows(builder *b, tally_unit_writer *w)
+{
+    const tally_csv_values *v = &b->reader.csv.values;
+    const size_t block_rows =
+        tally_table_block_rows(b->reader.job->block_bytes, v->schema);
+    tally_frame *f = v->frame;
+
+    for (bool found;;) {
+        const size_t missing = v->missing;
+
+        TALLY_TRY(tally_unit_reader_next(&b->reader, &found));
+        if (!found) return tally_table_write_blocks(w, f, block_rows);
+        const tally_real *row = f->cell + (f->count - 1) * f->width;
+
+        if (v->learns) TALLY_TRY(count_categories(b, row));
+        if (v->missing > missing && !keeps(b, row))
+            f->count--;
+        else if (v->learns)
+            tally_row_statistics_add(&b->statistics, row);
+        if (f->count == block_rows)
+            TALLY_TRY(tally_table_write_blocks(w, f, block_rows));
+    }
+}
+
+/* ---- the summary ---- */
+
+/* merge.c adds the file, and the lines before the unit. */
+static void add_unusable(tally_strbuf *out, const tally_unusable_rows *u,
+                         const char *path)
+{
+    const char *error = u->first;
+
+    if (!u->places.count) return;
+    for (size_t i = 0; i < u->places.count && i < TALLY_NAMES_KEPT; i++)
+        tally_strbuf_add(out, &u->line[i], sizeof *u->line);
+    if (strncmp(error, path, strlen(path)) == 0) error += strlen(path);
+    if (strncmp(error, ": line ", 7) == 0) error += 7 + strspn(error + 7, "0123456789");
+    tally_summary_add_text(out, error);
+}
+
+static void add_categories(tally_strbuf *out, const tally_labels *l,
+                           category_counts *counts, bool is_full)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        const uint32_t id = (uint32_t)l->at[i].id;
+        char name[TALLY_WORD_MOST];
+
+        tally_labels_name(l, i, name);
+        const tally_category_count c = {counts ? counts->rows[id] : 0, id,
+                                        tally_category_hash(name, strlen(name))};
+
+        tally_strbuf_add(out, &c, sizeof c);
+        tally_summary_add_text(out, is_full ? "" : name);
+    }
+    if (is_full) tally_strbuf_add(out, &counts->sketch, sizeof counts->sketch);
+}
+
+static void add_column(tally_strbuf *out, const builder *b, const tally_csv_slot *s)
+{
+    const tally_csv_values *v = &b->reader.csv.values;
+    const tally_column *c = s->to;
+    tally_csv_gaps *gaps = &v->gaps[s->column];
+    category_counts *counts = b->counts[s->place];
+    tally_column_head head;
+
+    memset(&head, 0, sizeof head);
+    head.base = v->frame->base[s->place];
+    head.categories = v->learns ? (uint32_t)c->words.count : 0;
+    head.is_category = c->kind == TALLY_CATEGORY;
+    head.has_gaps = gaps->missing || gaps->words || gaps->unknown;
+    head.is_full = counts && c != &v->schema->target && c->words.count == c->words.most;
+    head.is_prose = v->learns && *c->why;
+    head.mark = c->mark;
+    memcpy(head.unit, c->unit, strlen(c->unit));
+    tally_strbuf_add(out, &head, sizeof head);
+    gaps->place.file = gaps->place.unit = NULL;
+    if (head.has_gaps) tally_strbuf_add(out, gaps, sizeof *gaps);
+    if (!v->learns) return;
+    add_categories(out, &c->words, counts, head.is_full);
+    if (head.is_category) return;
+    const tally_number_summary numbers =
+        tally_row_statistics_of(&b->statistics, s->place, v->frame->base);
+
+    tally_strbuf_add(out, &numbers, sizeof numbers);
+}
+
+static void write_summary(builder *b, tally_strbuf *out)
+{
+    tally_unit_reader *u = &b->reader;
+    const tally_csv_values *v = &u->csv.values;
+    const tally_unit_counts counts = {.hash = tally_unit_reader_hash(u),
+                                      .rows = v->rows,
+                                      .incomplete = b->incomplete,
+                                      .lines = tally_unit_reader_lines(u),
+                                      .starts_file = u->range->first == 0,
+                                      .unusable = u->unusable.places.count,
+                                      .totals = v->totals,
+                                      .transcoded = v->file.dialect.transcoded,
+                                      .skipped = v->file.counts};
+
+    tally_strbuf_add(out, &counts, sizeof counts);
+    add_unusable(out, &u->unusable, u->csv.path);
+    for (size_t i = 0; i < u->csv.slots; i++)
+        add_column(out, b, &u->csv.slot[i]);
+}
+
+/* ---- the callbacks ---- */
+
+static tally_arrow_reader *open_workspace(tally_table_job *j)
+{
+    tally_arrow_reader *arrow = calloc(1, sizeof *arrow);
+
+    if (arrow && !atomic_exchange(&j->is_arrow_taken, true)) {
+        *arrow = j->arrow;
+        j->arrow = (tally_arrow_reader){0};
+    }
+    return arrow;
+}
+
+void tally_table_close_workspace(void *workspace)
+{
+    if (workspace) tally_arrow_close(workspace);
+    free(workspace);
+}
+
+tally_status tally_table_build(void *context, size_t unit, void **workspace,
+                               tally_unit_writer *w)
+{
+    tally_table_job *j = context;
+
+    if (!*workspace) *workspace = open_workspace(j);
+    if (!*workspace) return TALLY_FAIL(MEMORY, "no memory to read a table");
+    __attribute__((cleanup(close_builder))) builder b = {
+        .reader = {j, (const tally_table_range *)j->ranges.at + unit, *workspace}
+    };
+    const tally_csv_values *v = &b.reader.csv.values;
+
+    TALLY_TRY(tally_unit_reader_open(&b.reader));
+    b.counts =
+        tally_arena_allocate(&b.memory, v->frame->width, sizeof(category_counts *));
+    TALLY_TRY(tally_row_statistics_open(&b.statistics, v->frame->width,
+                                        v->schema->target.kind == TALLY_NUMBER,
+                                        &b.memory));
+    TALLY_TRY(write_rows(&b, w));
+    write_summary(&b, tally_unit_summary(w));
+    return TALLY_OK;
+}

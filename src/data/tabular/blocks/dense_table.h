@@ -1,0 +1,82 @@
+/* dense_table.h — the rows of a table in the block store. */
+
+#ifndef TALLY_DATA_TABULAR_BLOCKS_DENSE_TABLE_H
+#define TALLY_DATA_TABULAR_BLOCKS_DENSE_TABLE_H
+
+#include "data/blocks/store.h"
+#include "data/rows/files.h"
+#include "data/tabular/csv/csv_parse.h"
+
+/* A block has one array, the rows of a frame. */
+typedef struct tally_table_split {
+    tally_block_store *store; /* borrowed */
+    uint64_t first, count;    /* its rows there */
+    tally_frame *layout;      /* by unit: frames without cells */
+} tally_table_split;
+
+/* Arrays of three are indexed by tally_split. */
+typedef struct tally_dense_table {
+    const tally_csv *options; /* borrowed */
+    const char *known;        /* the schema that the source was given, or NULL */
+    tally_example_files files;
+    tally_unit *file[3];  /* their sizes and stamps */
+    bool has_pipe;        /* one of them is standard input */
+    uint64_t bytes;       /* of all files */
+    uint64_t large_bytes; /* from which the store uses the disk */
+    uint64_t settings;    /* a hash of the options, without the paths */
+
+    tally_schema schema;
+    tally_table_split split[3];
+    tally_unusable_rows unusable[3];
+    tally_block_store *store;       /* of sequential.c, for all splits */
+    struct tally_table_job *job[3]; /* of parallel.c */
+    tally_arena memory;
+} tally_dense_table;
+
+#define TALLY_TABLE_ARRAY_NAMES ".npy .npz"
+#define TALLY_TABLE_ARROW_NAMES ".parquet .pq .arrow .feather"
+
+/* Whether the only parts of a folder are NumPy files. */
+bool tally_folder_has_arrays(const char *path);
+
+/* Finds the files, and reads none of them. */
+tally_status tally_dense_table_find(tally_dense_table *t, const tally_source *s);
+
+/* Whether the test set is the training set, which is then read once. */
+bool tally_dense_table_is_one_file(const tally_dense_table *t);
+
+/* The files to read for a split. */
+const tally_file_list *tally_dense_table_files(const tally_dense_table *t,
+                                               tally_split split);
+
+/* The arrays of an archive to read for it. */
+tally_matrix_part tally_dense_table_part(const tally_dense_table *t, tally_split split);
+
+/* Whether it was found in the training folder, and has no labels. */
+bool tally_dense_table_is_unlabeled(const tally_dense_table *t, tally_split split,
+                                    const tally_schema *schema);
+void tally_dense_table_note_unlabeled(const tally_dense_table *t, tally_split split,
+                                      tally_source *s);
+
+/* Adds advice to the error of a split that was found in the training folder. */
+tally_status tally_dense_table_advise(const tally_dense_table *t, tally_split split,
+                                      tally_status status);
+
+/* About how many times its size the blocks of a file take, by its name. */
+uint64_t tally_table_expansion(const char *path);
+
+/* Rows of a block.  They do not depend on the precision, or on the columns that are dropped. */
+size_t tally_table_block_rows(size_t block_bytes, const tally_schema *schema);
+
+/* Writes the rows of f as blocks, and empties it. */
+tally_status tally_table_write_blocks(tally_unit_writer *w, tally_frame *f,
+                                      size_t block_rows);
+
+/* Copies the next bytes of a summary; zeros follow its end. */
+void tally_summary_take(tally_passage *from, void *to, size_t bytes);
+
+/* Texts are stored with their NUL. */
+void tally_summary_add_text(tally_strbuf *to, const char *text);
+const char *tally_summary_take_text(tally_passage *from);
+
+#endif

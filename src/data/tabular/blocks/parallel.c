@@ -1,0 +1,240 @@
+/* parallel.c — prepares a table in units, on all ranks and threads.
+ *
+ * The training set is read once, with a plan, unless its summaries contradict that.  The other splits are
+ * read with the finished schema, which gets the key "input_bytes": the size of the training files, or 0
+ * for local shards.
+ *
+ * A run that resumes infers the schema again, from the cached summaries.  If that gives the stored one,
+ * the blocks of its first start serve it too. */
+
+#include "data/tabular/blocks/parallel.h"
+
+#include "data/blocks/group.h"
+#include "data/io/file_name.h"
+#include "data/rows/version.h"
+#include "data/tabular/blocks/job.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+/* Parquet is large at a fraction of the size, since the sequential hash needs its values as text. */
+enum { ARROW_FACTOR = 32 };
+
+enum {
+    BYTES_PER_PYTHON = 64 << 20
+}; /* less input does not repay the start of a process */
+
+/* ---- sizes ---- */
+
+static uint64_t split_bytes(const tally_dense_table *t, tally_split split)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < tally_dense_table_files(t, split)->count; i++)
+        bytes += t->file[split][i].bytes;
+    return bytes;
+}
+
+static char *print_schema(const tally_schema *schema, json_int_t input_bytes)
+{
+    TALLY_SCOPED char *text = tally_schema_print(schema);
+    json_auto_t *json = text ? json_loads(text, 0, NULL) : NULL;
+
+    json_object_set_new(json, "input_bytes", json_integer(input_bytes));
+    return json_dumps(json, JSON_COMPACT);
+}
+
+static bool has_array_parts(const tally_dense_table *t)
+{
+    for (const tally_file_list *l = t->files.of; l < t->files.of + 3; l++)
+        if (l->count > 1 && tally_name_is_of(*l->path, TALLY_TABLE_ARRAY_NAMES))
+            return true;
+    return false;
+}
+
+bool tally_table_is_parallel(const tally_dense_table *t)
+{
+    const char *path = *tally_dense_table_files(t, TALLY_TRAIN)->path;
+    const uint64_t factor = tally_name_ends_in(path, TALLY_TABLE_ARROW_NAMES)
+                                ? ARROW_FACTOR
+                                : tally_table_expansion(path);
+    json_auto_t *known = t->known ? json_loads(t->known, 0, NULL) : NULL;
+
+    if (t->has_pipe || (t->known && !known)) return false;
+    if (tally_group_get()->local || has_array_parts(t) ||
+        json_object_get(known, "input_bytes"))
+        return true;
+    /* The schema of a table has a version only where it starts a new run. */
+    if (tally_reader_is_legacy(known) || tally_name_is_of(path, ".npz")) return false;
+    return t->bytes * factor >= t->large_bytes;
+}
+
+/* ---- one split ---- */
+
+static void close_job(tally_table_job **job)
+{
+    tally_table_job *j = *job;
+
+    if (!j) return;
+    tally_block_store_close(j->store);
+    tally_arrow_close(&j->arrow);
+    tally_strbuf_close(&j->ranges);
+    tally_arena_free(&j->memory);
+    free(j);
+    *job = NULL;
+}
+
+static tally_status open_store(tally_table_job *j)
+{
+    TALLY_TRY(tally_table_job_divide(j));
+    const tally_table_range *range = j->ranges.at;
+    const size_t count = j->ranges.n / sizeof *range;
+    TALLY_SCOPED tally_unit *units = tally_allocate(count + 1, sizeof *units);
+    tally_store_input input = {.kind = "table 1",
+                               .units = units,
+                               .count = count,
+                               .build = tally_table_build,
+                               .close_workspace = tally_table_close_workspace,
+                               .context = j};
+
+    if (!units) return TALLY_FAIL(MEMORY, "no memory for %zu units", count);
+    input.settings = XXH3_64bits_withSeed(j->schema, strlen(j->schema),
+                                          j->table->settings + j->split);
+    input.settings = XXH3_64bits_withSeed(j->plan, j->plan_bytes, input.settings);
+    for (size_t i = 0; i < count; i++) {
+        const tally_unit *file = tally_table_job_file(j, &range[i]);
+        const uint64_t layout[] = {range[i].kind, range[i].end, j->block_bytes};
+
+        units[i] =
+            (tally_unit){file->path, range[i].first, range[i].bytes,
+                         XXH3_64bits_withSeed(layout, sizeof layout, file->stamp)};
+        input.bytes += range[i].bytes * tally_table_expansion(file->path);
+    }
+    if (count && range->kind == TALLY_RANGE_ROW_GROUPS)
+        input.max_threads = (int)(j->table->bytes / BYTES_PER_PYTHON /
+                                  (uint64_t)tally_group_get()->size) +
+                            1;
+    return tally_block_store_open(&j->store, &input);
+}
+
+static bool has_divided_text(const tally_table_job *j)
+{
+    const tally_table_range *range = j->ranges.at;
+
+    for (size_t i = 0; i < j->ranges.n / sizeof *range; i++)
+        if (range[i].kind == TALLY_RANGE_LINES ||
+            range[i].kind == TALLY_RANGE_JSON_LINES)
+            return true;
+    return j->divides_text && tally_group_get()->local; /* another host may have */
+}
+
+/* A unit that ends inside a quoted field fails, so if none does, all have started at a record.  After a
+ * failure the files are read whole, which also gives a real error its line number. */
+static tally_status prepare(tally_table_job *j)
+{
+    const tally_status status = open_store(j);
+
+    if (status != TALLY_FORMAT || !has_divided_text(j)) return status;
+    tally_error_clear();
+    j->divides_text = false;
+    return open_store(j);
+}
+
+static tally_status run_job(tally_table_job *j, tally_source *s)
+{
+    enum {
+        PASSES_MAX = 4
+    }; /* the types, the required columns and `fills` are each revised once */
+
+    int passes = 0;
+
+    for (bool is_revised = true; is_revised;) {
+        if (passes++ == PASSES_MAX)
+            return TALLY_FAIL(FILE, "%s gives other columns each time that it is read",
+                              j->table->options->train);
+        tally_block_store_close(j->store);
+        j->store = NULL;
+        if (j->plan) {
+            tally_schema_close(&j->table->schema);
+            TALLY_TRY(tally_table_job_schema(j, &j->table->schema));
+        }
+        TALLY_TRY(prepare(j));
+        TALLY_TRY(tally_table_job_merge(j, s, &is_revised));
+    }
+    atomic_store(&j->is_arrow_taken, true);
+    tally_arrow_close(&j->arrow);
+    if (j->is_unlabeled) tally_dense_table_note_unlabeled(j->table, j->split, s);
+    return TALLY_OK;
+}
+
+/* Infers t->schema if that has no columns. */
+static tally_status read_split(tally_dense_table *t, tally_source *s, tally_split split)
+{
+    const uint64_t bytes = split_bytes(t, split);
+    tally_table_job *j = t->job[split] = calloc(1, sizeof *j);
+
+    if (!j) return TALLY_FAIL(MEMORY, "no memory for a table");
+    j->table = t;
+    j->split = split;
+    j->unit_bytes = tally_unit_bytes(bytes);
+    j->block_bytes = tally_block_bytes(bytes);
+    j->divides_text = true;
+    if (t->schema.count)
+        j->schema = tally_arena_adopt(&j->memory, tally_schema_print(&t->schema));
+    else
+        TALLY_TRY(tally_table_job_plan(j));
+    TALLY_TRY(tally_arena_check(&j->memory, "a schema"));
+    return tally_dense_table_advise(t, split, run_job(j, s));
+}
+
+/* ---- the table ---- */
+
+static bool equals(const tally_schema *schema, json_int_t input_bytes,
+                   const json_t *known)
+{
+    TALLY_SCOPED char *text = print_schema(schema, input_bytes);
+    json_auto_t *inferred = text ? json_loads(text, 0, NULL) : NULL;
+
+    return json_equal(inferred, known);
+}
+
+static tally_status read_training_set(tally_dense_table *t, tally_source *s,
+                                      json_int_t input_bytes)
+{
+    if (!t->known) return read_split(t, s, TALLY_TRAIN);
+    json_auto_t *known = json_loads(t->known, 0, NULL);
+
+    json_object_del(known, "reader"); /* rows/version.h */
+    if (json_integer_value(json_object_get(known, "input_bytes")) == input_bytes) {
+        const tally_status status = read_split(t, s, TALLY_TRAIN);
+
+        if (!status && equals(&t->schema, input_bytes, known)) return TALLY_OK;
+        if (status && status != TALLY_FORMAT && status != TALLY_OPTION) return status;
+        tally_error_clear();
+        close_job(&t->job[TALLY_TRAIN]);
+        tally_schema_close(&t->schema);
+        s->hash = 0;
+    }
+    TALLY_TRY(tally_schema_parse(&t->schema, t->known));
+    return read_split(t, s, TALLY_TRAIN);
+}
+
+tally_status tally_table_open_parallel(tally_dense_table *t, tally_source *s)
+{
+    const json_int_t input_bytes =
+        tally_group_get()->local ? 0 : (json_int_t)split_bytes(t, TALLY_TRAIN);
+
+    TALLY_TRY(read_training_set(t, s, input_bytes));
+    TALLY_TRY(read_split(t, s, TALLY_VALIDATE));
+    TALLY_TRY(read_split(t, s, TALLY_TEST));
+    free(s->schema);
+    s->schema = print_schema(&t->schema, input_bytes);
+    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
+}
+
+void tally_table_close_parallel(tally_dense_table *t)
+{
+    for (size_t i = 0; i < 3; i++)
+        close_job(&t->job[i]);
+}

@@ -1,0 +1,17 @@
+/* parallel.h — prepares a table in units, on all ranks and threads. */
+
+#ifndef TALLY_DATA_TABULAR_BLOCKS_PARALLEL_H
+#define TALLY_DATA_TABULAR_BLOCKS_PARALLEL_H
+
+#include "data/tabular/blocks/dense_table.h"
+
+/* True for local shards and for large files, unless a known schema comes from sequential.h. */
+bool tally_table_is_parallel(const tally_dense_table *t);
+
+/* Sets the schema and the splits of t, and the schema, hash and note of s.  Collective. */
+tally_status tally_table_open_parallel(tally_dense_table *t, tally_source *s);
+
+/* Closes the jobs and their stores. */
+void tally_table_close_parallel(tally_dense_table *t);
+
+#endif

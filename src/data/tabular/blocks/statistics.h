@@ -1,0 +1,66 @@
+/* statistics.h — statistics of a column that are computed per unit and merged. */
+
+#ifndef TALLY_DATA_TABULAR_BLOCKS_STATISTICS_H
+#define TALLY_DATA_TABULAR_BLOCKS_STATISTICS_H
+
+#include "base/allocation.h"
+#include "data/tabular/frame.h"
+
+/* ---- numbers ---- */
+
+enum { TALLY_QUANTILES = 15 }; /* at (i + 1/2) / 15, which include 0.1, 0.5 and 0.9 */
+
+/* Of the values that are not missing.  The target is that of a regression, in the same rows. */
+typedef struct tally_moments {
+    double count, mean, min, max;
+    double squares; /* of the deviations from the mean */
+    double target_mean;
+    double products; /* of the deviations of value and target */
+} tally_moments;
+
+typedef struct tally_number_summary {
+    tally_moments moments;
+    double median;
+    float quantile[TALLY_QUANTILES]; /* minus the median */
+    float target[TALLY_QUANTILES];   /* its mean around each, minus target_mean */
+} tally_number_summary;
+
+/* Running sums and a random sample of the rows of one unit. */
+typedef struct tally_row_statistics {
+    size_t width, rows;
+    bool has_target;
+    struct tally_running_sums *sums; /* by position */
+    tally_real *sample;
+} tally_row_statistics;
+
+tally_status tally_row_statistics_open(tally_row_statistics *s, size_t width,
+                                       bool has_target, tally_arena *memory);
+void tally_row_statistics_add(tally_row_statistics *s, const tally_real *row);
+
+/* Of one position.  base: that of the frame. */
+tally_number_summary tally_row_statistics_of(const tally_row_statistics *s,
+                                             size_t place, const double *base);
+
+/* Sets the scaling of c from the summaries of all units.  Fails as tally_frame_measure. */
+tally_status tally_number_summaries_fit(tally_column *c,
+                                        const tally_number_summary *unit, size_t units,
+                                        int scale, bool has_target);
+
+/* ---- categories ---- */
+
+enum { TALLY_SKETCH_SIZE = 128 };
+
+/* The categories with the smallest hashes (tally_category_hash), a uniform sample of all, with their exact
+ * counts.  Starts zeroed. */
+typedef struct tally_category_sketch {
+    uint64_t count;
+    uint32_t hash[TALLY_SKETCH_SIZE]; /* rising */
+    uint64_t rows[TALLY_SKETCH_SIZE];
+} tally_category_sketch;
+
+void tally_category_sketch_add(tally_category_sketch *s, uint32_t hash, uint64_t rows);
+
+/* Exact until the sketch is full; then its standard error is 9 %. */
+double tally_category_sketch_distinct(const tally_category_sketch *s);
+
+#endif

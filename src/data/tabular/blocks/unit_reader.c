@@ -1,0 +1,238 @@
+/* unit_reader.c — reads the rows of one unit of a table into a frame.
+ *
+ * Numbers of Parquet and Arrow are copied from their columns.  Any other value becomes a cell of text, and
+ * follows the rules of a CSV file. */
+
+#include "data/tabular/blocks/unit_reader.h"
+
+#include "base/text.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <xxhash.h>
+
+/* ---- Parquet and Arrow ---- */
+
+static void find_markers(tally_unit_reader *u, const char *list)
+{
+    u->marker_min = (double)INFINITY;
+    u->marker_max = -(double)INFINITY;
+    while (list && *list) {
+        const size_t n = strcspn(list, "+");
+        char item[TALLY_WORD_MOST];
+        double x;
+
+        snprintf(item, sizeof item, "%.*s", (int)n, list);
+        list += n + (list[n] == '+');
+        if (!tally_text_real(item, &x)) continue;
+        u->marker_min = fmin(u->marker_min, x - 1e-6 * fabs(x));
+        u->marker_max = fmax(u->marker_max, x + 1e-6 * fabs(x));
+    }
+}
+
+/* The dialect needs only the names, since the types of the columns are known. */
+static tally_status open_groups(tally_unit_reader *u)
+{
+    tally_row_reader *file = &u->csv.values.file;
+    tally_records *names = &file->record;
+    tally_preview header = {0};
+
+    file->request.first_group = u->range->first;
+    file->request.groups = u->range->end - u->range->first;
+    file->has_objects = true;
+    file->dialect = (tally_dialect){
+        .file = u->csv.path, .notation = file->request.notation, .first = 1};
+    find_markers(u, file->request.notation.missing);
+    TALLY_TRY(tally_arrow_open(u->arrow, u->csv.path, &file->request));
+    if (!u->arrow->columns) return TALLY_FAIL(FORMAT, "%s has no columns", u->csv.path);
+    header.columns = names->count = u->arrow->columns;
+    TALLY_TRY(tally_array_reserve(&names->cell, &names->capacity, names->count,
+                                  sizeof *names->cell));
+    for (size_t k = 0; k < names->count; k++)
+        names->cell[k] = (tally_cell){u->arrow->column[k].name,
+                                      (uint32_t)strlen(u->arrow->column[k].name)};
+    header.cell = names->cell;
+    header.first[++header.count] = names->count;
+    u->row = u->arrow->rows;
+    return tally_dialect_describe(&file->dialect, &header, true);
+}
+
+static bool has_numbers(const tally_arrow_column *c)
+{
+    return c->type <= TALLY_ARROW_FLOAT64;
+}
+
+/* A sum over the cells, so that it does not depend on the size of the batches. */
+static uint64_t hash_batch(const tally_arrow_reader *a)
+{
+    uint64_t sum = 0;
+
+    for (size_t k = 0; k < a->columns; k++) {
+        const tally_arrow_column *c = &a->column[k];
+
+        for (size_t i = 0; i < a->rows; i++) {
+            if (tally_arrow_is_null(c, i)) continue;
+            const double x = has_numbers(c) ? tally_arrow_number(c, i) : 0;
+            const tally_passage value =
+                has_numbers(c) ? (tally_passage){(const char *)&x, sizeof x}
+                               : tally_arrow_bytes(c, i);
+
+            sum += XXH3_64bits(value.at, value.n) *
+                   (2 * ((a->first_row + i) * a->columns + k) + 1);
+        }
+    }
+    return sum;
+}
+
+static tally_status read_value(tally_unit_reader *u, const tally_csv_slot *s,
+                               tally_real *to)
+{
+    static const char zeros[TALLY_STREAM_ZEROS];
+    const tally_arrow_column *c = &u->arrow->column[s->cell];
+
+    if (s->to->kind == TALLY_NUMBER && !*s->to->unit && has_numbers(c) &&
+        !tally_arrow_is_null(c, u->row)) {
+        const double x = tally_arrow_number(c, u->row);
+
+        if (isfinite((tally_real)x) && (x < u->marker_min || x > u->marker_max)) {
+            *to = tally_frame_encode(&u->frame, s->place, x);
+            return TALLY_OK;
+        }
+    }
+    u->cell.n = 0;
+    TALLY_TRY(tally_arrow_print(c, u->row, &u->cell));
+    tally_strbuf_add(&u->cell, zeros, sizeof zeros);
+    TALLY_TRY(tally_strbuf_status(&u->cell));
+    u->csv.values.file.record.cell[s->cell] =
+        (tally_cell){u->cell.at, (uint32_t)(u->cell.n - sizeof zeros)};
+    return tally_csv_values_read(&u->csv.values, s, to);
+}
+
+static tally_status next_of_groups(tally_unit_reader *u, bool *found)
+{
+    tally_real *row;
+
+    if (u->row == u->arrow->rows) {
+        TALLY_TRY(tally_arrow_next(u->arrow));
+        u->hash += hash_batch(u->arrow);
+        u->row = 0;
+    }
+    *found = u->arrow->rows > 0;
+    if (!*found) return TALLY_OK;
+    u->csv.values.file.record.line = u->arrow->first_row + u->row + 1;
+    TALLY_TRY(tally_frame_next_row(&u->frame, &row));
+    for (const tally_csv_slot *s = u->csv.slot; s < u->csv.slot + u->csv.slots; s++)
+        TALLY_TRY(read_value(u, s, &row[s->place]));
+    u->row++;
+    u->frame.count++;
+    u->csv.values.rows++;
+    return TALLY_OK;
+}
+
+/* ---- text ---- */
+
+static tally_status open_lines(tally_unit_reader *u)
+{
+    const tally_table_range *r = u->range;
+    tally_row_reader *file = &u->csv.values.file;
+
+    TALLY_TRY(tally_stream_open_range(&file->stream, u->csv.path, 0,
+                                      tally_table_head_bytes(file->request.trained)));
+    TALLY_TRY(tally_row_reader_open(file, NULL));
+    u->head = file->stream;
+    if (r->first) file->at = file->dialect.last_skipped = file->counts.around = 0;
+    u->csv.saw_total = r->end < tally_table_job_file(u->job, r)->bytes;
+    return tally_stream_open_range(&file->stream, u->csv.path, r->first, r->end);
+}
+
+size_t tally_unit_reader_lines(const tally_unit_reader *u)
+{
+    const tally_row_reader *file = &u->csv.values.file;
+
+    if (u->range->kind == TALLY_RANGE_LINES) return file->record.next_line - 1;
+    return u->range->kind == TALLY_RANGE_JSON_LINES ? file->objects.newlines : 0;
+}
+
+/* ---- any format ---- */
+
+static tally_status open_file(tally_unit_reader *u)
+{
+    const tally_table_range *r = u->range;
+    tally_row_reader *file = &u->csv.values.file;
+
+    if (r->kind == TALLY_RANGE_ROW_GROUPS) return open_groups(u);
+    if (r->kind == TALLY_RANGE_LINES) return open_lines(u);
+    if (r->kind != TALLY_RANGE_JSON_LINES)
+        return tally_row_reader_open(file, u->csv.path);
+    TALLY_TRY(tally_stream_open_range(&file->stream, u->csv.path, r->first, r->end));
+    return tally_row_reader_open(file, NULL);
+}
+
+tally_status tally_unit_reader_open(tally_unit_reader *u)
+{
+    const tally_table_job *j = u->job;
+    tally_schema *schema = j->plan ? &u->learned : &j->table->schema;
+    tally_row_reader *file = &u->csv.values.file;
+
+    u->csv = (tally_csv_reader){j->table->options,
+                                tally_table_job_file(j, u->range)->path,
+                                true,
+                                tally_dense_table_part(j->table, j->split),
+                                .seed = 1,
+                                .is_partial = true};
+    if (u->range->kind == TALLY_RANGE_TEST_ARRAYS) u->csv.part = TALLY_PART_OTHER;
+    if (j->plan) TALLY_TRY(tally_table_job_schema(j, schema));
+    file->request = tally_csv_request(u->csv.options, schema);
+    file->unusable = &u->unusable;
+    TALLY_TRY(open_file(u));
+    TALLY_TRY(tally_csv_reader_begin(&u->csv, schema, &u->frame, j->plan != NULL));
+    if (j->plan && file->dialect.columns > schema->count)
+        return TALLY_FAIL(FORMAT, "%s has more columns than the first training file",
+                          u->csv.path);
+    for (const tally_csv_slot *s = u->csv.slot; s < u->csv.slot + u->csv.slots; s++) {
+        const tally_column_plan *planned = j->plan ? &j->plan->column[s->column] : NULL;
+
+        u->frame.base[s->place] = planned ? planned->base : tally_column_base(s->to);
+        if (planned)
+            tally_column_plan_profile(planned, &file->dialect.profile[s->cell]);
+    }
+    if (u->range->kind != TALLY_RANGE_ARRAY_ROWS) return TALLY_OK;
+    if (u->csv.matrix.rows < u->range->end)
+        return TALLY_FAIL(FILE, "%s has changed while it was read", u->csv.path);
+    file->record.line = u->range->first;
+    u->csv.matrix.rows = u->range->end;
+    return TALLY_OK;
+}
+
+tally_status tally_unit_reader_next(tally_unit_reader *u, bool *found)
+{
+    return u->range->kind == TALLY_RANGE_ROW_GROUPS
+               ? next_of_groups(u, found)
+               : tally_csv_reader_next(&u->csv, found);
+}
+
+uint64_t tally_unit_reader_hash(tally_unit_reader *u)
+{
+    const tally_table_range *r = u->range;
+    const tally_row_reader *file = &u->csv.values.file;
+    const tally_matrix *a = &u->csv.matrix;
+    const size_t row = a->features * a->x.size;
+
+    if (r->kind == TALLY_RANGE_ROW_GROUPS) return u->hash;
+    if (r->kind == TALLY_RANGE_ARRAY_ROWS)
+        return XXH3_64bits(a->x.values + r->first * row, (r->end - r->first) * row);
+    uint64_t hash = tally_csv_reader_hash(&u->csv);
+
+    for (size_t i = 0; i < file->partition_count; i++)
+        hash = XXH3_64bits_withSeed(file->partition[i].at, file->partition[i].n, hash);
+    return hash;
+}
+
+void tally_unit_reader_close(tally_unit_reader *u)
+{
+    tally_csv_reader_close(&u->csv);
+    tally_schema_close(&u->learned);
+    tally_frame_close(&u->frame);
+    tally_stream_close(&u->head);
+    tally_strbuf_close(&u->cell);
+}

@@ -1,0 +1,38 @@
+/* unit_reader.h — reads the rows of one unit of a table into a frame. */
+
+#ifndef TALLY_DATA_TABULAR_BLOCKS_UNIT_READER_H
+#define TALLY_DATA_TABULAR_BLOCKS_UNIT_READER_H
+
+#include "data/tabular/blocks/job.h"
+
+/* Set the first group in a zeroed struct. */
+typedef struct tally_unit_reader {
+    const tally_table_job *job;
+    const tally_table_range *range;
+    tally_arrow_reader *arrow; /* borrowed from the thread */
+
+    tally_csv_reader csv;
+    tally_schema learned; /* with a plan: the unit's own categories */
+    tally_frame frame;
+    tally_unusable_rows unusable;
+    tally_stream head; /* of a divided text; the dialect points into it */
+
+    size_t row;                    /* in the Arrow batch */
+    tally_strbuf cell;             /* one of its values as text */
+    double marker_min, marker_max; /* of the numbers that mean missing */
+    uint64_t hash;
+} tally_unit_reader;
+
+/* These fail as the functions of csv_parse.h.  In a range of bytes, lines count from its start. */
+tally_status tally_unit_reader_open(tally_unit_reader *u);
+tally_status tally_unit_reader_next(tally_unit_reader *u, bool *found);
+
+/* After the last row: a hash of the input, whatever the schema. */
+uint64_t tally_unit_reader_hash(tally_unit_reader *u);
+
+/* After the last row: the lines of a range of bytes; otherwise 0. */
+size_t tally_unit_reader_lines(const tally_unit_reader *u);
+
+void tally_unit_reader_close(tally_unit_reader *u);
+
+#endif
