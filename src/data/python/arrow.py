@@ -128,6 +128,15 @@ def read_features(schema: Any) -> dict[str, dict]:
     return {name: feature for name, feature in (info.get("features") or {}).items() if isinstance(feature, dict)}
 
 
+def pandas_index(schema: Any) -> set[str]:
+    """The columns that hold the index of a DataFrame, unless it has no feature without them."""
+    try:
+        names = {name for name in schema.pandas_metadata["index_columns"] if isinstance(name, str)}
+    except (KeyError, TypeError, ValueError):
+        return set()
+    return names if len(set(schema.names) - names) > 1 else set()
+
+
 # ---- buffers: for each column its null flags, offsets and values ----
 
 def null_flags(array: Any) -> Any:
@@ -205,6 +214,7 @@ class Reader:
         classes = {name: feature["names"] for name, feature in features.items() if name in kinds
                    and feature.get("_type") == "ClassLabel" and feature.get("names") and types.is_integer(kinds[name])}
         widths = self.find_vectors(kinds, **table) if table else {}
+        index = pandas_index(self.file.schema)
         for name, kind in kinds.items():
             if widths.get(name):
                 code = FLOAT64 if is_spark_vector(kind) else item_type(kind)
@@ -214,7 +224,7 @@ class Reader:
             code, encode = self.choose_encoder(kind, classes.get(name) if names_classes else None)
             is_image = ("bytes" in field_names(kind) and features.get(name, {}).get("_type", "Image") == "Image"
                         or is_binary(kind) and name.lower() in ("image", "img", "jpg", "jpeg", "png", "content"))
-            self.add(name, encode, [{"name": name, "type": code, "is_image": is_image,
+            self.add(name, encode, [{"name": name, "type": code, "is_image": is_image, "is_index": name in index,
                                      "is_list": keeps_binary and item_type(kind) is not None}])
         for name, value in partitions.items():
             if name.lower() not in map(str.lower, kinds):

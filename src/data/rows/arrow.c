@@ -53,9 +53,11 @@ static tally_status read_columns(tally_arrow_reader *r)
         const char *name = tally_json_text_at(c, "name");
 
         r->column[r->columns] = (tally_arrow_column){
-            name, (tally_arrow_type)count_at(c, "type"),
+            name,
+            (tally_arrow_type)count_at(c, "type"),
             json_is_true(json_object_get(c, "is_list")),
             json_is_true(json_object_get(c, "is_image")),
+            json_is_true(json_object_get(c, "is_index")),
             json_object_get(json_object_get(r->schema, "classes"), name)};
     }
     return TALLY_OK;

@@ -22,6 +22,7 @@ typedef struct tally_arrow_column {
     tally_arrow_type type;
     bool is_list;  /* of numbers; only with keeps_binary */
     bool is_image; /* by its type and name; the bytes are not examined */
+    bool is_index; /* of a DataFrame of pandas */
     json_t
         *class_names; /* of a ClassLabel, or NULL.  Tables get TEXT, texts indices. */
 

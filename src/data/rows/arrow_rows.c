@@ -89,7 +89,10 @@ static tally_status read_preview(tally_row_reader *r, tally_preview *p)
         TALLY_TRY(tally_arrow_select(&r->arrow, r->request.first_group,
                                      r->request.groups, NULL));
     r->at = 0;
-    return tally_dialect_describe(&r->dialect, p, true);
+    TALLY_TRY(tally_dialect_describe(&r->dialect, p, true));
+    for (size_t k = 0; k < p->columns; k++)
+        r->dialect.profile[k].is_index = r->arrow.column[k].is_index;
+    return TALLY_OK;
 }
 
 tally_status tally_arrow_rows_open(tally_row_reader *r, const char *path)

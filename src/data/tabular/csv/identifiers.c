@@ -1,6 +1,7 @@
 /* identifiers.c — recognizes numeric columns that identify rows or things.
  *
  *     no name, "Unnamed: 0"          integers in any order: an index of pandas or R
+ *     __index_level_0__              any values, as with a named index of pandas in Parquet
  *     id, user_id, OrderNo, index    integers, nearly all distinct
  *     userid, x                      rising integers; for x only 1, 2, 3, ...
  *     any other first column         1, 2, 3, ..., unless it is a time or the only feature
@@ -67,6 +68,9 @@ const char *tally_identifier_reason(const tally_dialect *f, size_t k)
     if (!f->name) return k == 0 && p->counts && many && has_others ? "row index" : NULL;
     const char *name = f->name[k];
     const size_t n = strlen(name);
+    if (p->is_index || strncmp(name, "__index_level_", 14) == 0 ||
+        strcmp(name, "__null_dask_index__") == 0)
+        return "row index";
     if (is_unnamed(name) && (distinct || (k == 0 && whole))) return "row index";
     if (is_unnamed(name) && k == 0 && p->values && !tally_profile_is_numeric(p))
         return "row identifier";
