@@ -446,6 +446,7 @@ tally_program_test(classifiers TIER ci USES torch FOLDER python SECONDS 40)
 tally_program_test(published-classifiers TIER all USES torch models FOLDER python SECONDS 40)
 tally_program_test(input-files TIER ci USES torch FOLDER python IN sanitize SECONDS 15)
 tally_program_test(parts TIER ci USES torch FOLDER python IN sanitize SECONDS 30)
+tally_program_test(large-tables TIER ci USES torch FOLDER python IN sanitize SECONDS 30)
 
 # ---- inference and export ----
 tally_program_test(pretrained TIER quick IN sanitize SECONDS 10)
