@@ -326,6 +326,7 @@ tally_program_test(tokenizer-settings TIER quick IN sanitize SECONDS 5)
 tally_program_test(token-cost TIER ci IN sanitize SECONDS 5)
 tally_program_test(texts TIER quick IN sanitize)
 tally_program_test(data-sets TIER quick IN sanitize)
+tally_program_test(slow-data TIER ci SECONDS 20)
 tally_program_test(preferences TIER quick IN sanitize SECONDS 15)
 tally_program_test(transformer TIER quick)
 tally_program_test(pictures TIER quick)
@@ -447,6 +448,7 @@ tally_program_test(published-classifiers TIER all USES torch models FOLDER pytho
 tally_program_test(input-files TIER ci USES torch FOLDER python IN sanitize SECONDS 15)
 tally_program_test(parts TIER ci USES torch FOLDER python IN sanitize SECONDS 30)
 tally_program_test(large-tables TIER ci USES torch FOLDER python IN sanitize SECONDS 30)
+tally_program_test(image-shards TIER ci USES torch FOLDER python IN sanitize SECONDS 30)
 
 # ---- inference and export ----
 tally_program_test(pretrained TIER quick IN sanitize SECONDS 10)

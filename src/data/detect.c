@@ -1,6 +1,7 @@
 /* detect.c — the data source that reads a file or folder.
  *
  *     folder with MNIST's file names        idx
+ *     tar or Parquet shards of images       pictures
  *     folder of shards, without images      jsonl; csv if a label is named
  *     other folder                          pictures
  *     .npz with an adjacency matrix         graph
@@ -18,6 +19,7 @@
 #include "data/detect.h"
 
 #include "base/file.h"
+#include "data/image/shards/probe.h"
 #include "data/io/file_name.h"
 #include "data/io/npz.h"
 #include "data/io/stream.h"
@@ -134,6 +136,9 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
 
     if (hint == TALLY_HINT_LABELED_TEXTS)
         source = "labeled_text:train";
+    else if ((hint == TALLY_HINT_NONE || hint == TALLY_HINT_TABLE) &&
+             tally_image_shards_probe(path, hint == TALLY_HINT_NONE))
+        source = "pictures:dir";
     else if (stat(path, &facts) == 0 && S_ISDIR(facts.st_mode))
         TALLY_TRY(detect_folder(path, hint, &source));
     else

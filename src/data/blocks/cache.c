@@ -232,7 +232,7 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
     if ((double)bytes > available + evictable)
         return TALLY_FAIL(
             FILE,
-            "the prepared data takes %s MB, and the disk of %s has %s MB left; " ADVICE,
+            "the prepared data needs at least %s MB more, and the disk of %s has %s MB left; " ADVICE,
             TALLY_DIGITS(1e-6 * (double)bytes, 3), c->folder,
             TALLY_DIGITS(1e-6 * available, 3));
     if (count) qsort(e, count, sizeof *e, compare);

@@ -84,6 +84,20 @@ tally_status tally_group_gather_host(const char *topic, tally_passage own,
     return gather(topic, TALLY_PER_HOST, own, all);
 }
 
+tally_status tally_group_refuse_absent(void)
+{
+    return TALLY_FAIL(
+        ABORTED,
+        "the hosts have different data: all need the same format, columns and splits");
+}
+
+tally_status tally_group_refuse_remote(void)
+{
+    return TALLY_FAIL(
+        UNSUPPORTED,
+        "this needs a sample of another host, which --shards local keeps there");
+}
+
 /* ---- once ---- */
 
 typedef struct computation {

@@ -58,4 +58,9 @@ tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64
                               tally_status (*compute)(void *context, tally_strbuf *out),
                               void *context, tally_strbuf *result);
 
+/* The failures of local shards: a rank was absent, or a sample is on another host.  The first
+ * gives way to the absent rank's own failure. */
+tally_status tally_group_refuse_absent(void);
+tally_status tally_group_refuse_remote(void);
+
 #endif

@@ -33,7 +33,7 @@ typedef struct preparation {
     tally_block_store *store;
     const tally_data_group *group;
     tally_arena arena;
-    tally_gathered states, records;
+    tally_gathered states, records, host_records;
     uint64_t topic;
     bool has_index, all_have_index;
     int builders, builder; /* ranks that divide this input; this one's place, or -1 */
@@ -60,13 +60,6 @@ static tally_status gather(const preparation *p, const char *phase, bool all_hos
                      : tally_group_gather_host(topic, own, all);
 }
 
-static tally_status rank_is_absent(void)
-{
-    return TALLY_FAIL(
-        ABORTED,
-        "the hosts have different data: all need the same format, columns and splits");
-}
-
 static const rank_state *state_of(const preparation *p, int rank)
 {
     return (const void *)p->states.of[rank].at;
@@ -88,6 +81,7 @@ static tally_status open_cache(preparation *p)
     tally_block_store *s = p->store;
 
     s->index.on_disk = true;
+    s->index.folder = s->cache.folder;
     TALLY_TRY(tally_cache_locate(&s->cache));
     TALLY_TRY(tally_cache_keep(&s->cache, s->key, s->input.count + 1));
     p->has_index = store_load_index(s);
@@ -108,10 +102,10 @@ static tally_status exchange_states(preparation *p)
     for (int r = 0; r < g->size; r++) {
         const rank_state *state = state_of(p, r);
 
-        if (!state && g->local) return rank_is_absent();
+        if (!state && g->local) return tally_group_refuse_absent();
         if (!state) continue;
         if (g->host[r] == g->host[g->rank] && state->units != own.units)
-            return rank_is_absent();
+            return tally_group_refuse_absent();
         if (state->on_disk && !s->index.on_disk) TALLY_TRY(open_cache(p));
         if (!state->has_index) p->all_have_index = false;
     }
@@ -139,6 +133,37 @@ static tally_status deal(preparation *p)
 }
 
 /* ---- the records ---- */
+
+static void remove_summaries(tally_strbuf *message)
+{
+    char *bytes = message->at;
+    size_t kept = 0;
+
+    for (size_t at = 0; at < message->n;) {
+        unit_record *r = (void *)(bytes + at + sizeof(unit_header));
+        const size_t whole = r->size, rest = sizeof *r + r->blocks * sizeof *r->block;
+
+        r->size = rest;
+        r->summary_bytes = 0;
+        memmove(bytes + kept, bytes + at, sizeof(unit_header) + rest);
+        kept += sizeof(unit_header) + rest;
+        at += sizeof(unit_header) + whole;
+    }
+    message->n = kept;
+}
+
+/* The other hosts get the records without their summaries. */
+static tally_status gather_privately(preparation *p, tally_strbuf *message,
+                                     bool has_records)
+{
+    TALLY_TRY(
+        gather(p, "summaries", false, tally_strbuf_text(message), &p->host_records));
+    if (has_records) remove_summaries(message);
+    TALLY_TRY(gather(p, "records", true, tally_strbuf_text(message), &p->records));
+    for (int r = 0; r < p->group->size; r++)
+        if (p->host_records.of[r].at) p->records.of[r] = p->host_records.of[r];
+    return TALLY_OK;
+}
 
 static tally_status build_and_gather(preparation *p)
 {
@@ -168,6 +193,8 @@ static tally_status build_and_gather(preparation *p)
         tally_strbuf_add(&message, record->at, record->n);
     }
     TALLY_TRY(tally_strbuf_status(&message));
+    if (p->group->local && s->input.private_summaries)
+        return gather_privately(p, &message, !status);
     return gather(p, "records", s->index.on_disk || p->group->local,
                   tally_strbuf_text(&message), &p->records);
 }
@@ -218,7 +245,7 @@ static tally_status add_received(preparation *p, int host, size_t count)
             at += sizeof *h + ((const unit_record *)(h + 1))->size;
         }
     for (size_t i = 0; i < count; i++) {
-        if (!header[i]) return rank_is_absent();
+        if (!header[i]) return tally_group_refuse_absent();
         const unit_record *record = (const void *)(header[i] + 1);
 
         if (host >= 0 && host != g->host[g->rank]) {
@@ -337,6 +364,7 @@ tally_status store_prepare(tally_block_store *s)
     tally_progress_report(0, 0, NULL);
     tally_gathered_close(&p.states);
     tally_gathered_close(&p.records);
+    tally_gathered_close(&p.host_records);
     tally_arena_free(&p.arena);
     return status ? status : store_index_finish(s);
 }

@@ -175,11 +175,7 @@ static tally_status load(tally_block_store *s, size_t block)
     const size_t unit = info->input;
     unit_state seen = {0};
 
-    if (unit == SIZE_MAX)
-        return TALLY_FAIL(
-            UNSUPPORTED,
-            "this needs a sample of host %d, which --shards local keeps there",
-            info->host);
+    if (unit == SIZE_MAX) return tally_group_refuse_remote();
     const unit_record *record = s->unit[unit].record.at;
     const block_record *r = &record->block[block - info->first_block];
 

@@ -58,9 +58,11 @@ typedef struct tally_store_input {
     void (*close_workspace)(void *workspace); /* may be NULL */
     void *context;                            /* must outlive the store */
 
-    int max_threads;    /* 0: those of the rank; 1: calls of `build` never overlap */
-    bool transient;     /* the input has no stamp, as a pipe: it stays in memory */
-    bool persistent;    /* costly to build: cached on disk even if it is small */
+    int max_threads; /* 0: those of the rank; 1: calls of `build` never overlap */
+    bool transient;  /* the input has no stamp, as a pipe: it stays in memory */
+    bool persistent; /* costly to build: cached on disk even if it is small */
+    bool
+        private_summaries; /* with local shards, other hosts get empty ones, and another hash */
     const char *folder; /* NULL: the cache folder of the settings */
 } tally_store_input;
 
@@ -109,8 +111,9 @@ typedef struct tally_store_index {
     const tally_block_info *block;
     size_t units, blocks;
     uint64_t rows, bytes;
-    uint64_t hash; /* of all summaries and blocks, without the arrays in place */
-    bool on_disk;  /* false: small data, of which reading all rows is cheap */
+    uint64_t hash;      /* of all summaries and blocks, without the arrays in place */
+    bool on_disk;       /* false: small data, of which reading all rows is cheap */
+    const char *folder; /* of the cache, if on_disk */
 } tally_store_index;
 
 const tally_store_index *tally_store_index_of(const tally_block_store *store);

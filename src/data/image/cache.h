@@ -1,9 +1,11 @@
-/* cache.h — the images of a folder, decoded once and memory-mapped from disk. */
+/* cache.h — decoded images in the block store. */
 
 #ifndef TALLY_DATA_IMAGE_CACHE_H
 #define TALLY_DATA_IMAGE_CACHE_H
 
-#include "data/image/decode/resample.h"
+#include "base/allocation.h"
+#include "data/blocks/store.h"
+#include "data/image/decode/decode.h"
 #include "data/image/folder/list.h"
 
 typedef enum tally_image_state {
@@ -19,44 +21,70 @@ typedef struct tally_image_stats {
     uint16_t state;
     bool has_16_bits;
     bool is_png_or_jpeg;
-    uint32_t why; /* if damaged: offset of the error message in the block's text */
+    uint32_t text; /* offset in the unit's text of its error message, or its label */
 } tally_image_stats;
 
 tally_image_stats tally_image_measure(const uint8_t *pixels, size_t n);
 
-/* Consecutive files of a list, as stored on disk. */
-typedef struct tally_image_block {
+uint64_t tally_image_format_hash(const tally_image_format *format, uint64_t user);
+
+/* Consecutive entries of a list. */
+typedef struct tally_image_unit {
     size_t first, count;
-    uint64_t key;
-    uint8_t *at; /* mapped: the pixels of each file, stats, text, trailer */
-    size_t bytes;
     const tally_image_stats *stats;
     const char *text;
-} tally_image_block;
+} tally_image_unit;
 
+/* Set the first group in a zeroed struct. */
 typedef struct tally_image_cache {
-    char folder[4096];
+    const char *folder; /* NULL: the default */
     tally_image_format format;
-    tally_image_block *block; /* owned */
+
+    tally_block_store *store;
+    tally_image_unit *unit; /* of this host */
     size_t count;
-    bool made; /* this process has created a block */
+    uint64_t first_row; /* in the store, of this host's first image */
+    size_t block_images;
+    tally_arena arena; /* also for the context of `build` */
 } tally_image_cache;
 
-/* Maps the cached images and decodes the missing ones.  Processes that open the same
- * folder at the same time share the work, also across machines and runs.
- *
- * folder  NULL: the user's default cache
- * l       borrowed until the call returns
- *
- * Close c also after a failure.  Returns TALLY_FILE, TALLY_MEMORY, or TALLY_UNSUPPORTED
- * if this build lacks a decoder. */
-tally_status tally_image_cache_open(tally_image_cache *c, const char *folder,
-                                    const tally_image_list *l,
-                                    const tally_image_format *format);
+/* input: its units, and a `build` that uses the writer below.  images: about how many they have.
+ * Close c also after a failure.  Collective. */
+tally_status tally_image_cache_open(tally_image_cache *c, uint64_t images,
+                                    tally_store_input input);
+
+/* Of a row of the store. */
+tally_status tally_image_cache_pixels(const tally_image_cache *c, uint64_t row,
+                                      const uint8_t **pixels);
 
 /* Whether any file has 16 bits per value. */
 bool tally_image_cache_has_16_bits(const tally_image_cache *c);
 
 void tally_image_cache_close(tally_image_cache *c);
+
+/* Writes one unit.  Starts as {0}. */
+typedef struct tally_image_writer {
+    tally_image_decoder decoder;
+    tally_unit_writer *out;
+    uint8_t *pixels; /* of a block */
+    size_t count, capacity, each;
+    tally_strbuf text;
+} tally_image_writer;
+
+tally_status tally_image_writer_open(tally_image_writer *w, const tally_image_cache *c,
+                                     tally_unit_writer *out);
+
+/* Where the next image belongs, before it is added.  text may be NULL. */
+uint8_t *tally_image_writer_pixels(const tally_image_writer *w);
+tally_status tally_image_writer_add(tally_image_writer *w, tally_image_stats stats,
+                                    const char *text);
+tally_status tally_image_writer_add_decoded(tally_image_writer *w,
+                                            tally_image_state state, const char *text);
+
+tally_status tally_image_writer_finish(tally_image_writer *w);
+void tally_image_writer_close(tally_image_writer *w);
+
+#define TALLY_SCOPED_IMAGE_WRITER                                                      \
+    __attribute__((cleanup(tally_image_writer_close))) tally_image_writer
 
 #endif

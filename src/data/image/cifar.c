@@ -159,7 +159,8 @@ static tally_status add_records(const tally_cifar *c, size_t i, const char *path
                               "%zu",
                               path, at, label, classes);
         tally_image_stats stats = tally_image_measure(pixels, PIXELS);
-        TALLY_TRY(tally_image_splits_add(s, set, pixels, label, &stats));
+        TALLY_TRY(tally_image_splits_add(
+            s, set, (at + k->labels) * TALLY_CIFAR_FILES + i, label, &stats));
     }
     return TALLY_OK;
 }
@@ -177,6 +178,11 @@ tally_status tally_cifar_open(tally_cifar *c, tally_image_splits *s, const char 
         TALLY_TRY(add_records(c, i, path, k, coarse, schema->classes, s));
     }
     return TALLY_OK;
+}
+
+const uint8_t *tally_cifar_pixels(const tally_cifar *c, uint64_t place)
+{
+    return c->file[place % TALLY_CIFAR_FILES].at + place / TALLY_CIFAR_FILES;
 }
 
 void tally_cifar_close(tally_cifar *c)

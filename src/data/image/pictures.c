@@ -1,17 +1,22 @@
-/* pictures.c — image files in folders; or CIFAR's binary files.
+/* pictures.c — image files in folders or in shards; or CIFAR's binary files.
  *
  *     images:dir=photos,size=32     photos/cat/1.jpg, photos/dog/2.png, ...
  *     images:dir=cifar-10-batches-bin
  *
- * Each image is decoded to planar pixels of `size`, cached on disk and memory-mapped
+ * Each image is decoded to planar pixels of `size`, and kept in the block store
  * (cache.c).  The ranks of a machine share those pages, so a process needs only a
- * pointer and a label per image.  A batch is converted through a lookup table of 256
+ * row and a label per image.  A batch is converted through a lookup table of 256
  * values, as in images.c.  If any file has 16 bits, all are stored with 16. */
 
 #include "base/text.h"
+#include "data/blocks/group.h"
 #include "data/image/cifar.h"
+#include "data/image/folder/decoding.h"
 #include "data/image/folder/folder.h"
+#include "data/image/hosts.h"
 #include "data/image/images.h"
+#include "data/image/shards/probe.h"
+#include "data/image/shards/shards.h"
 #include "data/image/summary.h"
 #include "data/io/file_name.h"
 #include "data/source.h"
@@ -32,8 +37,9 @@ typedef struct image_options {
 } image_options;
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, image_options, dir, NULL, NULL,
-                 "folder of images, such as one with a subfolder per class; required"),
+    TALLY_OPTION(
+        TEXT, image_options, dir, NULL, NULL,
+        "folder with a subfolder per class, or with tar or Parquet shards; required"),
     TALLY_OPTION(SIZES, image_options, size, "32", "[1, 4096]",
                  "size to which images are resized: one side, or height x width"),
     TALLY_OPTION(CHOICE, image_options, fit, "crop", TALLY_IMAGE_FITS,
@@ -62,8 +68,9 @@ static const tally_option options[] = {
                  "the subfolders are classes, although they look like splits"),
     TALLY_OPTION(FLAG, image_options, coarse, "false", NULL,
                  "use the 20 superclasses of CIFAR-100 instead of its 100 classes"),
-    TALLY_OPTION(TEXT, image_options, cache, NULL, NULL,
-                 "cache folder for decoded images; default: ~/.cache/tally/pictures"),
+    TALLY_OPTION(
+        TEXT, image_options, cache, NULL, NULL,
+        "cache folder for decoded images; default: $TALLY_CACHE, or ~/.cache/tally/blocks"),
     TALLY_OPTION(CHOICE, image_options, scale, "standard", "standard|unit|none",
                  "standard: (x - mean) / std of all training pixels; unit: x / 255"),
     TALLY_OPTION(TEXT, image_options, validation, NULL, NULL,
@@ -99,7 +106,7 @@ static tally_status check_folder(const char *option, const char *path)
     if (stat(path, &info) != 0)
         return TALLY_FAIL(FILE, "data images: cannot read %s=%s: %s", option, path,
                           strerror(errno));
-    if (S_ISDIR(info.st_mode)) return TALLY_OK;
+    if (S_ISDIR(info.st_mode) || tally_image_shards_probe(path, false)) return TALLY_OK;
     return TALLY_FAIL(FILE, "data images: %s=%s is not a folder%s", option, path,
                       tally_name_is_compressed(path) ? "; unpack it first" : "");
 }
@@ -175,24 +182,42 @@ static tally_folder_rules choose_rules(const tally_source *s,
         .nested = o->nested,
         .alike = o->alike,
         .is_test = is_test,
+        .is_part = tally_group_get()->local,
         .unlabelled = s->unlabelled,
         .labels = f == p->folder || is_rule ? o->labels : "auto",
         .column = o->target ? o->target : o->label,
         .has_targets = p->schema.target.kind == TALLY_NUMBER};
 }
 
-/* Only decoding shows how many bits the files have. */
-static tally_status decode(image_source *p, const char *cache, tally_image_folder *f,
-                           tally_image_format *format)
+static tally_status decode(const image_options *o, tally_image_folder *f,
+                           const char *path, const tally_folder_rules *rules,
+                           const tally_image_format *format)
 {
-    TALLY_TRY(tally_image_cache_open(&f->cache, cache, &f->list, format));
-    if (p->schema.classes) return TALLY_OK;
-    format->deep = tally_image_cache_has_16_bits(&f->cache);
-    p->schema.bits = format->deep ? 16 : 8;
-    p->schema.label_files = true;
-    if (!format->deep) return TALLY_OK;
     tally_image_cache_close(&f->cache);
-    return tally_image_cache_open(&f->cache, cache, &f->list, format);
+    f->cache = (tally_image_cache){o->cache, *format};
+    return f->shards.n
+               ? tally_image_shards_decode(&f->cache, &f->list, &f->shards, path, rules)
+               : tally_image_folder_decode(&f->cache, &f->list);
+}
+
+/* Only decoding shows how many bits the files have. */
+static tally_status read_images(const tally_source *s, tally_image_folder *f,
+                                const char *path, const tally_folder_rules *rules,
+                                tally_image_format *format)
+{
+    image_source *p = s->inner;
+
+    TALLY_TRY(tally_image_shards_find(&f->shards, path, rules));
+    if (!f->shards.n) TALLY_TRY(tally_image_folder_read(&f->list, path, rules));
+    TALLY_TRY(decode(s->options, f, path, rules, format));
+    if (p->schema.classes) return TALLY_OK;
+    uint64_t deep = tally_image_cache_has_16_bits(&f->cache);
+
+    TALLY_TRY(tally_hosts_sum(&deep, NULL, 1));
+    format->deep = deep;
+    p->schema.bits = deep ? 16 : 8;
+    p->schema.label_files = true;
+    return deep ? decode(s->options, f, path, rules, format) : TALLY_OK;
 }
 
 static tally_status refuse_folder(const tally_image_folder *f, size_t classes)
@@ -206,6 +231,9 @@ static tally_status refuse_folder(const tally_image_folder *f, size_t classes)
         return TALLY_FAIL(
             FORMAT, "%s has readable images of only one class, expected two or more%s",
             l->root, omitted);
+    if (f->shards.n)
+        return TALLY_FAIL(FORMAT, "%s has no readable images with labels%s", l->root,
+                          omitted);
     if (l->unlabeled)
         return TALLY_FAIL(
             FORMAT,
@@ -224,14 +252,12 @@ static tally_status refuse_folder(const tally_image_folder *f, size_t classes)
 static tally_status open_folder(tally_source *s, tally_image_folder *f,
                                 const char *path, tally_image_format *format)
 {
-    const image_options *o = s->options;
     image_source *p = s->inner;
     const tally_folder_rules rules = choose_rules(s, f);
     const bool is_new = p->schema.classes == 0;
     const tally_image_samples *of = p->splits.of;
 
-    TALLY_TRY(tally_image_folder_read(&f->list, path, &rules));
-    TALLY_TRY(decode(p, o->cache, f, format));
+    TALLY_TRY(read_images(s, f, path, &rules, format));
     TALLY_TRY(tally_image_splits_fill(&p->splits, f, f == p->folder ? p->fraction : 0,
                                       &p->schema, s->unlabelled));
     if (is_new && !s->unlabelled && p->schema.classes < (rules.has_targets ? 1 : 2))
@@ -271,8 +297,6 @@ static tally_status open_folders(tally_source *s, tally_image_format *format)
     if (!status && o->validation)
         status = open_folder(s, &p->folder[1 + has_two], o->validation, format);
     if (!status) tally_image_summary_print(&summary, s->note, sizeof s->note);
-    for (size_t i = 0; i < 3; i++)
-        tally_image_list_close(&p->folder[i].list);
     return status;
 }
 
@@ -307,7 +331,7 @@ static tally_status fit_scale(image_source *p, const image_options *o, size_t fe
     to->from = 0;
     to->by = o->scale == TALLY_SCALE_UNIT ? 255 : 1;
     if (o->scale == TALLY_SCALE_STANDARD)
-        tally_image_schema_standard(to, train->count * features, p->splits.sum,
+        tally_image_schema_standard(to, train->total * features, p->splits.sum,
                                     p->splits.squares);
     if (o->scale == TALLY_SCALE_STANDARD && p->folder->cache.format.deep) {
         to->from /= 257;
@@ -330,19 +354,25 @@ static tally_status begin_target(tally_column *target, const image_options *o,
     return target->name ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a name");
 }
 
-static void standardize_targets(image_source *p, bool known)
+static tally_status standardize_targets(image_source *p, bool known)
 {
     tally_image_splits *s = &p->splits;
 
     if (!known)
-        tally_target_measure(&p->schema.target, s->targets[TALLY_TRAIN].at,
-                             s->of[TALLY_TRAIN].count);
+        TALLY_TRY(tally_hosts_measure_target(
+            &p->schema.target, s->targets[TALLY_TRAIN].at, s->of[TALLY_TRAIN].count));
     for (size_t k = 0; k < 3; k++) {
         for (size_t i = 0; i < s->targets[k].n / sizeof(double); i++)
             s->of[k].label[i] = tally_target_label(
                 &p->schema.target, ((const double *)s->targets[k].at)[i]);
         s->hash = XXH3_64bits_withSeed(s->targets[k].at, s->targets[k].n, s->hash);
     }
+    return TALLY_OK;
+}
+
+static const tally_image_samples *samples_of(const image_source *p, tally_split split)
+{
+    return &p->splits.of[p->only_tests && split == TALLY_TRAIN ? TALLY_TEST : split];
 }
 
 static tally_status open(tally_source *s)
@@ -360,6 +390,7 @@ static tally_status open(tally_source *s)
     TALLY_TRY(begin_target(&p->schema.target, o, known));
     TALLY_TRY(tally_cifar_is_in(o->dir) ? open_cifar(s, &format)
                                         : open_folders(s, &format));
+    TALLY_TRY(tally_image_splits_join(&p->splits));
     s->features = tally_image_values(&format);
     if (!known) TALLY_TRY(fit_scale(p, o, s->features));
     tally_image_schema_values(&p->schema, p->value);
@@ -367,13 +398,16 @@ static tally_status open(tally_source *s)
     memcpy(p->schema.shape, format.shape, sizeof format.shape);
     if (!known) p->schema.fit = o->fit;
     p->schema.resizing = format.resizing;
-    if (p->schema.target.kind == TALLY_NUMBER) standardize_targets(p, known);
+    if (p->schema.target.kind == TALLY_NUMBER) TALLY_TRY(standardize_targets(p, known));
     p->schema.white = 255;
     s->classes = p->schema.classes;
-    s->train_count = p->splits.of[p->only_tests ? TALLY_TEST : TALLY_TRAIN].count;
-    s->validate_count = p->splits.of[TALLY_VALIDATE].count;
-    s->test_count = p->splits.of[TALLY_TEST].count;
+    s->train_count = samples_of(p, TALLY_TRAIN)->total;
+    s->validate_count = samples_of(p, TALLY_VALIDATE)->total;
+    s->test_count = samples_of(p, TALLY_TEST)->total;
     s->hash = p->splits.hash;
+    TALLY_TRY(tally_hosts_sum(&s->hash, NULL, 1));
+    for (tally_split k = TALLY_TRAIN; k <= TALLY_TEST; k++)
+        TALLY_TRY(tally_image_samples_publish(samples_of(p, k), s, k));
     free(s->schema);
     s->schema = tally_image_schema_print(&p->schema);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
@@ -387,16 +421,23 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const image_source *p = s->inner;
 
     if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    if (p->only_tests && split == TALLY_TRAIN) split = TALLY_TEST;
-    const tally_image_samples *of = &p->splits.of[split];
-    TALLY_TRY(tally_source_check_rows(s, rows, n, of->count));
+    const tally_image_samples *of = samples_of(p, split);
+
+    TALLY_TRY(tally_source_check_rows(s, rows, n, of->total));
     for (size_t i = 0; i < n; i++, x += s->features) {
-        if (p->folder->cache.format.deep)
-            tally_image_convert_deep(&p->schema, of->pixels[rows[i]], s->features, x);
+        const uint64_t own = rows[i] - of->first;
+        const uint8_t *pixels;
+
+        if (own >= of->count) return tally_group_refuse_remote();
+        if (of->cache)
+            TALLY_TRY(tally_image_cache_pixels(of->cache, of->place[own], &pixels));
         else
-            tally_image_convert(p->value, p->schema.mean, of->pixels[rows[i]],
-                                s->features, x);
-        label[i] = of->label[rows[i]];
+            pixels = tally_cifar_pixels(&p->cifar, of->place[own]);
+        if (p->folder->cache.format.deep)
+            tally_image_convert_deep(&p->schema, pixels, s->features, x);
+        else
+            tally_image_convert(p->value, p->schema.mean, pixels, s->features, x);
+        label[i] = of->label[own];
     }
     return TALLY_OK;
 }
@@ -407,8 +448,11 @@ static void close(tally_source *s)
 
     if (!p) return;
     tally_image_splits_close(&p->splits);
-    for (size_t i = 0; i < 3; i++)
+    for (size_t i = 0; i < 3; i++) {
         tally_image_cache_close(&p->folder[i].cache);
+        tally_image_list_close(&p->folder[i].list);
+        tally_strbuf_close(&p->folder[i].shards);
+    }
     tally_cifar_close(&p->cifar);
     tally_image_schema_close(&p->schema);
     free(p);
@@ -428,7 +472,7 @@ const tally_source_ops tally_source_pictures = {
     .about =
         {.name = "pictures",
                 .brief =
-             "PNG, JPEG, BMP, TIFF and WebP images, in class folders or with a table of labels; or CIFAR",
+             "PNG, JPEG, BMP, TIFF and WebP images, in class folders, with a table of labels or in shards; or CIFAR",
                 .paper = "",
                 .options = options,
                 .options_size = sizeof(image_options),

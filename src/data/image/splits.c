@@ -9,6 +9,8 @@
 #include "data/image/splits.h"
 
 #include "base/text.h"
+#include "data/blocks/extents.h"
+#include "data/image/hosts.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -22,9 +24,9 @@ static tally_status reserve(tally_image_samples *r)
 {
     if (r->count < r->capacity) return TALLY_OK;
     size_t capacity = r->capacity + r->capacity / 2 + 256;
-    const uint8_t **pixels = realloc(r->pixels, capacity * sizeof *pixels);
-    if (pixels) r->pixels = pixels;
-    int32_t *label = pixels ? realloc(r->label, capacity * sizeof *label) : NULL;
+    uint64_t *place = realloc(r->place, capacity * sizeof *place);
+    if (place) r->place = place;
+    int32_t *label = place ? realloc(r->label, capacity * sizeof *label) : NULL;
     if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu images", capacity);
     r->label = label;
     r->capacity = capacity;
@@ -32,14 +34,14 @@ static tally_status reserve(tally_image_samples *r)
 }
 
 tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
-                                    const uint8_t *pixels, int32_t label,
+                                    uint64_t place, int32_t label,
                                     const tally_image_stats *stats)
 {
     tally_image_samples *r = &s->of[set];
     const uint64_t is[] = {stats->hash, (uint64_t)label, (uint64_t)set};
 
     TALLY_TRY(reserve(r));
-    r->pixels[r->count] = pixels;
+    r->place[r->count] = place;
     r->label[r->count++] = label;
     s->hash = XXH3_64bits_withSeed(is, sizeof is, s->hash);
     if (set != TALLY_TRAIN) return TALLY_OK;
@@ -48,10 +50,49 @@ tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
     return TALLY_OK;
 }
 
+tally_status tally_image_splits_join(tally_image_splits *s)
+{
+    enum { SUM = 3, HIGH, LOW, VALUES };
+
+    uint64_t v[VALUES] = {s->of[0].count,
+                          s->of[1].count,
+                          s->of[2].count,
+                          s->sum,
+                          (uint64_t)(s->squares >> 32),
+                          (uint32_t)s->squares};
+    uint64_t before[VALUES];
+
+    TALLY_TRY(tally_hosts_sum(v, before, VALUES));
+    for (size_t k = 0; k < 3; k++) {
+        s->of[k].first = before[k];
+        s->of[k].total = v[k];
+    }
+    s->sum = v[SUM];
+    s->squares = ((tally_wide_sum)v[HIGH] << 32) + v[LOW];
+    return TALLY_OK;
+}
+
+tally_status tally_image_samples_publish(const tally_image_samples *of,
+                                         const tally_source *s, tally_split split)
+{
+    if (!of->cache || !of->total) return TALLY_OK;
+    const tally_store_index *index = tally_store_index_of(of->cache->store);
+    TALLY_SCOPED uint64_t *samples = tally_allocate(index->blocks, sizeof *samples);
+
+    if (!samples) return TALLY_FAIL(MEMORY, "no memory for a list of blocks");
+    for (size_t i = 0, b = 0; i < of->count; i++) {
+        while (of->place[i] >= index->block[b].first_row + index->block[b].rows)
+            b++;
+        samples[b]++;
+    }
+    TALLY_TRY(tally_hosts_sum(samples, NULL, index->blocks));
+    return tally_source_add_extents(s, split, of->cache->store, samples);
+}
+
 void tally_image_splits_close(tally_image_splits *s)
 {
     for (int i = 0; i < 3; i++) {
-        free(s->of[i].pixels);
+        free(s->of[i].place);
         free(s->of[i].label);
         tally_strbuf_close(&s->targets[i]);
     }
@@ -92,8 +133,8 @@ static bool is_of_older_run(const tally_image_cache *c,
                             const tally_image_schema *schema)
 {
     for (size_t i = 0; i < c->count && schema->name && !schema->bits; i++)
-        for (size_t k = 0; k < c->block[i].count; k++)
-            if (c->block[i].stats[k].is_png_or_jpeg) return true;
+        for (size_t k = 0; k < c->unit[i].count; k++)
+            if (c->unit[i].stats[k].is_png_or_jpeg) return true;
     return false;
 }
 
@@ -122,12 +163,11 @@ static void count(const splitter *d)
     for (size_t i = 0; i <= d->l->classes; i++)
         d->of[i].lowest = UINT64_MAX;
     for (size_t i = 0; i < d->c->count; i++) {
-        const tally_image_block *b = &d->c->block[i];
+        const tally_image_unit *b = &d->c->unit[i];
 
         for (size_t k = 0; k < b->count; k++) {
             const tally_image_file *f = &d->l->file[b->first + k];
-            class *is =
-                &d->of[f->class == TALLY_NO_CLASS ? d->l->classes : (size_t)f->class];
+            class *is = &d->of[f->class < 0 ? d->l->classes : (size_t)f->class];
             uint64_t hash = hash_of(d, &b->stats[k]);
 
             if (!is_used(d, &b->stats[k]) || d->set[f->set] == TALLY_NO_SPLIT) continue;
@@ -158,12 +198,11 @@ static tally_status name_classes(const splitter *d, tally_image_schema *schema)
     if (!schema->name) return TALLY_FAIL(MEMORY, "no memory for classes");
     for (size_t i = 0; i < d->l->classes; i++) {
         if (!d->of[i].count[TALLY_TRAIN]) continue;
-        d->of[i].label = (int32_t)schema->classes;
         schema->name[schema->classes] = strdup(d->l->class[i]);
         if (!schema->name[schema->classes++])
             return TALLY_FAIL(MEMORY, "no memory for classes");
     }
-    return TALLY_OK;
+    return tally_hosts_join_classes(schema);
 }
 
 static tally_status check_classes(const splitter *d, const tally_image_schema *schema,
@@ -199,9 +238,9 @@ static tally_status find_classes(const splitter *d, tally_image_schema *schema)
 {
     const bool is_new = schema->classes == 0;
 
+    if (is_new) TALLY_TRY(name_classes(d, schema));
     for (size_t i = 0; i < d->l->classes; i++)
         d->of[i].label = tally_image_schema_class(schema, d->l->class[i]);
-    if (is_new) TALLY_TRY(name_classes(d, schema));
     return check_classes(d, schema, is_new);
 }
 
@@ -210,14 +249,12 @@ static tally_status find_classes(const splitter *d, tally_image_schema *schema)
 static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlabelled,
                             size_t *passed_over)
 {
-    const size_t n = tally_image_bytes(&d->c->format);
-
     for (size_t i = 0; i < d->c->count; i++) {
-        const tally_image_block *b = &d->c->block[i];
+        const tally_image_unit *b = &d->c->unit[i];
 
         for (size_t k = 0; k < b->count; k++) {
             const tally_image_file *f = &d->l->file[b->first + k];
-            const class *is = f->class == TALLY_NO_CLASS ? NULL : &d->of[f->class];
+            const class *is = f->class < 0 ? NULL : &d->of[f->class];
             int set = d->set[f->set];
 
             if (!is_used(d, &b->stats[k]) || f->part == TALLY_NO_SPLIT ||
@@ -226,7 +263,8 @@ static tally_status add_all(tally_image_splits *s, const splitter *d, bool unlab
             *passed_over += set == TALLY_NO_SPLIT;
             if (set == TALLY_NO_SPLIT) continue;
             if (is && hash_of(d, &b->stats[k]) < is->bound) set = TALLY_TEST;
-            TALLY_TRY(tally_image_splits_add(s, (tally_split)set, b->at + k * n,
+            TALLY_TRY(tally_image_splits_add(s, (tally_split)set,
+                                             d->c->first_row + b->first + k,
                                              unlabelled ? 0 : is->label, &b->stats[k]));
             tally_strbuf_add(&s->targets[set], &f->target, sizeof f->target);
             TALLY_TRY(tally_strbuf_status(&s->targets[set]));
@@ -239,7 +277,12 @@ tally_status tally_image_splits_fill(tally_image_splits *s, tally_image_folder *
                                      double fraction, tally_image_schema *schema,
                                      bool unlabelled)
 {
-    const tally_image_list *l = &folder->list;
+    tally_image_list *l = &folder->list;
+    uint64_t has[] = {l->has[0], l->has[1], l->has[2]};
+
+    TALLY_TRY(tally_hosts_sum(has, NULL, 3));
+    for (size_t k = 0; k < 3; k++)
+        l->has[k] = has[k];
     splitter d = {
         .l = l, .c = &folder->cache, .of = calloc(l->classes + 1, sizeof *d.of)};
     tally_status status = TALLY_OK;
@@ -251,6 +294,8 @@ tally_status tally_image_splits_fill(tally_image_splits *s, tally_image_folder *
     map_sets(&d, folder->role);
     if (folder->lacks_validation && d.set[TALLY_VALIDATE] == TALLY_VALIDATE)
         d.set[TALLY_VALIDATE] = TALLY_NO_SPLIT;
+    for (size_t k = 0; k < 3; k++)
+        if (d.set[k] != TALLY_NO_SPLIT) s->of[d.set[k]].cache = d.c;
     count(&d);
     if (!unlabelled) {
         if (!l->has[TALLY_VALIDATE] && !l->has[TALLY_TEST]) bound(&d, fraction);

@@ -7,9 +7,12 @@
 #include "data/image/image_schema.h"
 
 typedef struct tally_image_samples {
-    const uint8_t **pixels; /* owned array of pointers into mapped files */
-    int32_t *label;         /* owned */
+    const tally_image_cache *cache; /* NULL: the pixels are CIFAR's */
+    uint64_t *place; /* owned: a row of its store, or as for tally_cifar_pixels */
+    int32_t *label;  /* owned */
     size_t count, capacity;
+    uint64_t first,
+        total; /* samples of the earlier hosts and of all, once they are joined */
 } tally_image_samples;
 
 typedef struct tally_image_splits {
@@ -21,7 +24,7 @@ typedef struct tally_image_splits {
 } tally_image_splits;
 
 tally_status tally_image_splits_add(tally_image_splits *s, tally_split set,
-                                    const uint8_t *pixels, int32_t label,
+                                    uint64_t place, int32_t label,
                                     const tally_image_stats *stats);
 
 typedef enum tally_folder_role {
@@ -35,6 +38,7 @@ typedef enum tally_folder_role {
 typedef struct tally_image_folder {
     tally_folder_role role;
     bool lacks_validation; /* another folder is the validation set */
+    tally_strbuf shards;   /* their plan, if it has shards instead of image files */
     tally_image_list list;
     tally_image_cache cache;
     size_t passed_over; /* images of the splits that its role does not use */
@@ -50,6 +54,13 @@ typedef struct tally_image_folder {
 tally_status tally_image_splits_fill(tally_image_splits *s, tally_image_folder *folder,
                                      double fraction, tally_image_schema *schema,
                                      bool unlabelled);
+
+/* Makes the totals and the sums those of all hosts (hosts.h). */
+tally_status tally_image_splits_join(tally_image_splits *s);
+
+/* Tells the source's users which blocks hold these samples.  Collective as above. */
+tally_status tally_image_samples_publish(const tally_image_samples *of,
+                                         const tally_source *s, tally_split split);
 
 void tally_image_splits_close(tally_image_splits *s);
 

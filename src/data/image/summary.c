@@ -11,6 +11,7 @@
 #include "base/allocation.h"
 #include "base/printable.h"
 #include "base/text.h"
+#include "data/blocks/group.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -37,14 +38,14 @@ static void add_files(text *t, const tally_image_folder *f, bool unlabelled)
 {
     tally_name_list loose = {0}, damaged = {0}, other = {0};
 
-    for (const tally_image_block *b = f->cache.block;
-         b && b < f->cache.block + f->cache.count; b++)
+    for (const tally_image_unit *b = f->cache.unit;
+         b && b < f->cache.unit + f->cache.count; b++)
         for (size_t k = 0; k < b->count; k++) {
             const tally_image_file *file = &f->list.file[b->first + k];
             const char *name = tally_image_list_name(&f->list, b->first + k);
 
             if (b->stats[k].state == TALLY_IMAGE_DAMAGED)
-                tally_name_list_add(&damaged, name, b->text + b->stats[k].why);
+                tally_name_list_add(&damaged, name, b->text + b->stats[k].text);
             else if (b->stats[k].state == TALLY_IMAGE_UNSUPPORTED)
                 tally_name_list_add(&other, name, NULL);
             else if (file->class == TALLY_NO_CLASS &&
@@ -167,6 +168,7 @@ static void add_splits(text *t, const tally_image_summary *s)
 
 static void add_all(text *t, const tally_image_summary *s)
 {
+    if (tally_group_get()->local) ADD(t, "this host has ");
     add_splits(t, s);
     if (!s->unlabelled && !s->schema->has_aliases) {
         add_absent(t, s, TALLY_TRAIN, "training");
@@ -185,7 +187,7 @@ static void add_all(text *t, const tally_image_summary *s)
             ADD(t, "; splits from %s",
                 tally_name_list_print(&f->list.split_folders, 3, t->list));
     }
-    ADD(t, "; cached in %s", s->folder->cache.folder);
+    ADD(t, "; cached in %s", tally_store_index_of(s->folder->cache.store)->folder);
 }
 
 void tally_image_summary_print(const tally_image_summary *s, char *to, size_t size)

@@ -41,7 +41,8 @@ bool tally_name_is_of(const char *path, const char *extensions)
 {
     size_t length = strlen(path);
 
-    return match(path, length - match(path, length, compressed), extensions) > 0;
+    return match(path, length, extensions) > 0 ||
+           match(path, length - match(path, length, compressed), extensions) > 0;
 }
 
 bool tally_name_is_compressed(const char *path)

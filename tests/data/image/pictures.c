@@ -1,4 +1,3 @@
-#include "data/image/cache_folder.h"
 #include "data/image/image_writer.h"
 #include "data/source.h"
 #include "support/expect.h"
@@ -242,6 +241,7 @@ Test(image_folder, are_decoded_once_and_again_where_the_cache_is_damaged)
     paint_classes(animals, 300);
     expect_ok(open_as(&s, "", NULL));
     uint64_t hash = s.hash;
+    const double sum = sum_tests(&s);
     tally_source_close(&s);
     size_t files = look_at_cache(), were = bytes;
     cr_assert(ge(sz, files, 1));
@@ -254,6 +254,7 @@ Test(image_folder, are_decoded_once_and_again_where_the_cache_is_damaged)
     nftw(path_of("cache"), spoil, 8, FTW_PHYS);
     expect_ok(open_as(&s, "", NULL));
     cr_assert(eq(u64, s.hash, hash));
+    cr_assert(ieee_ulp_eq(dbl, sum_tests(&s), sum, 1));
     tally_source_close(&s);
     cr_assert(eq(sz, look_at_cache(), files));
 }
@@ -286,13 +287,6 @@ Test(image_folder, an_unwritable_cache_is_reported)
     write_text("cache", "a file");
     snprintf(spec, sizeof spec, "pictures:dir=%s/photos,cache=%s/cache", root, root);
     expect_fail(tally_source_open(&s, spec), FILE, "cache");
-}
-
-Test(image_folder, lack_of_disk_space_is_reported_before_decoding)
-{
-    expect_ok(tally_cache_folder_check(root, 1, 1));
-    expect_fail(tally_cache_folder_check(root, (size_t)1 << 40, 1 << 20), FILE,
-                "--data.cache DIR stores");
 }
 
 /* ---- new images for a trained model ---- */

@@ -63,16 +63,10 @@ static bool is_image(tally_file_kind kind)
     return kind >= TALLY_FILE_PNG && kind <= TALLY_FILE_OTHER_IMAGE;
 }
 
-/* Reads the whole file, *n bytes, unless its first ones show that it cannot be decoded. */
-static tally_status read_file(tally_image_decoder *r, int file, const char *path,
-                              size_t *n, bool *unsupported)
+static tally_status identify(tally_image_decoder *r, const char *path, size_t n,
+                             bool *unsupported)
 {
-    struct stat info;
-    size_t rest;
-
-    TALLY_TRY(reserve(r, FIRST));
-    if (!tally_read_up_to(file, r->bytes, FIRST, n)) return read_error(path);
-    const tally_file_type type = tally_file_type_of(r->bytes, *n);
+    const tally_file_type type = tally_file_type_of(r->bytes, n);
 
     r->kind = type.kind;
     *unsupported = !is_image(type.kind);
@@ -84,6 +78,19 @@ static tally_status read_file(tally_image_decoder *r, int file, const char *path
                           "%s is %s, and Tally was built without its library; run "
                           "launch/setup and rebuild",
                           path, type.name);
+    return TALLY_OK;
+}
+
+/* Reads the whole file, *n bytes, unless its first ones show that it cannot be decoded. */
+static tally_status read_file(tally_image_decoder *r, int file, const char *path,
+                              size_t *n, bool *unsupported)
+{
+    struct stat info;
+    size_t rest;
+
+    TALLY_TRY(reserve(r, FIRST));
+    if (!tally_read_up_to(file, r->bytes, FIRST, n)) return read_error(path);
+    TALLY_TRY(identify(r, path, *n, unsupported));
     if (fstat(file, &info) != 0) return read_error(path);
     if ((uint64_t)info.st_size > bytes_most)
         return TALLY_FAIL(FORMAT, "larger than %d MB", (int)(bytes_most >> 20));
@@ -107,6 +114,19 @@ static uint64_t hash_scans(const uint8_t *bytes, size_t n)
     return at < n ? XXH3_64bits(bytes + at, n - at) : XXH3_64bits(bytes, n);
 }
 
+static tally_status decode(tally_image_decoder *r, size_t n, uint8_t *pixels)
+{
+    if (r->kind == TALLY_FILE_JPEG) {
+        memcpy(r->bytes + n, jpeg_end, END_MARK);
+        n += END_MARK;
+    }
+    assert(decoders[r->kind]);
+    TALLY_TRY(decoders[r->kind](r->bytes, n, &r->to));
+    if (r->kind == TALLY_FILE_JPEG) r->to.hash = hash_scans(r->bytes, n);
+    tally_resample_end(&r->to, pixels);
+    return TALLY_OK;
+}
+
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *unsupported)
 {
@@ -119,15 +139,21 @@ tally_status tally_image_decode(tally_image_decoder *r, const char *path,
     tally_status status = read_file(r, file, path, &n, unsupported);
     close(file);
     TALLY_TRY(status);
-    if (r->kind == TALLY_FILE_JPEG) {
-        memcpy(r->bytes + n, jpeg_end, END_MARK);
-        n += END_MARK;
-    }
-    assert(decoders[r->kind]);
-    TALLY_TRY(decoders[r->kind](r->bytes, n, &r->to));
-    if (r->kind == TALLY_FILE_JPEG) r->to.hash = hash_scans(r->bytes, n);
-    tally_resample_end(&r->to, pixels);
-    return TALLY_OK;
+    return decode(r, n, pixels);
+}
+
+tally_status tally_image_decode_bytes(tally_image_decoder *r, const char *path,
+                                      const void *bytes, size_t n, uint8_t *pixels)
+{
+    TALLY_TRY(reserve(r, n + END_MARK));
+    memcpy(r->bytes, bytes, n);
+    TALLY_TRY(identify(r, path, n < FIRST ? n : FIRST, &(bool){false}));
+    return decode(r, n, pixels);
+}
+
+bool tally_image_is_encoded(const void *bytes, size_t n)
+{
+    return is_image(tally_file_type_of(bytes, n < FIRST ? n : FIRST).kind);
 }
 
 bool tally_image_is_file(const char *path)
@@ -137,8 +163,8 @@ bool tally_image_is_file(const char *path)
     size_t n = 0;
 
     if (file < 0) return false;
-    bool good = tally_read_up_to(file, first, FIRST, &n) &&
-                is_image(tally_file_type_of(first, n).kind);
+    bool good =
+        tally_read_up_to(file, first, FIRST, &n) && tally_image_is_encoded(first, n);
     close(file);
     return good;
 }

@@ -22,8 +22,13 @@ typedef struct tally_image_decoder {
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *unsupported);
 
+/* The same for an image in memory, which comes from that file. */
+tally_status tally_image_decode_bytes(tally_image_decoder *r, const char *path,
+                                      const void *bytes, size_t n, uint8_t *pixels);
+
 /* Whether a file has the signature of an image. */
 bool tally_image_is_file(const char *path);
+bool tally_image_is_encoded(const void *bytes, size_t n);
 
 void tally_image_decoder_close(tally_image_decoder *r);
 

@@ -10,6 +10,7 @@
 #include "data/image/folder/folder.h"
 
 #include "base/allocation.h"
+#include "data/blocks/group.h"
 #include "data/image/folder/labels.h"
 
 #include <stdio.h>
@@ -77,8 +78,8 @@ static void name_split_folders(tally_image_list *l, const tally_image_layout *la
             tally_name_list_add(&l->split_folders, layout->folder[split], NULL);
 }
 
-tally_status tally_image_folder_read(tally_image_list *l, const char *root,
-                                     const tally_folder_rules *rules)
+static tally_status read_folder(tally_image_list *l, const char *root,
+                                const tally_folder_rules *rules)
 {
     tally_image_layout layout;
 
@@ -98,4 +99,31 @@ tally_status tally_image_folder_read(tally_image_list *l, const char *root,
             l->has[f->set] = true;
     }
     return TALLY_OK;
+}
+
+typedef struct request {
+    const char *root;
+    const tally_folder_rules *rules;
+} request;
+
+static tally_status read_and_pack(void *context, tally_strbuf *out)
+{
+    const request *q = context;
+    tally_image_list l;
+    const tally_status status = read_folder(&l, q->root, q->rules);
+
+    if (!status) tally_image_list_pack(&l, out);
+    tally_image_list_close(&l);
+    return status;
+}
+
+tally_status tally_image_folder_read(tally_image_list *l, const char *root,
+                                     const tally_folder_rules *rules)
+{
+    TALLY_SCOPED_STRBUF packed = {0};
+
+    *l = (tally_image_list){0};
+    TALLY_TRY(tally_group_once("image files", TALLY_PER_HOST, 0, read_and_pack,
+                               &(request){root, rules}, &packed));
+    return tally_image_list_unpack(l, packed.at);
 }

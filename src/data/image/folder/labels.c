@@ -74,6 +74,8 @@ static bool is_flat(const labeler *d, int part)
             return false;
         only = f->class;
     }
+    if (d->rules->is_part && only >= 0)
+        return tally_name_is_placeholder(d->l->class[only]);
     return has_images;
 }
 
@@ -183,7 +185,8 @@ static tally_status check_training_labels(const labeler *d, const char *doubt)
         classes += d->known[i];
     for (const tally_image_file *f = l->file; f < l->file + l->count; f++)
         images += f->set == TALLY_TRAIN && f->class >= 0;
-    if (classes < (d->rules->has_targets ? 1 : 2)) return refuse_flat(d, doubt);
+    if (classes < (d->rules->has_targets || d->rules->is_part ? 1 : 2))
+        return refuse_flat(d, doubt);
     if (d->is_forced || classes <= FEW_CLASSES || 2 * classes <= images)
         return TALLY_OK;
     return TALLY_FAIL(

@@ -12,6 +12,7 @@ typedef struct tally_folder_rules {
     tally_layout_version version;
     bool nested;        /* subfolders are classes, whatever they look like */
     bool is_test;       /* the folder is only evaluated on, and needs no training set */
+    bool is_part;       /* of the data of all hosts, so one class is enough */
     bool unlabelled;    /* labels are not needed */
     const char *labels; /* auto, names, folders, or the path of a table */
     const char *column; /* of that table; NULL: it is detected */

@@ -74,7 +74,7 @@ tally_status tally_image_list_sort_classes(tally_image_list *l, const bool *keep
     l->class_index = NULL;
     l->classes = 0;
     for (size_t i = 0; i < discovered; i++)
-        if (keep[i])
+        if (!keep || keep[i])
             sorted[l->classes++] = (class_entry){l->class[i], (int32_t)i};
         else
             free(l->class[i]);
@@ -243,6 +243,39 @@ tally_status tally_image_list_read(tally_image_list *l, const char *root,
 const char *tally_image_list_name(const tally_image_list *l, size_t i)
 {
     return (const char *)l->names.at + l->file[i].name;
+}
+
+void tally_image_list_pack(const tally_image_list *l, tally_strbuf *out)
+{
+    tally_strbuf_add(out, l, sizeof *l);
+    tally_strbuf_add(out, l->file, l->count * sizeof *l->file);
+    tally_strbuf_add(out, l->names.at, l->names.n);
+    tally_strbuf_add(out, l->root, strlen(l->root) + 1);
+    for (size_t i = 0; i < l->classes; i++)
+        tally_strbuf_add(out, l->class[i], strlen(l->class[i]) + 1);
+}
+
+tally_status tally_image_list_unpack(tally_image_list *l, const char *packed)
+{
+    memcpy(l, packed, sizeof *l);
+    const size_t classes = l->classes, files = l->count * sizeof *l->file;
+    const char *names = packed + sizeof *l + files, *text = names + l->names.n;
+
+    l->names = (tally_strbuf){0};
+    tally_strbuf_add(&l->names, names, (size_t)(text - names));
+    l->root = strdup(text);
+    l->file = calloc(l->file_capacity, sizeof *l->file);
+    l->class = calloc(l->class_capacity + 1, sizeof *l->class);
+    l->classes = 0;
+    if (!l->root || !l->file || !l->class)
+        return TALLY_FAIL(MEMORY, "no memory to list %s", text);
+    memcpy(l->file, packed + sizeof *l, files);
+    while (l->classes < classes) {
+        text += strlen(text) + 1;
+        if (!(l->class[l->classes++] = strdup(text)))
+            return TALLY_FAIL(MEMORY, "no memory for classes");
+    }
+    return tally_strbuf_status(&l->names);
 }
 
 void tally_image_list_close(tally_image_list *l)

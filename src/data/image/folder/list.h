@@ -55,8 +55,13 @@ const char *tally_image_list_name(const tally_image_list *l, size_t i);
 tally_status tally_image_list_class(tally_image_list *l, const char *name,
                                     int32_t *class);
 
-/* Sorts the classes by name and removes those for which keep is false, which no file has. */
+/* Sorts the classes by name and removes those for which keep is false, which no file has.
+ * keep may be NULL. */
 tally_status tally_image_list_sort_classes(tally_image_list *l, const bool *keep);
+
+/* A list with sorted classes, as a message to another rank. */
+void tally_image_list_pack(const tally_image_list *l, tally_strbuf *out);
+tally_status tally_image_list_unpack(tally_image_list *l, const char *packed);
 
 void tally_image_list_close(tally_image_list *l);
 

@@ -1,0 +1,182 @@
+/* decoding.c — decodes the files of a folder into the block store.
+ *
+ * A group has about 256 files that are consecutive by name, or fewer large ones.  The hash of a
+ * name decides where it ends (content-defined chunking), and its key hashes names, sizes and
+ * times, so a new image invalidates only a group or two.  Groups are cut into units.
+ *
+ * Pixels that release 0.6 has cached are copied instead of decoded.  It has a file per group:
+ *
+ *     KEY.pictures: pixels of each file | their stats | error messages | trailer */
+
+#include "data/image/folder/decoding.h"
+
+#include "base/scalar.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+enum {
+    GROUP_FILES = 256, /* on average */
+    GROUP_FILES_MAX = 4 * GROUP_FILES,
+    GROUP_KILOBYTES_MAX = 16 << 10, /* a few photographs: about 0.2 s of decoding */
+    UNIT_FILES_MIN = 16,
+    UNITS_WANTED = 128
+};
+
+typedef struct unit_files {
+    tally_span files, group;
+    uint64_t key; /* of the group */
+} unit_files;
+
+typedef struct decoding {
+    const tally_image_cache *cache;
+    const tally_image_list *list;
+    const unit_files *unit;
+} decoding;
+
+/* ---- the cache of release 0.6 ---- */
+
+typedef struct old_trailer {
+    char magic[16];
+    uint64_t key, count, text, checksum;
+} old_trailer;
+
+static tally_status read_old_file(const char *folder, uint64_t key, char **bytes,
+                                  size_t *n)
+{
+    const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
+    char usual[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
+
+    TALLY_TRY(cache && *cache == '/'
+                  ? tally_path(usual, "%s/tally/pictures", cache)
+                  : tally_path(usual, "%s/.cache/tally/pictures", home ? home : ""));
+    TALLY_TRY(
+        tally_path(path, "%s/%016" PRIx64 ".pictures", folder ? folder : usual, key));
+    return tally_file_read(path, 256 << 20, bytes, n);
+}
+
+static tally_status copy_old_pixels(const tally_image_cache *c, const unit_files *u,
+                                    tally_image_writer *w, bool *found)
+{
+    const size_t each = tally_image_bytes(&c->format),
+                 stats = (u->group.count * each + 7) / 8 * 8;
+    const size_t text = stats + u->group.count * sizeof(tally_image_stats);
+    TALLY_SCOPED char *file = NULL;
+    old_trailer end;
+    size_t n;
+
+    *found = !read_old_file(c->folder, u->key, &file, &n) && n >= text + sizeof end;
+    tally_error_clear();
+    if (!*found) return TALLY_OK;
+    memcpy(&end, file + n - sizeof end, sizeof end);
+    *found = end.key == u->key && end.count == u->group.count &&
+             end.checksum == XXH3_64bits(file, n - sizeof end);
+    for (size_t i = 0; *found && i < u->files.count; i++) {
+        const size_t k = u->files.first - u->group.first + i;
+        tally_image_stats image;
+
+        memcpy(&image, file + stats + k * sizeof image, sizeof image);
+        memcpy(tally_image_writer_pixels(w), file + k * each, each);
+        TALLY_TRY(tally_image_writer_add(
+            w, image,
+            image.state == TALLY_IMAGE_DAMAGED ? file + text + image.text : NULL));
+    }
+    return TALLY_OK;
+}
+
+/* ---- units ---- */
+
+static tally_status decode_file(const tally_image_list *l, size_t i,
+                                tally_image_writer *w)
+{
+    char path[TALLY_PATH_MOST];
+    bool unsupported;
+
+    TALLY_TRY(tally_path(path, "%s/%s", l->root, tally_image_list_name(l, i)));
+    const tally_status status = tally_image_decode(
+        &w->decoder, path, tally_image_writer_pixels(w), &unsupported);
+
+    if (status && status != TALLY_FORMAT) return status;
+    const tally_image_state state = !status       ? TALLY_IMAGE_GOOD
+                                    : unsupported ? TALLY_IMAGE_UNSUPPORTED
+                                                  : TALLY_IMAGE_DAMAGED;
+
+    return tally_image_writer_add_decoded(
+        w, state, state == TALLY_IMAGE_DAMAGED ? tally_error_sentence() : NULL);
+}
+
+static tally_status build(void *context, size_t unit, void **workspace,
+                          tally_unit_writer *out)
+{
+    const decoding *d = context;
+    const unit_files *u = &d->unit[unit];
+    TALLY_SCOPED_IMAGE_WRITER w = {0};
+    bool found;
+
+    (void)workspace;
+    TALLY_TRY(tally_image_writer_open(&w, d->cache, out));
+    TALLY_TRY(copy_old_pixels(d->cache, u, &w, &found));
+    for (size_t i = 0; i < u->files.count && !found; i++)
+        TALLY_TRY(decode_file(d->list, u->files.first + i, &w));
+    return tally_image_writer_finish(&w);
+}
+
+static void add_group(const tally_image_list *l, tally_span group, uint64_t key,
+                      tally_strbuf *units, tally_strbuf *files)
+{
+    size_t each = UNIT_FILES_MIN;
+
+    while (2 * each <= l->count / UNITS_WANTED)
+        each *= 2;
+    for (size_t at = 0; at < group.count; at += each) {
+        const unit_files f = {
+            {group.first + at, tally_min(each, group.count - at)},
+            group, key
+        };
+        tally_unit u = {.offset = at, .stamp = key};
+
+        for (size_t i = 0; i < f.files.count; i++)
+            u.bytes += ((uint64_t)l->file[f.files.first + i].kilobytes + 1) << 10;
+        tally_strbuf_add(units, &u, sizeof u);
+        tally_strbuf_add(files, &f, sizeof f);
+    }
+}
+
+tally_status tally_image_folder_decode(tally_image_cache *c, const tally_image_list *l)
+{
+    const uint64_t seed = tally_image_format_hash(&c->format, geteuid());
+    decoding *d = tally_arena_allocate(&c->arena, 1, sizeof *d);
+    TALLY_SCOPED_STRBUF units = {0};
+    tally_strbuf files = {0};
+    uint64_t key = seed;
+
+    for (size_t i = 0, first = 0, kilobytes = 0; i < l->count; i++) {
+        const char *name = tally_image_list_name(l, i);
+        const uint64_t hash = XXH3_64bits(name, strlen(name));
+
+        key = XXH3_64bits_withSeed(&l->file[i].stamp, sizeof l->file[i].stamp,
+                                   key ^ hash);
+        kilobytes += l->file[i].kilobytes;
+        if (hash % GROUP_FILES && i + 1 - first < GROUP_FILES_MAX &&
+            kilobytes < GROUP_KILOBYTES_MAX && i + 1 < l->count)
+            continue;
+        add_group(l, (tally_span){first, i + 1 - first}, key, &units, &files);
+        first = i + 1;
+        kilobytes = 0;
+        key = seed;
+    }
+    if (files.at) tally_arena_adopt(&c->arena, files.at);
+    TALLY_TRY(tally_arena_check(&c->arena, "a list of images"));
+    TALLY_TRY(tally_strbuf_status(&units));
+    TALLY_TRY(tally_strbuf_status(&files));
+    *d = (decoding){c, l, files.at};
+    return tally_image_cache_open(
+        c, l->count,
+        (tally_store_input){.units = units.at,
+                            .count = units.n / sizeof(tally_unit),
+                            .build = build,
+                            .context = d});
+}

@@ -1,0 +1,127 @@
+/* probe.c — whether a file or folder holds shards of images.
+ *
+ * The first samples decide.  Python is started only for a table whose schema mentions a binary
+ * column, and its answer is cached. */
+
+#include "data/image/shards/probe.h"
+
+#include "base/scalar.h"
+#include "data/blocks/group.h"
+#include "data/blocks/store.h"
+#include "data/image/decode/decode.h"
+#include "data/image/shards/reader.h"
+#include "data/io/file.h"
+#include "data/io/file_name.h"
+#include "data/rows/listing.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    SAMPLES = 16,
+    FILES = 2 /* Spark's first part may be empty */,
+    SCHEMA_BYTES = 32 << 10
+};
+
+static const char tars[] = ".tar .tgz", tables[] = ".parquet .pq .arrow";
+
+/* In Thrift's compact encoding: type BYTE_ARRAY, a repetition, a name, and no converted type. */
+static bool has_binary_element(const uint8_t *at, size_t n)
+{
+    for (size_t i = 0; i + 6 < n; i++)
+        if (memcmp(at + i, "\x15\x0c\x25", 3) == 0 && at[i + 4] == 0x18 &&
+            i + 6 + at[i + 5] < n && at[i + 6 + at[i + 5]] != 0x25)
+            return true;
+    return false;
+}
+
+/* The schema starts an Arrow file, and the footer of a Parquet file. */
+static bool may_have_images(const tally_unit *f)
+{
+    const int file = open(f->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const off_t end = (off_t)f->bytes - 8;
+    uint8_t bytes[SCHEMA_BYTES];
+
+    if (file < 0) return false;
+    const bool is_parquet =
+        pread(file, bytes, 8, end) == 8 && memcmp(bytes + 4, "PAR1", 4) == 0;
+    const ssize_t n =
+        pread(file, bytes, sizeof bytes,
+              is_parquet ? end - (off_t)tally_unsigned_at(bytes, 4, true) : 0);
+
+    close(file);
+    return n > 0 &&
+           (is_parquet ? has_binary_element(bytes, (size_t)n)
+                       : memmem(bytes, (size_t)n, "\5\0\0\0bytes", 10) != NULL);
+}
+
+typedef enum finding { NO_IMAGES, IMAGES, LABELED_IMAGES } finding;
+
+/* A tar file of images alone is a packed folder. */
+static tally_status examine(void *context, tally_strbuf *out)
+{
+    const tally_unit *f = context;
+    TALLY_SCOPED_SHARD_READER r = {0};
+    const tally_status status = tally_shard_reader_open(&r, f->path, 0, 0);
+    bool more = !status;
+    uint8_t found = status && r.images ? IMAGES : NO_IMAGES;
+
+    if (status != TALLY_FORMAT) TALLY_TRY(status);
+    for (int i = 0; i < SAMPLES && more && !found; i++) {
+        if (tally_shard_reader_next(&r, &more)) {
+            found = r.image.n ? IMAGES : NO_IMAGES;
+            break;
+        }
+        if (more &&
+            (r.tar ? r.members > 1 && r.image.n
+                   : !r.image.n || tally_image_is_encoded(r.image.at, r.image.n)))
+            found = r.tar || r.labels ? LABELED_IMAGES : IMAGES;
+    }
+    for (size_t k = 0; found && k < r.arrow.columns; k++)
+        if (r.arrow.column[k].class_names) found = LABELED_IMAGES;
+    tally_strbuf_add(out, &found, 1);
+    return TALLY_OK;
+}
+
+static bool is_shard(const char *path, bool needs_labels)
+{
+    const bool is_tar = tally_name_is_of(path, tars);
+    TALLY_SCOPED_STRBUF answer = {0};
+    tally_unit f;
+
+    if (tally_unit_of_file(&f, path) || !f.bytes || (!is_tar && !may_have_images(&f)))
+        return false;
+    const tally_data_group *group = tally_group_set(NULL);
+    const tally_status status = tally_group_once(
+        "image probe 1", TALLY_PER_HOST, is_tar ? 0 : f.stamp, examine, &f, &answer);
+
+    tally_group_set(group);
+    return !status &&
+           *tally_strbuf_text(&answer).at >= (needs_labels ? LABELED_IMAGES : IMAGES);
+}
+
+static bool has_shards(const char *path, const char *extensions, bool needs_labels)
+{
+    TALLY_SCOPED_LISTING l = {extensions, .is_probe = true};
+    struct stat info;
+
+    if (stat(path, &info) != 0 || !S_ISDIR(info.st_mode))
+        return tally_name_is_of(path, extensions) && is_shard(path, needs_labels);
+    if (tally_listing_read(&l, path) || l.has_image || !l.shards.count) return false;
+    for (size_t i = 0; i < tally_min(l.shards.count - 1, FILES); i++)
+        if (is_shard(l.shards.path[i], needs_labels)) return true;
+    /* The first ones may be a test set without labels. */
+    return is_shard(l.shards.path[l.shards.count - 1], needs_labels);
+}
+
+/* img2dataset writes a table of metadata beside each tar file. */
+const char *tally_image_shards_probe(const char *path, bool needs_labels)
+{
+    const char *found = has_shards(path, tars, false)            ? tars
+                        : has_shards(path, tables, needs_labels) ? tables
+                                                                 : NULL;
+
+    tally_error_clear();
+    return found;
+}

@@ -1,0 +1,44 @@
+/* reader.h — reads the encoded images of a shard in order: a WebDataset tar file, or a Parquet or
+ * Arrow file with a column of images. */
+
+#ifndef TALLY_DATA_IMAGE_SHARDS_READER_H
+#define TALLY_DATA_IMAGE_SHARDS_READER_H
+
+#include "data/rows/arrow.h"
+
+/* Set the first group in a zeroed struct. */
+typedef struct tally_shard_reader {
+    const char *label_name; /* a column, extension or JSON key; NULL: the usual ones */
+    const char *partitions; /* as in tally_row_request */
+
+    /* The current sample. */
+    char name[512];      /* its key, or "row 7" */
+    tally_passage image; /* empty: it has none */
+    tally_strbuf label;  /* empty: it has none */
+    size_t members;      /* its files in a tar archive */
+
+    const char *path;
+    struct archive *tar;
+    struct archive_entry *entry; /* the next member; NULL: the end */
+    tally_strbuf bytes, text;
+    tally_arrow_reader arrow;
+    const tally_arrow_column *images, *labels; /* labels may be NULL */
+    size_t row;                                /* the next one of the batch */
+} tally_shard_reader;
+
+/* Opens a file in place of the last one, and borrows the path.  groups: row groups from `first`
+ * on; 0: all.  Close r also after a failure. */
+tally_status tally_shard_reader_open(tally_shard_reader *r, const char *path,
+                                     size_t first, size_t groups);
+
+tally_status tally_shard_reader_next(tally_shard_reader *r, bool *found);
+
+/* The bytes of a tar file that have been read. */
+uint64_t tally_shard_reader_position(const tally_shard_reader *r);
+
+void tally_shard_reader_close(tally_shard_reader *r);
+
+#define TALLY_SCOPED_SHARD_READER                                                      \
+    __attribute__((cleanup(tally_shard_reader_close))) tally_shard_reader
+
+#endif

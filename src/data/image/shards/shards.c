@@ -1,0 +1,320 @@
+/* shards.c — decodes shards of images into the block store.
+ *
+ * A unit is a tar file or some row groups.  Its summary has the label of each image, from which
+ * the same list is made as for a folder. */
+
+#include "data/image/shards/shards.h"
+
+#include "base/text.h"
+#include "data/blocks/group.h"
+#include "data/image/shards/probe.h"
+#include "data/image/shards/reader.h"
+#include "data/rows/files.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { ESTIMATE_BYTES = 1 << 20 };
+
+typedef struct shard_unit {
+    uint64_t stamp, bytes, first_group, groups;
+    uint32_t path; /* offset in the paths, which follow the units */
+    uint32_t split;
+} shard_unit;
+
+typedef struct shard_plan {
+    tally_name_list left_out;
+    char partitions[3][sizeof((tally_file_list *)0)->partitions];
+    uint64_t images; /* estimated */
+    uint64_t units;
+    shard_unit unit[];
+} shard_plan;
+
+static const char *path_of(const shard_plan *p, size_t unit)
+{
+    return (const char *)(p->unit + p->units) + p->unit[unit].path;
+}
+
+/* ---- the plan ---- */
+
+typedef struct planner {
+    const char *path;
+    const tally_folder_rules *rules;
+    tally_example_files files;
+    uint64_t bytes; /* of all files */
+    double images, images_per_byte;
+} planner;
+
+static tally_status estimate_tar(planner *p, tally_shard_reader *r,
+                                 const tally_unit *file)
+{
+    bool found = true;
+    double count = 0;
+
+    TALLY_TRY(tally_shard_reader_open(r, file->path, 0, 0));
+    do {
+        TALLY_TRY(tally_shard_reader_next(r, &found));
+        count += found;
+    } while (found && tally_shard_reader_position(r) < ESTIMATE_BYTES);
+    p->images_per_byte =
+        count / (double)(1 + (found ? tally_shard_reader_position(r) : file->bytes));
+    return TALLY_OK;
+}
+
+static tally_status refuse_columns(const tally_shard_reader *r)
+{
+    char text[TALLY_NAME_LIST_TEXT_MAX];
+    tally_name_list names = {0};
+
+    for (size_t k = 0; k < r->arrow.columns; k++)
+        tally_name_list_add(&names, r->arrow.column[k].name, NULL);
+    return TALLY_FAIL(
+        OPTION,
+        "%s has images, but no column %s; name one of %s with --label or --target",
+        r->path, r->label_name ? r->label_name : "label",
+        tally_name_list_print(&names, TALLY_NAMES_KEPT, text));
+}
+
+static tally_status add_units(planner *p, tally_shard_reader *r, const char *path,
+                              shard_unit u, tally_strbuf *out)
+{
+    tally_unit file;
+
+    TALLY_TRY(tally_unit_of_file(&file, path));
+    u.stamp = file.stamp;
+    if (!tally_file_is_arrow(path)) {
+        if (!(p->images_per_byte > 0)) TALLY_TRY(estimate_tar(p, r, &file));
+        u.bytes = file.bytes;
+        p->images += p->images_per_byte * (double)file.bytes;
+        tally_strbuf_add(out, &u, sizeof u);
+        return TALLY_OK;
+    }
+    TALLY_TRY(tally_shard_reader_open(r, path, 0, 0));
+    if (!r->labels && u.split == TALLY_TRAIN && !p->rules->unlabelled)
+        return refuse_columns(r);
+    TALLY_TRY(tally_arrow_list_groups(&r->arrow));
+    for (size_t g = 0; g < r->arrow.groups; g++) {
+        p->images += (double)r->arrow.group[g].rows;
+        u.bytes += r->arrow.group[g].bytes;
+        u.groups++;
+        if (u.bytes < tally_unit_bytes(p->bytes) && g + 1 < r->arrow.groups) continue;
+        tally_strbuf_add(out, &u, sizeof u);
+        u.first_group = g + 1;
+        u.groups = u.bytes = 0;
+    }
+    return TALLY_OK;
+}
+
+static tally_status make_plan(void *context, tally_strbuf *out)
+{
+    planner *p = context;
+    TALLY_SCOPED_SHARD_READER r = {.label_name = p->rules->column};
+    TALLY_SCOPED_STRBUF paths = {0};
+    shard_plan head = {.left_out = p->files.left_out};
+
+    tally_strbuf_extend(out, sizeof head);
+    for (uint32_t split = 0; split < 3; split++) {
+        const tally_file_list *l = &p->files.of[split];
+
+        r.partitions =
+            memcpy(head.partitions[split], l->partitions, sizeof l->partitions);
+        for (size_t i = 0; i < l->count; i++) {
+            TALLY_TRY(add_units(p, &r, l->path[i],
+                                (shard_unit){.path = (uint32_t)paths.n, .split = split},
+                                out));
+            tally_strbuf_add(&paths, l->path[i], strlen(l->path[i]) + 1);
+        }
+    }
+    TALLY_TRY(tally_strbuf_status(out));
+    head.images = (uint64_t)p->images;
+    head.units = (out->n - sizeof head) / sizeof(shard_unit);
+    memcpy(out->at, &head, sizeof head);
+    tally_strbuf_add(out, paths.at, paths.n);
+    return tally_strbuf_status(&paths);
+}
+
+static uint64_t hash_text(const char *text, uint64_t seed)
+{
+    return XXH3_64bits_withSeed(text, text ? strlen(text) : 0, seed);
+}
+
+static tally_status list_and_plan(void *context, tally_strbuf *out)
+{
+    planner *p = context;
+    const char *extensions = tally_image_shards_probe(p->path, false);
+    uint64_t key = hash_text(p->rules->column, p->rules->unlabelled);
+
+    if (!extensions) return TALLY_OK;
+    if (strcmp(p->rules->labels, "auto") != 0)
+        return TALLY_FAIL(OPTION,
+                          "the shards of %s hold their labels; remove --data.labels",
+                          p->path);
+    TALLY_TRY(
+        tally_parts_find(&p->files, (const char *[]){p->path, NULL, NULL}, extensions));
+    for (size_t split = 0; split < 3; split++)
+        for (size_t i = 0; i < p->files.of[split].count; i++) {
+            tally_unit file;
+
+            TALLY_TRY(tally_unit_of_file(&file, p->files.of[split].path[i]));
+            key = hash_text(file.path, key + file.stamp + split);
+            p->bytes += file.bytes;
+        }
+    key += tally_unit_bytes(p->bytes) + p->files.left_out.count;
+    return tally_group_once("image shards 1", TALLY_PER_HOST, key, make_plan, p, out);
+}
+
+tally_status tally_image_shards_find(tally_strbuf *plan, const char *path,
+                                     const tally_folder_rules *rules)
+{
+    planner p = {path, rules};
+    const tally_status status =
+        tally_group_once("image shards", TALLY_PER_HOST, 0, list_and_plan, &p, plan);
+
+    tally_example_files_close(&p.files);
+    return status;
+}
+
+/* ---- decoding ---- */
+
+typedef struct decoding {
+    const tally_image_cache *cache;
+    const shard_plan *plan;
+    const char *label_name;
+} decoding;
+
+static tally_status decode_sample(const tally_shard_reader *r, tally_image_writer *w)
+{
+    const tally_status status =
+        r->image.n ? tally_image_decode_bytes(&w->decoder, r->path, r->image.at,
+                                              r->image.n, tally_image_writer_pixels(w))
+                   : TALLY_FAIL(FORMAT, "no image is embedded");
+    char why[160];
+
+    if (!status)
+        return tally_image_writer_add_decoded(w, TALLY_IMAGE_GOOD, r->label.at);
+    if (status != TALLY_FORMAT) return status;
+    snprintf(why, sizeof why, "%.60s: %.90s", r->name, tally_error_sentence());
+    return tally_image_writer_add_decoded(w, TALLY_IMAGE_DAMAGED, why);
+}
+
+static tally_status build(void *context, size_t unit, void **workspace,
+                          tally_unit_writer *out)
+{
+    const decoding *d = context;
+    const shard_unit *u = &d->plan->unit[unit];
+    TALLY_SCOPED_IMAGE_WRITER w = {0};
+
+    if (!*workspace) *workspace = calloc(1, sizeof(tally_shard_reader));
+    tally_shard_reader *r = *workspace;
+
+    if (!r) return TALLY_FAIL(MEMORY, "no memory to read a shard");
+    r->label_name = d->label_name;
+    r->partitions = d->plan->partitions[u->split];
+    TALLY_TRY(
+        tally_shard_reader_open(r, path_of(d->plan, unit), u->first_group, u->groups));
+    TALLY_TRY(tally_image_writer_open(&w, d->cache, out));
+    for (bool found;;) {
+        TALLY_TRY(tally_shard_reader_next(r, &found));
+        if (!found) return tally_image_writer_finish(&w);
+        TALLY_TRY(decode_sample(r, &w));
+    }
+}
+
+static void close_workspace(void *reader)
+{
+    tally_shard_reader_close(reader);
+    free(reader);
+}
+
+/* ---- the list ---- */
+
+static tally_status set_class(tally_image_list *l, tally_image_file *f,
+                              const char *label, bool has_targets)
+{
+    if (!has_targets) return tally_image_list_class(l, label, &f->class);
+    if (tally_text_real(label, &f->target) && isfinite(f->target))
+        return tally_image_list_class(l, TALLY_TARGET_CLASS, &f->class);
+    return TALLY_FAIL(
+        FORMAT, "%s has the target '%.40s', expected a number; for classes use --label",
+        l->root, label);
+}
+
+static tally_status list_unit(tally_image_list *l, const tally_image_unit *u,
+                              const char *path, tally_split set,
+                              const tally_folder_rules *rules)
+{
+    const char *name = tally_base_name(path);
+    const uint32_t offset = (uint32_t)l->names.n;
+    const size_t unlabeled = l->unlabeled;
+
+    tally_strbuf_add(&l->names, name, strlen(name) + 1);
+    TALLY_TRY(tally_array_reserve(&l->file, &l->file_capacity, l->count + u->count,
+                                  sizeof *l->file));
+    for (size_t k = 0; k < u->count; k++) {
+        const char *label = u->text + u->stats[k].text;
+        tally_image_file *f = &l->file[l->count++];
+
+        *f = (tally_image_file){
+            .name = offset, .class = TALLY_UNLABELED, .set = set, .part = (int16_t)set};
+        if (u->stats[k].state != TALLY_IMAGE_GOOD) continue;
+        if (!*label && !rules->unlabelled) {
+            l->unlabeled++;
+            continue;
+        }
+        l->has[set] = true;
+        if (!rules->unlabelled) TALLY_TRY(set_class(l, f, label, rules->has_targets));
+    }
+    if (l->unlabeled && !unlabeled)
+        tally_name_list_add(&l->unlabeled_in, l->root, NULL);
+    return tally_strbuf_status(&l->names);
+}
+
+static tally_status make_list(tally_image_list *l, const decoding *d, const char *path,
+                              const tally_folder_rules *rules)
+{
+    tally_image_list_close(l);
+    *l = (tally_image_list){.root = strdup(path),
+                            .class_index = json_object(),
+                            .skipped = d->plan->left_out};
+    if (!l->root || !l->class_index)
+        return TALLY_FAIL(MEMORY, "no memory to list %s", path);
+    for (size_t i = 0; i < d->cache->count; i++)
+        TALLY_TRY(list_unit(l, &d->cache->unit[i], path_of(d->plan, i),
+                            (tally_split)d->plan->unit[i].split, rules));
+    if (l->unlabeled && !l->classes)
+        return TALLY_FAIL(
+            FORMAT,
+            "the images of %s have no label '%s'; name a column, a file extension or a JSON key with --label",
+            path, rules->column ? rules->column : "cls");
+    return tally_image_list_sort_classes(l, NULL);
+}
+
+tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l,
+                                       const tally_strbuf *plan, const char *path,
+                                       const tally_folder_rules *rules)
+{
+    const shard_plan *p = plan->at;
+    decoding *d = tally_arena_allocate(&c->arena, 1, sizeof *d);
+    tally_unit *units = tally_arena_allocate(&c->arena, p->units + 1, sizeof *units);
+
+    TALLY_TRY(tally_arena_check(&c->arena, "a list of shards"));
+    *d = (decoding){c, p, rules->column};
+    for (size_t i = 0; i < p->units; i++)
+        units[i] = (tally_unit){
+            .path = path_of(p, i),
+            .offset = p->unit[i].first_group,
+            .bytes = p->unit[i].bytes,
+            .stamp = hash_text(p->partitions[p->unit[i].split], p->unit[i].stamp)};
+    const tally_store_input input = {.settings = hash_text(rules->column, 0),
+                                     .units = units,
+                                     .count = p->units,
+                                     .build = build,
+                                     .close_workspace = close_workspace,
+                                     .context = d};
+
+    TALLY_TRY(tally_image_cache_open(c, p->images, input));
+    return make_list(l, d, path, rules);
+}
