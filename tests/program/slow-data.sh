@@ -6,21 +6,39 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 [ -n "$MPIEXEC" ] || skip "needs MPI"
 train=(train --data csv:train=rows.csv --label label --steps 1 --validate 0 --threads 1 --timeout 4)
-mkfifo rows.csv
+awk 'BEGIN { print "x,label"; for (i = 0; i < 9000; i++) print i % 7 "," i % 2 }' >rows.csv
 
-# Rows arrive until the first progress message, which comes after the timeout.
-feed() {
-    echo "$((RANDOM % 100)),$((RANDOM % 2))" >&3
-    grep -q "^data csv: .* after [0-9]* s" err
+# While the file `slow` exists, a read of rows.csv gives one byte after $PAUSE microseconds.
+cc -shared -fPIC -o slow.so -x c - <<'END' || skip "needs a C compiler"
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+ssize_t read(int file, void *to, size_t n)
+{
+    struct stat a, b;
+    if (n && !access("slow", F_OK) && !fstat(file, &a) && !stat("rows.csv", &b) && a.st_ino == b.st_ino) {
+        usleep(atoi(getenv("PAUSE")));
+        n = 1;
+    }
+    return syscall(SYS_read, file, to, n);
 }
-: >err
-ranks 2 "${train[@]}" >out 2>err &
-exec 3<>rows.csv
-echo x,label >&3
-await feed
-exec 3>&-
-wait $! || fail "slow rows: $(cat err)"
+END
+export LD_PRELOAD=$work/slow.so
 
-ranks 2 "${train[@]}" >out 2>err && fail "trained without rows"
+# until_progress COMMAND...: the data is slow until the first progress message, which comes after the timeout.
+until_progress() {
+    : >slow
+    : >err
+    PAUSE=20000 "$@" >out 2>err &
+    await grep -q "^data csv: .* after [0-9]* s" err
+    rm slow
+    wait $! || fail "$*: $(cat err)"
+}
+until_progress ranks 2 "${train[@]}"
+until_progress "$TALLY" "${train[@]}" --dry-run
+
+: >slow
+PAUSE=200000000 ranks 2 "${train[@]}" >out 2>err && fail "trained without rows"
 grep -q "rank 0 has made no progress in reading the data" err || fail "no rows: $(cat err)"
 finish

@@ -45,12 +45,15 @@ typedef struct report {
     float idle; /* seconds without progress */
 } report;
 
+typedef void say_function(void *context, const char *message);
+
 typedef struct loading {
     tally_run *run;
     tally_comm *comm; /* NULL: alone */
     tally_data_group group;
     tally_progress progress;
-    bool tells, beats;
+    bool beats;
+    say_function *say;   /* NULL: this rank reports no progress */
     clockid_t cpu_clock; /* of the thread that works */
     pthread_t thread;
     pthread_cond_t wake;
@@ -64,6 +67,13 @@ typedef struct loading {
     tally_error error;
 } loading;
 
+static say_function *_Atomic default_say;
+
+void run_loading_report_to(say_function *say)
+{
+    default_say = say;
+}
+
 /* ---- rounds ---- */
 
 static void tell(loading *l, const report *reports, int count)
@@ -73,7 +83,7 @@ static void tell(loading *l, const report *reports, int count)
     size_t done = 0, total = 0;
     char amount[128] = "still reading", message[256];
 
-    if (!l->tells || now - l->told < MESSAGE_SECONDS) return;
+    if (!l->say || now - l->told < MESSAGE_SECONDS) return;
     const char *data = l->run->options->data;
 
     for (int r = 0; r < count; r++) {
@@ -84,7 +94,7 @@ static void tell(loading *l, const report *reports, int count)
         snprintf(amount, sizeof amount, "%zu of %zu %s", done, total, what);
     snprintf(message, sizeof message, "data %.*s: %s after %.0f s",
              (int)strcspn(data, ":"), data, amount, now - l->started);
-    l->run->observer.said(l->run->observer.context, message);
+    l->say(l->run->observer.context, message);
     l->told = now;
 }
 
@@ -180,7 +190,7 @@ static bool start_thread(loading *l)
     pthread_attr_t stack;
 
     l->beats = l->comm && allows_threads(l->comm);
-    if (!l->beats && !l->tells) return false;
+    if (!l->beats && !l->say) return false;
     pthread_getcpuclockid(pthread_self(), &l->cpu_clock);
     pthread_condattr_init(&clock);
     pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
@@ -363,13 +373,14 @@ tally_status run_loading(tally_run *run, tally_status earlier, bool alone,
         .comm = alone || run->comm->size == 1 ? NULL : run->comm,
         .group = tally_group_of_one(earlier ? 1 : tally_run_threads(run)),
         .progress = {.warn = warn, .context = &l},
-        .tells = !earlier && run->comm->rank == 0 && run->observer.said,
         .lock = PTHREAD_MUTEX_INITIALIZER,
         .started = now,
         .told = now,
         .advanced = now
     };
 
+    if (!earlier && run->comm->rank == 0)
+        l.say = run->observer.said ? run->observer.said : default_say;
     if (l.comm) TALLY_TRY(find_hosts(&l, !earlier, &arena));
     const bool threaded = !earlier && start_thread(&l);
     const tally_data_group *group = tally_group_set(&l.group);

@@ -13,4 +13,7 @@ tally_status run_loading(tally_run *run, tally_status earlier, bool alone,
                          tally_status (*work)(tally_run *run, const void *context),
                          const void *context);
 
+/* Where this process reports the progress of runs that have no observer, such as dry runs. */
+void run_loading_report_to(void (*say)(void *context, const char *message));
+
 #endif

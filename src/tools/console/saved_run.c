@@ -6,6 +6,7 @@
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/data/loading.h"
 #include "run/setup/setup.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
@@ -149,11 +150,18 @@ typedef struct launch {
     tally_status parsed; /* of reading the arguments; agreed on once there are ranks */
 } launch;
 
+static void print_progress(void *context, const char *message)
+{
+    (void)context;
+    cli_say(stderr, "", message);
+}
+
 static tally_status open_and_work(const launch *l, tally_run *run, tally_comm *c)
 {
     TALLY_TRY(cli_meet(c, l->parsed));
     TALLY_TRY(tally_config_take(run, l->options, NULL));
     run->like = l->given.like;
+    run_loading_report_to(print_progress);
     TALLY_TRY(tally_run_open(run, c));
     return l->command->work(l->command->job, run);
 }

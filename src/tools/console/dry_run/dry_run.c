@@ -27,6 +27,7 @@
 #include "run/config/micro_batches.h"
 #include "run/config/precedence.h"
 #include "run/config/validation.h"
+#include "run/data/loading.h"
 #include "run/dry_run.h"
 #include "run/health/method_limits.h"
 #include "run/internals.h"
@@ -268,6 +269,7 @@ tally_status cli_dry_run(const cli_dry_job *job, tally_comm *c)
     tally_run run = {0};
 
     tally_private_forbid();
+    if (!job->quiet) run_loading_report_to(print_note);
     tally_status status = check(job, &run, c);
 
     if (!status)
