@@ -2,6 +2,8 @@
 
 #include "data/blocks/group.h"
 
+#include "tally/layout.h"
+
 #include "data/blocks/cache.h"
 
 #include <stdlib.h>
@@ -63,8 +65,8 @@ static tally_status gather(const char *topic, tally_group_scope scope,
     if (g->size > 1)
         return g->gather(g->context, scope,
                          XXH3_64bits_withSeed(topic, strlen(topic), scope), own, all);
-    all->of = malloc(sizeof *all->of);
-    all->bytes = malloc(own.n + 1);
+    all->of = tally_allocate(1, sizeof *all->of);
+    all->bytes = tally_allocate(own.n + 1, 1);
     if (!all->of || !all->bytes)
         return TALLY_FAIL(MEMORY, "no memory for %zu bytes", own.n);
     if (own.n) memcpy(all->bytes, own.at, own.n);

@@ -256,7 +256,7 @@ static tally_status exchange(const loading *l, tally_passage own, tally_gathered
         equal = equal && reports[r].bytes == own.n;
     }
     all->of = tally_allocate((size_t)c->size, sizeof *all->of);
-    char *at = all->bytes = malloc(total + 1);
+    char *at = all->bytes = tally_allocate(total + 1, 1);
 
     if (!all->of || !at)
         return TALLY_FAIL(MEMORY, "no memory for an index of %zu bytes", total);

@@ -66,7 +66,7 @@ static tally_status copy_old_pixels(const tally_image_cache *c, const unit_files
     const size_t text = stats + u->group.count * sizeof(tally_image_stats);
     TALLY_SCOPED char *file = NULL;
     old_trailer end;
-    size_t n;
+    size_t n = 0;
 
     *found = !read_old_file(c->folder, u->key, &file, &n) && n >= text + sizeof end;
     tally_error_clear();
