@@ -2,6 +2,7 @@
 
 import datetime
 import decimal
+import gzip
 import importlib.util
 import json
 import subprocess
@@ -43,6 +44,8 @@ def write(path, frame, header=True):
     Path(path).parent.mkdir(parents=True, exist_ok=True)
     if ".csv" in path:
         frame.to_csv(path, index=False, header=header)
+    elif ".json.gz" in path and frame.empty:
+        Path(path).write_bytes(gzip.compress(b""))
     elif ".json" in path:
         frame.to_json(path, orient="records", lines=True)
     else:
@@ -78,7 +81,7 @@ def check_leftovers():
     assert "only uncommitted parts" in train("spark", fails=True)
     frame = table().assign(color=["red", "red", "blue", "blue"] * 10)
     wanted = weights(write("one.csv", frame))
-    for folder, kind in ("spark", ".parquet"), ("hive", ""), ("plain", ".csv"):
+    for folder, kind in ("spark", ".parquet"), ("hive", ""), ("plain", ".csv"), ("packed", ".json.gz"):
         for i, part in enumerate([frame[:0], frame[:24], frame[:0], frame[24:]]):
             write(f"{folder}/part-0000{i}{kind}", part)
         assert weights(folder) == wanted, folder

@@ -221,7 +221,7 @@ class Reader:
                 self.add(name, lambda array, rest=(name, widths[name], code): encode_vectors(array, *rest),
                          [{"name": f"{name}[{i}]", "type": code} for i in range(widths[name])])
                 continue
-            code, encode = self.choose_encoder(kind, classes.get(name) if names_classes else None)
+            code, encode = self.choose_encoder(kind, classes.get(name, []) if names_classes else [])
             is_image = ("bytes" in field_names(kind) and features.get(name, {}).get("_type", "Image") == "Image"
                         or is_binary(kind) and name.lower() in ("image", "img", "jpg", "jpeg", "png", "content"))
             self.add(name, encode, [{"name": name, "type": code, "is_image": is_image, "is_index": name in index,
@@ -258,7 +258,7 @@ class Reader:
                 widths[name] = max(seen)
         return widths
 
-    def choose_encoder(self, kind: Any, classes: list[str] | None) -> tuple[int, Callable]:
+    def choose_encoder(self, kind: Any, classes: list[str]) -> tuple[int, Callable]:
         def each(convert: Callable) -> Callable:
             return lambda array: encode_texts([None if x is None else convert(x) for x in array.to_pylist()])
 

@@ -5,6 +5,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "data/io/file_name.h"
+#include "data/io/stream.h"
 #include "data/rows/table_log.h"
 
 #include <dirent.h>
@@ -110,6 +111,18 @@ static bool is_shard(const tally_listing *l, const char *path, const char *name)
             tally_file_is_arrow(path));
 }
 
+/* Spark also compresses parts without rows. */
+static bool is_empty(const char *path, off_t size)
+{
+    enum { HEADER_BYTES_MAX = 128 };
+
+    TALLY_SCOPED_STREAM s = {0};
+
+    return size == 0 || (size <= HEADER_BYTES_MAX && tally_name_is_compressed(path) &&
+                         tally_stream_open_raw(&s, path, NULL) == TALLY_OK && s.ended &&
+                         s.used == 0);
+}
+
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
                                 int depth);
 
@@ -133,7 +146,7 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
     if (!to) return TALLY_OK;
     if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
     if (to == &l->shards && !l->is_legacy && is_hidden(path + root)) to = &l->hidden;
-    return facts.st_size ? tally_file_list_add(to, path) : TALLY_OK;
+    return is_empty(path, facts.st_size) ? TALLY_OK : tally_file_list_add(to, path);
 }
 
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
