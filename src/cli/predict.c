@@ -310,6 +310,7 @@ static tally_status divide_batches(const job *j, predictor *k)
 {
     tally_comm *c = k->ranks.comm;
 
+    k->input.is_silent = c->rank > 0;
     for (size_t part = 0; part < k->input.parts; part++) {
         TALLY_TRY(tally_agree(c, open_part(k, part)));
         for (bool found = true; found; report_progress(j, k, part)) {
@@ -349,7 +350,7 @@ static tally_status predict(const job *j, predictor *k)
 {
     tally_comm *c = k->ranks.comm;
     const bool has_few_parts =
-        k->input.parts < (size_t)c->size && k->input.reader != &predict_images;
+        k->input.parts < (size_t)c->size && !k->input.has_small_parts;
 
     TALLY_TRY(
         tally_agree(c, c->rank == 0 ? predict_writer_create(&k->writer) : TALLY_OK));

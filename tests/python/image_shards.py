@@ -116,6 +116,21 @@ def check_tables():
     assert weights(train("spark", "--label", "kind")) == EXPECTED
 
 
+def check_predictions():
+    def predict(path, *launcher):
+        lines = run(*launcher, PROGRAM, "predict", "colors", path).stdout.splitlines()[1:]
+        return tuple(zip(*(line.split(",") for line in lines)))[:2]
+
+    train("folder", "--output", "colors")
+    for i in range(3):
+        write_tar(f"new/{i}.tar", SAMPLES[40 * i:40 * i + 40] + [("cut", SAMPLES[0][1][:60], 0)])
+    pq.write_table(hub_table(SAMPLES).drop_columns("label"), "new.parquet", 25)
+    wanted = tuple(CLASSES[s[2]] for s in SAMPLES)
+    for path, name in ("folder", "folder/red/0119.jpg"), ("new", "new/2.tar:./v1.0/0119"), ("new.parquet", "row 120"):
+        names, classes = predict(path, *(MPIEXEC and MPIEXEC + ["-n", "2"]))
+        assert classes == wanted and names[-1].endswith(name), (names, classes)
+
+
 def on_ranks(folders, *words, codes=(0,)):
     """Each rank has its own cache."""
     command = []

@@ -1,4 +1,5 @@
-/* images.c — image files, a batch at a time; a folder stands for the files in it.
+/* images.c — image files, a batch at a time; a folder stands for the files in it,
+ * and a shard for its samples.
  *
  *     tally predict runs/a 1.jpg holiday         picture,predicted,probability
  *                                                1.jpg,cat,0.98
@@ -12,6 +13,8 @@
 #include "data/image/decode/decode.h"
 #include "data/image/folder/list.h"
 #include "data/image/image_schema.h"
+#include "data/image/shards/probe.h"
+#include "data/image/shards/reader.h"
 #include "data/io/file_name.h"
 #include "tools/console/words.h"
 #include "tools/predict/input.h"
@@ -26,12 +29,14 @@ enum { PART_FILES = 256 };
 typedef struct part {
     size_t first, end; /* in the input's files */
     bool in_folder;    /* which may hold other files too */
+    bool is_shard;
 } part;
 
 typedef struct images {
     part *part; /* owned */
     size_t part_capacity;
     part rest; /* of the current part */
+    tally_shard_reader shard;
     tally_image_decoder reader;
     tally_image_schema schema;
     tally_real value[256];
@@ -80,17 +85,36 @@ static bool is_folder(const char *path)
     return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
 }
 
+static tally_status add_part(predict_input *r, part next)
+{
+    images *p = r->inner;
+
+    TALLY_TRY(tally_array_reserve(&p->part, &p->part_capacity, r->parts + 1,
+                                  sizeof *p->part));
+    p->part[r->parts++] = next;
+    return TALLY_OK;
+}
+
+static tally_status add_shards(predict_input *r, const char *path,
+                               const char *extensions)
+{
+    size_t i = r->files.count;
+
+    TALLY_TRY(predict_input_list(r, path, extensions, NULL));
+    for (; i < r->files.count; i++)
+        TALLY_TRY(add_part(r, (part){i, i + 1, .is_shard = true}));
+    return TALLY_OK;
+}
+
 static tally_status add_file(predict_input *r, const char *path, bool in_folder)
 {
     images *p = r->inner;
     const part *last = r->parts ? &p->part[r->parts - 1] : NULL;
 
-    if (!last || last->in_folder != in_folder ||
-        last->end - last->first == PART_FILES) {
-        TALLY_TRY(tally_array_reserve(&p->part, &p->part_capacity, r->parts + 1,
-                                      sizeof *p->part));
-        p->part[r->parts++] = (part){r->files.count, r->files.count, in_folder};
-    }
+    if (!last || last->is_shard || last->in_folder != in_folder ||
+        last->end - last->first == PART_FILES)
+        TALLY_TRY(add_part(r, (part){r->files.count, r->files.count, in_folder}));
+    r->has_small_parts = true;
     p->part[r->parts - 1].end++;
     return tally_file_list_add(&r->files, path);
 }
@@ -101,7 +125,9 @@ static tally_status add_path(predict_input *r, const char *name,
     static const tally_image_layout no_splits;
     __attribute__((cleanup(tally_image_list_close))) tally_image_list folder = {0};
     char path[TALLY_PATH_MOST];
+    const char *shards = tally_image_shards_probe(name, false);
 
+    if (shards) return add_shards(r, name, shards);
     if (!is_folder(name)) return add_file(r, name, false);
     TALLY_TRY(tally_image_list_read(&folder, name, &no_splits));
     tally_name_list_join(unread, &folder.skipped);
@@ -118,7 +144,9 @@ static tally_status open_part(predict_input *r, size_t number)
     images *p = r->inner;
 
     p->rest = p->part[number];
-    return TALLY_OK;
+    return p->rest.is_shard
+               ? tally_shard_reader_open(&p->shard, r->files.path[p->rest.first], 0, 0)
+               : TALLY_OK;
 }
 
 static tally_status list_parts(predict_input *r, const predict_request *a)
@@ -141,36 +169,61 @@ static void skip_file(predict_input *r, const char *path)
     char line[4096 + 512];
 
     snprintf(line, sizeof line, "%s: %s", path, tally_error_sentence());
-    cli_say(stderr, "tally: warning: skipped: ", line);
+    if (!r->is_silent) cli_say(stderr, "tally: warning: skipped: ", line);
     r->counts.skipped++;
+}
+
+static tally_status next_of_shard(predict_input *r, uint8_t *pixels, bool *found)
+{
+    images *p = r->inner;
+    tally_shard_reader *s = &p->shard;
+    char name[TALLY_PATH_MOST];
+
+    for (;; skip_file(r, name)) {
+        TALLY_TRY(tally_shard_reader_next(s, found));
+        if (!*found) return TALLY_OK;
+        TALLY_TRY(tally_path(name, "%s:%s", s->path, s->name));
+        predict_id_column_set(&p->id, name);
+        const tally_status status =
+            s->image.n ? tally_image_decode_bytes(&p->reader, name, s->image.at,
+                                                  s->image.n, pixels)
+                       : TALLY_FAIL(FORMAT, "it has no image");
+
+        if (status != TALLY_FORMAT) return status;
+    }
+}
+
+static tally_status next_file(predict_input *r, uint8_t *pixels, bool *found)
+{
+    images *p = r->inner;
+    bool foreign;
+
+    for (*found = true; p->rest.first < p->rest.end; tally_error_clear()) {
+        const char *path = r->files.path[p->rest.first++];
+        const tally_status status =
+            tally_image_decode(&p->reader, path, pixels, &foreign);
+
+        predict_id_column_set(&p->id, path);
+        if (status != TALLY_FORMAT) return status;
+        r->counts.archives += foreign && tally_name_is_compressed(path);
+        if (p->rest.in_folder && foreign)
+            tally_name_list_add(&r->counts.other_files, path, NULL);
+        else
+            skip_file(r, path);
+    }
+    *found = false;
+    return TALLY_OK;
 }
 
 static tally_status next(predict_input *r, bool *found)
 {
     images *p = r->inner;
     const size_t bytes = tally_image_bytes(&p->reader.to.format);
-    bool foreign;
 
-    for (*found = true; p->rest.first < p->rest.end;) {
-        const char *path = r->files.path[p->rest.first++];
-
-        TALLY_TRY(tally_array_reserve(&p->pixels, &p->capacity, p->rows + 1, bytes));
-        tally_status status =
-            tally_image_decode(&p->reader, path, p->pixels + p->rows * bytes, &foreign);
-        if (status && status != TALLY_FORMAT) return status;
-        if (!status) {
-            p->rows++;
-            predict_id_column_set(&p->id, path);
-            return TALLY_OK;
-        }
-        r->counts.archives += foreign && tally_name_is_compressed(path);
-        if (p->rest.in_folder && foreign)
-            tally_name_list_add(&r->counts.other_files, path, NULL);
-        else
-            skip_file(r, path);
-        tally_error_clear();
-    }
-    *found = false;
+    TALLY_TRY(tally_array_reserve(&p->pixels, &p->capacity, p->rows + 1, bytes));
+    TALLY_TRY((p->rest.is_shard ? next_of_shard
+                                : next_file)(r, p->pixels + p->rows * bytes, found));
+    p->rows += *found;
     return TALLY_OK;
 }
 
@@ -211,6 +264,7 @@ static void close(predict_input *r)
     images *p = r->inner;
 
     free(p->part);
+    tally_shard_reader_close(&p->shard);
     tally_image_decoder_close(&p->reader);
     tally_image_schema_close(&p->schema);
     free(p->pixels);

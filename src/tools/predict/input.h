@@ -64,7 +64,8 @@ struct predict_input {
     tally_file_list files;       /* owned */
     size_t parts; /* that ranks can read separately: files, or groups of images */
     predict_counts counts;
-    bool is_stdin;
+    bool is_stdin, has_small_parts;
+    bool is_silent; /* another rank reads the same samples, and prints the warnings */
     char omissions[1024]; /* other files and folders, each part after "; " */
     const predict_reader *reader;
     void *inner; /* owned */
