@@ -75,8 +75,7 @@ static bool uses_ridge(const tally_run *run)
 
     return j.settings->request.is_command && run->options->recipe != RECIPE_FIXED &&
            !run->like && plan_has(&j, "csv_columns") &&
-           !plan_has(&j, "unscaled_features") &&
-           strcmp(run->options->shards, "local") != 0;
+           !plan_has(&j, "unscaled_features") && !plan_has(&j, "block_order");
 }
 
 plan_facts plan_facts_of(const tally_run *run)

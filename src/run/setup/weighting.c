@@ -2,6 +2,7 @@
 
 #include "run/setup/weighting.h"
 
+#include "comm/collective/blocking.h"
 #include "data/sequences.h"
 #include "data/shards.h"
 #include "run/checkpoint/description.h"
@@ -9,25 +10,50 @@
 #include "run/internals.h"
 #include "run/training/subset.h"
 
-enum { MAX_COUNTED_EXAMPLES = 1 << 16 };
+enum { MAX_COUNTED_EXAMPLES = 1 << 16, MAX_COUNTED_PER_RANK = 1 << 12 };
 
-static void count_tokens(const tally_run *run, batch_weighting *w)
+typedef struct token_counts {
+    double examples, sum, squares;
+} token_counts;
+
+/* In block order each rank has counted a subset of its own share, which has so many examples. */
+static tally_status add_other_ranks(tally_comm *c, uint64_t share, token_counts *t)
 {
-    const sample_subset subset = run_subset(run, TALLY_TRAIN, MAX_COUNTED_EXAMPLES);
-    double sum = 0, squares = 0;
+    const double scale = t->examples > 0 ? (double)share / t->examples : 0;
+    const token_counts own = {(double)share, scale * t->sum, scale * t->squares};
+    TALLY_SCOPED token_counts *all = NULL;
+
+    TALLY_TRY(tally_gather_new(c, &own, sizeof own, &all));
+    *t = (token_counts){0};
+    for (int r = 0; r < c->size; r++) {
+        t->examples += all[r].examples;
+        t->sum += all[r].sum;
+        t->squares += all[r].squares;
+    }
+    return TALLY_OK;
+}
+
+static tally_status count_tokens(const tally_run *run, batch_weighting *w)
+{
+    const bool in_blocks = tally_sampler_order(&run->sampler);
+    const sample_subset subset = run_subset(
+        run, TALLY_TRAIN, in_blocks ? MAX_COUNTED_PER_RANK : MAX_COUNTED_EXAMPLES);
+    token_counts t = {.examples = (double)subset.count};
 
     for (uint64_t i = 0; i < subset.count; i++) {
         const uint64_t row = run_subset_row(&subset, i);
         const double tokens =
             (double)tally_sequences_counted(run->f->source, TALLY_TRAIN, &row, 1);
 
-        sum += tokens;
-        squares += tokens * tokens;
+        t.sum += tokens;
+        t.squares += tokens * tokens;
     }
-    if (!(sum > 0)) return;
+    if (in_blocks) TALLY_TRY(add_other_ranks(run->comm, subset.total, &t));
+    if (!(t.sum > 0)) return TALLY_OK;
     w->texts = run->f->source;
-    w->mean_tokens = sum / (double)subset.count;
-    w->token_variance = squares / (sum * w->mean_tokens) - 1;
+    w->mean_tokens = t.sum / t.examples;
+    w->token_variance = t.squares / (t.sum * w->mean_tokens) - 1;
+    return TALLY_OK;
 }
 
 /* Robust aggregates and estimators treat all workers alike by definition. */
@@ -50,7 +76,7 @@ tally_status run_choose_weighting(tally_run *run)
         run->options->recipe != RECIPE_FIXED || tally_sampler_order(&run->sampler);
     TALLY_TRY(tally_description_recall_flag(run->resume, run->comm,
                                             DATASET_OBJECTIVE_KEY, &w->is_of_dataset));
-    if (tally_sequences_of(run->f->source)) count_tokens(run, w);
+    if (tally_sequences_of(run->f->source)) TALLY_TRY(count_tokens(run, w));
     if (tally_sampler_is_partitioned(&run->sampler)) choose_for_shards(run, w);
     return TALLY_OK;
 }
