@@ -120,7 +120,7 @@ static tally_status check_disk(const sync_job *job, const sync_host *host,
                                const json_t *replies)
 {
     const uint64_t available = 1024 * fields_number(replies, "free"),
-                   needed = sync_count_bytes(job);
+                   needed = sync_count_bytes(job, host);
     char a[CLI_QUANTITY_MOST], b[CLI_QUANTITY_MOST];
 
     if (!*fields_last(replies, "free") ||
@@ -139,7 +139,8 @@ tally_status sync_check(sync_job *job, sync_host *host)
     json_auto_t *replies = NULL;
     char kilobytes[24];
 
-    snprintf(kilobytes, sizeof kilobytes, "%" PRIu64, sync_count_bytes(job) / 1024 + 1);
+    snprintf(kilobytes, sizeof kilobytes, "%" PRIu64,
+             sync_count_bytes(job, host) / 1024 + 1);
     TALLY_TRY(call_find_python(job, &calls));
     sync_call(&calls, "describe_system", job->installation.mpirun, kilobytes, NULL);
     TALLY_TRY(sync_ask(&job->record, host->name, &calls, &replies));

@@ -95,7 +95,11 @@ static tally_status fill(const sync_job *job, const sync_host *host, bool with_r
 
     EACH_ENTRY(e, &job->inputs.files.manifest)
     {
-        if (e->type != SYNC_ABSENT) manifest_print_entry(e, &manifest);
+        sync_entry sent = *e;
+
+        if (sync_is_omitted(job, host, e))
+            memcpy(sent.hash, SYNC_PLACEHOLDER, sizeof sent.hash);
+        if (e->type != SYNC_ABSENT) manifest_print_entry(&sent, &manifest);
     }
     tally_strbuf_add_text(&manifest, "\n\n");
     TALLY_TRY(tally_path(folder, "%s/jobs/%s", host->cache, job->record.id));

@@ -13,10 +13,17 @@ static const char *const reasons[] = {
     [EXCLUDED_UNREADABLE] = "unreadable",
 };
 
-uint64_t sync_count_bytes(const sync_job *job)
+uint64_t sync_count_bytes(const sync_job *job, const sync_host *host)
 {
-    return manifest_bytes(&job->installation.files.manifest) +
-           manifest_bytes(&job->inputs.files.manifest);
+    uint64_t bytes = manifest_bytes(&job->installation.files.manifest) +
+                     manifest_bytes(&job->inputs.files.manifest);
+
+    EACH_ENTRY(e, &job->inputs.files.manifest)
+    {
+        if (host && e->type == SYNC_FILE && sync_is_omitted(job, host, e))
+            bytes -= e->bytes;
+    }
+    return bytes;
 }
 
 static const char *shorten(const sync_job *job, const char *path)
@@ -78,7 +85,7 @@ void sync_describe(const sync_job *job)
     char size[CLI_QUANTITY_MOST];
 
     printf("sync         up to %s for each host: Tally%s\n",
-           cli_words_bytes((double)sync_count_bytes(job), size),
+           cli_words_bytes((double)sync_count_bytes(job, NULL), size),
            *job->installation.mpi_prefix ? " and its MPI" : "");
     const size_t count = print_files(job, MAX_DRY_RUN_LINES);
 

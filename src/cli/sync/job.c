@@ -152,6 +152,7 @@ tally_status sync_open(sync_job **opened, const launch_plan *plan)
     TALLY_TRY(sync_snapshot_installation(&job->installation));
     TALLY_TRY(open_record(job));
     TALLY_TRY(list_files(job));
+    TALLY_TRY(sync_divide_data(job));
     TALLY_TRY(sync_snapshot_inputs(job));
     TALLY_TRY(sync_list_requirements(job));
     return sync_export(job);
@@ -243,6 +244,7 @@ void sync_close(sync_job *job)
 {
     if (!job) return;
     sync_snapshot_remove(&job->record);
+    sync_parts_close(job);
     record_close(&job->record);
     disk_close(&job->run_lock);
     file_set_close(&job->installation.files);

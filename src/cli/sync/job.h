@@ -7,12 +7,20 @@
 #include "cli/sync/remote.h"
 #include "cli/sync/tasks.h"
 
+/* The training files that hosts do without; {0}: none. */
+typedef struct sync_parts {
+    bool *omitted; /* by host, and then by entry of the inputs' manifest */
+    size_t files;
+    char folder[TALLY_PATH_MOST]; /* of data/blocks/replay.h */
+} sync_parts;
+
 struct sync_job {
     const launch_plan *plan;
     command_line program; /* with the path of the executable */
     command_line hosts;   /* of the plan, without this one */
     sync_installation installation;
     sync_inputs inputs;
+    sync_parts parts;
     sync_record record;
     char directory[TALLY_PATH_MOST];
     char python_path
@@ -33,9 +41,17 @@ tally_status sync_snapshot_inputs(sync_job *job);
 tally_status sync_snapshot_offer(const sync_job *job, const sync_entry *e);
 void sync_snapshot_remove(const sync_record *r);
 
+/* ---- data_parts.c ---- */
+
+/* Fills job->parts, once the inputs are listed. */
+tally_status sync_divide_data(sync_job *job);
+bool sync_is_omitted(const sync_job *job, const sync_host *host, const sync_entry *e);
+void sync_parts_close(sync_job *job);
+
 /* ---- describe.c ---- */
 
-uint64_t sync_count_bytes(const sync_job *job);
+/* host: NULL for one that gets all files. */
+uint64_t sync_count_bytes(const sync_job *job, const sync_host *host);
 void sync_report_exclusions(const sync_job *job);
 
 /* ---- check.c ---- */

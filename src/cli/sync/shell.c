@@ -5,6 +5,7 @@
  * from MPI's daemon, and translate their own arguments (rank.c). */
 
 #include "cli/sync/job.h"
+#include "data/blocks/replay.h"
 #include "run/weights/hub.h"
 
 #include <errno.h>
@@ -53,6 +54,16 @@ static void assign_mirrored(tally_strbuf *script, const char *name, const char *
     assign(script, name, *path == '/' ? "$TALLY_SYNC_ROOT" : "", path);
 }
 
+/* The hosts must divide the data into the same blocks. */
+static void export_replay(tally_strbuf *script, const sync_job *job)
+{
+    static const char *const names[] = {"TALLY_CACHE_MIN", "TALLY_BLOCK_BYTES", NULL};
+
+    assign_mirrored(script, TALLY_DATA_REPLAY, job->parts.folder);
+    for (const char *const *name = names; *name; name++)
+        if (*variable(*name)) assign(script, *name, "", variable(*name));
+}
+
 tally_status sync_export(const sync_job *job)
 {
     const sync_installation *in = &job->installation;
@@ -73,6 +84,7 @@ tally_status sync_export(const sync_job *job)
     assign(&script, "TALLY_SYNC_PROGRAM", "$TALLY_SYNC_INSTALLATION", in->tally + n);
     assign(&script, "TALLY_SYNC_IMPORTS", "", job->python_path);
     assign_mirrored(&script, "TALLY_SYNC_DIRECTORY", job->directory);
+    if (job->parts.omitted) export_replay(&script, job);
     if (job->inputs.is_tally) {
         assign_mirrored(&script, "TALLY_SYNC_HOME", variable("HOME"));
         if (!tally_hub_cache(hub)) assign_mirrored(&script, "TALLY_SYNC_HUB", hub);

@@ -1,6 +1,7 @@
 /* sync.h — `tally launch --sync`: copies a job to hosts that have only ssh and rsync.
  *
  *     open       list the files of Tally, of its MPI and of the command     contents/
+ *     divide     find the part of the data that each host needs             data_parts.c
  *     snapshot   hash them, which gives the job's manifest                  snapshot.c
  *     check      architecture, glibc, rsync, Python and disk of a host      check.c
  *     copy       fill a new folder for the job from the host's store        copy.c, host/

@@ -5,6 +5,7 @@
 #include "tally/layout.h"
 
 #include "data/blocks/cache.h"
+#include "data/blocks/replay.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -130,10 +131,20 @@ static tally_status load_or_compute(const computation *c, tally_strbuf *out)
     return TALLY_OK;
 }
 
+static tally_status replay_or_compute(const computation *c, tally_strbuf *out)
+{
+    const uint64_t name =
+        c->key ? tally_replay_next(XXH3_64bits(c->topic, strlen(c->topic))) : 0;
+
+    if (tally_replay_load(name, out)) return TALLY_OK;
+    TALLY_TRY(load_or_compute(c, out));
+    return tally_replay_save(name, tally_strbuf_text(out));
+}
+
 /* The result or the error message, and then a byte with the status. */
 static void answer(const computation *c, tally_strbuf *out)
 {
-    const uint8_t status = (uint8_t)load_or_compute(c, out);
+    const uint8_t status = (uint8_t)replay_or_compute(c, out);
 
     if (status) {
         tally_strbuf_close(out);

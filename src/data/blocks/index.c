@@ -1,6 +1,7 @@
 /* index.c — the list of a store's units and blocks, and its copy in the cache. */
 
 #include "data/blocks/internal.h"
+#include "data/blocks/replay.h"
 
 #include <xxhash.h>
 
@@ -14,7 +15,9 @@ bool store_load_index(tally_block_store *s)
     TALLY_SCOPED_STRBUF file = {0};
     size_t at = 0;
 
-    if (!tally_cache_load(&s->cache, s->key[s->input.count], &file, NULL)) return false;
+    if (!tally_replay_load(s->replay_name, &file) &&
+        !tally_cache_load(&s->cache, s->key[s->input.count], &file, NULL))
+        return false;
     for (size_t i = 0; i < s->input.count; i++) {
         const unit_record *r = (const void *)((const char *)file.at + at);
 
@@ -25,12 +28,27 @@ bool store_load_index(tally_block_store *s)
     return true;
 }
 
+static void add_records(const tally_block_store *s, tally_strbuf *file)
+{
+    for (size_t i = 0; i < s->input.count; i++)
+        tally_strbuf_add(file, s->unit[i].record.at, s->unit[i].record.n);
+}
+
+tally_status store_record_index(const tally_block_store *s)
+{
+    TALLY_SCOPED_STRBUF file = {0};
+
+    if (!s->replay_name) return TALLY_OK;
+    add_records(s, &file);
+    TALLY_TRY(tally_strbuf_status(&file));
+    return tally_replay_save(s->replay_name, tally_strbuf_text(&file));
+}
+
 void store_save_index(tally_block_store *s)
 {
     TALLY_SCOPED_STRBUF file = {0};
 
-    for (size_t i = 0; i < s->input.count; i++)
-        tally_strbuf_add(&file, s->unit[i].record.at, s->unit[i].record.n);
+    add_records(s, &file);
     if (file.n && !file.failed)
         tally_cache_save(&s->cache, s->key[s->input.count], tally_strbuf_text(&file));
 }

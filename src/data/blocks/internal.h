@@ -68,6 +68,7 @@ struct tally_block_store {
     uint64_t *key; /* of each unit's file, and last of the index's */
     unit_state *unit;
     tally_cache cache;
+    uint64_t replay_name; /* of the index */
     tally_shared_array shared;
     bool fits_memory;         /* so the cache may fail */
     atomic_bool cache_failed; /* units are built in memory, for this reason: */
@@ -91,6 +92,7 @@ struct tally_block_store {
  * must match it. */
 tally_status store_build_unit(tally_block_store *s, size_t unit, void **workspace);
 void store_close_workspace(const tally_block_store *s, void **workspace);
+tally_status store_check_copied(const tally_block_store *s, size_t unit);
 void store_unmap(store_mapping *m);
 tally_status store_input_changed(const tally_block_store *s, size_t unit);
 
@@ -102,6 +104,7 @@ tally_status store_build_units(tally_block_store *s, const size_t *units, size_t
 /* index.c: the records of this host's units, in one cache file. */
 bool store_load_index(tally_block_store *s);
 void store_save_index(tally_block_store *s);
+tally_status store_record_index(const tally_block_store *s); /* replay.h */
 
 /* index.c: appends a unit; `info` has its path, input, lane and host. */
 void store_index_add(tally_block_store *s, const unit_record *record,

@@ -10,8 +10,6 @@
 
 #include <string.h>
 
-enum { MANY_FILES = 32 };
-
 static bool starts_file(const tally_unit *units, size_t i)
 {
     return i == 0 || !units[i].path || !units[i - 1].path ||
@@ -38,7 +36,8 @@ void tally_lanes_deal(const tally_unit *units, size_t count, int ranks, int *lan
         total += (double)units[i].bytes + 1;
     }
     for (size_t i = 0; i < count; i++)
-        if (files < MANY_FILES || starts_file(units, i)) first_unit[parts++] = (int)i;
+        if (files < TALLY_MANY_FILES || starts_file(units, i))
+            first_unit[parts++] = (int)i;
     if (!parts) return;
     uint64_t stride = (parts * 618034 + 500000) / 1000000, inverse;
 
@@ -56,7 +55,7 @@ void tally_lanes_deal(const tally_unit *units, size_t count, int ranks, int *lan
         }
     }
     for (size_t i = 0, begun = 0; i < count; i++) {
-        begun += files < MANY_FILES || starts_file(units, i);
+        begun += files < TALLY_MANY_FILES || starts_file(units, i);
         lane[i] = (int)((begun - 1) * inverse % parts);
     }
 }

@@ -10,6 +10,7 @@
 #include "data/blocks/group.h"
 #include "data/blocks/internal.h"
 #include "data/blocks/lanes.h"
+#include "data/blocks/replay.h"
 #include "data/progress.h"
 
 #include <inttypes.h>
@@ -84,6 +85,7 @@ static tally_status open_cache(preparation *p)
     s->index.folder = s->cache.folder;
     TALLY_TRY(tally_cache_locate(&s->cache));
     TALLY_TRY(tally_cache_keep(&s->cache, s->key, s->input.count + 1));
+    s->replay_name = tally_replay_next(p->topic);
     p->has_index = store_load_index(s);
     return TALLY_OK;
 }
@@ -366,5 +368,7 @@ tally_status store_prepare(tally_block_store *s)
     tally_gathered_close(&p.records);
     tally_gathered_close(&p.host_records);
     tally_arena_free(&p.arena);
-    return status ? status : store_index_finish(s);
+    TALLY_TRY(status);
+    TALLY_TRY(store_record_index(s));
+    return store_index_finish(s);
 }

@@ -116,6 +116,7 @@ static bool has_path(const tally_block_store *s, size_t unit, const char *path)
 /* Consecutive units of a file share one mapping, and one copy of the path. */
 static tally_status map_input(tally_block_store *s, size_t unit)
 {
+    TALLY_TRY(store_check_copied(s, unit));
     const char *path = s->input.units[unit].path;
     const int file = open(path, O_RDONLY | O_CLOEXEC);
     struct stat info;

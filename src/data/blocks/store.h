@@ -58,6 +58,9 @@ typedef struct tally_store_input {
     void (*close_workspace)(void *workspace); /* may be NULL */
     void *context;                            /* must outlive the store */
 
+    /* For units of several files: path <- file i of a unit; false after the last.  May be NULL. */
+    bool (*file)(void *context, size_t unit, size_t i, char *path);
+
     int max_threads; /* 0: those of the rank; 1: calls of `build` never overlap */
     bool transient;  /* the input has no stamp, as a pipe: it stays in memory */
     bool persistent; /* costly to build: cached on disk even if it is small */
@@ -117,6 +120,10 @@ typedef struct tally_store_index {
 } tally_store_index;
 
 const tally_store_index *tally_store_index_of(const tally_block_store *store);
+
+/* path, of TALLY_PATH_MOST bytes, <- file i of a unit of the input; false after the last. */
+bool tally_store_unit_file(const tally_block_store *store, size_t unit, size_t i,
+                           char *path);
 
 /* ---- reading: local and thread-safe ---- */
 

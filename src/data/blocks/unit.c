@@ -4,6 +4,7 @@
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "data/blocks/internal.h"
+#include "data/blocks/replay.h"
 #include "data/io/private.h"
 #include "data/progress.h"
 
@@ -26,7 +27,9 @@ uint64_t tally_file_stamp(const struct stat *info)
 {
     /* Each job of --sync changes the ctime of a stored file, whose mtime follows from its content. */
     const struct timespec changed =
-        info->st_nlink > 1 && getenv(TALLY_SYNC_ROOT) ? info->st_mtim : info->st_ctim;
+        (info->st_nlink > 1 || info->st_mode & S_ISVTX) && getenv(TALLY_SYNC_ROOT)
+            ? info->st_mtim
+            : info->st_ctim;
     const int64_t written[] = {info->st_size, info->st_mtim.tv_sec,
                                info->st_mtim.tv_nsec, changed.tv_sec, changed.tv_nsec};
 
@@ -185,11 +188,36 @@ tally_status store_input_changed(const tally_block_store *s, size_t unit)
         path ? path : "a data file");
 }
 
+bool tally_store_unit_file(const tally_block_store *s, size_t unit, size_t i,
+                           char *path)
+{
+    const tally_store_input *in = &s->input;
+
+    if (in->file) return in->file(in->context, unit, i, path);
+    return i == 0 && in->units[unit].path &&
+           !tally_path(path, "%s", in->units[unit].path);
+}
+
+tally_status store_check_copied(const tally_block_store *s, size_t unit)
+{
+    char path[TALLY_PATH_MOST];
+
+    for (size_t i = 0;
+         getenv(TALLY_SYNC_ROOT) && tally_store_unit_file(s, unit, i, path); i++)
+        if (tally_file_is_placeholder(path))
+            return TALLY_FAIL(
+                FILE,
+                "%s was not copied to this host; --sync-include with the data's folder copies all of it",
+                tally_mirror_original(path));
+    return TALLY_OK;
+}
+
 static tally_status fill(tally_unit_writer *w, size_t unit, void **workspace)
 {
     const tally_block_store *s = w->store;
     const tally_strbuf *known = &s->unit[unit].record;
 
+    TALLY_TRY(store_check_copied(s, unit));
     tally_strbuf_extend(&w->record, sizeof(unit_record));
     TALLY_TRY(s->input.build(s->input.context, unit, workspace, w));
     TALLY_TRY(tally_strbuf_status(&w->summary));

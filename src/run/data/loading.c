@@ -18,6 +18,7 @@
 #include "comm/nodes.h"
 #include "comm/transport/mpi/library.h"
 #include "data/blocks/group.h"
+#include "data/blocks/replay.h"
 #include "data/progress.h"
 #include "parallel/partition/shards.h"
 #include "run/health/binding.h"
@@ -385,8 +386,11 @@ tally_status run_loading(tally_run *run, tally_status earlier, bool alone,
     const bool threaded = !earlier && start_thread(&l);
     const tally_data_group *group = tally_group_set(&l.group);
     tally_progress *listener = tally_progress_listen(&l.progress);
+
+    tally_replay_begin();
     const tally_status status = earlier ? earlier : work(run, context);
 
+    tally_replay_end();
     tally_progress_listen(listener);
     tally_group_set(group);
     if (threaded) stop_thread(&l);

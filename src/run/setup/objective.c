@@ -73,6 +73,15 @@ static tally_status open_sampler(tally_run *run, const tally_saved_schema *earli
     return TALLY_OK;
 }
 
+tally_status run_open_sampler_alone(tally_run *run, const tally_saved_schema *earlier)
+{
+    run->net.source = &run->source;
+    run->f = &run->net;
+    TALLY_TRY(run_stratify(run, earlier));
+    TALLY_TRY(open_sampler(run, earlier));
+    return run_open_order(run, earlier);
+}
+
 static void report_class_weights(const tally_run *run, const tally_class_weights *w)
 {
     if (!run->observer.said || run->comm->rank != 0) return;

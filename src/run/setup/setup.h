@@ -17,6 +17,9 @@ void run_close_trainer(tally_run *run);
 tally_status run_open_objective(tally_run *run, const tally_saved_schema *earlier);
 void run_close_objective(tally_run *run);
 
+/* Opens only the sampler and its order, to learn who reads what. */
+tally_status run_open_sampler_alone(tally_run *run, const tally_saved_schema *earlier);
+
 /* Completes the class weights in block order, where each rank counts its share.  Collective. */
 tally_status run_count_classes(tally_run *run);
 

@@ -259,6 +259,10 @@ static tally_status find_of_training(sync_inputs *in)
     TALLY_TRY(resolve(in));
     const settings *s = in->run.config;
 
+    if (tally_selection_has(&s->selection, "private_files"))
+        return TALLY_FAIL(
+            OPTION,
+            "--sync would copy this host's data, which --shards local keeps here; install Tally on the hosts and remove --sync, or use --shards blocks");
     TALLY_TRY(add_options(in, &tally_config_about, in->run.options));
     for (size_t i = 0; i < s->selection.count; i++) {
         const tally_choice *c = &s->selection.at[i];

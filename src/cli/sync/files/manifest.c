@@ -33,6 +33,11 @@ bool path_to_parent(char *path)
     return true;
 }
 
+bool entry_is_placeholder(const sync_entry *e)
+{
+    return strcmp(e->hash, SYNC_PLACEHOLDER) == 0;
+}
+
 bool entry_equals(const sync_entry *a, const sync_entry *b)
 {
     return a && b && a->type == b->type && strcmp(a->hash, b->hash) == 0 &&

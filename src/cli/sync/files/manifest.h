@@ -30,6 +30,11 @@ typedef struct sync_entry {
     bool is_read_only;                    /* the job is known not to write to it */
 } sync_entry;
 
+/* The hash of a file for which a host gets only a placeholder: data/blocks/replay.h. */
+#define SYNC_PLACEHOLDER "00000000000000000000000000000000"
+
+bool entry_is_placeholder(const sync_entry *e);
+
 /* A folder precedes its contents.  Starts as {0}. */
 typedef struct sync_manifest {
     sync_entry *at;

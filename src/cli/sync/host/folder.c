@@ -14,6 +14,7 @@
 #include "cli/sync/files/run_state.h"
 #include "cli/sync/host/store.h"
 #include "cli/sync/sync.h"
+#include "data/blocks/replay.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -82,8 +83,14 @@ static tally_status create(const job_folder *f, sync_entry *e, bool *exists)
     sync_entry made;
 
     TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
+    if (e->type == SYNC_FILE && !entry_is_placeholder(e) &&
+        tally_file_is_placeholder(path))
+        unlink(path);
     *exists = lstat(path, &(struct stat){0}) == 0;
-    if (!*exists && e->type == SYNC_FILE) {
+    if (!*exists && entry_is_placeholder(e)) {
+        TALLY_TRY(tally_placeholder_create(path, e->bytes));
+        *exists = true;
+    } else if (!*exists && e->type == SYNC_FILE) {
         TALLY_TRY(tally_path(other, "%s/temporary", f->path));
         TALLY_TRY(store_check_out(e, path, other, exists));
     } else if (!*exists) {
@@ -104,6 +111,25 @@ static tally_status create(const job_folder *f, sync_entry *e, bool *exists)
     return TALLY_OK;
 }
 
+/* Hosts that share the folder need other parts of the data.  f->base gets the files of both. */
+static bool extends_folder(job_folder *f)
+{
+    SCOPED_MANIFEST filled = {0};
+    bool extends = false;
+
+    if (manifest_read(&filled, f->base_path)) return false;
+    EACH_ENTRY(e, &f->base)
+    {
+        const sync_entry *known = manifest_find(&filled, e->path);
+
+        if (known && entry_is_placeholder(e))
+            memcpy(e->hash, known->hash, sizeof e->hash);
+        else if (known && entry_is_placeholder(known))
+            extends = true;
+    }
+    return extends;
+}
+
 static tally_status fill(job_folder *f, bool with_run)
 {
     SCOPED_DESCRIPTOR lock = -1;
@@ -111,7 +137,7 @@ static tally_status fill(job_folder *f, bool with_run)
     bool is_complete = true, exists;
 
     TALLY_TRY(receive_manifest(&f->base));
-    if (tally_file_exists(f->base_path)) return TALLY_OK;
+    if (tally_file_exists(f->base_path) && !extends_folder(f)) return TALLY_OK;
     TALLY_TRY(tally_path(basis, "%s/basis", f->path));
     TALLY_TRY(tally_directory_make(basis));
     TALLY_TRY(disk_lock(&lock, ".", "lock", true));

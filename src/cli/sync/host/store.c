@@ -71,7 +71,9 @@ tally_status store_register(const sync_manifest *m, const char *run, const char 
         const sync_entry *earlier = manifest_find(&old, e->path);
         sync_entry used = *e;
 
-        if (e->type != SYNC_FILE || path_is_within(e->path, run)) continue;
+        if (e->type != SYNC_FILE || entry_is_placeholder(e) ||
+            path_is_within(e->path, run))
+            continue;
         if (earlier && !entry_equals(earlier, e))
             TALLY_TRY(link_basis(earlier->hash, basis, e->hash));
         used.seconds = now;
@@ -122,7 +124,7 @@ void store_check_in(const sync_entry *e, const char *path)
     char object[TALLY_PATH_MOST];
     struct stat stored, own;
 
-    if (tally_path(object, "store/%s", e->hash) ||
+    if (entry_is_placeholder(e) || tally_path(object, "store/%s", e->hash) ||
         (lstat(object, &stored) == 0 && S_ISREG(stored.st_mode)))
         return;
     if (lstat(path, &own) == 0 && own.st_nlink == 1 && rename(path, object) == 0)

@@ -124,6 +124,16 @@ static tally_status build(void *context, size_t unit, void **workspace,
     return tally_image_writer_finish(&w);
 }
 
+static bool find_file(void *context, size_t unit, size_t i, char *path)
+{
+    const decoding *d = context;
+    const tally_span files = d->unit[unit].files;
+
+    return i < files.count &&
+           !tally_path(path, "%s/%s", d->list->root,
+                       tally_image_list_name(d->list, files.first + i));
+}
+
 static void add_group(const tally_image_list *l, tally_span group, uint64_t key,
                       tally_strbuf *units, tally_strbuf *files)
 {
@@ -178,5 +188,6 @@ tally_status tally_image_folder_decode(tally_image_cache *c, const tally_image_l
         (tally_store_input){.units = units.at,
                             .count = units.n / sizeof(tally_unit),
                             .build = build,
+                            .file = find_file,
                             .context = d});
 }

@@ -1,0 +1,249 @@
+/* data_parts.c — finds the training files that each host can do without.
+ *
+ * A child process opens the data as the job will, on simulated ranks, and records what the hosts
+ * replay (data/blocks/replay.h).  If that fails, or ranks may read any block, all hosts get all files. */
+
+#include "tally/collective.h"
+
+#include "cli/sync/job.h"
+#include "data/blocks/lanes.h"
+#include "data/blocks/replay.h"
+#include "data/order/order.h"
+#include "run/config/precedence.h"
+#include "run/data/order.h"
+#include "run/dry_run.h"
+#include "run/plan/request.h"
+#include "run/setup/setup.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+enum {
+    MIN_DIVIDED_BYTES = 32 << 20
+}; /* of all inputs, unless --shards blocks is given */
+
+/* ---- the ranks of a host ---- */
+
+static uint64_t slots_of(const listed_host *h)
+{
+    return h->slots ? h->slots : 1;
+}
+
+/* 0 unless the ranks fill the slots of the hosts in the order of the list. */
+static int count_ranks(const launch_plan *p)
+{
+    const host_list *list = &p->hosts.list;
+    uint64_t slots = 0;
+
+    if (p->request->elastic || p->request->automatic ||
+        request_option(p->request,
+                       "map-by rank-by rankfile rf nolocal " PER_HOST_OPTIONS))
+        return 0;
+    for (size_t i = 0; i < list->count; i++) {
+        if (!list->hosts[i].slots && *p->hosts.file) return 0;
+        if (i > 0 && host_name_is_local(list->hosts[i].name)) return 0;
+        slots += slots_of(&list->hosts[i]);
+    }
+    return !p->request->ranks || p->request->ranks == slots ? (int)slots : 0;
+}
+
+static bool keeps_to_its_blocks(const tally_run *run)
+{
+    static const char *const words[] = {"pipeline",      "balance",
+                                        "batch_shares",  "batch_schedule",
+                                        "ranks",         "guard",
+                                        "probe",         "estimator",
+                                        "owned_samples", "pretrained_classifier"};
+    const settings *s = run->config;
+    const setting *strategy = tally_settings_winner(s, "strategy");
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (tally_selection_has(&s->selection, words[i])) return false;
+    return tally_selection_has(&s->selection, "learner") &&
+           !(strategy && word_matches(strategy->value, "auto*"));
+}
+
+/* ---- in the child process ---- */
+
+/* Sets the flags of the files that have these samples. */
+static void mark_files(const sync_job *job, const order_split *split,
+                       tally_span samples, bool value, bool *flags)
+{
+    const sync_manifest *m = &job->inputs.files.manifest;
+    const tally_unit_info *previous = NULL;
+    char path[TALLY_PATH_MOST], real[TALLY_PATH_MOST];
+
+    for (const order_block *b = split->block; b < split->block + split->blocks; b++) {
+        if (!b->extent.store || !order_block_overlaps(b, samples)) continue;
+        const tally_store_index *index = tally_store_index_of(b->extent.store);
+        const tally_unit_info *unit = &index->unit[index->block[b->extent.block].unit];
+
+        for (size_t i = 0; unit != previous &&
+                           tally_store_unit_file(b->extent.store, unit->input, i, path);
+             i++) {
+            const sync_entry *e = realpath(path, real) ? manifest_find(m, real) : NULL;
+
+            if (e) flags[e - m->at] = value && index->on_disk;
+        }
+        previous = unit;
+    }
+}
+
+/* Every host gets the test files, and the first training file, which tells the format. */
+static void mark_common(const sync_job *job, const tally_order *order, bool *omitted)
+{
+    const order_split *of = order->layout.of, *train = &of[TALLY_TRAIN];
+
+    mark_files(job, train, (tally_span){0, train->count}, true, omitted);
+    mark_files(job, train, (tally_span){0, 1}, false, omitted);
+    mark_files(job, &of[TALLY_TEST], (tally_span){0, of[TALLY_TEST].count}, false,
+               omitted);
+}
+
+static void mark_rank(const sync_job *job, const tally_order *order,
+                      const tally_sampler *p, int rank, bool *omitted)
+{
+    const order_split *of = order->layout.of;
+
+    mark_files(job, &of[TALLY_TRAIN], tally_order_reach(order, p, rank), false,
+               omitted);
+    for (tally_split split = TALLY_TRAIN; split <= TALLY_VALIDATE; split++)
+        mark_files(job, &of[split], tally_order_share(order, split, rank, p->size),
+                   false, omitted);
+}
+
+static tally_status mark_hosts(const sync_job *job, const tally_sampler *p)
+{
+    const host_list *list = &job->plan->hosts.list;
+    const tally_order *order = tally_sampler_order(p);
+    bool *omitted = job->parts.omitted;
+    int rank = 0;
+
+    for (const order_split *split = order->layout.of;
+         split <= &order->layout.of[TALLY_TEST]; split++)
+        if (split->blocks && !split->block->extent.store)
+            return TALLY_FAIL(UNSUPPORTED, "the files of a split are unknown");
+    for (const listed_host *h = list->hosts; h < list->hosts + list->count;
+         rank += (int)slots_of(h++)) {
+        if (host_name_is_local(h->name)) continue;
+        mark_common(job, order, omitted);
+        for (int i = 0; i < (int)slots_of(h); i++)
+            mark_rank(job, order, p, rank + i, omitted);
+        omitted += job->parts.files;
+    }
+    return TALLY_OK;
+}
+
+static tally_status divide(const sync_job *job, tally_run *run)
+{
+    tally_saved_schema earlier;
+
+    if (!run_follows_blocks(run) || !keeps_to_its_blocks(run)) return TALLY_OK;
+    TALLY_TRY(tally_saved_schema_find(&earlier, run));
+    const tally_status status = run_open_sampler_alone(run, &earlier);
+
+    free(earlier.schema);
+    return status ? status : mark_hosts(job, &run->sampler);
+}
+
+static void say(void *context, const char *message)
+{
+    (void)context;
+    sync_say("%s", message);
+}
+
+static tally_status open_and_divide(tally_comm *c, void *context)
+{
+    const sync_job *job = context;
+    tally_run run = {.resume = job->inputs.resume, .observer.said = say};
+    tally_status status =
+        tally_agree(c, request_hand_over(&job->inputs.run, &run, NULL));
+
+    if (!status) status = tally_dry_run_open_data(&run, c);
+    if (!status) status = tally_agree(c, c->rank == 0 ? divide(job, &run) : TALLY_OK);
+    tally_run_close(&run);
+    return status;
+}
+
+static tally_status record(void *context, sync_host *unused)
+{
+    sync_job *job = context;
+    char spec[32];
+
+    (void)unused;
+    snprintf(spec, sizeof spec, "sim:ranks=%d", count_ranks(job->plan));
+    TALLY_TRY(tally_directory_make(job->parts.folder));
+    setenv(TALLY_DATA_RECORD, job->parts.folder, 1);
+    return tally_launch(spec, open_and_divide, job);
+}
+
+/* ---- in the launcher ---- */
+
+static bool may_divide(const sync_job *job)
+{
+    const sync_inputs *in = &job->inputs;
+
+    if (!in->trains || job->plan->hosts.list.count < 2 || !job->hosts.count ||
+        !count_ranks(job->plan) || in->files.manifest.count < TALLY_MANY_FILES ||
+        !keeps_to_its_blocks(&in->run))
+        return false;
+    return run_follows_blocks(&in->run) ||
+           (!tally_config_says(&in->run, "shards") &&
+            manifest_bytes(&in->files.manifest) >= MIN_DIVIDED_BYTES);
+}
+
+static void keep_included(const sync_job *job)
+{
+    const command_line *included = &job->plan->request->sync_included;
+    const sync_parts *p = &job->parts;
+    char real[TALLY_PATH_MOST];
+
+    for (size_t k = 0; k < included->count; k++) {
+        if (!realpath(included->words[k], real)) continue;
+        for (size_t i = 0; i < p->files * job->hosts.count; i++)
+            if (path_is_within(job->inputs.files.manifest.at[i % p->files].path, real))
+                p->omitted[i] = false;
+    }
+}
+
+tally_status sync_divide_data(sync_job *job)
+{
+    if (!may_divide(job)) return TALLY_OK;
+    sync_parts *p = &job->parts;
+    const size_t files = job->inputs.files.manifest.count,
+                 bytes = files * job->hosts.count;
+    const command_line one = {.words = job->hosts.words, .count = 1};
+    SCOPED_TASKS tasks = {.hosts = &one};
+    bool *omitted =
+        mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+    if (omitted == MAP_FAILED)
+        return TALLY_FAIL(MEMORY, "no memory for a list of %zu files", files);
+    *p = (sync_parts){omitted, files};
+    TALLY_TRY(tally_path(p->folder, "%s/objects/data", job->record.path));
+    TALLY_TRY(sync_tasks_run(&tasks, record, job));
+    keep_included(job);
+    if (!sync_task_poll(tasks.at, &(bool){false}) && memchr(omitted, true, bytes)) {
+        sync_say("each host gets only its part of the training files");
+        return file_set_add(&job->inputs.files, p->folder, SCOPE_OWN);
+    }
+    tally_error_clear(); /* the ranks report what is wrong with the job */
+    sync_parts_close(job);
+    return TALLY_OK;
+}
+
+bool sync_is_omitted(const sync_job *job, const sync_host *host, const sync_entry *e)
+{
+    const size_t i = (size_t)(e - job->inputs.files.manifest.at);
+
+    return i < job->parts.files &&
+           job->parts.omitted[host->index * job->parts.files + i];
+}
+
+void sync_parts_close(sync_job *job)
+{
+    if (job->parts.omitted)
+        munmap(job->parts.omitted, job->parts.files * job->hosts.count);
+    job->parts = (sync_parts){0};
+}
