@@ -5,7 +5,7 @@
 
 #include "tally/source.h"
 
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 #include <jansson.h>
 

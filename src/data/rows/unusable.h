@@ -6,7 +6,7 @@
 #include "tally/source.h"
 
 #include "base/status.h"
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 /* Of one split; it starts zeroed. */
 typedef struct tally_unusable_rows {

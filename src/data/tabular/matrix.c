@@ -13,7 +13,7 @@
 #include "data/tabular/matrix.h"
 
 #include "base/text.h"
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef TALLY_TOOLS_PREDICT_COUNTS_H
 #define TALLY_TOOLS_PREDICT_COUNTS_H
 
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 /* Has no pointers, so ranks can send it. */
 typedef struct predict_counts {

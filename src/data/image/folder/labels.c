@@ -14,8 +14,8 @@
 
 #include "base/allocation.h"
 #include "base/text.h"
-#include "data/advice.h"
 #include "data/image/folder/label_table.h"
+#include "data/messages/advice.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "base/strbuf.h"
 #include "data/image/folder/layout.h"
 #include "data/image/folder/names.h"
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 enum {
     TALLY_NO_CLASS = -1,  /* outside the class folders */

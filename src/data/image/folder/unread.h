@@ -3,7 +3,7 @@
 #ifndef TALLY_DATA_IMAGE_FOLDER_UNREAD_H
 #define TALLY_DATA_IMAGE_FOLDER_UNREAD_H
 
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 #include <stdbool.h>
 

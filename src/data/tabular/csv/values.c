@@ -6,7 +6,7 @@
 #include "data/tabular/csv/values.h"
 
 #include "base/text.h"
-#include "data/advice.h"
+#include "data/messages/advice.h"
 #include "data/tabular/csv/decimal_marks.h"
 #include "data/tabular/label_checks.h"
 

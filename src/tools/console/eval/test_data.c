@@ -7,7 +7,7 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "data/advice.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 #include "run/config/precedence.h"
 #include "tools/console/words.h"

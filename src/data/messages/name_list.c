@@ -1,6 +1,6 @@
 /* name_list.c — counts names and keeps the first ones, for a message. */
 
-#include "data/name_list.h"
+#include "data/messages/name_list.h"
 
 #include "base/text.h"
 

@@ -1,6 +1,6 @@
 /* advice.c — options of a data source in messages, as they are typed in a shell. */
 
-#include "data/advice.h"
+#include "data/messages/advice.h"
 
 #include "base/text.h"
 
