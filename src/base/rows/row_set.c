@@ -116,34 +116,55 @@ void tally_row_set_close(tally_row_set *s)
 
 /* ---- copies ---- */
 
-enum { LINE = 64 / sizeof(tally_real), AHEAD = 16 };
+#define ALWAYS_INLINE static inline __attribute__((always_inline))
+
+ALWAYS_INLINE void prefetch_row(const tally_real *row, size_t width)
+{
+    for (size_t k = 0; k < width; k += 64 / sizeof *row)
+        __builtin_prefetch(row + k, 0, 2);
+}
+
+/* A gather waits for memory, so it keeps many cache misses in flight. */
+ALWAYS_INLINE void copy_rows(const tally_real *from, size_t width, const uint32_t *row,
+                             size_t count, tally_real *to, bool gathers)
+{
+    enum { AHEAD = 48 };
+
+    for (size_t i = 0; gathers && i < AHEAD && i < count; i++)
+        prefetch_row(from + row[i] * width, width);
+    for (size_t i = 0; i < count; i++) {
+        if (gathers && i + AHEAD < count)
+            prefetch_row(from + row[i + AHEAD] * width, width);
+        memcpy(to + (gathers ? i : row[i]) * width,
+               from + (gathers ? row[i] : i) * width, width * sizeof *to);
+    }
+}
 
 /* Copies of a constant size are inlined. */
-static inline void copy_row(const tally_real *from, size_t width, tally_real *to)
+ALWAYS_INLINE void copy_by_width(const tally_real *from, size_t width,
+                                 const uint32_t *row, size_t count, tally_real *to,
+                                 bool gathers)
 {
     if (width == 1)
-        *to = *from;
+        copy_rows(from, 1, row, count, to, gathers);
     else if (width == 2)
-        memcpy(to, from, 2 * sizeof *to);
+        copy_rows(from, 2, row, count, to, gathers);
+    else if (width == 8)
+        copy_rows(from, 8, row, count, to, gathers);
     else if (width == 16)
-        memcpy(to, from, 16 * sizeof *to);
+        copy_rows(from, 16, row, count, to, gathers);
     else
-        memcpy(to, from, width * sizeof *to);
+        copy_rows(from, width, row, count, to, gathers);
 }
 
 void tally_rows_gather(const tally_real *table, size_t width, const uint32_t *row,
                        size_t count, tally_real *packed)
 {
-    for (size_t i = 0; i < count; i++) {
-        for (size_t k = 0; width > 2 && k < width && i + AHEAD < count; k += LINE)
-            __builtin_prefetch(table + row[i + AHEAD] * width + k);
-        copy_row(table + row[i] * width, width, packed + i * width);
-    }
+    copy_by_width(table, width, row, count, packed, true);
 }
 
 void tally_rows_scatter(const tally_real *packed, size_t width, const uint32_t *row,
                         size_t count, tally_real *table)
 {
-    for (size_t i = 0; i < count; i++)
-        copy_row(packed + i * width, width, table + row[i] * width);
+    copy_by_width(packed, width, row, count, table, false);
 }
