@@ -232,12 +232,12 @@ static void keep_stored_keys(plan_job *j)
     static const struct {
         const char *option, *keys;
     } derivable[] = {
-        {"rule",     "beta beta1 beta2 decay l2 output_ratio adamw_ratio"},
-        {"schedule", "hold"                                              },
-        {"mix",      "every residual last"                               },
-        {"outer",    "beta"                                              },
-        {"codec",    "k"                                                 },
-        {"exchange", "back decay"                                        },
+        {"rule",     "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio"},
+        {"schedule", "hold"                                                      },
+        {"mix",      "every residual last"                                       },
+        {"outer",    "beta"                                                      },
+        {"codec",    "k"                                                         },
+        {"exchange", "back decay"                                                },
     };
 
     char name[TALLY_LABEL_MOST], text[TALLY_OPTION_TEXT_MOST];

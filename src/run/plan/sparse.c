@@ -101,7 +101,10 @@ bool sparse_applies(const plan_job *j)
  * arXiv:2209.06053). */
 double sparse_epochs(const plan_job *j, double batch)
 {
-    return recipe_clamp(ceil(2 * NEEDED_STEPS * batch / j->facts->rows), 1, 10);
+    const plan_facts *f = j->facts;
+    const double steps = NEEDED_STEPS * (f->rows > 10 * f->features ? 2 : 1);
+
+    return recipe_clamp(ceil(steps * batch / f->rows), 1, 10);
 }
 
 /* Adam moves every touched row by the learning rate, and a sample sums its rows. */
@@ -109,8 +112,10 @@ void sparse_set_rate(plan_job *j)
 {
     const plan_facts *f = j->facts;
     const double entries = f->entries > 0 ? fmax(f->entries, 1) : f->features;
-    const double scale = f->model.matrices < 2 ? 0.1 : 0.03;
+    const double scale = f->model.matrices < 2 ? 0.05 : 0.03;
 
     recipe_set_rate(&j->recipe, scale / sqrt(entries),
                     "%g / sqrt(%.0f nonzero features in a row)", scale, entries);
+    recipe_set(&j->recipe, "rule.epsilon", 0.016 / plan_base_batch(j),
+               "a large epsilon shortens the steps of rare features");
 }
