@@ -75,6 +75,7 @@ tally_test(model model/loss_scaling.c model/model.c model/objective.c model/net.
   model/loss/squared.c IN double)
 
 # ---- precision ----
+tally_test(working_set model/sparse/working_set.c IN double)
 tally_test(tuning model/output_loss.c model/tuning/lora.c graph/op/adapted.c kernels/quantized/conformance.c IN double)
 tally_test(precision model/precision/conformance.c model/precision/numbers.c model/precision/lns.c model/precision/own.c
   model/precision/bf16.c model/precision/int16.c model/precision/quantization.c IN double)
@@ -432,6 +433,8 @@ tally_program_test(interchange TIER all USES torch FOLDER python SECONDS 50)
 tally_program_test(finetune TIER ci USES torch llama-cpp FOLDER python SECONDS 30)
 tally_program_test(architectures TIER all USES torch llama-cpp FOLDER python SECONDS 50)
 tally_program_test(class-weights TIER ci USES torch FOLDER python)
+tally_program_test(sparse-optimizers TIER ci USES torch FOLDER python)
+tally_program_test(sparse-model TIER quick IN sanitize)
 tally_program_test(table-quality TIER ci USES torch FOLDER python SECONDS 20)
 tally_program_test(research TIER all USES torch FOLDER python)
 add_executable(print_tokens data/jsonl/print_tokens.c)

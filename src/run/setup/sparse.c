@@ -54,19 +54,21 @@ void run_choose_row_updates(tally_run *run)
 
 void run_warn_of_dense_steps(const tally_run *run)
 {
-    enum { MIN_RATIO = 4 };
+    enum { MIN_RATIO = 4, MIN_FEATURES = 1000 };
 
     const tally_sparse_source *sparse = tally_sparse_source_of(&run->source);
 
     if (!sparse || run->like || run->objective || run->learner->updates_rows) return;
     const double features = (double)run->source.features;
-    const double touched =
-        ceil(fmax(sparse->mean_entries, 1) * (double)run->sampler.batch);
+    const bool has_table = tally_layout_table(&run->f->layout) != NULL;
+    const double used = ceil(fmax(sparse->mean_entries, 1) *
+                             (has_table ? (double)run->sampler.batch : 1));
 
-    if (features < MIN_RATIO * touched) return;
+    if (features < fmax(MIN_RATIO * used, MIN_FEATURES)) return;
     run_warn(
         run,
-        "with %s, each step processes the weights of all %.0f features (%.1f MB), about %.0f times as many as a batch touches",
+        "with %s, each step processes the weights of all %.0f features (%.1f MB), although a %s uses at most about %.0f",
         find_obstacle(run), features,
-        1e-6 * (double)run->f->layout.length * sizeof(tally_real), features / touched);
+        1e-6 * (double)run->f->layout.length * sizeof(tally_real),
+        has_table ? "batch" : "sample", used);
 }
