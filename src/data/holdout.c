@@ -13,6 +13,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/sparse_rows.h"
+#include "data/split/renumbered.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -95,58 +96,6 @@ tally_status tally_source_labels(const tally_source *s, tally_split split,
     return TALLY_OK;
 }
 
-/* ---- a source with renumbered rows ---- */
-
-typedef struct swap {
-    uint64_t row, becomes; /* `row` is first, for compare_rows */
-} swap;
-
-typedef struct stratified {
-    tally_source_ops ops; /* first, so that s->ops leads to this struct */
-    struct stratified *self;
-    const tally_source_ops *base;
-    size_t count;
-    swap swaps[]; /* sorted by row */
-} stratified;
-
-static int compare_rows(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
-static tally_status fetch(const tally_source *s, tally_split split,
-                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
-{
-    const stratified *t = (const void *)s->ops;
-    uint64_t chunk[CHUNK];
-
-    if (split != TALLY_TRAIN) return t->base->fetch(s, split, rows, n, x, label);
-    for (size_t first = 0; first < n; first += CHUNK) {
-        size_t count = tally_min(n - first, CHUNK);
-
-        for (size_t i = 0; i < count; i++) {
-            const swap *found = bsearch(&rows[first + i], t->swaps, t->count,
-                                        sizeof *found, compare_rows);
-
-            chunk[i] = found ? found->becomes : rows[first + i];
-        }
-        TALLY_TRY(t->base->fetch(s, split, chunk, count, x + first * s->features,
-                                 label + first));
-    }
-    return TALLY_OK;
-}
-
-static void close_stratified(tally_source *s)
-{
-    stratified *t = ((const stratified *)(const void *)s->ops)->self;
-
-    s->ops = t->base;
-    free(t);
-    if (s->ops->close) s->ops->close(s);
-}
-
 /* ---- choosing the rows ---- */
 
 typedef struct stratum {
@@ -184,25 +133,25 @@ static bool admit(stratum *of, int32_t label)
     return true;
 }
 
-/* t->swaps has room for twice the held-out rows. */
-static void choose_swaps(stratified *t, const tally_sampler *p, const int32_t *label,
-                         stratum *of)
+/* Returns their number, at most twice the held-out rows. */
+static size_t choose_swaps(tally_row_swap *swaps, const tally_sampler *p,
+                           const int32_t *label, stratum *of)
 {
-    size_t surplus = 0;
+    size_t surplus = 0, count = 0;
     uint64_t row;
 
     for (uint64_t i = 0; i < p->validate_count; i++) {
         tally_sampler_rows(p, TALLY_VALIDATE, 0, i, 1, &row);
-        if (!admit(of, label[row])) t->swaps[2 * surplus++].row = row;
+        if (!admit(of, label[row])) swaps[2 * surplus++].row = row;
     }
-    for (uint64_t i = 0; i < p->train_count && t->count < 2 * surplus; i++) {
+    for (uint64_t i = 0; i < p->train_count && count < 2 * surplus; i++) {
         tally_sampler_rows(p, TALLY_TRAIN, 0, i, 1, &row);
         if (!admit(of, label[row])) continue;
-        t->swaps[t->count].becomes = row;
-        t->swaps[t->count + 1] = (swap){row, t->swaps[t->count].row};
-        t->count += 2;
+        swaps[count].becomes = row;
+        swaps[count + 1] = (tally_row_swap){row, swaps[count].row};
+        count += 2;
     }
-    qsort(t->swaps, t->count, sizeof *t->swaps, compare_rows);
+    return count;
 }
 
 tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t count)
@@ -218,15 +167,8 @@ tally_status tally_source_stratify(tally_source *s, uint64_t seed, uint64_t coun
     for (size_t i = 0; i < s->train_count; i++)
         of[label[i]].rows++;
     set_quotas(of, s->classes, s->train_count, count);
-    stratified *t = calloc(1, sizeof *t + 2 * count * sizeof *t->swaps);
+    TALLY_SCOPED tally_row_swap *swaps = tally_allocate(2 * count, sizeof *swaps);
 
-    if (!t) return TALLY_FAIL(MEMORY, "no memory for a stratified validation set");
-    choose_swaps(t, &sampler, label, of);
-    t->self = t;
-    t->base = s->ops;
-    t->ops = *s->ops;
-    t->ops.fetch = fetch;
-    t->ops.close = close_stratified;
-    s->ops = &t->ops;
-    return TALLY_OK;
+    if (!swaps) return TALLY_FAIL(MEMORY, "no memory for a stratified validation set");
+    return tally_source_renumber(s, swaps, choose_swaps(swaps, &sampler, label, of));
 }

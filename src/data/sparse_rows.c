@@ -4,6 +4,8 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/scalar.h"
+#include "data/split/renumbered.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -62,8 +64,15 @@ tally_status tally_sparse_fetch(const tally_source *s, tally_split split,
     const size_t labels = s->labels ? s->labels : 1;
 
     TALLY_TRY(tally_sparse_batch_begin(x, n));
-    if (sparse && n > 0) return sparse->fetch(s, split, rows, n, x, label);
-    for (size_t i = 0; i < n; i++) { /* each is compressed in place */
+    for (size_t first = 0; sparse && first < n; first += TALLY_RENUMBER_CHUNK) {
+        const size_t count = tally_min(n - first, TALLY_RENUMBER_CHUNK);
+        uint64_t chunk[TALLY_RENUMBER_CHUNK];
+
+        TALLY_TRY(sparse->fetch(
+            s, split, tally_original_rows(s, split, rows + first, count, chunk), count,
+            x, label + first * labels));
+    }
+    for (size_t i = 0; !sparse && i < n; i++) { /* each is compressed in place */
         TALLY_TRY(tally_sparse_batch_reserve(x, s->features));
         tally_real *dense = x->value + x->entries;
 

@@ -22,6 +22,13 @@ for optimizer in adam signum; do
     [ "$(weights "$optimizer")" = "$(weights "whole-$optimizer")" ] || fail "$optimizer resumes differently"
 done
 
+# Without a signal, the accuracy is the share of the majority in the validation set.
+awk 'BEGIN { for (i = 0; i < 1000; i++) print (i % 10 < 3), "2000:1" }' >constant.svm
+for seed in 1 2 3; do
+    share=$("$TALLY" train --data constant.svm --seed "$seed" --threads 1 --json 2>/dev/null | field validate_accuracy)
+    within 0.001 "$share" 0.7 || fail "the validation set is not stratified: $share"
+done
+
 # A dense model stays dense.
 train --model mlp:hidden=8 --recipe fixed --steps 2 --output dense --quiet >/dev/null
 "$TALLY" train --resume dense --steps 4 --output dense --quiet >/dev/null || fail "resuming a dense run"
