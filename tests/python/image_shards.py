@@ -131,24 +131,40 @@ def check_predictions():
         assert classes == wanted and names[-1].endswith(name), (names, classes)
 
 
-def on_ranks(folders, *words, codes=(0,)):
-    """Each rank has its own cache."""
+def on_ranks(hosts, *words, code=0):
+    """Each rank has its own working folder, with its images and its cache."""
     command = []
-    for rank, folder in enumerate(folders):
-        shutil.rmtree(f"cache{rank}", ignore_errors=True)
-        command += [":", "-n", "1", "env", f"TALLY_CACHE={Path.cwd()}/cache{rank}", PROGRAM, *TRAIN, "--threads", "1",
-                    "--data", folder, *words]
-    return run(*MPIEXEC, *command[1:], codes=codes)
+    for host in hosts:
+        Path(host).mkdir(exist_ok=True)
+        command += [":", "-n", "1", "-wdir", os.path.abspath(host), "env", "TALLY_CACHE=cache", PROGRAM, *TRAIN,
+                    "--threads", "1", "--data", "images:dir=photos", *words]
+    return run(*MPIEXEC, *command[1:], codes=[code])
 
 
 def check_ranks():
     if not MPIEXEC:
         return
+    for host in "ab":
+        write_folder(f"{host}/photos", SAMPLES)
     same = "--reproducible", "--global-batch-size", "32"
-    assert weights(on_ranks(["folder"] * 2, *same)) == weights(train("folder", *same, "--comm", "sim:ranks=2"))
-    write_folder("less", SAMPLES[1:])
-    assert "different" in on_ranks(["folder", "less"], codes=[8]).stderr
-    assert "missing" in on_ranks(["images:dir=folder", "images:dir=missing"], codes=[3]).stderr
+    assert weights(on_ranks("ab", *same)) == weights(train("folder", *same, "--comm", "sim:ranks=2"))
+    shutil.copy("b/photos/red/0100.jpg", "b/photos/red/0101.jpg")
+    assert "different data" in on_ranks("ab", code=8).stderr
+    assert "rank 1: data images: cannot read" in on_ranks(["a", "empty"], code=3).stderr
+
+
+def check_local():
+    """One host has a single class, which the other lacks."""
+    if not MPIEXEC:
+        return
+    write_folder("c/photos", SAMPLES[:40])
+    write_folder("d/photos", SAMPLES[40:])
+    done = on_ranks("cd", "--shards", "local", "--lr", "0.1", "--output", os.path.abspath("local"))
+    assert json.loads(done.stdout)["test_accuracy"] == 1
+    train("folder", "--output", "pooled")
+    local, pooled = (json.loads(Path(name, "manifest.json").read_text())["schema"] for name in ("local", "pooled"))
+    assert local == pooled
+    assert "rank 1: data images: cannot read" in on_ranks(["c", "empty"], "--shards", "local", code=3).stderr
 
 
 write_folder("folder", SAMPLES)

@@ -68,7 +68,8 @@ static tally_status copy_old_pixels(const tally_image_cache *c, const unit_files
     old_trailer end;
     size_t n = 0;
 
-    *found = !read_old_file(c->folder, u->key, &file, &n) && n >= text + sizeof end;
+    *found =
+        !read_old_file(c->folder, u->key, &file, &n) && file && n >= text + sizeof end;
     tally_error_clear();
     if (!*found) return TALLY_OK;
     memcpy(&end, file + n - sizeof end, sizeof end);
