@@ -12,7 +12,7 @@ has_saved() { (($(newest_checkpoint "$1") + 0 > $2)); }
 cached() { cluster exec "$1" find "$TALLY_CACHE" -type f | wc -l; }
 
 supervise 1 -x TALLY_CACHE -x TALLY_CACHE_MIN train "${training[@]}" --trainer.nap 0.02 --steps 1000000 --log-every 1 \
-    --output "$run"
+    --ranks 3 --output "$run"
 await_message "launch 1 runs on 3 hosts with 3 ranks from step 0"
 await has_saved 2 1
 (($(cached 2) >= 16 && $(cached 2) <= 24)) || fail "a host has $(cached 2) cache files for 48 parts"

@@ -4,7 +4,8 @@
 [[ -n $MPIEXEC ]] || skip "needs MPI"
 create_desk
 install -sD "$TALLY" $home/venv/libexec/tally
-printf '#!/bin/sh\nTALLY_CACHE_MIN=0 exec %s "$@"\n' $home/venv/libexec/tally | install -D /dev/stdin $home/venv/bin/tally
+printf '#!/bin/sh\nTALLY_CACHE_MIN=0 exec %s "$@"\n' $home/venv/libexec/tally |
+    install -D /dev/stdin $home/venv/bin/tally
 python3 "$source/tests/data/order/parts.py" parts 90 60
 create_inputs
 for host in a b c; do create_host $host; done
