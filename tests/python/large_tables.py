@@ -13,10 +13,14 @@ import pandas
 PROGRAM = sys.argv[1]
 ROWS = 6000
 os.environ.update(TALLY_CACHE=os.path.abspath("cache"), TALLY_CACHE_MIN="0", TALLY_BLOCK_BYTES="4096")
-os.environ.pop("MPIEXEC", None)  # tally launch takes it for the name of a program
+MPIEXEC = os.environ.pop("MPIEXEC", "mpiexec --oversubscribe").split()  # tally launch wants no options in it
 rng = np.random.default_rng(0)
 frame = pandas.DataFrame({"a": rng.integers(-999, 999, ROWS) / 64, "b": np.sort(rng.integers(0, 9999, ROWS)) / 8,
                           "label": 3 * np.arange(ROWS) // ROWS})
+
+
+def read_schema(run):
+    return json.loads(next(Path(run).rglob("manifest.json")).read_text())["schema"]
 
 
 def train(data, *words, launch=(), label=("--label", "label")):
@@ -26,7 +30,7 @@ def train(data, *words, launch=(), label=("--label", "label")):
                            "--threads", "1", "--model", "softmax", "--json", "--output", output, *words],
                           capture_output=True, text=True)
     assert done.returncode == 0, (data, done.stderr)
-    return json.loads(done.stdout), json.loads(next(Path(output).rglob("manifest.json")).read_text())["schema"]
+    return json.loads(done.stdout), read_schema(output)
 
 
 def features(schema):
@@ -79,6 +83,24 @@ def check_ranks():
         frame.to_csv(f"on{ranks}.csv", index=False)
         schemas.append(train(f"on{ranks}.csv", launch=("launch", "-n", ranks))[1])
     assert schemas[0] == schemas[1], schemas
+
+
+def check_local_shards():
+    """The hosts differ in size, classes, categories and the order of columns, and only one has a test file."""
+    table = frame.assign(town=np.where(frame.index < 5900, "Rome", "Bonn"))
+    table.loc[3000::70, "a"] = None
+    command = []
+    for i, part in enumerate([table[:300], table[300:5000].iloc[:, ::-1], table[5000:]]):
+        os.makedirs(f"host{i}/data")
+        part.to_csv(f"host{i}/data/train.csv", index=False)
+        command += [":", "-n", "1", "-wdir", os.path.abspath(f"host{i}"), PROGRAM, "train", "--data", "data", "--label",
+                    "label", "--shards", "local", "--steps", "5", "--threads", "1",
+                    "--output", os.path.abspath("local")]
+    table[::50].to_csv("host1/data/test.csv", index=False)
+    subprocess.run(MPIEXEC + command[1:], check=True)
+    schema = read_schema("local")
+    expect_scaling(schema, table.dropna())
+    assert schema["columns"][3]["words"] == ["Bonn", "Rome"], schema
 
 
 def check_index_of_pandas():
