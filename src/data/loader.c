@@ -2,6 +2,7 @@
 
 #include "data/loader.h"
 
+#include "data/holdout.h"
 #include "data/pairs.h"
 #include "data/source.h"
 
@@ -35,6 +36,7 @@ static tally_status open_loader(tally_loader *l, const tally_source *s, size_t b
 
     if (is_packed) {
         l->position = allocate(l, 1, sizeof *l->position);
+        l->example_number = allocate(l, 1, sizeof *l->example_number);
         l->token_number = allocate(l, 2, sizeof *l->token_number);
     }
     if (!is_sparse) l->x = allocate(l, is_packed ? 1 : s->features, sizeof *l->x);
@@ -126,10 +128,16 @@ tally_status tally_loader_begin(tally_loader *l, tally_samples s, size_t parts)
     return TALLY_OK;
 }
 
-static void append_example(tally_loader *l, tally_span example, tally_batch *batch)
+/* tally_packing_plan has read it, so this cannot fail. */
+static void append_example(tally_loader *l, tally_split split, uint64_t number,
+                           tally_batch *batch)
 {
-    const uint32_t *token = l->sequences->token + example.first;
+    tally_sequence example;
 
+    if (tally_sequence_read(l->source, split, number, &example)) return;
+    const uint32_t *token = example.token;
+
+    number += tally_stored_span(l->source, split).first;
     for (size_t k = 0, start = 0; k + 1 < example.count; k++) {
         const size_t row = batch->samples.count++;
         const bool counted = token[k + 1] & TALLY_COUNTED;
@@ -140,6 +148,7 @@ static void append_example(tally_loader *l, tally_span example, tally_batch *bat
             counted ? (int32_t)(token[k + 1] & ~TALLY_COUNTED) : TALLY_NOT_COUNTED;
         l->position[row] = (tally_real)(k - start);
         l->token_number[row] = example.first + k;
+        l->example_number[row] = number;
         batch->counted += counted;
     }
 }
@@ -184,8 +193,9 @@ static void load_packed(tally_loader *l, tally_samples s, size_t index,
     }
     batch->samples.count = 0;
     batch->samples.weight = l->packing.weight;
+    batch->example = l->example_number;
     for (size_t i = part.first; i < part.first + part.count; i++)
-        append_example(l, tally_sequence_at(l->source, s.split, s.rows[i]), batch);
+        append_example(l, s.split, s.rows[i], batch);
 }
 
 /* ---- any request ---- */

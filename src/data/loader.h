@@ -36,6 +36,8 @@ typedef struct tally_batch {
     size_t examples;            /* with one label each */
 
     const tally_sparse_batch *sparse; /* in the place of x, from a sparse loader */
+    const uint64_t
+        *example; /* of each row of sequences: its place in tally_stored_splits */
 } tally_batch;
 
 typedef struct tally_loader {
@@ -53,6 +55,7 @@ typedef struct tally_loader {
     tally_packing packing;            /* of the current request */
     tally_real *position;
     uint64_t *token_number;
+    uint64_t *example_number;
     tally_unpadded texts; /* of the current request */
 
     /* What the arrays hold after a prefetch. */

@@ -107,6 +107,7 @@ static tally_status agree(const tally_peers *peers, double total[2], size_t *par
 tally_status tally_packing_plan(tally_packing *p, const tally_source *source,
                                 tally_samples s, size_t capacity, size_t parts)
 {
+    TALLY_TRY(tally_sequences_check(source, s.split, s.rows, s.count));
     *p = (tally_packing){.limit = capacity,
                          .counted =
                              tally_sequences_counted(source, s.split, s.rows, s.count)};

@@ -11,10 +11,11 @@
 
 static void check(const tally_tokenizing *z, const tally_example_counts *counts)
 {
-    const uint32_t *token = z->token->pending.at;
-    const uint64_t *end = z->start->pending.at;
+    if (!counts->examples) return;
+    const uint32_t *token = z->rows.array[TALLY_RAGGED_IDS].at;
+    const uint64_t *end = (const uint64_t *)z->rows.array[TALLY_RAGGED_STARTS].at + 1;
 
-    assert(z->start->pending.n == counts->examples * sizeof *end);
+    assert(z->rows.rows == counts->examples);
     for (uint64_t i = 0, first = 0; i < counts->examples; first = end[i++]) {
         assert(end[i] - first >= 2 && end[i] - first <= z->length * (1 + z->are_pairs));
         assert(!(token[first] & TALLY_COUNTED) && token[end[i] - 1] & TALLY_COUNTED);
@@ -29,6 +30,7 @@ static tally_status read(tally_tokenizing *z, tally_tokens *t,
 
     for (size_t i = 0; i < 2; i++) {
         files[i].rows.request.content = TALLY_ROWS_EXAMPLES;
+        files[i].is_open = true;
         files[i].rows.unusable = &counts.unusable;
         TALLY_TRY(
             tally_stream_over(&files[i].rows.stream, "input", bytes, count, NULL));
@@ -36,20 +38,19 @@ static tally_status read(tally_tokenizing *z, tally_tokens *t,
     }
     TALLY_TRY(tally_tokenizer_learn_from(t, &files[0], &z->columns, 270));
     TALLY_TRY(tally_tokenize_records(z, &files[1], &counts));
-    if (!z->token->on_disk) check(z, &counts);
+    check(z, &counts);
     return TALLY_OK;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     static const char *const formats[] = {NULL, "qwen3", "alpaca", "roles"};
-    tally_spool token = {0}, start = {0};
     tally_record_reader files[2] = {0};
     tally_tokens t = {0};
 
     if (count == 0) return 0;
-    tally_tokenizing z = {&t, formats[bytes[0] % 4], 1 + (size_t)bytes[0], &token,
-                          &start};
+    tally_tokenizing z = {&t, formats[bytes[0] % 4], 1 + (size_t)bytes[0],
+                          bytes[0] & 4};
     tally_status status = read(&z, &t, files, bytes + 1, count - 1);
 
     assert(status == TALLY_OK || *tally_error_sentence());
@@ -57,7 +58,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     tally_tokens_close(&t);
     tally_record_reader_close(&files[0]);
     tally_record_reader_close(&files[1]);
-    tally_spool_close(&token);
-    tally_spool_close(&start);
     return 0;
 }

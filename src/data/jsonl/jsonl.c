@@ -1,12 +1,14 @@
 /* jsonl.c — examples for a language model: texts, prompts with their completions,
  * conversations or preference pairs, in any format that reader.c reads.
  *
- * The files are tokenized once, when the source opens, and the ranks of a machine map the
- * same tokens.  A token takes 4 bytes and an example 8, on disk if they are many. */
+ * The tokens are in the block store.  A token takes 4 bytes and an example 8. */
 
 #include "base/text.h"
+#include "data/blocks/extents.h"
+#include "data/blocks/group.h"
 #include "data/holdout.h"
 #include "data/jsonl/chat_schema.h"
+#include "data/jsonl/prepare.h"
 #include "data/jsonl/summary.h"
 #include "data/rows/version.h"
 #include "data/sequences.h"
@@ -22,11 +24,15 @@
 
 enum { VOCABULARY = 1024, VOCABULARY_LEAST = 259 };
 
+enum { TRUNCATE_AUTO, TRUNCATE_TRUE, TRUNCATE_FALSE };
+
+static const char divides_key[] = "divides_texts";
+
 typedef struct jsonl {
     char *train, *test, *validation, *tokenizer, *template, *encoding;
     char *columns, *ignore, *template_arguments, *templates, *mask;
     uint64_t vocabulary, length, micro_batch;
-    int separator, quotes;
+    int separator, quotes, truncate;
 } jsonl;
 
 static const tally_option options[] = {
@@ -68,7 +74,7 @@ static const tally_option options[] = {
         "also the separator after that; or all; default: answer"),
     TALLY_OPTION(
         COUNT, jsonl, length, "0", "[0, 1000000]",
-        "tokens after which an example is truncated; 0: the model's context length, at "
+        "maximum number of tokens in an example; 0: the model's context length, at "
         "most 2048 for a pretrained model"),
     TALLY_OPTION(
         COUNT, jsonl, micro_batch, "0", "[0, 16000000]",
@@ -78,12 +84,17 @@ static const tally_option options[] = {
     TALLY_OPTION(CHOICE, jsonl, separator, "auto", TALLY_SEPARATORS,
                  "field separator of a CSV file"),
     TALLY_OPTION(CHOICE, jsonl, quotes, "auto", TALLY_QUOTES, TALLY_QUOTES_HELP),
+    TALLY_OPTION(
+        CHOICE, jsonl, truncate, "auto", "auto|true|false",
+        "cut a long text instead of continuing it in further examples; auto: as the run that is continued did, or else false"),
     TALLY_END,
 };
 
 typedef struct examples {
     tally_sequences sequences; /* first: see data/sequences.h */
-    tally_spool token, start;
+    tally_tokens tokens;
+    tally_example_files files;
+    tally_example_split of[3];
     tally_strbuf preview;
     bool is_legacy; /* data/rows/version.h */
 } examples;
@@ -110,59 +121,83 @@ static tally_status check_options(const jsonl *o)
     return TALLY_OK;
 }
 
-#define SCOPED_READER                                                                  \
-    __attribute__((cleanup(tally_record_reader_close))) tally_record_reader
-#define SCOPED_FILES                                                                   \
-    __attribute__((cleanup(tally_example_files_close))) tally_example_files
-
-static tally_record_reader reader_of(const tally_source *s, tally_file_list files,
-                                     tally_unusable_rows *unusable)
+static tally_status learn_tokenizer(void *context, tally_strbuf *schema)
 {
+    const tally_source *s = context;
     const jsonl *o = s->options;
-    const tally_row_request request = {TALLY_ROWS_EXAMPLES,
-                                       o->encoding,
-                                       TALLY_HEADER_TRUE,
-                                       o->separator,
-                                       o->quotes,
-                                       .may_be_one_column = true,
-                                       .is_legacy =
-                                           ((const examples *)s->inner)->is_legacy};
+    const examples *x = s->inner;
+    tally_unusable_rows unusable = {0};
+    __attribute__((cleanup(tally_record_reader_close))) tally_record_reader r = {
+        x->files.of[TALLY_TRAIN], .rows.request = x->of[TALLY_TRAIN].request,
+        .rows.unusable = &unusable};
+    __attribute__((cleanup(tally_columns_close))) tally_columns columns = {0};
+    __attribute__((cleanup(tally_tokens_close))) tally_tokens t = {0};
 
-    return (tally_record_reader){files, .rows.request = request,
-                                 .rows.unusable = unusable};
+    TALLY_TRY(tally_columns_open(&columns, o->columns, o->ignore));
+    TALLY_TRY(tally_tokenizer_learn_from(
+        &t, &r, &columns, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY));
+    TALLY_SCOPED char *text = tally_tokens_print(&t);
+
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for the vocabulary");
+    tally_strbuf_add_text(schema, text);
+    return tally_strbuf_status(schema);
 }
 
-static tally_status open_tokenizer(const tally_source *s, tally_tokens *t,
-                                   const tally_example_files *files,
-                                   tally_columns *columns)
+static tally_status open_tokenizer(tally_source *s)
 {
     const jsonl *o = s->options;
-    tally_unusable_rows unusable = {0};
-    SCOPED_READER r = reader_of(s, files->of[TALLY_TRAIN], &unusable);
+    examples *x = s->inner;
+    const char *const texts[] = {o->columns, o->ignore, o->encoding};
+    const uint64_t numbers[] = {o->vocabulary, (uint64_t)o->separator,
+                                (uint64_t)o->quotes};
+    const uint64_t settings =
+        tally_hash_texts(XXH3_64bits(numbers, sizeof numbers), texts, 3);
+    TALLY_SCOPED_STRBUF learned = {0};
 
     if (s->schema && *s->schema)
-        return tally_tokens_parse_at(t, s->schema, o->tokenizer);
-    if (o->tokenizer) return tally_tokens_read(t, o->tokenizer);
+        return tally_tokens_parse_at(&x->tokens, s->schema, o->tokenizer);
+    if (o->tokenizer) return tally_tokens_read(&x->tokens, o->tokenizer);
     if (strcmp(o->train, "-") == 0)
         return TALLY_FAIL(
             OPTION,
             "data jsonl: standard input cannot be read twice to learn a "
             "tokenizer; name one with --data.tokenizer PATH, or save the examples in a file");
-    return tally_tokenizer_learn_from(
-        t, &r, columns, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY);
+    TALLY_TRY(tally_group_once("tokenizer of examples 1", TALLY_PER_JOB,
+                               tally_input_key(&x->of[TALLY_TRAIN].input, settings),
+                               learn_tokenizer, s, &learned));
+    return tally_tokens_parse(&x->tokens, learned.at);
 }
 
-static tally_status read_split(const tally_source *s, tally_tokenizing *z,
-                               tally_file_list files, tally_example_counts *counts)
+static tally_status find_files(examples *x, const jsonl *o)
 {
-    if (!files.count) return TALLY_OK;
-    const char *path = files.path[0];
-    SCOPED_READER r = reader_of(s, files, &counts->unusable);
+    const char *const paths[] = {o->train, o->validation, o->test};
 
-    TALLY_TRY(tally_tokenize_records(z, &r, counts));
-    TALLY_TRY(tally_unusable_check(&counts->unusable));
-    counts->unquoted = r.rows.counts.unquoted;
-    if (counts->examples) return TALLY_OK;
+    TALLY_TRY(tally_example_files_find(&x->files, paths, x->is_legacy));
+    for (size_t i = 0; i < 3; i++) {
+        tally_example_split *p = &x->of[i];
+
+        p->request = (tally_row_request){TALLY_ROWS_EXAMPLES,
+                                         o->encoding,
+                                         TALLY_HEADER_TRUE,
+                                         o->separator,
+                                         o->quotes,
+                                         .may_be_one_column = true,
+                                         .is_legacy = x->is_legacy};
+        p->columns = o->columns;
+        p->ignore = o->ignore;
+        TALLY_TRY(tally_input_open(&p->input, &x->files.of[i]));
+    }
+    return TALLY_OK;
+}
+
+static tally_status read_split(tally_example_split *p, tally_tokenizing *z)
+{
+    const tally_example_counts *counts = &p->counts;
+
+    TALLY_TRY(tally_example_split_prepare(p, z));
+    if (counts->examples || !p->input.files->count) return TALLY_OK;
+    const char *path = *p->input.files->path;
+
     if (counts->too_long)
         return TALLY_FAIL(
             FORMAT,
@@ -174,105 +209,147 @@ static tally_status read_split(const tally_source *s, tally_tokenizing *z,
                       counts->empty ? " with a text or an answer" : "");
 }
 
-static tally_status read_splits(tally_source *s, tally_tokens *t, tally_tokenizing *z,
-                                tally_example_counts counts[3])
+static tally_status read_splits(tally_source *s, tally_tokenizing *z)
 {
     const jsonl *o = s->options;
+    examples *x = s->inner;
+    tally_tokens *t = &x->tokens;
     const tally_chat_options chat = {o->template, o->templates, o->template_arguments,
                                      o->mask};
-    SCOPED_FILES files = {0};
-    const char *const paths[] = {o->train, o->validation, o->test};
-    const bool is_legacy = ((const examples *)s->inner)->is_legacy;
+    tally_example_counts counts[3];
 
     TALLY_TRY(tally_columns_open(&z->columns, o->columns, o->ignore));
-    TALLY_TRY(tally_example_files_find(&files, paths, is_legacy));
-    TALLY_TRY(open_tokenizer(s, t, &files, &z->columns));
-    if (!is_legacy && !t->chat_is_guessed)
+    TALLY_TRY(find_files(x, o));
+    TALLY_TRY(open_tokenizer(s));
+    if (!x->is_legacy && !t->chat_is_guessed)
         TALLY_TRY(tally_chat_record(t, "decodes_calls", json_true()));
     TALLY_TRY(tally_chat_schema_begin(t, z, &chat));
     for (size_t i = 0; i < 3; i++) {
         const tally_split split = tally_stored_splits[i];
 
-        TALLY_TRY(read_split(s, z, files.of[split], &counts[split]));
+        TALLY_TRY(read_split(&x->of[split], z));
+        counts[split] = x->of[split].counts;
     }
     TALLY_TRY(tally_columns_check(&z->columns, o->train));
     s->classes = tally_tokens_classes(t);
-    tally_examples_summarize(s, z, &files, counts,
-                             o->test && strcmp(*files.of[TALLY_TRAIN].path,
-                                               *files.of[TALLY_TEST].path) == 0);
+    tally_examples_summarize(s, z, &x->files, counts,
+                             o->test && strcmp(*x->files.of[TALLY_TRAIN].path,
+                                               *x->files.of[TALLY_TEST].path) == 0);
     return tally_chat_schema_finish(t, z, &chat);
 }
 
 /* ---- opening ---- */
 
-static void publish(tally_source *s, size_t longest)
+static tally_status publish(tally_source *s, bool are_pairs)
 {
     const jsonl *o = s->options;
     examples *x = s->inner;
+    tally_sequences *q = &x->sequences;
+    uint64_t tokens = 0;
 
+    *q = (tally_sequences){.are_pairs = are_pairs,
+                           .length = length_of(o),
+                           .micro_batch = (size_t)o->micro_batch};
     s->features = 1;
+    s->train_count = x->of[TALLY_TRAIN].counts.examples;
+    s->validate_count = x->of[TALLY_VALIDATE].counts.examples;
+    s->test_count = x->of[TALLY_TEST].counts.examples;
+    for (size_t i = 0; i < 3; i++) {
+        const tally_split split = tally_stored_splits[i];
+        const tally_example_split *p = &x->of[split];
+        const tally_example_counts *c = &p->counts;
+
+        q->of[split] = (tally_sequence_split){p->input.store, p->unit_start, tokens};
+        tokens += c->tokens;
+        s->label_bytes[split] =
+            c->counted ? (double)c->counted_bytes / (double)c->counted : 0;
+        s->hash = XXH3_64bits_withSeed(&p->hash, sizeof p->hash, s->hash);
+        if (c->longest > q->longest) q->longest = c->longest;
+        TALLY_TRY(tally_source_add_extents(s, split, p->input.store, NULL));
+    }
     if (!s->validate_count)
         s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
-    x->sequences = (tally_sequences){.token = x->token.pages.at,
-                                     .start = x->start.pages.at,
-                                     .length = length_of(o),
-                                     .longest = longest,
-                                     .micro_batch = (size_t)o->micro_batch,
-                                     .preview = x->preview.at};
+    return TALLY_OK;
 }
 
-static tally_status read(tally_source *s, tally_tokens *t, tally_tokenizing *z)
+/* Of the offsets of all examples, and then of their tokens. */
+static tally_status hash_rows(const tally_source *s, bool of_tokens,
+                              XXH3_state_t *state)
+{
+    const examples *x = s->inner;
+    tally_sequence e;
+
+    if (!of_tokens) XXH3_64bits_update(state, &(uint64_t){0}, sizeof(uint64_t));
+    for (size_t i = 0; i < 3; i++) {
+        const tally_split split = tally_stored_splits[i];
+
+        for (uint64_t row = 0; row < x->of[split].counts.examples; row++) {
+            TALLY_TRY(tally_sequence_read(s, split, row, &e));
+            if (of_tokens)
+                XXH3_64bits_update(state, e.token, e.count * sizeof *e.token);
+            else
+                XXH3_64bits_update(state, &(uint64_t){e.first + e.count},
+                                   sizeof(uint64_t));
+        }
+    }
+    return TALLY_OK;
+}
+
+static void write_preview(const tally_source *s)
 {
     examples *x = s->inner;
-    tally_example_counts c[3] = {0};
-    json_auto_t *earlier =
-        s->schema ? json_loads(s->schema, JSON_ALLOW_NUL, NULL) : NULL;
-    size_t longest = 0;
+    tally_sequence first;
 
-    x->is_legacy = tally_reader_is_legacy(earlier);
-    TALLY_TRY(tally_spool_add(&x->start, &z->used, sizeof z->used));
-    TALLY_TRY(read_splits(s, t, z, c));
-    TALLY_TRY(tally_spool_finish(&x->token));
-    TALLY_TRY(tally_spool_finish(&x->start));
-    x->preview = z->preview;
-    z->preview = (tally_strbuf){0};
-    s->train_count = c[TALLY_TRAIN].examples;
-    s->validate_count = c[TALLY_VALIDATE].examples;
-    s->test_count = c[TALLY_TEST].examples;
-    for (size_t i = 0; i < 3; i++) {
-        s->label_bytes[i] =
-            c[i].counted ? (double)c[i].counted_bytes / (double)c[i].counted : 0;
-        if (c[i].longest > longest) longest = c[i].longest;
-    }
-    s->hash =
-        XXH3_64bits_withSeed(x->start.pages.at, x->start.pages.bytes, s->train_count);
-    s->hash = XXH3_64bits_withSeed(x->token.pages.at, x->token.pages.bytes, s->hash);
-    publish(s, longest);
-    TALLY_SCOPED char *tokens = tally_tokens_print(t);
+    if (tally_group_get()->rank == 0 && !tally_sequence_read(s, TALLY_TRAIN, 0, &first))
+        tally_example_preview(&x->tokens, first, x->of[TALLY_TRAIN].counts.first_line,
+                              &x->preview);
+    x->sequences.preview = tally_strbuf_text(&x->preview).at;
+}
+
+static tally_status write_schema(tally_source *s, bool divides_texts,
+                                 uint64_t unit_bytes)
+{
+    const examples *x = s->inner;
+    TALLY_SCOPED char *tokens = tally_tokens_print(&x->tokens);
     json_auto_t *schema = tokens ? json_loads(tokens, JSON_ALLOW_NUL, NULL) : NULL;
 
     if (!x->is_legacy) tally_reader_set_version(schema);
-    free(s->schema);
-    s->schema = json_dumps(schema, JSON_COMPACT);
-    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
+    if (divides_texts) json_object_set_new(schema, divides_key, json_true());
+    TALLY_SCOPED char *text = json_dumps(schema, JSON_COMPACT);
+
+    return tally_schema_record_units(s, text, unit_bytes);
 }
 
 static tally_status open(tally_source *s)
 {
+    const jsonl *o = s->options;
     examples *x = s->inner = calloc(1, sizeof *x);
 
     if (!x) return TALLY_FAIL(MEMORY, "no memory for examples");
-    TALLY_TRY(check_options(s->options));
-    tally_tokens t = {0};
-    tally_tokenizing z = {.tokens = &t,
-                          .length = length_of(s->options),
-                          .token = &x->token,
-                          .start = &x->start};
-    tally_status status = read(s, &t, &z);
+    TALLY_TRY(check_options(o));
+    json_auto_t *earlier =
+        s->schema ? json_loads(s->schema, JSON_ALLOW_NUL, NULL) : NULL;
+    __attribute__((cleanup(tally_tokenizing_close)))
+    tally_tokenizing z = {.tokens = &x->tokens, .length = length_of(o)};
+    const tally_input *train = &x->of[TALLY_TRAIN].input;
+    const tally_example_counts *c = &x->of[TALLY_TRAIN].counts;
 
-    tally_tokenizing_close(&z);
-    tally_tokens_close(&t);
-    return status;
+    x->is_legacy = tally_reader_is_legacy(earlier);
+    z.divides_texts = o->truncate == TRUNCATE_AUTO
+                          ? !earlier || json_object_get(earlier, divides_key)
+                          : o->truncate == TRUNCATE_FALSE;
+    TALLY_TRY(read_splits(s, &z));
+    TALLY_TRY(publish(s, z.are_pairs));
+    const uint64_t unit_bytes = tally_recorded_unit_bytes(s->schema, train);
+
+    if (unit_bytes)
+        x->sequences.sums = (tally_token_sums){
+            (double)(c->tokens - c->examples), (double)c->squared_inputs,
+            (double)(z.are_pairs ? c->examples : c->counted)};
+    else
+        TALLY_TRY(tally_source_hash_in_order(s, train, hash_rows));
+    write_preview(s);
+    return write_schema(s, z.divides_texts, unit_bytes);
 }
 
 static tally_status fetch(const tally_source *s, tally_split split,
@@ -289,52 +366,13 @@ static void close(tally_source *s)
     examples *x = s->inner;
 
     if (!x) return;
-    tally_spool_close(&x->token);
-    tally_spool_close(&x->start);
+    for (size_t i = 0; i < 3; i++)
+        tally_example_split_close(&x->of[i]);
+    tally_example_files_close(&x->files);
+    tally_tokens_close(&x->tokens);
     tally_strbuf_close(&x->preview);
     free(x);
     s->inner = NULL;
-}
-
-/* ---- sharing between processes ---- */
-
-static char *lend(const tally_source *s)
-{
-    const examples *x = s->inner;
-    json_auto_t *handle = json_pack(
-        "[o, o, I, I, I, I, f, f, I, f]", tally_shared_array_export(&x->token.pages),
-        tally_shared_array_export(&x->start.pages), (json_int_t)s->train_count,
-        (json_int_t)s->test_count, (json_int_t)s->classes,
-        (json_int_t)x->sequences.longest, s->label_bytes[TALLY_TRAIN],
-        s->label_bytes[TALLY_TEST], (json_int_t)s->validate_count,
-        s->label_bytes[TALLY_VALIDATE]);
-
-    return json_dumps(handle, JSON_COMPACT);
-}
-
-static size_t count_at(const json_t *handle, size_t i)
-{
-    return (size_t)json_integer_value(json_array_get(handle, i));
-}
-
-static tally_status borrow(tally_source *s, const char *text)
-{
-    examples *x = s->inner = calloc(1, sizeof *x);
-
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for examples");
-    json_auto_t *handle = json_loads(text, 0, NULL);
-
-    TALLY_TRY(tally_shared_array_attach(&x->token.pages, json_array_get(handle, 0)));
-    TALLY_TRY(tally_shared_array_attach(&x->start.pages, json_array_get(handle, 1)));
-    s->train_count = count_at(handle, 2);
-    s->test_count = count_at(handle, 3);
-    s->classes = count_at(handle, 4);
-    s->label_bytes[TALLY_TRAIN] = json_number_value(json_array_get(handle, 6));
-    s->label_bytes[TALLY_TEST] = json_number_value(json_array_get(handle, 7));
-    s->validate_count = count_at(handle, 8);
-    s->label_bytes[TALLY_VALIDATE] = json_number_value(json_array_get(handle, 9));
-    publish(s, count_at(handle, 5));
-    return TALLY_OK;
 }
 
 const tally_source_ops tally_source_jsonl = {
@@ -353,6 +391,4 @@ const tally_source_ops tally_source_jsonl = {
     .open = open,
     .fetch = fetch,
     .close = close,
-    .lend = lend,
-    .borrow = borrow,
 };

@@ -6,7 +6,6 @@
 #include "data/jsonl/reader.h"
 
 #include "data/json.h"
-#include "data/progress.h"
 
 tally_status tally_record_fail(const tally_record_reader *r, tally_status status)
 {
@@ -67,9 +66,6 @@ static tally_status next_row(tally_record_reader *r, json_t **record)
     r->name = rows->dialect.file;
     r->line = rows->record.line;
     if (!rows->has_objects) TALLY_TRY(tally_record_fail(r, read_cells(rows, row)));
-    if (rows->has_objects && rows->stream.size && r->files.count == 1)
-        tally_progress_report((size_t)(rows->objects.bytes >> 20),
-                              (size_t)(rows->stream.size >> 20), "MiB are tokenized");
     *record = json_incref(row);
     return TALLY_OK;
 }
@@ -89,14 +85,12 @@ static tally_status read_document(tally_record_reader *r, json_t **record)
 tally_status tally_record_next(tally_record_reader *r, json_t **record)
 {
     *record = NULL;
-    if (r->rows.dialect.file) TALLY_TRY(next_row(r, record));
+    if (r->is_open) TALLY_TRY(next_row(r, record));
     while (!*record && r->opened < r->files.count) {
-        if (r->files.count > 1)
-            tally_progress_report(r->opened, r->files.count, "files are tokenized");
         r->name = r->files.path[r->opened++];
         if (r->files.are_documents) return read_document(r, record);
-        TALLY_TRY(tally_row_reader_open(&r->rows, r->name));
-        TALLY_TRY(next_row(r, record));
+        TALLY_TRY(tally_range_open_rows(&r->rows, r->name, r->range, &r->is_open));
+        if (r->is_open) TALLY_TRY(next_row(r, record));
     }
     return TALLY_OK;
 }

@@ -3,16 +3,17 @@
 #ifndef TALLY_DATA_JSONL_READER_H
 #define TALLY_DATA_JSONL_READER_H
 
-#include "data/rows/files.h"
-#include "data/rows/rows.h"
+#include "data/units/input.h"
 
 /* Set the files and rows.request in a zeroed struct. */
 typedef struct tally_record_reader {
-    tally_file_list files; /* borrowed */
-    tally_row_reader rows; /* if it is open, it is read first */
-    const char *name;      /* of the file of the last record */
-    size_t line;           /* its line or row, from 1 */
-    size_t opened;         /* files */
+    tally_file_list files;         /* borrowed */
+    const tally_file_range *range; /* of the one file; NULL: all of each */
+    tally_row_reader rows;
+    bool is_open;     /* `rows` is read first */
+    const char *name; /* of the file of the last record */
+    size_t line;      /* its line or row, from 1 */
+    size_t opened;    /* files */
 } tally_record_reader;
 
 /* *record <- the next object, which the caller releases, or NULL at the end.  Returns

@@ -16,6 +16,9 @@ static void report_dropped(tally_source *s, size_t *used, const tally_example_co
     const size_t read = c->examples + c->too_long + c->empty;
     char names[TALLY_NAME_LIST_TEXT_MAX];
 
+    if (c->divided)
+        APPEND(s, used, "; %zu %s %s in further examples after length=%zu", c->divided,
+               set, c->divided == 1 ? "text continues" : "texts continue", length);
     if (c->truncated || c->too_long)
         APPEND(
             s, used,
@@ -66,7 +69,7 @@ static void report_chat(tally_source *s, size_t *used, const tally_tokenizing *z
     const char *whose =
         json_object_get(z->tokens->chat_settings, "adopted") ? "adapter's" : "model's";
 
-    if (c->is_models && c->name && !c->python)
+    if (c->is_models && c->name && !(z->ran_jinja >> kind & 1))
         APPEND(s, used, "; chat format %s from the %s template", c->name, whose);
     else if (c->is_models)
         APPEND(s, used, "; the %s chat template", whose);

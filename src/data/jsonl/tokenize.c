@@ -4,8 +4,8 @@
  *     conversation    in its chat format      the tokens of answers are counted
  *     pair            two conversations       data/pairs.h
  *
- * A sequence is cut to the length, and then after its last counted token.  A document is
- * divided into as many examples as it takes. */
+ * A sequence is cut to the length, and then after its last counted token.  A text is
+ * instead divided into as many examples as it takes. */
 
 #include "data/jsonl/tokenize.h"
 
@@ -47,27 +47,40 @@ static tally_status encode_text(tally_tokenizing *z, tally_passage text,
     return tally_strbuf_status(to);
 }
 
-/* Adds to the bits of *remarks. */
-static tally_status encode(tally_tokenizing *z, tally_strbuf *to, unsigned *remarks)
+tally_status tally_tokenizing_open_chat(tally_tokenizing *z, tally_example_kind kind)
 {
     static const char *const formats[] = {[TALLY_EXAMPLE_MESSAGES] = "model",
                                           [TALLY_EXAMPLE_COMPLETION] = "plain",
                                           [TALLY_EXAMPLE_ALPACA] = "alpaca"};
+    tally_chat *chat = &z->chat[kind];
+
+    if (chat->tokens) return TALLY_OK;
+    const tally_status status =
+        tally_chat_open(chat, z->tokens, z->format ? z->format : formats[kind]);
+
+    if (status) tally_chat_close(chat);
+    return status;
+}
+
+/* Adds to the bits of *remarks. */
+static tally_status encode(tally_tokenizing *z, tally_strbuf *to, unsigned *remarks)
+{
     const tally_example *x = &z->example;
 
     to->n = 0;
     if (x->kind == TALLY_EXAMPLE_TEXT)
         return encode_text(z, x->talk.message->content, to);
-    tally_chat *chat = &z->chat[z->format ? 0 : x->kind];
+    const tally_example_kind kind = z->format ? TALLY_EXAMPLE_MESSAGES : x->kind;
+    tally_chat *chat = &z->chat[kind];
 
-    z->lacks_chat = !chat->tokens;
-    if (z->lacks_chat)
-        TALLY_TRY(
-            tally_chat_open(chat, z->tokens, z->format ? z->format : formats[x->kind]));
+    z->lacks_chat = true;
+    TALLY_TRY(tally_tokenizing_open_chat(z, kind));
+    z->used_chats |= 1U << kind;
     z->lacks_chat = false;
     if (!z->first_chat) z->first_chat = chat;
     chat->mask = z->mask;
     TALLY_TRY(tally_chat_encode(chat, &z->encoder, x->talk, to));
+    z->ran_jinja |= (unsigned)chat->ran_jinja << kind;
     *remarks |= chat->remarks;
     return TALLY_OK;
 }
@@ -126,8 +139,8 @@ static size_t useful(const uint32_t *token, size_t n)
     return n > 1 ? n : 0;
 }
 
-static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
-                          const char *what, size_t line)
+static void write_preview(const tally_tokens *t, const uint32_t *token, size_t n,
+                          const char *what, size_t line, tally_strbuf *to)
 {
     TALLY_SCOPED_STRBUF raw = {0};
     char head[256];
@@ -138,8 +151,7 @@ static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
              line, n);
     tally_strbuf_add_text(&raw, head);
     for (size_t i = 0; i < n; i++) {
-        const tally_passage text =
-            tally_token_text(z->tokens, tally_token_id(token[i]));
+        const tally_passage text = tally_token_text(t, tally_token_id(token[i]));
         const bool counted = token[i] & TALLY_COUNTED;
 
         if (counted != marked) tally_strbuf_add_text(&raw, counted ? "«" : "»");
@@ -151,11 +163,25 @@ static void write_preview(tally_tokenizing *z, const uint32_t *token, size_t n,
         const size_t length = tally_printable_next(p, &shown);
 
         if (shown || *p == '\n' || *p == '\t')
-            tally_strbuf_add(&z->preview, p, length);
+            tally_strbuf_add(to, p, length);
         else
-            tally_strbuf_add_text(&z->preview, "?");
+            tally_strbuf_add_text(to, "?");
         p += length;
     }
+}
+
+void tally_example_preview(const tally_tokens *t, tally_sequence example, size_t line,
+                           tally_strbuf *to)
+{
+    size_t n = 0;
+
+    while (n < example.count && !(example.token[n] & TALLY_RESTARTS))
+        n++;
+    write_preview(t, example.token, n, n < example.count ? "chosen example" : "example",
+                  line, to);
+    if (n < example.count)
+        write_preview(t, example.token + n, example.count - n, "rejected example", line,
+                      to);
 }
 
 /* side: 1 for the rejected sequence of a pair. */
@@ -172,14 +198,10 @@ static tally_status add_sequence(tally_tokenizing *z, uint32_t *token, size_t n,
         counts->counted++;
         counts->counted_bytes += tally_token_text(z->tokens, id).n;
     }
-    if (z->used == 0)
-        write_preview(z, token, n,
-                      side           ? "rejected example"
-                      : z->are_pairs ? "chosen example"
-                                     : "example",
-                      r->line);
+    if (!counts->examples) counts->first_line = r->line;
     if (side) token[0] |= TALLY_RESTARTS;
-    return tally_spool_add(z->token, token, n * sizeof *token);
+    tally_strbuf_add(&z->rows.array[TALLY_RAGGED_IDS], token, n * sizeof *token);
+    return TALLY_OK;
 }
 
 static tally_status end_example(tally_tokenizing *z, size_t n,
@@ -188,8 +210,8 @@ static tally_status end_example(tally_tokenizing *z, size_t n,
     counts->examples++;
     counts->tokens += n;
     counts->longest = tally_max(counts->longest, n);
-    z->used += n;
-    return tally_spool_add(z->start, &z->used, sizeof z->used);
+    counts->squared_inputs += (n - 1) * (n - 1);
+    return tally_ragged_end_row(&z->rows, 0);
 }
 
 static tally_status keep(tally_tokenizing *z, const tally_record_reader *r,
@@ -226,6 +248,7 @@ static tally_status keep_document(tally_tokenizing *z, const tally_record_reader
     const size_t all = z->sequence->n / sizeof *token;
 
     if (all < 2 || z->length < 2) return keep(z, r, counts);
+    counts->divided += all > z->length;
     for (size_t first = 0; first + 1 < all; first += z->length - 1) {
         const size_t n = tally_min(all - first, z->length);
 
@@ -251,13 +274,16 @@ tally_status tally_tokenize_records(tally_tokenizing *z, tally_record_reader *r,
     z->encoder.tokens = z->tokens;
     for (json_t *record;;) {
         TALLY_TRY(tally_record_next(r, &record));
-        if (!record) return tally_strbuf_status(&z->preview);
+        if (!record) return tally_ragged_flush(&z->rows);
         const tally_status status = encode_record(z, record, counts);
 
         json_decref(record);
         TALLY_TRY((z->lacks_chat ? tally_record_fail : count_record)(r, status));
-        if (!status)
-            TALLY_TRY((r->files.are_documents ? keep_document : keep)(z, r, counts));
+        const bool divides =
+            r->files.are_documents || (z->divides_texts && !z->are_pairs &&
+                                       z->example.kind == TALLY_EXAMPLE_TEXT);
+
+        if (!status) TALLY_TRY((divides ? keep_document : keep)(z, r, counts));
     }
 }
 
@@ -265,7 +291,7 @@ void tally_tokenizing_close(tally_tokenizing *z)
 {
     for (size_t i = 0; i < TALLY_EXAMPLE_TEXT; i++)
         tally_chat_close(&z->chat[i]);
-    tally_strbuf_close(&z->preview);
+    tally_ragged_close(&z->rows);
     tally_strbuf_close(&z->sequence[0]);
     tally_strbuf_close(&z->sequence[1]);
     tally_columns_close(&z->columns);

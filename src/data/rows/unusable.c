@@ -38,8 +38,9 @@ tally_status tally_unusable_add(tally_unusable_rows *u, const char *file, size_t
     tally_error_clear();
     if (u->places.count < TALLY_NAMES_KEPT) u->line[u->places.count] = line;
     tally_row_list_add(&u->places, file, line);
-    return u->places.count > EARLY_CHECK + u->usable ? tally_unusable_check(u)
-                                                     : TALLY_OK;
+    return !u->is_continued && u->places.count > EARLY_CHECK + u->usable
+               ? tally_unusable_check(u)
+               : TALLY_OK;
 }
 
 void tally_unusable_warn(const tally_unusable_rows *u, tally_source *s)

@@ -11,6 +11,8 @@
 /* Of one split; it starts zeroed. */
 typedef struct tally_unusable_rows {
     size_t usable; /* counted by the caller */
+    uint64_t
+        is_continued; /* other rows precede these, so they are not judged early; has no padding */
     tally_name_list places;
     size_t line[TALLY_NAMES_KEPT];   /* of the first places */
     char first[TALLY_SENTENCE_MOST]; /* error */

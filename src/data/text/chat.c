@@ -221,6 +221,7 @@ static tally_status choose_renderer(tally_chat *c, tally_conversation talk,
         c->is_template &&
         (use || !c->format || json_object_size(c->arguments) ||
          !(c->is_guessed || tally_chat_format_agrees(c->format, c->jinja, talk)));
+    c->ran_jinja = *by_jinja;
     if (!use || c->is_template) return TALLY_OK;
     return TALLY_FAIL(
         UNSUPPORTED,

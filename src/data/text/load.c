@@ -211,6 +211,21 @@ char *tally_tokens_print(const tally_tokens *t)
     return bad ? NULL : json_dumps(json, JSON_COMPACT);
 }
 
+tally_status tally_tokens_hash(const tally_tokens *t, uint64_t *hash)
+{
+    const tally_tokenizer *k = t->tokenizer;
+    json_auto_t *json =
+        k && k->is_published ? published_to_json(t) : tally_tokens_to_json(t);
+
+    json_object_del(json, "folder");
+    if (k && k->settings) json_object_set(json, "settings", k->settings);
+    TALLY_SCOPED char *text = json_dumps(json, JSON_COMPACT | JSON_SORT_KEYS);
+
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for the vocabulary");
+    *hash = XXH3_64bits_withSeed(text, strlen(text), tally_tokens_classes(t));
+    return TALLY_OK;
+}
+
 static tally_status read_with_recorded(tally_tokens *t, const json_t *schema,
                                        const char *path)
 {

@@ -121,6 +121,9 @@ size_t tally_tokens_missing_byte(const tally_tokens *t);
  * out of memory. */
 char *tally_tokens_print(const tally_tokens *t);
 
+/* *hash <- that of all that decides the tokens of a text.  Returns TALLY_MEMORY. */
+tally_status tally_tokens_hash(const tally_tokens *t, uint64_t *hash);
+
 /* Parses text into t, which must be closed also after a failure.  Returns TALLY_FORMAT
  * or TALLY_MEMORY. */
 tally_status tally_tokens_parse(tally_tokens *t, const char *text);

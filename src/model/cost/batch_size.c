@@ -10,10 +10,6 @@ enum {
     MAX_AVERAGED = 4096
 }; /* examples, evenly spaced, that stand for the training set */
 
-typedef struct token_sums {
-    double rows, counted, squares;
-} token_sums;
-
 static size_t rounded(double x)
 {
     return (size_t)llround(x);
@@ -36,7 +32,7 @@ tally_batch_size tally_batch_size_of(const tally_batch *batch)
 
 /* A text that cannot be fetched counts in full; loading it reports the error. */
 static void add_example(const tally_loader *l, tally_split split, uint64_t row,
-                        token_sums *sum)
+                        tally_token_sums *sum)
 {
     const tally_source *s = l->source;
     size_t rows = s->features, counted = 1;
@@ -58,11 +54,12 @@ tally_batch_size tally_request_size(const tally_loader *l, tally_samples s)
     if (!l->position || !s.count)
         return (tally_batch_size){s.count, s.count, s.count, 0};
     const uint64_t all = l->source->train_count;
-    const size_t n = s.rows ? s.count : tally_min(all, MAX_AVERAGED);
-    token_sums sum = {0};
+    const tally_token_sums *known = s.rows ? NULL : tally_token_sums_of(l->source);
+    const size_t n = s.rows ? s.count : known ? all : tally_min(all, MAX_AVERAGED);
+    tally_token_sums sum = known ? *known : (tally_token_sums){0};
 
     if (n == 0) return (tally_batch_size){0};
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; !known && i < n; i++)
         add_example(l, s.rows ? s.split : TALLY_TRAIN, s.rows ? s.rows[i] : i * all / n,
                     &sum);
     const double scale = (double)s.count / (double)n;

@@ -29,7 +29,7 @@ tally_status net_pairs_open(net_pairs **pairs, const tally_loss *l,
     net_pairs *p = *pairs = calloc(1, sizeof *p);
 
     if (!p) return TALLY_FAIL(MEMORY, "no memory for preference pairs");
-    *p = (net_pairs){l, s, s->train_count + s->test_count};
+    *p = (net_pairs){l, s, s->train_count + s->test_count + s->validate_count};
     p->reference = tally_arena_allocate(&p->memory, p->count, sizeof *p->reference);
     p->token_loss = tally_arena_allocate(&p->memory, rows, sizeof *p->token_loss);
     p->factor = tally_arena_allocate(&p->memory, rows, sizeof *p->factor);
@@ -52,23 +52,15 @@ typedef struct pair {
     size_t row[3]; /* where the two sequences start, and where the second ends */
 } pair;
 
-/* A row's number is the offset of its token in the source. */
 static pair pair_at(const net_pairs *p, size_t first)
 {
-    const uint64_t *start = ((const tally_sequences *)p->source->inner)->start;
-    const uint64_t token = p->batch->samples.rows[first];
-    pair x = {
-        0, {first, first + 1}
-    };
+    const tally_batch *b = p->batch;
+    pair x = {.index = b->example[first]};
 
-    for (size_t end = p->count; x.index + 1 < end;) {
-        const size_t middle = x.index + (end - x.index) / 2;
-
-        *(start[middle] <= token ? &x.index : &end) = middle;
-    }
-    x.row[2] = first + (size_t)(start[x.index + 1] - start[x.index]) - 1;
-    while (p->batch->position[x.row[1]] > 0)
-        x.row[1]++;
+    x.row[0] = first;
+    for (size_t side = 0, row = first; side < 2; x.row[++side] = row)
+        for (row++; row < b->samples.count && b->position[row] > 0;)
+            row++;
     return x;
 }
 

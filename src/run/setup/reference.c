@@ -11,6 +11,7 @@
 #include "base/system/clock.h"
 #include "comm/collective/blocking.h"
 #include "comm/recovery/snapshots.h"
+#include "data/holdout.h"
 #include "model/graphs.h"
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/peft.h"
@@ -64,7 +65,9 @@ typedef struct block {
 static void take_block(const net_pairs *p, size_t size, size_t *next, block *b)
 {
     for (b->count = 0; *next < p->count && b->count < size; ++*next) {
-        if (b->count && *next == p->source->train_count) return;
+        if (b->count && tally_stored_split_of(p->source, *next) !=
+                            tally_stored_split_of(p->source, *b->index))
+            return;
         if (isnan(p->reference[*next][0])) b->index[b->count++] = *next;
     }
 }
@@ -72,17 +75,16 @@ static void take_block(const net_pairs *p, size_t size, size_t *next, block *b)
 static tally_status evaluate(tally_run *run, net_pairs *p, block *b)
 {
     tally_objective *f = run_pipeline_of(run) ? &run_pipeline_of(run)->f : &run->net;
-    const size_t first =
-        b->index[0] < p->source->train_count ? 0 : p->source->train_count;
+    const tally_split split = tally_stored_split_of(p->source, *b->index);
+    const size_t first = tally_stored_span(p->source, split).first;
     uint64_t rows[BLOCK_MAX];
     tally_score score = {0};
 
     for (size_t i = 0; i < b->count; i++)
         rows[i] = b->index[i] - first;
     p->records = true;
-    const tally_status status = f->ops->value(
-        f, run->w, (tally_samples){first ? TALLY_TEST : TALLY_TRAIN, rows, b->count, 1},
-        &score);
+    const tally_status status =
+        f->ops->value(f, run->w, (tally_samples){split, rows, b->count, 1}, &score);
 
     p->records = false;
     for (size_t i = 0; i < b->count; i++)

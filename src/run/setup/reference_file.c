@@ -8,6 +8,7 @@
 
 #include "run/setup/reference_file.h"
 
+#include "data/holdout.h"
 #include "model/weights/safetensors.h"
 
 #include <inttypes.h>
@@ -19,12 +20,16 @@
 static const char file_name[] = "reference.safetensors", hashes_name[] = "tokens_xxh3",
                   values_name[] = "log_probabilities";
 
+/* 0 for a pair that cannot be read, as that of another host. */
 static uint64_t hash_pair(const net_pairs *p, size_t i)
 {
-    const tally_sequences *q = tally_sequences_of(p->source);
+    const tally_split split = tally_stored_split_of(p->source, i);
+    tally_sequence pair;
 
-    return XXH3_64bits(q->token + q->start[i],
-                       (size_t)(q->start[i + 1] - q->start[i]) * sizeof *q->token);
+    if (tally_sequence_read(p->source, split,
+                            i - tally_stored_span(p->source, split).first, &pair))
+        return 0;
+    return XXH3_64bits(pair.token, pair.count * sizeof *pair.token);
 }
 
 static uint64_t checksum(const tally_array *hashes, const tally_array *values)

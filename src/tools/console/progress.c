@@ -152,7 +152,9 @@ static void write_state(const cli_progress *p, const tally_run *run, uint64_t st
     if (!isnan(run->result.train_loss)) /* ranks apart tell each other seldom */
         write_loss(run, loss);
     tally_text_append(text, most, &used, "%s", loss);
-    bool tokens = run->source.label_bytes[TALLY_TRAIN] > 0;
+    bool tokens = run->source.label_bytes[TALLY_TRAIN] > 0 ||
+                  (run->source.ops &&
+                   tally_provides(&run->source.ops->about, NULL, "token_files"));
     speed *= 1 + p->uncounted; /* the samples of a text are its counted tokens */
     if (isfinite(speed) && speed > 0)
         tally_text_append(text, most, &used, "  %.0f %s/s  ", speed,
@@ -385,6 +387,9 @@ static double find_uncounted(const tally_source *s)
     size_t all = 0, counted = 0;
 
     if (!tally_sequences_of(s)) return 0;
+    const tally_token_sums *sums = &tally_sequences_of(s)->sums;
+
+    if (sums->counted > 0) return sums->rows / sums->counted - 1;
     for (uint64_t row = 0; row < s->train_count; row += s->train_count / EXAMPLES + 1) {
         all += tally_sequence_at(s, TALLY_TRAIN, row).count - 1;
         counted += tally_sequences_counted(s, TALLY_TRAIN, &row, 1);

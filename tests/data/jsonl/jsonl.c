@@ -1,6 +1,6 @@
 /* Examples in JSON Lines: what is counted, files as people save them, and packing. */
 
-#include "data/jsonl/spool.h"
+#include "data/blocks/store.h"
 #include "data/loader.h"
 #include "data/rows/objects.h"
 #include "data/scratch.h"
@@ -310,7 +310,7 @@ Test(jsonl, counts_truncated_examples_aloud)
         "{\"prompt\": \"abcd\", \"completion\": \"e\"}\n";
     tally_source s;
 
-    expect_ok(open_text(&s, rows, ",length=4"));
+    expect_ok(open_text(&s, rows, ",length=4,truncate=true"));
     cr_assert(s.train_count == 2 && tally_sequences_of(&s)->longest == 4);
     cr_assert(
         strstr(
@@ -322,26 +322,23 @@ Test(jsonl, counts_truncated_examples_aloud)
     tally_source_close(&s);
 }
 
-Test(jsonl, moves_many_tokens_to_disk)
+Test(jsonl, a_long_text_continues_unless_a_stored_run_cut_it)
 {
-    enum { BLOCK = 1 << 20, BLOCKS = 20 };
+    static const char row[] = "{\"text\": \"abcdefg\"}\n";
+    char spec[4400];
+    tally_source s, resumed;
 
-    char *block = malloc(BLOCK);
-    tally_shared_array other;
-    tally_spool s = {0};
-
-    for (int i = 0; i < BLOCKS; i++)
-        expect_ok(tally_spool_add(&s, memset(block, i, BLOCK), BLOCK));
-    expect_ok(tally_spool_finish(&s));
-    json_t *handle = tally_shared_array_export(&s.pages);
-    expect_ok(tally_shared_array_attach(&other, handle));
-    cr_assert(s.on_disk && other.bytes == (size_t)BLOCK * BLOCKS);
-    for (size_t i = 0; i < other.bytes; i += BLOCK / 2)
-        cr_assert(i / BLOCK == ((const uint8_t *)other.at)[i]);
-    json_decref(handle);
-    tally_shared_array_close(&other);
-    tally_spool_close(&s);
-    free(block);
+    snprintf(spec, sizeof spec, "jsonl:train=%s,length=4", scratch_path("rows"));
+    for (int cuts = 0; cuts < 2; cuts++) {
+        expect_ok(open_text(&s, row, cuts ? ",length=4,truncate=true" : ",length=4"));
+        cr_assert(eq(sz, s.train_count, cuts ? 1 : 3));
+        cr_assert(tally_sequences_counted(&s, TALLY_TRAIN, (uint64_t[]){0, 1, 2},
+                                          s.train_count) == (cuts ? 3 : 7));
+        expect_ok(tally_source_open_as(&resumed, spec, s.schema));
+        cr_assert(eq(u64, resumed.hash, s.hash));
+        tally_source_close(&resumed);
+        tally_source_close(&s);
+    }
 }
 
 /* ---- packing ---- */

@@ -36,9 +36,10 @@ static tally_status list_examples(const char *spec, json_t *all)
 
     TALLY_TRY(tally_source_open(&s, spec));
     for (uint64_t i = 0; i < s.train_count; i++) {
-        const tally_span e = tally_sequence_at(&s, TALLY_TRAIN, i);
+        tally_sequence e;
 
-        append(add_list(all), tally_sequences_of(&s)->token + e.first, e.count);
+        TALLY_TRY(tally_sequence_read(&s, TALLY_TRAIN, i, &e));
+        append(add_list(all), e.token, e.count);
     }
     tally_source_close(&s);
     return TALLY_OK;

@@ -1,6 +1,7 @@
 #include "train/balance/token_balance.h"
 
 #include "data/sequences.h"
+#include "data/units/ragged.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -11,19 +12,41 @@ static const tally_source_ops ops = {
     .about = {.name = "texts", .brings = "provides sequences"}
 };
 
+/* Their lengths are exponential, as those of chats roughly are. */
+static tally_status write_texts(void *context, size_t unit, void **workspace,
+                                tally_unit_writer *to)
+{
+    static const uint32_t tokens[2048];
+    TALLY_SCOPED_RAGGED_WRITER rows = {to, 1 << 16};
+    uint64_t *start = context;
+
+    (void)unit, (void)workspace;
+    for (size_t i = 0; i < TEXTS; i++) {
+        const size_t n = 30 + (size_t)(100 * log(TEXTS / ((double)i + 1)));
+
+        start[i + 1] = start[i] + n;
+        tally_strbuf_add(&rows.array[TALLY_RAGGED_IDS], tokens, n * sizeof *tokens);
+        TALLY_TRY(tally_ragged_end_row(&rows, 0));
+    }
+    return tally_ragged_flush(&rows);
+}
+
 /* Checks that each step of an epoch keeps its texts.  Returns the tokens of the fullest rank over
  * the mean. */
 static double imbalance(int ranks)
 {
     static uint64_t start[TEXTS + 1];
-    tally_sequences sequences = {.start = start};
+    tally_sequences sequences = {.of[TALLY_TRAIN].unit_start = start};
+    const tally_store_input input = {
+        "texts",          .units = &(tally_unit){.bytes = 1},
+        .count = 1,       .build = write_texts,
+        .context = start, .transient = true};
     const tally_source source = {
         .ops = &ops, .inner = &sequences, .train_count = TEXTS};
     tally_sampler sampler;
     double fullest = 0, total = 0;
 
-    for (size_t i = 0; i < TEXTS; i++) /* exponential, as chats roughly are */
-        start[i + 1] = start[i] + 30 + (uint64_t)(100 * log(TEXTS / ((double)i + 1)));
+    expect_ok(tally_block_store_open(&sequences.of[TALLY_TRAIN].store, &input));
     expect_ok(tally_sampler_open(&sampler, &source, 5, 20, BATCH, ranks));
     for (uint64_t step = 0; step < tally_sampler_steps(&sampler); step++) {
         int surplus[TEXTS] = {0}, wrong = 0;
@@ -51,6 +74,7 @@ static double imbalance(int ranks)
         cr_assert(eq(int, wrong, 0));
         fullest += max;
     }
+    tally_block_store_close(sequences.of[TALLY_TRAIN].store);
     return fullest * ranks / total;
 }
 

@@ -1,0 +1,331 @@
+/* input.c — divides the files of a split into units of the block store.
+ *
+ *     plain JSON Lines, LIBSVM        ranges of lines
+ *     Parquet, Arrow                  runs of row groups
+ *     documents                       runs of files
+ *     compressed, CSV, JSON arrays    whole files */
+
+#include "data/units/input.h"
+
+#include "base/scalar.h"
+#include "data/blocks/group.h"
+#include "data/io/file_name.h"
+#include "data/rows/arrow.h"
+#include "data/text/characters.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+enum { SMALL_UNITS_MAX = 64 }; /* of the smallest size: 16 MiB */
+
+static const char unit_key[] = "unit_bytes";
+
+static uint64_t combine(uint64_t hash, uint64_t value)
+{
+    return XXH3_64bits_withSeed(&value, sizeof value, hash);
+}
+
+uint64_t tally_hash_texts(uint64_t seed, const char *const *text, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        seed = XXH3_64bits_withSeed(text[i] ? text[i] : "",
+                                    text[i] ? strlen(text[i]) + 1 : 0, seed);
+    return seed;
+}
+
+tally_status tally_input_open(tally_input *in, const tally_file_list *files)
+{
+    *in = (tally_input){files, calloc(files->count + 1, sizeof *in->file)};
+    if (!in->file) return TALLY_FAIL(MEMORY, "no memory for %zu files", files->count);
+    for (size_t i = 0; i < files->count; i++) {
+        if (strcmp(files->path[i], "-") == 0)
+            in->is_transient = true;
+        else
+            TALLY_TRY(tally_unit_of_file(&in->file[i], files->path[i]));
+        in->bytes += in->file[i].bytes;
+        in->stamp = combine(in->stamp, in->file[i].stamp);
+    }
+    in->unit_bytes = tally_unit_bytes(in->bytes);
+    in->block_bytes = tally_block_bytes(in->bytes);
+    in->is_large =
+        !in->is_transient &&
+        (tally_group_get()->local || in->bytes > SMALL_UNITS_MAX * tally_unit_bytes(0));
+    return TALLY_OK;
+}
+
+void tally_input_close(tally_input *in)
+{
+    tally_block_store_close(in->store);
+    tally_strbuf_close(&in->ranges);
+    free(in->file);
+    *in = (tally_input){0};
+}
+
+uint64_t tally_input_key(const tally_input *in, uint64_t settings)
+{
+    return in->bytes > SMALL_UNITS_MAX * tally_unit_bytes(0)
+               ? combine(in->stamp, settings) | 1
+               : 0;
+}
+
+/* ---- ranges ---- */
+
+static void add_range(tally_strbuf *ranges, tally_file_range range)
+{
+    tally_file_range *to = tally_strbuf_extend(ranges, sizeof *to);
+
+    if (!to) return;
+    memset(to, 0, sizeof *to);
+    to->kind = range.kind;
+    to->files = range.files;
+    to->first = range.first;
+    to->end = range.end;
+}
+
+static void add_files(tally_strbuf *ranges, size_t first, size_t count)
+{
+    const tally_span files = {first, count};
+
+    if (count) add_range(ranges, (tally_file_range){TALLY_WHOLE_FILES, files});
+}
+
+void tally_ranges_add(tally_strbuf *ranges, tally_file_range all, uint64_t max_bytes)
+{
+    for (uint64_t left = tally_divide_up(all.end - all.first, max_bytes); left;
+         left--) {
+        const uint64_t end = all.first + (all.end - all.first) / left;
+
+        add_range(ranges, (tally_file_range){all.kind, all.files, all.first, end});
+        all.first = end;
+    }
+}
+
+/* Judges by the first window of the file. */
+static bool has_one_object_per_line(const tally_stream *s)
+{
+    const char *at = s->at + s->skip, *end = s->at + s->used;
+
+    if (tally_name_is_of(s->name, ".csv .tsv") ||
+        *tally_trim_start((tally_passage){at, (size_t)(end - at)}).at != '{')
+        return false;
+    size_t objects = 0, others = 0;
+
+    for (const char *next; (next = memchr(at, '\n', (size_t)(end - at)));
+         at = next + 1) {
+        const tally_passage line =
+            tally_trim_end((tally_passage){at, (size_t)(next - at)});
+
+        if (line.n) ++*(*at == '{' && at[line.n - 1] == '}' ? &objects : &others);
+    }
+    return 9 * others <= objects;
+}
+
+typedef struct division {
+    const tally_input *input;
+    const tally_row_request *request;
+} division;
+
+static tally_status divide_lines(const division *d, size_t file, tally_strbuf *ranges)
+{
+    const tally_span files = {file, 1};
+    TALLY_SCOPED_STREAM s = {0};
+
+    TALLY_TRY(tally_stream_open(&s, d->input->files->path[file],
+                                d->request ? d->request->encoding : NULL));
+    if (s.size &&
+        (d->request ? has_one_object_per_line(&s) : s.type.kind == TALLY_FILE_TEXT))
+        tally_ranges_add(ranges, (tally_file_range){TALLY_BYTE_RANGE, files, 0, s.size},
+                         d->input->unit_bytes);
+    else
+        add_files(ranges, file, 1);
+    return TALLY_OK;
+}
+
+static tally_status divide_groups(const division *d, size_t file, tally_arrow_reader *r,
+                                  tally_strbuf *ranges)
+{
+    const tally_span files = {file, 1};
+    uint64_t bytes = 0, rows = 0;
+
+    TALLY_TRY(tally_arrow_open(r, d->input->files->path[file], d->request));
+    TALLY_TRY(tally_arrow_list_groups(r));
+    for (size_t i = 0, first = 0; i < r->groups; i++) {
+        bytes += r->group[i].bytes;
+        rows += r->group[i].rows;
+        if (bytes < d->input->unit_bytes && i + 1 < r->groups) continue;
+        if (rows)
+            add_range(ranges,
+                      (tally_file_range){TALLY_ROW_GROUPS, files, first, i + 1});
+        first = i + 1;
+        bytes = rows = 0;
+    }
+    return TALLY_OK;
+}
+
+static tally_status divide_files(void *context, tally_strbuf *ranges)
+{
+    const division *d = context;
+    const tally_input *in = d->input;
+    TALLY_SCOPED_ARROW_READER arrow = {0};
+
+    for (size_t i = 0; i < in->files->count; i++) {
+        if (in->file[i].bytes <= in->unit_bytes)
+            add_files(ranges, i, 1);
+        else if (d->request && tally_file_is_arrow(in->files->path[i]))
+            TALLY_TRY(divide_groups(d, i, &arrow, ranges));
+        else
+            TALLY_TRY(divide_lines(d, i, ranges));
+    }
+    return tally_strbuf_status(ranges);
+}
+
+static void group_files(tally_input *in, uint64_t min_bytes)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0, first = 0; i < in->files->count; i++) {
+        bytes += in->file[i].bytes;
+        if (bytes < min_bytes && i + 1 < in->files->count) continue;
+        add_files(&in->ranges, first, i + 1 - first);
+        first = i + 1;
+        bytes = 0;
+    }
+}
+
+tally_status tally_input_divide(tally_input *in, const tally_row_request *q)
+{
+    const char *const settings[] = {q ? "rows" : "lines", q ? q->encoding : NULL};
+
+    if (in->is_large && !(q && in->files->are_documents))
+        return tally_group_once(
+            "ranges 1", TALLY_PER_HOST,
+            tally_input_key(in, tally_hash_texts(in->unit_bytes, settings, 2)),
+            divide_files, &(division){in, q}, &in->ranges);
+    group_files(in, in->is_large ? in->unit_bytes : q ? UINT64_MAX : 0);
+    return tally_strbuf_status(&in->ranges);
+}
+
+/* ---- units ---- */
+
+/* groups: of the range's file. */
+static tally_unit unit_of(const tally_input *in, const tally_file_range *r,
+                          uint64_t groups)
+{
+    const tally_unit *file = &in->file[r->files.first];
+    tally_unit unit = {r->files.count == 1 ? file->path : NULL, r->first, file->bytes,
+                       file->stamp};
+
+    for (size_t i = 1; i < r->files.count; i++) {
+        unit.bytes += file[i].bytes;
+        unit.stamp = combine(unit.stamp, file[i].stamp);
+    }
+    if (r->kind == TALLY_BYTE_RANGE) unit.bytes = r->end - r->first;
+    if (r->kind == TALLY_ROW_GROUPS && groups)
+        unit.bytes = file->bytes / groups * (r->end - r->first);
+    return unit;
+}
+
+tally_status tally_input_prepare(tally_input *in, tally_store_input how)
+{
+    const tally_file_range *r = in->ranges.at;
+    const size_t count = in->ranges.n / sizeof *r;
+    TALLY_SCOPED tally_unit *units = tally_allocate(count + 1, sizeof *units);
+    uint64_t groups = 0;
+
+    TALLY_TRY(tally_strbuf_status(&in->ranges));
+    if (!units) return TALLY_FAIL(MEMORY, "no memory for %zu parts of the data", count);
+    for (size_t i = count; i-- > 0;) {
+        if (i + 1 == count || r[i].files.first != r[i + 1].files.first)
+            groups = r[i].end;
+        units[i] = unit_of(in, &r[i], groups);
+    }
+    how.settings = combine(how.settings, in->block_bytes);
+    how.units = units;
+    how.count = count;
+    how.transient |= in->is_transient;
+    return tally_block_store_open(&in->store, &how);
+}
+
+tally_status tally_range_open_rows(tally_row_reader *r, const char *path,
+                                   const tally_file_range *range, bool *has_rows)
+{
+    const bool has_groups = range && range->kind == TALLY_ROW_GROUPS;
+
+    *has_rows = true;
+    r->request.first_group = has_groups ? range->first : 0;
+    r->request.groups = has_groups ? range->end - range->first : 0;
+    if (!range || range->kind != TALLY_BYTE_RANGE)
+        return tally_row_reader_open(r, path);
+    tally_row_reader_close(r);
+    TALLY_TRY(tally_stream_open_range(&r->stream, path, range->first, range->end));
+    r->stream.type.kind = TALLY_FILE_DOCUMENT;
+    *has_rows = r->stream.size > strspn(r->stream.at, " \t\r\n");
+    return *has_rows ? tally_row_reader_open(r, NULL) : TALLY_OK;
+}
+
+/* ---- the schema ---- */
+
+uint64_t tally_recorded_unit_bytes(const char *schema, const tally_input *train)
+{
+    /* Hosts with their own files must agree on the schema. */
+    const uint64_t local = tally_group_get()->local ? tally_unit_bytes(UINT32_MAX) : 0;
+
+    if (!schema) return local || !train->is_large ? local : train->unit_bytes;
+    json_auto_t *json =
+        strstr(schema, unit_key) ? json_loads(schema, JSON_ALLOW_NUL, NULL) : NULL;
+    const json_int_t bytes = json_integer_value(json_object_get(json, unit_key));
+
+    return bytes > 0 ? (uint64_t)bytes : local;
+}
+
+tally_status tally_schema_record_units(tally_source *s, const char *text,
+                                       uint64_t unit_bytes)
+{
+    json_auto_t *json =
+        text && unit_bytes ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
+
+    json_object_set_new(json, unit_key, json_integer((json_int_t)unit_bytes));
+    free(s->schema);
+    s->schema = unit_bytes ? json_dumps(json, JSON_COMPACT)
+                : text     ? strdup(text)
+                           : NULL;
+    return s->schema ? TALLY_OK
+                     : TALLY_FAIL(MEMORY, "no memory for the schema of the data");
+}
+
+typedef struct hashing {
+    const tally_source *source;
+    tally_hash_pass *pass;
+} hashing;
+
+static tally_status run_passes(void *context, tally_strbuf *out)
+{
+    const hashing *h = context;
+    XXH3_state_t *state = XXH3_createState();
+    tally_status status = state ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a hash");
+    uint64_t hash = h->source->train_count;
+
+    for (int i = 0; i < 2 && !status; i++) {
+        XXH3_64bits_reset_withSeed(state, hash);
+        status = h->pass(h->source, i == 1, state);
+        hash = XXH3_64bits_digest(state);
+    }
+    XXH3_freeState(state);
+    tally_strbuf_add(out, &hash, sizeof hash);
+    return status ? status : tally_strbuf_status(out);
+}
+
+tally_status tally_source_hash_in_order(tally_source *s, const tally_input *train,
+                                        tally_hash_pass *pass)
+{
+    TALLY_SCOPED_STRBUF hash = {0};
+    hashing h = {s, pass};
+
+    TALLY_TRY(train->is_large ? tally_group_once("hash of rows 1", TALLY_PER_JOB,
+                                                 tally_input_key(train, s->hash),
+                                                 run_passes, &h, &hash)
+                              : run_passes(&h, &hash));
+    memcpy(&s->hash, hash.at, sizeof s->hash);
+    return TALLY_OK;
+}
