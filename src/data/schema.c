@@ -15,6 +15,7 @@
 #include "tally/source.h"
 
 #include "data/json.h"
+#include "data/units/moments.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -41,14 +42,7 @@ size_t tally_schema_classes(const tally_schema *schema)
 
 void tally_target_measure(tally_column *c, const double *values, size_t n)
 {
-    double sum = 0, squares = 0;
-
-    for (size_t i = 0; i < n; i++)
-        sum += values[i];
-    c->from = c->empty = sum / (double)n;
-    for (size_t i = 0; i < n; i++)
-        squares += (values[i] - c->from) * (values[i] - c->from);
-    c->by = squares > 0 ? sqrt(squares / (double)n) : 1;
+    tally_target_standardize(c, tally_mean_variance_of(values, n));
 }
 
 int32_t tally_target_label(const tally_column *c, double value)

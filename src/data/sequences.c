@@ -18,7 +18,10 @@ const tally_sequences *tally_sequences_of(const tally_source *s)
 const tally_token_sums *tally_token_sums_of(const tally_source *s)
 {
     const tally_sequences *q = tally_sequences_of(s);
-    const tally_token_sums *sums = q ? &q->sums : NULL;
+    const tally_token_sums *sums =
+        q                                                                 ? &q->sums
+        : s->ops && tally_provides(&s->ops->about, NULL, "labeled_texts") ? s->inner
+                                                                          : NULL;
 
     return sums && sums->counted > 0 ? sums : NULL;
 }
@@ -44,7 +47,7 @@ tally_status tally_sequence_read(const tally_source *s, tally_split split, uint6
 
 tally_span tally_sequence_at(const tally_source *s, tally_split split, uint64_t row)
 {
-    tally_sequence example;
+    tally_sequence example = {0};
 
     if (tally_sequence_read(s, split, row, &example)) return (tally_span){0, 2};
     return (tally_span){example.first, example.count};
@@ -59,7 +62,7 @@ tally_split tally_stored_split_of(const tally_source *s, uint64_t example)
 size_t tally_sequences_counted(const tally_source *s, tally_split split,
                                const uint64_t *rows, size_t n)
 {
-    tally_sequence example;
+    tally_sequence example = {0};
     size_t counted = 0;
 
     if (((const tally_sequences *)s->inner)->are_pairs) return n;
@@ -72,7 +75,7 @@ size_t tally_sequences_counted(const tally_source *s, tally_split split,
 tally_status tally_sequences_check(const tally_source *s, tally_split split,
                                    const uint64_t *rows, size_t n)
 {
-    tally_sequence example;
+    tally_sequence example = {0};
 
     for (size_t i = 0; i < n; i++)
         TALLY_TRY(tally_sequence_read(s, split, rows[i], &example));

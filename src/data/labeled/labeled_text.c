@@ -3,20 +3,19 @@
  *     labeled_text:train=reviews.csv,label=sentiment
  *     labeled_text:train=pairs.jsonl,text=question+answer,target=score
  *
- * The files are tokenized once, when the source opens.  A token takes 4 bytes. */
+ * The tokens are in the block store.  A token takes 4 bytes. */
 
 #include "base/printable.h"
 #include "base/text.h"
+#include "data/blocks/extents.h"
+#include "data/blocks/group.h"
 #include "data/holdout.h"
-#include "data/labeled/text_columns.h"
-#include "data/labeled/text_encoder.h"
-#include "data/labeled/text_labels.h"
+#include "data/labeled/text_split.h"
 #include "data/note.h"
-#include "data/progress.h"
 #include "data/rows/files.h"
+#include "data/sequences.h"
 #include "data/source.h"
 #include "data/tabular/label_checks.h"
-#include "data/text/characters.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,104 +66,23 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* In the order of tally_stored_splits. */
 typedef struct texts {
-    tally_strbuf tokens; /* uint32_t */
-    tally_strbuf ends;   /* size_t: of each text */
-    tally_strbuf labels; /* int32_t */
-} texts;
-
-typedef struct reading {
-    tally_source *source;
+    tally_token_sums sums; /* first: see data/sequences.h */
+    tally_source *source;  /* while it is opened */
     tally_text_schema schema;
     tally_text_encoder encoder;
-    tally_text_labels labels;
     tally_example_files files;
-    tally_row_reader file;
-    tally_unusable_rows unusable[3];
-    tally_name_list incomplete, unlabeled; /* rows; files */
-    size_t rows;
+    tally_file_list labeled[3]; /* those of `files` that are read */
+    tally_text_split of[3];
+    tally_name_list unlabeled;
     bool learns; /* the classes, or the scale of the target */
-} reading;
-
-static void close_reading(reading *r)
-{
-    tally_text_schema_close(&r->schema);
-    tally_text_encoder_close(&r->encoder);
-    tally_text_labels_close(&r->labels);
-    tally_row_reader_close(&r->file);
-    tally_example_files_close(&r->files);
-}
+    tally_arena memory;
+} texts;
 
 /* ---- files ---- */
 
-static tally_status read_row(reading *r, const size_t at[3])
-{
-    texts *x = r->source->inner;
-    const tally_records *row = &r->file.record;
-    const tally_cell text[] = {row->cell[at[0]], row->cell[at[r->schema.texts - 1]]};
-    int32_t label = -1;
-
-    r->file.unusable->usable++;
-    if (tally_trim_start((tally_passage){text->at, text->n}).n)
-        TALLY_TRY(tally_text_labels_read(&r->labels, &r->file, at[TALLY_LABEL_COLUMN],
-                                         &label));
-    if (label < 0) {
-        tally_row_list_add(&r->incomplete, r->file.dialect.file, row->line);
-        return TALLY_OK;
-    }
-    TALLY_TRY(tally_text_encoder_run(&r->encoder, text, r->schema.texts, &x->tokens));
-    tally_strbuf_add(&x->ends, &(size_t){x->tokens.n / sizeof(uint32_t)},
-                     sizeof(size_t));
-    tally_strbuf_add(&x->labels, &label, sizeof label);
-    r->rows++;
-    TALLY_TRY(tally_strbuf_status(&x->ends));
-    return tally_strbuf_status(&x->labels);
-}
-
-/* A run that continues another may name other columns, which its predictions then need. */
-static tally_status follow_options(reading *r, const size_t at[3])
-{
-    const tally_labeled_text *o = r->source->options;
-    tally_text_schema *s = &r->schema;
-
-    if (r->learns || s->is_legacy || !(o->text || o->label || o->target))
-        return TALLY_OK;
-    tally_text_columns_record(s, at, s->texts, &r->file.dialect);
-    free(s->target.name);
-    s->target.name = strdup(s->name[TALLY_LABEL_COLUMN]);
-    return s->target.name ? TALLY_OK
-                          : TALLY_FAIL(MEMORY, "no memory for a column's name");
-}
-
-static tally_status read_file(reading *r, const char *path)
-{
-    const tally_dialect *d = &r->file.dialect;
-    tally_source *s = r->source;
-    size_t at[3];
-
-    TALLY_TRY(tally_text_rows_open(&r->file, path, s->options, &r->schema, true));
-    TALLY_TRY(tally_text_columns_find(at, d, s->options, &r->schema, true));
-    if (path == *r->files.of[TALLY_TRAIN].path) TALLY_TRY(follow_options(r, at));
-    const char *column = d->name ? d->name[at[TALLY_LABEL_COLUMN]] : "";
-    json_t *names = json_object_get(r->file.class_names, column);
-
-    tally_text_labels_begin(
-        &r->labels,
-        names ? names
-              : json_object_get(json_object_get(r->files.card, "classes"), column));
-    if (!*s->note)
-        tally_text_columns_describe(at, d, r->schema.texts, s->note,
-                                    sizeof s->note / 2);
-    for (bool found = true; found;) {
-        TALLY_TRY(tally_row_reader_next(&r->file, &found));
-        if (found) TALLY_TRY(read_row(r, at));
-    }
-    return TALLY_OK;
-}
-
 /* The test file of a contest has no label column, an empty one, or -1 in each row. */
-static bool is_unlabeled(reading *r, const char *path)
+static bool is_unlabeled(texts *r, const char *path)
 {
     const tally_labeled_text *o = r->source->options;
     TALLY_SCOPED_ROW_READER file = {0};
@@ -178,49 +96,77 @@ static bool is_unlabeled(reading *r, const char *path)
                                    &r->schema.target.words);
 }
 
-static tally_status read_split(reading *r, tally_split split, size_t *count)
+/* Appends a flag for each file of a folder's test and validation splits. */
+static tally_status find_unlabeled(void *context, tally_strbuf *flags)
 {
+    texts *r = context;
     const tally_labeled_text *o = r->source->options;
-    const tally_file_list *files = &r->files.of[split];
-    const char *path = NULL;
-    const size_t before = r->rows;
 
-    for (size_t i = 0; i < files->count; i++) {
-        if (split != TALLY_TRAIN && !(split == TALLY_TEST ? o->test : o->validation) &&
-            !r->schema.is_legacy && is_unlabeled(r, files->path[i])) {
-            tally_name_list_add(&r->unlabeled, files->path[i], NULL);
-            continue;
-        }
-        path = files->path[i];
-        r->file.unusable = &r->unusable[split];
-        TALLY_TRY(read_file(r, path));
-        tally_progress_report(i + 1, files->count, "files are tokenized");
+    for (size_t k = 1; k < 3; k++) {
+        const tally_split split = tally_stored_splits[k];
+        const bool is_named = split == TALLY_TEST ? o->test : o->validation;
+
+        for (size_t i = 0; i < r->files.of[split].count; i++)
+            tally_strbuf_add(
+                flags,
+                &(char){(char)(!is_named && !r->schema.is_legacy &&
+                               is_unlabeled(r, r->files.of[split].path[i]))},
+                1);
     }
-    TALLY_TRY(tally_unusable_check(&r->unusable[split]));
-    *count = r->rows - before;
-    if (*count || !path) return TALLY_OK;
-    return TALLY_FAIL(FORMAT, "%s has no row with both a text and a label", path);
+    return TALLY_OK;
 }
 
-static tally_status read_splits(reading *r)
+/* skips: takes a flag for each file from its start, if it has any. */
+static tally_status read_split(texts *r, tally_split split, tally_passage *skips,
+                               size_t *count)
+{
+    tally_source *s = r->source;
+    const tally_file_list *all = &r->files.of[split];
+    tally_file_list *files = &r->labeled[split];
+    tally_text_split *p = &r->of[split];
+
+    *files = *all;
+    files->count = 0;
+    files->path = tally_arena_allocate(&r->memory, all->count + 1, sizeof *all->path);
+    TALLY_TRY(tally_arena_check(&r->memory, "%zu files", all->count));
+    for (size_t i = 0; i < all->count; i++) {
+        if (skips->n && *skips->at)
+            tally_name_list_add(&r->unlabeled, all->path[i], NULL);
+        else
+            files->path[files->count++] = all->path[i];
+        if (skips->n) *skips = (tally_passage){skips->at + 1, skips->n - 1};
+    }
+    *p = (tally_text_split){.options = s->options,
+                            .tokens = &r->encoder.tokens,
+                            .card = r->files.card,
+                            .is_training = split == TALLY_TRAIN};
+    TALLY_TRY(tally_input_open(&p->input, files));
+    TALLY_TRY(tally_text_split_prepare(p, s, &r->schema, r->learns && p->is_training));
+    *count = p->counts.rows;
+    s->hash = XXH3_64bits_withSeed(&p->hash, sizeof p->hash, s->hash);
+    return tally_source_add_extents(s, split, p->input.store, NULL);
+}
+
+static tally_status read_splits(texts *r)
 {
     tally_source *s = r->source;
     const tally_labeled_text *o = s->options;
-    const texts *x = s->inner;
     const char *const paths[] = {o->train, o->validation, o->test};
+    TALLY_SCOPED_STRBUF flags = {0};
+    tally_passage skips = {0};
 
     TALLY_TRY(tally_example_files_find(&r->files, paths, r->schema.is_legacy));
-    TALLY_TRY(read_split(r, TALLY_TRAIN, &s->train_count));
-    if (r->learns)
-        TALLY_TRY(tally_text_labels_finish(&r->labels, o->train, o->alike, x->labels.at,
-                                           r->rows));
-    TALLY_TRY(read_split(r, TALLY_TEST, &s->test_count));
-    return read_split(r, TALLY_VALIDATE, &s->validate_count);
+    TALLY_TRY(read_split(r, TALLY_TRAIN, &skips, &s->train_count));
+    TALLY_TRY(tally_group_once("unlabeled texts", TALLY_PER_HOST, 0, find_unlabeled, r,
+                               &flags));
+    skips = tally_strbuf_text(&flags);
+    TALLY_TRY(read_split(r, TALLY_TEST, &skips, &s->test_count));
+    return read_split(r, TALLY_VALIDATE, &skips, &s->validate_count);
 }
 
 /* ---- opening ---- */
 
-static tally_status begin(reading *r)
+static tally_status begin(texts *r)
 {
     const tally_labeled_text *o = r->source->options;
     tally_text_schema *schema = &r->schema;
@@ -245,13 +191,9 @@ static tally_status begin(reading *r)
                           schema->length, TALLY_MIN_TEXT_LENGTH);
     r->learns = schema->target.kind == TALLY_IGNORED;
     if (r->learns)
-        schema->target = (tally_column){
-            .kind = o->target ? TALLY_NUMBER : TALLY_CATEGORY,
-            .words = {.most = (size_t)o->classes_most,
-                      .words = true,
-                      .reals = o->words != NULL,
-                      .as_typed = true}
-        };
+        schema->target =
+            (tally_column){.kind = o->target ? TALLY_NUMBER : TALLY_CATEGORY,
+                           .words = tally_text_classes_empty(o)};
     if (schema->target.kind == TALLY_NUMBER ? o->label : o->target)
         return TALLY_FAIL(FORMAT, "the model predicts %s; use %s",
                           o->label ? "a number" : "classes",
@@ -259,25 +201,25 @@ static tally_status begin(reading *r)
     return tally_text_encoder_open(&r->encoder, o->tokenizer, schema);
 }
 
-static void describe_omissions(const reading *r, char *text, size_t capacity,
-                               size_t *used)
+static void describe_omissions(const texts *r, const tally_text_counts *all, char *text,
+                               size_t capacity, size_t *used)
 {
-    const size_t titles = r->file.counts.around + r->file.counts.headers;
+    const size_t titles = all->skipped.around + all->skipped.headers;
     char names[TALLY_NAME_LIST_TEXT_MAX];
 
-    if (r->incomplete.count)
-        tally_text_append(text, capacity, used,
-                          "; dropped: %zu row%s without a text or a label (%s)",
-                          r->incomplete.count, tally_text_plural(r->incomplete.count),
-                          tally_name_list_print(&r->incomplete, 3, names));
+    if (all->incomplete.count)
+        tally_text_append(
+            text, capacity, used, "; dropped: %zu row%s without a text or a label (%s)",
+            all->incomplete.count, tally_text_plural(all->incomplete.count),
+            tally_name_list_print(&all->incomplete, 3, names));
     if (titles)
         tally_text_append(text, capacity, used,
                           "; %zu line%s of titles or repeated names skipped", titles,
                           tally_text_plural(titles));
-    if (r->file.counts.unquoted)
+    if (all->skipped.unquoted)
         tally_text_append(
             text, capacity, used, "; quotes are read as text in %zu row%s",
-            r->file.counts.unquoted, tally_text_plural(r->file.counts.unquoted));
+            all->skipped.unquoted, tally_text_plural(all->skipped.unquoted));
     tally_example_files_describe(&r->files, text, capacity, used);
     if (r->unlabeled.count)
         tally_text_append(text, capacity, used,
@@ -285,13 +227,15 @@ static void describe_omissions(const reading *r, char *text, size_t capacity,
                           tally_name_list_print(&r->unlabeled, 1, names));
 }
 
-static void summarize(const reading *r)
+static void summarize(const texts *r)
 {
     tally_source *s = r->source;
-    const size_t tokens = ((const texts *)s->inner)->tokens.n / sizeof(uint32_t);
+    tally_text_counts all = {0};
     size_t used = strlen(s->note);
     char name[TALLY_WORD_MOST];
 
+    for (size_t i = 0; i < 3; i++)
+        tally_text_counts_merge(&all, &r->of[tally_stored_splits[i]].counts, 0);
     tally_text_append(s->note, sizeof s->note, &used, "; %zu training rows",
                       s->train_count);
     if (s->validate_count)
@@ -301,12 +245,11 @@ static void summarize(const reading *r)
         tally_text_append(s->note, sizeof s->note, &used, ", %zu test rows",
                           s->test_count);
     tally_text_append(s->note, sizeof s->note, &used, ", %.0f tokens on average",
-                      (double)tokens / (double)r->rows);
-    if (r->encoder.truncated)
+                      (double)all.tokens / (double)all.rows);
+    if (all.truncated)
         tally_text_append(s->note, sizeof s->note, &used,
-                          "; %zu truncated to %zu tokens", r->encoder.truncated,
-                          s->features);
-    describe_omissions(r, s->note, sizeof s->note, &used);
+                          "; %zu truncated to %zu tokens", all.truncated, s->features);
+    describe_omissions(r, &all, s->note, sizeof s->note, &used);
     if (s->classes > 1)
         tally_text_append(s->note, sizeof s->note, &used, "; %zu classes:", s->classes);
     for (size_t i = 0; s->classes > 1 && i < s->classes && i <= SHOWN_CLASSES; i++) {
@@ -317,81 +260,100 @@ static void summarize(const reading *r)
     tally_printable_make(s->note);
 }
 
-static void warn(const reading *r)
+static void warn(const texts *r)
 {
     const tally_labeled_text *o = r->source->options;
     const bool is_read_twice = o->test && strcmp(*r->files.of[TALLY_TRAIN].path,
                                                  *r->files.of[TALLY_TEST].path) == 0;
 
     for (size_t i = is_read_twice; i < 3; i++)
-        tally_unusable_warn(&r->unusable[i], r->source);
-    if (r->labels.ignores_names)
+        tally_unusable_warn(&r->of[i].counts.unusable, r->source);
+    if (r->of[0].counts.ignores_names || r->of[1].counts.ignores_names ||
+        r->of[2].counts.ignores_names)
         tally_note_warn(
             r->source,
             "the model has none of the data's class names, so classes are matched by index");
     tally_example_files_warn(&r->files, r->source);
 }
 
-static tally_status read_source(reading *r)
+/* Of all tokens, and then of all labels. */
+static tally_status hash_rows(const tally_source *s, bool of_labels,
+                              XXH3_state_t *state)
 {
-    tally_source *s = r->source;
-    texts *x = s->inner = calloc(1, sizeof *x);
+    const texts *r = s->inner;
+    tally_labeled_row text;
 
-    if (!x) return TALLY_FAIL(MEMORY, "no memory for texts");
-    TALLY_TRY(begin(r));
-    TALLY_TRY(read_splits(r));
-    const tally_column *target = &r->schema.target;
+    for (size_t i = 0; i < 3; i++) {
+        const tally_text_split *p = &r->of[tally_stored_splits[i]];
 
-    for (size_t i = 0; target->kind == TALLY_NUMBER && i < r->rows; i++)
-        ((int32_t *)x->labels.at)[i] =
-            tally_target_label(target, ((const double *)r->labels.targets.at)[i]);
-    s->features = s->shape[2] = r->schema.length;
-    s->classes = target->kind == TALLY_NUMBER ? 1 : target->words.count;
-    s->hash = XXH3_64bits_withSeed(x->tokens.at, x->tokens.n, s->train_count);
-    s->hash = XXH3_64bits_withSeed(x->labels.at, x->labels.n, s->hash);
-    summarize(r);
-    warn(r);
-    free(s->schema);
-    s->schema = tally_text_schema_print(&r->schema);
-    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the classes");
+        for (uint64_t row = 0; row < p->counts.rows; row++) {
+            TALLY_TRY(tally_text_split_read(p, &r->schema.target, row, &text));
+            if (of_labels)
+                XXH3_64bits_update(state, &text.label, sizeof text.label);
+            else
+                XXH3_64bits_update(state, text.token, text.count * sizeof *text.token);
+        }
+    }
+    return TALLY_OK;
 }
 
 static tally_status open(tally_source *s)
 {
-    reading r = {s, .labels.schema = &r.schema};
-    const tally_status status = read_source(&r);
+    texts *r = s->inner = calloc(1, sizeof *r);
 
-    close_reading(&r);
-    return status;
+    if (!r) return TALLY_FAIL(MEMORY, "no memory for texts");
+    r->source = s;
+    TALLY_TRY(begin(r));
+    TALLY_TRY(read_splits(r));
+    const tally_column *target = &r->schema.target;
+    const tally_text_split *train = &r->of[TALLY_TRAIN];
+    const uint64_t unit_bytes = tally_recorded_unit_bytes(s->schema, &train->input);
+    TALLY_SCOPED char *schema = tally_text_schema_print(&r->schema);
+
+    s->features = s->shape[2] = r->schema.length;
+    s->classes = target->kind == TALLY_NUMBER ? 1 : target->words.count;
+    if (unit_bytes) {
+        r->sums = (tally_token_sums){(double)train->counts.tokens,
+                                     (double)train->counts.squared_tokens,
+                                     (double)train->counts.rows};
+    } else {
+        s->hash = tally_hash_texts(s->hash, &(const char *){schema}, 1);
+        TALLY_TRY(tally_source_hash_in_order(s, &train->input, hash_rows));
+    }
+    summarize(r);
+    warn(r);
+    return tally_schema_record_units(s, schema, unit_bytes);
 }
 
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
-    const texts *all = s->inner;
-    const size_t *end = all->ends.at;
-    const tally_span span = tally_stored_span(s, split);
+    const texts *r = s->inner;
+    const tally_text_split *p =
+        &r->of[split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN : split];
+    tally_labeled_row text;
 
-    TALLY_TRY(tally_source_check_rows(s, rows, n, span.count));
+    TALLY_TRY(tally_source_check_rows(s, rows, n, p->counts.rows));
     for (size_t i = 0; i < n; i++) {
-        const size_t row = span.first + (size_t)rows[i], first = row ? end[row - 1] : 0;
-
-        tally_text_pad((const uint32_t *)all->tokens.at + first, end[row] - first,
-                       s->features, x + i * s->features);
-        label[i] = ((const int32_t *)all->labels.at)[row];
+        TALLY_TRY(tally_text_split_read(p, &r->schema.target, rows[i], &text));
+        tally_text_pad(text.token, text.count, s->features, x + i * s->features);
+        label[i] = text.label;
     }
     return TALLY_OK;
 }
 
 static void close(tally_source *s)
 {
-    texts *x = s->inner;
+    texts *r = s->inner;
 
-    if (!x) return;
-    tally_strbuf_close(&x->tokens);
-    tally_strbuf_close(&x->ends);
-    tally_strbuf_close(&x->labels);
-    free(x);
+    if (!r) return;
+    for (size_t i = 0; i < 3; i++)
+        tally_text_split_close(&r->of[i]);
+    tally_text_schema_close(&r->schema);
+    tally_text_encoder_close(&r->encoder);
+    tally_example_files_close(&r->files);
+    tally_arena_free(&r->memory);
+    free(r);
     s->inner = NULL;
 }
 

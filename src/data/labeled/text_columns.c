@@ -304,9 +304,10 @@ void tally_text_columns_describe(const size_t at[3], const tally_dialect *t,
     }
 }
 
-tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
-                                  const tally_labeled_text *o, tally_text_schema *known,
-                                  bool needs_labels)
+static tally_status open_rows(tally_row_reader *r, const char *path,
+                              const tally_file_range *range,
+                              const tally_labeled_text *o, tally_text_schema *known,
+                              bool needs_labels, bool *has_rows)
 {
     const char *label = o->target ? o->target : o->label;
     tally_column columns[3];
@@ -328,9 +329,25 @@ tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
         .text = o->text ? o->text : known->name[0],
         .trained = known->texts ? &trained : NULL,
         .may_be_one_column = !needs_labels && known->texts < 2,
-        .is_legacy = known->is_legacy};
-    const tally_status status = tally_row_reader_open(r, path);
+        .is_legacy = known->is_legacy,
+        .partitions = r->request.partitions};
+    const tally_status status = tally_range_open_rows(r, path, range, has_rows);
 
     r->request.trained = NULL;
     return status;
+}
+
+tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
+                                  const tally_labeled_text *o, tally_text_schema *known,
+                                  bool needs_labels)
+{
+    return open_rows(r, path, NULL, o, known, needs_labels, &(bool){false});
+}
+
+tally_status tally_text_range_open(tally_row_reader *r, const char *path,
+                                   const tally_file_range *range,
+                                   const tally_labeled_text *o,
+                                   tally_text_schema *known, bool *has_rows)
+{
+    return open_rows(r, path, range, o, known, true, has_rows);
 }

@@ -4,7 +4,7 @@
 #define TALLY_DATA_LABELED_TEXT_COLUMNS_H
 
 #include "data/labeled/text_schema.h"
-#include "data/rows/rows.h"
+#include "data/units/input.h"
 
 /* The options of the source labeled_text. */
 typedef struct tally_labeled_text {
@@ -19,6 +19,21 @@ typedef struct tally_labeled_text {
 tally_status tally_text_rows_open(tally_row_reader *r, const char *path,
                                   const tally_labeled_text *o, tally_text_schema *known,
                                   bool needs_labels);
+
+/* The same for a range of labeled rows, as tally_range_open_rows. */
+tally_status tally_text_range_open(tally_row_reader *r, const char *path,
+                                   const tally_file_range *range,
+                                   const tally_labeled_text *o,
+                                   tally_text_schema *known, bool *has_rows);
+
+/* Classes that are still to be learned. */
+static inline tally_labels tally_text_classes_empty(const tally_labeled_text *o)
+{
+    return (tally_labels){.most = (size_t)o->classes_most,
+                          .words = true,
+                          .reals = o->words != NULL,
+                          .as_typed = true};
+}
 
 /* at <- the columns of the texts, and of the label if it is needed.  A schema without texts
  * learns them from this table.  Returns TALLY_OPTION or TALLY_FORMAT. */

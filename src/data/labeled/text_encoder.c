@@ -69,7 +69,7 @@ static const uint32_t *kept_tokens(const tally_text_encoder *e, size_t i, size_t
 {
     const uint32_t *all = e->part[i].at;
 
-    return n && e->tokens.tokenizer->truncates_left
+    return n && e->encoder.tokens->tokenizer->truncates_left
                ? all + e->part[i].n / sizeof *all - n
                : all;
 }
@@ -85,7 +85,7 @@ static void append(tally_strbuf *to, const uint32_t *token, size_t n, uint32_t s
 tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_cell text[2],
                                     size_t texts, tally_strbuf *to)
 {
-    const tally_pair_template pair = e->tokens.tokenizer->pair;
+    const tally_pair_template pair = e->encoder.tokens->tokenizer->pair;
     const size_t special = 2 + (texts == 2 ? pair.separators : 0);
     size_t n[2] = {0};
 
@@ -103,12 +103,12 @@ tally_status tally_text_encoder_run(tally_text_encoder *e, const tally_cell text
     }
     e->truncated += n[0] + n[1] + special > e->length;
     truncate_parts(n, e->length - special);
-    append(to, &e->tokens.bos, 1, 0);
+    append(to, &e->encoder.tokens->bos, 1, 0);
     append(to, kept_tokens(e, 0, n[0]), n[0], 0);
     for (size_t i = 2; i < special; i++)
-        append(to, &e->tokens.eos, 1, 0);
+        append(to, &e->encoder.tokens->eos, 1, 0);
     append(to, kept_tokens(e, 1, n[1]), n[1], pair.has_segments);
-    append(to, &e->tokens.eos, 1, texts == 2 && pair.has_segments);
+    append(to, &e->encoder.tokens->eos, 1, texts == 2 && pair.has_segments);
     return tally_strbuf_status(to);
 }
 

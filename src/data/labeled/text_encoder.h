@@ -8,7 +8,7 @@
 #include "data/labeled/text_schema.h"
 #include "data/text/encode.h"
 
-/* It does not move once it is open. */
+/* It does not move once it is open.  Another thread sets encoder.tokens and length in a zeroed one. */
 typedef struct tally_text_encoder {
     tally_tokens tokens;
     tally_encoder encoder;

@@ -118,21 +118,16 @@ static void sort_by_names(tally_labels *classes, const json_t *names)
 }
 
 tally_status tally_text_labels_finish(tally_text_labels *l, const char *file, int alike,
-                                      int32_t *label, size_t n)
+                                      int32_t *label, const uint64_t *rows, size_t n)
 {
     tally_column *target = &l->schema->target;
     tally_labels *classes = &target->words;
     TALLY_SCOPED int32_t *order = tally_allocate(classes->count + 1, sizeof *order);
 
-    target->name = strdup(l->schema->name[TALLY_LABEL_COLUMN]);
-    if (!target->name || !order) return TALLY_FAIL(MEMORY, "no memory for the classes");
-    if (target->kind == TALLY_NUMBER) {
-        tally_target_measure(target, l->targets.at, n);
-        return TALLY_OK;
-    }
+    if (!order) return TALLY_FAIL(MEMORY, "no memory for the classes");
     TALLY_TRY(tally_labels_end(classes, label, n));
     for (size_t i = 0; i < n; i++)
-        classes->at[label[i]].rows++;
+        classes->at[label[i]].rows += rows[i];
     TALLY_TRY(tally_labels_check(target, alike, file, order));
     for (size_t i = 0; i < n; i++)
         label[i] = order[label[i]];

@@ -22,10 +22,10 @@ void tally_text_labels_begin(tally_text_labels *l, json_t *names);
 tally_status tally_text_labels_read(tally_text_labels *l, const tally_row_reader *r,
                                     size_t column, int32_t *label);
 
-/* After the training set: checks and numbers the classes, also in label[0..n), or measures the
- * target. */
+/* After the training set: checks and numbers the classes, also in label[0..n), each of which
+ * stands for so many rows. */
 tally_status tally_text_labels_finish(tally_text_labels *l, const char *file, int alike,
-                                      int32_t *label, size_t n);
+                                      int32_t *label, const uint64_t *rows, size_t n);
 
 void tally_text_labels_close(tally_text_labels *l);
 

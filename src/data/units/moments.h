@@ -6,6 +6,10 @@
 #ifndef TALLY_DATA_UNITS_MOMENTS_H
 #define TALLY_DATA_UNITS_MOMENTS_H
 
+#include "data/schema.h"
+
+#include <math.h>
+
 /* A zeroed struct has no values. */
 typedef struct tally_mean_variance {
     double count, mean, variance;
@@ -22,6 +26,26 @@ static inline void tally_mean_variance_merge(tally_mean_variance *m,
     m->mean += share * distance;
     m->variance = (1 - share) * m->variance + share * more.variance +
                   (1 - share) * share * distance * distance;
+}
+
+static inline tally_mean_variance tally_mean_variance_of(const double *x, size_t n)
+{
+    double sum = 0, squares = 0;
+
+    if (n == 0) return (tally_mean_variance){0};
+    for (size_t i = 0; i < n; i++)
+        sum += x[i];
+    const double mean = sum / (double)n;
+
+    for (size_t i = 0; i < n; i++)
+        squares += (x[i] - mean) * (x[i] - mean);
+    return (tally_mean_variance){(double)n, mean, squares / (double)n};
+}
+
+static inline void tally_target_standardize(tally_column *c, tally_mean_variance m)
+{
+    c->from = c->empty = m.mean;
+    c->by = m.variance > 0 ? sqrt(m.variance) : 1;
 }
 
 #endif

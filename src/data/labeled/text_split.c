@@ -1,0 +1,442 @@
+/* text_split.c — tokenizes the labeled texts of one split into the block store. */
+
+#include "data/labeled/text_split.h"
+
+#include "data/blocks/group.h"
+#include "data/labeled/text_labels.h"
+#include "data/text/characters.h"
+#include "data/units/lines.h"
+#include "data/units/ragged.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* What the first training file says of the columns. */
+typedef struct column_choice {
+    char name[3][TALLY_WORD_MOST];
+    uint64_t texts, at[3], columns, separator;
+    char note[512];
+} column_choice;
+
+typedef struct class_count {
+    uint64_t rows, line; /* of its first row */
+    char name[TALLY_WORD_MOST];
+} class_count;
+
+/* The class names of the last file follow it, as JSON. */
+typedef struct summary {
+    tally_text_counts counts;
+    tally_unit_lines lines;
+    column_choice choice;
+    uint64_t hash, classes;
+    class_count class[];
+} summary;
+
+typedef struct workspace {
+    tally_text_encoder encoder;
+    tally_row_reader file;
+} workspace;
+
+typedef struct reading {
+    const tally_text_split *split;
+    workspace *w;
+    summary *summary;
+    tally_text_schema schema;
+    tally_text_labels labels;
+    tally_ragged_writer rows;
+    tally_strbuf classes; /* class_count */
+} reading;
+
+static bool numbers_classes(const tally_text_schema *s)
+{
+    return s->target.kind == TALLY_CATEGORY && !s->target.words.closed;
+}
+
+static void close_workspace(void *context)
+{
+    workspace *w = context;
+
+    if (!w) return;
+    tally_text_encoder_close(&w->encoder);
+    tally_row_reader_close(&w->file);
+    free(w);
+}
+
+static void close_reading(reading *r)
+{
+    if (numbers_classes(&r->schema)) tally_labels_close(&r->schema.target.words);
+    tally_text_labels_close(&r->labels);
+    tally_ragged_close(&r->rows);
+    tally_strbuf_close(&r->classes);
+    r->w->file.unusable = NULL;
+}
+
+/* ---- columns ---- */
+
+/* A run that continues another may name other columns, which its predictions then need. */
+static void choose_columns(column_choice *c, tally_text_schema *s, const size_t at[3],
+                           const tally_dialect *d, const tally_labeled_text *o)
+{
+    if (!s->is_legacy && (o->text || o->label || o->target))
+        tally_text_columns_record(s, at, s->texts, d);
+    *c = (column_choice){.texts = s->texts,
+                         .columns = s->columns,
+                         .separator = (unsigned char)s->separator};
+    for (size_t i = 0; i < 3; i++) {
+        snprintf(c->name[i], sizeof c->name[i], "%s", s->name[i]);
+        c->at[i] = s->at[i];
+    }
+    tally_text_columns_describe(at, d, s->texts, c->note, sizeof c->note);
+}
+
+static tally_status adopt_columns(tally_source *source, tally_text_schema *s,
+                                  const column_choice *c)
+{
+    const tally_labeled_text *o = source->options;
+
+    memcpy(s->name, c->name, sizeof s->name);
+    for (size_t i = 0; i < 3; i++)
+        s->at[i] = c->at[i];
+    s->texts = c->texts;
+    s->columns = c->columns;
+    s->separator = (char)c->separator;
+    snprintf(source->note, sizeof source->note, "%s", c->note);
+    if (s->target.name && !(o->text || o->label || o->target)) return TALLY_OK;
+    free(s->target.name);
+    s->target.name = strdup(s->name[TALLY_LABEL_COLUMN]);
+    return s->target.name ? TALLY_OK
+                          : TALLY_FAIL(MEMORY, "no memory for a column's name");
+}
+
+static tally_status probe_columns(void *context, tally_strbuf *out)
+{
+    const tally_text_split *p = context;
+    tally_unusable_rows unusable = {0};
+    TALLY_SCOPED_ROW_READER file = {.request.partitions = p->input.files->partitions,
+                                    .unusable = &unusable};
+    tally_text_schema schema = p->schema;
+    column_choice choice;
+    size_t at[3];
+
+    TALLY_TRY(
+        tally_text_rows_open(&file, *p->input.files->path, p->options, &schema, true));
+    TALLY_TRY(tally_text_columns_find(at, &file.dialect, p->options, &schema, true));
+    choose_columns(&choice, &schema, at, &file.dialect, p->options);
+    tally_strbuf_add(out, &choice, sizeof choice);
+    return TALLY_OK;
+}
+
+/* ---- a unit ---- */
+
+static tally_status count_class(reading *r, int32_t id)
+{
+    if ((size_t)id == r->summary->classes) {
+        tally_strbuf_add(&r->classes, &(class_count){.line = r->w->file.record.line},
+                         sizeof(class_count));
+        TALLY_TRY(tally_strbuf_status(&r->classes));
+        r->summary->classes++;
+    }
+    ((class_count *)r->classes.at)[id].rows++;
+    return TALLY_OK;
+}
+
+static tally_status read_row(reading *r, const size_t at[3])
+{
+    const tally_row_reader *file = &r->w->file;
+    const tally_cell *cell = file->record.cell, *word = &cell[at[TALLY_LABEL_COLUMN]];
+    const tally_cell text[] = {cell[at[0]], cell[at[r->schema.texts - 1]]};
+    tally_text_counts *c = &r->summary->counts;
+    int32_t label = -1;
+
+    c->unusable.usable++;
+    if (tally_trim_start((tally_passage){text->at, text->n}).n)
+        TALLY_TRY(
+            tally_text_labels_read(&r->labels, file, at[TALLY_LABEL_COLUMN], &label));
+    if (label < 0) {
+        tally_row_list_add(&c->incomplete, file->dialect.file, file->record.line);
+        return TALLY_OK;
+    }
+    const double *targets = r->labels.targets.at,
+                 value = targets ? targets[c->rows] : label;
+
+    if (numbers_classes(&r->schema)) TALLY_TRY(count_class(r, label));
+    TALLY_TRY(tally_text_encoder_run(&r->w->encoder, text, r->schema.texts,
+                                     &r->rows.array[TALLY_RAGGED_IDS]));
+    tally_strbuf_add(&r->rows.array[TALLY_RAGGED_LABELS], &value, sizeof value);
+    TALLY_TRY(tally_ragged_end_row(&r->rows, XXH3_64bits(word->at, word->n)));
+    c->squared_tokens += (r->rows.ids - c->tokens) * (r->rows.ids - c->tokens);
+    c->tokens = r->rows.ids;
+    c->rows++;
+    return TALLY_OK;
+}
+
+static tally_status read_file(reading *r, size_t number, const tally_file_range *range)
+{
+    const tally_text_split *p = r->split;
+    tally_row_reader *file = &r->w->file;
+    const tally_dialect *d = &file->dialect;
+    size_t at[3];
+    bool found;
+
+    TALLY_TRY(tally_text_range_open(file, p->input.files->path[number], range,
+                                    p->options, &r->schema, &found));
+    if (!found) return TALLY_OK;
+    TALLY_TRY(tally_text_columns_find(at, d, p->options, &r->schema, true));
+    if (p->is_training && !p->input.is_large && number == 0)
+        choose_columns(&r->summary->choice, &r->schema, at, d, p->options);
+    const char *column = d->name ? d->name[at[TALLY_LABEL_COLUMN]] : "";
+    json_t *names = json_object_get(file->class_names, column);
+
+    tally_text_labels_begin(
+        &r->labels,
+        names ? names : json_object_get(json_object_get(p->card, "classes"), column));
+    while (found) {
+        TALLY_TRY(tally_row_reader_next(file, &found));
+        if (found) TALLY_TRY(read_row(r, at));
+    }
+    return TALLY_OK;
+}
+
+static void write_summary(reading *r, tally_strbuf *to)
+{
+    const tally_labels *words = &r->schema.target.words;
+    tally_text_counts *c = &r->summary->counts;
+    TALLY_SCOPED char *names = json_dumps(r->labels.names, JSON_COMPACT);
+
+    c->truncated = r->w->encoder.truncated;
+    c->ignores_names = r->labels.ignores_names;
+    c->skipped = r->w->file.counts;
+    c->unusable.is_continued = false;
+    c->target = tally_mean_variance_of(r->labels.targets.at,
+                                       r->labels.targets.n / sizeof(double));
+    r->summary->hash = r->rows.hash;
+    for (size_t i = 0; i < r->summary->classes; i++)
+        tally_labels_name(words, i,
+                          ((class_count *)r->classes.at)[words->at[i].id].name);
+    tally_strbuf_add(to, r->summary, sizeof *r->summary);
+    tally_strbuf_add(to, tally_strbuf_text(&r->classes).at, r->classes.n);
+    tally_strbuf_add_text(to, names ? names : "");
+}
+
+static tally_status build(void *context, size_t unit, void **kept,
+                          tally_unit_writer *to)
+{
+    const tally_text_split *p = context;
+    const tally_file_range *range = tally_input_range(&p->input, unit);
+    workspace *w = *kept = *kept ? *kept : calloc(1, sizeof *w);
+    summary s = {.counts.unusable.is_continued = unit > 0};
+
+    if (!w) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
+    __attribute__((cleanup(close_reading)))
+    reading r = {p, w, &s, p->schema, .labels.schema = &r.schema};
+
+    r.rows = (tally_ragged_writer){to, p->input.block_bytes};
+    w->encoder.encoder.tokens = p->tokens;
+    w->encoder.length = p->schema.length;
+    w->encoder.truncated = 0;
+    w->file.counts = (tally_row_counts){0};
+    w->file.unusable = &s.counts.unusable;
+    w->file.request.partitions = p->input.files->partitions;
+    for (size_t i = 0; i < range->files.count; i++)
+        TALLY_TRY(tally_lines_correct_error(
+            &p->input, unit, read_file(&r, range->files.first + i, range)));
+    s.lines = tally_lines_of(&w->file, range);
+    write_summary(&r, tally_unit_summary(to));
+    return tally_ragged_flush(&r.rows);
+}
+
+/* ---- merging ---- */
+
+void tally_text_counts_merge(tally_text_counts *c, const tally_text_counts *more,
+                             uint64_t lines)
+{
+    c->rows += more->rows;
+    c->tokens += more->tokens;
+    c->squared_tokens += more->squared_tokens;
+    c->truncated += more->truncated;
+    c->ignores_names += more->ignores_names;
+    c->skipped.around += more->skipped.around;
+    c->skipped.headers += more->skipped.headers;
+    c->skipped.unquoted += more->skipped.unquoted;
+    tally_unusable_merge(&c->unusable, &more->unusable, lines);
+    tally_row_list_merge(&c->incomplete, &more->incomplete, lines);
+    tally_mean_variance_merge(&c->target, more->target);
+}
+
+/* place: of the line before the unit.  Appends the rows of each class to `rows`. */
+static tally_status merge_classes(tally_text_split *p, tally_labels *classes,
+                                  const summary *s, tally_place place,
+                                  tally_strbuf *rows)
+{
+    const size_t before = place.line;
+
+    tally_strbuf_add(&p->first_class, &(size_t){p->class_of.n / sizeof(int32_t)},
+                     sizeof(size_t));
+    for (const class_count *c = s->class; c < s->class + s->classes; c++) {
+        int32_t id = classes->closed ? tally_labels_find(classes, c->name) : -1;
+
+        place.line = before + c->line;
+        classes->reals = true; /* the unit has checked it */
+        if (id < 0) TALLY_TRY(tally_labels_take(classes, place, c->name, &id));
+        tally_strbuf_add(&p->class_of, &id, sizeof id);
+        tally_strbuf_add(rows, &c->rows, sizeof c->rows);
+    }
+    TALLY_TRY(tally_strbuf_status(&p->first_class));
+    TALLY_TRY(tally_strbuf_status(&p->class_of));
+    return tally_strbuf_status(rows);
+}
+
+static tally_status merge(tally_text_split *p, tally_source *source,
+                          tally_text_schema *schema, bool learns)
+{
+    const tally_store_index *index = tally_store_index_of(p->input.store);
+    const tally_file_list *files = p->input.files;
+    TALLY_SCOPED_STRBUF rows = {0};
+    tally_passage names = {"", 0};
+    uint64_t lines = 0;
+
+    for (size_t i = 0; i < index->units; i++) {
+        const tally_unit_info *u = &index->unit[i];
+        const summary *s = (const void *)u->summary.at;
+        const size_t fixed = sizeof *s + s->classes * sizeof *s->class;
+        const tally_place place = {u->path ? u->path : p->options->train, "column",
+                                   tally_lines_before(&lines, s->lines),
+                                   schema->at[TALLY_LABEL_COLUMN] + 1};
+
+        if (s->choice.texts) TALLY_TRY(adopt_columns(source, schema, &s->choice));
+        tally_text_counts_merge(&p->counts, &s->counts, place.line);
+        TALLY_TRY(merge_classes(p, &schema->target.words, s, place, &rows));
+        p->hash = tally_row_hash_join(p->hash, s->hash, u->rows);
+        if (u->rows)
+            names = (tally_passage){u->summary.at + fixed, u->summary.n - fixed};
+    }
+    TALLY_TRY(tally_unusable_check(&p->counts.unusable));
+    if (!p->counts.rows && files->count)
+        return TALLY_FAIL(FORMAT, "%s has no row with both a text and a label",
+                          files->path[files->count - 1]);
+    if (learns && schema->target.kind == TALLY_NUMBER)
+        tally_target_standardize(&schema->target, p->counts.target);
+    if (!numbers_classes(schema)) return TALLY_OK;
+    json_auto_t *order = json_loadb(names.at, names.n, 0, NULL);
+
+    return tally_text_labels_finish(&(tally_text_labels){schema, order},
+                                    p->options->train, p->options->alike,
+                                    p->class_of.at, rows.at, rows.n / sizeof(uint64_t));
+}
+
+/* ---- a split ---- */
+
+static uint64_t hash_settings(const tally_text_split *p)
+{
+    const tally_labeled_text *o = p->options;
+    const tally_text_schema *s = &p->schema;
+    json_auto_t *target = s->target.words.closed && s->target.kind == TALLY_CATEGORY
+                              ? tally_column_to_json(&s->target)
+                              : NULL;
+    TALLY_SCOPED char *classes = json_dumps(target, JSON_COMPACT);
+    TALLY_SCOPED char *card =
+        json_dumps(json_object_get(p->card, "classes"), JSON_COMPACT);
+    const char *const texts[] = {classes,
+                                 card,
+                                 o->text,
+                                 o->label,
+                                 o->target,
+                                 o->encoding,
+                                 o->words,
+                                 o->missing,
+                                 s->name[0],
+                                 s->name[1],
+                                 s->name[2],
+                                 s->tokenizer,
+                                 p->input.files->partitions};
+    const uint64_t numbers[] = {s->texts,
+                                s->at[0],
+                                s->texts > 1 ? s->at[1] : 0,
+                                s->at[2],
+                                s->columns,
+                                (unsigned char)s->separator,
+                                s->target.kind,
+                                s->is_legacy,
+                                s->has_aliases,
+                                s->length,
+                                p->is_training,
+                                o->classes_most,
+                                (uint64_t)o->header,
+                                (uint64_t)o->separator,
+                                (uint64_t)o->quotes,
+                                o->default_missing};
+
+    return tally_hash_texts(XXH3_64bits(numbers, sizeof numbers), texts,
+                            sizeof texts / sizeof *texts);
+}
+
+static tally_status prepare(tally_text_split *p, tally_source *s,
+                            tally_text_schema *schema, bool learns)
+{
+    tally_block_store_close(p->input.store);
+    p->input.store = NULL;
+    p->counts = (tally_text_counts){0};
+    p->hash = p->class_of.n = p->first_class.n = 0;
+    TALLY_TRY(tally_input_prepare(
+        &p->input,
+        (tally_store_input){"labeled texts 1", hash_settings(p),
+                            .bytes = 2 * p->input.bytes, .build = build,
+                            .close_workspace = close_workspace, .context = p}));
+    return merge(p, s, schema, learns);
+}
+
+tally_status tally_text_split_prepare(tally_text_split *p, tally_source *s,
+                                      tally_text_schema *schema, bool learns)
+{
+    TALLY_SCOPED_STRBUF choice = {0};
+
+    p->schema = *schema;
+    if (p->is_training && p->input.is_large) {
+        TALLY_TRY(tally_group_once("text columns 1", TALLY_PER_JOB,
+                                   tally_input_key(&p->input, hash_settings(p)),
+                                   probe_columns, p, &choice));
+        TALLY_TRY(adopt_columns(s, schema, choice.at));
+        p->schema = *schema;
+    }
+    TALLY_TRY(tally_input_divide(
+        &p->input, &(tally_row_request){TALLY_ROWS_TEXTS, p->options->encoding}));
+    /* A resumed run reads its labels as it first did, and so finds its blocks in the cache. */
+    if (choice.n && !learns && schema->target.kind == TALLY_CATEGORY &&
+        !schema->has_aliases && tally_recorded_unit_bytes(s->schema, &p->input)) {
+        p->schema.target.words = tally_text_classes_empty(p->options);
+        const tally_status status = prepare(p, s, schema, false);
+
+        if (status != TALLY_FORMAT) return status;
+        p->schema = *schema;
+    }
+    return prepare(p, s, schema, learns);
+}
+
+tally_status tally_text_split_read(const tally_text_split *p,
+                                   const tally_column *target, uint64_t row,
+                                   tally_labeled_row *text)
+{
+    const int32_t *class_of = p->class_of.at;
+    tally_cursor c = {0};
+
+    TALLY_TRY(tally_store_seek(p->input.store, row, &c));
+    const tally_span span = tally_ragged_row(&c);
+    const double value = ((const double *)c.array[TALLY_RAGGED_LABELS].at)[c.row];
+
+    text->token = (const uint32_t *)c.array[TALLY_RAGGED_IDS].at + span.first;
+    text->count = span.count;
+    text->label =
+        target->kind == TALLY_NUMBER ? tally_target_label(target, value)
+        : p->class_of.n
+            ? class_of[((const size_t *)p->first_class.at)[c.unit] + (size_t)value]
+            : (int32_t)value;
+    return TALLY_OK;
+}
+
+void tally_text_split_close(tally_text_split *p)
+{
+    tally_input_close(&p->input);
+    tally_strbuf_close(&p->class_of);
+    tally_strbuf_close(&p->first_class);
+}
