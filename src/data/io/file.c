@@ -207,3 +207,17 @@ tally_status tally_data_file_unpack(tally_data_file *f, const char *name,
     f->count = count;
     return TALLY_OK;
 }
+
+tally_status tally_read_at(const char *path, uint64_t offset, void *to, size_t n)
+{
+    const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    size_t got = 0;
+    const bool works = file >= 0 && lseek(file, (off_t)offset, SEEK_SET) >= 0 &&
+                       tally_read_up_to(file, to, n, &got);
+    const int error = errno;
+
+    if (file >= 0) close(file);
+    if (works && got == n) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot read %s: %s", path,
+                      works ? "it has become shorter" : strerror(error));
+}

@@ -35,6 +35,9 @@ tally_status tally_data_file_check(const char *path, int file, uint64_t *size);
  * if reading fails after *got bytes. */
 bool tally_read_up_to(int file, void *to, size_t n, size_t *got);
 
+/* Reads exactly n bytes at an offset of a file.  Returns TALLY_FILE. */
+tally_status tally_read_at(const char *path, uint64_t offset, void *to, size_t n);
+
 /* The unsigned integer in these 1 to 8 bytes. */
 static inline uint64_t tally_unsigned_at(const uint8_t *at, size_t bytes,
                                          bool little_endian)

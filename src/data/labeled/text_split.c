@@ -374,8 +374,6 @@ static uint64_t hash_settings(const tally_text_split *p)
 static tally_status prepare(tally_text_split *p, tally_source *s,
                             tally_text_schema *schema, bool learns)
 {
-    tally_block_store_close(p->input.store);
-    p->input.store = NULL;
     p->counts = (tally_text_counts){0};
     p->hash = p->class_of.n = p->first_class.n = 0;
     TALLY_TRY(tally_input_prepare(

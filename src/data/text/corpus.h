@@ -5,7 +5,8 @@
 
 #include "tally/layout.h"
 
-#include "data/io/shared_array.h"
+#include "data/io/stream.h"
+#include "data/text/encode.h"
 #include "data/text/text.h"
 #include "data/text/tokens.h"
 
@@ -13,33 +14,39 @@
 typedef struct tally_corpus {
     tally_tokens tokens; /* the vocabulary */
     tally_span part[3];  /* token ranges, by tally_split */
-    size_t used;         /* tokens in all splits */
     size_t bytes;        /* length of the text */
     size_t broken;       /* bytes that are not UTF-8 */
-    void *at;            /* used × width bytes; in `pages` if shared */
-    size_t width;
-    size_t capacity;  /* in tokens; 0 after memory ran out */
-    uint32_t largest; /* token in the text */
-    tally_shared_array pages;
+    tally_strbuf ids;    /* of all splits */
+    size_t width;        /* of each, in bytes */
+    uint32_t largest;    /* token in the text */
 } tally_corpus;
 
 /* Reads and tokenizes the files in the options, with the vocabulary of the schema if
- * there is one.  lends: other processes will map the tokens.  Zero c first, and close
- * it also after a failure.  Returns TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or
- * TALLY_MEMORY. */
-tally_status tally_corpus_read(tally_corpus *c, const tally_text *o, const char *schema,
-                               bool lends);
-
-uint32_t tally_corpus_token(const tally_corpus *c, size_t i);
-
-/* A handle with which other processes of the machine can map the open corpus, or
- * NULL. */
-char *tally_corpus_lend(const tally_corpus *c);
-
-/* Maps the corpus of another process. */
-tally_status tally_corpus_borrow(tally_corpus *c, const char *schema,
-                                 const char *handle);
+ * there is one.  Zero c first, and close it also after a failure.  Returns TALLY_FILE,
+ * TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY. */
+tally_status tally_corpus_read(tally_corpus *c, const tally_text *o,
+                               const char *schema);
 
 void tally_corpus_close(tally_corpus *c);
+#define TALLY_SCOPED_CORPUS __attribute__((cleanup(tally_corpus_close))) tally_corpus
+
+/* ---- its steps, for a text that is read in parts ---- */
+
+tally_status tally_corpus_open_file(tally_stream *s, const char *path,
+                                    const tally_text *o);
+
+/* \r\n and \r become \n; returns the new length. */
+size_t tally_normalize_newlines(char *text, size_t n);
+
+/* Where the test split of a file of n bytes starts; n if it has none. */
+size_t tally_text_test_start(const tally_text *o, size_t n);
+
+/* t <- the vocabulary of the schema, of the options, or else of the three splits. */
+tally_status tally_corpus_find_tokens(tally_tokens *t, const tally_text *o,
+                                      const char *schema, const tally_passage part[3]);
+
+/* Tokenizes with the encoder's vocabulary.  is_first: the text starts a split. */
+tally_status tally_corpus_append(tally_corpus *c, tally_encoder *e, const char *name,
+                                 tally_passage text, bool is_first);
 
 #endif

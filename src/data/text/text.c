@@ -1,7 +1,5 @@
 /* text.c — a text for language modeling (next-token prediction).
  *
- *     sample i    tokens [i stride, i stride + length)     labels: their successors
- *
  * With stride = length an epoch predicts each token once.  With stride = 1 a sample
  * starts at every token and batches draw from all of them, as in nanoGPT.  No training
  * sample extends into the validation or test split. */
@@ -9,8 +7,10 @@
 #include "data/text/text.h"
 
 #include "base/text.h"
+#include "data/blocks/group.h"
 #include "data/source.h"
 #include "data/text/corpus.h"
+#include "data/windows/large_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -44,58 +44,102 @@ static const tally_option options[] = {
 };
 
 typedef struct text {
-    tally_corpus corpus;
-    size_t stride[3]; /* tokens between samples, per split */
+    tally_windows of[3]; /* first: see data/windows/windows.h */
+    tally_file_list files[3];
+    tally_large_text large;
+    const tally_text *options;
+    char *schema; /* owned: with which the source was opened */
 } text;
 
-static size_t length_of(const tally_text *o)
+/* ---- a text that is read whole: one unit for all splits ---- */
+
+/* The schema follows it. */
+typedef struct summary {
+    tally_window_counts of[3];
+    uint64_t hash, classes;
+} summary;
+
+static tally_status build_whole(void *context, size_t unit, void **workspace,
+                                tally_unit_writer *to)
 {
-    return o->length ? (size_t)o->length : TALLY_TEXT_LENGTH;
+    const text *t = context;
+    TALLY_SCOPED_CORPUS c = {0};
+
+    (void)unit, (void)workspace;
+    TALLY_TRY(tally_corpus_read(&c, t->options, t->schema));
+    TALLY_SCOPED char *schema = tally_tokens_print(&c.tokens);
+    const tally_passage ids = tally_strbuf_text(&c.ids);
+    summary s = {.of[0].bytes = c.bytes,
+                 .of[0].broken = c.broken,
+                 .classes = tally_tokens_classes(&c.tokens)};
+
+    if (!schema) return TALLY_FAIL(MEMORY, "no memory for the vocabulary");
+    for (size_t i = 0; i < 3; i++) {
+        const tally_block_array part = {ids.at + c.part[i].first * c.width,
+                                        c.part[i].count * c.width};
+
+        TALLY_TRY(
+            tally_windows_write(&t->of[i], &c.tokens, part, c.width, to, &s.of[i]));
+    }
+    s.hash = XXH3_64bits_withSeed(ids.at, ids.n, s.of[TALLY_TRAIN].samples);
+    tally_strbuf_add(tally_unit_summary(to), &s, sizeof s);
+    tally_strbuf_add(tally_unit_summary(to), schema, strlen(schema) + 1);
+    return TALLY_OK;
 }
 
-static size_t samples_in(const tally_source *s, tally_split split)
+static tally_status read_whole(tally_source *s)
 {
-    const text *t = s->inner;
-    size_t n = t->corpus.part[split].count;
-
-    return n > s->features ? (n - s->features - 1) / t->stride[split] + 1 : 0;
-}
-
-static void count_samples(tally_source *s)
-{
-    const tally_text *o = s->options;
     text *t = s->inner;
+    const tally_text *o = s->options;
+    tally_input *in = &t->of[TALLY_TRAIN].input;
+    const char *const texts[] = {t->schema, o->bpe, o->pretrained, o->encoding};
+    const uint64_t numbers[] = {in->stamp,       t->of[TALLY_TEST].input.stamp,
+                                o->test != NULL, (uint64_t)o->tokens,
+                                o->vocabulary,   o->length,
+                                o->stride,       (uint64_t)(o->validate * 0x1p53)};
+    const uint64_t settings =
+        tally_hash_texts(XXH3_64bits(numbers, sizeof numbers), texts, 4);
+    uint64_t first = 0;
 
-    s->features = s->labels = length_of(o);
-    s->classes = tally_tokens_classes(&t->corpus.tokens);
-    for (int i = 0; i < 3; i++)
-        t->stride[i] = i == TALLY_TRAIN && o->stride ? (size_t)o->stride : s->features;
-    s->train_count = samples_in(s, TALLY_TRAIN);
-    s->validate_count = samples_in(s, TALLY_VALIDATE);
-    s->test_count = samples_in(s, TALLY_TEST);
-    s->overlaps = t->stride[TALLY_TRAIN] < s->features;
+    if (tally_group_get()->local)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "%s: with --shards local a text must be an uncompressed UTF-8 file",
+            o->file);
+    tally_ranges_add(&in->ranges,
+                     (tally_file_range){TALLY_WHOLE_FILES, .files.count = 1, .end = 1},
+                     1);
+    TALLY_TRY(tally_input_prepare(
+        in, (tally_store_input){"whole text 1", settings, .build = build_whole,
+                                .context = t, .transient = true}));
+    const summary *all =
+        (const void *)tally_store_index_of(in->store)->unit->summary.at;
+
+    for (size_t i = 0; i < 3; first += all->of[i++].samples) {
+        t->of[i].store = in->store;
+        t->of[i].first = first;
+        t->of[i].counts = all->of[i];
+    }
+    s->hash = all->hash;
+    s->classes = all->classes;
+    return tally_schema_record_units(s, (const char *)(all + 1), 0);
 }
 
-/* Mean bytes per label token in a split. */
-static double count_label_bytes(const tally_source *s, tally_split split)
-{
-    const text *t = s->inner;
-    const tally_corpus *c = &t->corpus;
-    size_t rows = samples_in(s, split), first = c->part[split].first + 1,
-           n = rows ? (rows - 1) * t->stride[split] + s->features : 0, bytes = 0;
+/* ---- any text ---- */
 
-    for (size_t i = 0; i < n; i++)
-        bytes += tally_token_text(&c->tokens, tally_corpus_token(c, first + i)).n;
-    return n ? (double)bytes / (double)n : 0;
-}
-
-static void measure(tally_source *s)
+static tally_status read_text(tally_source *s)
 {
-    count_samples(s);
-    for (int i = 0; i < 3; i++)
-        s->label_bytes[i] = count_label_bytes(s, (tally_split)i);
-    if (!s->validate_count)
-        s->label_bytes[TALLY_VALIDATE] = s->label_bytes[TALLY_TRAIN];
+    text *t = s->inner;
+    const uint64_t unit_bytes = tally_recorded_unit_bytes(s->schema, &t->of->input);
+    bool is_plain = false;
+
+    if (unit_bytes) TALLY_TRY(tally_text_is_plain(s, &is_plain));
+    if (!is_plain) return read_whole(s);
+    TALLY_TRY(tally_large_text_prepare(&t->large, s, unit_bytes));
+    TALLY_SCOPED char *schema = tally_tokens_print(&t->large.tokens);
+
+    s->classes = tally_tokens_classes(&t->large.tokens);
+    return tally_schema_record_units(s, schema, unit_bytes);
 }
 
 static tally_status check_samples(const tally_source *s)
@@ -113,10 +157,10 @@ static tally_status check_samples(const tally_source *s)
     };
 
     for (int i = 0; i < 3; i++) {
-        const size_t count = t->corpus.part[i].count;
+        const size_t count = t->of[i].counts.tokens;
 
         if (!parts[i].lacks) continue;
-        if (s->schema && *s->schema) /* the weights may depend on the length */
+        if (t->schema && *t->schema) /* the weights may depend on the length */
             return TALLY_FAIL(
                 FORMAT,
                 "%s gives %zu token%s, expected more than the run's sequence length %zu; use a longer text",
@@ -158,18 +202,26 @@ static tally_status check_options(const tally_text *o)
 static void summarize(tally_source *s)
 {
     const tally_text *o = s->options;
-    const tally_corpus *c = &((const text *)s->inner)->corpus;
+    const tally_windows *of = s->inner;
+    const size_t tokens =
+        of[0].counts.tokens + of[1].counts.tokens + of[2].counts.tokens;
+    const size_t bytes = of[0].counts.bytes + of[1].counts.bytes + of[2].counts.bytes;
     const size_t copies = o->test && strcmp(o->file, o->test) == 0 ? 2 : 1;
-    const size_t broken = c->broken / copies;
+    const size_t broken =
+        (of[0].counts.broken + of[1].counts.broken + of[2].counts.broken) / copies;
     const size_t rest =
-        o->test ? c->part[TALLY_TEST].count - s->test_count * s->features - 1 : 0;
+        o->test ? of[TALLY_TEST].counts.tokens - s->test_count * s->features - 1 : 0;
     size_t used = 0;
 
     tally_text_append(
         s->note, sizeof s->note, &used,
         "%zu tokens of %.3g bytes, vocabulary size %zu, sequence length %zu",
-        c->used / copies, (double)c->bytes / (double)c->used, s->classes, s->features);
-    if (rest)
+        tokens / copies, (double)bytes / (double)tokens, s->classes, s->features);
+    if (rest >= s->features)
+        tally_text_append(s->note, sizeof s->note, &used,
+                          "; left out: %zu tokens at the ends of the test file's parts",
+                          rest);
+    else if (rest)
         tally_text_append(s->note, sizeof s->note, &used,
                           "; left out: %zu token%s at the end of the test file, less "
                           "than a sequence",
@@ -187,34 +239,23 @@ static tally_status open(tally_source *s)
 
     s->inner = t;
     if (!t) return TALLY_FAIL(MEMORY, "no memory for a text");
-    const tally_corpus *c = &t->corpus;
-    TALLY_TRY(check_options(s->options));
-    TALLY_TRY(tally_corpus_read(&t->corpus, s->options, s->schema, s->lends));
-    measure(s);
+    tally_text *o = s->options;
+
+    TALLY_TRY(check_options(o));
+    t->options = o;
+    t->schema = s->schema ? strdup(s->schema) : NULL;
+    if (s->schema && !t->schema)
+        return TALLY_FAIL(MEMORY, "no memory for the vocabulary");
+    tally_windows_begin(t->of, o->length, o->stride);
+    for (size_t i = 0; i < 3; i++) {
+        t->files[i] =
+            (tally_file_list){i == TALLY_TEST && o->test ? &o->test : &o->file, 1};
+        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files[i]));
+    }
+    TALLY_TRY(read_text(s));
+    TALLY_TRY(tally_windows_publish(s));
     TALLY_TRY(check_samples(s));
     summarize(s);
-    s->hash = XXH3_64bits_withSeed(c->at, c->used * c->width, s->train_count);
-    free(s->schema);
-    s->schema = tally_tokens_print(&c->tokens);
-    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the vocabulary");
-}
-
-static tally_status fetch(const tally_source *s, tally_split split,
-                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
-{
-    const text *t = s->inner;
-    const tally_corpus *c = &t->corpus;
-
-    if (split == TALLY_VALIDATE && !s->validate_count) split = TALLY_TRAIN;
-    TALLY_TRY(tally_source_check_rows(s, rows, n, samples_in(s, split)));
-    for (size_t i = 0; i < n; i++, x += s->features, label += s->features) {
-        const size_t first = c->part[split].first + (size_t)rows[i] * t->stride[split];
-
-        for (size_t k = 0; k < s->features; k++) {
-            x[k] = (tally_real)tally_corpus_token(c, first + k);
-            label[k] = (int32_t)tally_corpus_token(c, first + k + 1);
-        }
-    }
     return TALLY_OK;
 }
 
@@ -222,27 +263,13 @@ static void close(tally_source *s)
 {
     text *t = s->inner;
 
-    if (t) tally_corpus_close(&t->corpus);
+    if (!t) return;
+    for (size_t i = 0; i < 3; i++)
+        tally_input_close(&t->of[i].input);
+    tally_tokens_close(&t->large.tokens);
+    free(t->schema);
     free(t);
     s->inner = NULL;
-}
-
-/* ---- sharing between processes ---- */
-
-static char *lend(const tally_source *s)
-{
-    return tally_corpus_lend(&((const text *)s->inner)->corpus);
-}
-
-static tally_status borrow(tally_source *s, const char *handle)
-{
-    text *t = calloc(1, sizeof *t);
-
-    s->inner = t;
-    if (!t) return TALLY_FAIL(MEMORY, "no memory for a text");
-    TALLY_TRY(tally_corpus_borrow(&t->corpus, s->schema, handle));
-    measure(s);
-    return TALLY_OK;
 }
 
 const tally_source_ops tally_source_text = {
@@ -253,8 +280,6 @@ const tally_source_ops tally_source_text = {
               .options_size = sizeof(tally_text),
               .brings = "model=transformer\nprovides tokens"},
     .open = open,
-    .fetch = fetch,
+    .fetch = tally_windows_fetch,
     .close = close,
-    .lend = lend,
-    .borrow = borrow,
 };

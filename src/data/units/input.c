@@ -244,6 +244,7 @@ tally_status tally_input_prepare(tally_input *in, tally_store_input how)
     how.units = units;
     how.count = count;
     how.transient |= in->is_transient;
+    tally_block_store_close(in->store);
     return tally_block_store_open(&in->store, &how);
 }
 

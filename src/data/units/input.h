@@ -48,7 +48,7 @@ tally_status tally_input_divide(tally_input *in, const tally_row_request *q);
 /* Appends ranges of equal size, at most max_bytes, that cover `all`. */
 void tally_ranges_add(tally_strbuf *ranges, tally_file_range all, uint64_t max_bytes);
 
-/* Opens in->store with the ranges as its units.  Collective. */
+/* Replaces in->store by one with the ranges as its units.  Collective. */
 tally_status tally_input_prepare(tally_input *in, tally_store_input how);
 
 static inline const tally_file_range *tally_input_range(const tally_input *in,

@@ -208,25 +208,3 @@ Test(text, sequence_length_follows_the_model)
         tally_text_fit("text:file=a", &tally_model_family, "transformer", 32, fit, 16),
         MEMORY, "");
 }
-
-/* ---- sharing between processes ---- */
-
-Test(text, is_shared_with_other_ranks_unchanged)
-{
-    tally_source s, other;
-    char spec[4096], *loan;
-
-    write_text("t", "abcdefghijabcdefghijabcdefghijabcdefghij");
-    snprintf(spec, sizeof spec, "text:file=%s,length=3", scratch_path("t"));
-    expect_ok(tally_source_open_lending(&s, spec, NULL, &loan));
-    cr_assert(loan != NULL);
-    expect_ok(tally_source_borrow(&other, spec, loan));
-    cr_assert(eq(u64, other.hash, s.hash));
-    cr_assert(eq(sz, other.train_count, 11));
-    cr_assert(other.label_bytes[TALLY_TRAIN] == 1);
-    expect_row(&other, TALLY_TRAIN, 10, "abcd");
-    expect_row(&other, TALLY_TEST, 0, "ghij");
-    tally_source_close(&other);
-    tally_source_close(&s);
-    free(loan);
-}
