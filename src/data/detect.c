@@ -9,6 +9,7 @@
  *     lines such as "1 3:0.5 7:1"           libsvm
  *     .jsonl, .ndjson, .json, other JSON    jsonl
  *     Parquet, Arrow                        jsonl
+ *     .bin with tokens, or a folder of them tokenized
  *     .txt, .text, .md                      text
  *
  * For a language model, folders and CSV files are jsonl too.  For a text classifier all is
@@ -25,6 +26,7 @@
 #include "data/io/stream.h"
 #include "data/rows/files.h"
 #include "data/tabular/blocks/dense_table.h"
+#include "data/windows/token_file.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -139,6 +141,9 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
     else if ((hint == TALLY_HINT_NONE || hint == TALLY_HINT_TABLE) &&
              tally_image_shards_probe(path, hint == TALLY_HINT_NONE))
         source = "pictures:dir";
+    else if (hint != TALLY_HINT_TABLE && hint != TALLY_HINT_BYTES &&
+             tally_path_has_tokens(path))
+        source = "tokenized:train";
     else if (stat(path, &facts) == 0 && S_ISDIR(facts.st_mode))
         TALLY_TRY(detect_folder(path, hint, &source));
     else

@@ -58,6 +58,13 @@ static const char *spec_of(const char *name)
         scratch_write("rhyme", rhyme, sizeof rhyme - 1);
         snprintf(spec, sizeof spec, "text:file=%s,length=5", scratch_path("rhyme"));
     }
+    if (strcmp(name, "tokenized") == 0) {
+        static const uint16_t ids[] = {9, 300, 2, 41, 7, 7, 12, 0, 5, 260, 33};
+
+        scratch_write("ids.bin", ids, sizeof ids);
+        snprintf(spec, sizeof spec, "tokenized:train=%s,length=3",
+                 scratch_path("ids.bin"));
+    }
     if (strcmp(name, "labeled_text") == 0) {
         static const char reviews[] =
             "text,label\na good film,1\nbad,0\na bad book,0\n";

@@ -327,6 +327,10 @@ tally_status tally_tokens_from_json(tally_tokens *t, const json_t *json)
     const json_t *words = json_object_get(json, "vocabulary");
 
     *t = tally_tokens_empty(TALLY_BY_CHARACTERS);
+    if (json_object_get(json, "count"))
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "the run was trained on token IDs without a tokenizer; continue it with --init-from RUN --data.tokenizer PATH to store one");
     TALLY_TRY(read_kind(t, json_string_value(json_object_get(json, "tokens"))));
     if (t->kind == TALLY_BY_BYTES) return add_bytes(t);
     if (t->kind == TALLY_BY_CHARACTERS) TALLY_TRY(open_numbers(t));

@@ -1,0 +1,267 @@
+/* tokenized.c — files of token IDs for language modeling, as nanoGPT and llm.c prepare them.
+ *
+ * The files are read where they lie; the block store keeps only their checksums.  No sample spans
+ * two files.  Without a tokenizer the schema is {"tokens": "ids", "count": 50257}. */
+
+#include "base/scalar.h"
+#include "base/text.h"
+#include "data/blocks/group.h"
+#include "data/holdout.h"
+#include "data/io/file.h"
+#include "data/note.h"
+#include "data/source.h"
+#include "data/windows/token_file.h"
+#include "data/windows/windows.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+typedef struct tokenized {
+    char *train, *test, *validation, *tokenizer, *pretrained;
+    uint64_t vocabulary, length, stride;
+    int dtype; /* half the bytes of a token */
+} tokenized;
+
+static const tally_option options[] = {
+    TALLY_OPTION(
+        TEXT, tokenized, train, NULL, NULL,
+        "the training tokens: a .bin file, a pattern with *, or a folder of splits; required"),
+    TALLY_OPTION(TEXT, tokenized, test, NULL, NULL,
+                 "the test tokens; default: those of a folder"),
+    TALLY_OPTION(TEXT, tokenized, validation, NULL, NULL,
+                 "the validation tokens; default: those of a folder"),
+    TALLY_OPTION(
+        TEXT, tokenized, tokenizer, NULL, NULL,
+        "the tokenizer that made the files, for the run to store: tokenizer.json or its folder"),
+    TALLY_OPTION(
+        TEXT, tokenized, pretrained, NULL, NULL,
+        "folder of a pretrained model whose tokenizer made them; default: that of --model"),
+    TALLY_OPTION(COUNT, tokenized, vocabulary, "0", "[0, 4194304]",
+                 "vocabulary size without a tokenizer; 0: the largest token + 1"),
+    TALLY_OPTION(CHOICE, tokenized, dtype, "auto", "auto|uint16|uint32",
+                 "type of the tokens in a file without a header"),
+    TALLY_OPTION(COUNT, tokenized, length, "0", "[0, 1000000]",
+                 "sequence length in tokens; 0: the model's context length, or 64"),
+    TALLY_OPTION(COUNT, tokenized, stride, "0", "[0, 1000000]",
+                 "tokens between the starts of training sequences; 0: length"),
+    TALLY_END,
+};
+
+typedef struct split_files {
+    const tokenized *options;
+    const tally_tokens *tokens;
+    tally_windows *windows;
+    tally_strbuf layouts; /* tally_token_file */
+} split_files;
+
+typedef struct token_data {
+    tally_windows of[3]; /* first: see data/windows/windows.h */
+    split_files split[3];
+    tally_example_files files;
+    tally_tokens tokens; /* empty without a tokenizer */
+} token_data;
+
+static tally_status read_layouts(void *context, tally_strbuf *out)
+{
+    const split_files *p = context;
+    const tally_file_list *files = p->windows->input.files;
+    tally_token_file layout = {0};
+
+    for (size_t i = 0; i < files->count; i++) {
+        const uint64_t before = layout.width;
+
+        TALLY_TRY(tally_token_file_read(&layout, files->path[i],
+                                        2 * (size_t)p->options->dtype));
+        if (i && layout.width != before)
+            return TALLY_FAIL(FORMAT,
+                              "%s has uint%" PRIu64
+                              " tokens, unlike %s; --data.dtype names the type",
+                              files->path[i], 8 * layout.width, *files->path);
+        tally_strbuf_add(out, &layout, sizeof layout);
+    }
+    return TALLY_OK;
+}
+
+/* A range ends where the first sample of the next one starts. */
+static void divide_file(tally_windows *w, size_t file, tally_token_file layout,
+                        uint64_t unit_bytes)
+{
+    const uint64_t step = w->stride * layout.width, size = w->input.file[file].bytes;
+    const uint64_t bytes = tally_divide_up(unit_bytes, step) * step;
+
+    for (uint64_t first = layout.offset; first < size; first += bytes)
+        tally_ranges_add(&w->input.ranges,
+                         (tally_file_range){TALLY_BYTE_RANGE, .files.first = file,
+                                            .files.count = 1, .first = first,
+                                            .end = tally_min(first + bytes, size)},
+                         bytes);
+}
+
+static tally_status build(void *context, size_t unit, void **workspace,
+                          tally_unit_writer *to)
+{
+    const split_files *p = context;
+    const tally_windows *w = p->windows;
+    const tally_file_range *range = tally_input_range(&w->input, unit);
+    const tally_unit *file = &w->input.file[range->files.first];
+    const size_t width = ((const tally_token_file *)p->layouts.at)->width;
+    const size_t n =
+        tally_min(range->end + w->length * width, file->bytes) - range->first;
+    TALLY_SCOPED void *tokens = tally_allocate(n, 1);
+    tally_window_counts counts = {0};
+
+    (void)workspace;
+    if (!tokens) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of tokens", n);
+    TALLY_TRY(tally_read_at(file->path, range->first, tokens, n));
+    TALLY_TRY(tally_windows_write(w, p->tokens,
+                                  (tally_block_array){tokens, n, true, range->first},
+                                  width, to, &counts));
+    counts.tokens = (range->end - range->first) / width;
+    tally_strbuf_add(tally_unit_summary(to), &counts, sizeof counts);
+    return TALLY_OK;
+}
+
+static tally_status read_split(tally_source *s, tally_split split, uint64_t unit_bytes,
+                               uint64_t settings)
+{
+    const tokenized *o = s->options;
+    token_data *t = s->inner;
+    tally_windows *w = &t->of[split];
+    split_files *p = &t->split[split];
+    const tally_file_list *files = w->input.files;
+    const size_t limit = s->classes ? s->classes : TALLY_TOKENS_MOST;
+
+    *p = (split_files){o, &t->tokens, w};
+    TALLY_TRY(tally_group_once("token files 1", TALLY_PER_HOST,
+                               tally_input_key(&w->input, (uint64_t)o->dtype),
+                               read_layouts, p, &p->layouts));
+    if (p->layouts.n != files->count * sizeof(tally_token_file))
+        return TALLY_FAIL(FILE, "the files of %s changed while they were listed",
+                          o->train);
+    for (size_t i = 0; i < files->count; i++)
+        divide_file(w, i, ((const tally_token_file *)p->layouts.at)[i], unit_bytes);
+    TALLY_TRY(tally_windows_prepare(s, split,
+                                    (tally_store_input){"token files 1",
+                                                        settings + (uint64_t)o->dtype,
+                                                        .build = build, .context = p}));
+    const char *name = files->count == 1 ? *files->path : o->train;
+
+    if (w->counts.largest >= limit)
+        return TALLY_FAIL(
+            MISMATCH,
+            "%s: token %" PRIu64
+            " is outside the vocabulary of %zu; check the tokenizer and --data.dtype",
+            name, w->counts.largest, limit);
+    if (w->counts.samples || !files->count) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT,
+        "%s: no %s file has more tokens than the sequence length %zu; use a smaller --data.length",
+        name, tally_split_words[split], w->length);
+}
+
+/* Sets s->classes, unless the files decide it.  A run without a tokenizer may get one later. */
+static tally_status open_tokenizer(tally_source *s, tally_tokens *t)
+{
+    const tokenized *o = s->options;
+    json_auto_t *schema =
+        s->schema ? json_loads(s->schema, JSON_ALLOW_NUL, NULL) : NULL;
+    const json_int_t count = json_integer_value(json_object_get(schema, "count"));
+
+    if ((o->vocabulary > 0) + (o->tokenizer != NULL) + (o->pretrained != NULL) > 1)
+        return TALLY_FAIL(
+            OPTION, "data tokenized: the tokenizer is that of %s; remove --data.%s",
+            o->pretrained ? o->pretrained : o->tokenizer,
+            o->vocabulary ? "vocabulary" : "tokenizer");
+    if (schema && count <= 0)
+        TALLY_TRY(tally_tokens_parse_at(t, s->schema, o->pretrained));
+    else if (o->pretrained)
+        TALLY_TRY(tally_tokens_read(t, o->pretrained));
+    else if (o->tokenizer)
+        TALLY_TRY(tally_tokens_import(t, o->tokenizer));
+    s->classes = t->count    ? tally_tokens_classes(t)
+                 : count > 0 ? (size_t)count
+                             : o->vocabulary;
+    return TALLY_OK;
+}
+
+static void summarize(tally_source *s)
+{
+    const token_data *t = s->inner;
+    const tally_token_file *first = t->split[TALLY_TRAIN].layouts.at;
+    size_t used = 0;
+
+    tally_text_append(s->note, sizeof s->note, &used,
+                      "%" PRIu64 " training tokens as uint%" PRIu64
+                      ", vocabulary size %zu, sequence length %zu",
+                      t->of[TALLY_TRAIN].counts.tokens, 8 * first->width, s->classes,
+                      s->features);
+    tally_example_files_describe(&t->files, s->note, sizeof s->note, &used);
+    if (!t->tokens.count && !s->schema)
+        tally_note_warn(
+            s,
+            "tally generate and tally export need the tokenizer that made these files; name it with --data.tokenizer PATH");
+}
+
+static tally_status open(tally_source *s)
+{
+    const tokenized *o = s->options;
+    const char *const paths[] = {o->train, o->validation, o->test};
+    token_data *t = s->inner = calloc(1, sizeof *t);
+    uint64_t settings = 0, largest = 1;
+    char ids[64];
+
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for tokens");
+    if (!o->train)
+        return TALLY_FAIL(
+            OPTION, "data tokenized: train is required, such as tokenized:train=FILE");
+    TALLY_TRY(open_tokenizer(s, &t->tokens));
+    if (t->tokens.count) TALLY_TRY(tally_tokens_hash(&t->tokens, &settings));
+    TALLY_TRY(tally_parts_find(&t->files, paths, ".bin"));
+    tally_windows_begin(t->of, o->length, o->stride);
+    for (size_t i = 0; i < 3; i++)
+        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files.of[i]));
+    const uint64_t recorded = tally_recorded_unit_bytes(s->schema, &t->of->input);
+    const uint64_t unit_bytes = recorded ? recorded : t->of->input.unit_bytes;
+
+    for (tally_split i = 0; i < 3; i++) {
+        TALLY_TRY(read_split(s, i, unit_bytes, settings));
+        largest = tally_max(largest, t->of[i].counts.largest);
+    }
+    if (!s->classes) s->classes = largest + 1;
+    TALLY_TRY(tally_windows_publish(s));
+    summarize(s);
+    snprintf(ids, sizeof ids, "{\"tokens\":\"ids\",\"count\":%zu}", s->classes);
+    TALLY_SCOPED char *schema = t->tokens.count ? tally_tokens_print(&t->tokens) : NULL;
+
+    return tally_schema_record_units(s, t->tokens.count ? schema : ids, unit_bytes);
+}
+
+static void close(tally_source *s)
+{
+    token_data *t = s->inner;
+
+    if (!t) return;
+    for (size_t i = 0; i < 3; i++) {
+        tally_input_close(&t->of[i].input);
+        tally_strbuf_close(&t->split[i].layouts);
+    }
+    tally_example_files_close(&t->files);
+    tally_tokens_close(&t->tokens);
+    free(t);
+    s->inner = NULL;
+}
+
+const tally_source_ops tally_source_tokenized = {
+    .about =
+        {.name = "tokenized",
+                .brief =
+             "token IDs for language modeling, in the .bin files of nanoGPT or llm.c", .paper = "",
+                .options = options,
+                .options_size = sizeof(tokenized),
+                .brings = TALLY_HOLDS_OUT "model=transformer\n"
+                                   "provides tokens token_files"},
+    .open = open,
+    .fetch = tally_windows_fetch,
+    .close = close,
+};
