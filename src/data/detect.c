@@ -26,6 +26,7 @@
 #include "data/io/stream.h"
 #include "data/rows/files.h"
 #include "data/tabular/blocks/dense_table.h"
+#include "data/tabular/table.h"
 #include "data/windows/token_file.h"
 
 #include <stdio.h>
@@ -42,6 +43,9 @@ static tally_status detect_folder(const char *path, tally_data_hint hint,
     TALLY_TRY(tally_path(plain, "%s/train-images-idx3-ubyte", path));
     TALLY_TRY(tally_path(packed, "%s.gz", plain));
     *source = tally_file_exists(plain) || tally_file_exists(packed) ? "idx:dir"
+              : hint == TALLY_HINT_NONE && !tally_folder_has_examples(path, false) &&
+                      tally_folder_has_parts(path, TALLY_LIBSVM_EXTENSIONS)
+                  ? "libsvm:train"
               : hint == TALLY_HINT_TABLE && tally_folder_has_examples(path, true)
                   ? "csv:train"
               : hint == TALLY_HINT_EXAMPLES || tally_folder_has_examples(path, false)
@@ -73,13 +77,20 @@ static bool skip_any(const char **at, const char *characters)
     return n > 0;
 }
 
-/* Whether the first line that is no comment has a label and then index:value pairs. */
+static bool is_label_alone(const char *at, const char *number)
+{
+    return skip_any(&at, number) && at[strspn(at, " \t\r")] == '\n';
+}
+
+/* Whether the first line that is neither a comment nor a label alone has a label and then
+ * index:value pairs. */
 static bool is_libsvm(const tally_stream *s)
 {
     static const char digits[] = "0123456789", number[] = "0123456789+-.eE";
     const char *at = s->at + s->skip;
 
-    for (skip_any(&at, " \t\r\n\f\v"); *at == '#'; skip_any(&at, " \t\r\n\f\v"))
+    for (skip_any(&at, " \t\r\n\f\v"); *at == '#' || is_label_alone(at, number);
+         skip_any(&at, " \t\r\n\f\v"))
         at += strcspn(at, "\n");
     if (!skip_any(&at, number) || !skip_any(&at, " \t")) return false;
     if (strncmp(at, "qid:", 4) == 0) {

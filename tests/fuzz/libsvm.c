@@ -17,8 +17,8 @@ static void check_answers(tally_libsvm *o, const uint8_t *bytes, size_t count)
                       .options = o,
                       .schema = strdup("{\"features\": 9, \"classes\": [1, 2]}"),
                       .unlabelled = true};
-    tally_libsvm_input file = {.name = "input", .bytes = bytes, .count = count};
-    tally_status status = tally_table_read(&s, file, (tally_libsvm_input){0});
+    tally_status status =
+        tally_table_read(&s, (tally_passage){(const char *)bytes, count});
 
     assert(status == TALLY_OK || status == TALLY_FORMAT);
     if (!status) {
@@ -31,13 +31,17 @@ static void check_answers(tally_libsvm *o, const uint8_t *bytes, size_t count)
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
 {
     if (count == 0) return 0;
-    tally_libsvm o = {.features = bytes[0] & 8 ? FEATURES : 0,
+    char piped[] = "-";
+    tally_libsvm o = {piped,
+                      piped,
+                      .features = bytes[0] & 8 ? FEATURES : 0,
                       .classes_most = 5,
                       .zero_based = bytes[0] & 4,
                       .scale = bytes[0] % 4 % 3};
     tally_source s = {.ops = &tally_source_libsvm, .options = &o};
 
     check_table(&s, bytes + 1, count - 1);
-    check_answers(&(tally_libsvm){.zero_based = o.zero_based}, bytes + 1, count - 1);
+    check_answers(&(tally_libsvm){piped, .zero_based = o.zero_based}, bytes + 1,
+                  count - 1);
     return 0;
 }

@@ -17,7 +17,7 @@ static inline void check_rows_of(const tally_source *s, tally_split split, size_
     assert(x);
     for (uint64_t row = 0; row < count; row++) {
         assert(s->ops->fetch(s, split, &row, 1, x, &label) == TALLY_OK);
-        assert(label >= 0 && (size_t)label < s->classes);
+        assert(s->classes == 1 || (label >= 0 && (size_t)label < s->classes));
         for (size_t i = 0; i < s->features; i++)
             assert(isfinite(x[i]));
     }
@@ -36,7 +36,7 @@ static inline void forget(tally_source *s)
 static inline void check_table(tally_source *s, const uint8_t *bytes, size_t count)
 {
     const size_t wide = 100000; /* dense rows beyond this only cost time */
-    tally_libsvm_input file = {.name = "input", .bytes = bytes, .count = count};
+    const tally_passage file = {(const char *)bytes, count};
     tally_libsvm *o = s->options;
     tally_status status;
 
@@ -44,16 +44,16 @@ static inline void check_table(tally_source *s, const uint8_t *bytes, size_t cou
         int scale = o->scale;
 
         o->scale = 0;
-        status = tally_table_read(s, file, (tally_libsvm_input){0});
+        status = tally_table_read(s, file);
         if (!status && s->features <= wide) o->scale = scale;
         forget(s);
     }
-    status = tally_table_read(s, file, file);
+    status = tally_table_read(s, file);
     if (status) {
         assert(status == TALLY_FORMAT || status == TALLY_OPTION);
         assert(*tally_error_sentence());
     } else if (s->features <= wide) {
-        assert(s->classes >= 2 && s->train_count == s->test_count);
+        assert(s->classes >= 1 && s->train_count == s->test_count);
         check_rows_of(s, TALLY_TRAIN, s->train_count);
         check_rows_of(s, TALLY_TEST, s->test_count);
     }

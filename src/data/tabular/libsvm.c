@@ -1,4 +1,4 @@
-/* libsvm.c — sparse rows from a file or two in the format of LIBSVM, plain or gzip.
+/* libsvm.c — sparse rows from files in the format of LIBSVM, plain or gzip.
  *
  *     libsvm:train=a9a.gz,test=a9a.t.gz
  *
@@ -6,48 +6,37 @@
  * test file a tenth of the rows is held out for validation. */
 
 #include "data/holdout.h"
-#include "data/io/stream.h"
 #include "data/source.h"
 #include "data/tabular/table.h"
 
 static const tally_option options[] = {
-    TALLY_OPTION(TEXT, tally_libsvm, train, NULL, NULL, "the training file; required"),
+    TALLY_OPTION(
+        TEXT, tally_libsvm, train, NULL, NULL,
+        "the training file, a pattern with *, or a folder of splits; required"),
     TALLY_OPTION(TEXT, tally_libsvm, test, NULL, NULL,
                  "the test file; without it there are no test metrics"),
     TALLY_OPTION(COUNT, tally_libsvm, features, "0", "[0, 2147483647]",
                  "number of features; 0: the largest index of the training file"),
     TALLY_OPTION(FLAG, tally_libsvm, zero_based, "false", NULL,
-                 "indices count from 0 instead of 1"),
+                 "indices count from 0 even if no row has index 0"),
     TALLY_OPTION(COUNT, tally_libsvm, classes_most, "1000", "[2, 65536]",
                  "maximum number of distinct labels; more are an error"),
     TALLY_OPTION(CHOICE, tally_libsvm, scale, "auto", TALLY_TABLE_SCALES "|auto",
                  TALLY_TABLE_SCALE_HELP "; auto: unit up to 65,536 features"),
+    TALLY_OPTION(
+        CHOICE, tally_libsvm, regression, "auto", "auto|true|false",
+        "labels are numbers to predict instead of classes; auto: if one is no integer"),
     TALLY_END,
 };
-
-/* *in <- the whole of a text file, in UTF-8. */
-static tally_status read_text(tally_stream *s, const char *path, tally_libsvm_input *in)
-{
-    TALLY_TRY(tally_stream_open(s, path, NULL));
-    TALLY_TRY(tally_stream_expect_table(s));
-    TALLY_TRY(tally_stream_whole(s));
-    *in = (tally_libsvm_input){
-        .name = s->name, .bytes = (const uint8_t *)s->at, .count = s->used};
-    return TALLY_OK;
-}
 
 static tally_status open(tally_source *s)
 {
     const tally_libsvm *o = s->options;
-    TALLY_SCOPED_STREAM train_file = {0}, test_file = {0};
-    tally_libsvm_input train, test = {0};
 
     if (!o->train || !*o->train)
         return TALLY_FAIL(OPTION,
                           "data libsvm: train is required, such as libsvm:train=FILE");
-    TALLY_TRY(read_text(&train_file, o->train, &train));
-    if (o->test) TALLY_TRY(read_text(&test_file, o->test, &test));
-    return tally_table_read(s, train, test);
+    return tally_table_read(s, (tally_passage){0});
 }
 
 const tally_source_ops tally_source_libsvm = {

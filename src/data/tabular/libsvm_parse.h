@@ -5,35 +5,26 @@
 
 #include "tally/layout.h"
 
-#include "data/tabular/labels.h"
+#include "base/strbuf.h"
 
-/* Sparse rows, one after the other; what is not there is 0.  All owned. */
-typedef struct tally_sparse_rows {
-    size_t count, entries;
-    size_t columns;   /* the largest + 1 */
-    size_t *end;      /* of row i among the entries; it starts where row i - 1 ends */
-    int32_t *label;   /* of row i */
-    uint32_t *column; /* of entry k; ascending in a row */
-    tally_real *value;
-    size_t row_room, entry_room;
-} tally_sparse_rows;
-
-/* What to read, and into what. */
-typedef struct tally_libsvm_input {
+/* Set the first group in a zeroed struct. */
+typedef struct tally_libsvm_parser {
     const char *name;
-    const uint8_t *bytes;
-    size_t count;
-    bool zero_based;
-    size_t features; /* more columns are refused; 0: there are as many as are found */
-    bool known;      /* they are those that a model was trained with */
-    tally_labels *labels; /* NULL: whatever a row has for one is passed over */
-    tally_sparse_rows *rows;
-} tally_libsvm_input;
+    bool
+        has_labels; /* false: whatever a row has for one is passed over, and it gets 0 */
+    tally_strbuf *index,
+        *value; /* a row's are appended: uint32_t as written, and tally_real */
+    tally_status (*end_row)(void *context, double label);
+    void *context;
 
-/* Returns TALLY_FORMAT with file, line and column, or TALLY_MEMORY; never looks past
- * in->bytes[in->count).  Local. */
-tally_status tally_libsvm_parse(const tally_libsvm_input *in);
+    size_t line;
+    size_t indices; /* the largest + 1 */
+    size_t zeros;   /* rows with index 0 */
+} tally_libsvm_parser;
 
-void tally_sparse_rows_close(tally_sparse_rows *r);
+/* Parses the complete lines of a text, or all if it is the last; *done <- their bytes.  Returns
+ * TALLY_FORMAT with file, line and column, or TALLY_MEMORY; never looks past the text.  Local. */
+tally_status tally_libsvm_parse(tally_libsvm_parser *in, tally_passage text,
+                                bool is_last, size_t *done);
 
 #endif

@@ -1,12 +1,15 @@
 /* sparse_schema.c — the features, classes and scaling of sparse data, to and from JSON.
  *
- *     {"features": 123, "classes": [-1, 1], "from": [0.5, ...], "by": [0.2, ...]} */
+ *     {"features": 123, "classes": [-1, 1], "from": [0.5, ...], "by": [0.2, ...]}
+ *
+ * A regression has "label", as in data/schema.c, and one class. */
 
 #include "data/tabular/sparse_schema.h"
 
 #include "tally/layout.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 
 static json_t *numbers_to_json(const double *x, size_t n)
 {
@@ -17,15 +20,23 @@ static json_t *numbers_to_json(const double *x, size_t n)
     return numbers;
 }
 
-char *tally_sparse_print(size_t features, const tally_labels *classes,
-                         const tally_sparse_scale *scale)
+char *tally_sparse_print(const tally_sparse_schema *s)
 {
+    const tally_sparse_scale *scale = &s->scale;
+    const tally_labels *classes = &s->target.words;
+    const size_t features = s->features;
+
     if (scale->from && features > TALLY_SPARSE_SCALED) return NULL;
     json_t *labels = json_array();
     for (size_t i = 0; i < classes->count; i++)
         json_array_append_new(labels, json_real(classes->at[i].number));
     json_auto_t *json =
         json_pack("{s:I, s:o}", "features", (json_int_t)features, "classes", labels);
+    if (json && s->target.kind == TALLY_NUMBER) {
+        json_array_append_new(labels, json_real(0));
+        json_object_set_new(json, "label", tally_column_to_json(&s->target));
+    }
+    if (s->zero_based) json_object_set_new(json, "zero_based", json_true());
     if (scale->from) {
         json_object_set_new(json, "from", numbers_to_json(scale->from, features));
         json_object_set_new(json, "by", numbers_to_json(scale->by, features));
@@ -54,8 +65,7 @@ static tally_status read_classes(const json_t *json, tally_labels *classes)
     return TALLY_OK;
 }
 
-tally_status tally_sparse_parse(const char *text, size_t *features,
-                                tally_labels *classes, tally_sparse_scale *scale)
+tally_status tally_sparse_parse(tally_sparse_schema *s, const char *text)
 {
     json_error_t error;
     json_auto_t *json = json_loads(text, 0, &error);
@@ -65,9 +75,20 @@ tally_status tally_sparse_parse(const char *text, size_t *features,
     if (!json) return TALLY_FAIL(FORMAT, "schema: %s", error.text);
     if (n < 1 || n > INT32_MAX)
         return TALLY_FAIL(FORMAT, "the model was not trained on LIBSVM data");
-    *features = (size_t)n;
-    TALLY_TRY(read_classes(json_object_get(json, "classes"), classes));
+    s->features = (size_t)n;
+    s->zero_based = json_is_true(json_object_get(json, "zero_based"));
+    s->target.kind = TALLY_CATEGORY;
+    TALLY_TRY(json_object_get(json, "label")
+                  ? tally_column_parse(&s->target, json_object_get(json, "label"))
+                  : read_classes(json_object_get(json, "classes"), &s->target.words));
     if (!from) return TALLY_OK;
-    TALLY_TRY(read_numbers(from, *features, &scale->from));
-    return read_numbers(json_object_get(json, "by"), *features, &scale->by);
+    TALLY_TRY(read_numbers(from, s->features, &s->scale.from));
+    return read_numbers(json_object_get(json, "by"), s->features, &s->scale.by);
+}
+
+void tally_sparse_schema_close(tally_sparse_schema *s)
+{
+    tally_column_close(&s->target);
+    free(s->scale.from);
+    free(s->scale.by);
 }

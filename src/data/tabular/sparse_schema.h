@@ -4,7 +4,7 @@
 #ifndef TALLY_DATA_TABULAR_SPARSE_SCHEMA_H
 #define TALLY_DATA_TABULAR_SPARSE_SCHEMA_H
 
-#include "data/tabular/labels.h"
+#include "data/schema.h"
 
 /* Above this many features, scaling is off by default and is not saved in the
  * schema. */
@@ -15,13 +15,19 @@ typedef struct tally_sparse_scale {
     double *from, *by; /* owned */
 } tally_sparse_scale;
 
-/* The caller frees the text; NULL if out of memory or if it would be too long. */
-char *tally_sparse_print(size_t features, const tally_labels *classes,
-                         const tally_sparse_scale *scale);
+typedef struct tally_sparse_schema {
+    size_t features;
+    bool zero_based;
+    tally_column target;
+    tally_sparse_scale scale;
+} tally_sparse_schema;
 
-/* Fills the three outputs.  The caller zeroes them first and releases them also after a
- * failure.  Returns TALLY_FORMAT or TALLY_MEMORY. */
-tally_status tally_sparse_parse(const char *text, size_t *features,
-                                tally_labels *classes, tally_sparse_scale *scale);
+/* The caller frees the text; NULL if out of memory or if it would be too long. */
+char *tally_sparse_print(const tally_sparse_schema *s);
+
+/* s starts zeroed, and is closed also after a failure.  Returns TALLY_FORMAT or TALLY_MEMORY. */
+tally_status tally_sparse_parse(tally_sparse_schema *s, const char *text);
+
+void tally_sparse_schema_close(tally_sparse_schema *s);
 
 #endif

@@ -1,244 +1,97 @@
-/* table.c — labelled sparse rows in memory, behind the format of LIBSVM.
+/* table.c — labelled sparse rows, behind the format of LIBSVM.
  *
- *     none        x
- *     standard    (x - mean) / deviation       of each feature by itself, over the
- *     unit        x / largest |x|              training rows, zeros included
- *
- * A feature that is the same in all training rows is divided by 1.  The test set is
- * scaled by the numbers of the training set, and its labels must be among those of it;
- * so is a file that is read under the schema of another one.
- *
- * Memory: 4 bytes and one tally_real for each value that a file names, and a little for
- * each feature that is scaled.  A fetched row is dense. */
+ * Other files get the features, classes and scaling of the training set.  Their labels must be
+ * among its classes, and their further features are ignored.  Rows are scaled when they are
+ * fetched. */
 
 #include "data/tabular/table.h"
 
+#include "base/scalar.h"
 #include "base/text.h"
+#include "data/blocks/extents.h"
+#include "data/blocks/group.h"
+#include "data/note.h"
 #include "data/source.h"
 #include "data/sparse_rows.h"
-#include "data/tabular/sparse_schema.h"
+#include "data/tabular/sparse_scale.h"
+#include "data/units/ragged.h"
 
-#include <math.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
+
+enum { LOCATED_ROWS = 32 }; /* whose cache misses overlap */
 
 typedef struct table {
     tally_sparse_source sparse;
-    tally_sparse_rows train, test;
-    tally_labels labels;
-    tally_sparse_scale scale;
+    tally_sparse_split of[3];
+    tally_sparse_schema schema;
+    tally_example_files files;
+    tally_stream piped;
     tally_real *zero; /* owned; what 0 becomes, of each feature; NULL: 0 */
 } table;
 
-/* ---- scaling ---- */
+/* ---- rows ---- */
 
-/* One feature over the training rows. */
-typedef struct feature {
-    double least, most, sum, squares;
-    size_t named; /* rows that have an entry */
-} feature;
+typedef struct sparse_row {
+    const uint32_t *index;
+    const tally_real *value;
+    size_t count;
+    double label;
+} sparse_row;
 
-/* Sums first, then the squares of distances from the mean: their difference would
- * cancel. */
-static void measure(const tally_sparse_rows *r, feature *features, size_t n)
+static tally_status locate(const tally_sparse_split *p, uint64_t row, sparse_row *r)
 {
-    double rows = (double)r->count;
+    tally_cursor c = {0};
 
-    for (size_t k = 0; k < r->entries; k++) {
-        feature *f = &features[r->column[k]];
-        double x = (double)r->value[k];
+    TALLY_TRY(tally_store_seek(p->input.store, row, &c));
+    const tally_span span = tally_ragged_row(&c);
 
-        f->least = f->named == 0 || x < f->least ? x : f->least;
-        f->most = f->named == 0 || x > f->most ? x : f->most;
-        f->sum += x / rows;
-        f->named++;
-    }
-    for (size_t k = 0; k < r->entries; k++) {
-        feature *f = &features[r->column[k]];
-        double distance = (double)r->value[k] - f->sum;
-
-        f->squares += distance * distance / rows;
-    }
-    for (size_t i = 0; i < n; i++) {
-        feature *f = &features[i];
-
-        if (f->named == r->count) continue;
-        f->squares += f->sum * f->sum * (double)(r->count - f->named) / rows;
-        f->least = f->least < 0 ? f->least : 0;
-        f->most = f->most > 0 ? f->most : 0;
-    }
-}
-
-/* x becomes (x - from) / by. */
-static void choose(const feature *f, int scale, double *from, double *by)
-{
-    *from = 0;
-    *by = 1;
-    if (scale == TALLY_TABLE_UNIT && (f->least < 0 || f->most > 0))
-        *by = fmax(-f->least, f->most);
-    if (scale == TALLY_TABLE_STANDARD) {
-        bool constant = !(f->least < f->most);
-
-        *from = constant ? f->least : f->sum;
-        *by = constant ? 1 : sqrt(f->squares);
-    }
-}
-
-static tally_status learn_scale(table *t, size_t n, int scale)
-{
-    feature *features = tally_allocate(n, sizeof *features);
-    tally_sparse_scale *s = &t->scale;
-
-    *s = (tally_sparse_scale){tally_allocate(n, sizeof *s->from),
-                              tally_allocate(n, sizeof *s->by)};
-    if (!features || !s->from || !s->by) {
-        free(features);
-        return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
-    }
-    measure(&t->train, features, n);
-    for (size_t i = 0; i < n; i++)
-        choose(&features[i], scale, &s->from[i], &s->by[i]);
-    free(features);
-    return TALLY_OK;
-}
-
-static bool scale_rows(tally_sparse_rows *r, const tally_sparse_scale *s)
-{
-    for (size_t k = 0; k < r->entries; k++) {
-        size_t i = r->column[k];
-
-        r->value[k] = (tally_real)(((double)r->value[k] - s->from[i]) / s->by[i]);
-        if (!isfinite(r->value[k])) return false;
-    }
-    return true;
-}
-
-/* What 0 becomes.  Below 2^-500 the squares of distances are not exact any more, or 0.
- */
-static bool scale_zeros(table *t, size_t n)
-{
-    const tally_sparse_scale *s = &t->scale;
-
-    for (size_t i = 0; i < n; i++) {
-        t->zero[i] = (tally_real)(-s->from[i] / s->by[i]);
-        if (!isfinite(t->zero[i]) || !isfinite(s->by[i]) || !(s->by[i] > 0x1p-500))
-            return false;
-    }
-    return true;
-}
-
-static tally_status scale_table(table *t, size_t n)
-{
-    if (!t->scale.from) return TALLY_OK;
-    t->zero = tally_allocate(n, sizeof *t->zero);
-    if (!t->zero) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
-    if (scale_zeros(t, n) && scale_rows(&t->train, &t->scale) &&
-        scale_rows(&t->test, &t->scale))
-        return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION,
-        "features are too large or too small to be scaled; use --data.scale none");
-}
-
-/* ---- sparse batches ---- */
-
-static tally_status fetch_sparse(const tally_source *s, tally_split split,
-                                 const uint64_t *rows, size_t n, tally_sparse_batch *x,
-                                 int32_t *label)
-{
-    const tally_sparse_rows *r = tally_table_rows(s, split);
-
-    TALLY_TRY(tally_source_check_rows(s, rows, n, r->count));
-    for (size_t i = 0; i < n; i++) {
-        const size_t first = rows[i] ? r->end[rows[i] - 1] : 0, end = r->end[rows[i]];
-
-        TALLY_TRY(tally_sparse_batch_reserve(x, end - first));
-        for (size_t k = first; k < end; k++)
-            tally_sparse_batch_add(x, r->column[k], r->value[k]);
-        tally_sparse_batch_end_sample(x);
-        label[i] = r->label[rows[i]];
+    *r =
+        (sparse_row){.count = span.count,
+                     .label = ((const double *)c.array[TALLY_RAGGED_LABELS].at)[c.row]};
+    if (!span.count) return TALLY_OK;
+    r->index = (const uint32_t *)c.array[TALLY_RAGGED_IDS].at + span.first;
+    r->value = (const tally_real *)c.array[TALLY_RAGGED_VALUES].at + span.first;
+    for (size_t k = 0; k < tally_min(span.count + 15, 64); k += 16) {
+        __builtin_prefetch(r->index + tally_min(k, span.count - 1));
+        __builtin_prefetch(r->value + tally_min(k, span.count - 1));
     }
     return TALLY_OK;
 }
 
-static void offer_sparse(table *t, size_t features)
+/* Indices ascend, so the unknown ones come last. */
+static size_t count_known(const tally_sparse_schema *m, const sparse_row *r)
 {
-    for (size_t i = 0; t->zero && i < features; i++)
-        if (fpclassify(t->zero[i]) != FP_ZERO) return;
-    t->sparse = (tally_sparse_source){fetch_sparse, (double)t->train.entries /
-                                                        (double)t->train.count};
+    size_t n = r->count;
+
+    while (n && r->index[n - 1] >= m->features + !m->zero_based)
+        n--;
+    return n;
 }
 
-/* ---- reading ---- */
-
-static tally_status read_rows(tally_source *s, tally_libsvm_input in, bool known,
-                              tally_sparse_rows *rows)
+static tally_real scaled(const tally_sparse_scale *s, size_t i, tally_real x)
 {
-    const tally_libsvm *o = s->options;
-    table *t = s->inner;
-
-    in.zero_based = o->zero_based;
-    in.features = s->features ? s->features : (size_t)o->features;
-    in.known = known;
-    in.labels = s->unlabelled ? NULL : &t->labels;
-    in.rows = rows;
-    TALLY_TRY(tally_libsvm_parse(&in));
-    if (rows->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", in.name);
-    s->features = in.features ? in.features : rows->columns;
-    if (s->features == 0)
-        return TALLY_FAIL(FORMAT, "%s: no row has a feature", in.name);
-    if (t->labels.count < 2)
-        return TALLY_FAIL(
-            FORMAT, "%s: all rows have the same label, expected two or more", in.name);
-    return t->labels.closed ? TALLY_OK
-                            : tally_labels_end(&t->labels, rows->label, rows->count);
+    return s->from ? (tally_real)(((double)x - s->from[i]) / s->by[i]) : x;
 }
 
-tally_status tally_table_read(tally_source *s, tally_libsvm_input train,
-                              tally_libsvm_input test)
+static int32_t label_of(const tally_source *s, const tally_column *target, double label)
 {
-    tally_libsvm o = *(const tally_libsvm *)s->options;
-    table *t = calloc(1, sizeof *t);
-    bool known = s->schema && *s->schema, before = s->schema && !known;
+    size_t first = 0;
 
-    s->inner = t;
-    if (!t) return TALLY_FAIL(MEMORY, "no memory for %s", train.name);
-    t->labels = (tally_labels){.most = (size_t)o.classes_most};
-    if (known)
-        TALLY_TRY(tally_sparse_parse(s->schema, &s->features, &t->labels, &t->scale));
-    TALLY_TRY(read_rows(s, train, known, &t->train));
-    if (test.bytes) TALLY_TRY(read_rows(s, test, known, &t->test));
-    if (o.scale == TALLY_TABLE_AUTO && !known && s->features <= TALLY_SPARSE_SCALED)
-        o.scale = TALLY_TABLE_UNIT;
-    if (!known && o.scale != TALLY_TABLE_NONE && o.scale != TALLY_TABLE_AUTO)
-        TALLY_TRY(learn_scale(t, s->features, o.scale));
-    TALLY_TRY(scale_table(t, s->features));
-    offer_sparse(t, s->features);
-    s->classes = t->labels.count;
-    s->train_count = t->train.count;
-    s->test_count = t->test.count;
-    s->hash = XXH3_64bits_withSeed(train.bytes, train.count, s->features);
-    if (test.bytes) s->hash = XXH3_64bits_withSeed(test.bytes, test.count, s->hash);
-    free(s->schema);
-    s->schema = tally_sparse_print(s->features, &t->labels, &t->scale);
-    if (!before)
-        snprintf(s->note, sizeof s->note, "%zu row%s, %zu classes, %zu feature%s%s",
-                 s->train_count, tally_text_plural(s->train_count), s->classes,
-                 s->features, tally_text_plural(s->features),
-                 o.scale == TALLY_TABLE_AUTO && !known ? ", too many to be scaled"
-                                                       : "");
-    return TALLY_OK;
+    if (s->unlabelled) return 0;
+    if (target->kind == TALLY_NUMBER) return tally_target_label(target, label);
+    for (size_t n = target->words.count; n > 1; n -= n / 2)
+        first += target->words.at[first + n / 2].number <= label ? n / 2 : 0;
+    return (int32_t)first;
 }
 
-/* ---- the table's functions ---- */
-
-const tally_sparse_rows *tally_table_rows(const tally_source *s, tally_split split)
+static const tally_sparse_split *split_of(const tally_source *s, tally_split split)
 {
-    const table *t = s->inner;
-
-    return split == TALLY_TEST ? &t->test : &t->train;
+    return &((const table *)s->inner)
+                ->of[split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN
+                                                                   : split];
 }
 
 tally_status tally_table_fetch(const tally_source *s, tally_split split,
@@ -246,19 +99,291 @@ tally_status tally_table_fetch(const tally_source *s, tally_split split,
                                int32_t *label)
 {
     const table *t = s->inner;
-    const tally_sparse_rows *r = tally_table_rows(s, split);
+    const tally_sparse_schema *m = &t->schema;
+    const tally_sparse_split *p = split_of(s, split);
+    sparse_row r = {0};
 
-    TALLY_TRY(tally_source_check_rows(s, rows, n, r->count));
-    for (size_t i = 0; i < n; i++) {
-        tally_real *to = x + i * s->features;
+    TALLY_TRY(tally_source_check_rows(s, rows, n, p->counts.rows));
+    for (size_t i = 0; i < n; i++, x += s->features) {
+        TALLY_TRY(locate(p, rows[i], &r));
+        if (t->zero)
+            memcpy(x, t->zero, s->features * sizeof *x);
+        else
+            memset(x, 0, s->features * sizeof *x);
+        for (size_t k = count_known(m, &r); k-- > 0;) {
+            const size_t feature = r.index[k] - !m->zero_based;
 
-        memset(to, 0, s->features * sizeof *to);
-        if (t->zero) memcpy(to, t->zero, s->features * sizeof *to);
-        for (size_t k = rows[i] ? r->end[rows[i] - 1] : 0; k < r->end[rows[i]]; k++)
-            to[r->column[k]] = r->value[k];
-        label[i] = r->label[rows[i]];
+            x[feature] = scaled(&m->scale, feature, r.value[k]);
+        }
+        label[i] = label_of(s, &m->target, r.label);
     }
     return TALLY_OK;
+}
+
+static tally_status append_row(const tally_sparse_schema *m, const sparse_row *r,
+                               tally_sparse_batch *x)
+{
+    const size_t n = count_known(m, r), at = x->entries;
+    const uint32_t base = !m->zero_based;
+
+    TALLY_TRY(tally_sparse_batch_reserve(x, n));
+    for (size_t k = 0; k < n; k++)
+        x->index[at + k] = r->index[k] - base;
+    for (size_t k = 0; k < n; k++)
+        x->value[at + k] = scaled(&m->scale, x->index[at + k], r->value[k]);
+    x->entries += n;
+    tally_sparse_batch_end_sample(x);
+    return TALLY_OK;
+}
+
+static tally_status fetch_sparse(const tally_source *s, tally_split split,
+                                 const uint64_t *rows, size_t n, tally_sparse_batch *x,
+                                 int32_t *label)
+{
+    const tally_sparse_schema *m = &((const table *)s->inner)->schema;
+    const tally_sparse_split *p = split_of(s, split);
+    sparse_row r[LOCATED_ROWS];
+
+    TALLY_TRY(tally_source_check_rows(s, rows, n, p->counts.rows));
+    for (size_t first = 0; first < n; first += LOCATED_ROWS) {
+        const size_t count = tally_min(n - first, LOCATED_ROWS);
+
+        for (size_t i = 0; i < count; i++)
+            TALLY_TRY(locate(p, rows[first + i], &r[i]));
+        for (size_t i = 0; i < count; i++) {
+            TALLY_TRY(append_row(m, &r[i], x));
+            label[first + i] = label_of(s, &m->target, r[i].label);
+        }
+    }
+    return TALLY_OK;
+}
+
+/* ---- the schema ---- */
+
+static tally_status find_features(table *t, const tally_libsvm *o, bool known)
+{
+    tally_sparse_schema *m = &t->schema;
+    const size_t indices = t->of[TALLY_TRAIN].counts.indices;
+
+    m->zero_based |= o->zero_based;
+    for (const tally_sparse_split *p = t->of; p < t->of + 3; p++) {
+        if (known && p->counts.zeros && !m->zero_based)
+            return TALLY_FAIL(
+                FORMAT,
+                "%s has index 0, but the indices of training started at 1; --data.zero_based true reads index 0 as that first feature",
+                p->input.files->count == 1 ? *p->input.files->path : o->train);
+        m->zero_based |= p->counts.zeros > 0;
+    }
+    if (known) return TALLY_OK;
+    const size_t needed = indices ? indices - !m->zero_based : 0;
+
+    m->features = o->features ? (size_t)o->features : tally_min(needed, INT32_MAX);
+    if (!m->features) return TALLY_FAIL(FORMAT, "%s: no row has a feature", o->train);
+    if (needed <= m->features) return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT,
+        "%s: index %zu is beyond the %zu feature%s; --data.features %zu or more allows it",
+        o->train, indices - 1, m->features, tally_text_plural(m->features), needed);
+}
+
+static tally_status find_labels(table *t, const tally_libsvm *o, bool known)
+{
+    tally_column *target = &t->schema.target;
+    const tally_sparse_counts *train = &t->of[TALLY_TRAIN].counts;
+    const bool is_number = o->regression != TALLY_REGRESSION_AUTO
+                               ? o->regression == TALLY_REGRESSION_TRUE
+                           : known ? target->kind == TALLY_NUMBER
+                                   : train->fractions > 0;
+
+    if (known && is_number != (target->kind == TALLY_NUMBER))
+        return TALLY_FAIL(FORMAT, "the model predicts %s; remove --data.regression",
+                          is_number ? "classes" : "a number");
+    if (!known) {
+        *target = (tally_column){strdup(""), is_number ? TALLY_NUMBER : TALLY_CATEGORY,
+                                 .words.most = (size_t)o->classes_most};
+        tally_target_standardize(target, train->target);
+        if (!target->name) return TALLY_FAIL(MEMORY, "no memory for the labels");
+        if (is_number && !isfinite(target->from + train->target.variance))
+            return TALLY_FAIL(FORMAT, "%s: the targets are too large to be scaled",
+                              o->train);
+    }
+    for (size_t i = 0; i < 3 && !is_number; i++) {
+        const tally_status status =
+            tally_sparse_split_classes(&t->of[i], &target->words);
+
+        if (status == TALLY_FORMAT && !known)
+            return TALLY_FAIL(FORMAT, "%s; --data.regression true predicts a number",
+                              tally_error_sentence());
+        TALLY_TRY(status);
+        if (target->words.count < 2)
+            return TALLY_FAIL(FORMAT,
+                              "%s: all rows have the same label, expected two or more",
+                              o->train);
+        TALLY_TRY(tally_labels_end(&target->words, NULL, 0));
+    }
+    return TALLY_OK;
+}
+
+static tally_status refuse_scale(void)
+{
+    return TALLY_FAIL(
+        OPTION,
+        "features are too large or too small to be scaled; use --data.scale none");
+}
+
+/* Below 2^-500 the squares of distances are not exact any more, or 0. */
+static tally_status scale_zeros(table *t)
+{
+    const tally_sparse_scale *s = &t->schema.scale;
+    const tally_sparse_counts *train = &t->of[TALLY_TRAIN].counts;
+    const size_t n = t->schema.features;
+
+    t->sparse = (tally_sparse_source){fetch_sparse,
+                                      (double)train->entries / (double)train->rows};
+    if (!s->from) return TALLY_OK;
+    t->zero = tally_allocate(n, sizeof *t->zero);
+    if (!t->zero) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
+    for (size_t i = 0; i < n; i++) {
+        t->zero[i] = (tally_real)(-s->from[i] / s->by[i]);
+        if (!isfinite(t->zero[i]) || !isfinite(s->by[i]) || !(s->by[i] > 0x1p-500))
+            return refuse_scale();
+        if (fpclassify(t->zero[i]) != FP_ZERO) t->sparse.fetch = NULL;
+    }
+    return TALLY_OK;
+}
+
+/* ---- opening ---- */
+
+/* Warns of unknown features.  Only of a small split are the rows read, to count them. */
+static tally_status check_split(tally_source *s, const tally_sparse_split *p)
+{
+    const tally_sparse_schema *m = &((const table *)s->inner)->schema;
+    const bool has_unknown = p->counts.indices > m->features + !m->zero_based;
+    const bool reads = !p->input.is_large && (has_unknown || m->scale.from);
+    char count[32] = "";
+    size_t ignored = 0;
+    sparse_row r = {0};
+
+    for (uint64_t row = 0; reads && row < p->counts.rows; row++) {
+        TALLY_TRY(locate(p, row, &r));
+        ignored += r.count - count_known(m, &r);
+        for (size_t k = count_known(m, &r); k-- > 0;)
+            if (!isfinite(scaled(&m->scale, r.index[k] - !m->zero_based, r.value[k])))
+                return refuse_scale();
+    }
+    if (reads) snprintf(count, sizeof count, "%zu ", ignored);
+    if (has_unknown)
+        tally_note_warn(
+            s,
+            "ignored %svalue%s beyond the %zu features of training, up to index %" PRIu64,
+            count, tally_text_plural(ignored), m->features, p->counts.indices - 1);
+    return TALLY_OK;
+}
+
+static tally_status read_splits(tally_source *s, tally_passage piped)
+{
+    const tally_libsvm *o = s->options;
+    table *t = s->inner;
+    const char *const paths[] = {o->train, NULL, o->test};
+
+    TALLY_TRY(tally_parts_find(&t->files, paths, TALLY_LIBSVM_EXTENSIONS " .txt"));
+    for (tally_split i = 0; i < 3; i++) {
+        tally_sparse_split *p = &t->of[i];
+
+        TALLY_TRY(tally_input_open(&p->input, &t->files.of[i]));
+        if (p->input.is_transient && !piped.at) {
+            TALLY_TRY(tally_stream_open(&t->piped, "-", NULL));
+            TALLY_TRY(tally_stream_expect_table(&t->piped));
+            TALLY_TRY(tally_stream_whole(&t->piped));
+            piped = (tally_passage){t->piped.at, t->piped.used};
+        }
+        if (p->input.is_transient) p->text = piped;
+        p->max_classes = s->unlabelled
+                             ? 0
+                             : tally_max(o->classes_most, t->schema.target.words.count);
+        TALLY_TRY(tally_sparse_split_prepare(p));
+        TALLY_TRY(tally_source_add_extents(s, i, p->input.store, NULL));
+        s->hash = XXH3_64bits_withSeed(&p->counts.hash, sizeof s->hash, s->hash);
+    }
+    s->train_count = t->of[TALLY_TRAIN].counts.rows;
+    s->validate_count = t->of[TALLY_VALIDATE].counts.rows;
+    s->test_count = t->of[TALLY_TEST].counts.rows;
+    return TALLY_OK;
+}
+
+static tally_status hash_text(void *context, tally_strbuf *out)
+{
+    const table *t = context;
+    uint64_t hash = t->schema.features;
+
+    for (size_t i = 0; i < 3; i++)
+        TALLY_TRY(tally_sparse_split_hash_text(&t->of[i], &hash));
+    tally_strbuf_add(out, &hash, sizeof hash);
+    return tally_strbuf_status(out);
+}
+
+/* A run that records no units has the hash of its text. */
+static tally_status write_schema(tally_source *s)
+{
+    table *t = s->inner;
+    const tally_input *train = &t->of[TALLY_TRAIN].input;
+    TALLY_SCOPED char *text = tally_sparse_print(&t->schema);
+    const uint64_t unit_bytes = tally_recorded_unit_bytes(text ? s->schema : "", train);
+    const uint64_t key =
+        tally_input_key(train, s->features + t->of[TALLY_TEST].input.stamp +
+                                   t->of[TALLY_VALIDATE].input.stamp);
+    TALLY_SCOPED_STRBUF hash = {0};
+
+    if (!unit_bytes && !s->unlabelled)
+        TALLY_TRY(key ? tally_group_once("hash of sparse rows 1", TALLY_PER_JOB, key,
+                                         hash_text, t, &hash)
+                      : hash_text(t, &hash));
+    if (hash.n) memcpy(&s->hash, hash.at, sizeof s->hash);
+    free(s->schema);
+    s->schema = NULL;
+    return text ? tally_schema_record_units(s, text, unit_bytes) : TALLY_OK;
+}
+
+static void summarize(tally_source *s, bool is_too_wide)
+{
+    const table *t = s->inner;
+    char labels[40] = "a number to predict";
+    size_t used = 0;
+
+    if (s->classes > 1) snprintf(labels, sizeof labels, "%zu classes", s->classes);
+    tally_text_append(
+        s->note, sizeof s->note, &used, "%zu row%s, %s, %zu feature%s%s%s",
+        s->train_count, tally_text_plural(s->train_count), labels, s->features,
+        tally_text_plural(s->features), t->schema.zero_based ? " from index 0" : "",
+        is_too_wide ? ", too many to be scaled" : "");
+    tally_example_files_describe(&t->files, s->note, sizeof s->note, &used);
+}
+
+tally_status tally_table_read(tally_source *s, tally_passage piped)
+{
+    const tally_libsvm *o = s->options;
+    table *t = s->inner = calloc(1, sizeof *t);
+    const bool known = s->schema && *s->schema;
+
+    if (!t) return TALLY_FAIL(MEMORY, "no memory for %s", o->train);
+    if (known) TALLY_TRY(tally_sparse_parse(&t->schema, s->schema));
+    TALLY_TRY(read_splits(s, piped));
+    TALLY_TRY(find_features(t, o, known));
+    if (!s->unlabelled || !known) TALLY_TRY(find_labels(t, o, known));
+    s->features = t->schema.features;
+    s->classes =
+        t->schema.target.kind == TALLY_NUMBER ? 1 : t->schema.target.words.count;
+    const bool is_too_wide =
+        !known && o->scale == TALLY_TABLE_AUTO && s->features > TALLY_SPARSE_SCALED;
+
+    if (!known && !is_too_wide && o->scale != TALLY_TABLE_NONE)
+        TALLY_TRY(tally_sparse_scale_learn(&t->schema, &t->of[TALLY_TRAIN],
+                                           o->scale == TALLY_TABLE_STANDARD));
+    TALLY_TRY(scale_zeros(t));
+    if (known || !s->schema) summarize(s, is_too_wide);
+    for (size_t i = o->test && strcmp(o->train, o->test) == 0; i < 3; i++)
+        TALLY_TRY(check_split(s, &t->of[i]));
+    return write_schema(s);
 }
 
 void tally_table_close(tally_source *s)
@@ -266,12 +391,12 @@ void tally_table_close(tally_source *s)
     table *t = s->inner;
 
     if (!t) return;
-    tally_sparse_rows_close(&t->train);
-    tally_sparse_rows_close(&t->test);
-    tally_labels_close(&t->labels);
+    for (size_t i = 0; i < 3; i++)
+        tally_input_close(&t->of[i].input);
+    tally_sparse_schema_close(&t->schema);
+    tally_example_files_close(&t->files);
+    tally_stream_close(&t->piped);
     free(t->zero);
-    free(t->scale.from);
-    free(t->scale.by);
     free(t);
     s->inner = NULL;
 }

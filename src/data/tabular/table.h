@@ -1,12 +1,16 @@
-/* table.h — labelled sparse rows in memory, behind the format of LIBSVM. */
+/* table.h — labelled sparse rows, behind the format of LIBSVM. */
 
 #ifndef TALLY_DATA_TABLE_H
 #define TALLY_DATA_TABLE_H
 
 #include "tally/source.h"
 
+#include "base/strbuf.h"
 #include "data/tabular/frame.h"
-#include "data/tabular/libsvm_parse.h"
+
+#define TALLY_LIBSVM_EXTENSIONS ".libsvm .svm .svmlight"
+
+enum { TALLY_REGRESSION_AUTO, TALLY_REGRESSION_TRUE, TALLY_REGRESSION_FALSE };
 
 typedef struct tally_libsvm {
     char *train, *test; /* files; test may be NULL: then there are no test rows */
@@ -14,16 +18,12 @@ typedef struct tally_libsvm {
     uint64_t classes_most;
     bool zero_based;
     int scale; /* a tally_table_scale */
+    int regression;
 } tally_libsvm;
 
-/* Fills s, whose options are a tally_libsvm, from files in memory: train.bytes, and
- * test.bytes unless they are NULL.  s->inner is owned by s.  Returns TALLY_OPTION,
- * TALLY_FORMAT or TALLY_MEMORY.  Local. */
-tally_status tally_table_read(tally_source *s, tally_libsvm_input train,
-                              tally_libsvm_input test);
-
-/* The rows of a split that were read. */
-const tally_sparse_rows *tally_table_rows(const tally_source *s, tally_split split);
+/* Fills s, whose options are a tally_libsvm.  piped: the text of the file "-"; if it is NULL,
+ * standard input is read.  s->inner is owned by s. */
+tally_status tally_table_read(tally_source *s, tally_passage piped);
 
 /* The fetch and close of their tables. */
 tally_status tally_table_fetch(const tally_source *s, tally_split split,

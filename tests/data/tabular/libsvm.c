@@ -1,6 +1,6 @@
 #include "data/scratch.h"
 #include "data/source.h"
-#include "data/tabular/table.h"
+#include "data/sparse_rows.h"
 #include "support/arrays.h"
 #include "support/expect.h"
 #include "support/golden.h"
@@ -120,9 +120,15 @@ Test(libsvm, the_test_file_may_have_fewer_columns)
     tally_source_close(&s);
     write_text("test", "1 1:1\n2 4:1\n");
     write_text("train", "1 1:1 3:1\n2 2:1\n");
-    expect_fail(
-        tally_source_open(&s, spec(more)), FORMAT,
-        "test: line 2, column 3: index 4 is beyond the 3 features; --data.features 4 or more");
+    expect_ok(tally_source_open(&s, spec(more)));
+    cr_assert(
+        strstr(
+            s.note,
+            "warning: ignored 1 value beyond the 3 features of training, up to index 4") !=
+            NULL,
+        "%s", s.note);
+    expect_row(&s, TALLY_TEST, 1, (double[]){0, 0, 0}, 1);
+    tally_source_close(&s);
     strcat(more, ",features=4");
     expect_ok(tally_source_open(&s, spec(more)));
     cr_assert(eq(sz, s.features, 4));
@@ -133,19 +139,47 @@ Test(libsvm, the_test_file_may_have_fewer_columns)
         "test: line 2, column 1: label 3 is not among the 2 classes of the training file");
 }
 
-Test(libsvm, indices_from_0_are_read_on_request_only)
+Test(libsvm, indices_from_0_are_detected_and_recorded)
 {
-    tally_source s = opened("1 0:1 2:3\n2 1:2\n", ",zero_based=true,scale=none");
+    tally_source s = opened("1 0:1 2:3\n2 1:2\n", ",scale=none"), other;
 
     cr_assert(eq(sz, s.features, 3));
     expect_row(&s, TALLY_TRAIN, 0, (double[]){1, 0, 3}, 0);
     expect_row(&s, TALLY_TRAIN, 1, (double[]){0, 2, 0}, 1);
+    expect_fail(tally_source_open(&other, spec(",features=1")), FORMAT,
+                "index 2 is beyond the 1 feature; --data.features 3");
+    write_text("train", "1 1:5\n2 2:1\n");
+    expect_ok(tally_source_open_as(&other, spec(""), s.schema));
+    expect_row(&other, TALLY_TRAIN, 0, (double[]){0, 5, 0}, 0);
+    tally_source_close(&other);
     tally_source_close(&s);
-    expect_fail(
-        tally_source_open(&s, spec("")), FORMAT,
-        "train: line 1, column 3: index 0, expected 1 or more; --data.zero_based true");
-    expect_fail(tally_source_open(&s, spec(",zero_based=true,features=2")), FORMAT,
-                "index 2 is beyond the 2 features");
+    expect_ok(tally_source_open(&s, spec(",zero_based=true")));
+    cr_assert(eq(sz, s.features, 3));
+    tally_source_close(&s);
+    expect_ok(tally_source_open(&s, spec("")));
+    write_text("train", "1 0:5\n");
+    expect_fail(tally_source_open_as(&other, spec(""), s.schema), FORMAT,
+                "has index 0, but the indices of training started at 1");
+    tally_source_close(&s);
+}
+
+Test(libsvm, fractions_are_numbers_to_predict)
+{
+    const int32_t deviation = (int32_t)(1 / TALLY_TARGET_UNIT);
+    tally_source s = opened("0.5 1:1\n2.5 1:2\n", ""), other;
+
+    cr_assert(eq(sz, s.classes, 1));
+    expect_row(&s, TALLY_TRAIN, 0, (double[]){.5}, -deviation);
+    expect_fail(tally_source_open(&other, spec(",regression=false")), FORMAT,
+                "line 1, column 1: label 0.5 is not an integer");
+    write_text("train", "2 1:4\n");
+    expect_ok(tally_source_open_as(&other, spec(""), s.schema));
+    expect_row(&other, TALLY_TRAIN, 0, (double[]){2}, deviation / 2);
+    tally_source_close(&other);
+    tally_source_close(&s);
+    s = opened("1990 1:1\n2000 1:2\n", ",regression=true");
+    expect_row(&s, TALLY_TRAIN, 1, (double[]){1}, deviation);
+    tally_source_close(&s);
 }
 
 Test(libsvm, packed_files_are_the_same_data)
@@ -244,7 +278,6 @@ Test(libsvm, what_cannot_be_scaled_is_said)
 static const struct malformed {
     const char *text, *words;
 } malformed[] = {
-    {"1 0:1\n2 1:1\n",                "line 1, column 3: index 0, expected 1 or more"           },
     {"1 -1:1\n",                      "line 1, column 3: index -1 is negative"                  },
     {"1 2147483648:1\n",              "column 3: index 2147483648 is more than 2147483647"      },
     {"1 99999999999999999999999:1\n", "is more than 2147483647"                                 },
@@ -272,7 +305,6 @@ static const struct malformed {
     {"x 1:1\n",                       "line 1, column 1: label x is not a decimal number"       },
     {"0x1 1:1\n",                     "label 0x1 is not a decimal number"                       },
     {"nan 1:1\n",                     "label nan is not a decimal number"                       },
-    {"0.5 1:1\n",                     "label 0.5 is not an integer"                             },
     {"1:1 2:1\n",                     "column 1: label 1:1 is not a decimal number"             },
     {"1# no blank\n",                 "column 1: label 1# is not a decimal number"              },
     {"1 1:1\x0b 2:1\n",               "byte 0b is not ASCII text"                               },
@@ -355,13 +387,18 @@ Test(libsvm, files_and_options_are_checked)
 static void check_split(const tally_source *s, tally_split split, size_t rows,
                         size_t entries, size_t second)
 {
-    const tally_sparse_rows *r = tally_table_rows(s, split);
-    size_t count = 0;
+    tally_sparse_batch x = {0};
+    size_t count = 0, values = 0;
+    int32_t label;
 
-    for (size_t i = 0; i < r->count; i++)
-        count += r->label[i] == 1;
-    cr_assert(eq(sz, r->count, rows));
-    cr_assert(eq(sz, r->entries, entries));
+    cr_assert(eq(sz, split == TALLY_TEST ? s->test_count : s->train_count, rows));
+    for (uint64_t i = 0; i < rows; i++) {
+        if (tally_sparse_fetch(s, split, &i, 1, &x, &label)) break;
+        count += label == 1;
+        values += x.entries;
+    }
+    tally_sparse_batch_close(&x);
+    cr_assert(eq(sz, values, entries));
     cr_assert(eq(sz, count, second));
 }
 
@@ -435,7 +472,8 @@ Test(libsvm, rows_to_be_answered_have_any_label_or_none)
     expect_row(&new, TALLY_TRAIN, 2, (double[]){1, 0, 0}, 0);
     expect_row(&new, TALLY_TRAIN, 3, (double[]){0, 0, 1}, 0);
     tally_source_close(&new);
-    expect_fail(answer(&new, "4:1\n", s.schema), FORMAT,
-                "index 4 is beyond the 3 features that the model was trained with");
+    expect_ok(answer(&new, "3:4 4:1\n", s.schema));
+    expect_row(&new, TALLY_TRAIN, 0, (double[]){0, 0, .5}, 0);
+    tally_source_close(&new);
     tally_source_close(&s);
 }

@@ -1,0 +1,159 @@
+/* sparse_scale.c — the scaling of sparse features, from their training rows.
+ *
+ *     standard    (x - mean) / deviation       of each feature by itself, zeros included
+ *     unit        x / largest |x|
+ *
+ * A feature that is the same in all rows is divided by 1.  The statistics are the summaries of a
+ * second store, without blocks, so each rank reads only the rows that it has prepared. */
+
+#include "data/tabular/sparse_scale.h"
+
+#include "data/units/ragged.h"
+
+#include <assert.h>
+#include <string.h>
+
+typedef struct feature {
+    double min, max;
+    tally_mean_variance moments; /* its count is that of the rows that it describes */
+    uint64_t index;
+} feature;
+
+/* All that the unit scale needs.  The index is as wide as the value, to avoid padding. */
+typedef struct magnitude {
+    uint32_t index[sizeof(tally_real) / sizeof(uint32_t)];
+    tally_real max;
+} magnitude;
+
+typedef struct measuring {
+    tally_block_store *rows;
+    size_t first_unit; /* of this host */
+    size_t indices;
+    bool standardizes;
+} measuring;
+
+/* Means first, then the squares of distances from them: their difference would cancel. */
+static void add_block(feature *of, const tally_cursor *c, double rows, bool has_means)
+{
+    const uint32_t *index = c->array[TALLY_RAGGED_IDS].at;
+    const tally_real *value = c->array[TALLY_RAGGED_VALUES].at;
+
+    for (size_t k = 0; k < c->array[TALLY_RAGGED_IDS].bytes / sizeof *index; k++) {
+        feature *f = &of[index[k]];
+        const double x = (double)value[k], distance = x - f->moments.mean;
+
+        if (has_means) {
+            f->moments.variance += distance * distance / rows;
+            continue;
+        }
+        f->min = f->moments.count < 1 || x < f->min ? x : f->min;
+        f->max = f->moments.count < 1 || x > f->max ? x : f->max;
+        f->moments.mean += x / rows;
+        f->moments.count++;
+    }
+}
+
+static void add_zeros(feature *f, double rows)
+{
+    tally_mean_variance *m = &f->moments;
+
+    if (m->count >= rows) return;
+    m->variance += m->mean * m->mean * (rows - m->count) / rows;
+    m->count = rows;
+    f->min = f->min < 0 ? f->min : 0;
+    f->max = f->max > 0 ? f->max : 0;
+}
+
+static tally_status measure(void *context, size_t unit, void **workspace,
+                            tally_unit_writer *to)
+{
+    const measuring *m = context;
+    const tally_unit_info *u =
+        &tally_store_index_of(m->rows)->unit[m->first_unit + unit];
+    TALLY_SCOPED feature *of = tally_allocate(m->indices + 1, sizeof *of);
+    tally_cursor c = {0};
+
+    (void)workspace;
+    assert(u->input == unit);
+    if (!of) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", m->indices);
+    for (size_t i = 0; i < (m->standardizes ? 2 : 1) * u->blocks; i++) {
+        TALLY_TRY(tally_store_seek_block(m->rows, u->first_block + i % u->blocks, &c));
+        add_block(of, &c, (double)u->rows, i >= u->blocks);
+    }
+    for (size_t i = 0; i < u->blocks; i++)
+        tally_store_done_with(m->rows, u->first_block + i);
+    for (uint32_t i = 0; i < m->indices; i++) {
+        if (of[i].moments.count < 1) continue;
+        const magnitude largest = {.index[0] = i,
+                                   .max = (tally_real)fmax(-of[i].min, of[i].max)};
+
+        add_zeros(&of[i], (double)u->rows);
+        of[i].index = i;
+        if (m->standardizes)
+            tally_strbuf_add(tally_unit_summary(to), &of[i], sizeof *of);
+        else
+            tally_strbuf_add(tally_unit_summary(to), &largest, sizeof largest);
+    }
+    return TALLY_OK;
+}
+
+static void merge_feature(feature *f, const feature *more)
+{
+    if (more->moments.count < 1) return;
+    f->min = f->moments.count < 1 ? more->min : fmin(f->min, more->min);
+    f->max = f->moments.count < 1 ? more->max : fmax(f->max, more->max);
+    tally_mean_variance_merge(&f->moments, more->moments);
+}
+
+static void merge_unit(feature *of, tally_passage summary, bool standardizes)
+{
+    const feature *f = (const void *)summary.at;
+    const magnitude *m = (const void *)summary.at;
+
+    for (size_t i = 0; standardizes && i < summary.n / sizeof *f; i++)
+        merge_feature(&of[f[i].index], &f[i]);
+    for (size_t i = 0; !standardizes && i < summary.n / sizeof *m; i++)
+        of[*m[i].index].max = fmax(of[*m[i].index].max, (double)m[i].max);
+}
+
+/* x becomes (x - from) / by. */
+static void standardize(feature *f, double rows, double *from, double *by)
+{
+    merge_feature(f, &(feature){.moments.count = rows - f->moments.count});
+    *from = f->min < f->max ? f->moments.mean : f->min;
+    *by = f->min < f->max ? sqrt(f->moments.variance) : 1;
+}
+
+tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
+                                      const tally_sparse_split *train,
+                                      bool standardizes)
+{
+    const size_t n = schema->features;
+    const tally_store_index *index = tally_store_index_of(train->input.store);
+    measuring m = {train->input.store, 0, train->counts.indices, standardizes};
+    TALLY_SCOPED feature *of = tally_allocate(n + 1, sizeof *of);
+    tally_sparse_scale *s = &schema->scale;
+    tally_input input = train->input;
+
+    *s = (tally_sparse_scale){tally_allocate(n, sizeof *s->from),
+                              tally_allocate(n, sizeof *s->by)};
+    if (!of || !s->from || !s->by)
+        return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
+    while (m.first_unit < index->units && index->unit[m.first_unit].input == SIZE_MAX)
+        m.first_unit++;
+    input.store = NULL;
+    TALLY_TRY(tally_input_prepare(
+        &input, (tally_store_input){"sparse scale 1", sizeof(tally_real) + standardizes,
+                                    .build = measure, .context = &m}));
+    for (size_t i = 0; i < index->units; i++)
+        merge_unit(of, tally_store_index_of(input.store)->unit[i].summary,
+                   standardizes);
+    tally_block_store_close(input.store);
+    for (size_t i = 0; i < n; i++) {
+        feature *f = &of[i + !schema->zero_based];
+
+        s->by[i] = f->max > 0 ? f->max : 1;
+        if (standardizes) standardize(f, (double)index->rows, &s->from[i], &s->by[i]);
+    }
+    return TALLY_OK;
+}
