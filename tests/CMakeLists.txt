@@ -47,6 +47,7 @@ tally_test(data data/source.c data/sampler.c data/loader.c data/io/file.c data/i
   data/text/text.c data/text/tokens.c data/shared_source.c data/augment/conformance.c IN double)
 target_link_libraries(test_data PRIVATE PkgConfig::TALLY_NEEDS)
 tally_test(block_store data/blocks/store.c data/scratch.c)
+tally_test(units data/units/units.c data/scratch.c IN double)
 tally_test(jsonl data/jsonl/jsonl.c data/text/tokenizer.c data/python/python.c data/scratch.c)
 target_link_libraries(test_jsonl PRIVATE PkgConfig::TALLY_NEEDS)
 if(TALLY_png_FOUND AND TALLY_jpeg_FOUND)

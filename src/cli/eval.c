@@ -101,6 +101,7 @@ static bool is_evaluated_whole(const tally_run *run)
     const char *data = run->options->data;
 
     return tally_spec_provides(&tally_source_family, data, "sequences") ||
+           tally_spec_provides(&tally_source_family, data, "token_files") ||
            tally_spec_provides(&tally_source_family, data, "labeled_texts");
 }
 

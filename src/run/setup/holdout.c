@@ -28,7 +28,8 @@ static void drop_validation_files(tally_run *run)
 
     if (!s->validate_count || tally_spec_has_key(run->options->data, "validation") ||
         !(tally_provides(&s->ops->about, NULL, "sequences") ||
-          tally_provides(&s->ops->about, NULL, "csv_columns") ||
+          tally_provides(&s->ops->about, NULL, "tabular") ||
+          tally_provides(&s->ops->about, NULL, "token_files") ||
           tally_provides(&s->ops->about, NULL, "labeled_texts")))
         return;
     s->validate_count = 0;

@@ -9,7 +9,7 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/text.h"
-#include "data/tabular/libsvm_parse.h"
+#include "data/note.h"
 #include "tools/predict/input.h"
 
 #include <stdio.h>
@@ -125,6 +125,11 @@ static tally_status open(predict_input *r, const predict_request *a)
     TALLY_TRY(open_source(&r->source, a));
     r->is_stdin = a->data ? strstr(a->data, "=-") != NULL
                           : !a->count || strcmp(*a->files, "-") == 0;
+    const char *note =
+        s->shape[0] ? "" : s->note; /* that of images is in the summary */
+
+    for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
+        fprintf(stderr, "tally: warning: %s\n", text);
     if (s->labels > 1)
         return TALLY_FAIL(OPTION,
                           "data %s has %zu label%s per sample, but tally predict "
