@@ -205,8 +205,9 @@ static tally_status hash_settings(const tally_example_split *p,
 
 tally_status tally_example_split_prepare(tally_example_split *p, tally_tokenizing *z)
 {
-    tally_store_input how = {"examples 1", .bytes = 2 * p->input.bytes, .build = build,
-                             .close_workspace = close_workspace, .context = p};
+    tally_store_input how = {"examples 1",   .bytes = 2 * p->input.bytes,
+                             .build = build, .close_workspace = close_workspace,
+                             .context = p,   .file = tally_input_file};
 
     p->settings = (tally_tokenizing){z->tokens,
                                      z->format,

@@ -377,10 +377,10 @@ static tally_status prepare(tally_text_split *p, tally_source *s,
     p->counts = (tally_text_counts){0};
     p->hash = p->class_of.n = p->first_class.n = 0;
     TALLY_TRY(tally_input_prepare(
-        &p->input,
-        (tally_store_input){"labeled texts 1", hash_settings(p),
-                            .bytes = 2 * p->input.bytes, .build = build,
-                            .close_workspace = close_workspace, .context = p}));
+        &p->input, (tally_store_input){"labeled texts 1", hash_settings(p),
+                                       .bytes = 2 * p->input.bytes, .build = build,
+                                       .close_workspace = close_workspace, .context = p,
+                                       .file = tally_input_file}));
     return merge(p, s, schema, learns);
 }
 

@@ -7,6 +7,7 @@
 
 #include "data/units/input.h"
 
+#include "base/file.h"
 #include "base/scalar.h"
 #include "data/blocks/group.h"
 #include "data/io/file_name.h"
@@ -246,6 +247,15 @@ tally_status tally_input_prepare(tally_input *in, tally_store_input how)
     how.transient |= in->is_transient;
     tally_block_store_close(in->store);
     return tally_block_store_open(&in->store, &how);
+}
+
+bool tally_input_file(void *context, size_t unit, size_t i, char *path)
+{
+    const tally_input *in = context;
+    const tally_span files = tally_input_range(in, unit)->files;
+
+    return i < files.count && !in->is_transient &&
+           !tally_path(path, "%s", in->files->path[files.first + i]);
 }
 
 tally_status tally_range_open_rows(tally_row_reader *r, const char *path,
