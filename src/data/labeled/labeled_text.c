@@ -281,7 +281,7 @@ static tally_status hash_rows(const tally_source *s, bool of_labels,
                               XXH3_state_t *state)
 {
     const texts *r = s->inner;
-    tally_labeled_row text;
+    tally_labeled_row text = {0};
 
     for (size_t i = 0; i < 3; i++) {
         const tally_text_split *p = &r->of[tally_stored_splits[i]];
@@ -331,7 +331,7 @@ static tally_status fetch(const tally_source *s, tally_split split,
     const texts *r = s->inner;
     const tally_text_split *p =
         &r->of[split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN : split];
-    tally_labeled_row text;
+    tally_labeled_row text = {0};
 
     TALLY_TRY(tally_source_check_rows(s, rows, n, p->counts.rows));
     for (size_t i = 0; i < n; i++) {

@@ -76,10 +76,11 @@ static tally_status measure(void *context, size_t unit, void **workspace,
     (void)workspace;
     assert(u->input == unit);
     if (!of) return TALLY_FAIL(MEMORY, "no memory to scale %zu features", m->indices);
-    for (size_t i = 0; i < (m->standardizes ? 2 : 1) * u->blocks; i++) {
-        TALLY_TRY(tally_store_seek_block(m->rows, u->first_block + i % u->blocks, &c));
-        add_block(of, &c, (double)u->rows, i >= u->blocks);
-    }
+    for (int pass = 0; pass <= m->standardizes; pass++)
+        for (size_t i = 0; i < u->blocks; i++) {
+            TALLY_TRY(tally_store_seek_block(m->rows, u->first_block + i, &c));
+            add_block(of, &c, (double)u->rows, pass == 1);
+        }
     for (size_t i = 0; i < u->blocks; i++)
         tally_store_done_with(m->rows, u->first_block + i);
     for (uint32_t i = 0; i < m->indices; i++) {

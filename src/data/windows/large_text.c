@@ -101,7 +101,7 @@ static tally_status build(void *context, size_t unit, void **kept,
     tally_encoder *encoder = *kept = *kept ? *kept : calloc(1, sizeof *encoder);
     TALLY_SCOPED_STRBUF buffer = {0};
     TALLY_SCOPED_CORPUS c = {0};
-    tally_passage text;
+    tally_passage text = {0};
 
     if (!encoder) return TALLY_FAIL(MEMORY, "no memory for a tokenizer");
     encoder->tokens = p->tokens;
@@ -127,7 +127,7 @@ static tally_status list_characters(void *context, size_t unit, void **kept,
     const tally_file_range *range = tally_input_range(&p->windows->input, unit);
     __attribute__((cleanup(tally_tokens_close))) tally_tokens t = {0};
     TALLY_SCOPED_STRBUF buffer = {0};
-    tally_passage text;
+    tally_passage text = {0};
 
     (void)kept;
     TALLY_TRY(read_part(p, range->first, range->end, &buffer, &text));
