@@ -90,13 +90,16 @@ static void mark_files(const sync_job *job, const order_split *split,
     }
 }
 
-/* Every host gets the test files, and the first training file, which tells the format. */
+/* Every host gets the test files, those that opening the data reads, and the first one,
+ * which tells the format. */
 static void mark_common(const sync_job *job, const tally_order *order, bool *omitted)
 {
     const order_split *of = order->layout.of, *train = &of[TALLY_TRAIN];
 
     mark_files(job, train, (tally_span){0, train->count}, true, omitted);
-    mark_files(job, train, (tally_span){0, 1}, false, omitted);
+    for (const order_block *b = train->block; b < train->block + train->blocks; b++)
+        if (b->index == 0 || tally_store_has_read(b->extent.store, b->extent.block))
+            mark_files(job, train, (tally_span){b->index, 1}, false, omitted);
     mark_files(job, &of[TALLY_TEST], (tally_span){0, of[TALLY_TEST].count}, false,
                omitted);
 }
@@ -116,7 +119,7 @@ static void mark_rank(const sync_job *job, const tally_order *order,
 static tally_status mark_hosts(const sync_job *job, const tally_sampler *p)
 {
     const host_list *list = &job->plan->hosts.list;
-    const tally_order *order = tally_sampler_order(p);
+    const tally_order *order = p->shards->order;
     bool *omitted = job->parts.omitted;
     int rank = 0;
 

@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "data/blocks/internal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -65,6 +66,11 @@ tally_status tally_replay_save(uint64_t name, tally_passage result)
     return find_path(TALLY_DATA_RECORD, name, path)
                ? tally_file_replace(path, result.at, result.n)
                : TALLY_OK;
+}
+
+bool tally_store_has_read(const tally_block_store *store, size_t block)
+{
+    return store->block[block].ready;
 }
 
 /* A fixed time keeps the keys of the cache the same from job to job. */

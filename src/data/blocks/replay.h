@@ -8,7 +8,7 @@
 #ifndef TALLY_DATA_BLOCKS_REPLAY_H
 #define TALLY_DATA_BLOCKS_REPLAY_H
 
-#include "base/strbuf.h"
+#include "data/blocks/store.h"
 
 /* Environment variables with the folder of the results. */
 #define TALLY_DATA_RECORD "TALLY_SYNC_DATA_RECORD"
@@ -24,6 +24,9 @@ uint64_t tally_replay_next(uint64_t topic);
 /* Appends the result of that name, if it is replayed. */
 bool tally_replay_load(uint64_t name, tally_strbuf *result);
 tally_status tally_replay_save(uint64_t name, tally_passage result);
+
+/* Whether a block has been read.  If opening the data did that, every host needs it. */
+bool tally_store_has_read(const tally_block_store *store, size_t block);
 
 tally_status tally_placeholder_create(const char *path, uint64_t bytes);
 bool tally_file_is_placeholder(const char *path);

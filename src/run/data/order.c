@@ -171,7 +171,7 @@ tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier)
     const bool is_private = run_has_private_files(run);
     TALLY_SCOPED int *host = tally_allocate((size_t)c->size, sizeof *host);
     tally_order *order = run_internals_of(run)->order = calloc(1, sizeof *order);
-    shuffle_options shuffle;
+    shuffle_options shuffle = {0};
 
     if (!host || !order) return TALLY_FAIL(MEMORY, "no memory for the sample order");
     if (is_private) TALLY_TRY(find_hosts(run, host));
