@@ -12,6 +12,9 @@
 
 enum { RECIPE_SMALL_BATCH = 8, RECIPE_REASON_MAX = 256 };
 
+/* A ridge regression that needs less finds its signal in small differences between columns. */
+#define RECIPE_LOW_PENALTY 0.01
+
 typedef struct recipe recipe;
 
 /* A name is that of an option, or of a key such as "rule.beta1". */

@@ -67,13 +67,18 @@ static void set_table_decay(plan_job *j)
                "an L2 penalty in place of the weight decay %.2g", decay);
 }
 
-/* Adam moves every input weight by the learning rate, so wide tables get a lower one. */
+/* Adam moves every input weight by the learning rate, so wide tables get a lower one.  The moves of
+ * correlated columns add up. */
 static void set_table_rate(plan_job *j)
 {
     const double root = sqrt(j->facts->features);
 
     recipe_set_rate(&j->recipe, (is_linear(j) ? 0.1 : 0.01) * fmin(1, 10 / root),
                     "for a table of %.0f features", j->facts->features);
+    if (goes_by_layers(j) && !is_linear(j) && j->facts->ridge.penalty > 0 &&
+        j->facts->ridge.penalty < RECIPE_LOW_PENALTY)
+        recipe_scale_rate(&j->recipe, recipe_clamp(2 / root, 0.2, 1),
+                          "correlated columns");
     set_table_decay(j);
     if (scaling_applies(j))
         recipe_scale_rate(&j->recipe, growth_factor(j, 3), "the larger global batch");

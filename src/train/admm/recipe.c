@@ -61,7 +61,7 @@ void admm_choose_keys(recipe *r)
  * The iterations do not remove that start where the samples say little. */
 void admm_adapt_to_table(recipe *r, double features, double penalty)
 {
-    const bool needs_low_penalty = penalty < 0.01;
+    const bool needs_low_penalty = penalty < RECIPE_LOW_PENALTY;
 
     if (!needs_low_penalty && (features < 32 || penalty < 0.1)) return;
     recipe_set(r, "trainer.first", r->get(r, "trainer.first") / 2,
