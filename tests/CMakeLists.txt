@@ -43,7 +43,7 @@ tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c
 tally_test(data data/source.c data/sampler.c data/loader.c data/io/file.c data/image/idx_parse.c data/image/images.c
   data/image/embedded.c data/image/digits.c data/image/mnist1k.c data/synthetic/synthetic.c data/image/idx.c data/io/decimal.c
   data/tabular/labels.c data/tabular/libsvm.c data/tabular/csv/csv.c data/tabular/csv/conventions.c data/conformance.c data/scratch.c
-  data/io/archive.c data/io/npy.c data/io/npz.c data/tabular/matrix.c data/tabular/parallel.c data/graph/graph.c
+  data/io/archive.c data/io/npy.c data/io/npz.c data/tabular/matrix.c data/tabular/dates.c data/tabular/parallel.c data/graph/graph.c
   data/text/text.c data/text/tokens.c data/shared_source.c data/augment/conformance.c IN double)
 target_link_libraries(test_data PRIVATE PkgConfig::TALLY_NEEDS)
 tally_test(block_store data/blocks/store.c data/scratch.c)
@@ -479,6 +479,7 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
   endforeach()
   tally_package_test(rows TIER ci USES torch)
   tally_package_test(python-options TIER ci USES torch ALONE)
+  tally_package_test(table-features TIER ci USES torch)
   foreach(name python python-strategies transformers python-groups python-settings python-suite)
     tally_package_test(${name} TIER all USES torch)
   endforeach()

@@ -3,7 +3,9 @@
     python3 docs/example/sample_data.py table      fruit.csv, and new-fruit.csv without labels
     python3 docs/example/sample_data.py images     shapes/CLASS/N.png, 16 x 16 pixels
     python3 docs/example/sample_data.py reviews    reviews.csv, and new-reviews.csv without labels
+    python3 docs/example/sample_data.py clicks     clicks/part-N.csv, and new-clicks.csv without labels
 """
+import math
 import random
 import struct
 import sys
@@ -35,6 +37,17 @@ def write_reviews(path: str, rows: int, labeled: bool) -> None:
         opening = random.choice(["The", "I thought the", "Today the", "My friend said that the"])
         line = f"{number},{opening} {random.choice(DISHES)} was {random.choice(opinions)}."
         lines.append(f"{line},{sentiment}" if labeled else line)
+    Path(path).write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def write_clicks(path: str, day: int, rows: int, labeled: bool) -> None:
+    lines = ["request,time,user_id,ad,position" + (",clicked" if labeled else "")]
+    for _ in range(rows):
+        user, ad = int(5000 * random.random() ** 3), int(500 * random.random() ** 2)
+        hour, position = random.randrange(24), random.randint(1, 5)
+        logit = 1.5 * math.sin(user) + 1.5 * math.cos(ad) + (hour > 17) - 0.5 * position
+        line = f"r{random.getrandbits(48):012x},2025-03-{day:02} {hour:02}:00,{user},ad{ad},{position}"
+        lines.append(f"{line},{int(random.random() < 1 / (1 + math.exp(-logit)))}" if labeled else line)
     Path(path).write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
@@ -71,6 +84,11 @@ def main() -> None:
     elif sys.argv[1:] == ["reviews"]:
         write_reviews("reviews.csv", 600, labeled=True)
         write_reviews("new-reviews.csv", 3, labeled=False)
+    elif sys.argv[1:] == ["clicks"]:
+        Path("clicks").mkdir(exist_ok=True)
+        for day in range(1, 15):
+            write_clicks(f"clicks/part-{day:02}.csv", day, 5000, labeled=True)
+        write_clicks("new-clicks.csv", 15, 3, labeled=False)
     elif sys.argv[1:] == ["images"]:
         for shape in "cross", "disk", "frame":
             folder = Path("shapes", shape)
@@ -78,7 +96,7 @@ def main() -> None:
             for number in range(150):
                 (folder / f"{number}.png").write_bytes(png(draw(shape)))
     else:
-        sys.exit("usage: sample_data.py table|images|reviews")
+        sys.exit("usage: sample_data.py table|images|reviews|clicks")
 
 
 main()

@@ -58,9 +58,9 @@ typedef struct tally_inference_array {
 } tally_inference_array;
 
 typedef struct tally_inference_column {
-    const char *name;      /* "" in a table without a header */
-    size_t category_count; /* 0: a numeric column */
-    const char *const *categories;
+    const char *name;              /* "" in a table without a header */
+    size_t category_count;         /* 0: a numeric column */
+    const char *const *categories; /* of a hashed column: "" for each bucket */
 } tally_inference_column;
 
 typedef struct tally_inference_info {
@@ -81,6 +81,11 @@ TALLY_API const tally_inference_info *tally_inference_get_info(
  * training did not see it, which tally_inference_predict accepts like a missing value. */
 TALLY_API int32_t tally_inference_category(const tally_inference *model, size_t column,
                                            const char *text);
+
+/* The value of `text` in a column of dates, which counts as numeric: whole hours since 1970.
+ * NaN if it is no date, or the column holds none. */
+TALLY_API double tally_inference_date(const tally_inference *model, size_t column,
+                                      const char *text);
 
 /* ---- prediction ---- */
 

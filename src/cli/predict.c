@@ -168,6 +168,8 @@ typedef struct predictor {
     predict_input input;
     tally_real *x, *y;          /* the features and the predictions of one batch */
     size_t best[PREDICT_BATCH]; /* the predicted classes */
+    bool is_sparse;
+    tally_sparse_batch sparse; /* then in place of x */
     predict_writer writer;
     size_t from[PREDICT_BATCH], count; /* of the batch's rows in the writer */
     predict_ranks ranks;
@@ -207,7 +209,9 @@ static tally_status load_model(predictor *k)
 
     TALLY_TRY(tally_inference_load(k->model, s));
     TALLY_TRY(tally_inference_check_predicts(k->model));
-    k->x = tally_allocate(tally_inference_batch(s) * s->features, sizeof *k->x);
+    k->is_sparse = tally_sparse_source_of(s) && tally_inference_takes_sparse(k->model);
+    k->x = tally_allocate(k->is_sparse ? 1 : tally_inference_batch(s) * s->features,
+                          sizeof *k->x);
     k->y = tally_allocate(PREDICT_BATCH * s->classes, sizeof *k->y);
     if (k->x && k->y) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for %d samples", PREDICT_BATCH);
@@ -219,8 +223,9 @@ static tally_status read_batch(predictor *k, bool is_own, bool *found)
 {
     k->input.reader->begin_batch(&k->input);
     k->count = 0;
-    while (k->count <
-           tally_min(tally_inference_batch(&k->input.source), PREDICT_BATCH)) {
+    while (k->count < (k->is_sparse ? PREDICT_BATCH
+                                    : tally_min(tally_inference_batch(&k->input.source),
+                                                PREDICT_BATCH))) {
         TALLY_TRY(k->input.reader->next(&k->input, found));
         if (!*found) return TALLY_OK;
         if (is_own)
@@ -241,9 +246,15 @@ static tally_status predict_batch(predictor *k)
     if (k->count == 0) return TALLY_OK;
     for (size_t i = 0; i < k->count; i++)
         rows[i] = k->input.first + i;
-    TALLY_TRY(s->ops->fetch(s, k->input.split, rows, k->count, k->x, labels));
-    TALLY_TRY(
-        tally_inference_predict_features(k->model, k->x, k->count, k->y, k->best));
+    if (k->is_sparse) {
+        TALLY_TRY(
+            tally_sparse_fetch(s, k->input.split, rows, k->count, &k->sparse, labels));
+        TALLY_TRY(tally_inference_predict_sparse(k->model, &k->sparse, k->y, k->best));
+    } else {
+        TALLY_TRY(s->ops->fetch(s, k->input.split, rows, k->count, k->x, labels));
+        TALLY_TRY(
+            tally_inference_predict_features(k->model, k->x, k->count, k->y, k->best));
+    }
     for (size_t i = 0; i < k->count; i++)
         TALLY_TRY(predict_writer_row(&k->writer, k->from[i], k->best[i],
                                      k->y + i * s->classes));
@@ -440,6 +451,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     predict_writer_close(&k.writer);
     tally_inference_close(k.model);
     predict_input_close(&k.input);
+    tally_sparse_batch_close(&k.sparse);
     free(k.x);
     free(k.y);
     status = cli_failure_on_rank(j->failure, c, status);

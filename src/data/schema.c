@@ -4,11 +4,13 @@
  *      "columns": [{"name": "bill", "from": 43.9, "by": 5.45, "empty": 43.9,
  *                   "point": ",", "unit": "%", "asinh": true},
  *                  {"name": "island", "words": ["Biscoe", "Dream"]},
+ *                  {"name": "nest", "words": ["N1", "N7"], "buckets": 1},
  *                  {"name": "id", "ignored": "row index"}],
  *      "at": 0, "named": true, "exact": false, "fills": false, "separator": ";"}
  *
  * A label without "words" (categories) is a regression target.  Integer categories in their
- * usual spelling are JSON numbers.  "point", "unit", "asinh" and "separator" are optional. */
+ * usual spelling are JSON numbers.  "point", "unit", "asinh", "buckets", "separator" and the "date" of a
+ * number are optional. */
 
 #include "data/schema.h"
 
@@ -22,17 +24,35 @@
 #include <stdlib.h>
 #include <string.h>
 
+static size_t count_features(const tally_column *c)
+{
+    tally_date_term term[TALLY_DATE_TERMS_MAX];
+    size_t features = 0;
+
+    if (c->kind == TALLY_IGNORED) return 0;
+    if (c->kind == TALLY_CATEGORY) return c->words.count + c->buckets;
+    if (!c->date.order) return 1;
+    for (size_t i = tally_date_terms(&c->date, term); i-- > 0;)
+        features += term[i].width;
+    return features;
+}
+
 size_t tally_schema_features(const tally_schema *schema)
 {
     size_t features = 0;
 
-    for (size_t i = 0; i < schema->count; i++) {
-        const tally_column *c = &schema->column[i];
-
-        features +=
-            c->kind == TALLY_CATEGORY ? c->words.count : c->kind == TALLY_NUMBER;
-    }
+    for (size_t i = 0; i < schema->count; i++)
+        features += count_features(&schema->column[i]);
     return features;
+}
+
+bool tally_schema_has_embedded(const tally_schema *schema)
+{
+    for (size_t i = 0; i < schema->count; i++)
+        if (schema->column[i].kind != TALLY_IGNORED &&
+            !tally_column_is_required(&schema->column[i]))
+            return true;
+    return false;
 }
 
 size_t tally_schema_classes(const tally_schema *schema)
@@ -76,12 +96,14 @@ json_t *tally_column_to_json(const tally_column *c)
     if (c->kind == TALLY_IGNORED)
         return json_pack("{s:s, s:s}", "name", c->name, "ignored", c->why);
     if (c->kind == TALLY_CATEGORY)
-        return json_pack("{s:s, s:o}", "name", c->name, "words",
-                         categories_to_json(&c->words));
-    return json_pack("{s:s, s:f, s:f, s:f, s:o*, s:s*, s:o*}", "name", c->name, "from",
-                     c->from, "by", c->by, "empty", c->empty, "point",
+        return json_pack("{s:s, s:o, s:o*}", "name", c->name, "words",
+                         categories_to_json(&c->words), "buckets",
+                         c->buckets ? json_integer((json_int_t)c->buckets) : NULL);
+    return json_pack("{s:s, s:f, s:f, s:f, s:o*, s:s*, s:o*, s:o*}", "name", c->name,
+                     "from", c->from, "by", c->by, "empty", c->empty, "point",
                      character_to_json(c->mark), "unit", *c->unit ? c->unit : NULL,
-                     "asinh", c->asinh ? json_true() : NULL);
+                     "asinh", c->asinh ? json_true() : NULL, "date",
+                     c->date.order ? tally_date_to_json(&c->date) : NULL);
 }
 
 char *tally_schema_print(const tally_schema *schema)
@@ -131,6 +153,7 @@ tally_status tally_column_parse(tally_column *c, const json_t *json)
     const char *name = json_string_value(json_object_get(json, "name"));
     const char *why = json_string_value(json_object_get(json, "ignored"));
     const json_t *words = json_object_get(json, "words");
+    json_t *date = json_object_get(json, "date");
 
     if (!name || strlen(name) >= TALLY_WORD_MOST)
         return TALLY_FAIL(FORMAT, "schema: a column has no name");
@@ -140,7 +163,13 @@ tally_status tally_column_parse(tally_column *c, const json_t *json)
         return TALLY_OK;
     }
     c->kind = words ? TALLY_CATEGORY : TALLY_NUMBER;
+    c->buckets =
+        words ? (size_t)json_integer_value(json_object_get(json, "buckets")) : 0;
+    if (c->buckets > (json_array_size(words) ? 1 : 1 << 24))
+        return TALLY_FAIL(FORMAT, "schema: column %s has too many buckets", name);
     if (words) return read_categories(&c->words, words);
+    if (date && !tally_date_from_json(&c->date, date))
+        return TALLY_FAIL(FORMAT, "schema: column %s has an invalid date", name);
     c->mark = *tally_json_text_at(json, "point");
     c->asinh = json_is_true(json_object_get(json, "asinh"));
     tally_string_cut(tally_json_text_at(json, "unit"), c->unit, sizeof c->unit);

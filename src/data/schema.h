@@ -5,13 +5,14 @@
 #define TALLY_DATA_SCHEMA_H
 
 #include "data/tabular/csv/cells.h"
+#include "data/tabular/features/dates.h"
 #include "data/tabular/labels.h"
 
 #include <jansson.h>
 
 typedef enum tally_column_kind {
     TALLY_IGNORED,
-    TALLY_NUMBER,  /* one feature */
+    TALLY_NUMBER,  /* one feature, or those of a date */
     TALLY_CATEGORY /* one-hot: a feature per category */
 } tally_column_kind;
 
@@ -29,7 +30,16 @@ typedef struct tally_column {
     bool asinh;                 /* and then its inverse hyperbolic sine */
     double empty;               /* replaces a missing value, before scaling */
     tally_labels words;         /* owned; the categories */
+    size_t
+        buckets; /* further features, which categories share: features/categories.h */
+    tally_date_column date;
 } tally_column;
+
+/* Whether a row without this value is incomplete.  Dates and embedded columns have a feature for that. */
+static inline bool tally_column_is_required(const tally_column *c)
+{
+    return c->kind != TALLY_IGNORED && !c->buckets && !c->date.order;
+}
 
 typedef struct tally_schema {
     size_t count;
@@ -56,6 +66,9 @@ int32_t tally_target_label(const tally_column *c, double value);
 
 /* Features of a sample. */
 size_t tally_schema_features(const tally_schema *schema);
+
+/* Whether a column is a date or has buckets. */
+bool tally_schema_has_embedded(const tally_schema *schema);
 
 /* 1 for regression. */
 size_t tally_schema_classes(const tally_schema *schema);

@@ -15,13 +15,11 @@
 
 #include "base/allocation.h"
 #include "data/tabular/heavy_tails.h"
-#include "kernels/vector/elementary.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <xxhash.h>
 
 enum { HUGE = 1 << 21 };
 
@@ -79,11 +77,6 @@ tally_status tally_frame_next_row(tally_frame *f, tally_real **row)
     return TALLY_OK;
 }
 
-uint32_t tally_category_hash(const char *text, size_t n)
-{
-    return (uint32_t)(XXH3_64bits(text, n) % TALLY_CATEGORY_HASHES);
-}
-
 void tally_frame_renumber(tally_frame *f, size_t i, const int32_t *order)
 {
     for (size_t r = 0; r < f->count; r++) {
@@ -99,7 +92,7 @@ static bool lacks_feature(const tally_frame *f, const tally_schema *schema,
                           const tally_real *row)
 {
     for (size_t c = 0; c < schema->count; c++)
-        if (schema->column[c].kind != TALLY_IGNORED && isnan(row[f->place[c]]))
+        if (tally_column_is_required(&schema->column[c]) && isnan(row[f->place[c]]))
             return true;
     return false;
 }
@@ -191,6 +184,11 @@ tally_status tally_column_fit(tally_column *c, const tally_column_range *r, int 
     c->empty = r->base + r->mean;
     c->from = 0;
     c->by = 1;
+    if (c->date.order) {
+        c->empty = TALLY_DATE_MISSING;
+        tally_date_fit(&c->date, r->base + r->min, r->base + r->max, r->count);
+        return TALLY_OK;
+    }
     if (scale == TALLY_TABLE_UNIT && largest > 0) c->by = largest;
     if (scale == TALLY_TABLE_STANDARD || scale == TALLY_TABLE_AUTO) {
         c->from = constant ? r->base + r->min : c->empty;
@@ -229,7 +227,7 @@ tally_status tally_frame_measure(const tally_frame *f, tally_schema *schema, int
 
         if (column->kind != TALLY_NUMBER) continue;
         TALLY_TRY(fit_scale(column, &m, i, f->base[i], scale));
-        if (scale != TALLY_TABLE_AUTO) continue;
+        if (scale != TALLY_TABLE_AUTO || column->date.order) continue;
         const tally_column_values values = {
             .x = f->cell + i,
             .target = schema->target.kind == TALLY_NUMBER ? f->cell + n - 1 : NULL,
@@ -266,27 +264,41 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
     tally_frame_convert(f, schema, f->cell + i * f->width, x, label);
 }
 
-void tally_frame_convert(const tally_frame *f, const tally_schema *schema,
-                         const tally_real *row, tally_real *x, int32_t *label)
+static void encode_row(const tally_frame *f, const tally_schema *schema,
+                       const tally_real *row, tally_feature_writer w)
 {
     for (size_t k = 0; k < schema->count; k++) {
         const tally_column *c = &schema->column[k];
-        tally_real stored = row[f->place[k]];
+        const size_t i = f->place[k];
 
-        if (c->kind == TALLY_IGNORED) continue;
-        if (c->kind == TALLY_CATEGORY) {
-            memset(x, 0, c->words.count * sizeof *x);
-            if (stored >= 0) x[category_of(f, f->place[k], stored)] = 1;
-            x += c->words.count;
-        } else {
-            double value =
-                isnan(stored) ? c->empty : (double)stored + f->base[f->place[k]];
-
-            value = (value - c->from) / c->by;
-            *x++ = (tally_real)(c->asinh ? tally_math_asinh(value) : value);
-        }
+        if (c->kind == TALLY_NUMBER)
+            tally_encode_number(&w, c, (double)row[i] + f->base[i]);
+        else if (c->kind == TALLY_CATEGORY)
+            tally_encode_category(
+                &w, c,
+                row[i] >= 0 ? category_of(f, i, row[i])
+                : row[i] < -1 && tally_column_is_hashed(c)
+                    ? tally_category_bucket(c, tally_frame_hash_of(row[i]))
+                    : -1);
     }
+}
+
+void tally_frame_convert(const tally_frame *f, const tally_schema *schema,
+                         const tally_real *row, tally_real *x, int32_t *label)
+{
+    encode_row(f, schema, row, (tally_feature_writer){.dense = x});
     *label = label_of(f, &schema->target, row[f->width - 1]);
+}
+
+tally_status tally_frame_append(const tally_frame *f, const tally_schema *schema,
+                                const tally_real *row, size_t entries,
+                                tally_sparse_batch *x, int32_t *label)
+{
+    TALLY_TRY(tally_sparse_batch_reserve(x, entries));
+    encode_row(f, schema, row, (tally_feature_writer){.sparse = x});
+    tally_sparse_batch_end_sample(x);
+    *label = label_of(f, &schema->target, row[f->width - 1]);
+    return TALLY_OK;
 }
 
 void tally_frame_close(tally_frame *f)

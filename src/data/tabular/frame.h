@@ -5,7 +5,8 @@
 
 #include "tally/source.h"
 
-#include "data/schema.h"
+#include "data/tabular/features/categories.h"
+#include "data/tabular/features/encoding.h"
 
 #include <math.h>
 #include <string.h>
@@ -54,10 +55,7 @@ static inline tally_real tally_frame_encode(tally_frame *f, size_t i, double val
 }
 
 /* A hash is stored in the bits of a finite float that is -2 or less. */
-#define TALLY_CATEGORY_HASHES UINT32_C(0x3f800000)
-#define TALLY_HASHED_FIRST    UINT32_C(0xc0000000)
-
-uint32_t tally_category_hash(const char *text, size_t n);
+#define TALLY_HASHED_FIRST UINT32_C(0xc0000000)
 
 static inline tally_real tally_frame_hashed(uint32_t hash)
 {
@@ -107,6 +105,11 @@ void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t
 /* The same for a row that is stored elsewhere in the layout of f. */
 void tally_frame_convert(const tally_frame *f, const tally_schema *schema,
                          const tally_real *row, tally_real *x, int32_t *label);
+
+/* Appends such a row to x.  entries: tally_schema_entries. */
+tally_status tally_frame_append(const tally_frame *f, const tally_schema *schema,
+                                const tally_real *row, size_t entries,
+                                tally_sparse_batch *x, int32_t *label);
 
 void tally_frame_close(tally_frame *f);
 

@@ -186,6 +186,19 @@ static bool is_similar(const char *key, const char *name)
            !tally_decimal(name, &b) && fabs(a) < 0x1p53 && !(a < b || a > b);
 }
 
+int32_t tally_labels_find_exact(const tally_labels *l, const char *text)
+{
+    char copy[TALLY_WORD_MOST];
+    tally_label label;
+    bool found;
+
+    snprintf(copy, sizeof copy, "%s", text);
+    if (read_label(&any_label, nowhere, copy, &label)) return -1;
+    const size_t i = find(l, &label, &found);
+
+    return found ? (int32_t)i : -1;
+}
+
 int32_t tally_labels_find(const tally_labels *l, const char *text)
 {
     char copy[TALLY_WORD_MOST], key[TALLY_WORD_MOST];

@@ -40,6 +40,9 @@ tally_status tally_labels_end(tally_labels *l, int32_t *label, size_t n);
  * none of them. */
 int32_t tally_labels_find(const tally_labels *l, const char *text);
 
+/* The same by a binary search alone, for a large set. */
+int32_t tally_labels_find_exact(const tally_labels *l, const char *text);
+
 /* The label of a class as text, without a sign of its own. */
 void tally_labels_name(const tally_labels *l, size_t class, char text[TALLY_WORD_MOST]);
 

@@ -91,6 +91,12 @@ def _completion(prompt: str, tokens: int, temperature: float, top_k: int, top_p:
                                    _unsigned("top_k", top_k), _unsigned("seed", seed), _KV_CACHE[kv_cache]), top_p)
 
 
+def _cells(column: Any) -> np.ndarray:
+    if isinstance(column, np.ndarray) and column.dtype.kind == "M":
+        column = column.astype("datetime64[s]")  # nanoseconds would become integers
+    return np.asarray(column, object)
+
+
 class Model:
     """A trained model; `tally.load` opens one.  Threads may share it: their calls take turns.
 
@@ -262,7 +268,7 @@ class Model:
         if (isinstance(samples, Mapping) or hasattr(samples, "columns")) and all(self.columns):
             if absent := [name for name in self.columns if name not in samples]:
                 raise ValueError(f"the samples lack the columns {absent}")
-            columns = [np.asarray(samples[name], object) for name in self.columns]
+            columns = [_cells(samples[name]) for name in self.columns]
             if any(c.ndim != 1 or c.shape != columns[0].shape for c in columns):
                 raise ValueError(f"the columns have shapes {[c.shape for c in columns]}; expected equal lengths")
             return columns
@@ -275,6 +281,8 @@ class Model:
         encoded = []
         for index, cells in enumerate(self._split_columns(samples)):
             encode = self._encode_categories if self.categories[index] else self._encode_numbers
+            if not np.isnan(LIBRARY.tally_inference_date(self._handle, index, b"1970-01-01")):
+                encode = self._encode_dates
             encoded.append(encode(index, cells))
         return np.stack(encoded, axis=1)
 
@@ -289,9 +297,16 @@ class Model:
         except (TypeError, ValueError) as error:
             raise TypeError(f"column {name} is numeric: {error}") from None
 
+    def _encode_dates(self, index: int, cells: np.ndarray) -> np.ndarray:
+        hours = np.array([LIBRARY.tally_inference_date(self._handle, index, str(cell).encode()) for cell in cells])
+        if invalid := sorted({str(cell) for cell in cells[np.isnan(hours)] if not _is_missing(cell)} - {"NaT"}):
+            warnings.warn(f"column {self.columns[index] or index} has values that are no dates, which count as "
+                          f"missing: {invalid[:5]}", stacklevel=4)
+        return hours
+
     def _encode_categories(self, index: int, cells: np.ndarray) -> np.ndarray:
         name, categories = self.columns[index] or index, self.categories[index]
-        takes_numbers = any(map(_is_number, categories))
+        takes_numbers = not categories[0] or any(map(_is_number, categories))  # buckets have no names
         codes: dict[Any, float] = {}
         for cell in {cell for cell in cells if not _is_missing(cell)}:
             if not isinstance(cell, (str, bool, np.bool_)) and not takes_numbers:

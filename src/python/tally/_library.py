@@ -129,6 +129,7 @@ _PLAIN: dict[str, tuple[type | None, tuple[type, ...]]] = {
     "tally_comm_close": (None, (_POINTER,)),
     "tally_abort": (None, (_POINTER, _INT)),
     "tally_inference_get_info": (_POINTER, (_POINTER,)),
+    "tally_inference_date": (ctypes.c_double, (_POINTER, _SIZE, _TEXT)),
     "tally_inference_category": (ctypes.c_int32, (_POINTER, _SIZE, _TEXT)),
     "tally_inference_warning": (_TEXT, (_POINTER,)),
     "tally_inference_close": (None, (_POINTER,)),

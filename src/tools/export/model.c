@@ -10,6 +10,7 @@
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
+#include "tools/export/columns.h"
 #include "tools/export/export.h"
 #include "tools/export/sparse.h"
 #include "tools/export/translate.h"
@@ -121,6 +122,16 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g,
     if (!m->encoding) return TALLY_OK;
     TALLY_TRY(normalize(g, m->encoding, in->size, x));
     TALLY_TRY(apply_asinh(g, m->encoding, in->size, x));
+    if (tally_schema_has_embedded(&m->table)) {
+        onnx_sparse entries;
+
+        TALLY_TRY(onnx_encode_columns(g, &m->table, *x, &entries));
+        if (tally_net_takes_sparse(tally_net_of(&m->logits.net)))
+            *sparse = entries;
+        else
+            *x = onnx_scatter_entries(g, &entries, m->source.features);
+        return TALLY_OK;
+    }
     for (size_t i = 0; i < m->info.column_count; i++)
         if (m->columns[i].category_count) return one_hot(m, g, x);
     return TALLY_OK;

@@ -30,6 +30,7 @@ typedef struct tally_input_encoding {
     double missing;                 /* replaces NaN; NaN: missing values are refused */
     const tally_labels *categories; /* borrowed; NULL: a number */
     bool asinh;                     /* is applied to the scaled number */
+    const tally_column *column;     /* borrowed; NULL unless the input is a table */
 } tally_input_encoding;
 
 /* Everything is owned. */

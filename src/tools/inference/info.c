@@ -1,6 +1,7 @@
 /* info.c — the inputs and outputs of a trained model: shapes, names and normalization. */
 
 #include "base/declaration.h"
+#include "data/tabular/features/categories.h"
 #include "model/tuning/tuning.h"
 #include "run/evaluation.h"
 #include "tools/inference/inference.h"
@@ -54,10 +55,13 @@ static tally_status encode_columns(tally_inference *m)
 
         if (c->kind == TALLY_IGNORED) continue;
         m->encoding[used] =
-            numeric ? (tally_input_encoding){c->from, c->by, c->empty, NULL, c->asinh}
-                    : (tally_input_encoding){0, 1, -1, &c->words};
-        m->columns[used++] =
-            (tally_inference_column){c->name, numeric ? 0 : c->words.count};
+            numeric
+                ? (tally_input_encoding){c->from, c->by, c->empty, NULL, c->asinh, c}
+                : (tally_input_encoding){0, 1, -1, &c->words, .column = c};
+        m->columns[used++] = (tally_inference_column){
+            c->name, numeric                     ? 0
+                     : tally_column_is_hashed(c) ? c->buckets
+                                                 : c->words.count};
     }
     m->info.column_count = used;
     m->info.columns = m->columns;
@@ -130,7 +134,9 @@ static bool print_names(const tally_inference *m, FILE *to)
         for (size_t i = 0; i < m->columns[k].category_count; i++) {
             char name[TALLY_WORD_MOST];
 
-            tally_labels_name(m->encoding[k].categories, i, name);
+            *name = '\0';
+            if (i < m->encoding[k].categories->count)
+                tally_labels_name(m->encoding[k].categories, i, name);
             fprintf(to, "%s%c", name, '\0');
         }
     return complete && !ferror(to);
@@ -193,5 +199,16 @@ int32_t tally_inference_category(const tally_inference *model, size_t column,
 {
     if (column >= model->info.column_count || !model->encoding[column].categories)
         return -1;
-    return tally_labels_find(model->encoding[column].categories, text);
+    return tally_category_find(model->encoding[column].column, text);
+}
+
+double tally_inference_date(const tally_inference *model, size_t column,
+                            const char *text)
+{
+    if (column >= model->info.column_count) return (double)NAN;
+    const tally_date_order order = model->encoding[column].column->date.order;
+    const tally_cell cell = {text, (uint32_t)strnlen(text, TALLY_WORD_MOST)};
+    double hours;
+
+    return order && tally_date_read(&cell, order, &hours) ? hours : (double)NAN;
 }

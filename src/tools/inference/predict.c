@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/scalar.h"
+#include "data/tabular/features/encoding.h"
 #include "model/model.h"
 #include "tools/inference/inference.h"
 
@@ -108,40 +109,72 @@ static bool is_index(double value, size_t count)
     return value >= -1 && value < (double)count && !(floor(value) < value);
 }
 
-static tally_status encode(const tally_inference *m, size_t sample, const double *x,
-                           tally_real *features)
+static const char finite_number[] = "a number that is finite after normalization";
+
+static tally_status encode_row(const tally_inference *m, size_t sample, const double *x,
+                               tally_feature_writer w)
 {
-    const tally_input_encoding identity = {.by = 1, .missing = (double)NAN};
+    for (size_t i = 0; i < m->info.column_count; i++) {
+        const tally_column *c = m->encoding[i].column;
+        const double value = isnan(x[i]) ? m->encoding[i].missing : x[i];
 
-    for (size_t i = 0; i < m->info.input.size; i++) {
-        const tally_input_encoding *e = m->encoding ? &m->encoding[i] : &identity;
-        const double value = isnan(x[i]) ? e->missing : x[i];
-
-        if (!e->categories) {
-            const double z = (value - e->from) / e->by;
-
-            *features = (tally_real)(e->asinh ? asinh(z) : z);
-            if (isfinite(*features++)) continue;
-            return refuse_value(m, sample, i, x[i],
-                                "a number that is finite after normalization");
+        if (c->kind == TALLY_NUMBER) {
+            if (!isfinite(tally_column_scale(c, value)))
+                return refuse_value(m, sample, i, x[i], finite_number);
+            tally_encode_number(&w, c, value);
+        } else {
+            if (!is_index(value, m->columns[i].category_count))
+                return refuse_value(m, sample, i, x[i],
+                                    "the index of a category, or -1");
+            tally_encode_category(&w, c, (int32_t)value);
         }
-        if (!is_index(value, e->categories->count))
-            return refuse_value(m, sample, i, x[i], "the index of a category, or -1");
-        memset(features, 0, e->categories->count * sizeof *features);
-        if (value >= 0) features[(size_t)value] = 1;
-        features += e->categories->count;
     }
     return TALLY_OK;
 }
 
-tally_status tally_inference_predict(tally_inference *m, const double *x, size_t count,
-                                     tally_real *y)
+static tally_status encode(const tally_inference *m, size_t sample, const double *x,
+                           tally_real *features)
+{
+    if (m->info.column_count)
+        return encode_row(m, sample, x, (tally_feature_writer){.dense = features});
+    for (size_t i = 0; i < m->info.input.size; i++) {
+        features[i] =
+            (tally_real)(m->encoding ? (x[i] - m->encoding[i].from) / m->encoding[i].by
+                                     : x[i]);
+        if (!isfinite(features[i]))
+            return refuse_value(m, sample, i, x[i], finite_number);
+    }
+    return TALLY_OK;
+}
+
+static tally_status predict_sparse_rows(tally_inference *m, const double *x,
+                                        size_t count, tally_real *y)
+{
+    enum { BATCH = 1024 };
+
+    __attribute__((cleanup(tally_sparse_batch_close))) tally_sparse_batch rows = {0};
+
+    for (size_t first = 0; first < count; first += BATCH) {
+        const size_t n = tally_min(count - first, BATCH);
+
+        TALLY_TRY(tally_sparse_batch_begin(&rows, n));
+        TALLY_TRY(
+            tally_sparse_batch_reserve(&rows, n * tally_schema_entries(&m->table)));
+        for (size_t i = first; i < first + n; i++) {
+            TALLY_TRY(encode_row(m, i, x + i * m->info.input.size,
+                                 (tally_feature_writer){.sparse = &rows}));
+            tally_sparse_batch_end_sample(&rows);
+        }
+        TALLY_TRY(tally_inference_predict_sparse(
+            m, &rows, y + first * m->info.output.size, NULL));
+    }
+    return TALLY_OK;
+}
+
+static tally_status predict_dense(tally_inference *m, const double *x, size_t count,
+                                  tally_real *y)
 {
     const size_t batch = tally_min(count, tally_inference_batch(&m->source));
-
-    TALLY_TRY(tally_inference_check_predicts(m));
-    TALLY_TRY(tally_inference_check_encoding(m));
-    if (count == 0) return TALLY_OK;
     TALLY_SCOPED tally_real *features =
         tally_allocate(batch * m->source.features, sizeof *features);
 
@@ -155,6 +188,18 @@ tally_status tally_inference_predict(tally_inference *m, const double *x, size_t
         TALLY_TRY(tally_inference_predict_features(
             m, features, n, y + first * m->info.output.size, NULL));
     }
+    return TALLY_OK;
+}
+
+tally_status tally_inference_predict(tally_inference *m, const double *x, size_t count,
+                                     tally_real *y)
+{
+    TALLY_TRY(tally_inference_check_predicts(m));
+    TALLY_TRY(tally_inference_check_encoding(m));
+    if (count == 0) return TALLY_OK;
+    TALLY_TRY(m->info.column_count && tally_inference_takes_sparse(m)
+                  ? predict_sparse_rows(m, x, count, y)
+                  : predict_dense(m, x, count, y));
     const tally_column *target = &m->table.target;
     for (size_t i = 0; target->kind == TALLY_NUMBER && i < count; i++)
         y[i] = (tally_real)((double)y[i] * target->by + target->from);

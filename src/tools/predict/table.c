@@ -9,6 +9,7 @@
 #include <string.h>
 
 typedef struct table {
+    tally_sparse_source sparse; /* first */
     const tally_about *about;
     void *options;     /* a tally_csv: how the training file was written */
     tally_frame frame; /* the current batch */
@@ -18,21 +19,38 @@ typedef struct table {
 static tally_status fetch(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
 {
-    const predict_input *r = s->inner;
-    const table *t = r->inner;
+    const table *t = s->inner;
 
     (void)split;
     for (size_t i = 0; i < n; i++) {
-        tally_frame_sample(&t->frame, &r->schema, (size_t)rows[i], x + i * s->features,
-                           &label[i]);
+        tally_frame_sample(&t->frame, t->reader.values.schema, (size_t)rows[i],
+                           x + i * s->features, &label[i]);
         label[i] = 0; /* unused */
     }
     return TALLY_OK;
 }
 
+static tally_status fetch_sparse(const tally_source *s, tally_split split,
+                                 const uint64_t *rows, size_t n, tally_sparse_batch *x,
+                                 int32_t *label)
+{
+    const table *t = s->inner;
+    const tally_frame *f = &t->frame;
+
+    (void)split;
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(tally_frame_append(f, t->reader.values.schema,
+                                     f->cell + rows[i] * f->width,
+                                     (size_t)t->sparse.mean_entries, x, &label[i]));
+    return TALLY_OK;
+}
+
 static const tally_source_ops batch_source = {
-    .about = {.name = "rows", .brief = "rows of a file", .paper = ""},
-      .fetch = fetch
+    .about = {.name = "rows",
+              .brief = "rows of a file",
+              .paper = "",
+              .brings = "provides sparse_rows"},
+    .fetch = fetch
 };
 
 static void begin_batch(predict_input *r)
@@ -116,11 +134,13 @@ static tally_status open(predict_input *r, const predict_request *a)
     r->row = &t->reader.values.file;
     r->form = &t->reader.values.file.dialect;
     r->cells = &t->reader.values.file.record;
+    t->sparse =
+        (tally_sparse_source){fetch_sparse, (double)tally_schema_entries(&r->schema)};
     r->source = (tally_source){.ops = &batch_source,
                                .features = tally_schema_features(&r->schema),
                                .classes = tally_schema_classes(&r->schema),
                                .train_count = PREDICT_BATCH,
-                               .inner = r};
+                               .inner = t};
     r->split = TALLY_TRAIN;
     return TALLY_OK;
 }

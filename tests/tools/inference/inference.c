@@ -68,6 +68,7 @@ Test(inference, describes_and_predicts_a_table)
     cr_expect_str_eq(info->columns[1].categories[1], "red");
     cr_expect_eq(tally_inference_category(m, 1, "RED"), 1);
     cr_expect_eq(tally_inference_category(m, 1, "green"), -1);
+    cr_expect(isnan(tally_inference_date(m, 0, "2024-01-01")));
     cr_expect_eq(tally_inference_category(m, 0, "red"), -1);
     expect_fail(tally_inference_predict_texts(m, &(const char *){"a"}, NULL, 1, p),
                 OPTION, "not a text classifier");

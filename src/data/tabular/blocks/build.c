@@ -62,7 +62,8 @@ static bool keeps(builder *b, const tally_real *row)
 
     for (const tally_csv_slot *s = r->slot; s < label; s++)
         is_incomplete |=
-            isnan(row[s->place]) && (!plan || plan->column[s->column].is_required);
+            isnan(row[s->place]) && (plan ? plan->column[s->column].is_required
+                                          : tally_column_is_required(s->to));
     b->incomplete += is_incomplete;
     return !isnan(row[label->place]) && (!is_incomplete || r->values.schema->fills);
 }

@@ -16,8 +16,9 @@ typedef struct tally_table_split {
 
 /* Arrays of three are indexed by tally_split. */
 typedef struct tally_dense_table {
-    const tally_csv *options; /* borrowed */
-    const char *known;        /* the schema that the source was given, or NULL */
+    tally_sparse_source sparse; /* first; its mean_entries is also the maximum */
+    const tally_csv *options;   /* borrowed */
+    const char *known;          /* the schema that the source was given, or NULL */
     tally_example_files files;
     tally_unit *file[3];  /* their sizes and stamps */
     bool has_pipe;        /* one of them is standard input */

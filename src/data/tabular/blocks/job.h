@@ -40,7 +40,8 @@ typedef struct tally_column_plan {
 
 typedef struct tally_table_plan {
     bool fills, lacks_header;
-    size_t count;               /* columns, without the label */
+    bool has_vocabularies; /* otherwise all columns with many categories are hashed */
+    size_t count;          /* columns, without the label */
     tally_column_plan column[]; /* the label comes last */
 } tally_table_plan;
 

@@ -133,7 +133,8 @@ static tally_status merge_notation(tally_column *c, const tally_column_head *hea
     return TALLY_OK;
 }
 
-/* The unit's layout gets the ids that its categories have among those of all units. */
+/* The unit's layout gets the ids that its categories have among those of all units; in a full column,
+ * the complements of their hashes. */
 static tally_status merge_categories(merger *m, column *c, size_t i,
                                      const tally_column_head *head)
 {
@@ -144,7 +145,7 @@ static tally_status merge_categories(merger *m, column *c, size_t i,
     tally_category_sketch sketch;
 
     c->is_full |= head->is_full;
-    u->categories = c->is_full ? 0 : head->categories;
+    u->categories = head->categories;
     int32_t *id = u->categories
                       ? tally_arena_allocate(&m->job->memory, u->categories, sizeof *id)
                       : NULL;
@@ -158,6 +159,7 @@ static tally_status merge_categories(merger *m, column *c, size_t i,
         const char *name = tally_summary_take_text(&u->summary);
 
         tally_category_sketch_add(&c->sketch, count.hash, count.rows);
+        if (id) id[count.id] = ~(int32_t)count.hash;
         if (c->is_full || !id) continue;
         TALLY_TRY(tally_labels_take(l, place, name, &id[count.id]));
         c->rows[id[count.id]] += count.rows;
@@ -216,12 +218,13 @@ static tally_status number_categories(merger *m, const column *c)
     if (!order)
         return TALLY_FAIL(MEMORY, "no memory for the categories of %s",
                           c->slot.to->name);
-    TALLY_TRY(tally_settle_categories(&m->total, c->slot.to, c->rows, order));
+    TALLY_TRY(tally_settle_categories(&m->total, c->slot.to, c->rows, false, order));
     for (size_t i = 0; i < m->units; i++) {
         int32_t *id = m->layout[i].category[c->slot.place];
 
         for (size_t k = 0; k < m->unit[i].categories; k++)
-            id[k] = order[id[k]];
+            id[k] = id[k] < 0 ? tally_category_bucket(c->slot.to, (uint32_t)~id[k])
+                              : order[id[k]];
     }
     return TALLY_OK;
 }
@@ -244,11 +247,9 @@ static tally_status merge_column(merger *m, size_t k)
         TALLY_TRY(merge_unit(m, &c, i));
     if (!v->learns || m->is_revised) return TALLY_OK;
     TALLY_TRY(tally_csv_values_finish(v, &c.slot));
-    if (c.is_full && !*to->why)
-        snprintf(to->why, sizeof to->why, "about %.0f distinct values",
-                 tally_category_sketch_distinct(&c.sketch));
     if (!is_label && to->kind != TALLY_IGNORED)
-        tally_settle_judge(to, v->rows, v->gaps[k].missing);
+        tally_settle_judge(v, k,
+                           c.is_full ? tally_category_sketch_distinct(&c.sketch) : 0);
     return to->kind == TALLY_CATEGORY ? number_categories(m, &c) : TALLY_OK;
 }
 
@@ -263,7 +264,7 @@ static void settle_missing(merger *m)
     bool is_count_wrong = false;
 
     for (size_t k = 0; k < plan->count; k++) {
-        const bool is_used = v->schema->column[k].kind != TALLY_IGNORED;
+        const bool is_used = tally_column_is_required(&v->schema->column[k]);
         const tally_csv_gaps *g = &v->gaps[k];
 
         is_count_wrong |= is_used != plan->column[k].is_required &&
@@ -279,7 +280,7 @@ static void settle_missing(merger *m)
     if (!m->is_revised) return;
     plan->fills = fills;
     for (size_t k = 0; k < plan->count; k++)
-        plan->column[k].is_required = v->schema->column[k].kind != TALLY_IGNORED;
+        plan->column[k].is_required = tally_column_is_required(&v->schema->column[k]);
 }
 
 static tally_status fit_scales(const merger *m)

@@ -61,10 +61,9 @@ static tally_status examine(tally_csv_reader *r, tally_strbuf *out)
     for (size_t k = 0; k < schema->count; k++) {
         tally_column *c = &schema->column[k];
 
-        if (c->kind != TALLY_IGNORED)
-            tally_settle_judge(c, v->rows, v->gaps[k].missing);
+        if (c->kind != TALLY_IGNORED) tally_settle_judge(v, k, 0);
         if (v->gaps[k].words) c->kind = TALLY_IGNORED;
-        plan->column[k].is_required = c->kind != TALLY_IGNORED;
+        plan->column[k].is_required = tally_column_is_required(c);
     }
     plan->fills = tally_settle_fills(
         v->options, tally_frame_count_incomplete(v->frame, schema), v->rows);
@@ -107,15 +106,29 @@ static tally_status compute(void *context, tally_strbuf *out)
     return tally_strbuf_status(out);
 }
 
+/* Every rank holds the categories of every unit, which only a small table can afford. */
+static bool has_vocabularies(const tally_table_job *j)
+{
+    enum { MAX_BYTES = 32 << 20 };
+
+    const tally_file_list *l = tally_dense_table_files(j->table, j->split);
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < l->count; i++)
+        bytes += j->table->file[j->split][i].bytes * tally_table_expansion(l->path[i]);
+    return !tally_group_get()->local && bytes <= MAX_BYTES;
+}
+
 tally_status tally_table_job_plan(tally_table_job *j)
 {
     tally_strbuf result = {0};
     const tally_status status = tally_group_once(
-        "table plan 1", TALLY_PER_JOB, tally_table_job_key(j, 0), compute, j, &result);
+        "table plan 2", TALLY_PER_JOB, tally_table_job_key(j, 0), compute, j, &result);
 
     j->plan = tally_arena_adopt(&j->memory, result.at);
     TALLY_TRY(status);
     TALLY_TRY(tally_arena_check(&j->memory, "the columns of a table"));
+    j->plan->has_vocabularies = has_vocabularies(j);
     j->plan_bytes = plan_bytes(j->plan->count);
     j->schema = (const char *)j->plan + j->plan_bytes;
     return TALLY_OK;
@@ -131,6 +144,8 @@ tally_status tally_table_job_schema(const tally_table_job *j, tally_schema *sche
         if (planned->is_category) c->kind = TALLY_CATEGORY;
         c->declared = planned->declared;
         c->words = tally_csv_categories(j->table->options, k == schema->count);
+        if (k < schema->count && !j->plan->has_vocabularies)
+            c->words.most = j->table->options->words_most + 1;
         c->words.reals = planned->reals;
     }
     schema->fills = j->plan->fills;

@@ -4,7 +4,9 @@
 #include "data/tabular/blocks/settle.h"
 
 #include "base/text.h"
+#include "data/tabular/blocks/statistics.h"
 #include "data/tabular/csv/csv_summary.h"
+#include "data/tabular/features/association.h"
 #include "data/tabular/label_checks.h"
 
 #include <stdio.h>
@@ -13,19 +15,31 @@ enum { FILL_AUTO, FILL_TRUE, FILL_FALSE };
 
 enum { OWN_WORDS = 16 }; /* more, in most rows another one: they name the rows */
 
+enum {
+    NOISE_FACTOR = 10
+}; /* of min_frequency, in a column that seems unrelated to the label */
+
 enum { FEW_ROWS = 10 }; /* fill=auto drops this many in any case */
 
-void tally_settle_judge(tally_column *c, size_t rows, size_t missing)
+void tally_settle_judge(const tally_csv_values *v, size_t column, double distinct)
 {
-    const bool is_category = c->kind == TALLY_CATEGORY;
-    const size_t words = c->words.count;
+    const tally_csv *o = v->options;
+    tally_column *c = &v->schema->column[column];
+    const size_t rows = v->rows, missing = v->gaps[column].missing;
+    const bool is_category = c->kind == TALLY_CATEGORY && !*c->why;
+    const size_t words =
+        distinct > 0 ? (size_t)fmax(distinct, (double)c->words.most) : c->words.count;
+    const bool has_many = is_category && words > o->words_most;
 
+    if (has_many)
+        c->buckets =
+            distinct > 0 ? tally_category_buckets((double)words, o->buckets) : 1;
     if (missing == rows)
         snprintf(c->why, sizeof c->why, "no values");
-    else if (is_category && words == c->words.most && !*c->why)
-        snprintf(c->why, sizeof c->why, "more than %zu distinct value%s", words - 1,
-                 tally_text_plural(words - 1));
-    else if (is_category && words > OWN_WORDS && 2 * words > rows && !*c->why)
+    else if (has_many && !tally_csv_embeds(o))
+        snprintf(c->why, sizeof c->why, "more than %zu distinct value%s",
+                 (size_t)o->words_most, tally_text_plural(o->words_most));
+    else if (is_category && words > OWN_WORDS && 2 * words > rows)
         snprintf(c->why, sizeof c->why, "most rows have a unique value");
     else if (2 * missing > rows)
         snprintf(c->why, sizeof c->why, "%zu %s no value", missing,
@@ -34,7 +48,8 @@ void tally_settle_judge(tally_column *c, size_t rows, size_t missing)
 }
 
 tally_status tally_settle_categories(const tally_csv_values *v, tally_column *c,
-                                     const uint64_t *rows, int32_t *order)
+                                     const uint64_t *rows, bool is_noise,
+                                     int32_t *order)
 {
     const size_t n = c->words.count;
     TALLY_SCOPED int32_t *merged = tally_allocate(n + 1, sizeof *merged);
@@ -46,11 +61,21 @@ tally_status tally_settle_categories(const tally_csv_values *v, tally_column *c,
     }
     TALLY_TRY(tally_labels_end(&c->words, order, n));
     if (v->schema->exact) return TALLY_OK;
-    TALLY_TRY(tally_labels_check(c, v->options->alike,
-                                 c == &v->schema->target ? v->file.dialect.file : NULL,
-                                 merged));
+    if (c->buckets)
+        tally_categories_prune(
+            c, v->options->min_frequency * (is_noise ? NOISE_FACTOR : 1), merged);
+    else
+        TALLY_TRY(tally_labels_check(
+            c, v->options->alike, c == &v->schema->target ? v->file.dialect.file : NULL,
+            merged));
     for (size_t i = 0; i < n; i++)
         order[i] = merged[order[i]];
+    if (c->buckets == 1 && c->words.count == 0) {
+        c->kind = TALLY_IGNORED;
+        snprintf(c->why, sizeof c->why, "%s",
+                 is_noise ? "no effect on the label; --data.embed true keeps it"
+                          : "all values are rarer than --data.min_frequency");
+    }
     return TALLY_OK;
 }
 
@@ -121,8 +146,50 @@ static tally_status renumber(const tally_csv_values *v, tally_column *c, size_t 
 
         if (id >= 0) rows[(size_t)id]++;
     }
-    TALLY_TRY(tally_settle_categories(v, c, rows, order));
+    bool is_noise = false;
+
+    if (c->buckets == 1 && v->options->embed == TALLY_EMBED_AUTO && !c->declared)
+        TALLY_TRY(tally_grouping_is_noise(
+            f, v->schema, (tally_grouping){place, c->words.count, 0, 1}, &is_noise));
+    TALLY_TRY(tally_settle_categories(v, c, rows, is_noise, order));
     tally_frame_renumber(v->frame, place, order);
+    return TALLY_OK;
+}
+
+static double estimate_distinct(const tally_frame *f, const tally_column *c,
+                                size_t place)
+{
+    tally_category_sketch sketch = {0};
+    char name[TALLY_WORD_MOST];
+
+    if (c->kind != TALLY_CATEGORY || c->words.count < c->words.most) return 0;
+    for (size_t i = 0; i < c->words.count; i++) {
+        tally_labels_name(&c->words, i, name);
+        tally_category_sketch_add(&sketch, tally_category_hash(name, strlen(name)), 1);
+    }
+    for (size_t i = 0; i < f->count; i++)
+        if (f->cell[i * f->width + place] < -1)
+            tally_category_sketch_add(
+                &sketch, tally_frame_hash_of(f->cell[i * f->width + place]), 1);
+    return tally_category_sketch_distinct(&sketch);
+}
+
+static tally_status drop_noisy_periods(const tally_frame *f, const tally_schema *schema)
+{
+    for (size_t k = 0; k < schema->count; k++) {
+        tally_date_column *d = &schema->column[k].date;
+        tally_date_term term[TALLY_DATE_TERMS_MAX];
+        bool is_noise = false;
+
+        if (!d->period) continue;
+        const tally_date_term *t = &term[tally_date_terms(d, term) - 1];
+        const size_t i = f->place[k];
+
+        TALLY_TRY(tally_grouping_is_noise(
+            f, schema, (tally_grouping){i, t->width, t->origin - f->base[i], t->unit},
+            &is_noise));
+        if (is_noise) d->period = 0;
+    }
     return TALLY_OK;
 }
 
@@ -135,7 +202,7 @@ tally_status tally_settle_frame(const tally_csv_values *v)
         tally_column *c = &schema->column[i];
 
         if (c->kind != TALLY_IGNORED)
-            tally_settle_judge(c, f->count, v->gaps[i].missing);
+            tally_settle_judge(v, i, estimate_distinct(f, c, f->place[i]));
         TALLY_TRY(renumber(v, c, f->place[i]));
     }
     TALLY_TRY(renumber(v, &schema->target, f->width - 1));
@@ -144,5 +211,7 @@ tally_status tally_settle_frame(const tally_csv_values *v)
     schema->fills = tally_settle_fills(v->options, incomplete, f->count);
     if (v->missing) tally_frame_drop_missing(f, schema, 0);
     TALLY_TRY(tally_settle_check_trainable(v));
-    return tally_frame_measure(f, schema, v->options->scale);
+    TALLY_TRY(tally_frame_measure(f, schema, v->options->scale));
+    return v->options->embed == TALLY_EMBED_AUTO ? drop_noisy_periods(f, schema)
+                                                 : TALLY_OK;
 }

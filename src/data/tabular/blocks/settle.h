@@ -13,13 +13,15 @@ tally_status tally_settle_check_read(const tally_csv_values *v);
 tally_status tally_settle_check_kept(const tally_csv_values *v);
 tally_status tally_settle_check_trainable(const tally_csv_values *v);
 
-/* Drops a column that cannot be a feature, and says why. */
-void tally_settle_judge(tally_column *c, size_t rows, size_t missing);
+/* Drops a column that cannot be a feature, and says why; gives buckets to one with many categories.
+ * distinct: their estimated number if they have exceeded its limit, else 0. */
+void tally_settle_judge(const tally_csv_values *v, size_t column, double distinct);
 
 /* Sorts the categories of c and merges their spellings.  Both arrays are indexed by the id with which a
- * category arrived; order <- its number. */
+ * category arrived; order <- its number, or -1 for a rare one.  is_noise: features/association.h. */
 tally_status tally_settle_categories(const tally_csv_values *v, tally_column *c,
-                                     const uint64_t *rows, int32_t *order);
+                                     const uint64_t *rows, bool is_noise,
+                                     int32_t *order);
 
 /* Whether missing values are imputed, if so many of the rows have one. */
 bool tally_settle_fills(const tally_csv *o, size_t incomplete, size_t rows);

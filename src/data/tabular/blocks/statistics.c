@@ -222,7 +222,7 @@ tally_status tally_number_summaries_fit(tally_column *c,
         merge_moments(&m, &unit[k].moments);
     TALLY_TRY(tally_column_fit(
         c, &(tally_column_range){0, m.mean, m.min, m.max, m.squares, m.count}, scale));
-    if (scale == TALLY_TABLE_AUTO &&
+    if (scale == TALLY_TABLE_AUTO && !c->date.order &&
         tally_heavy_tails_possible(c, fmax(m.max - m.mean, m.mean - m.min),
                                    (size_t)m.count))
         fit_tails(c, &m, unit, units, has_target);

@@ -90,8 +90,8 @@ static tally_status read_value(tally_unit_reader *u, const tally_csv_slot *s,
     static const char zeros[TALLY_STREAM_ZEROS];
     const tally_arrow_column *c = &u->arrow->column[s->cell];
 
-    if (s->to->kind == TALLY_NUMBER && !*s->to->unit && has_numbers(c) &&
-        !tally_arrow_is_null(c, u->row)) {
+    if (s->to->kind == TALLY_NUMBER && !*s->to->unit && !s->to->date.order &&
+        has_numbers(c) && !tally_arrow_is_null(c, u->row)) {
         const double x = tally_arrow_number(c, u->row);
 
         if (isfinite((tally_real)x) && (x < u->marker_min || x > u->marker_max)) {

@@ -58,8 +58,18 @@ static const tally_option options[] = {
         CHOICE, tally_csv, alike, "auto", TALLY_SIMILAR_CHOICES,
         "categories that differ only in case or trailing punctuation; one: "
         "merge; apart: keep; auto: a rare one is merged, or as a label refused"),
-    TALLY_OPTION(COUNT, tally_csv, words_most, "100", "[1, 65536]",
-                 "a categorical column with more distinct values is dropped"),
+    TALLY_OPTION(
+        COUNT, tally_csv, words_most, "100", "[1, 65536]",
+        "a categorical column with more distinct values is embedded or dropped"),
+    TALLY_OPTION(
+        CHOICE, tally_csv, embed, "auto", "auto|true|false",
+        "embed such columns; auto: unless words_most is changed, or a small table shows no effect on the label"),
+    TALLY_OPTION(COUNT, tally_csv, min_frequency, "5", "[1, 1000000000]",
+                 "embedded categories with fewer rows share one feature"),
+    TALLY_OPTION(COUNT, tally_csv, buckets, "262144", "[2, 16777216]",
+                 "maximum number of features of a hashed column"),
+    TALLY_OPTION(FLAG, tally_csv, dates, "true", NULL,
+                 "turn dates into features, instead of reading them as text"),
     TALLY_OPTION(CHOICE, tally_csv, scale, "auto", TALLY_TABLE_SCALES "|auto",
                  TALLY_TABLE_SCALE_HELP
                  ", auto: standard, or asinh for extreme outliers"),
@@ -126,6 +136,46 @@ static void finish_note(tally_source *s, const tally_dense_table *t)
     if (t->known && *t->known) warn_of_other_label(s, &t->schema);
 }
 
+/* Into `dense`, or else into `sparse`. */
+static tally_status fetch_into(const tally_source *s, tally_split split,
+                               const uint64_t *rows, size_t n, tally_feature_writer x,
+                               int32_t *label)
+{
+    const tally_dense_table *t = s->inner;
+    const tally_table_split *of =
+        &t->split[split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN : split];
+    tally_cursor c = {0};
+
+    TALLY_TRY(tally_source_check_rows(s, rows, n, of->count));
+    for (size_t i = 0; i < n; i++) {
+        TALLY_TRY(tally_store_seek(of->store, of->first + rows[i], &c));
+        const tally_frame *f = &of->layout[c.unit];
+        const tally_real *row = (const tally_real *)c.array->at + c.row * f->width;
+
+        if (x.dense)
+            tally_frame_convert(f, &t->schema, row, x.dense + i * s->features,
+                                &label[i]);
+        else
+            TALLY_TRY(tally_frame_append(f, &t->schema, row,
+                                         (size_t)t->sparse.mean_entries, x.sparse,
+                                         &label[i]));
+    }
+    return TALLY_OK;
+}
+
+static tally_status fetch(const tally_source *s, tally_split split,
+                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
+{
+    return fetch_into(s, split, rows, n, (tally_feature_writer){.dense = x}, label);
+}
+
+static tally_status fetch_sparse(const tally_source *s, tally_split split,
+                                 const uint64_t *rows, size_t n, tally_sparse_batch *x,
+                                 int32_t *label)
+{
+    return fetch_into(s, split, rows, n, (tally_feature_writer){.sparse = x}, label);
+}
+
 static tally_status open(tally_source *s)
 {
     tally_dense_table *t = s->inner = calloc(1, sizeof *t);
@@ -139,32 +189,20 @@ static tally_status open(tally_source *s)
     if (tally_dense_table_is_one_file(t)) t->split[TALLY_TEST] = t->split[TALLY_TRAIN];
     finish_note(s, t);
     s->features = tally_schema_features(&t->schema);
+    if (s->features > UINT32_MAX)
+        return TALLY_FAIL(
+            OPTION,
+            "the table has %zu features, expected fewer than 2^32; lower --data.buckets",
+            s->features);
+    if (tally_schema_is_sparse(&t->schema))
+        t->sparse = (tally_sparse_source){fetch_sparse,
+                                          (double)tally_schema_entries(&t->schema)};
     s->classes = tally_schema_classes(&t->schema);
     s->train_count = t->split[TALLY_TRAIN].count;
     s->validate_count = t->split[TALLY_VALIDATE].count;
     s->test_count = t->split[TALLY_TEST].count;
     for (tally_split i = TALLY_TRAIN; i <= TALLY_TEST; i++)
         TALLY_TRY(add_extents(s, i, &t->split[i]));
-    return TALLY_OK;
-}
-
-static tally_status fetch(const tally_source *s, tally_split split,
-                          const uint64_t *rows, size_t n, tally_real *x, int32_t *label)
-{
-    const tally_dense_table *t = s->inner;
-    const tally_table_split *of =
-        &t->split[split == TALLY_VALIDATE && !s->validate_count ? TALLY_TRAIN : split];
-    tally_cursor c = {0};
-
-    TALLY_TRY(tally_source_check_rows(s, rows, n, of->count));
-    for (size_t i = 0; i < n; i++) {
-        TALLY_TRY(tally_store_seek(of->store, of->first + rows[i], &c));
-        const tally_frame *f = &of->layout[c.unit];
-
-        tally_frame_convert(f, &t->schema,
-                            (const tally_real *)c.array->at + c.row * f->width,
-                            x + i * s->features, &label[i]);
-    }
     return TALLY_OK;
 }
 
@@ -185,7 +223,7 @@ static void close(tally_source *s)
 /* run/plan adds what depends on the size of the table.  A learning rate
  * that is given with a model was chosen for the general default optimizer. */
 static const char declaration[] = TALLY_HOLDS_OUT
-    "provides tabular csv_columns\n"
+    "provides tabular csv_columns sparse_rows\n"
     "if scale=none provides unscaled_features\n"
     "model=mlp:hidden=128x128\n"
     "if !given:rate implies fallback.rule=adamw\n"

@@ -4,10 +4,12 @@
  *     an index or identifier         dropped
  *     mostly numbers                 numeric, unless they are codes, or a few levels with
  *                                    a word among them, such as 2, 3, 4, "5 or more"
+ *     mostly dates                   a number of hours
  *     otherwise                      categorical */
 
 #include "data/tabular/csv/csv_columns.h"
 
+#include "base/scalar.h"
 #include "base/text.h"
 #include "data/tabular/csv/identifiers.h"
 #include "data/tabular/label_checks.h"
@@ -110,10 +112,20 @@ static tally_column_kind infer_kind(const tally_dialect *f, size_t k)
                : TALLY_CATEGORY;
 }
 
+bool tally_csv_embeds(const tally_csv *o)
+{
+    enum { DEFAULT_WORDS = 100 };
+
+    return o->embed == TALLY_EMBED_TRUE ||
+           (o->embed == TALLY_EMBED_AUTO && o->words_most == DEFAULT_WORDS);
+}
+
 tally_labels tally_csv_categories(const tally_csv *o, bool is_label)
 {
-    return (tally_labels){.most =
-                              (size_t)(is_label ? o->classes_most : o->words_most + 1),
+    const size_t max =
+        tally_max(o->words_most, tally_csv_embeds(o) ? TALLY_VOCABULARY_MAX : 0);
+
+    return (tally_labels){.most = (size_t)(is_label ? o->classes_most : max + 1),
                           .words = true,
                           .reals = true,
                           .as_typed = true};
@@ -125,12 +137,17 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
     const char *why = listed == IN_IGNORE ? "listed in ignore" : NULL;
 
     if (f->notation.exact && !why) listed = IN_NUMBERS;
-    if (listed == UNLISTED) why = tally_identifier_reason(f, k);
+    if (listed == UNLISTED &&
+        !(tally_csv_embeds(o) && tally_identifier_may_recur(f, k)))
+        why = tally_identifier_reason(f, k);
     c->kind = why                    ? TALLY_IGNORED
               : listed == IN_NUMBERS ? TALLY_NUMBER
               : listed == IN_WORDS   ? TALLY_CATEGORY
                                      : infer_kind(f, k);
     c->declared = listed != UNLISTED;
+    if (o->dates && c->kind == TALLY_CATEGORY && !c->declared)
+        c->date = tally_date_detect(&f->profile[k].dates, f->profile[k].values);
+    if (c->date.order) c->kind = TALLY_NUMBER;
     c->by = 1;
     c->words = tally_csv_categories(o, false);
     memcpy(c->unit, f->profile[k].unit, sizeof c->unit);

@@ -14,6 +14,11 @@ typedef struct tally_csv_slot {
     tally_column *to; /* that column, or the label */
 } tally_csv_slot;
 
+enum { TALLY_EMBED_AUTO, TALLY_EMBED_TRUE, TALLY_EMBED_FALSE };
+
+/* Whether columns with more than words_most categories are kept. */
+bool tally_csv_embeds(const tally_csv *o);
+
 /* Infers schema from the start of a training file; set schema->exact first.  Returns
  * TALLY_OPTION if an option names an unknown column, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,

@@ -58,7 +58,9 @@ static void list_gaps(text *t, const tally_csv_values *v, size_t first, size_t e
     size_t count = 0;
 
     for (size_t k = first; k < end; k++)
-        if (is_used(v->schema, k) && v->gaps[k].missing && count++ < 4)
+        if ((k == v->schema->count ||
+             tally_column_is_required(&v->schema->column[k])) &&
+            v->gaps[k].missing && count++ < 4)
             ADD(t, "%s%s", count > 1 ? ", " : "", name_of(v->schema, k, name));
     if (count > 4) ADD(t, " and %zu more", count - 4);
 }
@@ -110,7 +112,14 @@ static void add_features(text *t, const tally_schema *schema)
 
         if (!is_used(schema, k) || !is_listed(t, i++, count)) continue;
         ADD(t, " %s%s", name_of(schema, k, name), c->asinh ? " (asinh)" : "");
-        if (c->kind == TALLY_CATEGORY)
+        if (c->date.order)
+            ADD(t, " (date)");
+        else if (tally_column_is_hashed(c))
+            ADD(t, " (hashed to %zu)", c->buckets);
+        else if (c->buckets)
+            ADD(t, " (%zu frequent value%s)", c->words.count,
+                tally_text_plural(c->words.count));
+        else if (c->kind == TALLY_CATEGORY)
             ADD(t, " (%zu value%s)", c->words.count, tally_text_plural(c->words.count));
     }
 }
@@ -166,7 +175,7 @@ static void add_imputed(text *t, const tally_csv_values *v)
     size_t imputed = 0;
 
     for (size_t k = 0; schema->fills && k < schema->count; k++)
-        if (is_used(schema, k)) imputed += v->gaps[k].missing;
+        if (tally_column_is_required(&schema->column[k])) imputed += v->gaps[k].missing;
     if (imputed) {
         ADD(t, "; %zu missing value%s imputed in ", imputed,
             tally_text_plural(imputed));
@@ -189,6 +198,7 @@ static void add_unknown(text *t, const tally_csv_values *v)
     if (!v->unknown) return;
     ADD(t, "; %zu cell%s with a category that training did not see", v->unknown,
         tally_text_plural(v->unknown));
+    if (tally_schema_has_embedded(v->schema)) ADD(t, " often enough");
     for (size_t k = 0; k < v->schema->count; k++)
         if (v->gaps[k].unknown && count++ < 2)
             ADD(t, "%s \"%s\" in %s", count > 1 ? "," : ", such as",

@@ -12,9 +12,9 @@
 typedef struct tally_csv {
     char *train, *test, *validation, *label, *target, *ignore, *words, *numbers,
         *missing, *encoding;
-    int header, separator, point, alike, scale, fill;
-    uint64_t classes_most, words_most;
-    bool default_missing;
+    int header, separator, point, alike, scale, fill, embed;
+    uint64_t classes_most, words_most, min_frequency, buckets;
+    bool default_missing, dates;
 } tally_csv;
 
 typedef struct tally_dialect {

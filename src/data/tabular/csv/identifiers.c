@@ -93,6 +93,12 @@ const char *tally_identifier_reason(const tally_dialect *f, size_t k)
                : NULL;
 }
 
+bool tally_identifier_may_recur(const tally_dialect *f, size_t k)
+{
+    return f->name && is_id_name(f->name[k]) && strlen(f->name[k]) > strlen("id") &&
+           !f->profile[k].counts && 2 * f->seen > TALLY_PREVIEW_RECORDS;
+}
+
 bool tally_identifier_is_code(const tally_dialect *f, size_t k)
 {
     const tally_profile *p = &f->profile[k];

@@ -11,4 +11,8 @@ const char *tally_identifier_reason(const tally_dialect *f, size_t k);
 /* Whether its numbers stand for categories: store ids, postal codes. */
 bool tally_identifier_is_code(const tally_dialect *f, size_t k);
 
+/* Whether a column such as user_id may repeat its values after the first rows, so that only counts over
+ * the whole table can tell if it identifies rows. */
+bool tally_identifier_may_recur(const tally_dialect *f, size_t k);
+
 #endif

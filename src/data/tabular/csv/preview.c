@@ -176,7 +176,10 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line)
     for (uint32_t i = 0; !point && !comma && i < c->n; i++)
         p->words += c->at[i] == ' ' || (unsigned char)c->at[i] >= 0xe0 ? 1 : 0.02;
     p->abbreviations |= c->n >= 2 && c->n <= 4 && consists_of(c, 'A', 'Z');
-    if (!point && !comma) return;
+    if (!point && !comma) {
+        tally_date_profile_add(&p->dates, c);
+        return;
+    }
     if (point && comma && (x < with_comma || x > with_comma)) {
         p->ambiguous = fabs(x) < fabs(with_comma) ? '.' : ',';
         p->example = *c;

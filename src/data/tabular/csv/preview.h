@@ -4,6 +4,7 @@
 #define TALLY_DATA_TABULAR_CSV_PREVIEW_H
 
 #include "data/tabular/csv/cells.h"
+#include "data/tabular/features/dates.h"
 
 enum {
     TALLY_PREVIEW_RECORDS = 1000,
@@ -42,6 +43,7 @@ typedef struct tally_profile {
     size_t line;        /* of the example */
     bool awaits_mark;   /* no record so far has shown the decimal mark */
     char unit[TALLY_UNIT_MOST];
+    tally_date_profile dates;
 } tally_profile;
 
 static inline size_t tally_preview_width(const tally_preview *p, size_t record)

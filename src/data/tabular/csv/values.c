@@ -178,7 +178,7 @@ static tally_status look_up(tally_csv_values *v, const tally_csv_slot *s,
     TALLY_TRY(tally_cell_string(c, place_of(v, s), v->schema->exact, word,
                                 &v->file.dialect.transcoded));
     if (v->learns) return tally_labels_take(l, place_of(v, s), word, id);
-    *id = tally_labels_find(l, word);
+    *id = tally_category_find(s->to, word);
     return *id < 0 && is_label ? refuse_class(v, s, word) : TALLY_OK;
 }
 
@@ -280,6 +280,21 @@ static tally_status read_number(tally_csv_values *v, const tally_csv_slot *s,
     return TALLY_OK;
 }
 
+/* Anything but a date is a missing value, such as 0000-00-00 or "pending". */
+static tally_status read_date(tally_csv_values *v, const tally_csv_slot *s,
+                              const tally_cell *c, tally_real *to)
+{
+    const tally_notation *n = &v->file.dialect.notation;
+    double hours;
+
+    if ((!n->missing || !tally_cell_is_listed(c, n)) &&
+        tally_date_read(c, s->to->date.order, &hours))
+        *to = tally_frame_encode(v->frame, s->place, hours);
+    else
+        *to = count_missing(v, s, c);
+    return TALLY_OK;
+}
+
 /* ---- the interface ---- */
 
 tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
@@ -287,6 +302,7 @@ tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
 {
     const tally_cell *c = &v->file.record.cell[s->cell];
 
+    if (s->to->date.order) return read_date(v, s, c, to);
     return s->to->kind == TALLY_NUMBER ? read_number(v, s, c, to)
                                        : read_category(v, s, c, to);
 }

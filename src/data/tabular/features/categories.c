@@ -1,0 +1,50 @@
+/* categories.c — the features of a column with many categories. */
+
+#include "data/tabular/features/categories.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+/* pandas writes 17 as 17.0 in a file where the column has a missing value. */
+uint32_t tally_category_hash(const char *text, size_t n)
+{
+    if (n > 2 && text[n - 2] == '.' && text[n - 1] == '0') n -= 2;
+    return (uint32_t)(XXH3_64bits(text, n) % TALLY_CATEGORY_HASHES);
+}
+
+/* A collision costs most where categories are few, and there spare buckets are cheap. */
+size_t tally_category_buckets(double distinct, size_t max)
+{
+    return (size_t)fmin(fmax(2 * distinct, fmin(64 * distinct, 1 << 15)), (double)max);
+}
+
+void tally_categories_prune(tally_column *c, size_t min_rows, int32_t *order)
+{
+    tally_labels *l = &c->words;
+    const size_t before = l->count;
+    const bool is_hashed = tally_column_is_hashed(c);
+    char name[TALLY_WORD_MOST];
+    int32_t kept = 0;
+
+    for (size_t i = 0; i < before; i++) {
+        if (!is_hashed && l->at[i].rows >= min_rows) {
+            order[i] = l->at[i].id = kept;
+            l->at[kept++] = l->at[i];
+            continue;
+        }
+        tally_labels_name(l, i, name);
+        order[i] = is_hashed ? tally_category_find(c, name) : -1;
+        free(l->at[i].text);
+    }
+    l->count = (size_t)kept;
+}
+
+int32_t tally_category_find(const tally_column *c, const char *text)
+{
+    if (tally_column_is_hashed(c))
+        return tally_category_bucket(c, tally_category_hash(text, strlen(text)));
+    return c->buckets ? tally_labels_find_exact(&c->words, text)
+                      : tally_labels_find(&c->words, text);
+}

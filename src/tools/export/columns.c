@@ -1,0 +1,156 @@
+/* columns.c — the features of a table with dates or embedded columns, in ONNX.
+ *
+ * It follows data/tabular/features/encoding.c, but every row has all entries, and unused ones are 0. */
+
+#include "tools/export/columns.h"
+
+#include "base/allocation.h"
+#include "data/tabular/features/encoding.h"
+
+typedef struct encoder {
+    onnx_graph *g;
+    onnx_value *index, *value; /* batch × 1; an index counts from its offset */
+    int64_t *offset;
+    size_t count;
+    onnx_value zero;
+} encoder;
+
+static onnx_value with(onnx_graph *g, const char *type, onnx_value x, double constant)
+{
+    return onnx_binary(g, type, x, onnx_scalar(g, constant));
+}
+
+static onnx_value cast(onnx_graph *g, onnx_value x, size_t type)
+{
+    return onnx_apply(g, "Cast", 1, &x, (onnx_attribute[]){onnx_int("to", type), {0}});
+}
+
+/* 1 or 0. */
+static onnx_value compare(onnx_graph *g, const char *type, onnx_value x,
+                          double constant)
+{
+    return cast(g, with(g, type, x, constant), ONNX_FLOAT);
+}
+
+static onnx_value clip(onnx_graph *g, onnx_value x, double min, double max)
+{
+    return onnx_apply(g, "Clip", 3,
+                      (onnx_value[]){x, onnx_scalar(g, min), onnx_scalar(g, max)},
+                      NULL);
+}
+
+static void add(encoder *e, size_t width, onnx_value index, onnx_value value)
+{
+    e->index[e->count] = index;
+    e->value[e->count++] = value;
+    e->offset[e->count] = e->offset[e->count - 1] + (int64_t)width;
+}
+
+/* An index outside the width sets no feature. */
+static void add_one_hot(encoder *e, size_t width, onnx_value index)
+{
+    const onnx_value inside = clip(e->g, index, 0, (double)width - 1);
+
+    add(e, width, inside, onnx_is_zero(e->g, onnx_binary(e->g, "Sub", index, inside)));
+}
+
+static void add_category(encoder *e, const tally_column *c, onnx_value x)
+{
+    onnx_graph *g = e->g;
+
+    if (c->buckets)
+        x = onnx_binary(
+            g, "Add", x,
+            with(g, "Mul", compare(g, "Less", x, 0), (double)c->words.count + 1));
+    add_one_hot(e, c->words.count + c->buckets, x);
+}
+
+static void add_term(encoder *e, const tally_date_term *t, onnx_value hours,
+                     onnx_value present)
+{
+    onnx_graph *g = e->g;
+    const double width = (double)t->width;
+
+    if (t->kind == TALLY_DATE_ABSENT) {
+        add(e, 1, e->zero, onnx_is_zero(g, present));
+        return;
+    }
+    const onnx_value u = with(g, "Div", with(g, "Sub", hours, t->origin), t->unit);
+
+    if (t->kind == TALLY_DATE_PERIOD) {
+        add_one_hot(e, t->width, onnx_unary(g, "Floor", u));
+    } else if (t->kind == TALLY_DATE_CYCLE) {
+        const onnx_value cycles = onnx_unary(g, "Floor", with(g, "Div", u, width));
+        const onnx_value rest = onnx_binary(g, "Sub", onnx_unary(g, "Floor", u),
+                                            with(g, "Mul", cycles, width));
+
+        add(e, t->width, clip(g, rest, 0, width - 1), present);
+    } else {
+        const onnx_value y =
+            t->kind == TALLY_DATE_WAVE ? onnx_unary(g, "Cos", u) : clip(g, u, -1, 1);
+
+        add(e, 1, e->zero, onnx_binary(g, "Mul", y, present));
+    }
+}
+
+static void add_date(encoder *e, const tally_column *c, onnx_value x)
+{
+    tally_date_term term[TALLY_DATE_TERMS_MAX];
+    const size_t terms = tally_date_terms(&c->date, term);
+    const onnx_value hours = onnx_unary(e->g, "Floor", x);
+    const onnx_value present = compare(e->g, "Greater", hours, TALLY_DATE_MISSING);
+
+    for (size_t i = 0; i < terms; i++)
+        add_term(e, &term[i], hours, present);
+}
+
+static onnx_value zero_column(onnx_graph *g, onnx_value x)
+{
+    return onnx_unary(g, "ConstantOfShape",
+                      onnx_unary(g, "Shape", onnx_slice(g, x, 1, 0, 1)));
+}
+
+tally_status onnx_encode_columns(onnx_graph *g, const tally_schema *schema,
+                                 onnx_value x, onnx_sparse *entries)
+{
+    const onnx_attribute axis[] = {onnx_int("axis", 1), {0}};
+    const size_t count = tally_schema_entries(schema);
+    TALLY_SCOPED onnx_value *nodes = tally_allocate(2 * count, sizeof *nodes);
+    TALLY_SCOPED int64_t *offset = tally_allocate(count + 1, sizeof *offset);
+
+    if (!nodes || !offset)
+        return TALLY_FAIL(MEMORY, "no memory for %zu columns", count);
+    encoder e = {g, nodes, nodes + count, offset, .zero = zero_column(g, x)};
+
+    for (size_t k = 0, used = 0; k < schema->count; k++) {
+        const tally_column *c = &schema->column[k];
+
+        if (c->kind == TALLY_IGNORED) continue;
+        const onnx_value column = onnx_slice(g, x, 1, used++, 1);
+
+        if (c->kind == TALLY_CATEGORY)
+            add_category(&e, c, column);
+        else if (c->date.order)
+            add_date(&e, c, column);
+        else
+            add(&e, 1, e.zero, column);
+    }
+    const onnx_value index =
+        cast(g, onnx_apply(g, "Concat", count, e.index, axis), ONNX_INT64);
+
+    entries->indices = onnx_binary(g, "Add", index, onnx_integers(g, count, offset));
+    entries->values = onnx_apply(g, "Concat", count, e.value, axis);
+    return TALLY_OK;
+}
+
+onnx_value onnx_scatter_entries(onnx_graph *g, const onnx_sparse *entries,
+                                size_t features)
+{
+    const onnx_value column = zero_column(g, entries->values);
+    const onnx_value zeros = onnx_binary(
+        g, "Expand", column, onnx_integers(g, 2, (int64_t[]){1, (int64_t)features}));
+
+    return onnx_apply(g, "ScatterElements", 3,
+                      (onnx_value[]){zeros, entries->indices, entries->values},
+                      (onnx_attribute[]){onnx_int("axis", 1), {0}});
+}

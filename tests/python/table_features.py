@@ -1,0 +1,120 @@
+"""table_features.py TALLY [CHECK...]: dates and embedded columns, from training to every kind of prediction."""
+
+import io
+import json
+import os
+import subprocess
+import sys
+import warnings
+
+import numpy as np
+import onnx
+import onnxruntime
+import pandas
+import tally
+import xxhash
+
+IN_UNITS = {"TALLY_CACHE_MIN": "0", "TALLY_CACHE": os.path.abspath("cache")}
+
+
+def run(words, environment=()):
+    done = subprocess.run([sys.argv[1], *words.split()], capture_output=True, text=True,
+                          env={**os.environ, **dict(environment)})
+    assert done.returncode == 0, (words, done.stderr)
+    return done
+
+
+def train(table, flags, environment=(), data="train.csv"):
+    (table[300:].to_csv if data.endswith("csv") else table[300:].to_parquet)(data, index=False)
+    table[:300].to_csv("test.csv", index=False)
+    done = run(f"train --data {data} --test-data test.csv --target y --threads 1 --json {flags}", environment)
+    return json.loads(done.stdout), done.stderr
+
+
+def encode(column, cell):
+    """As the manual describes the input of an ONNX file."""
+    if pandas.isna(cell):
+        return column.get("empty", -1)
+    if "date" in column:
+        return (cell - pandas.Timestamp(0)) // pandas.Timedelta(hours=1)
+    if column.get("buckets", 0) > 1:
+        return xxhash.xxh3_64_intdigest(str(cell).removesuffix(".0").encode()) % 0x3f800000 % column["buckets"]
+    if "words" in column:
+        return column["words"].index(cell) if cell in column["words"] else -1
+    return cell
+
+
+def compare_predictions(folder, table, result):
+    """Returns the columns in use."""
+    test = table[:300]
+    expected = pandas.read_csv(io.StringIO(run(f"predict {folder} test.csv").stdout)).predicted_y
+    np.testing.assert_allclose(np.sqrt(((expected - test.y) ** 2).mean()), result["test_rmse"], rtol=1e-2)
+    with warnings.catch_warnings():
+        warnings.simplefilter("error", UserWarning)
+        warnings.filterwarnings("ignore", ".*did not see")
+        for samples in test, {name: test[name].to_numpy() for name in test}:
+            np.testing.assert_allclose(tally.load(folder).predict(samples)[:, 0], expected, atol=1e-4)
+    tally.load(folder).export("model.onnx")
+    onnx.checker.check_model("model.onnx", full_check=True)
+    session = onnxruntime.InferenceSession("model.onnx")
+    schema = json.loads(session.get_modelmeta().custom_metadata_map["schema"])
+    used = {c["name"]: c for c in schema["columns"] if "ignored" not in c}
+    x = np.array([[encode(c, cell) for cell in test[name]] for name, c in used.items()], "float32").T
+    np.testing.assert_allclose(session.run(None, {"columns": x})[0][:, 0], expected, atol=1e-3)
+    return used
+
+
+def check_dates(rng):
+    """Half of the test rows lie after all training rows."""
+    seconds = rng.integers(0, 730 * 86400, 3000) + (np.arange(3000) < 150) * 730 * 86400
+    when = pandas.Series(pandas.Timestamp("1969-03-01") + pandas.to_timedelta(seconds, "s"))
+    when[::40] = None
+    y = np.sin(when.dt.day_of_year / 58.1) + (when.dt.day_of_week == 5) + (when.dt.hour == 13) * 2
+    table = pandas.DataFrame({"x": rng.normal(size=3000), "when": when, "y": y.fillna(3)})
+    for i, (environment, data) in enumerate([({}, "train.csv"), (IN_UNITS, "train.parquet")]):
+        result, said = train(table, f"--epochs 8 --output dates{i}", environment, data)
+        assert result["test_r2"] > 0.95 and "2700 rows" in said and "when (date)" in said, said
+        compare_predictions(f"dates{i}", table, result)
+    assert "dropped: when" in train(table, "--steps 1 --data.dates false")[1]
+
+
+def purchases(rng, rows, users):
+    user = np.where(rng.random(rows) < 0.3, rng.integers(0, 200, rows), rng.integers(0, users, rows))
+    table = pandas.DataFrame({"order_id": rng.permutation(rows), "user_id": pandas.array(user, "Int64"),
+                              "color": rng.choice(["red", "blue"], rows), "x": rng.normal(size=rows),
+                              "y": rng.normal(size=users)[user] * (user < 200)})
+    table.loc[::97, ["user_id", "y"]] = np.nan, 0
+    table.loc[5, ["user_id", "color", "y"]] = 10 ** 7, "green", 0
+    return table
+
+
+def check_vocabulary(rng):
+    for i, (rows, users, environment) in enumerate([(6000, 800, {}), (20000, 3000, {}), (20000, 3000, IN_UNITS)]):
+        table = purchases(rng, rows, users)
+        result, said = train(table, f"--epochs 5 --output words{i}", environment)
+        assert result["test_r2"] > 0.85 and "dropped: missing" not in said, said
+        used = compare_predictions(f"words{i}", table, result)
+        counts = table.user_id[300:].value_counts()
+        assert list(used) == ["user_id", "color", "x"]
+        assert list(map(float, used["user_id"]["words"])) == sorted(counts.index[counts >= 5])
+        resumed = json.loads(run(f"train --resume words{i} --json", environment).stdout)
+        assert resumed["validate_loss"] == result["validate_loss"]
+    table = purchases(rng, 1000, 200)
+    for flag in "--data.embed false", "--data.words_most 50":
+        assert "user_id (more than" in train(table, f"--steps 1 {flag}")[1]
+    table["y"] = table.x
+    assert "user_id (no effect" in train(table, "--steps 1")[1]
+    assert "frequent values" in train(table, "--steps 1 --data.embed true")[1]
+
+
+def check_hashing(rng):
+    table = purchases(rng, 60000, 22000)
+    for i, (environment, flags) in enumerate([({}, ""), (IN_UNITS, "--data.buckets 30000")]):
+        result, said = train(table, f"--output hashed{i} {flags}", environment)
+        assert result["test_r2"] > 0.8 and "hashed" in said, said
+        used = compare_predictions(f"hashed{i}", table, result)
+    assert used["user_id"]["buckets"] == 30000
+
+
+for check in sys.argv[2:] or [key[6:] for key in list(globals()) if key.startswith("check_")]:
+    globals()["check_" + check](np.random.default_rng(0))
