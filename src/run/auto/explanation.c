@@ -22,8 +22,8 @@ static void describe_default(const auto_conditions *c, const auto_plan *all,
         APPEND(" on hosts of unequal speed");
 }
 
-static void describe_plan(const auto_conditions *c, const auto_plan *plan,
-                          auto_choice *choice, size_t *used)
+static void explain_plan(const auto_conditions *c, const auto_plan *plan,
+                         auto_choice *choice, size_t *used)
 {
     APPEND(". With %s%s on %d %s%s, %.0f steps of %s ms should end in %s s",
            plan->balances ? "balanced " : "", auto_methods[plan->method].name,
@@ -56,5 +56,5 @@ void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *
         choice->one_host_seconds =
             auto_one_host_seconds(c, all.steps * all.global_batch);
     describe_default(c, &all, choice, &used);
-    describe_plan(c, plan, choice, &used);
+    explain_plan(c, plan, choice, &used);
 }
