@@ -1,0 +1,73 @@
+/* used_rows.c — the sum of a dense matrix over ranks, which sends only its nonzero rows. */
+
+#include "parallel/rows/used_rows.h"
+
+#include "parallel/rows/message.h"
+
+#include <string.h>
+
+tally_status used_rows_open(used_rows *u, tally_comm *c, row_reduce_options options,
+                            size_t length)
+{
+    *u = (used_rows){.set = {.width = options.width}, .length = length};
+    return row_reduce_open(&u->reduce, c, options);
+}
+
+void used_rows_close(used_rows *u)
+{
+    row_reduce_close(u->reduce);
+    tally_row_set_close(&u->set);
+}
+
+static size_t bytes_of(const used_rows *u, size_t row)
+{
+    return tally_min(u->set.width, u->length - row * u->set.width) * sizeof(tally_real);
+}
+
+static bool is_zero(const void *row, size_t bytes)
+{
+    const char *p = row;
+
+    return p[0] == 0 && memcmp(p, p + 1, bytes - 1) == 0;
+}
+
+tally_status used_rows_start(used_rows *u, tally_real *matrix)
+{
+    tally_row_set *s = &u->set;
+
+    u->matrix = matrix;
+    s->count = 0;
+    for (size_t row = 0; row * s->width < u->length; row++) {
+        const size_t bytes = bytes_of(u, row), at = s->count;
+
+        if (is_zero(matrix + row * s->width, bytes)) continue;
+        TALLY_TRY(tally_row_set_resize(s, at + 1));
+        s->row[at] = (uint32_t)row;
+        memcpy(s->value + at * s->width, matrix + row * s->width, bytes);
+    }
+    return row_reduce_start(u->reduce, s);
+}
+
+tally_status used_rows_finish(used_rows *u)
+{
+    tally_row_set *s = &u->set;
+
+    TALLY_TRY(row_reduce_finish(u->reduce, s));
+    for (size_t i = 0; i < s->count; i++)
+        memcpy(u->matrix + s->row[i] * s->width, s->value + i * s->width,
+               bytes_of(u, s->row[i]));
+    return TALLY_OK;
+}
+
+void used_rows_bill(const used_rows *u, tally_bill *bill)
+{
+    const tally_comm *c = bill->comm;
+    const size_t rows = tally_divide_up(u->length, u->set.width * (size_t)c->size);
+    const uint64_t values = 2 * rows * u->set.width * sizeof(tally_real),
+                   headers = 2 * (row_message_header_bytes(rows) + sizeof(uint64_t));
+
+    for (int to = 0; to < c->size; to++)
+        if (to != c->rank)
+            tally_bill_add(bill, to, (tally_span){0, u->length},
+                           (tally_bytes){values, values, values + headers});
+}
