@@ -29,6 +29,16 @@ size_t tally_safetensors_bits(const char *dtype);
 tally_status tally_safetensors_write(tally_file *f, const tally_array *arrays,
                                      size_t count, const char *const *metadata);
 
+/* The same, where `write` appends the values of each array i that has no data. */
+typedef struct tally_array_writer {
+    tally_status (*write)(const void *context, size_t i, tally_file *f);
+    const void *context;
+} tally_array_writer;
+
+tally_status tally_safetensors_stream(tally_file *f, const tally_array *arrays,
+                                      size_t count, const char *const *metadata,
+                                      tally_array_writer writer);
+
 /* The same in memory: *bytes is owned by the caller. */
 tally_status tally_safetensors_pack(const tally_array *arrays, size_t count,
                                     const char *const *metadata, void **bytes,

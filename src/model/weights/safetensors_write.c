@@ -22,6 +22,7 @@ typedef struct sink {
     tally_file *file;
     unsigned char *to;
     size_t size;
+    tally_array_writer writer;
 } sink;
 
 static tally_status put(sink *s, const void *p, size_t n)
@@ -102,6 +103,8 @@ static tally_status write_to(sink *s, const tally_array *arrays, size_t count,
     for (size_t i = 0; i < count; i++)
         if (arrays[order[i]].data)
             TALLY_TRY(put(s, arrays[order[i]].data, arrays[order[i]].bytes));
+        else if (s->writer.write && arrays[order[i]].bytes)
+            TALLY_TRY(s->writer.write(s->writer.context, order[i], s->file));
     return TALLY_OK;
 }
 
@@ -109,6 +112,14 @@ tally_status tally_safetensors_write(tally_file *f, const tally_array *arrays,
                                      size_t count, const char *const *metadata)
 {
     return write_to(&(sink){.name = f->path, .file = f}, arrays, count, metadata);
+}
+
+tally_status tally_safetensors_stream(tally_file *f, const tally_array *arrays,
+                                      size_t count, const char *const *metadata,
+                                      tally_array_writer writer)
+{
+    return write_to(&(sink){.name = f->path, .file = f, .writer = writer}, arrays,
+                    count, metadata);
 }
 
 tally_status tally_safetensors_pack(const tally_array *arrays, size_t count,

@@ -15,14 +15,16 @@ typedef struct tally_array_name {
     char name[2 * TALLY_NAME_MOST];
     size_t length; /* the shape */
     bool is_sharded;
+    tally_array_origin origin;
 } tally_array_name;
 
 static void add_tensors(tally_arrays *a, const tally_layout *layout, tally_real *w)
 {
     for (size_t i = 0; i < layout->count; i++) {
         const tally_tensor *t = &layout->tensors[i];
-        void *to = w + t->span.first;
+        void *to = w ? w + t->span.first : NULL;
 
+        a->own[a->count].origin.first = t->span.first;
         a->to[a->count] = to;
         a->at[a->count++] =
             (tally_array){t->name, TALLY_REAL_DTYPE,         t->dimensions, t->shape,
@@ -60,6 +62,7 @@ static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
         return TALLY_FAIL(OPTION, "the name of state %s.%s is longer than %zu",
                           part->name, slot->name, sizeof own->name - 1);
     own->is_sharded = slot->sharing == TALLY_SHARDED;
+    own->origin.vector = 1 + k;
     own->length = part->state->bytes[k] / size;
     a->to[a->count] = part->state->at[k];
     a->at[a->count] = (tally_array){
@@ -130,11 +133,12 @@ tally_status tally_arrays_open(tally_arrays *a, const tally_checkpoint *what,
         most += parts[i].state->count;
     *a = (tally_arrays){.at = calloc(most + 1, sizeof *a->at),
                         .to = calloc(most + 1, sizeof *a->to),
-                        .own = calloc(most + 1, sizeof *a->own)};
+                        .own = calloc(most + 1, sizeof *a->own),
+                        .remote = what->remote};
     if (!a->at || !a->to || !a->own)
         return TALLY_FAIL(MEMORY, "no memory for the names of %zu arrays", most);
     if (wanted & TALLY_ARRAYS_WEIGHTS) {
-        add_tensors(a, what->layout, what->w);
+        add_tensors(a, what->layout, what->remote.ops ? NULL : what->w);
         if (what->lent) memset(a->to, 0, a->count * sizeof *a->to);
         if (what->kept) add_tensors(a, what->kept, what->buffers);
         if (what->frozen) add_tensors(a, what->frozen, what->frozen_values);
@@ -157,6 +161,11 @@ void tally_arrays_close(tally_arrays *a)
 bool tally_arrays_is_sharded(const tally_arrays *a, size_t i)
 {
     return a->own[i].is_sharded;
+}
+
+tally_array_origin tally_arrays_origin(const tally_arrays *a, size_t i)
+{
+    return a->own[i].origin;
 }
 
 /* "[10, 512]" */

@@ -15,6 +15,7 @@ typedef struct tally_arrays {
     bool
         model_only; /* no run resumes from them: a loss scale and a trainer's tensors are
                         optional on both sides */
+    tally_remote remote;
 } tally_arrays;
 
 /* Which arrays of a checkpoint; these can be combined.  Slots are named "rule.m". */
@@ -41,6 +42,13 @@ void tally_arrays_close(tally_arrays *a);
 #define TALLY_SCOPED_ARRAYS __attribute__((cleanup(tally_arrays_close))) tally_arrays
 
 bool tally_arrays_is_sharded(const tally_arrays *a, size_t i);
+
+/* Where a remote array begins. */
+typedef struct tally_array_origin {
+    size_t vector, first;
+} tally_array_origin;
+
+tally_array_origin tally_arrays_origin(const tally_arrays *a, size_t i);
 
 /* The file of a checkpoint that holds a slot. */
 typedef enum tally_slot_file {

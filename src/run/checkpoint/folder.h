@@ -40,6 +40,12 @@ typedef struct tally_part {
     const struct bucket_shard *shard;
 } tally_part;
 
+/* Replaces w and the slots without memory (split/remote.h); no ops: there are none. */
+typedef struct tally_remote {
+    const struct remote_vectors *ops;
+    void *context;
+} tally_remote;
+
 /* What a checkpoint holds, and where load puts it. */
 typedef struct tally_checkpoint {
     uint64_t step;
@@ -64,6 +70,7 @@ typedef struct tally_checkpoint {
      * tensors have the names that they have in the whole model. */
     int stage, stages;
     const struct tally_net *stage_net; /* load: the network, if it is a stage */
+    tally_remote remote;
 } tally_checkpoint;
 
 static inline bool tally_checkpoint_is_split(const tally_checkpoint *what)

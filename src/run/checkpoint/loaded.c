@@ -11,6 +11,7 @@
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/split/reader.h"
+#include "run/checkpoint/split/remote.h"
 #include "run/checkpoint/split/reshard.h"
 
 #include <errno.h>
@@ -21,7 +22,7 @@
 static void close_file(loaded_file *file)
 {
     tally_safetensors_close(&file->tensors);
-    if (file->mapping) munmap(file->mapping, file->size);
+    if (file->mapping) munmap(file->mapping, file->mapped);
     if (file->stream) fclose(file->stream);
 }
 
@@ -64,6 +65,17 @@ static tally_status open_verified(const loaded *l, loaded_file *file,
     return status;
 }
 
+/* The whole file may exceed the address space that a rank is allowed. */
+static size_t header_bytes(const loaded_file *file)
+{
+    uint64_t length;
+
+    if (fread(&length, sizeof length, 1, file->stream) != 1 ||
+        length > file->size - sizeof length)
+        return file->size;
+    return sizeof length + (size_t)length;
+}
+
 static tally_status read_file(const loaded *l, loaded_file *file, const char *name)
 {
     const tally_listed *listed = tally_manifest_find(&l->manifest, name);
@@ -74,7 +86,9 @@ static tally_status read_file(const loaded *l, loaded_file *file, const char *na
     TALLY_TRY(open_verified(l, file, listed));
     file->size = (size_t)listed->stamp.bytes;
     if (file->size == 0) return TALLY_FAIL(FORMAT, "%s is empty", file->path);
-    void *at = mmap(NULL, file->size, PROT_READ, MAP_PRIVATE, fileno(file->stream), 0);
+    file->mapped = header_bytes(file);
+    void *at =
+        mmap(NULL, file->mapped, PROT_READ, MAP_PRIVATE, fileno(file->stream), 0);
 
     if (at == MAP_FAILED)
         return TALLY_FAIL(FILE, "cannot map %s: %s", file->path, strerror(errno));
@@ -89,11 +103,14 @@ static tally_status fill(const tally_arrays *a, const loaded_file *file)
         const tally_array *found =
             tally_safetensors_find(&file->tensors, a->at[i].name);
 
-        if (!found || !a->at[i].bytes || !a->to[i]) continue;
+        const bool is_remote = a->remote.ops && !a->at[i].data;
+
+        if (!found || !a->at[i].bytes || !(a->to[i] || is_remote)) continue;
         const off_t offset = (const char *)found->data - (const char *)file->mapping;
 
         if (fseeko(file->stream, offset, SEEK_SET) != 0 ||
-            fread(a->to[i], a->at[i].bytes, 1, file->stream) != 1)
+            !(is_remote ? remote_array_load(a, i, file->stream)
+                        : fread(a->to[i], a->at[i].bytes, 1, file->stream) == 1))
             return TALLY_FAIL(FILE, "cannot read %s: %s", file->path,
                               feof(file->stream) ? "it was truncated"
                                                  : strerror(errno));
@@ -255,6 +272,11 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     const tally_comm *c = f->comm;
 
     TALLY_TRY(match_run(l, f));
+    if (l->in_parts && what->remote.ops)
+        return TALLY_FAIL(
+            MISMATCH,
+            "%s was saved with --zero or --pipeline, and this trainer cannot resume it; start from its weights with --init-from",
+            l->folder);
     TALLY_TRY(tally_arrays_open(&t->weights, what, TALLY_ARRAYS_WEIGHTS));
     TALLY_TRY(tally_arrays_open(&t->state, what, TALLY_ARRAYS_COMMON));
     TALLY_TRY(tally_arrays_open(&t->own, what, TALLY_ARRAYS_OF_RANK));

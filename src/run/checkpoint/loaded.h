@@ -11,9 +11,9 @@
 /* An open file of a checkpoint, whose checksum holds.  Only its header is in memory. */
 typedef struct loaded_file {
     char path[TALLY_PATH_MOST];
-    FILE *stream;  /* owned; NULL: not there, and not needed */
-    void *mapping; /* owned; gives the tensors their offsets */
-    size_t size;
+    FILE *stream;        /* owned; NULL: not there, and not needed */
+    void *mapping;       /* owned; gives the tensors their offsets */
+    size_t size, mapped; /* bytes */
     tally_safetensors tensors;
 } loaded_file;
 

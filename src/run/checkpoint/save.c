@@ -30,6 +30,7 @@
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/split/pieces.h"
+#include "run/checkpoint/split/remote.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -76,7 +77,9 @@ static tally_status write_arrays(const saving *s, const char *name,
     TALLY_TRY(tally_path(path, "%s/%s", s->partial, name));
     snprintf(step, sizeof step, "%" PRIu64, s->what->step);
     tally_status status = tally_file_create(&file, path);
-    if (!status) status = tally_safetensors_write(&file, a->at, a->count, metadata);
+    if (!status)
+        status = tally_safetensors_stream(&file, a->at, a->count, metadata,
+                                          (tally_array_writer){remote_array_save, a});
     if (!status) status = tally_file_finish(&file);
     *stamp = file.stamp;
     tally_file_close(&file);

@@ -37,7 +37,8 @@ static tally_state *duplicate_state(copier *c, const tally_state *from)
 bool checkpoint_copy_take(checkpoint_copy *copy, const tally_checkpoint *what,
                           size_t max_bytes)
 {
-    copier c = {&copy->memory, max_bytes, tally_checkpoint_is_split(what)};
+    copier c = {&copy->memory, max_bytes,
+                tally_checkpoint_is_split(what) || what->remote.ops};
 
     checkpoint_copy_clear(copy);
     tally_part *parts = duplicate(&c, what->parts, what->part_count * sizeof *parts);
