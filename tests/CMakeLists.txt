@@ -228,6 +228,7 @@ tally_test(stages train/stages/stages.c train/layerwise/layerwise.c IN double)
 tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c train/task/rl/trial.c train/task/rl/action.c
   train/task/rl/games.c train/task/rl/mixed_derivatives.c train/task/rl/quadrature.c
   train/task/rl/gaussian_process.c IN double)
+tally_test(row_server train/row_server/row_server.c parallel/rows/reduce.c IN double)
 tally_test(server train/server/server.c train/nap.c train/server/consistency/conformance.c train/server/consistency/async.c
   train/server/consistency/ssp.c train/server/consistency/bsp.c train/server/consistency/backup.c
   train/server/consistency/buffered.c train/server/consistency/lookahead.c
@@ -355,6 +356,7 @@ tally_program_test(hops TIER quick)
 tally_program_test(server-unequal TIER ci SECONDS 10)
 tally_program_test(server-fit TIER ci SECONDS 10)
 tally_program_test(server-resume TIER ci SECONDS 15)
+tally_program_test(sparse-ranks TIER ci IN sanitize SECONDS 20)
 tally_program_test(server TIER ci ALONE IN nompi SECONDS 30)
 tally_program_test(kill-derived TIER ci SECONDS 15)
 tally_program_test(kill TIER ci IN sanitize:all SECONDS 30)

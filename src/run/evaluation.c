@@ -15,6 +15,7 @@
 #include "model/forward_gradient.h"
 #include "model/net.h"
 #include "run/internals.h"
+#include "run/rows/sharded_table.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -78,9 +79,7 @@ static tally_status count(counts *t, tally_run *run, tally_split split)
         tally_sampler_rows(&sampler, split, run->crew->rank, first, n, rows);
         TALLY_TRY(
             tally_source_labels(s, held_out ? TALLY_TRAIN : split, rows, n, label));
-        TALLY_TRY(tally_net_outputs(&run->net, run->w,
-                                    (tally_samples){split, rows, n, 1},
-                                    tally_net_of(&run->net)->count, z));
+        TALLY_TRY(run_logits(run, (tally_samples){split, rows, n, 1}, z));
         count_batch(t, s->classes, n, z, label);
     }
     return TALLY_OK;

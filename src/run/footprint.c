@@ -142,7 +142,8 @@ static bool may_share_on_host(const tally_run *run)
     return c->nodes < c->size && c->ops->share && !c->ops->spend &&
            !tally_provides(&c->ops->about, NULL, "virtual_ranks") &&
            may_share(run, run->rule.ops) && tally_rule_is_elementwise(&run->rule) &&
-           !run->prox.ops && run->exchange.ops->form == TALLY_NUMBERS &&
+           !run->prox.ops && !run->learner->updates_rows &&
+           run->exchange.ops->form == TALLY_NUMBERS &&
            run->f->layout.length >= MIN_WEIGHTS;
 }
 

@@ -7,6 +7,7 @@
 
 #include "tally/run.h"
 
+#include "run/setup/sparse.h"
 #include "run/setup/stages.h"
 
 /* Everything is borrowed for as long as the job is open. */
@@ -24,6 +25,7 @@ typedef struct job_outline {
     bool balances_tokens;              /* for the manifest */
     bool has_dataset_objective;        /* for the manifest */
     const struct batch_shares *shares; /* for the manifest; NULL: none */
+    size_t served_weights;             /* of the model, which are on row servers */
 } job_outline;
 
 /* Of a run whose objective and buckets are open. */
@@ -32,7 +34,7 @@ static inline job_outline job_outline_of(const tally_run *run)
     return (job_outline){.comm = run->comm,
                          .options = run->options,
                          .trainer = run->trainer->about.name,
-                         .layout = &run->f->layout,
+                         .layout = run_exchanged_layout(run),
                          .model = run_model_layout(run),
                          .buckets = run->plan,
                          .bucket_count = run->plan_count,

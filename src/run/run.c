@@ -43,6 +43,7 @@
 #include "run/metrics/timeline.h"
 #include "run/plan/plan.h"
 #include "run/plan/report.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
 #include "run/setup/sparse.h"
@@ -142,12 +143,20 @@ static tally_status open_after_data(tally_run *run, const tally_saved_schema *ea
 
     TALLY_TRY(run_open_objective(run, earlier));
     TALLY_TRY(run_open_optimization(run));
-    run_choose_row_updates(run);
     TALLY_TRY(tally_probes_open(run));
     observe->call = tally_observe_hook;
     run_hooks_add(run,
                   observe); /* after the task's, whose metrics a checkpoint holds */
     return run->trainer->open ? run->trainer->open(run) : TALLY_OK;
+}
+
+/* A consistency model may have handed the run to another trainer. */
+static const tally_about *planned_trainer(const tally_run *run)
+{
+    const tally_about *named =
+        tally_spec_member(&tally_trainer_family, run->options->trainer);
+
+    return tally_provides(named, NULL, "server_ranks") ? &run->trainer->about : named;
 }
 
 /* Opens the trainer again if the plan has given it other roles: those of a parameter server, or of
@@ -156,6 +165,7 @@ static tally_status follow_plan(tally_run *run)
 {
     if (!run_internals_of(run)->job_comm &&
         !tally_derived_find(run->config, "trainer.input_norm") &&
+        &run->trainer->about == planned_trainer(run) &&
         run->consistency ==
             tally_spec_member(&tally_consistency_family, run->options->consistency))
         return TALLY_OK;
@@ -235,10 +245,11 @@ static tally_status open_alone(tally_run *run)
 /* Waits have a time limit until the watchdog takes over. */
 static tally_status open_monitors(tally_run *run)
 {
-    const job_outline job = job_outline_of(run);
+    job_outline job = job_outline_of(run);
     bool imported = run->options->start && !run->resume && !run_pipeline_of(run);
     tally_comm *c = run->comm;
 
+    if (run_has_sharded_table(run)) job.served_weights = job.model->tensors->span.count;
     TALLY_TRY(tally_identity_check(&job, imported ? run->w : NULL));
     c->patience = run->options->patience;
     TALLY_TRY(tally_stall_watch(&run_internals_of(run)->stall, job));
@@ -290,6 +301,7 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     TALLY_TRY(run_open_records(run));
     TALLY_TRY(run_prepare_blocks(run));
     TALLY_TRY(run_count_classes(run));
+    TALLY_TRY(run_start_sharded_table(run));
     TALLY_TRY(run_cache_features(run));
     TALLY_TRY(tally_footprint_share_on_host(run));
     return run_usage_end_setup(run);

@@ -3,6 +3,7 @@
 #include "run/step_cost.h"
 
 #include "base/scalar.h"
+#include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/buckets.h"
 
@@ -15,7 +16,12 @@ void run_describe_statistics(const tally_run *run, cost_job *job)
 
 tally_status run_step_cost(cost_job job, step_cost *cost)
 {
-    const size_t vector = job.sizes.weights * sizeof(tally_real);
+    const cost_table *t = &job.sizes.table;
+
+    job.sends_rows = run_sends_rows(job.options, t, &job.network);
+    const size_t vector =
+        (job.sizes.weights - (job.sends_rows ? t->rows * t->width : 0)) *
+        sizeof(tally_real);
     size_t bucket;
 
     TALLY_TRY(run_bucket_bytes(job.options, &bucket));

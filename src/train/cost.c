@@ -14,7 +14,9 @@ static const double host_seconds_per_byte = 6e-9;
 
 cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank)
 {
-    cost_sizes sizes = {.weights = f->layout.length, .buffers = f->kept.length};
+    cost_sizes sizes = {.weights = f->layout.length,
+                        .buffers = f->kept.length,
+                        .table = cost_table_of(f)};
     size_t count;
     const tally_layer *layers = tally_net_layers(f, &count);
 
@@ -64,6 +66,21 @@ double cost_host_seconds(const cost_job *job, tally_transfer transfer)
     return job->pass > 0
                ? fmin(transfer.bytes * host_seconds_per_byte, transfer.seconds)
                : 0;
+}
+
+double cost_of_touched_rows(const cost_job *job, int ranks)
+{
+    const uint64_t batch = job->options->batch * job->options->accumulate;
+
+    return batch ? cost_table_touched(&job->sizes.table, (double)batch * ranks)
+                 : (double)job->sizes.table.rows;
+}
+
+/* A row takes at least the time of a cache line. */
+double cost_of_row_copies(const cost_job *job, double rows)
+{
+    return job->pass * rows * (double)tally_max(job->sizes.table.width, 16) /
+           (double)job->sizes.weights;
 }
 
 tally_transfer cost_of_vector_sum(const cost_job *job)

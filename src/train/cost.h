@@ -10,6 +10,7 @@
 #include "tally/run.h"
 
 #include "parallel/exchange/cost.h"
+#include "train/table_cost.h"
 
 /* What communication depends on in a model.  It has no pointers, so ranks can gather it. */
 typedef struct cost_sizes {
@@ -17,6 +18,7 @@ typedef struct cost_sizes {
     size_t factors[2]; /* values in the two all-reduces of PowerSGD */
     size_t norm_layers,
         norm_channels; /* of all batch normalization that may be synchronized */
+    cost_table table;
 } cost_sizes;
 
 cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank);
@@ -37,6 +39,7 @@ typedef struct cost_job {
     bool local_statistics[2]; /* without compression, and with it */
     size_t buckets;
     bool shares_statistics;
+    bool sends_rows; /* of the table; the buckets then hold the other tensors */
 } cost_job;
 
 typedef struct step_cost {
@@ -63,7 +66,7 @@ tally_status train_cost(const cost_job *job, step_cost *cost);
 typedef tally_status cost_function(const void *chosen, const cost_job *job,
                                    step_cost *cost);
 
-cost_function lockstep_cost, server_cost, admm_cost, layerwise_cost;
+cost_function lockstep_cost, server_cost, row_server_cost, admm_cost, layerwise_cost;
 
 #define MIX(name) cost_function mix_cost_##name;
 #include "train/local/list.def"
@@ -82,6 +85,10 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
 
 /* The seconds of a transfer that no computation can overlap, because it takes the processor. */
 double cost_host_seconds(const cost_job *job, tally_transfer transfer);
+
+/* The rows of the table that so many ranks touch in a step, and the seconds to copy rows. */
+double cost_of_touched_rows(const cost_job *job, int ranks);
+double cost_of_row_copies(const cost_job *job, double rows);
 
 /* An all-reduce of a vector as long as the weights. */
 tally_transfer cost_of_vector_sum(const cost_job *job);

@@ -19,6 +19,17 @@ const tally_tensor *tally_layout_table(const tally_layout *layout)
     return t->dimensions == 2 && t->span.count == t->shape[0] * t->shape[1] ? t : NULL;
 }
 
+tally_status tally_layout_without_table(const tally_layout *layout, tally_layout *dense)
+{
+    for (size_t i = 1; i < layout->count; i++) {
+        const tally_tensor *t = &layout->tensors[i];
+
+        TALLY_TRY(tally_layout_add(dense, t->name, t->kind, t->dimensions, t->shape));
+        dense->tensors[i - 1].decays = t->decays;
+    }
+    return TALLY_OK;
+}
+
 static tally_status reserve_rows(tally_row_set *s, size_t count)
 {
     return tally_array_reserve(&s->row, &s->row_capacity, count + 1, sizeof *s->row);

@@ -11,6 +11,10 @@
  * first of its layout, so the dense tensors are [span.count, layout->length). */
 const tally_tensor *tally_layout_table(const tally_layout *layout);
 
+/* *dense, which starts empty, <- the other tensors, from position 0. */
+tally_status tally_layout_without_table(const tally_layout *layout,
+                                        tally_layout *dense);
+
 /* Starts as {.width = W}; the arrays only grow. */
 typedef struct tally_row_set {
     size_t width, count;

@@ -197,7 +197,8 @@ const tally_model_ops tally_model_file = {
               .brief = "a custom network, from a text file with one layer per line",
               .paper = "",
               .options = options,
-              .options_size = sizeof(file)},
+              .options_size = sizeof(file),
+              .brings = "provides optional_table"},
     .build = build,
     .hold = hold,
 };

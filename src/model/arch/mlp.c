@@ -130,7 +130,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
     return TALLY_OK;
 }
 
-static const char declaration[] = "if activation=leaky_relu uses slope\n"
+static const char declaration[] = "provides optional_table\n"
+                                  "if activation=leaky_relu uses slope\n"
                                   "if activation=gelu uses form\n"
                                   "if sparse=true provides sparse_table\n"
                                   "if hidden=none provides no_hidden_layers";

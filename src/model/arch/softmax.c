@@ -39,7 +39,7 @@ const tally_model_ops tally_model_softmax = {
                 .options = options,
                 .options_size = sizeof(softmax),
                 .brings =
-             "provides linear_model\n"
+             "provides linear_model optional_table\n"
              "if sparse=true provides sparse_table\n"
              "if sparse=true ignores model.init: on sparse data, where the weights start at 0"},
     .build = build,

@@ -20,11 +20,13 @@
  * on who shares a node; `shm` adds in rank order, and `ordered` is the exchange that does
  * so everywhere. */
 
+#include "base/declaration.h"
 #include "comm/collective/choice.h"
 #include "comm/collective/in_place.h"
 #include "comm/collective/sum.h"
 #include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/rows/used_rows.h"
 
 #include <stdlib.h>
 
@@ -46,6 +48,8 @@ static tally_sum_choice choice_of(const tally_exchange *x)
 
 /* What is summed where it lies, or span by span. */
 typedef struct sums {
+    size_t row_buckets, started; /* the first so many are sent together, as rows */
+    used_rows rows;
     tally_in_place *in_place; /* owned; NULL: */
     tally_sum spans[];        /* one each */
 } sums;
@@ -99,6 +103,23 @@ static tally_status open(tally_exchange *x)
     return status;
 }
 
+/* Rows are added in the order of the butterfly, so the result does not change. */
+tally_status tally_exchange_send_used_rows(tally_exchange *x)
+{
+    const tally_tensor *t = x->layout->tensors;
+    sums *s = x->inner;
+    size_t length = 0;
+
+    if (!tally_provides(&x->ops->about, x->options, "used_rows") ||
+        tally_sum_resolve(x->comm, TALLY_SUM_AUTO, x->layout->length) != TALLY_SUM_AUTO)
+        return TALLY_OK;
+    while (s->row_buckets < x->plan_count && length < t->span.count)
+        length += x->plan[s->row_buckets++].count;
+    x->certainty = TALLY_AT_MOST;
+    return used_rows_open(&s->rows, x->comm,
+                          (row_reduce_options){x->channel, t->shape[1]}, length);
+}
+
 static tally_status room(tally_exchange *x, tally_real **v)
 {
     const sums *s = x->inner;
@@ -112,6 +133,9 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
 
     (void)step;
     if (s->in_place) return tally_in_place_start(s->in_place, k);
+    if (k < s->row_buckets)
+        return ++s->started < s->row_buckets ? TALLY_OK
+                                             : used_rows_start(&s->rows, v.values);
     return tally_sum_start(&s->spans[k], v.values + x->plan[k].first, x->plan[k].count);
 }
 
@@ -120,6 +144,12 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
     sums *s = x->inner;
 
     if (s->in_place) return tally_in_place_wait(s->in_place, k);
+    if (k < s->row_buckets) {
+        if (s->started) TALLY_TRY(used_rows_finish(&s->rows));
+        s->started = 0;
+        *agreed = (tally_view){.values = s->rows.matrix};
+        return TALLY_OK;
+    }
     TALLY_TRY(tally_sum_wait(&s->spans[k]));
     *agreed = (tally_view){.values = s->spans[k].v - x->plan[k].first};
     return TALLY_OK;
@@ -143,8 +173,10 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
     (void)step;
     if (s->in_place)
         tally_sum_tell(x->comm, TALLY_SUM_SHM, count, tally_bill_values, &of);
-    else
+    else if (k >= s->row_buckets)
         tally_sum_tell_open(&s->spans[k], count, tally_bill_values, &of);
+    else if (k == 0)
+        used_rows_bill(&s->rows, bill);
 }
 
 static void close(tally_exchange *x)
@@ -152,6 +184,7 @@ static void close(tally_exchange *x)
     sums *s = x->inner;
 
     if (!s) return;
+    used_rows_close(&s->rows);
     tally_in_place_close(s->in_place);
     for (size_t k = 0; k < x->plan_count; k++)
         tally_sum_close(&s->spans[k]);
@@ -174,7 +207,8 @@ const tally_exchange_ops tally_exchange_allreduce = {
               .paper = "Patarasuk and Yuan 2009; Rabenseifner 2004; Thakur et al. 2005",
               .options = options,
               .options_size = sizeof(allreduce),
-              .brings = "provides exact_mean in_place_reduction\n"
+              .brings = "provides exact_mean in_place_reduction row_exchange\n"
+                        "if algorithm=auto provides used_rows\n"
                         "if algorithm=native provides native_reduction"},
     .bytes =
         "ring, halving   2 (n - 1) / n 4 d, in whole values; halving: n = 2^k\n"

@@ -20,6 +20,13 @@ tally_status tally_exchange_open_with(tally_exchange *x, const tally_exchange_op
 tally_status tally_exchange_open_sum(tally_exchange *x, tally_sum *sum, size_t number,
                                      tally_sum_choice choice, size_t count);
 
+/* From now on, the default all-reduce between hosts sends only the nonzero rows of the first tensor.
+ * All buckets must then start before any is finished.  Other exchanges ignore it.  Local. */
+tally_status tally_exchange_send_used_rows(tally_exchange *x);
+
+/* The voting weights of the ranks; NULL unless x is a vote. */
+const tally_sizes *tally_vote_weights(const tally_exchange *x);
+
 void tally_entry_add(tally_entry *e, const tally_entry *more);
 
 /* Numbers in each of the two sums of exchange powersgd with factors of `rank` columns.

@@ -72,10 +72,11 @@ static const tally_option options[] = {
     TALLY_OPTION(
         CHOICE, vote, form, "auto", "sharded|server|hier|all|auto",
         "where votes are counted: one shard per rank, on rank 0, per node first, or on every rank; auto: by the links"),
-    TALLY_OPTION(CHOICE, vote, zero, "coin", "coin|plus|minus|skip",
-                 "how a value of exactly zero votes; coin: a random sign"),
+    TALLY_OPTION(
+        CHOICE, vote, zero, "coin", "coin|plus|minus|skip",
+        "how a value of exactly zero votes; coin: a random sign; in sparse rows it abstains"),
     TALLY_OPTION(CHOICE, vote, tie, "coin", "coin|plus|previous|zero",
-                 "the result of a tie; coin: a random sign"),
+                 "the result of a tie; coin: a random sign; in sparse rows it is zero"),
     TALLY_OPTION(SIZES, vote, weights, "none", "[0, 1e9]",
                  "one voting weight per rank, such as 2x1x1; none: all equal"),
     TALLY_END,
@@ -513,6 +514,11 @@ static void close(tally_exchange *x)
     free(p);
 }
 
+const tally_sizes *tally_vote_weights(const tally_exchange *x)
+{
+    return x->ops == &tally_exchange_vote ? &((const vote *)x->options)->weights : NULL;
+}
+
 tally_status exchange_cost_vote(const void *chosen, const exchange_job *job,
                                 exchange_cost *cost)
 {
@@ -534,7 +540,8 @@ const tally_exchange_ops tally_exchange_vote = {
               .options = options,
               .options_size = sizeof(vote),
               .slots = slots,
-              .brings = "rule=signum\nprovides own_compression"},
+              .brings = "rule=signum\n"
+                        "provides own_compression row_exchange row_votes"},
     .bytes =
         "w = ceil(d / 64) words; u = 8 bytes a word up, 16 with zero=skip; v = 8 down,\n"
         "16 with tie=zero; s = words of the rank's own shard, ceil(w / owners) at most\n"

@@ -107,6 +107,12 @@ static bool may_set_optimizer(const auto_conditions *c, const tally_run *exact)
 static bool is_candidate(const auto_conditions *c, const tally_run *exact,
                          const auto_method *m)
 {
+    const bool updates_rows = c->timings.load.updates_rows;
+
+    if (updates_rows ? !m->sends_rows : m == &auto_methods[AUTO_ROW_SERVER])
+        return false;
+    if (m == &auto_methods[AUTO_ROW_SERVER] && exact->options->reproducible)
+        return false;
     if (c->job.network.nodes == 1 && !m->suits_one_host) return false;
     if (m->is_local || m->sets_signum)
         if (tally_spec_provides(&tally_shards_family, exact->options->shards,

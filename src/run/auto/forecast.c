@@ -207,13 +207,11 @@ static double serial_step(const tally_run *run, double gradient, double update)
 static void take_load(run_forecast *f, const tally_run *run, double gradient)
 {
     const batch_shares *shares = run->learner->shares;
-    double update = 0;
 
     if (shares && shares->counts[0])
         gradient *= (double)run->sampler.batch / (double)shares->counts[0];
-    if (timing_of_update(run->comm, run->f->layout.length, &update))
-        tally_error_clear();
-    f->load = workload_of_steps(run, gradient, update);
+    f->load = workload_of_steps(run, gradient, 0);
+    if (workload_add_update(&f->load, run)) tally_error_clear();
 }
 
 static void extrapolate(run_forecast *f, const tally_run *run)

@@ -19,18 +19,20 @@
 
 /* clang-format off */
 const auto_method auto_methods[AUTO_METHODS] = {
-    {"all-reduce", EXACT, .suits_one_host = true},
+    {"all-reduce", EXACT, .suits_one_host = true, .sends_rows = true},
     {"bf16 gradients", BF16},
     {"Muon", EXACT " --optimizer muon", .sets_muon = true, .suits_one_host = true},
     {"Muon on bf16 gradients", BF16 " --optimizer muon", .sets_muon = true},
     {"8-bit gradients", INT8, 0.02},
     {"Muon on 8-bit gradients", INT8 " --optimizer muon", 0.02, .sets_muon = true},
-    {"the majority vote", "--strategy vote", 0.05, .sets_signum = true},
-    {"the majority vote", EXACT " --exchange vote", 0.1},
+    {"the majority vote", "--strategy vote", 0.05, .sets_signum = true, .sends_rows = true},
+    {"the majority vote", EXACT " --exchange vote", 0.1, .sends_rows = true},
     {"PowerSGD", "--strategy powersgd", 0.6},
     {"local SGD", EXACT " --mix streaming:fragments=1,merge=carry", 0, true, 0.08, 8},
     {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", 0.05, true, 0.08, 8},
     {"SparseLoCo", "--strategy sparseloco", 0, true, 0.1, 16},
+    [AUTO_ROW_SERVER] = {"the row server", "--trainer row_server", .suits_one_host = true,
+     .sends_rows = true},
     [AUTO_SERVER] = {"asynchronous local SGD", "--trainer server --consistency local_sgd",
      0.2, true, 0.02, 8},
 };

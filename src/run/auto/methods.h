@@ -13,9 +13,16 @@ typedef struct auto_method {
     double steps_per_doubling, rounds_lost; /* what longer rounds add to the steps */
     bool sets_muon, sets_signum;
     bool suits_one_host; /* it saves more than bytes */
+    bool sends_rows;     /* of the table of a model for sparse input */
 } auto_method;
 
-enum { AUTO_EXACT = 0, AUTO_SERVER = 12, AUTO_METHODS, AUTO_MAX_LOCAL_STEPS = 512 };
+enum {
+    AUTO_EXACT = 0,
+    AUTO_ROW_SERVER = 12,
+    AUTO_SERVER,
+    AUTO_METHODS,
+    AUTO_MAX_LOCAL_STEPS = 512
+};
 
 extern const auto_method auto_methods[AUTO_METHODS];
 

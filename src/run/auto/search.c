@@ -64,7 +64,7 @@ static double score(const auto_plan *p)
     return p->cost * (p->batch ? change_margin : 1) *
            (p->method != AUTO_EXACT ? change_margin : 1) *
            (p->hosts > 1 ? hosts_margin : 1) *
-           (p->balances || p->method == AUTO_SERVER ? timing_margin : 1);
+           (p->balances || p->method >= AUTO_ROW_SERVER ? timing_margin : 1);
 }
 
 void auto_keep_better(auto_plan *best, auto_plan plan)
@@ -242,7 +242,8 @@ static bool may_win(const auto_conditions *c, auto_plan candidate,
     const auto_rounds shortest = {.every = m->is_local ? 2 : 0};
 
     if (isinf(c->timings.work[candidate.method]) ||
-        (net.nodes == 1 && !m->suits_one_host))
+        (net.nodes == 1 && !m->suits_one_host) ||
+        (candidate.balances && candidate.method == AUTO_ROW_SERVER))
         return false;
     candidate.cost = c->samples * c->timings.load.per_sample / net.ranks *
                      auto_relative_time(c, &candidate) / (m->sets_muon ? 3 : 1) *

@@ -13,10 +13,14 @@
 #include "comm/transport/sim/sim.h"
 #include "data/holdout.h"
 #include "model/buffers.h"
+#include "model/sparse/working_set.h"
 #include "parallel/exchange/exchange.h"
 #include "run/auto/timing.h"
 #include "run/config/config.h"
 #include "run/internals.h"
+#include "run/rows/exchange.h"
+#include "run/rows/sharded_table.h"
+#include "run/setup/sparse.h"
 #include "run/setup/transfer.h"
 #include "run/training/score.h"
 #include "train/recipe.h"
@@ -43,12 +47,17 @@ void workload_scale(workload *w, double factor)
     w->features *= factor;
 }
 
-cost_sizes workload_sizes_of(const tally_objective *f)
+static size_t powersgd_rank(void)
 {
     const char *rank =
         tally_options_find(&tally_exchange_powersgd.about, "rank")->initial;
 
-    return cost_sizes_of(f, strtoul(rank, NULL, 10));
+    return strtoul(rank, NULL, 10);
+}
+
+cost_sizes workload_sizes_of(const tally_objective *f)
+{
+    return cost_sizes_of(f, powersgd_rank());
 }
 
 /* ---- the work, in FLOPs ---- */
@@ -73,7 +82,7 @@ static double work_of(const tally_run *run, tally_samples s)
     if (!f->ops->cost) return (double)s.count;
     const tally_cost cost = f->ops->cost(f, s);
     const double frozen =
-        in->features || in->pipeline
+        in->features || in->pipeline || run_has_sharded_table(run)
             ? 0
             : fmax(in->facts.model.weights - (double)f->layout.length, 0);
 
@@ -120,7 +129,9 @@ static workload count_work(const tally_run *run)
     uint64_t rows[MAX_ROWS];
     const tally_objective *f = run->f;
     const tally_samples some = draw(run, MAX_ROWS, rows);
-    workload w = {.sizes = workload_sizes_of(f),
+    workload w = {.sizes = run_cost_sizes(run, powersgd_rank()),
+                  .updates_rows =
+                      run->learner->updates_rows || run_has_sharded_table(run),
                   .per_batch = work_of(run, (tally_samples){0}),
                   .rows = (double)run->sampler.train_count,
                   .test_rows = (double)run->sampler.test_count};
@@ -166,12 +177,29 @@ workload workload_of_steps(const tally_run *run, double gradient, double update)
     return w;
 }
 
+static tally_status take_gradient(const tally_run *run, tally_samples s,
+                                  tally_working_set *set, tally_real *g)
+{
+    tally_objective *f = run->f;
+    tally_score score = {0};
+
+    if (!run->learner->updates_rows)
+        return f->ops->gradient(f, run->w, s, g, (tally_listener){0}, &score);
+    TALLY_TRY(tally_working_set_load(set, f, s, false));
+    tally_rows_gather(run->w, set->rows.width, set->rows.row, set->rows.count,
+                      set->weights);
+    return tally_working_set_gradient(set, f, run->w + f->layout.tensors->span.count, g,
+                                      &score);
+}
+
 /* The first gradient prepares the kernels.  *seconds <- the median of the others. */
 static tally_status time_gradients(const tally_run *run, tally_samples s,
                                    size_t repeats, double *seconds)
 {
     tally_objective *f = run->f;
-    TALLY_SCOPED tally_real *g = tally_allocate(f->layout.length + 1, sizeof *g);
+    TALLY_SCOPED tally_real *g =
+        tally_allocate(run_exchanged_layout(run)->length + 1, sizeof *g);
+    __attribute__((cleanup(tally_working_set_close))) tally_working_set set = {0};
     TALLY_SCOPED tally_real *buffers = NULL;
     tally_status status = TALLY_OK;
     double times[MAX_REPEATS] = {0};
@@ -182,8 +210,7 @@ static tally_status time_gradients(const tally_run *run, tally_samples s,
     for (size_t i = 0; i < repeats && !status; i++) {
         const double start = timing_now(run->comm);
 
-        status =
-            f->ops->gradient(f, run->w, s, g, (tally_listener){0}, &(tally_score){0});
+        status = take_gradient(run, s, &set, g);
         times[i] = timing_now(run->comm) - start;
     }
     tally_buffers_restore(f, buffers);
@@ -221,6 +248,26 @@ static void cache_features(const tally_run *run, double per_flop, workload *w)
         per_flop * overhead_flops + 3 * sizeof(tally_real) * flops_per_byte * head;
 }
 
+/* Scattered rows miss the cache, and take longer than as many dense weights. */
+tally_status workload_add_update(workload *w, const tally_run *run)
+{
+    enum { SCATTER_FACTOR = 3, MIN_WIDTH = 8 };
+
+    const cost_table *t = &w->sizes.table;
+    const double batch = (double)run->sampler.batch;
+    double seconds = 0;
+
+    TALLY_TRY(timing_of_update(run->comm, run_exchanged_layout(run)->length, &seconds));
+    w->update += seconds;
+    if (!w->updates_rows) return TALLY_OK;
+    TALLY_TRY(timing_of_update(run->comm,
+                               (size_t)cost_table_touched(t, batch) *
+                                   tally_max(t->width, MIN_WIDTH),
+                               &seconds));
+    w->per_sample += SCATTER_FACTOR * seconds / batch;
+    return TALLY_OK;
+}
+
 tally_status workload_measure(const tally_run *run, double samples, workload *w)
 {
     double per_flop = 0;
@@ -232,7 +279,7 @@ tally_status workload_measure(const tally_run *run, double samples, workload *w)
     *w = count_work(run);
     workload_scale(w, per_flop);
     if (run_will_cache_features(run)) cache_features(run, per_flop, w);
-    TALLY_TRY(timing_of_update(run->comm, w->sizes.weights, &w->update));
+    TALLY_TRY(workload_add_update(w, run));
     w->update += sleep_seconds(run);
     return TALLY_OK;
 }

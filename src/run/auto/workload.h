@@ -16,7 +16,8 @@ typedef struct workload {
     double matrix_flops, max_matrix_flops, matrix_weights, max_matrix_weights;
     double bytes_per_sample; /* of memory traffic */
     double rows, test_rows,
-        epoch_rows; /* trained; evaluated at the end, and in each epoch */
+        epoch_rows;    /* trained; evaluated at the end, and in each epoch */
+    bool updates_rows; /* the update of the table is then part of per_sample */
 } workload;
 
 /* The seconds of a step, without Muon's orthogonalization. */
@@ -38,5 +39,8 @@ void workload_count_evaluations(workload *w, const tally_run *run,
 
 /* With the default rank of PowerSGD. */
 cost_sizes workload_sizes_of(const tally_objective *f);
+
+/* Adds the seconds of the optimizer's update. */
+tally_status workload_add_update(workload *w, const tally_run *run);
 
 #endif

@@ -22,6 +22,7 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/stages.h"
 #include "run/training/statistics.h"
 #include "run/usage.h"
@@ -129,24 +130,27 @@ tally_checkpoint tally_policy_describe(tally_run *run,
     parts[BUFFERS_PART] =
         (tally_part){"buffers", &run->learner->buffers.state, .optional = true};
     if (run->probes) parts[11] = (tally_part){"probe", &run->probes->state};
-    return (tally_checkpoint){.step = run->step,
-                              .ranks = (uint64_t)run->crew->size,
-                              .data_hash = run->f->source ? run->f->source->hash : 0,
-                              .layout = &run->f->layout,
-                              .w = run->w,
-                              .lent = borrowed,
-                              .stage = stages ? stages->rank : 0,
-                              .stages = stages ? stages->size : 1,
-                              .stage_net = stages ? tally_net_of(&run->net) : NULL,
-                              .kept = &run->f->kept,
-                              .buffers = run->f->buffers,
-                              .frozen = tuning ? &tuning->frozen : NULL,
-                              .whole = tuning && !stages ? &tuning->whole : NULL,
-                              .frozen_values = tuning ? tuning->values : NULL,
-                              .frozen_copies = tuning ? tuning->copies : 0,
-                              .parts = parts,
-                              .part_count = run->probes ? TALLY_POLICY_PARTS
-                                                        : TALLY_POLICY_PARTS - 1};
+    tally_checkpoint what = {.step = run->step,
+                             .ranks = (uint64_t)run->crew->size,
+                             .data_hash = run->f->source ? run->f->source->hash : 0,
+                             .layout = &run->f->layout,
+                             .w = run->w,
+                             .lent = borrowed,
+                             .stage = stages ? stages->rank : 0,
+                             .stages = stages ? stages->size : 1,
+                             .stage_net = stages ? tally_net_of(&run->net) : NULL,
+                             .kept = &run->f->kept,
+                             .buffers = run->f->buffers,
+                             .frozen = tuning ? &tuning->frozen : NULL,
+                             .whole = tuning && !stages ? &tuning->whole : NULL,
+                             .frozen_values = tuning ? tuning->values : NULL,
+                             .frozen_copies = tuning ? tuning->copies : 0,
+                             .parts = parts,
+                             .part_count = run->probes ? TALLY_POLICY_PARTS
+                                                       : TALLY_POLICY_PARTS - 1};
+
+    run_describe_sharded_table(run, &what, &parts[1]);
+    return what;
 }
 
 /* Records the mean squared distance of the ranks' weights from their mean. */

@@ -55,7 +55,9 @@ static tally_status describe(const job_outline *job, const tally_real *initial,
         mine->data = job->source->hash;
         mine->rows = job->sampler->train_count;
     }
-    if (initial) mine->start = XXH3_64bits(initial, mine->weights * sizeof *initial);
+    if (initial)
+        mine->start = XXH3_64bits(initial, (mine->weights - job->served_weights) *
+                                               sizeof *initial);
     TALLY_TRY(tally_config_print(&compared, options, OPTIONS_MOST));
     tally_hub_remove_cache_path(options);
     mine->options = XXH3_64bits(options, strlen(options));

@@ -32,6 +32,7 @@ static bool suits_adaptive_optimizer(const tally_selection *s)
         if (tally_selection_has(s, specific[i])) return false;
     if (tally_selection_has(s, "mix")) return tally_selection_has(s, "averaged_rounds");
     return tally_selection_has(s, "synchronous") ||
+           tally_selection_has(s, "sharded_table") ||
            tally_selection_has(s, "gathered_pushes") ||
            tally_selection_has(s, "predicted_weights") ||
            tally_selection_has(s, "asynchronous_rounds") ||

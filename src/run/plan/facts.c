@@ -2,6 +2,7 @@
 
 #include "run/plan/facts.h"
 
+#include "comm/transport/mpi/launcher.h"
 #include "data/holdout.h"
 #include "model/net.h"
 #include "run/plan/sparse.h"
@@ -9,6 +10,7 @@
 #include "run/setup/transfer.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Each use of a weight is a multiplication and an addition in each of three passes.  These move each
@@ -86,6 +88,7 @@ plan_facts plan_facts_of(const tally_run *run)
                         .ranks = run->comm->size,
                         .hosts = run->comm->nodes,
                         .workers = run->workers,
+                        .survives = tally_launcher_survives(getenv),
                         .only_evaluates = run->like != NULL};
 
     if (!run->source.train_count) return facts;

@@ -31,6 +31,7 @@ typedef struct plan_facts {
     int ranks, hosts;
     int workers; /* the ranks that take a batch; a parameter server counts its own */
     bool only_evaluates;
+    bool survives; /* the launcher lets the job continue without lost ranks */
 } plan_facts;
 
 /* Of a run whose trainer and data are open.  Local. */

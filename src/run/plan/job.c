@@ -164,6 +164,7 @@ static recipe_kind kind_of(const settings *s)
 /* Whether a server computes too depends on the consistency model, which the plan chooses. */
 static int count_workers(const plan_job *j)
 {
+    if (plan_has(j, "sharded_table")) return j->facts->ranks;
     const int workers =
         plan_has(j, "server_ranks")
             ? server_count_workers(plan_choice(j, "trainer")->keys,

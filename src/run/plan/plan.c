@@ -121,15 +121,54 @@ static tally_status choose_all(tally_run *plan, const plan_facts *facts)
     return choose_with(plan, facts, true, &j);
 }
 
-tally_status plan_compute(const tally_run *request, const plan_facts *facts,
-                          const char *candidate, tally_run *plan)
+static tally_status copy_request(const tally_run *request, const char *candidate,
+                                 tally_run *plan)
 {
     *plan = (tally_run){.objective = request->objective,
                         .resume = request->resume,
                         .like = request->like};
     TALLY_TRY(tally_config_copy(plan, request, candidate ? is_not_strategy : NULL));
-    if (candidate) TALLY_TRY(set_candidate(plan, candidate));
-    return facts ? choose_all(plan, facts) : plan_resolve(plan);
+    return candidate ? set_candidate(plan, candidate) : TALLY_OK;
+}
+
+/* --strategy async shards a table, unless the run has to outlive a rank. */
+static bool prefers_row_server(const tally_run *plan, const plan_facts *facts)
+{
+    const plan_job j = plan_job_of(plan, facts);
+
+    return facts->model.table_width > 0 && !facts->survives &&
+           plan_is_new_command(j.settings) && plan_has(&j, "server_ranks") &&
+           plan_choice(&j, "trainer")->strategy &&
+           !tally_config_says(plan, "consistency");
+}
+
+/* The plan stays if an option needs the dense server. */
+static void try_row_server(tally_run *plan, const plan_facts *facts)
+{
+    const tally_origin origin = tally_settings_winner(plan->config, "strategy")->origin;
+    tally_run rows;
+
+    if (!copy_request(plan, NULL, &rows) && !tally_config_from(&rows, origin, NULL) &&
+        !tally_run_set(&rows, "trainer", "row_server") &&
+        !tally_config_from(&rows, TALLY_FROM_COMMAND, NULL) &&
+        !choose_all(&rows, facts) && !has_conflict(&rows)) {
+        const tally_run dense = *plan;
+
+        *plan = rows;
+        rows = dense;
+    }
+    tally_config_close(&rows);
+    tally_error_clear();
+}
+
+tally_status plan_compute(const tally_run *request, const plan_facts *facts,
+                          const char *candidate, tally_run *plan)
+{
+    TALLY_TRY(copy_request(request, candidate, plan));
+    if (!facts) return plan_resolve(plan);
+    TALLY_TRY(choose_all(plan, facts));
+    if (prefers_row_server(plan, facts)) try_row_server(plan, facts);
+    return TALLY_OK;
 }
 
 static tally_status copy_option(const tally_option *o, const tally_config *from,

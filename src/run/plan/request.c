@@ -2,6 +2,7 @@
 
 #include "run/plan/request.h"
 
+#include "base/declaration.h"
 #include "base/spec/pairs.h"
 #include "run/checkpoint/description.h"
 #include "run/config/micro_batches.h"
@@ -45,6 +46,15 @@ tally_status request_hand_over(const tally_run *request, tally_run *run,
 
 /* ---- a stored run ---- */
 
+/* The plan replaces a strategy's server by the row server. */
+static bool stands_for(const tally_family *family, const char *preset,
+                       const char *stored)
+{
+    return tally_spec_member(family, preset) == tally_spec_member(family, stored) ||
+           (tally_spec_provides(family, preset, "server_ranks") &&
+            tally_spec_provides(family, stored, "sharded_table"));
+}
+
 static bool has_members_of(const settings *s, const tally_about *strategy)
 {
     for (const char *const *name = tally_strategy_options; *name; name++) {
@@ -53,8 +63,7 @@ static bool has_members_of(const settings *s, const tally_about *strategy)
         const tally_family *family = tally_settings_family(*name);
 
         if (!preset || tally_config_field_is_of(*name, "rule rate") ||
-            (stored &&
-             tally_spec_member(family, preset) == tally_spec_member(family, stored)))
+            (stored && stands_for(family, preset, stored)))
             continue;
         return false;
     }

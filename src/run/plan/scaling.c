@@ -16,7 +16,8 @@ enum { MAX_SAMPLE_FACTOR = 2 };
 
 static bool averages_each_step(const plan_job *j)
 {
-    return plan_has(j, "synchronous") && !plan_has(j, "mix") &&
+    return (plan_has(j, "synchronous") || plan_has(j, "sharded_table")) &&
+           !plan_has(j, "mix") &&
            (!plan_has(j, "codec") || plan_has(j, "low_distortion"));
 }
 

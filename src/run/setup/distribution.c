@@ -4,7 +4,10 @@
 #include "parallel/buckets/sharded_exchange.h"
 #include "parallel/exchange/exchange.h"
 #include "parallel/partition/shards.h"
+#include "run/rows/exchange.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/setup.h"
+#include "run/setup/sparse.h"
 #include "run/setup/stages.h"
 #include "train/learner/learner.h"
 #include "train/local/mix.h"
@@ -109,7 +112,8 @@ static bool applies_in_place(const tally_run *run)
     bool clips = run->clip.ops && tally_clip_scope_of(&run->clip) == TALLY_CLIP_AGREED;
 
     return tally_trainer_has(run->trainer, TALLY_LEARNS) && !run->rule.ops->whole &&
-           !run->attack.ops && !clips && !tally_mix_apart(&run->mix);
+           !run->learner->updates_rows && !run->attack.ops && !clips &&
+           !tally_mix_apart(&run->mix);
 }
 
 static tally_status open_sharded_exchange(tally_run *run)
@@ -137,11 +141,12 @@ static tally_status open_exchange(tally_run *run)
     TALLY_TRY(open_mix(run)); /* which may read x->codec and replace x->plan */
     if (o->zero && run->mix.comm->size > 1) return open_sharded_exchange(run);
     x->in_place = applies_in_place(run);
-    TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm, &run->f->layout,
-                                  x->plan, x->plan_count, o->seed));
+    TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm,
+                                  run_exchanged_layout(run), x->plan, x->plan_count,
+                                  o->seed));
     run->estimator.agrees = x->ops->keeps;
     if (x->ops->keeps && run->penalty.ops) tally_penalise_whole(&run->penalised);
-    return TALLY_OK;
+    return run_send_used_tokens(run);
 }
 
 static tally_status shard_optimizer(tally_run *run)
@@ -171,7 +176,7 @@ tally_status run_open_communication(tally_run *run)
     tally_status status = TALLY_OK;
 
     TALLY_TRY(run_connect_stage(run));
-    if (tally_trainer_has(run->trainer, TALLY_LEARNS) ||
+    if (tally_trainer_has(run->trainer, TALLY_LEARNS) || run_has_sharded_table(run) ||
         tally_trainer_has(run->trainer, TALLY_HAS_CONSISTENCY))
         TALLY_TRY(open_shards(run));
     if (!tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))

@@ -10,8 +10,10 @@
 #include "run/config/derived.h"
 #include "run/footprint.h"
 #include "run/internals.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/buckets.h"
 #include "run/setup/setup.h"
+#include "run/setup/sparse.h"
 #include "train/learner/byzantine.h"
 
 #include <stdlib.h>
@@ -91,13 +93,11 @@ tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST]
     return TALLY_OK;
 }
 
-static tally_status open_learner(tally_run *run)
+static tally_status open_learner(tally_run *run, const char *rule)
 {
     const tally_config *o = run->options;
     tally_learner *l = run->learner;
-    char rule[TALLY_SPEC_MOST];
 
-    TALLY_TRY(run_optimizer_spec(run, rule));
     TALLY_TRY(tally_prox_open(&run->prox, o->prox));
     *l = (tally_learner){
         .rule = &run->rule, .clip = &run->clip, .prox = &run->prox, .shards = o->zero};
@@ -131,17 +131,22 @@ static tally_status open_buckets(tally_run *run)
     size_t bytes;
 
     TALLY_TRY(run_bucket_bytes(run->options, &bytes));
-    return tally_plan(&run->f->layout, bytes, &run->plan, &run->plan_count);
+    return tally_plan(run_exchanged_layout(run), bytes, &run->plan, &run->plan_count);
 }
 
 tally_status run_open_optimization(tally_run *run)
 {
+    char rule[TALLY_SPEC_MOST];
+
     TALLY_TRY(count_steps(run));
     if (!tally_derived_find(run->config, "warmup"))
         tally_config_fit_warmup(run, run->steps);
+    TALLY_TRY(run_optimizer_spec(run, rule));
+    TALLY_TRY(run_open_sharded_table(run, rule));
     TALLY_TRY(tally_footprint_check(run));
-    TALLY_TRY(open_learner(run));
+    TALLY_TRY(open_learner(run, rule));
     TALLY_TRY(open_schedule(run));
+    TALLY_TRY(run_choose_row_updates(run));
     TALLY_TRY(open_buckets(run));
     TALLY_TRY(tally_state_open(&run->state, slots, &run->f->layout));
     TALLY_TRY(run_read_initial_weights(run));
@@ -157,4 +162,5 @@ void run_close_optimization(tally_run *run)
     tally_schedule_close(&run->growth);
     if (run->learner) tally_learner_close(run->learner);
     tally_prox_close(&run->prox);
+    run_close_sharded_table(run);
 }

@@ -6,6 +6,7 @@
 #include "optim/clip/clip.h"
 #include "optim/rows/row_update.h"
 #include "run/config/precedence.h"
+#include "run/rows/sharded_table.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"
 
@@ -41,15 +42,19 @@ static const char *find_obstacle(const tally_run *run)
     if (!tally_rule_updates_rows(&run->rule))
         return "an optimizer other than sgd, adagrad, adam, adamw or signum";
     if (run->clip.ops && !tally_clip_steps_of(&run->clip)) return "this --clip";
-    if (tally_selection_has(s, "exchange") && !(tally_selection_has(s, "signs_only") &&
-                                                tally_selection_has(s, "sign_updates")))
-        return "this --exchange";
-    return run->comm->size > 1 ? "several ranks" : NULL;
+    return tally_selection_has(s, "row_exchange") ? NULL : "this --exchange";
 }
 
-void run_choose_row_updates(tally_run *run)
+tally_status run_choose_row_updates(tally_run *run)
 {
     run->learner->updates_rows = tally_net_table(run->f) && !find_obstacle(run);
+    if (!run->learner->updates_rows) return TALLY_OK;
+    return tally_layout_without_table(&run->f->layout, &run->learner->dense);
+}
+
+const tally_layout *run_exchanged_layout(const tally_run *run)
+{
+    return run->learner->updates_rows ? &run->learner->dense : &run->f->layout;
 }
 
 void run_warn_of_dense_steps(const tally_run *run)
@@ -58,7 +63,9 @@ void run_warn_of_dense_steps(const tally_run *run)
 
     const tally_sparse_source *sparse = tally_sparse_source_of(&run->source);
 
-    if (!sparse || run->like || run->objective || run->learner->updates_rows) return;
+    if (!sparse || run->like || run->objective || run->learner->updates_rows ||
+        run_has_sharded_table(run))
+        return;
     const double features = (double)run->source.features;
     const bool has_table = tally_layout_table(&run->f->layout) != NULL;
     const double used = ceil(fmax(sparse->mean_entries, 1) *

@@ -6,7 +6,10 @@
 #include "tally/run.h"
 
 /* Sets the learner's updates_rows, once the optimizer is open.  Local. */
-void run_choose_row_updates(tally_run *run);
+tally_status run_choose_row_updates(tally_run *run);
+
+/* The tensors that are sent in buckets: all but a table that is updated by rows. */
+const tally_layout *run_exchanged_layout(const tally_run *run);
 
 /* Says what dense steps cost, if that is much.  Local. */
 void run_warn_of_dense_steps(const tally_run *run);

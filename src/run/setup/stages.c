@@ -8,6 +8,7 @@
 #include "comm/collective/blocking.h"
 #include "data/sequences.h"
 #include "run/internals.h"
+#include "run/rows/sharded_table.h"
 #include "train/loop/loop.h"
 
 #include <stdio.h>
@@ -82,6 +83,7 @@ tally_comm *run_replicas_of(const tally_run *run, tally_comm *all)
 
 const tally_layout *run_model_layout(const tally_run *run)
 {
+    if (run_has_sharded_table(run)) return &run->net.layout;
     return run_pipeline_of(run) ? run_pipeline_of(run)->model : &run->f->layout;
 }
 

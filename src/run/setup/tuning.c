@@ -10,6 +10,7 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/setup.h"
 #include "run/setup/transfer.h"
 #include "run/setup/unfreeze.h"
@@ -118,6 +119,23 @@ static tally_status read_frozen_stage(const tally_run *run, const tally_net *net
     return status;
 }
 
+/* The weights, but not the optimizer's state, must then fit on each rank. */
+static tally_status read_into_shard(tally_run *run)
+{
+    tally_objective *net = &run->net;
+    TALLY_SCOPED tally_real *w = tally_allocate(net->layout.length, sizeof *w);
+
+    if (!w)
+        return TALLY_FAIL(
+            MEMORY,
+            "no memory for the weights of %s; --resume reads only a rank's shard",
+            run->options->start);
+    TALLY_TRY(net->ops->init(net, run->options->seed, w));
+    TALLY_TRY(read_weights(run, net, &net->layout, w));
+    run_keep_shard(run, w);
+    return TALLY_OK;
+}
+
 static bool has_checkpoint(const char *folder)
 {
     TALLY_SCOPED uint64_t *steps = NULL;
@@ -163,6 +181,7 @@ tally_status run_read_initial_weights(tally_run *run)
     if (run->options->start && net && net->tuning->values)
         return run->options->pipeline > 1 ? read_frozen_stage(run, net)
                                           : read_frozen_too(run, net);
+    if (run->options->start && run_has_sharded_table(run)) return read_into_shard(run);
     if (run->options->start) {
         const tally_status status =
             read_weights(run, &run->net, &run->f->layout, run->w);

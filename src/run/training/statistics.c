@@ -23,6 +23,7 @@
 #include "model/net.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/batch_norm.h"
 #include "run/training/subset.h"
 
@@ -43,7 +44,7 @@ static bool needs_fitting(const tally_run *run)
     if (run->workers < 2 || run->step == 0 || run->like || run->objective ||
         run->trainer->objective || !tally_is_net(&run->net) ||
         !tally_buffers_statistics(&run->net) || run_pipeline_of(run) ||
-        tally_selection_has(s, "task"))
+        run_has_sharded_table(run) || tally_selection_has(s, "task"))
         return false;
     /* One host's samples are not those of all, so the mean over the ranks is kept. */
     if (tally_selection_has(s, "private_files") &&

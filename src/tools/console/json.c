@@ -8,6 +8,7 @@
 #include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/evaluation.h"
+#include "run/rows/sharded_table.h"
 #include "run/setup/stages.h"
 #include "run/training/score.h"
 #include "tools/console/cost/usage.h"
@@ -44,6 +45,7 @@ static json_t *hexadecimal(XXH64_hash_t hash)
 static json_t *weights_hash(const tally_run *run)
 {
     if (run->options->pipeline > 1) return hexadecimal(cli_stages_hash(run, false));
+    if (run_has_sharded_table(run)) return hexadecimal(run_hash_of_shards(run));
     return hexadecimal(XXH3_64bits(run->w, run->net.layout.length * sizeof *run->w));
 }
 
@@ -51,6 +53,10 @@ static json_t *weights_hash(const tally_run *run)
 static json_t *model_hash(const tally_run *run)
 {
     if (run->options->pipeline > 1) return hexadecimal(cli_stages_hash(run, true));
+    if (run_has_sharded_table(run))
+        return hexadecimal(XXH3_64bits_withSeed(run->net.buffers,
+                                                run->net.kept.length * sizeof *run->w,
+                                                run_hash_of_shards(run)));
     const tally_objective *f = &run->net;
     XXH3_state_t *state = XXH3_createState();
 

@@ -59,6 +59,7 @@ void tally_learner_close(tally_learner *l)
     free(l->w);
     free(l->room);
     free(l->mean);
+    tally_layout_close(&l->dense);
     learner_oracle_close(&l->oracle);
     rank_buffers_close(&l->buffers);
     *l = (tally_learner){0};

@@ -70,6 +70,7 @@ struct tally_learner {
     bool balances_tokens; /* texts are divided by balance/token_balance.h */
     learner_zero *zero;   /* owned; NULL: the optimizer's state is not sharded */
     struct host_weights *host; /* owned; NULL: no other process updates w */
+    tally_layout dense;        /* owned, if it updates rows: the other tensors */
     split_clip split_clip;
     learner_oracle oracle;
     rank_buffers buffers;

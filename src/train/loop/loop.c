@@ -380,6 +380,8 @@ static tally_status train(train_loop *l)
     if (status) return status;
     status =
         tally_exchange_ledger(l->sync.exchange, first, count_syncs(l), &result->ledger);
+    if (!status && l->ops->complete_ledger)
+        status = l->ops->complete_ledger(l, &result->ledger);
     if (!status && l->learner->pipeline)
         status = pipeline_extend_ledger(l->learner->pipeline, &result->ledger);
     TALLY_TRY(tally_agree(l->comm, status));

@@ -30,6 +30,8 @@ typedef struct train_loop_ops {
     tally_samples (*batch)(train_loop *l, uint64_t step);
     /* Optional: completes pending communication after a step has diverged. */
     tally_status (*drain)(train_loop *l);
+    /* Optional: adds what the exchange has not sent. */
+    tally_status (*complete_ledger)(train_loop *l, tally_ledger *ledger);
 } train_loop_ops;
 
 /* The compute time that a rank declares, for studies. */

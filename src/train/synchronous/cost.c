@@ -2,11 +2,14 @@
 
 #include "train/cost.h"
 
+#include "base/declaration.h"
+#include "parallel/rows/reduce.h"
+
 #include <math.h>
 
 /* The backward pass is two thirds of a gradient.  Only that of the last micro-batch sends, and
  * the last bucket leaves after it. */
-tally_status synchronous_cost(const cost_job *job, step_cost *cost)
+static tally_status dense_cost(const cost_job *job, step_cost *cost)
 {
     const uint64_t micro_batches = job->options->accumulate;
     const double backward =
@@ -23,5 +26,34 @@ tally_status synchronous_cost(const cost_job *job, step_cost *cost)
     cost->hidden = fmax(overlap - cost_host_seconds(job, all.transfer), 0);
     cost->statistics = batch_statistics_cost(job);
     cost->control = step_agreement_cost(&job->network, all.transfer.seconds);
+    return TALLY_OK;
+}
+
+/* Rows leave after the backward pass.  With sparse input, each rank also updates the rows of the
+ * others. */
+tally_status synchronous_cost(const cost_job *job, step_cost *cost)
+{
+    enum { UPDATE_COPIES = 6 };
+
+    if (!job->sends_rows) return dense_cost(job, cost);
+    const cost_table *t = &job->sizes.table;
+    const bool votes = tally_spec_provides(&tally_exchange_family,
+                                           job->options->exchange, "row_votes");
+    const double own = cost_of_touched_rows(job, 1),
+                 all = cost_of_touched_rows(job, job->network.ranks);
+    cost_job dense = *job;
+
+    dense.sizes.weights -= t->rows * t->width;
+    dense.work *= (double)dense.sizes.weights / (double)job->sizes.weights;
+    TALLY_TRY(dense_cost(&dense, cost));
+    tally_transfer rows =
+        row_reduce_cost(&job->network, row_reduce_row_bytes(t->width, votes), own, all);
+
+    /* The two transfers wait for their first hop together. */
+    rows.seconds = fmax(rows.seconds - tally_network_slowest(&job->network).alpha, 0);
+    cost->exchange = tally_transfer_add(cost->exchange, rows);
+    cost->work += cost_of_row_copies(
+        job, 2 * (own + all) + (t->has_tokens ? 0 : UPDATE_COPIES * (all - own)));
+    if (!t->has_tokens) cost->hidden = 0;
     return TALLY_OK;
 }

@@ -4,23 +4,35 @@
 
 #include "train/synchronous/row_step.h"
 
+#include "base/declaration.h"
 #include "model/sparse/working_set.h"
 #include "optim/clip/clip.h"
 #include "optim/rows/row_update.h"
+#include "parallel/exchange/exchange.h"
+#include "parallel/rows/reduce.h"
+#include "train/learner/shared_weights.h"
+#include "train/loop/shared_batch.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+/* The buckets have their own channel, and rows exclude model averaging. */
+static const tally_channel row_channel = TALLY_MIX;
 
 typedef struct row_loop {
     train_loop loop;
     tally_working_set set;
     tally_span dense;
-    tally_real *g; /* a flat vector, whose pages of the table are never written */
+    tally_real *g;      /* a flat vector, whose pages of the table are never written */
+    row_reduce *reduce; /* NULL: nothing is exchanged */
+    tally_traffic earlier;
+    learner_peers peers;
 } row_loop;
 
 static tally_status compute_gradient(row_loop *r)
 {
     train_loop *l = &r->loop;
-    const tally_samples s = train_loop_batch(l, l->step, false);
+    const tally_samples s = train_loop_shared_batch(l, l->step, &r->peers);
     const tally_row_set *rows = &r->set.rows;
     const tally_real *w;
 
@@ -49,26 +61,108 @@ static void clip(const row_loop *r, const tally_row_set *rows, tally_clip_scope 
     steps->limit(c, size, r->g + r->dense.first, r->dense.count);
 }
 
+static tally_status send_gradient(row_loop *r)
+{
+    train_loop *l = &r->loop;
+    tally_real *g;
+
+    if (!r->reduce) return TALLY_OK;
+    TALLY_TRY(gradient_sync_begin(&l->sync, l->step, l->t.rate, &g));
+    TALLY_TRY(gradient_sync_ready(&l->sync, 0));
+    TALLY_TRY(comm_timer_enter(l->sync.timer, COMM_SEND));
+    TALLY_TRY(row_reduce_start(r->reduce, &r->set.rows));
+    comm_timer_leave(l->sync.timer, "gradient");
+    return TALLY_OK;
+}
+
+/* The result of all ranks replaces this rank's gradient. */
+static tally_status receive_gradient(train_loop *l)
+{
+    row_loop *r = (row_loop *)l;
+
+    if (!r->reduce) return TALLY_OK;
+    TALLY_TRY(gradient_sync_finish_into(&l->sync, l->sync.buffer));
+    TALLY_TRY(comm_timer_enter(l->sync.timer, COMM_RECEIVE));
+    TALLY_TRY(row_reduce_finish(r->reduce, &r->set.rows));
+    comm_timer_leave(l->sync.timer, "apply");
+    return TALLY_OK;
+}
+
+static tally_status update(row_loop *r)
+{
+    const train_loop *l = &r->loop;
+    const tally_learner *learner = l->learner;
+
+    clip(r, &r->set.rows, TALLY_CLIP_AGREED);
+    TALLY_TRY(tally_rule_apply_rows(learner->rule, &l->t, &r->set.rows, learner->w));
+    return tally_rule_apply(learner->rule, &l->t, r->dense, learner->w,
+                            (tally_view){.values = r->g}, NULL);
+}
+
 static tally_status step(train_loop *l)
 {
     row_loop *r = (row_loop *)l;
     const tally_learner *learner = l->learner;
-    const tally_row_set *rows = &r->set.rows;
     tally_view dense = {0};
 
     train_loop_begin_step(l, true);
     TALLY_TRY(compute_gradient(r));
-    clip(r, rows, TALLY_CLIP_LOCAL);
-    TALLY_TRY(tally_rule_propose_rows(learner->rule, &l->t, rows));
+    clip(r, &r->set.rows, TALLY_CLIP_LOCAL);
+    TALLY_TRY(tally_rule_propose_rows(learner->rule, &l->t, &r->set.rows));
     TALLY_TRY(tally_rule_propose(learner->rule, &l->t, r->dense, r->g, &dense));
+    tally_view_numbers(dense, r->dense, r->g);
+    TALLY_TRY(send_gradient(r));
     train_loop_end_gradient(l);
     TALLY_TRY(train_loop_agree(l, r->g));
-    clip(r, rows, TALLY_CLIP_AGREED);
-    TALLY_TRY(tally_rule_apply_rows(learner->rule, &l->t, rows, learner->w));
-    TALLY_TRY(
-        tally_rule_apply(learner->rule, &l->t, r->dense, learner->w, dense, NULL));
+    TALLY_TRY(receive_gradient(l));
+    if (!shared_weights_is_reader(learner)) TALLY_TRY(update(r));
+    TALLY_TRY(shared_weights_wait(learner));
+    TALLY_TRY(train_loop_balance(l));
     train_loop_end_step(l);
     return TALLY_OK;
+}
+
+/* The exchange has only the dense tensors.  Rows cannot be predicted, and are entered as counted. */
+static tally_status add_table(train_loop *l, tally_ledger *ledger)
+{
+    const tally_traffic *now = &l->comm->traffic[row_channel],
+                        *before = &((row_loop *)l)->earlier;
+    const uint64_t away = now->sent_away - before->sent_away,
+                   near = now->bytes_sent - before->bytes_sent - away;
+    const size_t width = l->learner->f->layout.tensors->shape[1];
+    const size_t encoded =
+        row_reduce_row_bytes(width, tally_vote_weights(l->sync.exchange) != NULL);
+    size_t capacity = ledger->count;
+
+    TALLY_TRY(tally_array_reserve(&ledger->at, &capacity, ledger->count + 1,
+                                  sizeof *ledger->at));
+    memmove(ledger->at + 1, ledger->at, ledger->count++ * sizeof *ledger->at);
+    for (int link = 0; link < TALLY_LINKS; link++) {
+        const uint64_t sent = link == TALLY_AWAY ? away : near,
+                       rows = sent / (encoded + sizeof(uint32_t));
+
+        ledger->at[0][link] = (tally_entry){rows * width * sizeof(tally_real),
+                                            rows * encoded, sent, sent};
+    }
+    return TALLY_OK;
+}
+
+/* Alone, a rank needs the exchange only to take signs that its optimizer does not. */
+static tally_status open_exchange(row_loop *r)
+{
+    train_loop *l = &r->loop;
+    const row_reduce_options options = {row_channel,
+                                        l->learner->f->layout.tensors->shape[1],
+                                        tally_vote_weights(l->sync.exchange)};
+
+    l->sync.buffer = r->g + r->dense.first;
+    l->sync.produce = NULL;
+    r->earlier = l->comm->traffic[row_channel];
+    if (l->comm->size == 1 &&
+        (!options.votes ||
+         tally_provides(&l->learner->rule->ops->about, NULL, "sign_updates")))
+        return TALLY_OK;
+    return row_reduce_open(&r->reduce, l->comm, options);
 }
 
 static tally_status open_rows(train_loop *l)
@@ -77,19 +171,28 @@ static tally_status open_rows(train_loop *l)
     const tally_layout *layout = &l->learner->f->layout;
     const size_t table = tally_layout_table(layout)->span.count;
 
+    train_loop_open_peers(l, &r->peers);
     r->dense = (tally_span){table, layout->length - table};
     r->g = tally_arena_adopt(&l->memory, calloc(layout->length + 1, sizeof *r->g));
-    return tally_arena_check(&l->memory, "the gradient of %zu weights", layout->length);
+    TALLY_TRY(
+        tally_arena_check(&l->memory, "the gradient of %zu weights", layout->length));
+    return open_exchange(r);
 }
 
 static void close_rows(train_loop *l)
 {
-    tally_working_set_close(&((row_loop *)l)->set);
+    row_loop *r = (row_loop *)l;
+
+    row_reduce_close(r->reduce);
+    learner_peers_close(&r->peers);
+    tally_working_set_close(&r->set);
 }
 
 tally_status row_step_train(tally_run *run, train_speed speed)
 {
-    static const train_loop_ops ops = {open_rows, close_rows, step};
+    static const train_loop_ops ops = {open_rows, close_rows, step,
+                                       .drain = receive_gradient,
+                                       .complete_ledger = add_table};
     row_loop r = {0};
 
     return train_loop_run(&r.loop, &ops, run, speed);

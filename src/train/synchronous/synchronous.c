@@ -18,6 +18,7 @@
 #include "train/learner/batch_statistics.h"
 #include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
+#include "train/loop/shared_batch.h"
 #include "train/synchronous/row_step.h"
 
 typedef struct synchronous {
@@ -25,29 +26,9 @@ typedef struct synchronous {
     learner_peers peers; /* for sums inside a gradient, as in synchronized batch norm */
 } synchronous;
 
-/* Every rank takes as many micro-batches as this one needs, since layers with running statistics
- * sum over the ranks in each.  Without such layers a small share takes only its own. */
-static size_t largest_batch(const train_loop *l, tally_samples s)
-{
-    const tally_sampler *sampler = l->sampler;
-    const batch_shares *shares = l->learner->shares;
-
-    if (!sampler) return 1;
-    if (sampler->shards && !shares)
-        return sampler->batch * (sampler->joined ? sampler->joined : 1);
-    if (!shares) return tally_sampler_count(sampler, s.step, 0);
-    if (l->learner->f->kept.length == 0 && !l->learner->pipeline) return s.count;
-    return batch_shares_largest(shares, tally_sampler_global(sampler, s.step));
-}
-
 static tally_samples batch(train_loop *l, uint64_t step)
 {
-    tally_samples s = train_loop_batch(l, step, false);
-
-    if (l->replicas->size == 1) return s;
-    s.peers = &((synchronous *)l)->peers.all;
-    s.most = largest_batch(l, s);
-    return s;
+    return train_loop_shared_batch(l, step, &((synchronous *)l)->peers);
 }
 
 /* Computes g_r and sends it. */
@@ -136,9 +117,7 @@ static tally_status open_synchronous(train_loop *l)
     size_t length = l->learner->f->layout.length;
     tally_real *shared;
 
-    learner_peers_open(&((synchronous *)l)->peers, l->replicas);
-    ((synchronous *)l)->peers.all.local_batch_norm =
-        l->run->options->batch_norm == BATCH_NORM_LOCAL;
+    train_loop_open_peers(l, &((synchronous *)l)->peers);
     l->learner->comm = l->replicas;
     TALLY_TRY(tally_exchange_room(l->sync.exchange, &shared));
     if (shared) return TALLY_OK;

@@ -19,6 +19,7 @@
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
 #include "run/internals.h"
+#include "run/rows/exchange.h"
 #include "run/step_cost.h"
 #include "tools/bench/bench.h"
 
@@ -138,7 +139,7 @@ static tally_status look_at(planner *m, tally_run *run)
     TALLY_TRY(tally_run_open(run, m->plan->alone));
     const tally_config *o = run->options;
 
-    p->job = (cost_job){.sizes = cost_sizes_of(run->f, (size_t)m->given->factors),
+    p->job = (cost_job){.sizes = run_cost_sizes(run, (size_t)m->given->factors),
                         .net = run->f,
                         .samples = (size_t)run->sampler.train_count};
     run_describe_statistics(run, &p->job);

@@ -1,0 +1,18 @@
+/* exchange.h — when a synchronous run sends rows of a table, and how many.  Local. */
+
+#ifndef TALLY_RUN_ROWS_EXCHANGE_H
+#define TALLY_RUN_ROWS_EXCHANGE_H
+
+#include "train/cost.h"
+
+/* For a run that need not be open. */
+bool run_sends_rows(const tally_config *o, const cost_table *t,
+                    const tally_network *net);
+
+/* Has the open exchange send only the used rows of a token embedding, if that gains. */
+tally_status run_send_used_tokens(tally_run *run);
+
+/* The cost model's sizes, with the touched rows counted in some of the run's samples. */
+cost_sizes run_cost_sizes(const tally_run *run, size_t powersgd_rank);
+
+#endif

@@ -1,0 +1,122 @@
+/* reduce.c — the all-reduce of rows, against dense sums and counted votes. */
+
+#include "parallel/rows/reduce.h"
+
+#include "support/expect.h"
+
+#include <stdio.h>
+
+enum { ROWS = 700, WIDTH = 7, LENGTH = ROWS * WIDTH, ROUNDS = 5 };
+
+static uint32_t mix(size_t round, int rank, size_t i)
+{
+    const uint64_t x =
+        (i * 131 + (size_t)rank * 7 + round + 1) * UINT64_C(0x9E3779B97F4A7C15);
+
+    return (uint32_t)((x ^ x >> 29) * UINT64_C(0xBF58476D1CE4E5B9) >> 32);
+}
+
+/* Messages start empty, outgrow their buffers twice, and shrink. */
+static bool has_row(size_t round, int rank, size_t row)
+{
+    static const uint32_t percent[ROUNDS] = {0, 2, 40, 100, 10};
+
+    return mix(round, rank, LENGTH + row) % 100 < percent[round];
+}
+
+static tally_real value_at(size_t round, int rank, size_t i)
+{
+    return has_row(round, rank, i / WIDTH)
+               ? (tally_real)((int)(mix(round, rank, i) % 21) - 10) / 7
+               : 0;
+}
+
+static tally_status expect_dense(tally_comm *c, size_t round, const tally_sizes *votes,
+                                 tally_real *v)
+{
+    tally_sum sum;
+
+    for (size_t i = 0; i < LENGTH; i++) {
+        int count = 0;
+
+        for (int r = 0; votes && r < c->size; r++)
+            count += (votes->count ? (int)votes->at[r] : 1) *
+                     ((value_at(round, r, i) > 0) - (value_at(round, r, i) < 0));
+        v[i] = votes ? (tally_real)((count > 0) - (count < 0))
+                     : value_at(round, c->rank, i);
+    }
+    if (votes) return TALLY_OK;
+    TALLY_TRY(tally_sum_open(&sum, c, TALLY_USER, 0, TALLY_SUM_AUTO, LENGTH));
+    TALLY_TRY(tally_sum_start(&sum, v, LENGTH));
+    TALLY_TRY(tally_sum_wait(&sum));
+    tally_sum_close(&sum);
+    return TALLY_OK;
+}
+
+static tally_status check(tally_comm *c, void *votes)
+{
+    tally_row_set s = {.width = WIDTH};
+    row_reduce *r;
+
+    TALLY_TRY(
+        row_reduce_open(&r, c, (row_reduce_options){TALLY_EXCHANGE, WIDTH, votes}));
+    for (size_t round = 0; round < ROUNDS; round++) {
+        tally_real expected[LENGTH], found[LENGTH] = {0};
+        size_t touched = 0;
+
+        s.count = 0;
+        for (uint32_t row = ROWS; row-- > 0;) {
+            bool is_touched = false;
+
+            for (int k = 0; k < c->size; k++)
+                is_touched |= has_row(round, k, row);
+            touched += is_touched;
+            if (!has_row(round, c->rank, row)) continue;
+            TALLY_TRY(tally_row_set_resize(&s, s.count + 1));
+            s.row[s.count - 1] = row;
+            for (size_t i = 0; i < WIDTH; i++)
+                s.value[(s.count - 1) * WIDTH + i] =
+                    value_at(round, c->rank, (size_t)row * WIDTH + i);
+        }
+        TALLY_TRY(row_reduce_start(r, &s));
+        TALLY_TRY(expect_dense(c, round, votes, expected));
+        TALLY_TRY(row_reduce_finish(r, &s));
+        tally_rows_scatter(s.value, WIDTH, s.row, s.count, found);
+        for (size_t i = 0; i < LENGTH; i++)
+            if (s.count != touched ||
+                !(found[i] <= expected[i] && found[i] >= expected[i]))
+                return TALLY_FAIL(MISMATCH, "%d ranks, round %zu, value %zu", c->size,
+                                  round, i);
+    }
+    row_reduce_close(r);
+    tally_row_set_close(&s);
+    return TALLY_OK;
+}
+
+static void check_on_all_sizes(tally_sizes *votes)
+{
+    char spec[32];
+
+    for (int ranks = 1; ranks <= 7; ranks++) {
+        snprintf(spec, sizeof spec, "sim:ranks=%d", ranks);
+        expect_ok(tally_launch(spec, check, votes));
+    }
+}
+
+Test(row_reduce, equals_the_dense_all_reduce)
+{
+    check_on_all_sizes(NULL);
+    expect_ok(tally_launch("sim:ranks=9,node=3,rendezvous=true", check, NULL));
+}
+
+Test(row_reduce, counts_the_votes_of_the_ranks_that_have_a_row)
+{
+    tally_sizes equal =
+                    {
+                        0
+    },
+                weights = {.count = 4, .at = {3, 1, 0, 2}};
+
+    check_on_all_sizes(&equal);
+    expect_ok(tally_launch("sim:ranks=4", check, &weights));
+}

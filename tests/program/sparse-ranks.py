@@ -1,0 +1,186 @@
+"""Ranks send only the touched rows of a table, and compute what one rank does."""
+import array
+import glob
+import json
+import os
+import random
+import shlex
+import shutil
+import signal
+import struct
+import subprocess
+import tempfile
+import time
+import unittest
+
+TALLY = os.path.abspath(os.environ["TALLY"])
+MPIEXEC = shlex.split(os.environ.get("MPIEXEC", ""))
+TRAIN = [TALLY, "train", "--threads", "1", "--quiet", "--json"]
+ROWS, FEATURES, ENTRIES = 640, 6400, 10
+DATA = "--data libsvm:train=rows.svm,test=rows.svm --validate 0 --precision float"
+MODEL = "--model mlp:sparse=true,hidden=16x4"
+FIXED = f"{DATA} {MODEL} --optimizer adam:epsilon=1e-4 --lr 0.01 --global-batch-size 60 --epochs 2"
+# Each feature is in one row, so a batch touches a known number of them.
+DISJOINT = DATA.replace("rows.svm", "disjoint.svm")
+TABLE = "embedding_bag1.table"
+
+
+def attempt(flags, launcher=()):
+    return subprocess.run([*launcher, *TRAIN, *flags.split()], text=True, capture_output=True)
+
+
+def run(flags, launcher=()):
+    done = attempt(flags, launcher)
+    assert done.returncode == 0, (flags, done.stderr)
+    return json.loads(done.stdout)
+
+
+def checkpoints():
+    return sorted(glob.glob("run/checkpoints/step-" + "?" * 12))
+
+
+def saved():
+    """The weights and the optimizer's state in the last checkpoint."""
+    arrays = {}
+    for stem in "weights", "state":
+        with open(f"{checkpoints()[-1]}/{stem}.safetensors", "rb") as file:
+            head = json.loads(file.read(struct.unpack("<Q", file.read(8))[0]))
+            data = file.read()
+        for name, t in head.items():
+            if "dtype" in t and (stem == "weights" or name.startswith("rule.")):
+                arrays[name] = array.array("f" if t["dtype"] == "F32" else "d", data[slice(*t["data_offsets"])])
+    return arrays
+
+
+def train(flags, launcher=()):
+    shutil.rmtree("run", ignore_errors=True)
+    return run(f"{flags} --output run", launcher)
+
+
+def trainer():
+    with open("run/manifest.json") as file:
+        return json.load(file)["options"]["trainer"].split(":")[0]
+
+
+def rewind():
+    for later in checkpoints()[1:]:
+        shutil.rmtree(later)
+    for record in "run/metrics.jsonl", *glob.glob("run/verdict.json"):
+        os.remove(record)
+
+
+class Rows(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        folder = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(folder.cleanup)
+        os.chdir(folder.name)
+        draw = random.Random(1)
+        with open("rows.svm", "w") as rows, open("disjoint.svm", "w") as disjoint:
+            for i in range(ROWS):
+                indices = {1 + i % 2, FEATURES, *(3 + int(draw.random() ** 4 * 6000) for _ in range(ENTRIES))}
+                print(i % 2, *(f"{k}:1" for k in sorted(indices)), file=rows)
+                print(i % 2, *(f"{1 + ENTRIES * i + k}:1" for k in range(ENTRIES)), file=disjoint)
+        cls.alone = train(FIXED), saved()
+
+    def assert_as_alone(self, result, alone=None):
+        expected, arrays = alone or self.alone
+        found = saved()
+        self.assertAlmostEqual(result["test_loss"], expected["test_loss"], 4)
+        self.assertEqual({k: len(v) for k, v in found.items()}, {k: len(v) for k, v in arrays.items()})
+        for name, values in arrays.items():
+            self.assertLess(max(abs(a - b) for a, b in zip(values, found[name])), 1e-4, name)
+
+    def test_all_reduce_equals_one_rank(self):
+        for flags in "--comm sim:ranks=2", "--comm sim:ranks=5", "--ranks 3":
+            self.assert_as_alone(train(f"{FIXED} {flags}"))
+        clipped = train(f"{FIXED} --clip 0.01"), saved()
+        self.assert_as_alone(train(f"{FIXED} --clip 0.01 --comm sim:ranks=3"), clipped)
+
+    def test_a_round_of_one_step_equals_one_rank(self):
+        for flags in "", "--comm sim:ranks=3,rendezvous=true", "--ranks 4":
+            self.assert_as_alone(train(f"{FIXED} --trainer row_server:round=1 {flags}"))
+
+    def test_checkpoints_suit_any_ranks_and_trainer(self):
+        for first, second in ("row_server:round=1",) * 2, ("row_server:round=1", "lockstep"), ("lockstep", "row_server:round=1"):
+            train(f"{FIXED} --trainer {first} --comm sim:ranks=3")
+            rewind()
+            self.assert_as_alone(run(f"--resume run --trainer {second} --comm sim:ranks=4 --global-batch-size 60"))
+
+    def test_initial_weights_reach_the_servers(self):
+        train(FIXED)
+        result = run(f"{FIXED} --init-from run --lr 1e-7 --trainer row_server --comm sim:ranks=3")
+        self.assertAlmostEqual(result["test_loss"], self.alone[0]["test_loss"], 3)
+
+    def test_each_sample_counts_once_and_fast_workers_take_more(self):
+        flags = f"{DISJOINT} --model mlp:sparse=true,hidden=none --optimizer sgd --lr 0.01 --global-batch-size 16 --epochs 1"
+        train(flags)
+        expected = saved()[TABLE]
+        slow = "--trainer.nap 0.01 --comm sim:ranks=4,speeds=1x1x1x0.25"
+        result = train(f"{flags} --trainer row_server {slow}")
+        self.assertLess(max(abs(a - b) for a, b in zip(expected, saved()[TABLE])), 0.1 * 0.01 / 16)
+        self.assertLess(result["seconds"], 0.5 * run(f"{flags} {slow}")["seconds"])  # simulated
+
+    def test_bytes_follow_the_touched_rows(self):
+        flags = f"{DISJOINT} {MODEL} --batch-size 16 --epochs 1"
+        for strategy, rows, share in ("allreduce", 5 * 160, 1), ("async", 2 * 160, 1), ("vote", 5 * 160, 1 / 8):
+            result = run(f"{flags} --strategy {strategy} --comm sim:ranks=4")
+            values = 16 * rows + 2 * (result["parameters"] - 16 * FEATURES)
+            self.assertAlmostEqual(result["bytes_sent_per_rank_per_step"] / (3 / 4 * 4 * values * share), 1.1, delta=0.15)
+
+    def test_the_vote_leaves_untouched_rows(self):
+        tables = []
+        for rate in 0.01, 0.02:
+            train(f"{DISJOINT} {MODEL} --strategy vote --lr {rate} --batch-size 2 --steps 3 --comm sim:ranks=4")
+            tables.append(saved()[TABLE])
+        moved = {i // 16 for i, (a, b) in enumerate(zip(*tables)) if a != b}
+        self.assertTrue(120 < len(moved) <= 3 * 8 * ENTRIES, len(moved))
+
+    def test_async_shards_the_table_unless_an_option_prevents_it(self):
+        flags = f"{DATA} --strategy async --epochs 3 --comm sim:ranks=3"
+        for more in "--consistency ssp", "--trainer.servers 1", "--clip 1":
+            train(f"{flags} {more}")
+            self.assertEqual(trainer(), "server")
+        self.assertGreater(train(flags)["test_accuracy"], 0.95)
+        run("--resume run --strategy async --epochs 4 --comm sim:ranks=3")
+        self.assertEqual(trainer(), "row_server")
+
+    def test_failures_name_their_cause(self):
+        for flags, words in (("--data digits --optimizer adam --trainer row_server", "embedding bag"),
+                             (f"{FIXED} --optimizer lion --trainer row_server", "single rows"),
+                             (f"{FIXED} --optimizer sgd --lr 1e30 --trainer row_server", "not finite"),
+                             (f"{FIXED} --optimizer sgd --lr 1e30", "not finite")):
+            done = attempt(f"{flags} --comm sim:ranks=3")
+            self.assertGreater(done.returncode, 0)
+            self.assertIn(words, done.stderr)
+
+    def test_token_embeddings_send_used_rows_with_the_same_result(self):
+        with open("text.txt", "w") as file:
+            file.write("the quick brown fox jumps over the lazy dog. " * 100)
+        with open("model.txt", "w") as file:
+            file.write("embedding tokens=20001 width=10\nlinear out=256\n")
+        flags = "--data text:file=text.txt,tokens=bytes,length=8 --model file:path=model.txt --batch-size 2 --steps 4 --optimizer adamw --lr 0.01"
+        for comm in "ranks=2", "ranks=6,node=3 --bucket 64":
+            rows, dense = (run(f"{flags} --comm sim:{comm} --exchange.algorithm {a}") for a in ("auto", "butterfly"))
+            self.assertEqual(rows["final_weights_xxh3"], dense["final_weights_xxh3"])
+            self.assertLess(rows["bytes_sent_per_rank_per_step"], dense["bytes_sent_per_rank_per_step"] / 10)
+
+    @unittest.skipUnless(MPIEXEC, "needs MPI")
+    def test_processes(self):
+        for flags in "", "--trainer row_server:round=1 --comm mpi:progress=thread":
+            self.assert_as_alone(train(f"{FIXED} {flags}", [*MPIEXEC, "-n", "3"]))
+
+    def test_a_signal_saves_a_checkpoint(self):
+        shutil.rmtree("run", ignore_errors=True)
+        flags = f"{FIXED} --trainer row_server --comm sim:ranks=3 --epochs 1000000 --output run"
+        with subprocess.Popen([*TRAIN, *flags.split()], text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as job:
+            while not checkpoints() and job.poll() is None:
+                time.sleep(0.01)
+            job.send_signal(signal.SIGTERM)
+            said = job.communicate()[1]
+        self.assertEqual(job.returncode, 75, said)
+        self.assertIn(f"after step {int(checkpoints()[-1][-12:])} ", said)
+
+
+if __name__ == "__main__":
+    unittest.main()
