@@ -2,7 +2,6 @@
 import argparse
 import json
 import os
-import resource
 import statistics
 import subprocess
 import sys
@@ -14,7 +13,7 @@ from typing import Any, Callable
 
 import numpy as np
 
-FIELDS, BATCH, WIDTH, HIDDEN, MLP_RATE, MORE_EPOCHS = 39, 512, 16, 64, 0.005, 3
+FIELDS, BATCH, WIDTH, HIDDEN, MLP_RATE = 39, 512, 16, 64, 0.005
 Result = tuple[float, float]  # CPU seconds of an epoch, and the test loss
 
 
@@ -36,20 +35,15 @@ class Split:
 
 
 def timed(work: Callable[[], Any]) -> tuple[float, Any]:
-    def now() -> float:
-        return time.process_time() + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-    start, result = now(), work()
-    return now() - start, result
+    start, result = time.process_time(), work()
+    return time.process_time() - start, result
 
 
 def tally(program: str, flags: str, train: Split, test: Split) -> Result:
-    def run(epochs: int) -> Any:
-        data = f"libsvm:train={train.name}.svm,test={test.name}.svm,features={train.features}"
-        words = f"train --data {data} {flags} --batch-size {BATCH} --epochs {epochs} --threads 1 --quiet --json"
-        return json.loads(subprocess.check_output([program, *words.split()]))
-    longer = timed(lambda: run(1 + MORE_EPOCHS))[0]  # first, so that preparing the data cannot count in its favor
-    seconds, summary = timed(lambda: run(1))
-    return (longer - seconds) / MORE_EPOCHS, summary["test_loss"]
+    data = f"libsvm:train={train.name}.svm,test={test.name}.svm,features={train.features}"
+    words = f"train --data {data} {flags} --batch-size {BATCH} --epochs 1 --threads 1 --comm sim:ranks=1,clock=cpu"
+    summary = json.loads(subprocess.check_output([program, *words.split(), "--quiet", "--json"]))
+    return summary["seconds"], summary["test_loss"]
 
 
 def vw(train: Split, test: Split) -> Result:
@@ -98,6 +92,12 @@ def pytorch(train: Split, test: Split) -> Result:
     return timed(epoch)[0], test.loss(rest(bag(torch.tensor(test.ids))).detach().diff().ravel())
 
 
+def measure(name: str, job: Callable[[], Result]) -> Result:
+    seconds, loss = job()
+    print(f"{name}: {seconds:.3f} s per epoch, loss {loss:.4f}", file=sys.stderr)
+    return seconds, loss
+
+
 def main() -> None:
     peers = {"vw": vw, "sklearn": sklearn, "torch": pytorch}
     a = argparse.Namespace(**json.loads(sys.argv[1]))
@@ -111,7 +111,7 @@ def main() -> None:
         jobs = {f"Tally, {name}, {n} x features": partial(tally, program, flags, *data[n])
                 for name, flags in models.items() for n in data}
         jobs.update({name: partial(peers[name], *data[1]) for name in a.peers})
-        rounds = [{name: job() for name, job in jobs.items()} for _ in range(a.rounds)]
+        rounds = [{name: measure(name, job) for name, job in jobs.items()} for _ in range(a.rounds)]
     print("| trainer | rows per CPU second | range | test loss |\n| --- | --- | --- | --- |")
     for name in jobs:
         speeds = sorted(a.rows / r[name][0] for r in rounds)
