@@ -48,6 +48,7 @@ static model_facts describe_model(const tally_run *run, const plan_facts *facts)
         count += (double)t->span.count;
         model.fan_in = sum / count;
         model.matrices++;
+        model.has_convolutions |= t->dimensions > 2;
     }
     model.weights = (double)weights.length;
     model.is_transformer = net.decoder != NULL;

@@ -14,7 +14,7 @@ typedef struct model_facts {
     double weights, matrices;
     double uses;        /* multiplications with a weight per sample, as a mean */
     double activations; /* of a sample */
-    bool is_transformer, gets_new_head;
+    bool is_transformer, has_convolutions, gets_new_head;
     double
         table_width; /* of an embedding bag that reads the samples; 0: there is none */
     bool needs_batches;   /* a layer cannot normalize a single sample */

@@ -96,17 +96,24 @@ static double max_attention_rate(const plan_job *j)
            growth_factor(j, recipe_clamp(steps / 200, 1, 2));
 }
 
-/* An orthogonal update has the same spectral norm in a layer of any size. */
+/* An orthogonal update has the same spectral norm in a layer of any size.  Convolutions generalize as
+ * with AdamW only at a higher rate and with weight decay. */
 static void set_muon_rate(plan_job *j)
 {
     recipe *r = &j->recipe;
-    const double max = j->facts->model.is_transformer ? 0.025 : 0.06;
+    const model_facts model = j->facts->model;
+    const double scale = model.has_convolutions ? 1.2 : 0.55;
+    const double max = model.is_transformer     ? 0.025
+                       : model.has_convolutions ? 0.1
+                                                : 0.06;
     const double steps = is_annealed(j) ? r->steps : 10000;
 
-    recipe_set_rate(r, fmin(0.55 / sqrt(steps), max),
-                    "0.55 / sqrt(%.0f steps), at most %.2g", steps, max);
-    recipe_set(r, "rule.adamw_ratio", fmin(5 / sqrt(j->facts->model.width), 0.5),
+    recipe_set_rate(r, fmin(scale / sqrt(steps), max),
+                    "%g / sqrt(%.0f steps), at most %.2g", scale, steps, max);
+    recipe_set(r, "rule.adamw_ratio", fmin(2.75 / sqrt(model.width), 0.275) / scale,
                "the rate of the other tensors falls with the width");
+    if (model.has_convolutions)
+        recipe_set(r, "rule.decay", 0.05, "weight decay for convolutions");
 }
 
 /* A transformer's rate is limited by its stability instead. */
@@ -121,7 +128,7 @@ static bool is_rate_held(const plan_job *j)
 static void set_network_rate(plan_job *j)
 {
     const model_facts model = j->facts->model;
-    const double scale = !is_rate_held(j) ? 5 : model.uses < 2 ? 3.5 : 7;
+    const double scale = !is_rate_held(j) ? 5 : model.has_convolutions ? 7 : 3.5;
     const double steps =
         recipe_clamp(is_annealed(j) ? j->recipe.steps : 10000,
                      is_rate_held(j) ? MIN_STEPS : NEEDED_STEPS, 50000);

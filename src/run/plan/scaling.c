@@ -73,7 +73,7 @@ double scaling_max_batch(const plan_job *j, double samples)
 static double optimizer_factor(const plan_job *j)
 {
     if (!plan_has(j, "orthogonal_updates") || j->facts->model.matrices < 2) return 1;
-    return j->facts->model.is_transformer ? 0.8 : 0.6;
+    return j->facts->model.is_transformer ? 0.8 : 0.7;
 }
 
 double scaling_sample_factor(const plan_job *j, double samples, double batch)
