@@ -40,11 +40,12 @@ bool scaling_suits_muon(const plan_job *j)
            !plan_has(j, "linear_model") && !j->settings->resolved->start;
 }
 
-/* The fewest steps that do the work of so many smaller ones.  Attention takes long to form. */
+/* The fewest steps that do the work of so many smaller ones.  Attention takes long to form.  A short
+ * fine-tune needs the sum of its steps, of which a safe rate keeps no more than six in one. */
 static double min_steps(const plan_job *j, double steps)
 {
     if (j->kind == RECIPE_LANGUAGE_MODEL && plan_has(j, "pretrained_weights"))
-        return 3 * sqrt(steps);
+        return fmax(3 * sqrt(steps), fmin(steps / 6, NEEDED_STEPS));
     const bool learns_attention =
         j->facts->model.is_transformer && !plan_has(j, "pretrained_weights");
 
@@ -63,11 +64,11 @@ double scaling_critical_batch(const plan_job *j, double samples)
                            j->facts->rows / MIN_EPOCH_STEPS));
 }
 
-/* A language model would memorize its examples in more epochs. */
+/* A language model would memorize its examples in more epochs, so only rounding may add to its batch. */
 double scaling_max_batch(const plan_job *j, double samples)
 {
     return scaling_critical_batch(j, samples) *
-           (j->kind == RECIPE_LANGUAGE_MODEL ? 1.5 : 2 * MAX_SAMPLE_FACTOR - 1);
+           (j->kind == RECIPE_LANGUAGE_MODEL ? 1.125 : 2 * MAX_SAMPLE_FACTOR - 1);
 }
 
 static double optimizer_factor(const plan_job *j)
