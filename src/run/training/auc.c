@@ -90,7 +90,7 @@ static tally_status count_pairs(tally_comm *c, const auc_margins *sent, size_t m
     if (kept->count) qsort(kept->at, kept->count, sizeof *kept->at, compare);
     for (size_t first = 0; first < max_sent; first += chunk) {
         for (size_t i = 0; i < chunk; i++)
-            own[i] = first + i < sent->count ? sent->at[first + i] : NAN;
+            own[i] = first + i < sent->count ? sent->at[first + i] : (float)NAN;
         TALLY_TRY(tally_gather_all(c, own, chunk * sizeof *own, all));
         for (size_t i = 0; i < ranks * chunk; i++)
             *twice +=
