@@ -128,6 +128,15 @@ class Rows(unittest.TestCase):
             values = 16 * rows + 2 * (result["parameters"] - 16 * FEATURES)
             self.assertAlmostEqual(result["bytes_sent_per_rank_per_step"] / (3 / 4 * 4 * values * share), 1.1, delta=0.15)
 
+    def test_the_cost_model_counts_rows(self):
+        flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8"
+        table = subprocess.check_output(
+            [TALLY, "bench", "predict", *flags.split(), "--ranks", "4", "--compute", "1e-6", "--net", f"sim:{net}"], text=True)
+        for strategy in "allreduce", "async":
+            predicted = next(float(row[2]) for row in map(str.split, table.splitlines()) if row[:2] == ["4", strategy])
+            simulated = run(f"{flags} --strategy {strategy} --steps 10 --comm sim:ranks=4,{net}")["seconds"] / 10
+            self.assertAlmostEqual(1e-3 * predicted / simulated, 1, delta=0.25)
+
     def test_the_vote_leaves_untouched_rows(self):
         tables = []
         for rate in 0.01, 0.02:

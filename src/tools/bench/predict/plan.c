@@ -18,6 +18,7 @@
 #include "comm/comm.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
+#include "run/dry_run.h"
 #include "run/internals.h"
 #include "run/rows/exchange.h"
 #include "run/step_cost.h"
@@ -109,6 +110,8 @@ static bench_load load_of(const tally_run *run)
     if (!f->ops->cost) return (bench_load){0};
     for (size_t i = 0; i < run->rule.state.count; i++)
         rule += 2 * (double)run->rule.state.bytes[i];
+    if (run->learner->updates_rows)
+        rule *= (double)run->learner->dense.length / (double)f->layout.length;
     tally_cost of_all = f->ops->cost(f, all), of_none = f->ops->cost(f, none);
     return (bench_load){.flops = times * of_all.flops,
                         .sample_bytes = times * (of_all.bytes - of_none.bytes),
@@ -129,6 +132,23 @@ static tally_status measure_core(planner *m)
     return TALLY_OK;
 }
 
+/* Only a command derives the model for sparse features, and the measured run is none. */
+static tally_status copy_sparse_model(const bench_plan *p, tally_run *run)
+{
+    const tally_run *request = p->methods.request;
+    __attribute__((cleanup(tally_run_close))) tally_run command = {0};
+
+    if (!request || !request->options || request->options->pipeline > 1 ||
+        !tally_spec_provides(&tally_source_family, request->options->data,
+                             "sparse_rows"))
+        return TALLY_OK;
+    TALLY_TRY(tally_config_copy(&command, request, bench_methods_share));
+    TALLY_TRY(tally_dry_run_open_data(&command, p->alone));
+    if (!(run_internals_of(&command)->facts.model.table_width > 0)) return TALLY_OK;
+    TALLY_TRY(tally_run_set(run, "model", command.options->model));
+    return tally_run_set(run, "rule", command.options->rule);
+}
+
 static tally_status look_at(planner *m, tally_run *run)
 {
     bench_plan *p = m->plan;
@@ -136,6 +156,7 @@ static tally_status look_at(planner *m, tally_run *run)
     TALLY_TRY(tally_config_take(run, m->options, bench_methods_share));
     TALLY_TRY(
         copy_speed(json_string_value(json_object_get(m->options, "trainer")), run));
+    TALLY_TRY(copy_sparse_model(p, run));
     TALLY_TRY(tally_run_open(run, m->plan->alone));
     const tally_config *o = run->options;
 

@@ -126,6 +126,8 @@ static tally_config options_of_row(const bench_method *m, const tally_config *pl
     o.accumulate = planned->accumulate;
     o.bucket = planned->bucket;
     o.exchange = planned->exchange;
+    if (tally_spec_provides(&tally_rule_family, planned->rule, "row_updates"))
+        o.rule = planned->rule;
     if (tally_spec_provides(&tally_trainer_family, planned->trainer, "sharded_table"))
         o.trainer = planned->trainer;
     return o;
