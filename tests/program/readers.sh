@@ -53,8 +53,9 @@ done
 for trainer in $(members trainer); do
     case $trainer in
     meta | multitask | game | policy) continue ;; # their outputs are not the classes: see below
+    row_server) train "${mlp[@]}" "${three[@]}" --trainer "$trainer" --model.sparse true ;;
+    *) train "${mlp[@]}" "${three[@]}" --trainer "$trainer" ;;
     esac
-    train "${mlp[@]}" "${three[@]}" --trainer "$trainer"
     all_read $exact
 done
 for options in "--mix outer:every=3,delay=1 --outer adam" "--mix gossip:method=push_sum --rule muon" \
