@@ -5,6 +5,7 @@ if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   set(CMAKE_C_FLAGS_RELEASE "-O3 -g" CACHE STRING "")
   option(BUILD_SHARED_LIBS "libtally is a shared library" ON)
 endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/tally/tally.h)
 file(STRINGS include/tally/tally.h version REGEX "define TALLY_VERSION")
 string(REGEX REPLACE ".*\"(.*)\".*" "\\1" version "${version}")
 project(Tally VERSION ${version} LANGUAGES C
