@@ -26,6 +26,7 @@ gpt="--data numbers.txt --model gpt:width=64,layers=2,heads=2 --batch-size 2"
 for strategy in $(members strategy); do
     models=("$mlp" "$resnet" "$gpt")
     messages=()
+    [[ $strategy != auto ]] || models=("${models[@]/%/ --accumulate 1}") # which keeps all ranks in use
     case $strategy in
     pdadmm) models=("$mlp") messages=(--trainer.grow none) ;;
     dladmm | mdlam | altmin | layerwise) models=("$mlp") ;;
