@@ -406,16 +406,17 @@ static uint64_t fingerprint(const predictor *k)
  * and weights: it may lack them, or see a later checkpoint. */
 static tally_status choose_ranks(const job *j, predictor *k, tally_comm *c, bool *works)
 {
-    TALLY_TRY(tally_agree(c, c->rank == 0 ? open_predictor(j, k) : TALLY_OK));
+    const bool is_first = c->rank == 0;
+
+    TALLY_TRY(tally_agree(c, is_first ? open_predictor(j, k) : TALLY_OK));
     uint64_t wanted =
-        c->rank == 0 && c->size > 1 && !k->input.is_stdin ? fingerprint(k) : 0;
+        is_first && c->size > 1 && !k->input.is_stdin ? fingerprint(k) : 0;
 
     TALLY_TRY(tally_broadcast(c, 0, &wanted, sizeof wanted));
-    *works =
-        c->rank == 0 || (wanted && !open_predictor(j, k) && fingerprint(k) == wanted);
+    *works = is_first || (wanted && !open_predictor(j, k) && fingerprint(k) == wanted);
     tally_error_clear();
     TALLY_TRY(tally_comm_split(c, !*works, c->rank, &k->ranks.comm));
-    if (c->rank > 0) return TALLY_OK;
+    if (!is_first) return TALLY_OK;
     if (*k->model->warning) cli_say(stderr, "tally: warning: ", k->model->warning);
     if (wanted && k->ranks.comm->size < c->size)
         fprintf(

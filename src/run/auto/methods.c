@@ -28,13 +28,13 @@ const auto_method auto_methods[AUTO_METHODS] = {
     {"the majority vote", "--strategy vote", 0.05, .sets_signum = true, .sends_rows = true},
     {"the majority vote", EXACT " --exchange vote", 0.1, .sends_rows = true},
     {"PowerSGD", "--strategy powersgd", 0.6},
-    {"local SGD", EXACT " --mix streaming:fragments=1,merge=carry", 0, true, 0.08, 8},
-    {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", 0.05, true, 0.08, 8},
-    {"SparseLoCo", "--strategy sparseloco", 0, true, 0.1, 16},
+    {"local SGD", EXACT " --mix streaming:fragments=1,merge=carry", 0, 0.08, 8, .is_local = true},
+    {"SparseLoCo", "--strategy sparseloco --compression.k 0.125", 0.05, 0.08, 8, .is_local = true},
+    {"SparseLoCo", "--strategy sparseloco", 0, 0.1, 16, .is_local = true},
     [AUTO_ROW_SERVER] = {"the row server", "--trainer row_server", .suits_one_host = true,
      .sends_rows = true},
     [AUTO_SERVER] = {"asynchronous local SGD", "--trainer server --consistency local_sgd",
-     0.2, true, 0.02, 8},
+     0.2, 0.02, 8, .is_local = true},
 };
 /* clang-format on */
 

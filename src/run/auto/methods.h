@@ -9,8 +9,8 @@
 typedef struct auto_method {
     const char *name, *flags;
     double extra_steps; /* to a given loss, as a share of the planned ones */
-    bool is_local;      /* it takes rounds of local steps */
     double steps_per_doubling, rounds_lost; /* what longer rounds add to the steps */
+    bool is_local;                          /* it takes rounds of local steps */
     bool sets_muon, sets_signum;
     bool suits_one_host; /* it saves more than bytes */
     bool sends_rows;     /* of the table of a model for sparse input */

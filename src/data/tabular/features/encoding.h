@@ -36,7 +36,7 @@ static inline void tally_encode_number(tally_feature_writer *w, const tally_colu
         tally_encode_date(w, c, value);
     else if (w->dense)
         w->dense[w->next++] = tally_column_scale(c, value);
-    else
+    else if (w->sparse)
         tally_sparse_batch_add(w->sparse, w->next++, tally_column_scale(c, value));
 }
 
