@@ -111,7 +111,7 @@ static tally_status choose_with(tally_run *plan, const plan_facts *facts,
 /* A rate is meant for SGD if it is over twice the derived one. */
 static tally_status choose_all(tally_run *plan, const plan_facts *facts)
 {
-    plan_job j;
+    plan_job j = {0};
     const tally_status status = choose_with(plan, facts, false, &j);
 
     if (!depends_on_rate(plan)) return status;
