@@ -206,6 +206,8 @@ static tally_status print_topic(const char *topic, const char *name, bool markdo
     } else if (train && markdown) {
         cli_markdown_train(stdout);
     } else if (train) {
+        puts(
+            "The defaults are those of the library; tally train derives many of them.\n");
         puts("Options of a run: name, kind, default, range, meaning");
         print_options(&tally_config_about);
     } else {

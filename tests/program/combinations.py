@@ -72,10 +72,9 @@ def tally(*words):
 def read_family(family):
     """{member: {option: its choices, or None for a count or a list of sizes}}"""
     members = {}
-    for section in tally("info", "--markdown", family)[1].split("\n## ")[1:]:
-        rows = re.findall(r"^\| `(\w+)` \| (choice|count|sizes) \|[^|]*\| ([^|]*) \|", section, re.M)
-        members[section.split()[0]] = {
-            key: words.split(", ") if kind == "choice" else None for key, kind, words in rows}
+    for name in re.findall(r"^  (\w+) ", tally("info", family)[1], re.M):
+        rows = re.findall(r"^  (\w+) +(choice|count|sizes) +\S+ +(\S+(?: \S+)*)", tally("info", family, name)[1], re.M)
+        members[name] = {key: words.split(", ") if kind == "choice" else None for key, kind, words in rows}
     assert members, f"tally info lists no member of {family}"
     return members
 

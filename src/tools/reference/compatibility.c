@@ -103,6 +103,13 @@ static bool is_uniform(const line *row)
            strncmp(row->text, row->text + cell, row->used - cell) == 0;
 }
 
+/* It restricts nothing, or follows from the column of the trainer that it needs. */
+static bool is_redundant(const line *row)
+{
+    return (is_uniform(row) && strncmp(row->text, " yes", 4) == 0) ||
+           strstr(row->text, "`--trainer ");
+}
+
 typedef struct group {
     line row, names;
     size_t count;
@@ -131,7 +138,7 @@ static tally_status group_members(const char *column, const tally_option *o,
     return TALLY_OK;
 }
 
-/* A large group comes last, as "other". */
+/* A large group comes last, as "other".  Redundant rows are printed only as exceptions to it. */
 static void print_groups(FILE *to, const char *flag, const group *groups)
 {
     enum { NAMED_MOST = 8 };
@@ -144,10 +151,13 @@ static void print_groups(FILE *to, const char *flag, const group *groups)
         if (g->count > largest->count) largest = g;
     }
     if (!differ) return;
+    const bool has_other = largest->count > NAMED_MOST && !is_redundant(&largest->row);
+
     for (const group *g = groups; g->count; g++)
-        if (g != largest)
+        if (g != largest && (has_other || !is_redundant(&g->row)))
             fprintf(to, "| `%s`%s |%s\n", flag, g->names.text, g->row.text);
-    const char *names = largest->count > NAMED_MOST ? " (other)" : largest->names.text;
+    if (is_redundant(&largest->row)) return;
+    const char *names = has_other ? " (other)" : largest->names.text;
 
     fprintf(to, "| `%s`%s |%s\n", flag, groups[1].count ? names : "",
             largest->row.text);
@@ -196,13 +206,14 @@ static tally_status print_table(FILE *to, const char *column)
 tally_status tally_compatibility_print(FILE *to)
 {
     fputs(
-        "<!-- Made by tests/docs/renew-reference from the tables in the source. -->\n\n"
+        "<!-- Made by tests/docs/renew-reference. -->\n\n"
         "# Compatibility\n\n"
         "Each cell says whether two options can be combined on several ranks, with all "
         "other options at their defaults.\n"
         "`no` is an error before the first step, and `ignored` is a warning. A flag "
-        "without names stands for every value\nbut its default. Rows with the same "
-        "answer in all columns are left out.\n\n"
+        "without names stands for every value\nbut its default. Flags with the same "
+        "answer in all columns are left out, as are values that work with all.\n"
+        "What needs a particular trainer is only in the first table.\n\n"
         "Options of a member, the model and the data can restrict a run further. "
         "`tally train --dry-run` checks a whole\ncommand line.\n\n",
         to);

@@ -43,9 +43,10 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, admm_options, rho, NULL, "(0, inf)",
                  "constraint penalty; pdadmm is monotone above 4 nu; default 0.05, "
                  "for dladmm and mdlam 0.001"),
-    TALLY_OPTION(REAL, admm_options, mu, NULL, "[0, inf)",
-                 "L2 regularization mu/2 |W|^2; default 0.1, for dladmm 0, for mdlam "
-                 "0.05"),
+    TALLY_OPTION(
+        REAL, admm_options, mu, NULL, "[0, inf)",
+        "L2 regularization mu/2 |W|^2; default 0.1, for dladmm and altmin 0, for mdlam "
+        "0.05"),
     TALLY_OPTION(SIZES, admm_options, grow, "2x5x10", "[1, 1024]",
                  "pdadmm: layers in each growth stage before the full model; none: "
                  "no stages"),
@@ -64,10 +65,10 @@ static const tally_option options[] = {
                  "the highest level"),
     TALLY_OPTION(REAL, admm_options, deviation, NULL, "[0, inf)",
                  "standard deviation of the initial W and b; 0: the model's own; "
-                 "default 0.1, for dladmm 0"),
+                 "default 0.1, for dladmm and altmin 0"),
     TALLY_OPTION(REAL, admm_options, first, NULL, "[0, inf)",
                  "standard deviation of the initial W of layer 1; 0: use deviation; "
-                 "default 0.01, for dladmm and mdlam 0"),
+                 "default 0.01, for the other methods 0"),
     TALLY_OPTION(
         CHOICE, admm_options, init, "normal", "normal|mirrored",
         "mirrored: orthogonal blocks with both signs, so that the network starts as a linear map; deviation then scales the last layer"),
