@@ -111,6 +111,10 @@ void store_index_add(tally_block_store *s, const unit_record *record,
                      tally_unit_info info);
 tally_status store_index_finish(tally_block_store *s);
 
+/* copies.c: *differ <- whether the hosts' input files were found to differ.  Collective. */
+tally_status store_compare_copies(const tally_block_store *s, uint64_t topic,
+                                  bool *differ);
+
 /* prepare.c: fills the index.  Collective. */
 tally_status store_prepare(tally_block_store *s);
 

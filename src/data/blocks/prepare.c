@@ -4,7 +4,9 @@
  *     2. Each builds its units, or finds them in the cache, and their records are all-gathered.
  *     3. Small data was built by the first rank of each host, which shares its memory.
  *
- * Ranks whose input has other sizes use another topic, and so prepare their data apart. */
+ * Ranks whose input has other sizes use another topic, and so prepare their data apart.
+ * So do hosts whose copies have other bytes.  The run then compares the samples, which may still
+ * be equal, as in two archives of one file. */
 
 #include "base/system/memory.h"
 #include "data/blocks/group.h"
@@ -37,6 +39,7 @@ typedef struct preparation {
     tally_gathered states, records, host_records;
     uint64_t topic;
     bool has_index, all_have_index;
+    bool all_hosts; /* divide the units; otherwise each host builds all of its own */
     int builders, builder; /* ranks that divide this input; this one's place, or -1 */
     int *lane, *builder_of;
 } preparation;
@@ -118,12 +121,17 @@ static tally_status deal(preparation *p)
 {
     const tally_block_store *s = p->store;
     const tally_data_group *g = p->group;
-    const bool all_hosts = s->index.on_disk && !g->local;
     const size_t count = s->input.count;
+    bool copies_differ = false;
 
+    p->all_hosts = s->index.on_disk && !g->local;
+    if (p->all_hosts && g->hosts > 1 && !p->all_have_index)
+        TALLY_TRY(store_compare_copies(s, p->topic, &copies_differ));
+    if (copies_differ) p->all_hosts = false;
     p->builder = -1;
     for (int r = 0; r < g->size && (s->index.on_disk || !p->builders); r++) {
-        if (!state_of(p, r) || (!all_hosts && g->host[r] != g->host[g->rank])) continue;
+        if (!state_of(p, r) || (!p->all_hosts && g->host[r] != g->host[g->rank]))
+            continue;
         if (r == g->rank) p->builder = p->builders;
         p->builders++;
     }
@@ -197,7 +205,7 @@ static tally_status build_and_gather(preparation *p)
     TALLY_TRY(tally_strbuf_status(&message));
     if (p->group->local && s->input.private_summaries)
         return gather_privately(p, &message, !status);
-    return gather(p, "records", s->index.on_disk || p->group->local,
+    return gather(p, "records", p->all_hosts || p->group->local,
                   tally_strbuf_text(&message), &p->records);
 }
 
