@@ -2,6 +2,7 @@
  *
  * The reference model is the run's own at step 0, so no second model is held.  Its values are
  * computed once, before training: the replicas take a batch each, and all ranks get the results.
+ * With --shards local, those of each host take its own pairs.
  * A resume or an evaluation reads them from the run folder, and computes only those of pairs
  * that it does not find there. */
 
@@ -11,6 +12,7 @@
 #include "base/system/clock.h"
 #include "comm/collective/blocking.h"
 #include "comm/recovery/snapshots.h"
+#include "data/blocks/extents.h"
 #include "data/holdout.h"
 #include "model/graphs.h"
 #include "model/pretrained/pretrained.h"
@@ -62,14 +64,24 @@ typedef struct block {
     double reference[BLOCK_MAX][2];
 } block;
 
-static void take_block(const net_pairs *p, size_t size, size_t *next, block *b)
+/* The part of a split that a host can read; the parts are in host order. */
+static tally_span readable_pairs(const net_pairs *p, tally_split split, int host)
 {
-    for (b->count = 0; *next < p->count && b->count < size; ++*next) {
-        if (b->count && tally_stored_split_of(p->source, *next) !=
-                            tally_stored_split_of(p->source, *b->index))
-            return;
-        if (isnan(p->reference[*next][0])) b->index[b->count++] = *next;
+    size_t count;
+    const tally_block_extent *x = tally_source_extents(p->source, split, &count);
+    tally_span span = tally_stored_span(p->source, split);
+
+    for (size_t i = 0; i < count && x[i].host >= 0; i++) {
+        if (x[i].host < host) span.first += x[i].rows;
+        if (x[i].host != host) span.count -= x[i].rows;
     }
+    return span;
+}
+
+static void take_block(const net_pairs *p, size_t size, tally_span *left, block *b)
+{
+    for (b->count = 0; left->count && b->count < size; left->first++, left->count--)
+        if (isnan(p->reference[left->first][0])) b->index[b->count++] = left->first;
 }
 
 static tally_status evaluate(tally_run *run, net_pairs *p, block *b)
@@ -94,16 +106,27 @@ static tally_status evaluate(tally_run *run, net_pairs *p, block *b)
                       "the reference model's log-probabilities are not finite");
 }
 
-/* The last ranks hold the last stage of a pipeline, which has the results. */
-static tally_status compute_round(tally_run *run, net_pairs *p, size_t *next)
+static int host_of(const tally_run *run, int rank)
+{
+    const int *host = run_internals_of(run)->data_host;
+
+    return host ? host[rank] : 0;
+}
+
+/* *computed <- the pairs of all replicas.  The last ranks hold the last stage of a pipeline,
+ * which has the results. */
+static tally_status compute_round(tally_run *run, net_pairs *p, tally_span *left,
+                                  size_t *computed)
 {
     const int replicas = run->comm->size / (int)run->options->pipeline;
     TALLY_SCOPED block *all = NULL;
     block own = {0}, other;
 
+    *computed = 0;
     for (int r = 0; r < replicas; r++)
-        take_block(p, tally_min((size_t)run->options->batch, BLOCK_MAX), next,
-                   r == run->comm->rank % replicas ? &own : &other);
+        if (host_of(run, r) == host_of(run, run->comm->rank))
+            take_block(p, tally_min((size_t)run->options->batch, BLOCK_MAX), left,
+                       r == run->comm->rank % replicas ? &own : &other);
     const tally_status status = evaluate(run, p, &own);
 
     if (status)
@@ -111,7 +134,7 @@ static tally_status compute_round(tally_run *run, net_pairs *p, size_t *next)
     TALLY_TRY(tally_gather_new(run->comm, &own, sizeof own, &all));
     for (const block *b = all + run->comm->size - replicas; b < all + run->comm->size;
          b++)
-        for (size_t i = 0; i < b->count; i++)
+        for (size_t i = 0; i < b->count; i++, ++*computed)
             memcpy(p->reference[b->index[i]], b->reference[i], sizeof *b->reference);
     return TALLY_OK;
 }
@@ -120,12 +143,18 @@ static tally_status compute(tally_run *run, net_pairs *p)
 {
     double told = tally_monotonic_seconds();
 
-    for (size_t next = 0; next < p->count;) {
-        TALLY_TRY(compute_round(run, p, &next));
-        if (tally_monotonic_seconds() < told + progress_seconds) continue;
-        told = tally_monotonic_seconds();
-        run_say(run, "%zu of %zu pairs have their reference log-probabilities", next,
-                p->count);
+    for (size_t first = 0; first < p->count;) {
+        const tally_split split = tally_stored_split_of(p->source, first);
+        tally_span left = readable_pairs(p, split, host_of(run, run->comm->rank));
+
+        for (size_t computed = 1; computed;) {
+            TALLY_TRY(compute_round(run, p, &left, &computed));
+            if (tally_monotonic_seconds() < told + progress_seconds) continue;
+            told = tally_monotonic_seconds();
+            run_say(run, "%zu of %zu pairs have their reference log-probabilities",
+                    p->count - count_unknown(p), p->count);
+        }
+        first += tally_stored_span(p->source, split).count;
     }
     return TALLY_OK;
 }

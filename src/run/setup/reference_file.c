@@ -20,7 +20,7 @@
 static const char file_name[] = "reference.safetensors", hashes_name[] = "tokens_xxh3",
                   values_name[] = "log_probabilities";
 
-/* 0 for a pair that cannot be read, as that of another host. */
+/* A pair that cannot be read, as that of another host, is known by its place in this data set. */
 static uint64_t hash_pair(const net_pairs *p, size_t i)
 {
     const tally_split split = tally_stored_split_of(p->source, i);
@@ -28,7 +28,7 @@ static uint64_t hash_pair(const net_pairs *p, size_t i)
 
     if (tally_sequence_read(p->source, split,
                             i - tally_stored_span(p->source, split).first, &pair))
-        return 0;
+        return XXH3_64bits_withSeed(&(uint64_t){i}, sizeof(uint64_t), p->source->hash);
     return XXH3_64bits(pair.token, pair.count * sizeof *pair.token);
 }
 
