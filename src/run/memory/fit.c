@@ -74,7 +74,13 @@ static tally_status refuse(const memory_job *job, size_t stage, const rank_memor
     char part[32] = "the model", advice[TEXT_MOST];
 
     if (job->options.pipeline > 1) snprintf(part, sizeof part, "stage %zu", stage);
-    memory_advise(job, usable_share * budget, advice, sizeof advice);
+    if (m->program < usable_share * budget)
+        memory_advise(job, usable_share * budget, advice, sizeof advice);
+    else
+        snprintf(
+            advice, sizeof advice,
+            "the program and its data need %s GB with any model; raise the limit or free memory",
+            TALLY_DIGITS(1e-9 * m->program, 3));
     return TALLY_FAIL(MEMORY,
                       "the %.1f million weights of %s take %s GB; with gradients, "
                       "optimizer state%s and activations a rank needs %s GB%s; %s",
