@@ -71,11 +71,6 @@ void tally_bits_expand(const uint64_t *bits, const uint64_t *mask, tally_span s,
 
 /* ---- counting ---- */
 
-uint64_t tally_bits_count(const uint64_t *bits, size_t words)
-{
-    return tables[tally_isa_used()]->count(bits, words);
-}
-
 enum { MAX_SHARED_BALLOTS = 1024 };
 
 typedef struct election {

@@ -26,9 +26,6 @@ void tally_bits_pack_masked(const tally_real *v, tally_span s, uint64_t *bits,
 void tally_bits_expand(const uint64_t *bits, const uint64_t *mask, tally_span s,
                        tally_real scale, tally_real *v);
 
-/* How many bits are set. */
-uint64_t tally_bits_count(const uint64_t *bits, size_t words);
-
 /* Clears the padding: the bits of the last word from `length` on. */
 void tally_bits_trim(uint64_t *bits, size_t length);
 

@@ -81,24 +81,6 @@ static void expand(const uint64_t *bits, const uint64_t *mask, tally_span s,
     }
 }
 
-/* Adds neighbouring fields of 1, 2, 4 bits, then all bytes by one product. */
-static uint64_t count_word(uint64_t x)
-{
-    x -= x >> 1 & UINT64_C(0x5555555555555555);
-    x = (x & UINT64_C(0x3333333333333333)) + (x >> 2 & UINT64_C(0x3333333333333333));
-    x = (x + (x >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
-    return x * UINT64_C(0x0101010101010101) >> 56;
-}
-
-static uint64_t count(const uint64_t *bits, size_t words)
-{
-    uint64_t total = 0;
-
-    for (size_t i = 0; i < words; i++)
-        total += count_word(bits[i]);
-    return total;
-}
-
 /* ---- counting ---- */
 
 /* Inlined in any case: what is constant in a caller then is so in the innermost loop.
@@ -261,7 +243,6 @@ const tally_bits_table tally_bits_kernels = {
     .pack = pack,
     .pack_masked = pack_masked,
     .expand = expand,
-    .count = count,
     .majority = majority,
     .sum = sum,
     .weigh = weigh,

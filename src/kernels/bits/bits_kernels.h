@@ -12,7 +12,6 @@ typedef struct tally_bits_table {
                         uint64_t *mask);
     void (*expand)(const uint64_t *bits, const uint64_t *mask, tally_span s,
                    tally_real scale, tally_real *v);
-    uint64_t (*count)(const uint64_t *bits, size_t words);
     void (*majority)(const uint64_t *const *ballots, size_t n, size_t words,
                      uint64_t *minus, uint64_t *tie);
     void (*sum)(const tally_bits_term *terms, size_t n, size_t words, size_t planes,

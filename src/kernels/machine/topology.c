@@ -164,13 +164,6 @@ size_t tally_topology_cores(void)
     return look_once()->cores;
 }
 
-size_t tally_topology_memory(void)
-{
-    uint64_t memory = look_once()->memory;
-
-    return memory > 0 && memory < SIZE_MAX ? (size_t)memory : SIZE_MAX;
-}
-
 size_t tally_units_count(const tally_units *s)
 {
     size_t n = 0;

@@ -17,9 +17,6 @@ size_t tally_topology_units(void);
 /* Cores of the machine that the container allows, bound or not.  At least 1. */
 size_t tally_topology_cores(void);
 
-/* Bytes of memory of the machine; SIZE_MAX when that is unknown. */
-size_t tally_topology_memory(void);
-
 /* A set of processing units by the system's numbers: unit i is bit i % 64 of word
  * i / 64. */
 enum { TALLY_UNITS_WORDS = 16 };

@@ -188,20 +188,6 @@ void tally_tuning_copy_trained(const tally_net *net, tally_real *w)
     }
 }
 
-const tally_real *tally_tuning_whole(const tally_net *net, const tally_real *w)
-{
-    const tally_tuning *t = net->tuning;
-
-    for (size_t i = 0; i < t->whole.count; i++) {
-        const tally_span from = net->layout->tensors[i].span;
-
-        if (from.count > 0)
-            memcpy(t->values + t->whole.tensors[i].span.first, w + from.first,
-                   from.count * sizeof *w);
-    }
-    return t->values;
-}
-
 /* Each layer is initialized as it would be without freezing. */
 static tally_status init_whole(const tally_net *net, uint64_t seed)
 {

@@ -95,9 +95,6 @@ tally_status tally_tuning_init(const tally_net *net, uint64_t seed, tally_real *
 /* w <- the trained tensors of net->tuning->values. */
 void tally_tuning_copy_trained(const tally_net *net, tally_real *w);
 
-/* The inverse; returns those values. */
-const tally_real *tally_tuning_whole(const tally_net *net, const tally_real *w);
-
 /* The shapes of A and B of an adapted tensor. */
 void tally_tuning_adapter_shapes(const tally_net *net, size_t tensor, tally_shape *a,
                                  tally_shape *b);

@@ -125,16 +125,12 @@ Test(bits, expanding_gives_scale_minus_scale_or_zero)
     }
 }
 
-Test(bits, counting_and_trimming_are_bit_by_bit)
+Test(bits, trimming_is_bit_by_bit)
 {
-    uint64_t bits[WORDS_MOST], total = 0;
+    uint64_t bits[WORDS_MOST];
 
     for (size_t k = 0; k < WORDS_MOST; k++)
         bits[k] = k == 3 ? UINT64_MAX : draw(1, k);
-    for (size_t i = 0; i < 64 * WORDS_MOST; i++)
-        total += bit(bits, i);
-    cr_assert(eq(u64, tally_bits_count(bits, WORDS_MOST), total));
-    cr_assert(eq(u64, tally_bits_count(bits, 0), 0));
 
     uint64_t kept = bits[2];
     tally_bits_trim(bits, 3 * 64 + 10);
