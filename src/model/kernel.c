@@ -8,6 +8,7 @@
 
 #include "base/declaration.h"
 #include "kernels/vector/ranges.h"
+#include "model/loss/operation.h"
 #include "model/net.h"
 #include "model/score.h"
 
@@ -153,7 +154,7 @@ typedef struct scoring {
 static void score_block(const scoring *s, size_t block)
 {
     const tally_call *c = s->call;
-    const tally_loss *l = *(const tally_loss *const *)c->options;
+    const tally_loss *l = ((const loss_operation *)c->options)->loss;
     const size_t classes = s->classes, last = s->rows * (block + 1) / s->blocks;
     const int32_t *label = c->x[1]->classes;
     tally_score score = s->of_block[block];
@@ -183,7 +184,7 @@ static double score(const tally_call *c, tally_real *dz)
 {
     enum { COST = 8 }; /* of a logit, in values of an elementwise loop */
 
-    const tally_loss *l = *(const tally_loss *const *)c->options;
+    const tally_loss *l = ((const loss_operation *)c->options)->loss;
     const size_t rows = c->x[0]->shape.size[0]; /* one for each label */
     tally_score own = {0}, *total = c->pass->score ? c->pass->score : &own;
     tally_score of_block[TALLY_SUM_BLOCKS_MOST] = {*total};
@@ -199,47 +200,10 @@ static double score(const tally_call *c, tally_real *dz)
     return total->loss_sum - before;
 }
 
-static tally_status run_loss_gradient(const tally_call *c)
-{
-    score(c, c->y[0]->at);
-    return TALLY_OK;
-}
-
-static const tally_operation loss_gradient = {
-    .about = {.name = "loss_slope", .options_size = sizeof(tally_loss *)},
-    .run = run_loss_gradient,
-    .over = {TALLY_SIZE(0)                   },
-};
-
-static void shape_loss(tally_graph *g, tally_node *y)
-{
-    (void)g;
-    y->shape = (tally_shape){0};
-}
-
-static tally_status run_loss(const tally_call *c)
-{
-    *c->y[0]->at = (tally_real)(c->pass->weight * score(c, NULL));
-    return TALLY_OK;
-}
-
-static void derive_loss(tally_graph *g, tally_node *y, tally_node *const *dy,
-                        tally_node **dx)
-{
-    dx[0] = tally_mul(g, dy[0], tally_apply(g, &loss_gradient, y->options, 2, y->x));
-}
-
-static const tally_operation loss = {
-    .about = {.name = "loss", .options_size = sizeof(tally_loss *)},
-    .shape = shape_loss,
-    .run = run_loss,
-    .gradient = derive_loss,
-};
-
 tally_node *tally_loss_apply(tally_graph *g, const tally_loss *l, tally_node *z,
                              tally_node *labels)
 {
-    return tally_apply(g, &loss, &l, 2, (tally_node *[]){z, labels});
+    return loss_operation_apply(g, (loss_operation){score, l, NULL}, z, labels);
 }
 
 static tally_status run_record(const tally_call *c)
@@ -262,7 +226,7 @@ static tally_status run_record(const tally_call *c)
 
 static const tally_operation record = {
     .about = {.name = "tell_losses"},
-    .shape = shape_loss,
+    .shape = loss_operation_shape,
     .run = run_record,
     .is_flat = true,
 };

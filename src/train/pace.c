@@ -3,6 +3,7 @@
 #include "train/pace.h"
 
 #include "base/scalar.h"
+#include "comm/monitor/trace.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -27,6 +28,32 @@ void trainer_pace_add(trainer_pace *p, double seconds)
 {
     p->times[p->taken++ % TIMES_KEPT] = seconds;
     p->seconds += seconds;
+}
+
+double trainer_pace_begin(tally_comm *c, uint64_t step)
+{
+    const double begin = tally_now(c);
+
+    tally_trace_turn(c->trace, "start", begin);
+    tally_trace_step(c->trace, step);
+    return begin;
+}
+
+void trainer_pace_end(trainer_pace *p, tally_comm *c, double begin)
+{
+    const double end = tally_now(c);
+
+    tally_trace_turn(c->trace, NULL, end);
+    tally_trace_add(c->trace, "step", begin, end);
+    trainer_pace_add(p, end - begin);
+}
+
+void trainer_pace_account(const trainer_pace *p, tally_spent *s)
+{
+    s->steps = p->seconds;
+    s->wire = s->apply = (double)NAN;
+    s->exchange = s->encode + s->wait + s->decode;
+    s->gradient = s->steps - s->exchange;
 }
 
 tally_status trainer_pace_align(trainer_pace *p, tally_comm *c, double transfer,

@@ -10,6 +10,7 @@
 #include "base/declaration.h"
 #include "data/pairs.h"
 #include "model/loss/dpo.h"
+#include "model/loss/operation.h"
 #include "model/score.h"
 
 #include <stdlib.h>
@@ -118,7 +119,7 @@ void net_pairs_score(net_pairs *p, bool has_gradient, tally_score *score)
 /* Returns the sum of the losses.  dz may be NULL. */
 static double run(const tally_call *c, tally_real *dz)
 {
-    net_pairs *p = *(net_pairs *const *)c->options;
+    net_pairs *p = ((const loss_operation *)c->options)->state;
     const size_t rows = c->x[1]->count, classes = p->source->classes;
     const int32_t *label = c->x[1]->classes;
     tally_score total = {0};
@@ -141,45 +142,8 @@ static double run(const tally_call *c, tally_real *dz)
     return total.loss_sum;
 }
 
-static tally_status run_gradient(const tally_call *c)
-{
-    run(c, c->y[0]->at);
-    return TALLY_OK;
-}
-
-static const tally_operation pair_loss_back = {
-    .about = {.name = "pair_loss_back", .options_size = sizeof(net_pairs *)},
-    .run = run_gradient,
-    .over = {TALLY_SIZE(0)                       },
-};
-
-static void shape_loss(tally_graph *g, tally_node *y)
-{
-    (void)g;
-    y->shape = (tally_shape){0};
-}
-
-static tally_status run_loss(const tally_call *c)
-{
-    *c->y[0]->at = (tally_real)(c->pass->weight * run(c, NULL));
-    return TALLY_OK;
-}
-
-static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
-                     tally_node **dx)
-{
-    dx[0] = tally_mul(g, dy[0], tally_apply(g, &pair_loss_back, y->options, 2, y->x));
-}
-
-static const tally_operation pair_loss = {
-    .about = {.name = "pair_loss", .options_size = sizeof(net_pairs *)},
-    .shape = shape_loss,
-    .run = run_loss,
-    .gradient = gradient,
-};
-
 tally_node *net_pairs_apply(tally_graph *g, net_pairs *p, tally_node *logits,
                             tally_node *labels)
 {
-    return tally_apply(g, &pair_loss, &p, 2, (tally_node *[]){logits, labels});
+    return loss_operation_apply(g, (loss_operation){run, p->loss, p}, logits, labels);
 }

@@ -9,7 +9,7 @@
  */
 
 #include "kernels/bits/half.h"
-#include "parallel/codec/codec.h"
+#include "parallel/codec/elementwise.h"
 
 #include <math.h>
 #include <string.h>
@@ -38,15 +38,6 @@ static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
     return TALLY_OK;
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
-{
-    const tally_coding c = {k, piece, v, bytes};
-
-    *size = bound(k, piece.count);
-    return tally_codec_each(&c, TALLY_LONG_RUN, encode_run);
-}
-
 static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
 {
     const uint16_t *from = c->from;
@@ -60,15 +51,6 @@ static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
         v[i] = (tally_real)x;
     }
     return TALLY_OK;
-}
-
-static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
-                           size_t size, tally_real *v)
-{
-    const tally_coding c = {k, piece, bytes, v};
-
-    (void)size;
-    return tally_codec_each(&c, TALLY_LONG_RUN, decode_run);
 }
 
 const tally_codec_ops tally_codec_bf16 = {

@@ -8,7 +8,7 @@
  * 2 bytes a value.  An infinity or NaN stays one and is numbers to the receiver. */
 
 #include "kernels/bits/half.h"
-#include "parallel/codec/codec.h"
+#include "parallel/codec/elementwise.h"
 
 #include <math.h>
 #include <stddef.h>
@@ -62,15 +62,6 @@ static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
     return TALLY_OK;
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
-{
-    const tally_coding c = {k, piece, v, bytes};
-
-    *size = bound(k, piece.count);
-    return tally_codec_each(&c, TALLY_LONG_RUN, encode_run);
-}
-
 static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
 {
     const float back = (float)(1 / ((const codec_fp16 *)c->k->options)->scale);
@@ -80,15 +71,6 @@ static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
     for (size_t i = at; i < at + n; i++)
         v[i] = (tally_real)(tally_fp16_to_float(from[i]) * back);
     return TALLY_OK;
-}
-
-static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
-                           size_t size, tally_real *v)
-{
-    const tally_coding c = {k, piece, bytes, v};
-
-    (void)size;
-    return tally_codec_each(&c, TALLY_LONG_RUN, decode_run);
 }
 
 const tally_codec_ops tally_codec_fp16 = {

@@ -5,7 +5,7 @@
  * IEEE 754 binary32.  4 bytes a value.  Exact where tally_real is float; else rounded
  * to nearest, ties to even.  The reference that other codecs are measured against. */
 
-#include "parallel/codec/codec.h"
+#include "parallel/codec/elementwise.h"
 
 #include <string.h>
 
@@ -32,15 +32,6 @@ static tally_status encode_run(const tally_coding *c, size_t at, size_t n)
     return TALLY_OK;
 }
 
-static tally_status encode(tally_codec *k, tally_piece piece, const tally_real *v,
-                           void *bytes, size_t *size)
-{
-    const tally_coding c = {k, piece, v, bytes};
-
-    *size = bound(k, piece.count);
-    return tally_codec_each(&c, TALLY_LONG_RUN, encode_run);
-}
-
 static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
 {
     const float *from = c->from;
@@ -49,15 +40,6 @@ static tally_status decode_run(const tally_coding *c, size_t at, size_t n)
     for (size_t i = at; i < at + n; i++)
         v[i] = (tally_real)from[i];
     return TALLY_OK;
-}
-
-static tally_status decode(tally_codec *k, tally_piece piece, const void *bytes,
-                           size_t size, tally_real *v)
-{
-    const tally_coding c = {k, piece, bytes, v};
-
-    (void)size;
-    return tally_codec_each(&c, TALLY_LONG_RUN, decode_run);
 }
 
 const tally_codec_ops tally_codec_fp32 = {

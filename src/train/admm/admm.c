@@ -338,13 +338,8 @@ static tally_status tell(tally_run *run, const admm *a, const admm_verdict *v)
  * late looks like one for bytes. */
 static void account(const loop *l, tally_run *run)
 {
-    tally_spent *s = &run->spent;
-
-    *s = l->a.spent;
-    s->steps = l->pace.seconds;
-    s->wire = s->apply = (double)NAN;
-    s->exchange = s->encode + s->wait + s->decode;
-    s->gradient = s->steps - s->exchange;
+    run->spent = l->a.spent;
+    trainer_pace_account(&l->pace, &run->spent);
 }
 
 static tally_status wait_for_all(void *context)
@@ -431,11 +426,9 @@ static bool lags(const loop *l, const tally_run *run, uint64_t step)
 static tally_status take_step(loop *l, tally_run *run, uint64_t iteration)
 {
     admm *a = &l->a;
-    double begin = tally_now(run->comm);
+    double begin = trainer_pace_begin(run->comm, iteration + 1);
     admm_verdict late = {0}, v = {0};
 
-    tally_trace_turn(run->comm->trace, "start", begin);
-    tally_trace_step(run->comm->trace, iteration + 1);
     l->stage = admm_stage_at(&l->plan, iteration);
     if (iteration == l->plan.begins[l->stage]) TALLY_TRY(begin_stage(l, run));
     a->iteration = iteration;
@@ -450,10 +443,7 @@ static tally_status take_step(loop *l, tally_run *run, uint64_t iteration)
 
     TALLY_TRY(admm_send_report(&l->reports, a, tally_stop_requested() || run->enough));
     if (waits) TALLY_TRY(admm_judge(&l->reports, a, &v));
-    double end = tally_now(run->comm);
-    tally_trace_turn(run->comm->trace, NULL, end);
-    tally_trace_add(run->comm->trace, "step", begin, end);
-    trainer_pace_add(&l->pace, end - begin);
+    trainer_pace_end(&l->pace, run->comm, begin);
     account(l, run);
     return waits ? report(l, run, &v, v.stop || late.stop) : TALLY_OK;
 }

@@ -9,7 +9,6 @@
 #include "base/status.h"
 #include "base/stop.h"
 #include "comm/collective/blocking.h"
-#include "comm/monitor/trace.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"
 #include "train/pace.h"
@@ -76,15 +75,6 @@ static tally_status snapshot(tally_run *run)
     return TALLY_OK;
 }
 
-/* Transfers count as waiting, and updates as gradients. */
-static void account(const trainer *t, tally_spent *s)
-{
-    s->steps = t->pace.seconds;
-    s->wire = s->apply = (double)NAN;
-    s->exchange = s->encode + s->wait + s->decode;
-    s->gradient = s->steps - s->exchange;
-}
-
 static tally_status wait_for_all(void *context)
 {
     tally_run *run = context;
@@ -96,7 +86,7 @@ static tally_status wait_for_all(void *context)
     TALLY_TRY(
         trainer_pace_align(&t->pace, run->comm, tally_now(run->comm) - begin, &wait));
     run->spent.wait += wait;
-    account(t, &run->spent);
+    trainer_pace_account(&t->pace, &run->spent);
     return TALLY_OK;
 }
 
@@ -117,20 +107,14 @@ static tally_status take_step(trainer *t, tally_run *run)
 {
     tally_comm *c = run->comm;
     const layerwise_report *report = &t->stage.report;
-    const double begin = tally_now(c);
+    const double begin = trainer_pace_begin(c, run->step + 1);
     const double rate = tally_schedule_rate(&run->schedule, run->step);
 
-    tally_trace_turn(c->trace, "start", begin);
-    tally_trace_step(c->trace, run->step + 1);
     t->stage.wants_stop |= tally_stop_requested() || run->enough;
     t->has_unshared_updates = true;
     TALLY_TRY(layerwise_step(&t->stage, run->step, rate));
-    const double end = tally_now(c);
-
-    tally_trace_turn(c->trace, NULL, end);
-    tally_trace_add(c->trace, "step", begin, end);
-    trainer_pace_add(&t->pace, end - begin);
-    account(t, &run->spent);
+    trainer_pace_end(&t->pace, c, begin);
+    trainer_pace_account(&t->pace, &run->spent);
     if (!isfinite(report->score.loss_sum)) return diverged(t, run->step + 1);
     run->step++;
     return run->after_step(run, &report->score, rate, report->stop != 0);
