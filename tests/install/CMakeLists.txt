@@ -16,7 +16,9 @@ tally_check(install_product TIER quick COMMAND ${here}/check-product ${PROJECT_B
   NEEDS tally_product)
 tally_check(install_part TIER all USES mpich COMMAND ${here}/check-part ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
   NEEDS tally ENVIRONMENT CC=${CMAKE_C_COMPILER} SECONDS 30)
-tally_check(install_compat TIER quick NEEDS tally_product SECONDS 70 COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR}
+tally_check(install_compat-first TIER quick NEEDS tally_product SECONDS 15
+  COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR} 1 ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
+tally_check(install_compat TIER ci NEEDS tally_product SECONDS 70 COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR}
   ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
 tally_check(install_compat-python TIER ci USES torch debian-torch NEEDS tally_product SECONDS 70
   COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR} --python ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
