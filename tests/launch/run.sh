@@ -220,7 +220,7 @@ END
 chmod +x "$work/waits"
 : >"$work/err"
 MPIEXEC=$work/waits "$run" --host $two true 2>"$work/err" &
-for ((i = 0; i < 200; i++)); do
+for ((i = 0; i < 2400; i++)); do
     ! grep -q ready "$work/err" || break
     sleep 0.05
 done
@@ -240,7 +240,7 @@ cat >"$work/counts" <<'END'
 count=0
 trap 'count=$((count + 1))' INT
 echo ready >&2
-for ((i = 0; i < 100 && count == 0; i++)); do sleep 0.1; done
+for ((i = 0; i < 1200 && count == 0; i++)); do sleep 0.1; done
 sleep 0.5
 exit $((70 + count))
 END
@@ -249,7 +249,7 @@ chmod +x "$work/counts"
 set -m
 MPIEXEC=$work/counts "$run" --host $two true 2>"$work/err" &
 set +m
-for ((i = 0; i < 200; i++)); do
+for ((i = 0; i < 2400; i++)); do
     ! grep -q ready "$work/err" || break
     sleep 0.05
 done

@@ -42,10 +42,7 @@ rm -rf "$work/run"
 whole=$(hash_of 2 train $few --trainer admm:iterations=50x400,every=10)
 ranks 2 $long >"$work/out" 2>"$work/err" &
 job=$!
-for _ in $(seq 600); do
-    ls -d "$work"/killed/checkpoints/step-*0 >/dev/null 2>&1 && break
-    sleep 0.02
-done
+await compgen -G "$work/killed/checkpoints/step-*0" >/dev/null
 kill -9 "$(pgrep -f "^[^ ]*tally train.*$work/killed" | tail -n 1)" 2>/dev/null
 reap $job "train.*$work/killed"
 grep -q final_weights "$work/out" && fail "the run was over before it was killed"

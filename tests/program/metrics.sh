@@ -99,11 +99,7 @@ grep -q "diverged: its loss was not finite in step 2" "$work/lost.md" || fail "t
 
 # The lines of a checkpoint's step are on disk before it.
 "$TALLY" train $small --epochs 100000 --checkpoint-every 3 --out "$work/killed" >"$work/out" 2>&1 &
-for _ in $(seq 300); do
-    newest=$(ls -d "$work"/killed/checkpoints/step-???????????? 2>/dev/null | tail -n 1)
-    [ -n "$newest" ] && break
-    sleep 0.1
-done
+await compgen -G "$work/killed/checkpoints/step-????????????" >/dev/null
 kill -9 $!
 wait $! 2>/dev/null
 newest=$(ls -d "$work"/killed/checkpoints/step-???????????? | tail -n 1 | sed 's/.*step-0*//')
@@ -112,15 +108,9 @@ grep -q "{\"step\":$newest,\"name\":\"train/seconds\"" "$work/killed/metrics.jso
 
 # Between checkpoints each logged step is written at once, not when a buffer is full.
 "$TALLY" train $small --epochs 1000000 --checkpoint-every 100000000 --log-every 7 --out "$work/live" >"$work/out" 2>&1 &
-for _ in $(seq 300); do
-    grep -qs '"train/loss"' "$work/live/metrics.jsonl" && break
-    sleep 0.1
-done
+await grep -qs '"train/loss"' "$work/live/metrics.jsonl"
 kill -STOP $!
-for _ in $(seq 100); do
-    grep -q "^State:.T" "/proc/$!/status" && break
-    sleep 0.1
-done
+await grep -q "^State:.T" "/proc/$!/status"
 tail -n 1 "$work/live/metrics.jsonl" | grep -q '/seconds",.*}$' ||
     fail "an incomplete step: $(tail -n 2 "$work/live/metrics.jsonl")"
 kill -9 $!

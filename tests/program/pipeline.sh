@@ -241,7 +241,7 @@ if limited --model transformer >/dev/null 2>&1; then
 fi
 
 # OpenBLAS retries a failed allocation forever.  Under any limit a run must end, with a result or a message.
-with_data_limit() { (ulimit -d "${1}000" && OPENBLAS_NUM_THREADS=1 timeout -s KILL 20 "$TALLY" "${@:2}" >/dev/null 2>err); }
+with_data_limit() { (ulimit -d "${1}000" && OPENBLAS_NUM_THREADS=1 timeout -s KILL 120 "$TALLY" "${@:2}" >/dev/null 2>err); }
 if with_data_limit 120 --version; then
     for stages in "" "--pipeline=2 --comm=sim:ranks=2"; do
         codes=

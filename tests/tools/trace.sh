@@ -105,10 +105,7 @@ PYTHON
 
 # A signal ends the run with its trace.
 "$TALLY" train $small --epochs 100000 --out "$work/stopped" --trace "$work/stopped.json" >/dev/null 2>&1 &
-for _ in $(seq 300); do
-    ls "$work"/stopped/checkpoints/step-???????????? >/dev/null 2>&1 && break
-    sleep 0.1
-done
+await compgen -G "$work/stopped/checkpoints/step-????????????" >/dev/null
 kill -TERM $!
 wait $!
 [ $? -eq 75 ] || fail "a signal: exit $?"

@@ -18,10 +18,7 @@ grep -q "Hyperparameter importance" "$work/two/report.html" || fail "the page la
 search="--vary rate=1e-3..1 --search random --trials 8 $options"
 "$TALLY" tune $search --out "$work/whole" >/dev/null 2>&1 || fail "a whole search"
 "$TALLY" tune $search --epochs 4 --out "$work/killed" >/dev/null 2>&1 &
-for _ in $(seq 400); do
-    grep -q '"trial": *2' "$work/killed/tune.json" 2>/dev/null && break
-    sleep 0.02
-done
+await grep -qs '"trial": *2' "$work/killed/tune.json"
 { kill -9 $! && wait $!; } 2>/dev/null
 "$TALLY" tune $search --epochs 4 --out "$work/again" >/dev/null 2>&1 || fail "the same search"
 "$TALLY" tune --resume "$work/killed" >/dev/null 2>&1 || fail "going on with a killed search"
