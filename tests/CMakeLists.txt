@@ -96,14 +96,16 @@ tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
 
 # The same on less than the best instruction set, goldens and naive references included.  Only the
 # kernels differ between them, so the other builds repeat only the kernels' tests.
-foreach(name num model rule)
+set(names num model rule)
+set(tiers ci ci quick)
+foreach(name tier IN ZIP_LISTS names tiers)
   set(steps)
   if(name STREQUAL num)
     set(steps sanitize:all)
   endif()
-  tally_unit_run(${name}_portable test_${name} TIER quick ENVIRONMENT TALLY_ISA=portable IN ${steps})
+  tally_unit_run(${name}_portable test_${name} TIER ${tier} ENVIRONMENT TALLY_ISA=portable IN ${steps})
   if(host_has_avx512)
-    tally_unit_run(${name}_avx2 test_${name} TIER quick ENVIRONMENT TALLY_ISA=avx2 IN ${steps})
+    tally_unit_run(${name}_avx2 test_${name} TIER ${tier} ENVIRONMENT TALLY_ISA=avx2 IN ${steps})
   endif()
 endforeach()
 
@@ -154,15 +156,15 @@ if(MPI_C_FOUND)
     IN double sanitize tsan)
   tally_mpi_test(mpi_host RANKS 2 COMMAND mpi_host IN sanitize)
   tally_mpi_test(mpi_host_single RANKS 2 COMMAND mpi_host single IN sanitize)
-  tally_mpi_test(mpi_host_away RANKS 2 COMMAND mpi_host away IN sanitize
+  tally_mpi_test(mpi_host_away RANKS 2 COMMAND mpi_host away ALONE IN sanitize
     SAYS "rank 0 on .*: MPI_Comm_dup has not returned after 1 s")
   tally_mpi_test(mpi_stalls RANKS 2 COMMAND mpi_cases stalls IN sanitize)
   tally_mpi_test(mpi_stalls_shared RANKS 2 COMMAND mpi_cases stalls_shared IN sanitize)
-  tally_mpi_test(mpi_stuck RANKS 3 COMMAND mpi_cases stuck IN sanitize
+  tally_mpi_test(mpi_stuck RANKS 3 COMMAND mpi_cases stuck ALONE IN sanitize
     SAYS "rank 2 has not reached collective 2, \"barrier of 0 bytes.* and is computing")
   tally_mpi_test(mpi_limit RANKS 2 COMMAND mpi_cases limit IN sanitize
     SAYS "no message from rank 1 for 0.3 s")
-  tally_mpi_test(mpi_unequal RANKS 3 COMMAND mpi_cases unequal IN sanitize
+  tally_mpi_test(mpi_unequal RANKS 3 COMMAND mpi_cases unequal ALONE IN sanitize
     SAYS "collective 2 is not the same on all ranks: rank 1 called \"barrier of 0 bytes")
   tally_mpi_test(mpi_no_room RANKS 2 COMMAND mpi_cases no_room IN sanitize)
   tally_mpi_test(mpi_fails_alone RANKS 3 COMMAND mpi_cases fails_alone IN sanitize
@@ -171,7 +173,7 @@ if(MPI_C_FOUND)
     SAYS "FAIL FILE: rank 2: no such file")
   tally_mpi_test(mpi_self RANKS 2 COMMAND mpi_cases all self IN sanitize
     SAYS "FAIL MISMATCH: the launcher started 2 processes")
-  tally_mpi_test(mpi_last_words RANKS 3 COMMAND mpi_cases last_words IN sanitize
+  tally_mpi_test(mpi_last_words RANKS 3 COMMAND mpi_cases last_words ALONE IN sanitize
     SAYS "rank 2 ends the run. the state of each rank.* 1 .*waiting .*barrier of 0 bytes")
 
   # Without mpirun, but with the signs of another MPI's: a singleton that must not train.
@@ -198,7 +200,7 @@ tally_test(attack parallel/attack/attack.c parallel/attack/conformance.c IN doub
 
 # ---- exchange ----
 tally_test(exchange parallel/exchange/conformance.c parallel/exchange/exchange.c parallel/exchange/vote.c
-  parallel/exchange/gather.c parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c IN double)
+  parallel/exchange/gather.c parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c TIER ci IN double SECONDS 60)
 if(MPI_C_FOUND)
   add_executable(mpi_exchange mpi/exchange.c parallel/exchange/cases.c)
   tally_test_options(mpi_exchange)
@@ -211,6 +213,8 @@ endif()
 tally_test(shards parallel/partition/conformance.c)
 tally_test(order data/order/order.c)
 tally_program_test(block-order TIER ci IN sanitize SECONDS 15)
+tally_program_test(host-files TIER ci IN sanitize SECONDS 15)
+tally_program_test(memory-limit TIER ci)
 tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
   train/local/bowls.c train/local/federated.c train/local/streaming.c train/local/golden.c IN double)
 tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/learner/oracle.c train/learner/zero.c IN double)
@@ -236,7 +240,7 @@ tally_test(server train/server/server.c train/nap.c train/server/consistency/con
   train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
   train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/server/hostile.c
   train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
-  SECONDS 30)
+  TIER ci SECONDS 50)
 target_link_libraries(test_server PRIVATE PkgConfig::TALLY_NEEDS)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
@@ -244,7 +248,7 @@ add_executable(threads train/threads.c)
 tally_warnings(threads)
 target_link_libraries(threads PRIVATE tally_static)
 target_compile_definitions(threads PRIVATE SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-tally_check(threads TIER quick COMMAND threads NEEDS threads IN tsan SECONDS 40 ENVIRONMENT ${unit_environment}
+tally_check(threads TIER ci COMMAND threads NEEDS threads IN tsan SECONDS 40 ENVIRONMENT ${unit_environment}
   PROPERTIES TIMEOUT 1200)
 
 add_executable(allocations train/allocations.c)
@@ -315,12 +319,15 @@ tally_check(cli_program TIER quick COMMAND ${tests_dir}/cli/program $<TARGET_FIL
   IN double sanitize nompi SECONDS 10)
 
 # ---- the whole program, as a user runs it ----
-foreach(name aliases model-file metrics trace tables jsonl)
+foreach(name aliases model-file metrics tables jsonl)
   tally_program_test(${name} TIER quick IN sanitize)
 endforeach()
-foreach(name report graph players policy tasks text)
+foreach(name graph players policy tasks text)
   tally_program_test(${name} TIER quick IN sanitize:all)
 endforeach()
+tally_program_test(basics TIER quick SECONDS 20)
+tally_program_test(trace TIER ci IN sanitize)
+tally_program_test(report TIER ci IN sanitize:all)
 tally_program_test(lost TIER ci ALONE IN sanitize:all)
 tally_program_test(validation TIER quick IN sanitize:all nompi)
 tally_program_test(chat TIER quick IN sanitize SECONDS 15)
@@ -330,37 +337,37 @@ tally_program_test(tokenizer-settings TIER quick IN sanitize SECONDS 5)
 tally_program_test(token-cost TIER ci IN sanitize SECONDS 5)
 tally_program_test(texts TIER quick IN sanitize)
 tally_program_test(data-sets TIER quick IN sanitize)
-tally_program_test(slow-data TIER ci SECONDS 20)
+tally_program_test(slow-data TIER ci ALONE SECONDS 20)
 tally_program_test(preferences TIER quick IN sanitize SECONDS 15)
-tally_program_test(transformer TIER quick)
+tally_program_test(transformer TIER ci)
 tally_program_test(pictures TIER quick)
 tally_program_test(recompute TIER quick IN sanitize:all)
 tally_program_test(zero TIER quick IN sanitize:all nompi)
 tally_program_test(balance TIER ci IN sanitize nompi)
-tally_program_test(pipeline TIER quick IN sanitize:all nompi)
+tally_program_test(pipeline TIER ci IN sanitize:all nompi)
 tally_program_test(predict-parts TIER quick IN sanitize SECONDS 10)
 tally_program_test(kept TIER quick IN sanitize nompi)
-tally_program_test(overhead TIER quick IN sanitize)
-tally_program_test(accounting TIER quick IN sanitize:all nompi SECONDS 10)
+tally_program_test(overhead TIER ci IN sanitize)
+tally_program_test(accounting TIER ci IN sanitize:all nompi SECONDS 10)
 tally_program_test(traffic TIER ci SECONDS 30)
 tally_program_test(outcome TIER quick IN sanitize:all nompi)
 tally_program_test(recipe TIER quick IN sanitize SECONDS 20)
-tally_program_test(plan-rule TIER quick IN sanitize SECONDS 15)
+tally_program_test(plan-rule TIER ci IN sanitize SECONDS 15)
 tally_program_test(plan-table TIER ci SECONDS 40)
 tally_program_test(plan-properties TIER ci SECONDS 60)
 tally_program_test(defaults TIER ci SECONDS 120)
 tally_program_test(objective TIER ci IN sanitize SECONDS 10)
 tally_program_test(hosted TIER ci IN nompi SECONDS 30)
-tally_program_test(bad-input TIER quick IN sanitize:all nompi SECONDS 60)
+tally_program_test(bad-input TIER ci IN sanitize:all nompi SECONDS 60)
 tally_program_test(hops TIER quick)
 tally_program_test(server-unequal TIER ci SECONDS 10)
 tally_program_test(server-fit TIER ci SECONDS 10)
-tally_program_test(server-resume TIER ci SECONDS 15)
+tally_program_test(server-resume TIER ci ALONE SECONDS 15)
 tally_program_test(sparse-ranks TIER ci IN sanitize SECONDS 20)
 tally_program_test(server TIER ci ALONE IN nompi SECONDS 30)
 tally_program_test(kill-derived TIER ci SECONDS 15)
 tally_program_test(kill TIER ci IN sanitize:all SECONDS 30)
-tally_program_test(readers TIER quick IN sanitize:all)
+tally_program_test(readers TIER ci IN sanitize:all)
 tally_program_test(options TIER quick IN sanitize:all)
 tally_program_test(dry-run TIER quick IN sanitize:all nompi)
 set(combinations 100)
@@ -371,25 +378,25 @@ tally_program_test(combinations TIER ci IN sanitize:all SECONDS 50 ENVIRONMENT C
 tally_program_test(splits TIER all SECONDS 15)
 tally_program_test(advice TIER ci SECONDS 20)
 tally_program_test(freeze TIER quick IN sanitize double SECONDS 5)
-tally_program_test(resume TIER quick IN nompi SECONDS 60)
+tally_program_test(resume TIER ci IN nompi SECONDS 60)
 tally_program_test(reproducible TIER quick IN sanitize SECONDS 5)
 tally_program_test(reproducible-sweep TIER all SECONDS 40)
 tally_program_test(reproducible-hashes TIER quick IN sanitize SECONDS 20)
-tally_program_test(host-weights TIER quick IN mpich)
+tally_program_test(host-weights TIER ci IN mpich)
 tally_program_test(messages TIER quick)
-tally_program_test(same-bits TIER quick IN mpich SECONDS 40)
+tally_program_test(same-bits TIER ci IN mpich SECONDS 40)
 tally_program_test(precision TIER quick SECONDS 10)
 tally_program_test(memory TIER all SECONDS 20)
-tally_program_test(binding TIER quick IN mpich)
-tally_program_test(sites TIER quick)
+tally_program_test(binding TIER ci IN mpich)
+tally_program_test(sites TIER ci)
 tally_program_test(cost-model TIER ci IN sanitize SECONDS 20)
-tally_program_test(auto TIER quick IN sanitize nompi)
+tally_program_test(auto TIER ci IN sanitize nompi)
 tally_program_test(auto-plan TIER ci IN sanitize SECONDS 10)
 tally_program_test(doctor TIER ci USES mpich IN nompi)
-tally_program_test(learns TIER quick SECONDS 300 PROPERTIES TIMEOUT 1200)
+tally_program_test(learns TIER ci SECONDS 300 PROPERTIES TIMEOUT 1200)
 tally_program_test(layerwise TIER quick IN sanitize SECONDS 10)
-tally_program_test(admm TIER quick SECONDS 50)
-tally_program_test(admm-recipe TIER quick SECONDS 50)
+tally_program_test(admm TIER ci SECONDS 50)
+tally_program_test(admm-recipe TIER ci SECONDS 50)
 tally_program_test(tune TIER ci SECONDS 50)
 tally_program_test(report-page TIER ci USES browser torch SECONDS 50) # that Python downloads axe-core
 tally_program_test(bench TIER all ALONE)
@@ -398,7 +405,7 @@ tally_program_test(bench-scaling TIER ci IN sanitize SECONDS 10)
 tally_program_test(bench-network TIER ci IN sanitize SECONDS 5)
 tally_program_test(growth TIER all SECONDS 50)
 tally_program_test(faults TIER all ALONE NEEDS mpi_cases)
-tally_program_test(hosts TIER ci USES hosts SECONDS 40 NEEDS mpi_cases)
+tally_program_test(hosts TIER ci USES hosts ALONE SECONDS 40 NEEDS mpi_cases)
 tally_program_test(sync TIER ci USES hosts mpich SECONDS 90)
 tally_program_test(sync-files TIER ci USES hosts SECONDS 30)
 tally_program_test(sync-parts TIER ci USES hosts SECONDS 30)
@@ -411,7 +418,7 @@ endforeach()
 tally_program_test(partition TIER all USES hosts ALONE NEEDS mpi_cases)
 tally_program_test(slurm TIER all USES slurm ALONE NEEDS mpi_cases)
 tally_program_test(grid-engine TIER all USES hosts grid-engine SECONDS 40)
-tally_program_test(launcher TIER ci USES hosts mpich IN sanitize SECONDS 30)
+tally_program_test(launcher TIER ci USES hosts mpich ALONE IN sanitize SECONDS 30)
 tally_program_test(stop TIER ci IN mpich SECONDS 40)
 tally_program_test(elastic-launch TIER ci ALONE IN sanitize mpich)
 tally_program_test(elastic TIER ci USES hosts ALONE IN sanitize)
@@ -422,7 +429,7 @@ tally_program_test(elastic-soak TIER all USES hosts ALONE PROPERTIES TIMEOUT 360
 tally_program_test(elastic-torch TIER all USES hosts torch ALONE)
 if(TARGET test_pictures)
   tally_program_test(transfer TIER quick IN sanitize)
-  tally_program_test(photos TIER quick IN sanitize:all SECONDS 15)
+  tally_program_test(photos TIER ci IN sanitize:all SECONDS 15)
 endif()
 if(TARGET tally_simgrid)
   set(simgrid tally_simgrid)
@@ -493,7 +500,7 @@ endif()
 # ---- launch ----
 tally_check(launch_run TIER quick COMMAND ${tests_dir}/launch/run.sh ${PROJECT_SOURCE_DIR}/launch/run
   $<TARGET_FILE:tally_cli> NEEDS tally_cli)
-tally_check(launch_test TIER quick COMMAND ${tests_dir}/launch/test.sh ${PROJECT_SOURCE_DIR})
+tally_check(launch_test TIER ci COMMAND ${tests_dir}/launch/test.sh ${PROJECT_SOURCE_DIR})
 if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
   tally_check(launch_leaks TIER ci USES clang COMMAND ${tests_dir}/launch/leaks.sh ${PROJECT_SOURCE_DIR})
   # The program as the Containerfile builds it.
@@ -533,7 +540,7 @@ if(NOT TALLY_SANITIZE AND NOT TALLY_COVERAGE)
   tally_check(docs_adding TIER all USES torch NEEDS tally_product SECONDS 30
     COMMAND ${tests_dir}/docs/adding ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_C_COMPILER})
 endif()
-tally_check(docs_pages TIER quick NEEDS tally_cli SECONDS 20
+tally_check(docs_pages TIER ci NEEDS tally_cli SECONDS 20
   COMMAND ${tests_dir}/docs/pages ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 tally_check(docs_site TIER all USES browser mkdocs SECONDS 10 COMMAND ${tests_dir}/docs/site ${PROJECT_SOURCE_DIR})
 tally_check(docs_papers TIER ci NEEDS tally_cli SECONDS 10
@@ -543,7 +550,7 @@ if(MPI_C_FOUND) # the pages describe every member, mpi among them
     COMMAND ${tests_dir}/docs/renew-reference --check $<TARGET_FILE:tally_cli>)
   tally_check(docs_readme TIER quick NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/readme ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
-  tally_check(docs_tutorials TIER quick NEEDS tally_cli SECONDS 30
+  tally_check(docs_tutorials TIER ci NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
   tally_check(docs_tutorial-models TIER all USES models NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/tutorials ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli> --models)

@@ -181,16 +181,19 @@ function(tally_unit_run name target)
     ENVIRONMENT ${unit_environment} ${arg_UNPARSED_ARGUMENTS})
 endfunction()
 
-# tally_test(rule optim/optimizer/sgd.c ... [IN steps...] [SECONDS s]): the Criterion program test_rule, run by
-# ctest as `rule` in the tier quick, and under the sanitizers.
+# tally_test(rule optim/optimizer/sgd.c ... [TIER ci] [IN steps...] [SECONDS s]): the Criterion program test_rule,
+# run by ctest as `rule`, by default in the tier quick, and under the sanitizers.
 function(tally_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "SECONDS" "IN")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIER;SECONDS" "IN")
+  if(NOT arg_TIER)
+    set(arg_TIER quick)
+  endif()
   add_executable(test_${name} ${arg_UNPARSED_ARGUMENTS} $<TARGET_OBJECTS:test_hooks>)
   tally_test_options(test_${name})
   target_link_libraries(test_${name} PRIVATE test_support)
   target_precompile_headers(test_${name} REUSE_FROM test_hooks)
   target_link_options(test_${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file) # hooks.c
-  tally_unit_run(${name} test_${name} TIER quick IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
+  tally_unit_run(${name} test_${name} TIER ${arg_TIER} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
 endfunction()
 
 # ---- programs under mpirun ----
@@ -209,12 +212,12 @@ function(tally_mpi_program target)
   endif()
 endfunction()
 
-# tally_mpi_test(name RANKS 1 2 4 COMMAND target arguments... [IN steps...] [SAYS pattern] [FAILS]):
+# tally_mpi_test(name RANKS 1 2 4 COMMAND target arguments... [IN steps...] [SAYS pattern] [FAILS] [ALONE]):
 # the program under mpirun, run by ctest as name_1, name_2, ...; nothing without MPI.  MPICH runs
 # every number of ranks that it can, the steps of IN only the largest up to 4.  With SAYS, the output
 # decides instead of the exit code.  Its tier is quick.
 function(tally_mpi_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "FAILS" "SAYS" "RANKS;COMMAND;IN")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "FAILS;ALONE" "SAYS" "RANKS;COMMAND;IN")
   if(NOT MPI_C_FOUND)
     return()
   endif()
@@ -234,7 +237,7 @@ function(tally_mpi_test name)
     tally_check(${name}_${ranks} TIER quick NEEDS ${target} IN ${steps} ENVIRONMENT ${mpi_environment}
       COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} ${ranks}
         $<TARGET_FILE:${target}> ${arg_COMMAND}
-      PROPERTIES WILL_FAIL ${arg_FAILS})
+      PROPERTIES WILL_FAIL ${arg_FAILS} RUN_SERIAL ${arg_ALONE})
     if(arg_SAYS)
       set_tests_properties(${name}_${ranks} PROPERTIES PASS_REGULAR_EXPRESSION "${arg_SAYS}")
     endif()
