@@ -87,6 +87,15 @@ TALLY_API int32_t tally_inference_category(const tally_inference *model, size_t 
 TALLY_API double tally_inference_date(const tally_inference *model, size_t column,
                                       const char *text);
 
+/* *value <- `text` in a numeric column, read as in the training file: "$1,200" is 1200, and
+ * "N/A" is NaN.  Returns false if it is neither a number in the column's unit nor missing. */
+TALLY_API bool tally_inference_number(const tally_inference *model, size_t column,
+                                      const char *text, double *value);
+
+/* The schema of the training data as JSON, as in the run's manifest.  Valid until the model is
+ * closed; NULL if it has none, or memory is short. */
+TALLY_API const char *tally_inference_schema(tally_inference *model);
+
 /* ---- prediction ---- */
 
 /* Predicts `count` samples, with the results of `tally predict`.
@@ -99,6 +108,16 @@ TALLY_API double tally_inference_date(const tally_inference *model, size_t colum
  * TALLY_UNSUPPORTED when the run did not record its normalization, or TALLY_MEMORY. */
 TALLY_API tally_status tally_inference_predict(tally_inference *model, const double *x,
                                                size_t count, tally_real *y);
+
+/* The same for compressed sparse rows: sample i has the entries [start[i], start[i + 1]) of
+ * `index` and `value`, and zeros elsewhere.  Entries with the same index add up.
+ *
+ * Also returns TALLY_FORMAT for an index that is not below info->input.size. */
+TALLY_API tally_status tally_inference_predict_csr(tally_inference *model,
+                                                   const size_t *start,
+                                                   const uint32_t *index,
+                                                   const double *value, size_t count,
+                                                   tally_real *y);
 
 /* The same for a text classifier, from `count` texts in UTF-8.
  *

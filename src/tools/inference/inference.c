@@ -323,6 +323,7 @@ tally_status tally_inference_open(tally_inference **model, const char *path,
 void tally_inference_close(tally_inference *model)
 {
     if (!model) return;
+    free(model->schema_text);
     free(model->name_text);
     free(model->names);
     free(model->columns);

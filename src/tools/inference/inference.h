@@ -58,6 +58,7 @@ struct tally_inference {
     tally_inference_column *columns; /* of info */
     const char **names;              /* of info: the classes, then all categories */
     char *name_text;                 /* what they point into */
+    char *schema_text;               /* printed on request */
 };
 
 /* Where the weights are, and where the description of their model is. */

@@ -199,7 +199,35 @@ int32_t tally_inference_category(const tally_inference *model, size_t column,
 {
     if (column >= model->info.column_count || !model->encoding[column].categories)
         return -1;
+    const tally_cell cell = {text, (uint32_t)strnlen(text, TALLY_WORD_MOST)};
+    char word[TALLY_WORD_MOST];
+
+    if (!model->table.exact && tally_cell_text(&cell, word)) text = word;
     return tally_category_find(model->encoding[column].column, text);
+}
+
+bool tally_inference_number(const tally_inference *model, size_t column,
+                            const char *text, double *value)
+{
+    char word[2 * TALLY_WORD_MOST] = "", unit[TALLY_UNIT_MOST];
+    tally_cell cell = {text, (uint32_t)strnlen(text, TALLY_WORD_MOST)};
+
+    if (column >= model->info.column_count || !tally_cell_text(&cell, word))
+        return false;
+    const tally_column *c = model->encoding[column].column;
+
+    cell = (tally_cell){word, (uint32_t)strlen(word)};
+    if (tally_cell_quantity(&cell, (char)(c->mark ? c->mark : '.'), value, unit))
+        return !*unit || strcmp(unit, c->unit) == 0;
+    *value = (double)NAN;
+    return tally_cell_is_missing(&cell, &(tally_notation){0});
+}
+
+const char *tally_inference_schema(tally_inference *model)
+{
+    if (!model->schema_text)
+        model->schema_text = json_dumps(model->schema, JSON_COMPACT);
+    return model->schema_text;
 }
 
 double tally_inference_date(const tally_inference *model, size_t column,

@@ -191,6 +191,14 @@ static tally_status predict_dense(tally_inference *m, const double *x, size_t co
     return TALLY_OK;
 }
 
+static void unscale_targets(const tally_inference *m, size_t count, tally_real *y)
+{
+    const tally_column *target = &m->table.target;
+
+    for (size_t i = 0; target->kind == TALLY_NUMBER && i < count; i++)
+        y[i] = (tally_real)((double)y[i] * target->by + target->from);
+}
+
 tally_status tally_inference_predict(tally_inference *m, const double *x, size_t count,
                                      tally_real *y)
 {
@@ -200,9 +208,85 @@ tally_status tally_inference_predict(tally_inference *m, const double *x, size_t
     TALLY_TRY(m->info.column_count && tally_inference_takes_sparse(m)
                   ? predict_sparse_rows(m, x, count, y)
                   : predict_dense(m, x, count, y));
-    const tally_column *target = &m->table.target;
-    for (size_t i = 0; target->kind == TALLY_NUMBER && i < count; i++)
-        y[i] = (tally_real)((double)y[i] * target->by + target->from);
+    unscale_targets(m, count, y);
+    return TALLY_OK;
+}
+
+/* ---- sparse raw inputs ---- */
+
+typedef struct csr {
+    const size_t *start;
+    const uint32_t *index;
+    const double *value;
+} csr;
+
+/* Whether a zero stays zero on its way to the network. */
+static bool stays_sparse(const tally_inference *m)
+{
+    if (m->info.column_count || !tally_inference_takes_sparse(m)) return false;
+    for (size_t i = 0; m->encoding && i < m->info.input.size; i++)
+        if (fabs(m->encoding[i].from) > 0) return false;
+    return true;
+}
+
+static tally_status predict_entries(tally_inference *m, csr x, size_t first, size_t n,
+                                    tally_real *y)
+{
+    __attribute__((cleanup(tally_sparse_batch_close))) tally_sparse_batch rows = {0};
+
+    TALLY_TRY(tally_sparse_batch_begin(&rows, n));
+    TALLY_TRY(tally_sparse_batch_reserve(&rows, x.start[first + n] - x.start[first]));
+    for (size_t i = first; i < first + n; i++) {
+        for (size_t k = x.start[i]; k < x.start[i + 1]; k++) {
+            const tally_real value =
+                (tally_real)(x.value[k] /
+                             (m->encoding ? m->encoding[x.index[k]].by : 1));
+
+            if (!isfinite(value))
+                return refuse_value(m, i, x.index[k], x.value[k], finite_number);
+            tally_sparse_batch_add(&rows, x.index[k], value);
+        }
+        tally_sparse_batch_end_sample(&rows);
+    }
+    TALLY_TRY(tally_inference_predict_sparse(m, &rows, y, NULL));
+    unscale_targets(m, n, y);
+    return TALLY_OK;
+}
+
+static tally_status predict_expanded(tally_inference *m, csr x, size_t first, size_t n,
+                                     tally_real *y)
+{
+    TALLY_SCOPED double *dense = tally_allocate(n * m->info.input.size, sizeof *dense);
+
+    if (!dense) return TALLY_FAIL(MEMORY, "no memory for %zu samples", n);
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = x.start[first + i]; k < x.start[first + i + 1]; k++)
+            dense[i * m->info.input.size + x.index[k]] += x.value[k];
+    return tally_inference_predict(m, dense, n, y);
+}
+
+tally_status tally_inference_predict_csr(tally_inference *m, const size_t *start,
+                                         const uint32_t *index, const double *value,
+                                         size_t count, tally_real *y)
+{
+    const size_t batch = tally_inference_batch(&m->source);
+    const bool is_sparse = stays_sparse(m);
+
+    TALLY_TRY(tally_inference_check_predicts(m));
+    TALLY_TRY(tally_inference_check_encoding(m));
+    for (size_t i = 0; i < count; i++) {
+        if (start[i + 1] < start[i])
+            return TALLY_FAIL(FORMAT, "sample %zu ends before it starts", i);
+        for (size_t k = start[i]; k < start[i + 1]; k++)
+            if (index[k] >= m->info.input.size)
+                return TALLY_FAIL(FORMAT,
+                                  "sample %zu has the index %u; expected less than %zu",
+                                  i, index[k], m->info.input.size);
+    }
+    for (size_t first = 0; first < count; first += batch)
+        TALLY_TRY((is_sparse ? predict_entries : predict_expanded)(
+            m, (csr){start, index, value}, first, tally_min(count - first, batch),
+            y + first * m->info.output.size));
     return TALLY_OK;
 }
 

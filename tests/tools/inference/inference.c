@@ -79,6 +79,32 @@ Test(inference, describes_and_predicts_a_table)
     tally_inference_close(m);
 }
 
+Test(inference, reads_cells_and_sparse_rows_as_in_training)
+{
+    tally_inference *m = train_table();
+    const size_t start[] = {0, 1, 4};
+    const double values[] = {1700000001, 1, 1700000000, 3};
+    tally_real dense[4], sparse[4];
+    double x;
+
+    cr_expect(strstr(tally_inference_schema(m), "\"name\":\"color\"") != NULL);
+    cr_expect_eq(tally_inference_category(m, 1, " red "), 1);
+    cr_expect(tally_inference_number(m, 0, "1,200.5", &x) && fabs(x - 1200.5) < 1e-9);
+    cr_expect(tally_inference_number(m, 0, "N/A", &x) && isnan(x));
+    cr_expect(not(tally_inference_number(m, 0, "5%", &x)));
+    cr_expect(not(tally_inference_number(m, 2, "5", &x)));
+    expect_ok(
+        tally_inference_predict(m, (double[]){1700000001, 0, 1700000003, 1}, 2, dense));
+    expect_ok(tally_inference_predict_csr(m, start, (uint32_t[]){0, 1, 0, 0}, values, 2,
+                                          sparse));
+    for (size_t i = 0; i < 4; i++)
+        cr_expect(fabs(dense[i] - sparse[i]) < 1e-7);
+    expect_fail(
+        tally_inference_predict_csr(m, start, (uint32_t[]){2}, values, 1, sparse),
+        FORMAT, "index 2");
+    tally_inference_close(m);
+}
+
 static bool collect(void *context, const char *bytes, size_t n)
 {
     strncat(context, bytes, n);
