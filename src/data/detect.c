@@ -5,6 +5,7 @@
  *     folder of shards, without images      jsonl; csv if a label is named
  *     other folder                          pictures
  *     .npz with an adjacency matrix         graph
+ *     NumPy files for a model of images     image_arrays
  *     .csv, .tsv, other NumPy files         csv
  *     lines such as "1 3:0.5 7:1"           libsvm
  *     .jsonl, .ndjson, .json, other JSON    jsonl
@@ -149,6 +150,8 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
 
     if (hint == TALLY_HINT_LABELED_TEXTS)
         source = "labeled_text:train";
+    else if (hint == TALLY_HINT_IMAGE_ARRAYS)
+        source = "image_arrays:train";
     else if ((hint == TALLY_HINT_NONE || hint == TALLY_HINT_TABLE) &&
              tally_image_shards_probe(path, hint == TALLY_HINT_NONE))
         source = "pictures:dir";

@@ -38,6 +38,15 @@ static const char *spec_of(const char *name)
         scratch_write("test_batch.bin", records, 2 * 3073);
         snprintf(spec, sizeof spec, "pictures:dir=%s", scratch_path(""));
     }
+    if (strcmp(name, "image_arrays") == 0) {
+        static const double values[] = {3, 1, 4, 1, 5, 9, 2, 6, 5, 3, 5, 8};
+        const array x = {"x", "<f4", 12, values, "(3, 2, 2)"},
+                    y = {"y", "<i8", 3, values};
+
+        archive_write("images.npz", (array[]){x, y}, 2, false);
+        snprintf(spec, sizeof spec, "image_arrays:train=%s",
+                 scratch_path("images.npz"));
+    }
     if (strcmp(name, "libsvm") == 0) {
         scratch_write("rows", rows, sizeof rows - 1);
         snprintf(spec, sizeof spec, "libsvm:train=%s", scratch_path("rows"));

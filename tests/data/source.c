@@ -9,7 +9,7 @@ Test(source, members_come_in_teaching_order)
     static const char *const names[] = {
         "digits", "mnist1k",  "synthetic",    "sinusoids", "ring",
         "idx",    "pictures", "libsvm",       "csv",       "graph",
-        "text",   "jsonl",    "labeled_text", "tokenized"};
+        "text",   "jsonl",    "labeled_text", "tokenized", "image_arrays"};
     const size_t count = sizeof names / sizeof *names;
 
     for (size_t i = 0; i < count; i++)

@@ -22,7 +22,9 @@ static void check_values(tally_matrix *a)
             tally_cell cell;
 
             tally_matrix_cell(a, row, k, &cell);
-            if (tally_cell_number(&cell, '.', &again))
+            if (k == a->features && a->y.kind == 'U')
+                assert(isnan(value) && cell.n < TALLY_WORD_MOST);
+            else if (tally_cell_number(&cell, '.', &again))
                 assert(fabs(again - value) <= 1e-6 * fabs(value));
             else
                 assert(!isfinite((tally_real)value));

@@ -51,6 +51,8 @@ char *tally_image_schema_print(const tally_image_schema *schema)
     }
     if (json && schema->fit != TALLY_FIT_UNKNOWN)
         json_object_set_new(json, "fit", json_string(fits[schema->fit]));
+    if (json && schema->channels_last)
+        json_object_set_new(json, "channels_last", json_true());
     if (json && schema->bits)
         json_object_set_new(json, "bits", json_integer(schema->bits));
     if (schema->label_files && !schema->is_legacy) tally_reader_set_version(json);
@@ -134,6 +136,7 @@ static tally_status read(tally_image_schema *schema, const json_t *json)
         if (strcmp(fit, fits[i]) == 0) schema->fit = i;
     schema->bits = (int)json_integer_value(json_object_get(json, "bits"));
     schema->label_files = json_is_true(json_object_get(json, "label_files"));
+    schema->channels_last = json_is_true(json_object_get(json, "channels_last"));
     schema->has_aliases = json_is_true(json_object_get(json, "aliases"));
     schema->is_legacy = !schema->has_aliases && tally_reader_is_legacy(json);
     TALLY_TRY(read_resizing(&schema->resizing, json));

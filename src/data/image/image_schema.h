@@ -15,18 +15,20 @@ __extension__ typedef unsigned __int128 tally_wide_sum;
 
 /* A pixel x becomes (x - from) / by, minus its mean over the training images. */
 typedef struct tally_image_schema {
-    size_t shape[3];        /* channels, height, width */
-    size_t classes;         /* 0: unknown */
-    double from, by, white; /* white: the largest value of a pixel; 0 is black */
-    tally_real *mean;       /* owned; the scaled mean image; NULL: 0 */
-    char **name;            /* owned; class names; NULL: classes are numbers */
-    int fit; /* how image files are resized to that shape: a tally_image_fit */
+    size_t shape[3]; /* channels, height, width */
+    size_t classes;  /* 0: unknown */
+    double from, by,
+        white; /* white: the largest value of a pixel; 0 is black.  -1: unbounded */
+    tally_real *mean; /* owned; the scaled mean image; NULL: 0 */
+    char **name;      /* owned; class names; NULL: classes are numbers */
+    int fit;          /* how image files are resized to that shape: a tally_image_fit */
     /* Of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value / 257.  0 in
      * older runs, which read only PNG and JPEG, in folders with exact names. */
     int bits;
     bool
         is_legacy; /* its run split by resized pixels, and left label tables unchecked */
-    bool label_files; /* of image files: TALLY_LAYOUT_LABEL_FILES applies */
+    bool label_files;   /* of image files: TALLY_LAYOUT_LABEL_FILES applies */
+    bool channels_last; /* in the training array */
     tally_resizing resizing;
     bool has_aliases; /* of a published model: model/pretrained/classifier/schema.c */
     tally_column

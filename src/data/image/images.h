@@ -15,6 +15,15 @@
     "standard: (x - mean) / std of all training pixels; unit: x / "                    \
     "maximum value; centred: unit, minus the mean training image"
 
+/* At a constant learning rate the last weights are noisy, and the running statistics of batch
+ * normalization lag behind them.  An optimizer that is named, or a model with its learning
+ * rate, was chosen for a constant rate.  run/plan adds epochs for a small
+ * set. */
+#define TALLY_IMAGE_DEFAULTS                                                              \
+    "model=resnet:depth=8\n"                                                              \
+    "if !rule !given:rule !batch_schedule !given:rate implies fallback.schedule=cosine\n" \
+    "if !rule !given:rule !batch_schedule !given:model implies fallback.schedule=cosine"
+
 typedef enum tally_scale {
     TALLY_SCALE_STANDARD,
     TALLY_SCALE_UNIT,

@@ -459,15 +459,6 @@ static void close(tally_source *s)
     s->inner = NULL;
 }
 
-/* At a constant learning rate the last weights are noisy, and the running statistics of batch
- * normalization lag behind them.  An optimizer that is named, or a model with its learning
- * rate, was chosen for a constant rate.  run/plan adds epochs for a small
- * set. */
-static const char declaration[] =
-    "model=resnet:depth=8\n"
-    "if !rule !given:rule !batch_schedule !given:rate implies fallback.schedule=cosine\n"
-    "if !rule !given:rule !batch_schedule !given:model implies fallback.schedule=cosine";
-
 const tally_source_ops tally_source_pictures = {
     .about =
         {.name = "pictures",
@@ -476,7 +467,7 @@ const tally_source_ops tally_source_pictures = {
                 .paper = "",
                 .options = options,
                 .options_size = sizeof(image_options),
-                .brings = declaration},
+                .brings = TALLY_IMAGE_DEFAULTS},
     .open = open,
     .fetch = fetch,
     .close = close,

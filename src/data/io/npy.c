@@ -8,8 +8,8 @@
  * a Python literal, read by a grammar of just these three keys: nothing is evaluated,
  * and objects, which would be pickles, are refused.
  *
- * It reads booleans, integers and floats of 2 to 8 bytes in either byte order.  Text,
- * complex, dates and structures are refused by name. */
+ * It reads booleans, integers and floats of 2 to 8 bytes in either byte order, and text
+ * as labels.  Complex, dates and structures are refused by name. */
 
 #include "data/io/npy.h"
 
@@ -17,7 +17,9 @@
 #include "kernels/bits/half.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unicode/utf8.h>
 
 enum { MAGIC = 6, VERSION = 8, HEADER_MOST = 1 << 20 };
 
@@ -26,6 +28,7 @@ enum { MAGIC = 6, VERSION = 8, HEADER_MOST = 1 << 20 };
 typedef struct reader {
     const char *name;
     const char *at, *end;
+    bool allows_text;
 } reader;
 
 static void skip_blanks(reader *r)
@@ -166,6 +169,11 @@ static tally_status read_type(reader *r, tally_npy *a)
     a->size =
         length == 3 && isdigit((unsigned char)text[2]) ? (size_t)(text[2] - '0') : 0;
     a->big_endian = *text == '>';
+    if (a->kind == 'U' && r->allows_text && length <= 8 &&
+        strspn(text + 2, "0123456789") == length - 2) {
+        a->size = 4 * strtoul(text + 2, NULL, 10);
+        if (a->size) return TALLY_OK;
+    }
     if (!strchr("biuf", a->kind))
         return TALLY_FAIL(FORMAT, "%s holds values '%.*s', %s; expected numbers",
                           r->name, (int)length, text, kind_name(a->kind));
@@ -263,18 +271,20 @@ static tally_status check_booleans(const tally_npy *a)
     return TALLY_OK;
 }
 
-tally_status tally_npy_parse(tally_npy *a, const char *name, const uint8_t *bytes,
-                             size_t count)
+static tally_status parse(tally_npy *a, const char *name, const uint8_t *bytes,
+                          size_t count, bool allows_text)
 {
     size_t first = 0, length = 0;
 
     *a = (tally_npy){.name = name, .count = 1};
     TALLY_TRY(find_header(name, bytes, count, &first, &length));
     const char *header = (const char *)bytes + first;
-    reader r = {.name = name, .at = header, .end = header + length};
+    reader r = {
+        .name = name, .at = header, .end = header + length, .allows_text = allows_text};
     TALLY_TRY(read_literal(&r, a));
     for (size_t i = 0; i < a->dimensions; i++) {
-        if (a->shape[i] > 0 && a->count > SIZE_MAX / 8 / a->shape[i])
+        if (a->shape[i] > 0 &&
+            a->count > SIZE_MAX / (a->size > 8 ? a->size : 8) / a->shape[i])
             return TALLY_FAIL(FORMAT, "%s: its shape is more than can be addressed",
                               name);
         a->count *= a->shape[i];
@@ -289,7 +299,36 @@ tally_status tally_npy_parse(tally_npy *a, const char *name, const uint8_t *byte
     return TALLY_OK;
 }
 
+tally_status tally_npy_parse(tally_npy *a, const char *name, const uint8_t *bytes,
+                             size_t count)
+{
+    return parse(a, name, bytes, count, false);
+}
+
+tally_status tally_npy_parse_labels(tally_npy *a, const char *name,
+                                    const uint8_t *bytes, size_t count)
+{
+    return parse(a, name, bytes, count, true);
+}
+
 /* ---- values ---- */
+
+bool tally_npy_text(const tally_npy *a, size_t i, char *text, size_t capacity)
+{
+    size_t used = 0;
+
+    for (size_t k = 0; k < a->size; k += 4) {
+        const uint32_t c =
+            (uint32_t)tally_unsigned_at(a->values + i * a->size + k, 4, !a->big_endian);
+        const size_t length = U8_LENGTH(c);
+
+        if (!c) break;
+        if (!length || used + length >= capacity) return false;
+        U8_APPEND_UNSAFE((uint8_t *)text, used, c);
+    }
+    text[used] = '\0';
+    return true;
+}
 
 static uint64_t bits_of(const tally_npy *a, size_t i)
 {

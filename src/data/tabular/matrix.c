@@ -6,6 +6,8 @@
  *                                      labels, arr_0 and arr_1, in any case
  *     x_train, y_train, x_test, ...    the same with two splits
  *
+ * Labels are numbers, strings or one-hot rows.
+ *
  * These are the outputs of numpy.save, savez and savez_compressed.  A multidimensional
  * sample is flattened in row-major order.  A plain .npy file is mapped; an archive is
  * in memory until the rows have been copied. */
@@ -13,6 +15,7 @@
 #include "data/tabular/matrix.h"
 
 #include "base/text.h"
+#include "data/io/decimal.h"
 #include "data/messages/name_list.h"
 
 #include <math.h>
@@ -97,7 +100,9 @@ static tally_status find_arrays(tally_matrix *a, tally_matrix_part part)
     if (a->is_whole) return tally_npz_find(z, z->members[0].key, &a->x, &found);
     if (!keys.x) return report_unknown_keys(z);
     TALLY_TRY(tally_npz_find(z, keys.x, &a->x, &found));
-    if (keys.y) TALLY_TRY(tally_npz_find(z, keys.y, &a->y, &found));
+    for (const tally_npz_member *m = z->members; m < z->members + z->count; m++)
+        if (m->key == keys.y)
+            TALLY_TRY(tally_npy_parse_labels(&a->y, m->name, m->bytes, m->count));
     a->key = keys.y;
     a->has_other = part == TALLY_PART_TRAIN && find_pair(z, TALLY_PART_OTHER).x;
     return TALLY_OK;
@@ -160,23 +165,54 @@ static void set_offsets(tally_matrix *a)
     }
 }
 
+static bool is_one_hot(const tally_npy *y)
+{
+    return y->dimensions == 2 && y->shape[1] > 1 && y->kind != 'U';
+}
+
+/* The position of the 1 in a row; -1 unless all its other values are 0. */
+static double one_hot_class(const tally_npy *y, size_t row)
+{
+    double found = -1;
+
+    for (size_t k = 0; k < y->shape[1]; k++) {
+        const double value = tally_npy_real(y, y->column_major ? k * y->shape[0] + row
+                                                               : row * y->shape[1] + k);
+
+        if (fabs(value) <= 0) continue;
+        if (found >= 0 || !(fabs(value - 1) <= 0)) return -1;
+        found = (double)k;
+    }
+    return found;
+}
+
 static tally_status check_labels(const tally_matrix *a)
 {
     const tally_npy *y = &a->y;
     size_t rows = y->dimensions ? y->shape[0] : 0;
+    bool one_hot = is_one_hot(y);
+    char text[TALLY_WORD_MOST];
 
-    if (y->dimensions == 0 || y->count != rows)
+    for (size_t i = 0; one_hot && i < rows; i++)
+        one_hot = one_hot_class(y, i) >= 0;
+    if (y->dimensions == 0 || (y->count != rows && !one_hot))
         return TALLY_FAIL(
-            FORMAT, "%s has %zu value%s for %zu row%s, expected one label per row",
+            FORMAT,
+            "%s has %zu value%s for %zu row%s, expected one label per row, or one-hot rows",
             y->name, y->count, tally_text_plural(y->count), rows,
             tally_text_plural(rows));
+    for (size_t i = 0; y->kind == 'U' && i < rows; i++)
+        if (!tally_npy_text(y, i, text, sizeof text))
+            return TALLY_FAIL(
+                FORMAT, "%s: label %zu is not Unicode text of fewer than %zu bytes",
+                y->name, i + 1, sizeof text);
     if (rows == a->rows) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s has %zu label%s for the %zu row%s in %s", y->name,
                       rows, tally_text_plural(rows), a->rows,
                       tally_text_plural(a->rows), a->x.name);
 }
 
-static tally_status measure(tally_matrix *a)
+static tally_status measure(tally_matrix *a, int max_columns)
 {
     const tally_npy *x = &a->x;
 
@@ -186,13 +222,12 @@ static tally_status measure(tally_matrix *a)
     a->features = x->count ? x->count / a->rows : 0;
     a->columns = a->features + (a->y.values != NULL);
     if (x->count == 0) return TALLY_FAIL(FORMAT, "%s holds no rows", x->name);
-    if (a->columns > TALLY_CELLS_MOST)
-        return TALLY_FAIL(FORMAT, "%s has more than %d columns", x->name,
-                          TALLY_CELLS_MOST);
+    if (a->columns > (size_t)max_columns)
+        return TALLY_FAIL(FORMAT, "%s has more than %d columns", x->name, max_columns);
     if (a->y.values) TALLY_TRY(check_labels(a));
     a->label = a->y.values || a->is_whole ? a->columns : 0;
     a->place = malloc(a->columns * sizeof *a->place);
-    a->text = calloc(a->columns, TEXT);
+    a->text = calloc(a->columns * TEXT + TALLY_WORD_MOST, 1);
     if (!a->place || !a->text)
         return TALLY_FAIL(MEMORY, "no memory for %zu columns", a->columns);
     set_offsets(a);
@@ -201,7 +236,8 @@ static tally_status measure(tally_matrix *a)
 
 /* ---- the file ---- */
 
-tally_status tally_matrix_open(tally_matrix *a, tally_stream *s, tally_matrix_part part)
+static tally_status read_arrays(tally_matrix *a, tally_stream *s,
+                                tally_matrix_part part)
 {
     *a = (tally_matrix){0};
     TALLY_TRY(tally_stream_whole(s));
@@ -213,7 +249,25 @@ tally_status tally_matrix_open(tally_matrix *a, tally_stream *s, tally_matrix_pa
         TALLY_TRY(tally_npz_unpack(&a->archive, s->name, bytes, s->used));
         TALLY_TRY(find_arrays(a, part));
     }
-    return measure(a);
+    return TALLY_OK;
+}
+
+tally_status tally_matrix_open(tally_matrix *a, tally_stream *s, tally_matrix_part part)
+{
+    TALLY_TRY(read_arrays(a, s, part));
+    return measure(a, TALLY_CELLS_MOST);
+}
+
+tally_status tally_matrix_open_samples(tally_matrix *a, tally_stream *s,
+                                       tally_stream *labels, tally_matrix_part part)
+{
+    TALLY_TRY(read_arrays(a, s, part));
+    if (labels) {
+        TALLY_TRY(tally_stream_whole(labels));
+        TALLY_TRY(tally_npy_parse_labels(&a->y, labels->name,
+                                         (const uint8_t *)labels->at, labels->used));
+    }
+    return measure(a, INT32_MAX);
 }
 
 void tally_matrix_close(tally_matrix *a)
@@ -238,7 +292,9 @@ double tally_matrix_value(const tally_matrix *a, size_t row, size_t column)
     size_t i;
     const tally_npy *from = array_of(a, row, column, &i);
 
-    return tally_npy_real(from, i);
+    if (from->kind == 'U') return (double)NAN;
+    return from == &a->y && is_one_hot(from) ? one_hot_class(from, row)
+                                             : tally_npy_real(from, i);
 }
 
 /* Prints the shortest text that round-trips: 0.1, also for a float. */
@@ -264,9 +320,17 @@ void tally_matrix_cell(tally_matrix *a, size_t row, size_t column, tally_cell *c
     size_t i;
     const tally_npy *from = array_of(a, row, column, &i);
 
+    if (from->kind == 'U') { /* the last column, which has space for it */
+        memset(text, 0, TEXT + TALLY_WORD_MOST);
+        tally_npy_text(from, i, text, TALLY_WORD_MOST);
+        *cell = (tally_cell){.at = text, .n = (uint32_t)strlen(text)};
+        return;
+    }
+    const bool is_integer = from->kind != 'f' && !(from == &a->y && is_one_hot(from));
+
     memset(text, 0, TEXT);
-    int n = from->kind != 'f' && tally_npy_integer(from, i, &whole) == TALLY_OK
+    int n = is_integer && tally_npy_integer(from, i, &whole) == TALLY_OK
                 ? snprintf(text, TEXT, "%lld", (long long)whole)
-                : print_real(text, tally_npy_real(from, i), from->size < 8);
+                : print_real(text, tally_matrix_value(a, row, column), from->size < 8);
     *cell = (tally_cell){.at = text, .n = (uint32_t)n};
 }

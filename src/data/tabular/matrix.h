@@ -35,11 +35,16 @@ typedef struct tally_matrix {
 tally_status tally_matrix_open(tally_matrix *a, tally_stream *s,
                                tally_matrix_part part);
 
+/* The same for samples of any size.  labels: NULL, or a stream like s with the array y. */
+tally_status tally_matrix_open_samples(tally_matrix *a, tally_stream *s,
+                                       tally_stream *labels, tally_matrix_part part);
+
 /* Appends the arrays of a training archive that no split reads to a note.  validates: the archive
  * is also the validation file. */
 void tally_matrix_describe_unused(const tally_matrix *a, bool validates, char *note,
                                   size_t capacity);
 
+/* NaN for a label that is text; the position of the 1 for a one-hot label. */
 double tally_matrix_value(const tally_matrix *a, size_t row, size_t column);
 
 /* *cell <- the value as text, valid until the next call for that column. */

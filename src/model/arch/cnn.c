@@ -69,6 +69,7 @@ const tally_model_ops tally_model_cnn = {
                        "then dense layers", .paper = "LeCun et al. 1998",
               .options = options,
               .options_size = sizeof(cnn),
-              .brings = "momentum.rate=0.01 nesterov.rate=0.01"},
+              .brings = "momentum.rate=0.01 nesterov.rate=0.01\n"
+                        "if !channels=none provides convolutions"},
     .build = build,
 };

@@ -23,7 +23,7 @@ const tally_model_ops tally_model_image_classifier = {
                   "published ResNet or Vision Transformer, with a head for the data", .paper = "arXiv:1512.03385",
               .options = options,
               .options_size = sizeof(tally_classifier),
-              .brings = TALLY_CLASSIFIER_DECLARATION("5e-5")},
+              .brings = TALLY_CLASSIFIER_DECLARATION("5e-5") "provides convolutions"},
     .build = build,
     .hold = tally_classifier_hold,
 };

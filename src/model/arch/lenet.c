@@ -55,6 +55,6 @@ const tally_model_ops tally_model_lenet = {
               .paper = "LeCun et al. 1998",
               .options = options,
               .options_size = sizeof(lenet),
-              .brings = "momentum.rate=0.01 nesterov.rate=0.01"},
+              .brings = "momentum.rate=0.01 nesterov.rate=0.01\nprovides convolutions"},
     .build = build,
 };

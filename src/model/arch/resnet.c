@@ -96,6 +96,7 @@ const tally_model_ops tally_model_resnet = {
               .brief = "residual network (ResNet) with blocks of two convolutions",
               .paper = "arXiv:1512.03385",
               .options = options,
-              .options_size = sizeof(resnet)},
+              .options_size = sizeof(resnet),
+              .brings = "provides convolutions"},
     .build = build,
 };

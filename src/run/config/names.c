@@ -8,7 +8,9 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
+#include "data/augment/augment.h"
 #include "data/detect.h"
+#include "data/io/file_name.h"
 #include "model/pretrained/classifier/classifier.h"
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/adapter.h"
@@ -131,13 +133,62 @@ static bool wants_examples(const settings *s)
     return ops && ops->length;
 }
 
-static tally_data_hint find_hint(const settings *s)
+static bool is_convolutional(const settings *s)
+{
+    const setting *model = tally_settings_winner(s, "model"),
+                  *channels = tally_settings_winner(s, "model.channels");
+    const tally_about *about;
+    void *keys;
+
+    if (!model ||
+        !tally_spec_provides(&tally_model_family, model->value, "convolutions"))
+        return false;
+    if (channels) return strcmp(channels->value, "none") != 0;
+    if (tally_family_open(&tally_model_family, model->value, &about, &keys))
+        return true;
+    const bool provides = tally_provides(about, keys, "convolutions");
+
+    tally_options_close(about, keys);
+    return provides;
+}
+
+static bool augments_images(const settings *s)
+{
+    const setting *augment = tally_settings_winner(s, "augment");
+    char name[TALLY_LABEL_MOST];
+
+    for (const char *at = augment ? augment->value : NULL; at; at = strchr(at, '+')) {
+        at += *at == '+';
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ":+"), at);
+        const tally_augment_ops *ops =
+            (const void *)tally_spec_member(&tally_augment_family, name);
+
+        if (ops && ops->needs_images) return true;
+    }
+    return false;
+}
+
+/* Arrays are a table, unless a table would be refused or the stored run read images. */
+static bool wants_image_arrays(const settings *s)
+{
+    for (const setting *x = s->at; x < s->at + s->count; x++)
+        if (x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, "data") == 0 &&
+            tally_spec_provides(&tally_source_family, x->value, "shaped_arrays"))
+            return true;
+    return is_convolutional(s) || augments_images(s) ||
+           tally_settings_winner(s, "data.labels") ||
+           tally_settings_winner(s, "data.channels");
+}
+
+static tally_data_hint find_hint(const settings *s, const char *path)
 {
     const setting *tokens = tally_settings_winner(s, "data.tokens"),
                   *model = tally_settings_winner(s, "model");
 
     if (model && tally_spec_provides(&tally_model_family, model->value, "text_encoder"))
         return TALLY_HINT_LABELED_TEXTS;
+    if (tally_name_is_of(path, ".npy .npz") && wants_image_arrays(s))
+        return TALLY_HINT_IMAGE_ARRAYS;
     if (tally_settings_winner(s, "data.label") ||
         tally_settings_winner(s, "data.target"))
         return TALLY_HINT_TABLE;
@@ -176,7 +227,8 @@ static tally_status detect_source(settings *s)
     if (!data || !tally_config_is_path(data->value)) return TALLY_OK;
     if (access(data->value, F_OK) != 0)
         return TALLY_FAIL(FILE, "cannot open %s: %s", data->value, strerror(errno));
-    TALLY_TRY(tally_source_detect(data->value, find_hint(s), spec, sizeof spec));
+    TALLY_TRY(
+        tally_source_detect(data->value, find_hint(s, data->value), spec, sizeof spec));
     const char *copy = tally_settings_keep(s, spec);
 
     if (copy) s->at[data - s->at].value = copy;

@@ -83,8 +83,9 @@ static tally_status check_plain(const char *name, const char *typed, const char 
 
 static bool is_data_path(const char *name)
 {
-    static const char *const paths[] = {"data.train", "data.test",   "data.file",
-                                        "data.dir",   "data.labels", "data.validation"};
+    static const char *const paths[] = {
+        "data.train",  "data.test",       "data.file",        "data.dir",
+        "data.labels", "data.validation", "data.test_labels", "data.validation_labels"};
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         if (strcmp(name, paths[i]) == 0) return true;

@@ -238,6 +238,11 @@ static tally_status open(predict_input *r, const predict_request *a)
                           a->read ? "--read" : "--data.",
                           a->read ? "" : a->options->key);
     TALLY_TRY(tally_image_schema_parse(&p->schema, a->schema_text));
+    if (p->schema.white < 0)
+        return TALLY_FAIL(
+            OPTION,
+            "%s was trained on arrays with negative values, which image files lack; give a .npy file",
+            a->run);
     if (p->schema.white > 0) { /* white is 255 in these files */
         p->schema.from *= 255 / p->schema.white;
         p->schema.by *= 255 / p->schema.white;

@@ -9,6 +9,7 @@
 
 #include "data/image/decode/decode.h"
 #include "data/image/shards/probe.h"
+#include "data/io/file_name.h"
 
 #include <stdlib.h>
 
@@ -17,6 +18,7 @@ static const predict_reader *choose_reader(const predict_request *a)
     if (json_object_get(a->schema, "columns")) return &predict_table;
     if (json_object_get(a->schema, "texts")) return &predict_texts;
     if (!json_object_get(a->schema, "picture") || !a->count) return &predict_source;
+    if (tally_name_is_of(a->files[0], ".npy .npz")) return &predict_source;
     return json_object_get(a->schema, "fit") || tally_image_is_file(a->files[0]) ||
                    tally_image_shards_probe(a->files[0], false)
                ? &predict_images

@@ -2,6 +2,7 @@
  *
  *     new.txt                   LIBSVM samples, with or without labels
  *     new-images-idx3-ubyte     IDX images without labels
+ *     new.npy, new.npz          an array of images
  *     --data SPEC               the test set of any source, or all samples if it has none */
 
 #include "data/source.h"
@@ -9,6 +10,7 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/text.h"
+#include "data/io/file_name.h"
 #include "data/note.h"
 #include "tools/predict/input.h"
 
@@ -84,6 +86,12 @@ static tally_status open_images(const predict_request *a, const tally_about **ab
         return TALLY_FAIL(OPTION,
                           "images cannot be read from standard input; give files like "
                           "those of training");
+    if (tally_name_is_of(a->files[0], ".npy .npz")) {
+        TALLY_TRY(
+            tally_family_open(&tally_source_family, "image_arrays", about, options));
+        return tally_options_set("data image_arrays", *about, *options, "train",
+                                 a->files[0]);
+    }
     TALLY_TRY(tally_family_open(&tally_source_family, "idx", about, options));
     return tally_options_set("data idx", *about, *options, "dir", a->files[0]);
 }

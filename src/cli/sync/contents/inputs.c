@@ -26,7 +26,7 @@
 /* Other options, such as the name of a column, may equal a file name by chance. */
 static const char input_options[] =
     "batch_shares bpe dir file init labels path pretrained replay split start "
-    "template templates test tokenizer train validation",
+    "template templates test test_labels tokenizer train validation validation_labels",
                   output_options[] = "record trace";
 
 static bool has_type(const char *path, mode_t type)

@@ -144,6 +144,9 @@ static bool copy_from_matrix(tally_csv_reader *r, const tally_csv_slot *s,
     else
         tally_matrix_cell(&r->matrix, row, s->cell,
                           &r->values.file.record.cell[s->cell]);
+    if (isnan(value) && s->cell < r->matrix.features &&
+        r->values.file.dialect.notation.no_defaults)
+        r->values.file.record.cell[s->cell].n = 0; /* missing, unlike the text "nan" */
     return is_ordinary;
 }
 
@@ -193,6 +196,8 @@ static tally_status open_matrix(tally_csv_reader *r)
     TALLY_TRY(tally_dialect_numeric(&v->file.dialect, r->values.file.stream.name,
                                     a->columns));
     v->file.dialect.notation.missing = r->options->missing;
+    v->file.dialect.notation.no_defaults =
+        r->matrix.y.kind == 'U' && !r->options->default_missing;
     v->file.dialect.label = a->label;
     v->file.dialect.label_name = a->key;
     if (v->file.record.cell) return TALLY_OK;

@@ -102,6 +102,10 @@ tally_status cli_test_data_isolate(tally_run *run, bool has_split)
     TALLY_TRY(get_path(run->options->data, "test", test));
     if (*test && has_folders) TALLY_TRY(choose_test_folder(run, has_split, test));
     if (!*test) return TALLY_OK;
+    /* Stored labels are those of the stored test images. */
+    if (tally_options_find(source, "test_labels") && typed(run, "data.test") &&
+        !typed(run, "data.test_labels") && !typed(run, "data"))
+        TALLY_TRY(tally_run_set(run, "data.test_labels", "none"));
     TALLY_TRY(tally_run_set(run,
                             has_folders                          ? "data.dir"
                             : tally_options_find(source, "file") ? "data.file"

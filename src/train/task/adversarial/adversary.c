@@ -32,7 +32,7 @@ static tally_status bound(tally_adversary *a, const tally_source *s)
     double white = schema.white > 0 ? schema.white : 255;
 
     a->unit = 1;
-    if (!status && pixels == a->features && schema.by > 0) {
+    if (!status && pixels == a->features && schema.by > 0 && schema.white >= 0) {
         a->unit = white / schema.by;
         a->least = tally_arena_allocate(&a->memory, pixels, sizeof *a->least);
         a->greatest = tally_arena_allocate(&a->memory, pixels, sizeof *a->greatest);
