@@ -486,6 +486,7 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
   foreach(name inference python-frameworks python-accelerator)
     tally_package_test(${name} TIER ci USES torch)
   endforeach()
+  tally_package_test(python-train TIER ci USES hosts jupyter)
   tally_package_test(rows TIER ci USES torch)
   tally_package_test(python-options TIER ci USES torch ALONE)
   tally_package_test(table-features TIER ci USES torch)

@@ -123,7 +123,7 @@ class Images(unittest.TestCase):
         for error, message, samples in [
                 (ValueError, r"shape \(2, 40\); expected pixels of shape \(count, 2, 4, 5\)", x.reshape(2, -1)),
                 (ValueError, r"one sample as \[sample\]", x[0]),
-                (ValueError, "channels come first", x.transpose(0, 2, 3, 1)),
+                (ValueError, r"shape \(2, 5, 4, 2\)", x.transpose(0, 3, 2, 1)),
                 (ValueError, r"shape \(\)", 1),
                 (ValueError, "sample 1 .* not finite", x * np.array([1, np.nan]).reshape(2, 1, 1, 1)),
                 (TypeError, "dtype complex", x + 0j),

@@ -1,4 +1,4 @@
-"""Collectives, gradient synchronization and inference for NumPy programs: see
+"""Training, collectives, gradient synchronization and inference for NumPy programs: see
 docs/reference/python-api.md.
 
     import numpy, tally                              # tally launch -n 4 python3 program.py
@@ -7,6 +7,7 @@ docs/reference/python-api.md.
     exchange = tally.Exchange({"w": w.shape}, exchange="vote")
     exchange.mean([gradient])                        # in place: the combined gradient
 
+    model = tally.train(X, y, ranks=4)               # in a plain script or a notebook
     tally.load("runs/a").predict(samples)            # inference with a trained model
 
 For PyTorch: tally.torch.
@@ -22,9 +23,10 @@ from tally._comm import Comm, default, use
 from tally._exchange import Exchange
 from tally._inference import Model, load
 from tally._library import LIBRARY, TallyError
+from tally._train import train
 
 __all__ = ["Comm", "Exchange", "Model", "TallyError", "all_reduce", "barrier", "broadcast",
-           "broadcast_object", "load", "rank", "size", "use"]
+           "broadcast_object", "load", "rank", "size", "train", "use"]
 __version__ = LIBRARY.tally_version().decode()
 
 

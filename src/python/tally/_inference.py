@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import ctypes
+import json
+import math
 import operator
 import os
 import threading
@@ -11,10 +13,13 @@ import weakref
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import cached_property
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 
+from tally import _labels, _tables
 from tally._library import LIBRARY, REAL, TOKEN_CALLBACK
 
 _NAMES = ctypes.POINTER(ctypes.c_char_p)
@@ -68,19 +73,6 @@ def _unsigned(name: str, value: int) -> int:
     return value
 
 
-def _is_missing(cell: object) -> bool:
-    return (cell is None or type(cell).__name__ == "NAType"  # pandas.NA
-            or (isinstance(cell, (float, np.floating)) and bool(np.isnan(cell))))
-
-
-def _is_number(text: str) -> bool:
-    try:
-        float(text)
-    except ValueError:
-        return False
-    return True
-
-
 def _completion(prompt: str, tokens: int, temperature: float, top_k: int, top_p: float, seed: int,
                 kv_cache: bool | None) -> _Completion:
     if kv_cache not in _KV_CACHE:
@@ -91,22 +83,19 @@ def _completion(prompt: str, tokens: int, temperature: float, top_k: int, top_p:
                                    _unsigned("top_k", top_k), _unsigned("seed", seed), _KV_CACHE[kv_cache]), top_p)
 
 
-def _cells(column: Any) -> np.ndarray:
-    if isinstance(column, np.ndarray) and column.dtype.kind == "M":
-        column = column.astype("datetime64[s]")  # nanoseconds would become integers
-    return np.asarray(column, object)
-
-
 class Model:
-    """A trained model; `tally.load` opens one.  Threads may share it: their calls take turns.
+    """A trained model; `tally.train` and `tally.load` return one.  Threads may share it: their calls take turns.
 
     input_name, output_name     as in an ONNX export: "pixels", "columns", "features" or "tokens";
                                 "probabilities" or "prediction"
     input_shape, output_shape   of one sample
     classes                     class names, or the vocabulary; empty for regression
+    labels                      the same as an array, in the type that `tally.train` was given
     columns                     names of the input columns of a table, in order
     categories                  for each of them its categories; empty for a numeric column
     parameters, step            the number of weights, and the step at which they were saved
+    path                        where it was loaded from
+    metrics                     from `tally.train`, the result of `tally train --json`; otherwise empty
     """
 
     def __init__(self, path: str | os.PathLike[str], like: str | os.PathLike[str] | None = None) -> None:
@@ -121,22 +110,44 @@ class Model:
         self.input_name, self.output_name = _decode(info.input.name), _decode(info.output.name)
         self.input_shape: tuple[int, ...] = tuple(info.input.shape[:info.input.dimensions])
         self.output_shape: tuple[int, ...] = tuple(info.output.shape[:info.output.dimensions])
-        self.classes = [_decode(name) for name in info.classes[:info.class_count]]
+        self.path = os.path.abspath(os.fsdecode(path)) if os.path.exists(path) else os.fsdecode(path)
+        self.metrics: dict[str, Any] = {}
+        self.classes, self._labels = _labels.decode(Path(os.fsdecode(like or self.path)),
+                                                    [_decode(name) for name in info.classes[:info.class_count]])
         self.columns = [_decode(c.name) for c in columns]
         self.categories = [[_decode(name) for name in c.categories[:c.category_count]] for c in columns]
         self.parameters: int = info.parameters
         self.step: int = info.step
         self._warn(stacklevel=4)
 
+    @cached_property
+    def labels(self) -> np.ndarray:
+        return _labels.as_array(self._labels)
+
+    def predict_labels(self, samples: Any) -> np.ndarray:
+        """The most probable label of each sample, or for regression its target.  It takes what `predict` does."""
+        y = self.predict(samples)
+        return self.labels.take(y.argmax(-1)) if self.classes else y[:, 0]
+
     def predict(self, samples: Any) -> np.ndarray:
         """Probabilities, or targets in their unit, of shape (len(samples), *output_shape).
 
         `samples` has shape (count, *input_shape) and holds raw values: they are normalized as in training.
-        Images of one channel may also be (count, height, width).  A table may also be a list of rows, a dict
+        Images may also have their channels last, or no channel axis.  A table may also be a list of rows, a dict
         of columns or a DataFrame; its categories are given by value, and None or NaN is a missing value.
-        A text classifier also takes a list of strings, or of pairs of strings.
+        A text classifier also takes a list of strings, or of pairs of strings.  A SciPy matrix stays sparse.
         """
+        if hasattr(samples, "tocsr"):
+            if not self.columns:
+                return self._predict_sparse(samples.tocsr())
+            samples = samples.toarray()
         if self.input_name == "tokens" and not (isinstance(samples, np.ndarray) and samples.dtype.kind in "biuf"):
+            if _tables.keys(samples) is not None:
+                with self._use():
+                    names = self._schema.get("texts", [])
+                if names and all(name in map(_tables.column_name, _tables.keys(samples) or ()) for name in names):
+                    columns = self._named_columns(samples, names)
+                    samples = columns[0] if len(columns) == 1 else np.stack(columns, 1)
             texts = np.asarray(samples, object)
             if texts.shape == (0,) or any(isinstance(text, str) for text in texts.flat):
                 if hasattr(samples, "columns"):
@@ -149,6 +160,17 @@ class Model:
             for first in range(0, len(x), step):
                 batch = np.ascontiguousarray(x[first:first + step], np.float64)
                 LIBRARY.tally_inference_predict(handle, batch.ctypes.data, len(batch), y[first:].ctypes.data)
+        return y
+
+    def _predict_sparse(self, x: Any) -> np.ndarray:
+        if x.shape[1:] != self.input_shape:
+            raise self._shape_error(x.shape)
+        start, index = np.ascontiguousarray(x.indptr, np.uintp), np.ascontiguousarray(x.indices, np.uint32)
+        values = x.data.astype(np.float64, casting="same_kind")
+        y = np.empty((x.shape[0], *self.output_shape), REAL)
+        with self._use() as handle:
+            LIBRARY.tally_inference_predict_csr(handle, start.ctypes.data, index.ctypes.data, values.ctypes.data,
+                                                len(y), y.ctypes.data)
         return y
 
     def _predict_texts(self, texts: np.ndarray) -> np.ndarray:
@@ -230,6 +252,11 @@ class Model:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    def __repr__(self) -> str:
+        scores = "".join(f", {key} {value:.4g}" for key, value in self.metrics.items()
+                         if key.endswith(("_accuracy", "_rmse")) and value is not None)
+        return f"<tally.Model: {self.parameters} parameters, step {self.step}{scores}>"
+
     def __reduce__(self) -> Any:
         raise TypeError("a tally.Model cannot be copied or pickled; call tally.load again")
 
@@ -240,6 +267,11 @@ class Model:
                 raise ValueError("the model is closed")
             yield self._handle
 
+    @cached_property
+    def _schema(self) -> Any:
+        """Only inside `_use`."""
+        return json.loads(LIBRARY.tally_inference_schema(self._handle) or "{}")
+
     def _warn(self, stacklevel: int) -> None:
         if message := LIBRARY.tally_inference_warning(self._handle):
             warnings.warn(_decode(message), stacklevel=stacklevel)
@@ -248,8 +280,6 @@ class Model:
         hint = ""
         if shape == self.input_shape:
             hint = "; pass one sample as [sample]"
-        elif len(shape) == 4 and (shape[3], *shape[1:3]) == self.input_shape:
-            hint = "; channels come first: samples.transpose(0, 3, 1, 2)"
         return ValueError(f"the samples have shape {shape}; expected {self.input_name} of shape "
                           f"(count, {', '.join(map(str, self.input_shape))}){hint}")
 
@@ -257,6 +287,9 @@ class Model:
         x = np.asarray(samples)
         if x.dtype.kind not in "biuf":
             raise TypeError(f"the samples have dtype {x.dtype}; expected integers or floating-point numbers")
+        if x.ndim == 4 and (x.shape[3], *x.shape[1:3]) == self.input_shape:
+            if x.shape[1:] != self.input_shape or self._schema.get("channels_last"):
+                x = x.transpose(0, 3, 1, 2)
         is_grey = len(self.input_shape) == 3 and (1, *x.shape[1:]) == self.input_shape
         if x.shape[1:] != self.input_shape and not is_grey:
             raise self._shape_error(x.shape)
@@ -264,18 +297,28 @@ class Model:
             raise ValueError(f"sample {np.argwhere(~np.isfinite(x))[0, 0]} has a value that is not finite")
         return x
 
+    @staticmethod
+    def _named_columns(samples: Any, names: list[str]) -> list[np.ndarray]:
+        given = _tables.keys(samples) or []
+        keys = {_tables.column_name(key): key for key in given} | {str(key): key for key in given}
+        if absent := [name for name in names if name not in keys]:
+            raise ValueError(f"the samples lack the columns {absent}")
+        columns = [_tables.cells(samples[keys[name]]) for name in names]
+        if any(c.ndim != 1 or c.shape != columns[0].shape for c in columns):
+            raise ValueError(f"the columns have shapes {[c.shape for c in columns]}; expected equal lengths")
+        return columns
+
     def _split_columns(self, samples: Any) -> list[np.ndarray]:
-        if (isinstance(samples, Mapping) or hasattr(samples, "columns")) and all(self.columns):
-            if absent := [name for name in self.columns if name not in samples]:
-                raise ValueError(f"the samples lack the columns {absent}")
-            columns = [_cells(samples[name]) for name in self.columns]
-            if any(c.ndim != 1 or c.shape != columns[0].shape for c in columns):
-                raise ValueError(f"the columns have shapes {[c.shape for c in columns]}; expected equal lengths")
-            return columns
-        x = samples if isinstance(samples, np.ndarray) else np.asarray(samples, object)
-        if x.shape[1:] != self.input_shape:
+        if _tables.keys(samples) is not None and all(self.columns):
+            return self._named_columns(samples, self.columns)
+        x = np.asarray(samples, None if isinstance(samples, np.ndarray) else object)
+        if x.shape[1:] == self.input_shape:
+            return list(x.T)
+        # The shape of the training data, before it was flattened and columns were dropped.
+        is_used = ["ignored" not in c for k, c in enumerate(self._schema["columns"]) if k != self._schema.get("at")]
+        if x.ndim == 0 or math.prod(x.shape[1:]) != len(is_used):
             raise self._shape_error(x.shape)
-        return list(x.T)
+        return [column for column, used in zip(x.reshape(len(x), len(is_used)).T, is_used) if used]
 
     def _encode_table(self, samples: Any) -> np.ndarray:
         encoded = []
@@ -293,29 +336,39 @@ class Model:
         if cells.dtype.kind not in "OU":
             raise TypeError(f"column {name} has dtype {cells.dtype}; expected numbers")
         try:
-            return np.array([np.nan if _is_missing(cell) else float(cell) for cell in cells])
+            return np.array([np.nan if _tables.is_missing(cell) else self._number(index, cell) for cell in cells])
         except (TypeError, ValueError) as error:
             raise TypeError(f"column {name} is numeric: {error}") from None
 
+    def _number(self, index: int, cell: Any) -> float:
+        if isinstance(cell, str) and not _tables.is_number(cell):
+            value = ctypes.c_double()
+            if LIBRARY.tally_inference_number(self._handle, index, cell.encode(), value):
+                return value.value
+        return float(cell)
+
     def _encode_dates(self, index: int, cells: np.ndarray) -> np.ndarray:
         hours = np.array([LIBRARY.tally_inference_date(self._handle, index, str(cell).encode()) for cell in cells])
-        if invalid := sorted({str(cell) for cell in cells[np.isnan(hours)] if not _is_missing(cell)} - {"NaT"}):
+        if invalid := sorted({str(cell) for cell in cells[np.isnan(hours)] if not _tables.is_missing(cell)} - {"NaT"}):
             warnings.warn(f"column {self.columns[index] or index} has values that are no dates, which count as "
                           f"missing: {invalid[:5]}", stacklevel=4)
         return hours
 
     def _encode_categories(self, index: int, cells: np.ndarray) -> np.ndarray:
         name, categories = self.columns[index] or index, self.categories[index]
-        takes_numbers = not categories[0] or any(map(_is_number, categories))  # buckets have no names
-        codes: dict[Any, float] = {}
-        for cell in {cell for cell in cells if not _is_missing(cell)}:
-            if not isinstance(cell, (str, bool, np.bool_)) and not takes_numbers:
+        takes_numbers = not categories[0] or any(map(_tables.is_number, categories))  # buckets have no names
+        texts = [None if _tables.is_missing(cell) else str(cell) for cell in cells]
+        codes: dict[str | None, float] = {None: np.nan}
+        for text, cell in dict(zip(texts, cells)).items():
+            if text is None:
+                continue
+            if isinstance(cell, (int, float, np.number)) and not isinstance(cell, bool) and not takes_numbers:
                 raise TypeError(f"column {name} has the value {cell}; expected a category such as {categories[0]!r}")
-            codes[cell] = LIBRARY.tally_inference_category(self._handle, index, str(cell).encode())
-        if unknown := sorted(str(cell) for cell, code in codes.items() if code < 0):
+            codes[text] = LIBRARY.tally_inference_category(self._handle, index, text.encode()) if text else np.nan
+        if unknown := sorted(str(text) for text, code in codes.items() if code < 0):
             warnings.warn(f"column {name} has categories that training did not see, which count as missing: "
                           f"{unknown[:5]}", stacklevel=4)
-        return np.array([codes.get(cell, np.nan) for cell in cells], np.float64)
+        return np.array([codes[text] for text in texts], np.float64)
 
 
 def load(path: str | os.PathLike[str], like: str | os.PathLike[str] | None = None) -> Model:

@@ -1,0 +1,208 @@
+"""Writes data in memory to the files that `tally train` reads, and gives the options that name them.
+
+    DataFrame, dict, rows with text    CSV
+    numbers in 1 or 2 dimensions       .npz
+    images                             two .npy files, which the ranks of a host share
+    sparse matrix                      LIBSVM
+"""
+
+from __future__ import annotations
+
+import csv
+import hashlib
+import itertools
+import warnings
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from uuid import uuid4
+
+import numpy as np
+
+from tally import _labels, _tables
+
+_CHUNK_CELLS = 1 << 18
+_LITERAL = {"data.default_missing": False, "data.alike": "apart"}  # "NA" is text, and "a" is not "A"
+
+
+class Samples:
+    """X in one of four formats: table, matrix, images or sparse."""
+
+    def __init__(self, x: Any) -> None:
+        self.data: Any
+        self.shape: tuple[int, ...]
+        if (keys := _tables.keys(x)) is not None:
+            names = [_tables.column_name(key) for key in keys]
+            if len(set(names)) < len(names):
+                raise ValueError(f"X has several columns named {max(names, key=names.count)!r}")
+            self._set_table({name: x[key] for name, key in zip(names, keys)})
+        elif hasattr(x, "tocsr"):
+            self.format, self.data, self.shape = "sparse", x.tocsr(), x.shape
+        else:
+            self._set_array(x)
+        if 0 in self.shape:
+            raise ValueError(f"X is empty: its shape is {self.shape}")
+
+    def _set_table(self, columns: dict[str, Any]) -> None:
+        shapes = {getattr(c, "shape", None) or _tables.cells(c).shape for c in columns.values()} or {(0,)}
+        if len(shapes) > 1 or len(min(shapes)) != 1:
+            raise ValueError(f"the columns have shapes {sorted(shapes)}; expected vectors of equal length")
+        self.format, self.data, self.shape = "table", columns, (min(shapes)[0], len(columns))
+
+    def _set_array(self, x: Any) -> None:
+        is_text = isinstance(x, (list, tuple)) and any(isinstance(value, str) for value in x)
+        array = np.asarray(x, object if is_text else None)
+        if not 1 <= array.ndim <= 4:
+            raise ValueError(f"X is a {type(x).__name__} of shape {array.shape}; expected rows or images")
+        if array.size and isinstance(array.flat[0], (dict, list, np.ndarray)):
+            raise TypeError(f"X has values of type {type(array.flat[0]).__name__}; make it one array or a DataFrame")
+        if array.dtype.kind in "OU" and array.ndim <= 2:
+            array = np.asarray(x, object)
+            self._set_table({"text": array} if array.ndim == 1 else {str(k): c for k, c in enumerate(array.T)})
+        elif array.dtype.kind in "biuf":
+            self.format, self.data, self.shape = "matrix" if array.ndim <= 2 else "images", array, array.shape
+        else:
+            raise TypeError(f"X has dtype {array.dtype}; expected real numbers")
+
+
+def _write_table(path: Path, columns: dict[str, Any], count: int) -> None:
+    step = max(_CHUNK_CELLS // len(columns), 256)
+    with path.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.writer(file, quoting=csv.QUOTE_NONNUMERIC, lineterminator="\n")
+        writer.writerow(columns)
+        for first in range(0, count, step):
+            chunk = (_tables.cells(getattr(c, "iloc", c)[first:first + step]) for c in columns.values())
+            writer.writerows(zip(*(["" if _tables.is_missing(cell) else cell for cell in c] for c in chunk)))
+
+
+def _write_sparse(path: Path, x: Any, y: np.ndarray) -> None:
+    if x.dtype.kind not in "biuf" or not np.isfinite(x.data).all():
+        raise ValueError("X has a value that is not a finite number; a sparse matrix cannot have missing values")
+    x = x.astype(np.float64)  # a copy
+    x.sum_duplicates()
+    with path.open("w") as file:
+        for label, first, end in zip(y.tolist(), x.indptr, x.indptr[1:]):
+            entries = zip(x.indices[first:end].tolist(), x.data[first:end].tolist())
+            file.write(f"{label} {' '.join(f'{index + 1}:{value}' for index, value in entries)}\n")
+
+
+def _categorical_columns(columns: dict[str, Any]) -> list[str]:
+    """Their numbers, since names may contain separators.  Leading zeros tell a number from a name."""
+    return [next(text for width in itertools.count() if (text := str(number).zfill(width)) not in columns)
+            for number, column in enumerate(columns.values(), 1) if str(getattr(column, "dtype", "")) == "category"]
+
+
+def _separate(x: Any, y: Any, column: Any) -> tuple[Samples, Any]:
+    """The samples and their labels, which are `y` or else a column."""
+    samples = Samples(x)
+    if y is None:
+        if column is None or samples.format != "table":
+            raise TypeError("the labels are missing: pass y, or name a column of a DataFrame with label= or target=")
+        if (name := _tables.column_name(column)) not in samples.data:
+            raise ValueError(f"there is no column {column!r}; the columns are {list(samples.data)}")
+        return samples, samples.data.pop(name)
+    if hasattr(x, "iloc") and hasattr(y, "iloc") and not x.index.equals(y.index) and set(x.index) == set(y.index):
+        warnings.warn("X and y have their index in different orders; rows are matched by position", stacklevel=4)
+    return samples, y
+
+
+class DataFiles:
+    """The data of one call, in RUN/data.  Files are named by their hash, so none of a stored run is replaced."""
+
+    def __init__(self, run: Path) -> None:
+        self._run = run
+        self._created: list[Path] = []
+
+    def write(self, x: Any, y: Any, regression: bool | None, options: dict[str, Any]) -> dict[str, Any]:
+        """Returns the options with files in the place of data."""
+        options = dict(options)
+        column = options.pop("label", options.pop("target", None))
+        train, y = _separate(x, y, column)
+        encoder = _labels.Encoder(y, regression, allows_words=train.format != "sparse")
+        label = self._label_name(train, y, column)
+        files = self._write_split("train", train, encoder.encode(y), label)
+        for split in ("test", "validation"):
+            data = options.get(f"{split}_data")
+            if data is None or isinstance(data, str):
+                continue
+            del options[f"{split}_data"]
+            is_pair = isinstance(data, (tuple, list)) and len(data) == 2
+            if not is_pair and column is None:
+                raise TypeError(f"{split}_data must be a pair (X, y) or a path")
+            other, labels = _separate(data[0], data[1], column) if is_pair else _separate(data, None, column)
+            if other.format != train.format or (train.format != "table" and other.shape[1:] != train.shape[1:]):
+                raise ValueError(f"{split}_data ({other.format}, shape {other.shape}) does not match X "
+                                 f"({train.format}, shape {train.shape})")
+            files.update(self._write_split(split, other, encoder.encode(labels), label))
+        if "resume" in options:
+            return {**files, **options}
+        if not (self._run / "manifest.json").exists():
+            self._created.append(self._run / _labels.FILE)
+            self._created[-1].write_text(encoder.to_json())
+        if train.format == "sparse":
+            return {"data": "libsvm", **files, "data.features": train.shape[1], "data.regression": encoder.regression,
+                    **options}
+        options["target" if encoder.regression else "label"] = label
+        if train.format == "images":
+            return {"data": "image_arrays", **files, **options}
+        if train.format == "table":
+            options.update({"data.header": True, "data.separator": "comma"})
+            if words := _categorical_columns({label: None, **train.data}):
+                given = options.get("data.words", [])
+                options["data.words"] = words + ([given] if np.ndim(given) == 0 else list(given))
+        return {"data": files.pop("data.train"), **files, **_LITERAL, **options}
+
+    def remove(self) -> None:
+        """Removes what `write` has created."""
+        while self._created:
+            path = self._created.pop()
+            if not path.is_dir():
+                path.unlink(missing_ok=True)
+            elif not any(path.iterdir()):
+                path.rmdir()
+
+    @staticmethod
+    def _label_name(train: Samples, y: Any, column: Any) -> str:
+        if train.format != "table":
+            return "y"
+        given = getattr(y, "name", None) if column is None else column
+        name = "y" if given is None else _tables.column_name(given)
+        if name in train.data and list(map(str, train.data[name])) == list(map(str, y)):
+            raise ValueError(f"X contains the labels as its column {name!r}; drop it, or pass that name in place of y")
+        if not name.replace(" ", "_").replace("-", "_").isidentifier():
+            name = "y"
+        while name in train.data:
+            name += "_label"
+        return name
+
+    def _write_split(self, split: str, x: Samples, y: np.ndarray, label: str) -> dict[str, str]:
+        if x.shape[0] != len(y):
+            raise ValueError(f"the {split} data has {x.shape[0]} samples in X and {len(y)} labels in y")
+        key = f"data.{split}"
+        if x.format == "table":
+            columns = {label: y, **{name: c for name, c in x.data.items() if name != label}}
+            return {key: self._store(split, ".csv", lambda path: _write_table(path, columns, len(y)))}
+        if x.format == "sparse":
+            return {key: self._store(split, ".libsvm", lambda path: _write_sparse(path, x.data, y))}
+        if x.format == "matrix":
+            return {key: self._store(split, ".npz", lambda path: np.savez(path, x=x.data, y=y))}
+        labels_key = "data.labels" if split == "train" else f"{key}_labels"
+        return {key: self._store(split, ".npy", lambda path: np.save(path, np.ascontiguousarray(x.data))),
+                labels_key: self._store(f"{split}-labels", ".npy", lambda path: np.save(path, y))}
+
+    def _store(self, stem: str, suffix: str, write: Callable[[Path], None]) -> str:
+        partial = self._run / "data" / f"partial-{uuid4().hex}{suffix}"
+        self._created += [folder for folder in reversed(partial.parents) if not folder.exists()] + [partial]
+        partial.parent.mkdir(parents=True, exist_ok=True)
+        write(partial)
+        digest = hashlib.sha256()
+        with partial.open("rb") as file:
+            while block := file.read(1 << 20):
+                digest.update(block)
+        path = partial.with_name(f"{stem}-{digest.hexdigest()[:16]}{suffix}")
+        if path.exists():
+            partial.unlink()
+        else:
+            self._created.append(path)
+            partial.rename(path)
+        return str(path)

@@ -1,0 +1,50 @@
+"""The columns and cells of a table in memory, as training and prediction both read them."""
+
+from __future__ import annotations
+
+import unicodedata
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+
+MAX_NAME_BYTES = 255  # of a column or a class
+
+
+def keys(table: Any) -> list[Any] | None:
+    """The column names of a DataFrame, a dict or a structured array; None for anything else."""
+    if isinstance(table, Mapping):
+        return list(table)
+    if isinstance(table, np.ndarray):
+        return list(table.dtype.names) if table.dtype.names else None
+    names = getattr(table, "column_names" if hasattr(type(table), "column_names") else "columns", None)  # Arrow, pandas
+    return None if names is None else list(names)
+
+
+def column_name(key: object) -> str:
+    """A name that the header of a CSV file preserves."""
+    name = " ".join(unicodedata.normalize("NFC", str(key)).split())
+    return name.encode()[:MAX_NAME_BYTES].decode(errors="ignore").strip() or "unnamed"
+
+
+def is_missing(cell: object) -> bool:
+    return (cell is None or type(cell).__name__ in ("NAType", "NaTType")  # of pandas
+            or (isinstance(cell, (float, np.floating)) and bool(cell != cell)))
+
+
+def is_number(text: str) -> bool:
+    try:
+        float(text)
+    except ValueError:
+        return False
+    return True
+
+
+def cells(column: Any) -> np.ndarray:
+    """The values as Python objects; durations become seconds."""
+    kind = getattr(getattr(column, "dtype", None), "kind", None)
+    if kind == "m":
+        column = np.asarray(column) / np.timedelta64(1, "s")
+    elif kind == "M" and isinstance(column, np.ndarray):
+        column = column.astype("datetime64[s]")  # nanoseconds would become integers
+    return np.asarray(column, object)

@@ -1,0 +1,150 @@
+"""tally.train: the command `tally train` as a function."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+import weakref
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from tally import _job, _torchrun
+from tally._data_files import DataFiles
+from tally._inference import Model
+from tally._library import TallyError
+
+_HOST_OPTIONS = {"host", "hostfile", "host_discovery_script"}
+_LAUNCH_OPTIONS = _HOST_OPTIONS | {"sync", "sync_include", "sync_exclude", "remote_shell", "start_timeout", "interface",
+                                   "link", "survive", "elastic", "min_hosts", "max_restarts", "host_timeout",
+                                   "host_wait"}
+_SCHEDULER_VARIABLES = {"SLURM_JOB_ID", "PBS_NODEFILE", "LSB_JOBID", "PE_HOSTFILE"}
+_SWITCHES = {"sync", "survive", "elastic", "quiet", "backtrace"}
+_REPEATABLE = {"plugin", "sync_include", "sync_exclude"}
+_ALIASES = {"hosts": "host", "out": "output", "data.label": "label", "data.target": "target"}
+
+
+def _normalize(given: dict[str, Any]) -> dict[str, Any]:
+    options = {}
+    for key, value in given.items():
+        name = key.replace("__", ".").replace("-", "_")
+        name = _ALIASES.get(name, name)
+        if value is None or (name == "resume" and value is False):
+            continue
+        if name in ("dry_run", "json", "help", "help_all"):
+            raise TypeError(f"{key} is only for the command `tally train`; this function returns a model")
+        if name in options:
+            raise TypeError(f"{name} is given twice")
+        value = value.path if isinstance(value, Model) else value
+        options[name] = os.fspath(value) if isinstance(value, os.PathLike) else value
+    if options.get("resume") is True:
+        if "output" not in options:
+            raise TypeError("resume=True needs output=; or pass the run folder as resume")
+        options["resume"] = options.pop("output")
+    return options
+
+
+def _arguments(name: str, value: Any) -> list[str]:
+    option, dot, key = name.partition(".")
+    flag = f"--{option.replace('_', '-')}{dot}{key}"
+    if name in _SWITCHES:
+        return [flag] if value else []
+    if isinstance(value, (bool, np.bool_)):
+        return [f"{flag}={str(value).lower()}"]
+    values = list(value) if isinstance(value, (list, tuple, np.ndarray)) else [value]
+    if not all(isinstance(v, (str, int, float, np.number, os.PathLike)) for v in values):
+        raise TypeError(f"{name} is of type {type(value).__name__}; expected strings, numbers or paths")
+    if name in _REPEATABLE:
+        return [word for v in values for word in (flag, str(v))]
+    is_sizes = key not in ("ignore", "words", "numbers", "missing") and not any(isinstance(v, str) for v in values)
+    return [flag, ("," if name in ("host", "class_weights") else "x" if is_sizes else "+").join(map(str, values))]
+
+
+def _command(ranks: int | str | None, options: Mapping[str, Any]) -> list[str]:
+    launch, command = [] if ranks is None else ["-n", str(ranks)], ["train"]
+    for name, value in options.items():
+        (launch if name in _LAUNCH_OPTIONS else command).extend(_arguments(name, value))
+    return [*(["launch", *launch] if launch else []), *command, "--json"]
+
+
+def _temporary_folder(options: Mapping[str, Any]) -> str:
+    """Other hosts share the working directory, but not /tmp."""
+    has_hosts = _HOST_OPTIONS & set(options) or _SCHEDULER_VARIABLES & set(os.environ)
+    return tempfile.mkdtemp(prefix="tally-run-", dir=os.getcwd() if has_hosts else None)
+
+
+def _remove(folder: Path, owner: int) -> None:
+    if os.getpid() == owner:  # not in a forked child
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def _manifest(run: Path) -> bytes | None:
+    return (run / "manifest.json").read_bytes() if (run / "manifest.json").is_file() else None
+
+
+def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regression: bool | None = None,
+          **options: Any) -> Model:
+    """Trains a model in separate processes, and returns it with its `metrics`.
+
+        model = tally.train(X, y, ranks=4, strategy="vote", epochs=20, test_data=(X_test, y_test))
+
+    X           a DataFrame, a dict of columns, an array of rows or of images (NHW, NCHW or NHWC), a SciPy sparse
+                matrix, a list of texts, or whatever `--data` takes
+    y           a label or a one-hot row for each sample, or the name of a column
+    ranks       the number of MPI processes, or "auto"; by default one, or all slots of `hosts`
+    regression  whether y is a number to predict; by default floats are, except for up to 20 whole values
+    options     those of `tally train` and `tally launch`, with _ for - and __ for the dot: batch_size=64,
+                optimizer__beta2=0.99, hosts=["a", "b"], sync=True, quiet=True.  test_data and validation_data
+                also take (X, y), and init_from takes a Model.
+
+    `output` keeps the run with a copy of the data, so train(resume=output) continues it.  Without it the run is
+    deleted with the model.  An interrupt saves a checkpoint, ends all ranks and raises KeyboardInterrupt; a second
+    one does not wait for the checkpoint.  A failed job raises TallyError with the command's message.
+    """
+    if _torchrun.has_launcher():
+        raise TallyError("tally.train starts its own ranks: run this program without a launcher, and pass ranks=N")
+    options = _normalize(options)
+    if X is not None and "data" in options:
+        raise TypeError("pass X or data, not both")
+    X = options.pop("data", X)
+    if X is None and "resume" not in options:
+        raise TypeError("pass the training data as X, or a run folder as resume")
+    if ("label" in options) + ("target" in options) + isinstance(y, str) > 1:
+        raise TypeError("name the column to predict only once: as y, label or target")
+    if "label" in options or "target" in options:
+        if regression is not None and regression != ("target" in options):
+            raise TypeError(f"regression={regression} conflicts with {'label' if regression else 'target'}=")
+        regression = "target" in options
+    if isinstance(y, str):
+        options["target" if regression else "label"], y = y, None
+    is_in_memory = X is not None and not isinstance(X, (str, os.PathLike))
+    if not is_in_memory:
+        if y is not None or (regression is not None and not {"label", "target"} & set(options)):
+            raise TypeError("y and regression are for data in memory; for a file, name a column with label= or target=")
+        options = options if X is None else {"data": X, **options}
+
+    is_temporary = not {"output", "resume"} & set(options)
+    if is_temporary:
+        options["output"] = _temporary_folder(options)
+    run = Path(os.path.abspath(options.get("resume", options.get("output"))))
+    files, manifest = DataFiles(run), _manifest(run)
+    try:
+        if is_in_memory:
+            options = files.write(X, y, regression, options)
+        metrics = _job.run(_command(ranks, options), is_resumable=not is_temporary)
+        model = Model(run)
+        model.metrics = metrics
+    except BaseException as error:
+        was_refused = isinstance(error, (TypeError, ValueError)) or getattr(error, "status", 0) == TallyError.OPTION
+        if is_temporary:
+            _remove(run, os.getpid())
+        elif _manifest(run) == manifest and (was_refused or not options.get("sync")):  # or hosts may have the run
+            files.remove()
+        raise
+    if is_temporary:
+        _remove(run / "data", os.getpid())
+        weakref.finalize(model, _remove, run, os.getpid())
+    return model

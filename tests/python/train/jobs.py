@@ -1,0 +1,88 @@
+"""Options, run folders, errors and interrupts of tally.train."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+from unittest import mock
+
+import numpy as np
+import pandas as pd
+
+import tally
+from common import X, Y, Case, processes_with, train
+
+
+class Jobs(Case):
+    def test_equals_the_command(self):
+        np.savez("a.npz", x=X, y=Y)
+        result = json.loads(self.command(
+            "launch -n 2 train --data a.npz --steps 10 --threads 1 --precision float --strategy vote --batch-size 8 "
+            "--model.hidden 8x4 --class-weights 1,2 --recompute --json"))
+        model = train(X, Y, hosts=["localhost:2"], steps=10, strategy="vote", batch_size=8, model__hidden=(8, 4),
+                      class_weights=[1, 2], recompute=True, zero=False, seed=None)
+        self.assertEqual(model.metrics["final_weights_xxh3"], result["final_weights_xxh3"])
+        self.assertEqual(train(X, Y, init_from=model).parameters, model.parameters)
+        del model
+        self.assertEqual(os.listdir(), ["a.npz"])
+
+    def test_resume(self):
+        for i, x in enumerate((X, pd.DataFrame(X), X.reshape(-1, 1, 3))):
+            run = self.folder / f"it's a run, {i}"
+            options = dict(model="softmax", schedule="constant", warmup=0, lr=0.01, test_data=(x, Y > 0))
+            whole = train(x, Y > 0, steps=30, **options)
+            train(x, Y > 0, steps=10, output=run, **options)
+            files = sorted(run.glob("data/*"))
+            self.assertRaisesRegex(tally.TallyError, "already", train, -x, Y, output=run, model="softmax")
+            self.assertRaisesRegex(tally.TallyError, "different data", train, -x, Y > 0, resume=run)
+            train(resume=run, steps=20)
+            model = train(x, Y > 0, output=run, resume=True, steps=30)
+            np.testing.assert_array_equal(model.predict(x), whole.predict(x))
+            self.assertEqual((sorted(run.glob("data/*")), model.labels.dtype), (files, bool))
+
+    def test_sync_to_a_mock_host(self):
+        mocks = Path(__file__).parents[2] / "cluster/sync"
+        os.makedirs("hosts/a")
+        x = X.reshape(-1, 1, 3)
+        with mock.patch.dict(os.environ, HOSTS=f"{self.folder}/hosts", JOB=str(self.folder), MPIEXEC=f"{mocks}/mpirun",
+                             HOME=str(self.folder), XDG_CACHE_HOME=f"{self.folder}/cache"):
+            model = train(x, Y > 0, test_data=(x, Y > 0), model="softmax", lr=0.1, hosts=["a"], sync=True,
+                          remote_shell=mocks / "remote-shell")
+        self.assert_learned(model, x, Y > 0)
+        self.assertEqual(model.metrics["test_accuracy"], 1)
+
+    def test_error_on_several_ranks(self):
+        with self.assertRaises(tally.TallyError) as caught:
+            train(X, Y, ranks=2, epocs=3)
+        self.assertEqual(str(caught.exception), "tally train has no option --epocs; did you mean --epochs?")
+        self.assertEqual(caught.exception.status, tally.TallyError.OPTION)
+
+    def start(self, ranks):
+        run = str(self.folder / f"run-{ranks}")
+        script = ("import signal; from common import *; signal.signal(signal.SIGINT, signal.default_int_handler);"
+                  f"train(X, Y, ranks={ranks}, steps=10**7, output={run!r}, quiet=False)")
+        process = subprocess.Popen([sys.executable, "-c", script], stderr=subprocess.PIPE, text=True, start_new_session=True)
+        self.addCleanup(process.stderr.close)
+        self.addCleanup(process.kill)
+        self.assertTrue(any(line.startswith("epoch") for line in process.stderr))
+        return process, run
+
+    def test_interrupt(self):
+        for ranks in (None, 3):
+            process, run = self.start(ranks)
+            os.killpg(process.pid, signal.SIGINT)
+            self.assertRegex(process.communicate()[1], r"(?s)--resume.*KeyboardInterrupt\n$")
+            self.assertEqual(processes_with(run), [])
+            steps = tally.load(run).step + 2
+            self.assertEqual(train(resume=run, steps=steps).step, steps)
+
+    def test_ranks_end_with_a_killed_caller(self):
+        process, run = self.start(3)
+        process.kill()
+        process.wait()
+        while processes_with(run):
+            time.sleep(0.2)
+        self.assertLess(tally.load(run).step, 10**7)
