@@ -15,6 +15,8 @@
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
+#include "run/config/precedence.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/base_model.h"
 #include "run/weights/hub.h"
@@ -142,6 +144,25 @@ static tally_status read_schema(tally_inference *m)
 
 /* ---- the two steps ---- */
 
+/* The program or plug-in that trained the run may have registered components of its own.  Only those
+ * that define the model's inputs and outputs are needed here. */
+static tally_status read_stored_options(tally_inference *m, const char *path)
+{
+    json_t *options = json_copy(json_object_get(m->description, "options"));
+    json_auto_t *usable = json_pack("{s:o}", "options", options);
+
+    if (!usable) return TALLY_FAIL(MEMORY, "no memory for the options of %s", path);
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        const tally_family *family = tally_settings_family(o->name);
+        const char *spec = json_string_value(json_object_get(options, o->name));
+
+        if (family && spec && !tally_spec_member(family, spec) &&
+            !tally_config_field_is_of(o->name, "data model adapter loss compute task"))
+            json_object_del(options, o->name);
+    }
+    return tally_config_read(&m->run, path, usable, NULL);
+}
+
 static tally_status read_options(tally_inference *m, const tally_inference_origin *o)
 {
     const char *path = o->like ? o->like : o->path;
@@ -159,7 +180,7 @@ static tally_status read_options(tally_inference *m, const tally_inference_origi
     }
     m->schema = json_incref(json_object_get(m->description, "schema"));
     json_object_del(m->description, "schema");
-    return tally_config_read(&m->run, path, m->description, NULL);
+    return read_stored_options(m, path);
 }
 
 static tally_status move_base_model(tally_inference *m, const char *dir)
