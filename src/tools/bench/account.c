@@ -34,6 +34,7 @@ typedef struct reading {
 /* Looks at a run after each of its steps. */
 typedef struct meter {
     const bench_target *target;
+    json_t *curve;
     bool is_whole;
     bench_rounds rounds;
     uint64_t stop; /* the last step to measure, without a target */
@@ -103,14 +104,30 @@ static bool lacks_gradients(meter *m, const tally_score *score)
     return m->steps_without_loss >= 2;
 }
 
+static tally_status add_to_curve(const meter *m, const reading *now, double value)
+{
+    json_t *point =
+        json_pack("{s:I s:f s:f s:f}", "step", (json_int_t)now->step, "seconds",
+                  now->spent.steps, "bytes", m->arrival.bytes.training,
+                  m->target->loss > 0 ? "loss" : "accuracy", value);
+
+    return json_array_append_new(m->curve, point)
+               ? TALLY_FAIL(MEMORY, "no memory for a learning curve")
+               : TALLY_OK;
+}
+
 static tally_status after_round(meter *m, tally_run *run)
 {
+    double value = (double)NAN;
+
     if (m->target)
-        TALLY_TRY(bench_target_look(m->target, run, m->last.step, &m->arrival));
+        TALLY_TRY(bench_target_look(m->target, run, m->last.step, &m->arrival, &value));
     const reading now = read_counters(run);
 
     m->arrival.bytes = now.bytes;
     add_bytes(&m->arrival.bytes, &m->start.bytes, -1);
+    if (m->target && m->curve && isfinite(value))
+        TALLY_TRY(add_to_curve(m, &now, value));
     if (!m->first.step) {
         m->last = m->first = now;
         m->toil = toil_before(run);
@@ -301,6 +318,7 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
                                 bench_account *account)
 {
     meter m = {.target = extent.target,
+               .curve = extent.curve,
                .is_whole = extent.is_whole,
                .rounds = bench_rounds_of(run),
                .start = read_counters(run)};

@@ -6,6 +6,8 @@
 
 #include "tools/bench/target.h"
 
+#include <jansson.h>
+
 /* Of a step: gradients, four parts of the exchange (tally_spent), moving weights. */
 enum {
     BENCH_COMPUTE,
@@ -36,6 +38,7 @@ typedef struct bench_extent {
     const bench_target *target; /* NULL: none */
     uint64_t steps;             /* without a target; rounded up to whole rounds */
     bool is_whole; /* instead of both: to its end, and the first round counts too */
+    json_t *curve; /* an array that gets each evaluation; may be NULL */
 } bench_extent;
 
 /* Trains an open run.  The ranks can go on after a failure if tally_error_agreed.  Collective. */

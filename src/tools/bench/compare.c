@@ -2,6 +2,11 @@
 
 #include "tools/bench/compare.h"
 
+#include "tally/codec.h"
+
+#include "base/declaration.h"
+#include "base/option.h"
+#include "run/config/config.h"
 #include "run/config/names.h"
 #include "tools/bench/bench.h"
 
@@ -35,13 +40,20 @@ tally_status bench_compare_next(const char **list, char entry[BENCH_ENTRY_MOST])
     return TALLY_OK;
 }
 
-static tally_status set_pair(tally_run *run, const char *entry, char *pair)
+/* codec: the compressor that the entry names, whose own keys come first; or NULL. */
+static tally_status set_pair(tally_run *run, const char *entry,
+                             const tally_about *codec, char *pair)
 {
-    char *equals = strchr(pair, '='), field[TALLY_LABEL_MOST];
+    char *equals = strchr(pair, '='), field[TALLY_LABEL_MOST],
+         key[BENCH_ENTRY_MOST + 8];
 
     if (!equals)
         return TALLY_FAIL(OPTION, "compare: %s: %s is not key=value", entry, pair);
     *equals = '\0';
+    if (codec && tally_options_find(codec, pair)) {
+        snprintf(key, sizeof key, "codec.%s", pair);
+        pair = key;
+    }
     if (strcmp(tally_config_field(pair, field), "comm") == 0)
         return TALLY_FAIL(
             OPTION, "compare: %s: all strategies share one communicator; use --comm %s",
@@ -61,12 +73,16 @@ tally_status bench_compare_set(tally_run *run, const char *entry)
     char part[BENCH_ENTRY_MOST];
 
     snprintf(part, sizeof part, "%.*s", (int)length, entry);
-    TALLY_TRY(tally_run_set(run, "strategy", part));
+    const tally_about *codec = tally_spec_member(&tally_strategy_family, part)
+                                   ? NULL
+                                   : tally_spec_member(&tally_codec_family, part);
+
+    TALLY_TRY(tally_run_set(run, codec ? "codec" : "strategy", part));
     while (*at) {
         at++;
         length = strcspn(at, ",");
         snprintf(part, sizeof part, "%.*s", (int)length, at);
-        TALLY_TRY(set_pair(run, entry, part));
+        TALLY_TRY(set_pair(run, entry, codec, part));
         at += length;
     }
     return TALLY_OK;

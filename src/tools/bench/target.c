@@ -3,6 +3,8 @@
 
 #include "tools/bench/target.h"
 
+#include <math.h>
+
 tally_split bench_target_rows(const tally_run *run)
 {
     return run->sampler.validate_count ? TALLY_VALIDATE : TALLY_TEST;
@@ -34,16 +36,18 @@ static bool is_due(const bench_target *t, const tally_run *run, uint64_t previou
 }
 
 tally_status bench_target_look(const bench_target *t, tally_run *run, uint64_t previous,
-                               bench_arrival *a)
+                               bench_arrival *a, double *measured)
 {
     tally_score score;
 
+    *measured = (double)NAN;
     if (run->enough || !is_due(t, run, previous)) return TALLY_OK;
     TALLY_TRY(tally_run_score(run, bench_target_rows(run), &score));
     const bool by_loss = t->loss > 0;
     const double value =
         (by_loss ? score.loss_sum : (double)score.correct) / (double)score.count;
 
+    *measured = value;
     if (!(a->best > 0) || (by_loss ? value < a->best : value > a->best))
         a->best = value;
     if (!(by_loss ? value <= t->loss : value >= t->accuracy)) return TALLY_OK;

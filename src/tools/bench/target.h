@@ -43,8 +43,9 @@ tally_split bench_target_rows(const tally_run *run);
 tally_status bench_target_check(const bench_target *t, const tally_run *run);
 
 /* After a round that began after step `previous`: evaluates if it is due.  On arrival it sets
- * run->enough, and all of *a but the bytes.  Collective over the holders. */
+ * run->enough, and all of *a but the bytes.  *measured is the accuracy or loss, or NAN.
+ * Collective over the holders. */
 tally_status bench_target_look(const bench_target *t, tally_run *run, uint64_t previous,
-                               bench_arrival *a);
+                               bench_arrival *a, double *measured);
 
 #endif

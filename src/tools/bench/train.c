@@ -55,6 +55,8 @@ typedef struct bench {
     bool began;
     const char *rows; /* that the target is about */
     json_t *failed;   /* owned: an object for each strategy that is left out */
+    json_t *
+        curves; /* owned: the evaluations of each strategy in the first round, on rank 0 */
     int failures;
     uint64_t round; /* of the baseline */
 } bench;
@@ -77,6 +79,10 @@ static tally_status train(bench *b, int k, uint64_t round, tally_run *run)
 {
     bench_extent extent = {.target = has_target(b) ? &b->job->target : NULL};
 
+    if (extent.target && round == 0 && b->comm->rank == 0) {
+        json_object_set_new(b->curves, b->job->names[k], json_array());
+        extent.curve = json_object_get(b->curves, b->job->names[k]);
+    }
     TALLY_TRY(
         bench_candidate_start(&b->job->candidates[k], b->comm, round, &extent, run));
     TALLY_TRY(bench_account_take(run, extent, &b->ranking.of[k][round]));
@@ -235,7 +241,8 @@ static tally_status report(bench *b)
     fflush(stdout);
     bench_ranking_write(&b->ranking, CLI_JSON);
     if (json_object_set_new(result, "rows", cli_table_take(&b->ranking.table)) ||
-        json_object_set_new(result, "one_host", bench_ranking_baseline(&b->ranking)))
+        json_object_set_new(result, "one_host", bench_ranking_baseline(&b->ranking)) ||
+        (has_target(b) && json_object_set(result, "curves", b->curves)))
         return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     if (j->call.json) TALLY_TRY(cli_json_print(json_incref(result)));
     return j->html ? bench_page_write(j->html, result, &j->call) : TALLY_OK;
@@ -266,6 +273,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
         .job = j,
         .comm = c,
         .failed = json_array(),
+        .curves = json_object(),
         .ranking = {.count = j->count,
                     .names = j->names,
                     .rounds = j->rounds,
@@ -276,6 +284,7 @@ static tally_status on_rank(tally_comm *c, const void *context)
 
     if (c->rank == 0) warn_of_failures(&b, status ? tally_error_sentence() : "");
     json_decref(b.failed);
+    json_decref(b.curves);
     bench_ranking_close(&b.ranking);
     return status;
 }
@@ -354,8 +363,8 @@ static const bench_topic topic = {
         "Takes the options of tally train except --output, --trace and --strategy, and derives the\n"
         "same defaults. Without a target it measures 20 steps or --steps, rounded up to whole\n"
         "rounds of local steps. A strategy that is refused or diverges is left out, with a warning.\n"
-        "A strategy in --compare may have its own options:\n\n"
-        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,allreduce:exchange=gather,compression=bf16\n",
+        "--compare also takes compressors, and each entry may have its own options:\n\n"
+        "    allreduce,vote:lr=1e-3,optimizer.beta=0.95,bf16,topk:k=0.001\n",
     .examples =
         "  tally launch -n 2 bench train --data digits --compare allreduce,vote,powersgd\n"
         "  tally bench train --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --model.hidden 512x512\n"
