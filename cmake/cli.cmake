@@ -43,3 +43,4 @@ tally_embed_scripts(src/cli/sync/remote.c TALLY_SYNC_SCRIPTS)
 target_link_libraries(tally_cli PRIVATE tally_cli_objects)
 target_link_options(tally_cli PRIVATE LINKER:--build-id=sha1) # src/base/system/build.c reads it
 set_target_properties(tally_cli PROPERTIES OUTPUT_NAME tally)
+target_link_options(tally_cli PRIVATE LINKER:--export-dynamic) # a plug-in calls the public functions

@@ -97,6 +97,7 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_FLAG, false, NULL, "gpu",              .advice = cpu_only},
     {TALLY_ALIAS_FLAG, false, NULL, "gpus",             .advice = cpu_only},
     {TALLY_ALIAS_FLAG, false, NULL, "cuda",             .advice = cpu_only},
+    {TALLY_ALIAS_FLAG, false, NULL, "plugin",           .advice = "only training needs a plug-in, and only --plugin on the command line loads one"},
 
     {TALLY_ALIAS_FAMILY, true,  NULL, "optimizer",   "rule"},
     {TALLY_ALIAS_FAMILY, false, NULL, "optimiser",   "rule"},

@@ -3,6 +3,7 @@
 #include "tally/option.h"
 
 #include "base/aliases.h"
+#include "base/spec/registered.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -88,6 +89,16 @@ tally_status tally_family_register(const tally_family *family, const tally_about
     registered[registered_count].family = family;
     registered[registered_count++].about = about;
     return TALLY_OK;
+}
+
+size_t tally_family_registered_count(void)
+{
+    return registered_count;
+}
+
+void tally_family_unregister_after(size_t count)
+{
+    registered_count = count;
 }
 
 tally_status tally_family_open(const tally_family *family, const char *spec,

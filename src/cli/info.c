@@ -23,6 +23,7 @@
 #include "tools/console/command.h"
 #include "tools/console/layers.h"
 #include "tools/console/markdown.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/words.h"
 #include "tools/reference/compatibility.h"
 
@@ -233,6 +234,7 @@ static void print_help(void)
         "tally info train                   the options of a run\n"
         "tally info machine                 version, precision, MPI, BLAS and CPUs\n"
         "tally info compatibility           which options can be combined\n"
+        "tally info ... --plugin FILE       also the components of a plug-in\n"
         "tally info --markdown [FAMILY]     a page of the reference; FAMILY may be train");
 }
 
@@ -258,6 +260,7 @@ static tally_status run_info(cli_failure *failure, int count, char *const *words
     const cli_flag flags[] = {
         {"data",     .text = &q.data   },
         {"markdown", .set = &q.markdown},
+        CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),
     };
 

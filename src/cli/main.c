@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/launch/words.h"
 #include "kernels/machine/affinity.h"
+#include "parallel/plugin/plugins.h"
 #include "tools/console/command.h"
 
 #include <fcntl.h>
@@ -120,7 +121,7 @@ int main(int count, char **words)
     for (int i = 1; i < count; i++)
         failure.backtrace |= strcmp(words[i], "--backtrace") == 0;
     signal(SIGXFSZ, SIG_IGN); /* a write past the limit fails with a sentence instead */
-    tally_status status = run(&failure, count - 1, words + 1);
+    tally_status status = plugins_finish(run(&failure, count - 1, words + 1));
     if (!status && (fflush(stdout) != 0 || ferror(stdout)))
         status = TALLY_FAIL(FILE, "cannot write to standard output");
     if (status) cli_failure_print(&failure);

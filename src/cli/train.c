@@ -28,6 +28,7 @@
 #include "tools/console/eval/evaluation.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/progress.h"
 #include "tools/console/words.h"
 
@@ -60,7 +61,9 @@ static tally_status read_manifest(job *j, tally_run *run)
     if (!resized)
         j->stored_ranks =
             (uint64_t)json_integer_value(json_object_get(description, "ranks"));
-    return request_prepare_resumed(run, j->resume, description);
+    TALLY_TRY(request_prepare_resumed(run, j->resume, description));
+    cli_plugins_compare(description);
+    return TALLY_OK;
 }
 
 /* run->options <- manifest, run file and words, in rising order. */
@@ -230,7 +233,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     j->asked = cli_arguments_read(grammar, count, words, &run);
     if (j->help || j->help_all) {
         tally_config_close(&run);
-        cli_help_train(stdout, grammar->flags, j->help_all);
+        cli_help_train(stdout, grammar->flags + !j->help_all, j->help_all);
         return TALLY_OK;
     }
     elastic_warn_if_hidden();
@@ -248,12 +251,13 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
 {
     job j = {.failure = failure};
     const cli_flag flags[] = {
+        CLI_PLUGIN_FLAG, /* first, because only --help-all shows it */
         {"resume",   &j.resume, NULL,        "DIR",
-         "resume the run in DIR with its stored options; flags override them"       },
+                                                        "resume the run in DIR with its stored options; flags override them"       },
         {"dry-run",  NULL,      &j.dry,      NULL,
-         "make the checks of the run and write nothing; print options and memory"   },
+                                                        "make the checks of the run and write nothing; print options and memory"   },
         {"json",     NULL,      &j.json,     NULL,
-         "print the result as one line of JSON on standard output"                  },
+                                                        "print the result as one line of JSON on standard output"                  },
         {"quiet",    NULL,      &j.quiet,    NULL,  "print only errors and warnings"},
         {"help-all", NULL,      &j.help_all, NULL,  "show all options"              },
         CLI_LAST_FLAGS(&j.help),

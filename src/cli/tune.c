@@ -12,6 +12,7 @@
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/words.h"
 
 #include <string.h>
@@ -59,7 +60,8 @@ static tally_status read_record(arguments *a)
     TALLY_TRY(tune_record_read(&a->record, a->resume));
     plan->record = a->record;
     plan->asked = (tally_run){0};
-    tally_status status = tune_record_take(plan, a->record);
+    tally_status status = plugins_explain(tune_record_take(plan, a->record), a->record);
+    if (!status) cli_plugins_compare(a->record);
     const settings *s = overrides.config;
     for (size_t i = 0; s && !status && i < s->count; i++)
         status = tally_run_set(&plan->asked, s->at[i].name, s->at[i].value);
@@ -172,6 +174,7 @@ static tally_status run_tune(cli_failure *failure, int count, char *const *words
         {"json",     NULL,               &a.job.json,       NULL,         "print the result as one line of JSON", 0                    },
         {"quiet",    NULL,               &a.job.plan.quiet, NULL,
          "print only errors and the best command",                                                                0                    },
+        CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&a.help),
     };
     const cli_grammar grammar = {"tally tune", flags, takes, true};

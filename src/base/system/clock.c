@@ -31,12 +31,19 @@ double tally_process_seconds(void)
            (double)ticks / (double)sysconf(_SC_CLK_TCK);
 }
 
+static _Thread_local double added_seconds;
+
+void tally_thread_seconds_add(double seconds)
+{
+    added_seconds += seconds;
+}
+
 double tally_thread_seconds(void)
 {
     struct timespec now;
 
     if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now)) return 0;
-    return (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
+    return added_seconds + (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
 }
 
 double tally_monotonic_seconds(void)

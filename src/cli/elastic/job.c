@@ -9,6 +9,7 @@
 #include "run/config/config.h"
 #include "run/plan/request.h"
 #include "tools/console/arguments.h"
+#include "tools/console/plugin/flag.h"
 #include "train/server/consistency/consistency.h"
 
 #include <inttypes.h>
@@ -102,6 +103,7 @@ static tally_status read_training(elastic_job *job)
         {"json"             },
         {"quiet", .set = &job->quiet           },
         {"help-all",       .set = &help},
+        CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),
     };
     const cli_grammar grammar = {.command = "tally train",

@@ -30,12 +30,14 @@ tally_status sync_list_requirements(sync_job *job)
         if (sync_ask(NULL, NULL, &calls, &replies))
             return TALLY_FAIL(FILE, "cannot list the imports of the program: %s",
                               tally_error_sentence());
-    } else if (!in->is_tally || !in->files.has_arrow) {
+    } else if (!in->is_tally || !(in->files.has_arrow || in->has_python_plugin)) {
         return TALLY_OK;
     }
     TALLY_TRY(tally_path(job->python_path, "%s", fields_last(replies, "path")));
-    job->requirements =
-        strdup(replies ? fields_last(replies, "requirements") : "pyarrow");
+    job->requirements = strdup(replies ? fields_last(replies, "requirements")
+                               : !in->has_python_plugin ? "pyarrow"
+                               : in->files.has_arrow    ? "numpy pyarrow"
+                                                        : "numpy");
     return job->requirements ? TALLY_OK
                              : TALLY_FAIL(MEMORY, "no memory for the requirements");
 }
@@ -109,9 +111,10 @@ static tally_status check_python(sync_job *job, const json_t *replies)
         return TALLY_OK;
     return TALLY_FAIL(
         UNSUPPORTED, "%s, which --sync does not copy (%s); install it there",
-        job->inputs.is_python ? "the program needs Python with its packages"
-        : job->requirements   ? "Parquet and Arrow files need Python with pyarrow"
-                              : "the chat template needs Python",
+        job->inputs.is_python           ? "the program needs Python with its packages"
+        : job->inputs.has_python_plugin ? "the plug-in needs Python with NumPy"
+        : job->requirements ? "Parquet and Arrow files need Python with pyarrow"
+                            : "the chat template needs Python",
         lacks ? lacks : "there is no python3");
 }
 

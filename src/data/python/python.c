@@ -154,18 +154,29 @@ tally_status tally_python_call(tally_python *p, json_t *request, json_t **reply)
     return TALLY_OK;
 }
 
+tally_status tally_python_write(tally_python *p, const void *bytes, size_t n)
+{
+    return send_all(p, bytes, n) ? TALLY_OK : fail_ended(p);
+}
+
+tally_status tally_python_read(tally_python *p, void *bytes, size_t n)
+{
+    size_t received = 0;
+
+    return tally_read_up_to(p->socket, bytes, n, &received) && received == n
+               ? TALLY_OK
+               : fail_ended(p);
+}
+
 tally_status tally_python_receive(tally_python *p, const json_t *reply,
                                   tally_strbuf *to)
 {
     const size_t n = (size_t)json_integer_value(json_object_get(reply, "payload"));
-    size_t received = 0;
 
     to->n = 0;
     if (!tally_strbuf_extend(to, n)) return tally_strbuf_status(to);
-    return send_all(p, "\n", 1) && tally_read_up_to(p->socket, to->at, n, &received) &&
-                   received == n
-               ? TALLY_OK
-               : fail_ended(p);
+    TALLY_TRY(tally_python_write(p, "\n", 1));
+    return tally_python_read(p, to->at, n);
 }
 
 /* ---- the interpreter ---- */

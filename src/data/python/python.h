@@ -20,7 +20,7 @@ typedef struct tally_script {
 
 /* scripts.c */
 extern const tally_script tally_script_chat, tally_script_arrow, tally_script_card,
-    tally_script_delta, tally_script_hub;
+    tally_script_delta, tally_script_hub, tally_script_plugin;
 extern const char tally_python_main[];
 
 /* A zeroed struct is closed. */
@@ -44,6 +44,11 @@ tally_status tally_python_call(tally_python *p, json_t *request, json_t **reply)
 /* to <- the bytes of the reply's "payload".  No other call may come between the two. */
 tally_status tally_python_receive(tally_python *p, const json_t *reply,
                                   tally_strbuf *to);
+
+/* Exactly n bytes, for a script with a binary protocol.  Returns TALLY_UNSUPPORTED if the process has
+ * ended; no call may follow that. */
+tally_status tally_python_write(tally_python *p, const void *bytes, size_t n);
+tally_status tally_python_read(tally_python *p, void *bytes, size_t n);
 
 void tally_python_close(tally_python *p);
 

@@ -12,10 +12,10 @@
     ".byte 0\n"
 __asm__(".pushsection .rodata\n" INCLUDE_TEXT("main") INCLUDE_TEXT("chat")
             INCLUDE_TEXT("arrow") INCLUDE_TEXT("card") INCLUDE_TEXT("hub")
-                INCLUDE_TEXT("delta") ".popsection\n");
+                INCLUDE_TEXT("delta") INCLUDE_TEXT("plugin") ".popsection\n");
 
 extern const char tally_python_chat[], tally_python_arrow[], tally_python_card[],
-    tally_python_hub[], tally_python_delta[];
+    tally_python_hub[], tally_python_delta[], tally_python_plugin[];
 
 const tally_script tally_script_chat = {
     tally_python_chat, "Jinja2",
@@ -28,3 +28,5 @@ const tally_script tally_script_delta = {tally_python_delta, "deltalake",
                                          "python3 -m pip install deltalake"};
 const tally_script tally_script_hub = {tally_python_hub, "huggingface_hub",
                                        "python3 -m pip install huggingface_hub"};
+const tally_script tally_script_plugin = {tally_python_plugin, "NumPy",
+                                          "python3 -m pip install numpy"};

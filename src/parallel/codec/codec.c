@@ -77,9 +77,13 @@ tally_status tally_codec_encode(tally_codec *k, tally_piece piece, const tally_r
     *size = 0;
     if (piece.count == 0) return TALLY_OK;
     TALLY_TRY(k->ops->encode(k, piece, v, bytes, size));
-    assert(k->ops->variable ? *size <= k->ops->bound(k, piece.count)
-                            : *size == k->ops->bound(k, piece.count));
-    return TALLY_OK;
+    const size_t bound = k->ops->bound(k, piece.count);
+
+    if (k->ops->variable ? *size <= bound : *size == bound) return TALLY_OK;
+    return TALLY_FAIL(
+        MISMATCH,
+        "compressor %s: encode wrote %zu bytes for %zu values, but bound returns %zu",
+        k->ops->about.name, *size, piece.count, bound);
 }
 
 tally_status tally_codec_decode(tally_codec *k, tally_piece piece, const void *bytes,

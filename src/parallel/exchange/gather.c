@@ -141,6 +141,17 @@ static tally_status keep_memory(gather_bucket *p, tally_span part, const void *m
 
 /* ---- out ---- */
 
+/* An empty message is not sent, so the other ranks would wait for it forever. */
+static tally_status encode(const tally_exchange *x, tally_codec *k, tally_piece piece,
+                           const tally_real *v, void *to, size_t *bytes)
+{
+    TALLY_TRY(tally_codec_encode(k, piece, v, to, bytes));
+    if (*bytes || x->comm->size == 1 || !tally_codec_bound(k, piece.count))
+        return TALLY_OK;
+    return TALLY_FAIL(MISMATCH, "compressor %s: encode must write at least one byte",
+                      k->ops->about.name);
+}
+
 /* Writes the message of one part of the span at `to`. */
 static tally_status write_message(gather_bucket *p, tally_span part, unsigned char *to,
                                   size_t *bytes)
@@ -149,7 +160,7 @@ static tally_status write_message(gather_bucket *p, tally_span part, unsigned ch
     gather_state *o = x->inner;
     tally_piece piece = piece_of(p, part);
 
-    TALLY_TRY(tally_codec_encode(p->up_codec, piece, p->v + part.first, to, bytes));
+    TALLY_TRY(encode(x, p->up_codec, piece, p->v + part.first, to, bytes));
     if (o->error && p->up_codec != &o->plain)
         TALLY_TRY(keep_memory(p, part, to, *bytes));
     if (x->tamper && *bytes) x->tamper(x->tamper_context, p->step, to, *bytes);
@@ -253,7 +264,7 @@ static tally_status answer(gather_bucket *p)
     bool remembers = o->owner && p->back_codec != &o->plain;
     for (size_t i = 0; remembers && i < part.count; i++)
         o->result[i] += o->owner[piece.first + i] / (tally_real)p->rate;
-    TALLY_TRY(tally_codec_encode(p->back_codec, piece, o->result, p->answer, &bytes));
+    TALLY_TRY(encode(x, p->back_codec, piece, o->result, p->answer, &bytes));
     if (remembers) { /* E <- what the answer leaves out */
         tally_status status =
             tally_memory_keep(p->back_codec, piece, p->answer, bytes, p->rate,

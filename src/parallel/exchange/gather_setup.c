@@ -114,14 +114,21 @@ static bool takes_mean(const tally_exchange *x)
     return tally_provides(&x->aggregator.ops->about, NULL, "plain_mean");
 }
 
+/* An aggregate that measures whole vectors, but not by partial sums. */
+static bool needs_all_values(const char *aggregate)
+{
+    return tally_spec_provides(&tally_aggregate_family, aggregate, "unsharded_rows");
+}
+
 /* all, sharded: what rank 0 would send in these forms, so that every rank chooses alike.  The
  * forms compress different pieces, and so give different results: the links must not decide. */
-static int choose_form(const gather *g, bool can_sum, uint64_t all, uint64_t sharded)
+static int choose_form(const gather *g, const char *aggregate, bool can_sum,
+                       uint64_t all, uint64_t sharded)
 {
     if (g->form != AUTO_FORM) return g->form;
     if (g->back == CODED) return SHARDED;
     if (can_sum && g->warmup == 0) return SUM;
-    return all < sharded ? ALL : SHARDED;
+    return all < sharded || needs_all_values(aggregate) ? ALL : SHARDED;
 }
 
 /* ---- cost, after the warm-up ---- */
@@ -173,7 +180,8 @@ tally_status exchange_cost_gather(const void *chosen, const exchange_job *job,
         codec->summable &&
         tally_spec_provides(&tally_aggregate_family, job->aggregate, "plain_mean");
 
-    switch (choose_form(g, can_sum, (uint64_t)all, (uint64_t)(up + down))) {
+    switch (
+        choose_form(g, job->aggregate, can_sum, (uint64_t)all, (uint64_t)(up + down))) {
     case SUM:
         cost->transfer = tally_cost_all_reduce(net, (size_t)all, job->buckets);
         return TALLY_OK;
@@ -206,6 +214,11 @@ static tally_status check_options(const tally_exchange *x)
                           x->aggregator.ops->about.name);
     if (g->back == CODED && g->form != SHARDED && g->form != AUTO_FORM)
         return TALLY_FAIL(OPTION, "exchange gather: back=coded needs form=sharded");
+    if (o->form == SHARDED && needs_all_values(x->aggregate))
+        return TALLY_FAIL(
+            OPTION,
+            "exchange gather: aggregate %s is not coordinatewise, so it needs form=all and back=full",
+            x->aggregator.ops->about.name);
     if (g->warmup && o->form == SUM)
         return TALLY_FAIL(OPTION,
                           "exchange gather: warmup=%llu cannot be used with form=sum",
@@ -348,8 +361,8 @@ tally_status gather_open(tally_exchange *x)
     x->inner = o;
     if (!o) return TALLY_FAIL(MEMORY, "no memory for exchange gather");
     TALLY_TRY(open_codecs(x));
-    o->form = choose_form(g, o->codec.ops->summable && takes_mean(x), bytes_in(x, ALL),
-                          bytes_in(x, SHARDED));
+    o->form = choose_form(g, x->aggregate, o->codec.ops->summable && takes_mean(x),
+                          bytes_in(x, ALL), bytes_in(x, SHARDED));
     TALLY_TRY(check_options(x));
     o->memory = g->memory != AUTO_MEMORY ? g->memory : o->codec.biased ? ERROR : NONE;
     if (o->codec.ops->variable) x->certainty = TALLY_AT_MOST;

@@ -23,10 +23,11 @@ from tally._comm import Comm, default, use
 from tally._exchange import Exchange
 from tally._inference import Model, load
 from tally._library import LIBRARY, TallyError
+from tally._plugins import load_plugin
 from tally._train import train
 
 __all__ = ["Comm", "Exchange", "Model", "TallyError", "all_reduce", "barrier", "broadcast",
-           "broadcast_object", "load", "rank", "size", "train", "use"]
+           "broadcast_object", "load", "load_plugin", "rank", "size", "train", "use"]
 __version__ = LIBRARY.tally_version().decode()
 
 

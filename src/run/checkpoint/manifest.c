@@ -6,6 +6,7 @@
 
 #include "base/allocation.h"
 #include "kernels/machine/topology.h"
+#include "parallel/plugin/plugins.h"
 #include "run/auto/choice.h"
 #include "run/balance/balance.h"
 #include "run/balance/batch_split.h"
@@ -45,6 +46,7 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     if (whole && job->has_dataset_objective)
         whole = json_object_set_new(manifest, DATASET_OBJECTIVE_KEY, json_true()) == 0;
     if (whole && job->shares) whole = run_store_shares(job->shares, manifest);
+    if (whole) whole = plugins_record(manifest);
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 
     TALLY_TRY(tally_agree(

@@ -15,6 +15,7 @@
 #include "base/status.h"
 #include "base/system/build.h"
 #include "comm/collective/blocking.h"
+#include "parallel/plugin/plugins.h"
 #include "run/config/config.h"
 #include "run/weights/hub.h"
 
@@ -27,7 +28,7 @@
 enum { OPTIONS_MOST = TALLY_OPTIONS_MOST, VALUE_MOST = 160 };
 
 typedef struct identity {
-    uint64_t version, build, options, layout, weights, data, rows;
+    uint64_t version, build, plugins, options, layout, weights, data, rows;
     uint64_t start; /* of the weights that --start has read; 0: none */
     char host[64];
 } identity;
@@ -39,6 +40,7 @@ static void describe_program(identity *mine)
     memset(mine, 0, sizeof *mine);
     mine->version = XXH3_64bits(version, sizeof version);
     mine->build = tally_build_id();
+    mine->plugins = plugins_hash();
     gethostname(mine->host, sizeof mine->host - 1);
 }
 
@@ -81,6 +83,12 @@ static bool contrast_programs(const identity *all, int r, char *sentence, size_t
     const identity *a = &all[r], *b = &all[0];
     char who[96], whom[96];
 
+    if (a->plugins != b->plugins) {
+        snprintf(sentence, most,
+                 "%s has different plug-ins than %s; give all ranks identical files",
+                 name_rank(all, r, 0, who), name_rank(all, 0, r, whom));
+        return true;
+    }
     if (a->version == b->version && a->build == b->build) return false;
     snprintf(sentence, most,
              "%s runs a different %s of tally (%016llx) than %s (%016llx); start all "

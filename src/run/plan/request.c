@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
+#include "parallel/plugin/plugins.h"
 #include "run/checkpoint/description.h"
 #include "run/config/micro_batches.h"
 #include "run/config/names.h"
@@ -108,7 +109,8 @@ static bool is_resumed(const char *name)
 tally_status request_prepare_resumed(tally_run *request, const char *folder,
                                      const json_t *description)
 {
-    TALLY_TRY(tally_config_read(request, folder, description, is_resumed));
+    TALLY_TRY(plugins_explain(
+        tally_config_read(request, folder, description, is_resumed), description));
     settings *s = request->config;
 
     s->request = (request_kind){.is_command = true, .is_resumed = true};

@@ -21,6 +21,7 @@
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
 #include "tools/console/json.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"
 
 #include <math.h>
@@ -384,6 +385,7 @@ tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
          "add the 90th and 99th percentile, which JSON always has",                                  0                 },
         BENCH_SWEEP_FLAGS(j.sweep),
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
+        CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),
     };
 

@@ -28,6 +28,7 @@
 #include "tools/bench/ranking.h"
 #include "tools/bench/scaling/subset.h"
 #include "tools/console/json.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"
 
 #include <stdio.h>
@@ -395,6 +396,7 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
         {"look-every",      &j.every_words,    NULL, "N",
          "steps between evaluations (a tenth of an epoch)"                                           },
         {"html",            &j.html,           NULL, "FILE",  "also write the result as an HTML page"},
+        CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);

@@ -15,6 +15,7 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/run_file/file_value.h"
 
 #include <ctype.h>
@@ -270,13 +271,13 @@ static tally_status read_flag(const cli_flag *flag, const char *name, bool any,
     const char *equals = strchr(words[*at], '=');
 
     if (flag->set) *flag->set = true;
-    if (!flag->text)
+    if (!flag->text && !flag->value)
         return equals ? TALLY_FAIL(OPTION, "--%s takes no value", name) : TALLY_OK;
     const char *value = value_of(equals, count, words, at);
 
     if (!value && any && *at + 1 < count) value = words[++*at];
     if (!value || !*value) return TALLY_FAIL(OPTION, "--%s needs a value", name);
-    return keep_text(flag, value);
+    return flag->text ? keep_text(flag, value) : TALLY_OK;
 }
 
 static tally_status read_option(const cli_grammar *g, int count, char *const *words,
@@ -324,6 +325,7 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
 {
     bool file = false;
 
+    if (own_flag(grammar->flags, "plugin")) TALLY_TRY(cli_plugins_load(count, words));
     for (int i = 0; i < count; i++) {
         if (strncmp(words[i], "--", 2) == 0 && words[i][2]) {
             TALLY_TRY(read_option(grammar, count, words, &i, run));
@@ -349,6 +351,7 @@ tally_status cli_arguments_read_own(
     const cli_flag *flags, int count, char *const *words,
     tally_status (*other)(void *job, const char *argument), void *job)
 {
+    if (own_flag(flags, "plugin")) TALLY_TRY(cli_plugins_load(count, words));
     for (int i = 0; i < count; i++) {
         const char *word = words[i];
         char name[64] = "";

@@ -9,9 +9,9 @@
 /* A flag that is the command's own; those of a run are known from their tables. */
 typedef struct cli_flag {
     const char *name;  /* "resume"; NULL ends a list */
-    const char **text; /* gets the value, borrowed; NULL: the flag takes none */
+    const char **text; /* gets the value, borrowed; may be NULL */
     bool *set;         /* becomes true; NULL: nobody asks */
-    const char *value; /* for help: "DIR" */
+    const char *value; /* for help: "DIR"; without this and text, it takes none */
     const char *help;  /* one line, no full stop */
     size_t most;       /* above 0: it may be given so often; text is an array that ends
                           with NULL, in the order given */

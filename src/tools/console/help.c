@@ -84,8 +84,8 @@ void cli_help_flags(FILE *to, const cli_flag *flags)
     char label[TALLY_LABEL_MOST];
 
     for (const cli_flag *f = flags; f->name; f++)
-        line(to, f->unaliased ? f->name : tally_flag_label(f->name, label),
-             f->text ? f->value : NULL, f->help, NULL);
+        line(to, f->unaliased ? f->name : tally_flag_label(f->name, label), f->value,
+             f->help, NULL);
 }
 
 static const char *value_word(const tally_option *o)

@@ -7,6 +7,7 @@
  * It is replaced at once or not at all, so that a kill costs the trials under way alone. */
 
 #include "base/file.h"
+#include "parallel/plugin/plugins.h"
 #include "tools/console/json.h"
 #include "tools/tune/tune.h"
 
@@ -80,7 +81,8 @@ tally_status tune_record_write(const tune_plan *plan, const tally_search *s,
 {
     char path[TALLY_PATH_MOST];
     json_auto_t *json = describe(plan, s, validate);
-    TALLY_SCOPED char *text = json ? json_dumps(json, JSON_COMPACT) : NULL;
+    TALLY_SCOPED char *text =
+        json && plugins_record(json) ? json_dumps(json, JSON_COMPACT) : NULL;
 
     if (!text) return TALLY_FAIL(MEMORY, "no memory to save the trials");
     TALLY_TRY(tally_path(path, "%s/tune.json", plan->out));

@@ -8,7 +8,9 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "parallel/plugin/plugins.h"
 #include "run/checkpoint/lock.h"
+#include "run/health/identity.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
 #include "tools/tune/tune.h"
@@ -146,6 +148,7 @@ static tally_status tune(const tune_job *j, tune_group *g, tally_lock *lock)
     int together = (int)j->plan.together;
 
     TALLY_TRY(cli_meet(all, j->asked));
+    if (plugins_at(0)) TALLY_TRY(tally_identity_check_program(all));
     if (j->plan.together > (uint64_t)all->size || all->size % together != 0)
         return agree(
             all, TALLY_FAIL(OPTION,

@@ -4,6 +4,7 @@
  * learning rate, as on the command line. */
 
 #include "base/option.h"
+#include "parallel/plugin/plugins.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
@@ -171,6 +172,10 @@ void tune_settings_command(const tune_plan *plan, const double *at, uint64_t val
     if (plan->together > 1)
         report_add(text, "launch -n %llu ", (unsigned long long)plan->together);
     report_add(text, "train");
+    for (size_t i = 0; plugins_at(i); i++) {
+        report_add(text, " --plugin ");
+        report_add_word(text, plugins_at(i)->path);
+    }
     if (!tally_settings_winner(s, "recipe")) report_add(text, " --recipe fixed");
     for (size_t i = 0; i < s->count; i++)
         if (is_effective(s, &s->at[i])) add_setting(&s->at[i], text);

@@ -1,5 +1,7 @@
 #include "tally/codec.h"
 
+#include "tally/plugin.h"
+
 #include "support/expect.h"
 
 static size_t bound(const tally_codec *k, size_t count)
@@ -74,4 +76,11 @@ Test(codec, what_makes_no_sense_is_refused)
     expect_fail(tally_codec_decode(&k, (tally_piece){.count = 3}, bytes, 8, v), FORMAT,
                 "compressor fp32: a message of 8 bytes for 3 values, expected 12");
     tally_codec_close(&k);
+}
+
+Test(codec, a_plugin_must_be_a_file)
+{
+    expect_fail(tally_plugin_load("/absent/own.so"), FILE,
+                "plug-in /absent/own.so: No such file");
+    expect_fail(tally_plugin_load("/"), FILE, "plug-in /: ");
 }

@@ -31,7 +31,7 @@ typedef struct sync_inputs {
     command_line outputs;         /* that the options of train or tune name */
     char folder[TALLY_PATH_MOST]; /* the run folder of tally train, or "" */
     char *const *program;         /* ends with NULL; borrowed */
-    bool is_tally, trains, tunes, is_python;
+    bool is_tally, trains, tunes, is_python, has_python_plugin;
     const char *script; /* of Python, or NULL */
     const char *resume;
     tally_run run; /* the options of train or tune */

@@ -16,6 +16,7 @@
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
 #include "tools/console/arguments.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/tune/tune.h"
 
 #include <glob.h>
@@ -124,15 +125,21 @@ static tally_status add_mentioned(sync_inputs *in, const char *text)
 
 /* ---- train and tune ---- */
 
+static int count_arguments(const sync_inputs *in)
+{
+    int count = 0;
+
+    while (in->program[1] && in->program[2 + count])
+        count++;
+    return count;
+}
+
 static tally_status read_arguments(sync_inputs *in, const char *command,
                                    const cli_flag *flags)
 {
     const cli_grammar grammar = {.command = command, .flags = flags, .file = true};
-    int count = 0;
 
-    while (in->program[2 + count])
-        count++;
-    return cli_arguments_read(&grammar, count, in->program + 2, &in->run);
+    return cli_arguments_read(&grammar, count_arguments(in), in->program + 2, &in->run);
 }
 
 static tally_status read_training(sync_inputs *in)
@@ -144,6 +151,7 @@ static tally_status read_training(sync_inputs *in)
         {.name = "json",     .set = NULL        },
         {.name = "quiet",    .set = NULL        },
         {.name = "help-all", .set = &help       },
+        CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),
     };
     char here[TALLY_PATH_MOST];
@@ -178,6 +186,7 @@ static tally_status read_search(sync_inputs *in)
         {.name = "resume",   .text = &in->resume, .most = 0                    },
         {.name = "json",     .text = NULL,        .most = 0                    },
         {.name = "quiet",    .text = NULL,        .most = 0                    },
+        CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),
     };
 
@@ -200,7 +209,8 @@ static tally_status resolve_resumed_search(sync_inputs *in)
         TALLY_TRY(add_mentioned(in, json_string_value(json_array_get(varied, i))));
     tally_config_close(&in->run);
     in->run = (tally_run){0};
-    TALLY_TRY(tune_settings_read(&in->run, json_object_get(record, "settings")));
+    TALLY_TRY(plugins_explain(
+        tune_settings_read(&in->run, json_object_get(record, "settings")), record));
     return plan_resolve(&in->run);
 }
 
@@ -348,7 +358,9 @@ static tally_status add_program(sync_inputs *in)
                    ? TALLY_OK
                    : file_set_add(&in->files, *in->program, SCOPE_NAMED);
     for (char *const *word = in->program + 1; *word && !in->script; word++)
-        if (tally_name_ends_in(*word, ".py")) in->script = *word;
+        if (tally_name_ends_in(*word, ".py") && !word_matches(*word, "--plugin=*") &&
+            strcmp(word[-1], "--plugin") != 0)
+            in->script = *word;
     if (in->script && !has_type(in->script, S_IFREG))
         return TALLY_FAIL(FILE, "there is no script %s", in->script);
     return sync_project_add(in);
@@ -366,8 +378,23 @@ tally_status sync_inputs_open(sync_inputs *in, const char *tally, char *const *p
     return in->trains ? read_training(in) : TALLY_OK;
 }
 
+static tally_status add_plugins(sync_inputs *in)
+{
+    const plugin_file *p;
+
+    TALLY_TRY(cli_plugins_load(count_arguments(in), in->program + 2));
+    for (size_t i = 0; (p = plugins_at(i)); i++) {
+        in->has_python_plugin |= p->is_python;
+        TALLY_TRY(add_input(in, p->path));
+        for (size_t k = 0; k < json_array_size(p->imports); k++)
+            TALLY_TRY(add_input(in, json_string_value(json_array_get(p->imports, k))));
+    }
+    return TALLY_OK;
+}
+
 tally_status sync_inputs_find(sync_inputs *in)
 {
+    if (in->is_tally) TALLY_TRY(add_plugins(in));
     if (in->tunes) TALLY_TRY(read_search(in));
     if (in->trains || in->tunes) return find_of_training(in);
     TALLY_TRY(add_program(in));

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "kernels/bits/bits.h"
 #include "tools/console/json.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"
 
 #include <math.h>
@@ -204,6 +205,7 @@ tally_status bench_kernel(cli_failure *failure, int count, char *const *words)
         {"seconds", &j.second_words, NULL, "X",     "measuring time per kernel (0.1)",       0},
         {"threads", &j.thread_words, NULL, "N",     "threads for matrix multiplication (1)",
          0                                                                                    },
+        CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),
     };
 

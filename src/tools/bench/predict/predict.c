@@ -21,6 +21,7 @@
 #include "run/config/precedence.h"
 #include "run/plan/request.h"
 #include "tools/console/json.h"
+#include "tools/console/plugin/flag.h"
 #include "tools/console/words.h"
 
 #include <math.h>
@@ -281,6 +282,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
         {"save",            &j.failure_flags.save,     NULL,          "X",           "seconds to save a checkpoint (10)"},
         {"learners",        &j.failure_flags.learners, NULL,          "N",
          "independent groups with local steps; a failure stops one (8)"                                                 },
+        CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);

@@ -15,6 +15,7 @@
 #include "tools/bench/scaling/result.h"
 #include "tools/bench/scaling/subset.h"
 #include "tools/console/json.h"
+#include "tools/console/plugin/flag.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -300,6 +301,7 @@ tally_status bench_scaling(cli_failure *failure, int count, char *const *words)
          .value = "FILE",
          .help = "also write an HTML page with the speedup curve"},
         {.name = "quiet",                                                         .set = &r.quiet,                                                          .help = "print no progress"                                                                            },
+        CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(r.call),
     };
     const tally_status status = bench_launch(&r.call, flags, &r);

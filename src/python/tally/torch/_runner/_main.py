@@ -23,6 +23,7 @@ from tally import _torchrun
 from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
+from tally._plugins import load_plugin
 from tally.torch._runner import _checks, _program, _strategy
 from tally.torch._segment import RECORDS
 
@@ -78,6 +79,8 @@ def _parser() -> argparse.ArgumentParser:
     add("--compression", "--codec", dest="codec", metavar="COMPRESSOR", help="gradient compressor; "
         "implies --exchange gather")
     add("--aggregate", help="robust aggregation rule; implies --exchange gather")
+    add("--plugin", action="append", default=[], metavar="FILE", help="add the compressors and aggregation rules of "
+        "a .py or .so file; may be repeated")
     add("--bucket", metavar="KIB", help="size of the pieces in which the exchange sends a gradient")
     add("--seed", help="seed of the exchange's random choices")
     add("--output", "--out", dest="out", metavar="DIR", help="run folder: manifest, metrics and "
@@ -201,6 +204,16 @@ def _check_setup(flags: argparse.Namespace, comm: Comm) -> None:
                else f"cannot open {flags.program} on rank {comm.rank}: no such file")
 
 
+def _load_plugins(paths: list[str], comm: Comm) -> None:
+    for path in paths:
+        try:
+            load_plugin(path)
+            failure = None
+        except TallyError as error:
+            failure = f"rank {comm.rank}: {error}"
+        comm.agree(failure)
+
+
 def main() -> None:
     """The entry point of ``python3 -m tally.torch``."""
     flags, pid = _parser().parse_args(), os.getpid()
@@ -208,6 +221,7 @@ def main() -> None:
         comm = use(Comm(stall_timeout=flags.stall_timeout))
         _check_setup(flags, comm)
         _check_flags(flags)
+        _load_plugins(flags.plugin, comm)
         from tally.torch._runner._takeover import Takeover  # needs PyTorch 2
 
         _set_environment(comm)

@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Plug-ins in Python programs and in the PyTorch runner.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/../program/lib.sh"
+# shellcheck source=tests/interop/python-lib.sh
+. "$(dirname "$0")/python-lib.sh"
+use_pytorch_2
+use_package
+cd "$work" || exit 1
+cp "$root/tests/parallel/plugin/restated.py" .
+"${CC:-cc}" -shared -fPIC -I"$root/include" "$root/docs/example/plugin.c" "$LIBRARY" -o plugin.so
+sed 's/my_krum/krum/' restated.py >clash.py
+
+TALLY_PYTHON=$python "$TALLY" train --data digits --model softmax --steps 1 --ranks 2 --quiet --plugin restated.py \
+    --compression my_topk --output run
+"$python" - <<'END' || fail "load_plugin"
+import numpy as np, tally, unittest
+assert len(tally.load("run").predict(np.zeros((2, 1, 8, 8)))) == 2
+with unittest.TestCase().assertRaisesRegex(tally.TallyError, "krum is already there"):
+    tally.load_plugin("clash.py")  # the names before the clash must stay free
+for path in "restated.py", "plugin.so", "./restated.py":
+    tally.load_plugin(path)
+for name, expected in ("my_topk", [0, 257]), ("truncate", [1, 256]):
+    gradient = np.array([1, 257], np.float32)
+    tally.Exchange({"w": (2,)}, compression=name).mean([gradient])
+    assert gradient.tolist() == expected, gradient
+END
+
+cat >program.py <<'END'
+import torch
+torch.distributed.init_process_group("gloo")
+model = torch.nn.parallel.DistributedDataParallel(torch.nn.Linear(4, 1, bias=False))
+optimizer = torch.optim.SGD(model.parameters(), lr=1)
+x = torch.tensor([[6., 4, 0, 0], [0, 0, 8, 10]])[torch.distributed.get_rank()]
+for expected in [3, 0, 0, 5], [0, 4, 8, 0]:  # the second step sends what the first has left out
+    optimizer.zero_grad()
+    model(x).sum().backward()
+    optimizer.step()
+    assert model.module.weight.grad[0].tolist() == expected, model.module.weight.grad
+END
+own=(--plugin restated.py --compression my_topk --aggregate my_median)
+runner 2 "${own[@]}" program.py || fail "the runner: $(<out)"
+runner 2 "${own[@]}" --strategy allreduce --group-size 1 program.py || fail "groups: $(<out)"
+echo 'TopK.encode = lambda self, values: 1 / 0' >>restated.py
+! runner 2 "${own[@]}" program.py && grep -q "compressor my_topk: ZeroDivisionError" out || fail "an exception: $(<out)"
+finish
