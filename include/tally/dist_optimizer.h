@@ -17,7 +17,9 @@
  *     DiLoCo                   mix=outer:every=H,rate=0.7[,delay=1]  outer=nesterov
  *     either, compressed       exchange=gather  codec=topk:k=0.01
  *     gossip                   mix=gossip:graph=ring
- *     parameter server         trainer=server:servers=all  consistency=ssp:bound=B
+ *     parameter server         strategy=async
+ *     with bounded staleness   strategy=async  consistency=ssp:bound=B
+ *     that only adds updates   strategy=async  optimizer=sgd
  *
  * The steps are those of `tally train`, by the same trainers.  Where tally/sync.h returns
  * a gradient, these calls return weights. */
@@ -38,9 +40,15 @@ TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
 
 /* Before open, sets an option of `tally train`: strategy, trainer, consistency, optimizer,
  * mix, outer, groups, exchange, codec, aggregate, bucket, seed, patience or timeout; and
- * output, log_every, trace or trace_spans for a record of the communication.  The
- * default optimizer is sgd, the only one that the parameter server takes: to use another,
- * pass its update as the gradient, with a learning rate of 1.  Local. */
+ * output, log_every, trace or trace_spans for a record of the communication.
+ *
+ * The default optimizer is sgd, which also applies the update of the program's own optimizer
+ * if that is passed as the gradient, with a learning rate of 1.  Strategy vote has signum.
+ * Strategy async has adamw, unless the program sets the trainer's key `servers`.
+ *
+ * With any optimizer but sgd a parameter server follows the recipe of `tally train`: it uses
+ * look-ahead, and adapts the learning rate, SGD's momentum and Adam's unset betas to the
+ * number of ranks.  So pass the values of all-reduce, preferably with a warm-up.  Local. */
 TALLY_API tally_status tally_dist_optimizer_set(tally_dist_optimizer *o,
                                                 const char *name, const char *value);
 
@@ -69,7 +77,8 @@ TALLY_API tally_status tally_dist_optimizer_recommend(
     const char **flags, const char **reason);
 
 /* Before open, declares the next tensor.  The vectors of weights and of gradients hold the
- * tensors one after another, without gaps.  Local. */
+ * tensors one after another, without gaps.  Give a matrix its shape, which PowerSGD and Muon
+ * need.  Local. */
 TALLY_API tally_status tally_dist_optimizer_add(tally_dist_optimizer *o,
                                                 const char *name,
                                                 tally_tensor_kind kind,
@@ -95,7 +104,8 @@ TALLY_API tally_status tally_dist_optimizer_open(tally_dist_optimizer *o,
 /* Takes one step.
  *
  * lr   the learning rate of this step, 0 or more
- * g    the mean gradient of this rank's batch at w; NULL: zeros
+ * g    the mean gradient of this rank's batch at w; NULL: zeros, which a parameter server
+ *      does not apply
  * w    in: this rank's weights, which the program may have changed unless a parameter
  *      server holds them; out: the weights for the next gradient
  *
@@ -126,7 +136,9 @@ TALLY_API tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void *
                                                  size_t *size);
 
 /* Restores that state, between open and the first step.  To resume exactly, each rank
- * passes its own state here and its own weights to the first step.
+ * passes its own state here and its own weights to the first step.  A parameter server
+ * continues from the weights that rank 0 passed to open, and each rank's state holds the
+ * moments of its own slice; after finish, those of all.
  *
  * Returns TALLY_MISMATCH on all ranks if the tensors, the strategy or the number of ranks
  * have changed, or if the states are of different steps; o is then as before.  Collective. */

@@ -10,6 +10,7 @@
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "parallel/buckets/plan.h"
+#include "parallel/exchange/powersgd.h"
 #include "run/accounting.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/manifest.h"
@@ -122,6 +123,9 @@ static void warn_of_unused_options(const tally_sync *s)
     char message[TALLY_SENTENCE_MOST];
 
     if (s->exchange.ops->codes || s->comm->rank != 0 || !s->observer.stalled) return;
+    const char *uncompressed = powersgd_warning(&s->exchange);
+
+    if (uncompressed) s->observer.stalled(s->observer.context, uncompressed);
     if (tally_config_is_default("codec", o->codec) &&
         tally_config_is_default("aggregate", o->aggregate))
         return;

@@ -24,6 +24,8 @@
  * columns flops per matrix, twice.  State: e, a vector private to the rank; Q, the same
  * on every rank.  It needs all of the gradient at once. */
 
+#include "parallel/exchange/powersgd.h"
+
 #include "kernels/gemm/gemm.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"
@@ -367,6 +369,17 @@ static void close(tally_exchange *x)
     tally_sum_close(&f->q_sum);
     free(f->p);
     free(f);
+}
+
+const char *powersgd_warning(const tally_exchange *x)
+{
+    size_t p, q;
+
+    if (!x->ops || x->ops->open != open) return NULL;
+    tally_powersgd_lengths(x->layout, 1, &p, &q);
+    return q ? NULL
+             : "exchange powersgd compresses only matrices, and sends these tensors in "
+               "full: declare each weight matrix with its shape";
 }
 
 tally_status exchange_cost_powersgd(const void *chosen, const exchange_job *job,

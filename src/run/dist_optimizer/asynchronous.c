@@ -1,13 +1,15 @@
 /* asynchronous.c — drives the parameter server, with a server and a worker on each rank.
  *
- *     step     push lr g; wait until the consistency model lets this worker pull
+ *     step     push; wait until the consistency model lets this worker pull
  *     finish   push zeros, so that no staleness bound holds up the others, until all ranks
  *              have arrived; then stop the run as a signal would
  *
- * The servers apply sgd with a learning rate of 1, so each worker's own schedule counts and
- * zeros change nothing.  The worker yields where it needs a gradient.  Meanwhile its
- * server is a task of the program's communicator: the progress thread advances it while
- * the program computes, and so does any collective in which the program waits. */
+ * Each worker's own schedule counts.  With plain SGD it pushes lr g, and the servers have a
+ * learning rate of 1.  With another optimizer it pushes g and lr (server_program).
+ *
+ * The worker yields where it needs a gradient.  Meanwhile its server is a task of the
+ * program's communicator: the progress thread advances it while the program computes, and
+ * so does any collective in which the program waits. */
 
 #include "base/declaration.h"
 #include "base/option.h"
@@ -19,7 +21,8 @@
 
 #include <string.h>
 
-static const double idle_seconds = 2e-3; /* between the pushes of a finished rank */
+/* Between the pushes of a finished rank, if others may wait for them and if not. */
+static const double idle_seconds = 2e-3, long_idle_seconds = 1;
 
 /* ---- serving while the program has the turn ---- */
 
@@ -79,15 +82,24 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     o->pulled = w;
     o->listener = listener;
     TALLY_TRY(yield_and_serve(o));
-    return dist_copy_gradient(o, s.weight * o->lr, g, listener, score);
+    if (!o->servers_optimize)
+        return dist_copy_gradient(o, s.weight * o->lr, g, listener, score);
+    o->program.rate = o->lr_factor * o->lr;
+    return dist_copy_gradient(o, s.weight, g, listener,
+                              o->g ? score : &(tally_score){0});
 }
 
 static tally_status after_step(tally_run *run, const tally_score *score, double rate,
                                bool stop)
 {
+    tally_dist_optimizer *o = run->objective->inner;
+
     (void)score, (void)rate;
     if (!stop) return TALLY_OK;
-    TALLY_TRY(run->snapshot(run));
+    TALLY_TRY(run->snapshot(run)); /* gives every rank the state of all slices */
+    for (int r = 0; o->servers_optimize && r < o->comm->size; r++)
+        ((tally_real *)o->updates.at[0])[r] =
+            (tally_real)tally_store_optimizer_steps(run->held);
     return TALLY_FAIL(STOPPED, "the parameter server was stopped");
 }
 
@@ -101,34 +113,38 @@ static bool is_zero(const tally_rule *rule, const char *option)
     return strcmp(text, "0") == 0;
 }
 
-static bool is_plain_sgd(const tally_rule *rule)
+static tally_status check_options(const tally_dist_optimizer *o)
 {
-    return tally_provides(&rule->ops->about, NULL, "plain_sgd") &&
-           is_zero(rule, "l2") && is_zero(rule, "decay");
-}
-
-static tally_status check_options(const tally_run *run)
-{
+    const tally_run *run = &o->run;
     const tally_consistency_ops *consistency = tally_consistency_of(run);
 
-    if (consistency->local || consistency->trainer || consistency->open)
+    if (consistency->local || consistency->trainer ||
+        (consistency->open &&
+         !tally_provides(&consistency->about, NULL, "predicted_weights")))
         return TALLY_FAIL(UNSUPPORTED,
                           "consistency %s is not available to a program with its own "
-                          "loop: use ssp, async or bsp",
+                          "loop: use lookahead, ssp, async or bsp",
                           run->consistency->name);
-    if (run->workers != run->comm->size)
-        return TALLY_FAIL(OPTION, "every rank of a program with its own loop is a "
-                                  "worker: use trainer server:servers=all");
+    if (run->workers != run->comm->size || run->holders != run->comm->size)
+        return TALLY_FAIL(OPTION,
+                          "every rank of a program with its own loop is a "
+                          "worker and a server: use trainer server:servers=all");
     if (run->prox.ops)
         return TALLY_FAIL(
             OPTION,
             "the parameter server of a program with its own loop does not know the learning rate that prox needs");
-    if (!is_plain_sgd(&run->rule))
+    if (o->servers_optimize && consistency->need)
         return TALLY_FAIL(
             OPTION,
-            "the parameter server of a program with its own loop applies "
-            "plain sgd, not %s: pass that optimizer's update as the gradient",
-            run->options->rule);
+            "a synchronous parameter server of a program with its own loop applies "
+            "plain sgd, not %s: set optimizer to sgd, or use strategy allreduce",
+            run->rule.ops->about.name);
+    if (!o->servers_optimize &&
+        !(is_zero(&run->rule, "l2") && is_zero(&run->rule, "decay")))
+        return TALLY_FAIL(
+            OPTION,
+            "the parameter server of a program with its own loop applies sgd without "
+            "weight decay: add that to the gradient, or use optimizer adamw");
     return TALLY_OK;
 }
 
@@ -147,10 +163,23 @@ static tally_status check_only_server(const tally_comm *c)
                       "close it first, or give it all parameters");
 }
 
+static tally_status open_server_optimizer(tally_dist_optimizer *o)
+{
+    static const tally_slot slots[] = {
+        {"updates", TALLY_PRIVATE, TALLY_OWN_LENGTH},
+        TALLY_END
+    };
+
+    ((tally_server *)o->run.trainer_options)->program = &o->program;
+    TALLY_TRY(tally_state_open(&o->updates, slots, &o->objective.layout));
+    return tally_state_resize(&o->updates, 0, (size_t)o->comm->size);
+}
+
 static tally_status open(tally_dist_optimizer *o)
 {
-    TALLY_TRY(check_options(&o->run));
+    TALLY_TRY(check_options(o));
     TALLY_TRY(check_only_server(o->comm));
+    if (o->servers_optimize) TALLY_TRY(tally_agree(o->comm, open_server_optimizer(o)));
     o->ops.gradient = gradient;
     o->run.after_step = after_step;
     return coroutine_resume(&o->trainer);
@@ -184,11 +213,25 @@ static tally_status stop_if_all_arrived(tally_dist_optimizer *o)
     return status;
 }
 
+/* A simulated rank serves only while it pushes. */
+static tally_status wait_for_next_push(tally_dist_optimizer *o)
+{
+    const tally_consistency_ops *c = tally_consistency_of(&o->run);
+    const bool is_awaited = c->may_start || c->need || o->comm->ops->spend;
+    const int naps = is_awaited ? 1 : (int)(long_idle_seconds / idle_seconds);
+
+    for (int k = 0; k < naps; k++) {
+        TALLY_TRY(stop_if_all_arrived(o));
+        if (o->run.enough) break;
+        trainer_nap(o->comm, idle_seconds);
+    }
+    return TALLY_OK;
+}
+
 static tally_status finish(tally_dist_optimizer *o, tally_real *w)
 {
     while (!o->trainer.ended) {
-        TALLY_TRY(stop_if_all_arrived(o));
-        if (!o->run.enough) trainer_nap(o->comm, idle_seconds);
+        TALLY_TRY(wait_for_next_push(o));
         tally_status status = coroutine_resume(&o->trainer);
         if (status != TALLY_STOPPED) TALLY_TRY(status);
     }

@@ -83,17 +83,7 @@ tally_status tally_dist_optimizer_set(tally_dist_optimizer *o, const char *name,
             "exchange, compression, aggregate, bucket, seed, stall_timeout, timeout, "
             "output, log_every, trace and trace_spans",
             name);
-    o->has_optimizer |=
-        tally_config_field_is_of(field, "rule") ||
-        (tally_config_field_is_of(field, "strategy") && strcmp(value, "vote") == 0);
-    return tally_run_set(&o->run, name, value);
-}
-
-static tally_status resolve(tally_dist_optimizer *o)
-{
-    if (!o->has_optimizer) TALLY_TRY(tally_run_set(&o->run, "rule", "sgd"));
-    TALLY_TRY(tally_run_set(&o->run, "rate", "1"));
-    return plan_resolve(&o->run);
+    return tally_run_set(&o->request, name, value);
 }
 
 tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps,
@@ -105,7 +95,7 @@ tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps
 
     TALLY_TRY(check_not_open(o));
     if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
-    TALLY_TRY(resolve(o));
+    TALLY_TRY(dist_resolve_options(o));
     if (steps) TALLY_TRY(plan_rounds(&o->run, steps));
     *value = o->value;
     return tally_option_print(option, o->run.options, o->value, sizeof o->value);
@@ -125,7 +115,7 @@ tally_status tally_dist_optimizer_recommend(tally_dist_optimizer *o, tally_comm 
     TALLY_TRY(tally_agree(
         comm,
         step_seconds > 0 && isfinite(step_seconds) && steps > 0
-            ? resolve(o)
+            ? dist_resolve_options(o)
             : TALLY_FAIL(
                   OPTION,
                   "the time of a step and the number of steps must be positive")));
@@ -160,7 +150,7 @@ static tally_status choose_driver(tally_dist_optimizer *o, const dist_driver **d
     if (o->objective.layout.length == 0)
         return TALLY_FAIL(OPTION,
                           "there is nothing to optimize: no tensor was declared");
-    TALLY_TRY(resolve(o));
+    TALLY_TRY(dist_resolve_options(o));
     const char *trainer = run->options->trainer;
     bool serves = tally_trainer_spec_has(trainer, TALLY_HAS_CONSISTENCY);
 
@@ -217,6 +207,7 @@ tally_status tally_dist_optimizer_open(tally_dist_optimizer *o, tally_comm *comm
     /* The job that owns the watchdog may be in the middle of a step. */
     if (comm->watch) TALLY_TRY(tally_comm_split(comm, 0, comm->rank, &o->split));
     TALLY_TRY(tally_run_open(&o->run, o->split ? o->split : comm));
+    dist_warn_of_options(o);
     TALLY_TRY(driver->open(o));
     o->driver = driver;
     return TALLY_OK;
@@ -284,6 +275,8 @@ void tally_dist_optimizer_close(tally_dist_optimizer *o)
     if (shares_watch) tally_watch_close(o->comm); /* which may be its last user */
     if (o->split) o->split->watch = NULL;
     tally_comm_close(o->split);
+    tally_config_close(&o->request);
+    tally_state_close(&o->updates);
     tally_objective_close(&o->objective);
     free(o);
 }

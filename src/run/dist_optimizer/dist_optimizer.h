@@ -13,6 +13,7 @@
 #include "run/auto/choice.h"
 #include "run/config/config.h"
 #include "run/dist_optimizer/coroutine.h"
+#include "train/server/server.h"
 
 /* What differs between the synchronous trainer and the parameter server. */
 typedef struct dist_driver {
@@ -25,12 +26,16 @@ typedef struct dist_driver {
 extern const dist_driver dist_synchronous, dist_asynchronous;
 
 struct tally_dist_optimizer {
+    tally_run request; /* only the options that the program has set */
     tally_run run;
     tally_objective objective;   /* its `inner` is this optimizer */
     tally_objective_ops ops;     /* the driver sets the gradient */
-    bool has_optimizer;          /* the program has chosen one */
     char value[TALLY_SPEC_MOST]; /* the result of get */
     auto_choice recommendation;
+
+    /* Set with the run's options. */
+    bool servers_optimize; /* parameter servers run another optimizer than plain SGD */
+    double lr_factor;      /* from the program's learning rate to theirs */
 
     /* Set by open. */
     const dist_driver *driver; /* NULL: not open */
@@ -48,7 +53,17 @@ struct tally_dist_optimizer {
     const tally_real *pulled;
     tally_listener listener;
     uint64_t pushes;
+
+    /* If the servers optimize. */
+    server_program program;
+    tally_state updates; /* for each server, those of its slice in run.rule.state */
 };
+
+/* Gives o->run its options, for the ranks of o->comm if that is set.  Local. */
+tally_status dist_resolve_options(tally_dist_optimizer *o);
+
+/* Once the run is open, warns of options that do less than they suggest.  Local. */
+void dist_warn_of_options(const tally_dist_optimizer *o);
 
 /* g <- factor * o->g, and tells the listener. */
 tally_status dist_copy_gradient(const tally_dist_optimizer *o, double factor,

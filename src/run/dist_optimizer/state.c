@@ -1,8 +1,15 @@
-/* state.c — the state of a distributed optimizer, as bytes for the program's checkpoint. */
+/* state.c — the state of a distributed optimizer, as bytes for the program's checkpoint.
+ *
+ * A parameter server updates only its own slice of the optimizer's state.  Each slice is saved
+ * with its number of updates, so that the bias correction is right on any rank that restores it. */
 
+#include "comm/progress.h"
 #include "run/dist_optimizer/dist_optimizer.h"
 #include "run/program_state.h"
 #include "train/local/mix.h"
+#include "train/server/store/store.h"
+
+#include <math.h>
 
 static const char what[] = "the state of the optimizer";
 
@@ -28,7 +35,16 @@ static void describe(tally_dist_optimizer *o, tally_program_state *state)
                   state->ranks, "mix", run->options->mix, "exchange",
                   run->options->exchange, "codec", run->options->codec}
     };
+    if (o->servers_optimize) {
+        state->parts[1] = (tally_part){"server", &o->updates};
+        state->part_count = 2;
+    }
     tally_program_state_identify(state, &o->objective.layout, o->comm);
+}
+
+static tally_real *own_updates(const tally_dist_optimizer *o)
+{
+    return (tally_real *)o->updates.at[0] + o->comm->rank;
 }
 
 tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
@@ -40,7 +56,14 @@ tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
     if (o->trainer.ended && !o->finishing) TALLY_TRY(coroutine_resume(&o->trainer));
     TALLY_TRY(tally_mix_pause(&o->run.mix));
     describe(o, &state);
-    return tally_program_state_save(&state, step_of(o), bytes, size);
+    tally_progress_enter(o->comm); /* a server updates the state in that thread */
+    if (o->servers_optimize && !o->trainer.ended)
+        *own_updates(o) = (tally_real)tally_store_optimizer_steps(o->run.held);
+    const tally_status status =
+        tally_program_state_save(&state, step_of(o), bytes, size);
+
+    tally_progress_leave(o->comm);
+    return status;
 }
 
 tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *bytes,
@@ -54,5 +77,8 @@ tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *b
     describe(o, &state);
     TALLY_TRY(tally_program_state_restore(&state, o->comm, bytes, size, &step));
     if (o->driver == &dist_synchronous) o->run.step = step;
-    return TALLY_OK;
+    if (!o->servers_optimize) return TALLY_OK;
+    o->program.restored_updates =
+        (uint64_t)fmin(fmax((double)*own_updates(o), 0), 0x1p53);
+    return tally_barrier(o->comm); /* no push may reach a server before its state */
 }

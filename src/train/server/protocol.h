@@ -71,7 +71,7 @@ enum { REFUSALS_MOST = 8 };
 /* Follows the pieces of a push. */
 typedef struct tally_push {
     uint64_t layout;    /* its hash: both sides speak of the same slice */
-    uint64_t clock;     /* pushes of this worker before */
+    double rate;        /* the learning rate, if a server_program gives it */
     uint64_t ticket;    /* the rows */
     uint64_t version;   /* of the weights that the gradient was taken at */
     uint16_t in_flight; /* batches that the worker wants to hold from here on */

@@ -18,6 +18,14 @@
 
 enum { COMPUTES_AUTO, COMPUTES_YES, COMPUTES_NO };
 
+/* A program that owns its loop, and leaves the optimizer to the servers.  An update has the mean
+ * learning rate of its pushes, and a push without samples only asks for the weights. */
+typedef struct server_program {
+    double rate; /* of this rank's next push */
+    uint64_t
+        restored_updates; /* that the optimizer's state on this rank had at the start */
+} server_program;
+
 typedef struct tally_server { /* options of the trainer */
     char *servers;            /* a number of ranks that only serve, or "all" */
     int computes;             /* whether a single server is also a worker */
@@ -29,7 +37,8 @@ typedef struct tally_server { /* options of the trainer */
     uint64_t after;
     int compensate; /* compensate.c */
     double lambda, keep;
-    char *record, *replay; /* arrivals.c */
+    char *record, *replay;         /* arrivals.c */
+    const server_program *program; /* borrowed, set before training; may be NULL */
 } tally_server;
 
 /* Whether a worker takes a second batch.  period: between its pushes with one; limit: the least

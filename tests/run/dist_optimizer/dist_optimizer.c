@@ -199,7 +199,127 @@ Test(dist_optimizer, the_server_applies_every_update_once)
     expect_ok(tally_launch("self", push_uneven_counts, NULL));
 }
 
+/* Under a constant gradient, each update of Adam moves a weight by the learning rate. */
+static tally_status count_adam_updates(tally_comm *c, void *context)
+{
+    static const options adam = {"strategy", "async", "optimizer.decay", "0"};
+    const double factor = 0.35; /* the recipe's, for 4 updates in a step */
+    tally_real w[LENGTH], g[LENGTH], expected[LENGTH];
+    void *state = NULL;
+    size_t size = 0;
+
+    (void)context;
+    for (size_t i = 0; i < LENGTH; i++) {
+        g[i] = (tally_real)(i + 1);
+        expected[i] = (tally_real)(-factor * lr * (1 + 4 + 9));
+    }
+    /* New, then from each rank's own state, from that of rank 3, and from a final one. */
+    for (int start = 0; start < 4; start++) {
+        tally_dist_optimizer *o;
+
+        expect_ok(open_optimizer(&o, c, adam, w));
+        if (state) expect_ok(tally_dist_optimizer_restore(o, state, size));
+        free(state);
+        expect_ok(tally_dist_optimizer_step(o, lr, NULL, w));
+        for (int step = 0; step < c->rank; step++)
+            expect_ok(tally_dist_optimizer_step(o, c->rank * lr, g, w));
+        if (start < 2) expect_ok(tally_dist_optimizer_save(o, &state, &size));
+        expect_ok(tally_dist_optimizer_finish(o, w));
+        if (start >= 2) expect_ok(tally_dist_optimizer_save(o, &state, &size));
+        tally_dist_optimizer_close(o);
+        cr_assert(lt(dbl, distance(w, expected), 1e-5), "start %d: %g", start,
+                  (double)w[0]);
+        if (start == 1) expect_ok(tally_broadcast(c, 3, state, size));
+    }
+    free(state);
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, adamw_on_the_server_applies_each_gradient_at_its_own_rate)
+{
+    expect_ok(tally_launch("sim:ranks=4", count_adam_updates, NULL));
+}
+
+static tally_status compare_momentum(tally_comm *c, void *context)
+{
+    static const options methods[] = {
+        {"optimizer", "momentum:beta=0.9"},
+        { "optimizer", "momentum:beta=0.9",             "strategy", "async"}
+    };
+    tally_real w[2][LENGTH], g[LENGTH] = {1};
+
+    (void)context;
+    for (int k = 0; k < 2; k++) {
+        tally_dist_optimizer *o;
+
+        expect_ok(open_optimizer(&o, c, methods[k], w[k]));
+        for (int step = 0; step < 20; step++)
+            expect_ok(tally_dist_optimizer_step(o, lr, g, w[k]));
+        expect_ok(tally_dist_optimizer_finish(o, w[k]));
+        tally_dist_optimizer_close(o);
+    }
+    /* The sums of the two geometric series are 120.9 lr and 115.4 lr. */
+    cr_assert(lt(dbl, distance(w[0], w[1]), 6 * lr));
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, momentum_on_the_server_moves_as_far_as_with_all_reduce)
+{
+    expect_ok(tally_launch("sim:ranks=8", compare_momentum, NULL));
+}
+
 /* ---- before open ---- */
+
+static void expect_option(tally_dist_optimizer *o, const char *name, const char *start)
+{
+    const char *value;
+
+    expect_ok(tally_dist_optimizer_get(o, name, &value));
+    cr_assert(strncmp(value, start, strlen(start)) == 0, "%s", value);
+}
+
+Test(dist_optimizer, async_has_adamw_unless_the_program_places_the_servers)
+{
+    tally_dist_optimizer *o;
+
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_option(o, "optimizer", "sgd");
+    expect_ok(tally_dist_optimizer_set(o, "strategy", "async"));
+    expect_option(o, "optimizer", "adamw");
+    expect_option(o, "consistency", "lookahead");
+    expect_ok(tally_dist_optimizer_set(o, "trainer", "server:servers=all"));
+    expect_option(o, "optimizer", "sgd");
+    expect_option(o, "consistency", "async");
+    tally_dist_optimizer_close(o);
+}
+
+static void count_sgd_warning(void *count, const char *message)
+{
+    *(int *)count += strstr(message, "plain SGD") != NULL;
+}
+
+static tally_status open_sparseloco(tally_comm *c, void *optimizer)
+{
+    tally_real w[LENGTH] = {0};
+    tally_dist_optimizer *o;
+    int warnings = 0;
+
+    expect_ok(tally_dist_optimizer_new(&o));
+    expect_ok(tally_dist_optimizer_set(o, "strategy", "sparseloco"));
+    if (optimizer) expect_ok(tally_dist_optimizer_set(o, "optimizer", optimizer));
+    expect_ok(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &length));
+    tally_dist_optimizer_watch(o, count_sgd_warning, &warnings);
+    expect_ok(tally_dist_optimizer_open(o, c, w));
+    tally_dist_optimizer_close(o);
+    cr_assert(eq(int, warnings, !optimizer));
+    return TALLY_OK;
+}
+
+Test(dist_optimizer, warns_of_local_steps_without_an_optimizer)
+{
+    expect_ok(tally_launch("self", open_sparseloco, NULL));
+    expect_ok(tally_launch("self", open_sparseloco, (char[]){"sgd"}));
+}
 
 Test(dist_optimizer, gives_the_options_of_a_preset)
 {
@@ -292,8 +412,9 @@ static tally_status misuse(tally_comm *c, void *context)
                 "name a strategy");
     expect_fail(train(c, (options){"strategy", "pdadmm"}, 1, w), UNSUPPORTED,
                 "trainer admm");
-    expect_fail(train(c, (options){"strategy", "async"}, 1, w), OPTION, "servers=all");
-    expect_fail(train(c, (options){server[0], server[1], "optimizer", "adam"}, 1, w),
+    expect_fail(train(c, (options){"trainer", "server:servers=1,computes=true"}, 1, w),
+                OPTION, "servers=all");
+    expect_fail(train(c, (options){"strategy", "async", "consistency", "bsp"}, 1, w),
                 OPTION, "plain sgd");
     expect_fail(train(c, (options){"optimizer", "lbfgs"}, 1, w), UNSUPPORTED,
                 "several times");

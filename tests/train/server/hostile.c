@@ -82,6 +82,12 @@ static void timeless(tally_push *note, tally_real *g)
     note->computing = (double)NAN;
 }
 
+static void bad_rate(tally_push *note, tally_real *g)
+{
+    (void)g;
+    note->rate = -1;
+}
+
 static void greedy(tally_push *note, tally_real *g)
 {
     (void)g;
@@ -97,6 +103,7 @@ static const spoiling spoilings[] = {
     {"fp32", 0,  0,  infinite,        "has values that are not finite"             },
     {"fp32", 0,  0,  lossy,           "has a loss that is not finite"              },
     {"fp32", 0,  0,  boastful,        "reports more samples"                       },
+    {"fp32", 0,  0,  bad_rate,        "has an invalid learning rate"               },
     {"fp32", 0,  0,  timeless,        "reports invalid times"                      },
     {"fp32", 0,  0,  greedy,          "asks for more batches"                      },
     {"sign", 0,  0,  noise,           "cannot be decoded by the compressor"        },

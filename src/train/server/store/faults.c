@@ -49,6 +49,7 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
         return "reports more samples than were assigned to it";
     if (!is_time(push->computing) || !is_time(push->starved) || !is_time(push->waiting))
         return "reports invalid times";
+    if (!isfinite(push->rate) || push->rate < 0) return "has an invalid learning rate";
     return NULL;
 }
 

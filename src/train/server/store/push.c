@@ -36,6 +36,18 @@ static tally_status finish_round_trip(tally_store *s, tally_client *p)
     return TALLY_OK;
 }
 
+static tally_status arrive(tally_store *s, tally_client *p)
+{
+    if (!s->job->options->program) return s->consistency->arrive(s, p);
+    if (p->push.score.count == 0) {
+        tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
+        return TALLY_OK;
+    }
+    s->rate_sum += p->push.rate;
+    s->rate_count++;
+    return s->consistency->arrive(s, p);
+}
+
 static tally_status update(tally_store *s, tally_client *p)
 {
     s->in_vain = 0;
@@ -44,7 +56,7 @@ static tally_status update(tally_store *s, tally_client *p)
     p->tale->waiting = p->push.waiting;
     p->tale->speed += (double)p->push.score.count;
     if (!tally_store_coordinates(s)) p->turn = tally_push_turn(&p->push);
-    if (!tally_store_is_late(s, p)) return s->consistency->arrive(s, p);
+    if (!tally_store_is_late(s, p)) return arrive(s, p);
     s->tale->dropped++;
     p->tale->dropped++;
     return TALLY_OK;

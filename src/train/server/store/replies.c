@@ -17,7 +17,7 @@
 static tally_status choose_weights(tally_store *s, const tally_client *p,
                                    const tally_real **at)
 {
-    const tally_step t = {.number = s->version + 1};
+    const tally_step t = {.number = tally_store_optimizer_steps(s) + 1};
 
     if (s->consistency->reply) {
         *at = s->consistency->reply(s, p, s->coding.coded ? s->room : p->newest->sent);

@@ -38,6 +38,8 @@ struct tally_store {
     tally_real *room; /* owned: as long */
     uint64_t version; /* updates of the slice so far */
     uint64_t first_version; /* when this process began */
+    double rate_sum; /* of a server_program: over the pushes since the last update */
+    uint64_t rate_count;
     /* Owned: the model's buffers, then room for those of parts and clients; NULL when
      * there are none, and on other servers than 0. */
     tally_real *buffers, *part_buffers;
@@ -83,6 +85,14 @@ uint64_t tally_store_step(const tally_store *s);
 static inline uint64_t tally_store_updates(const tally_store *s)
 {
     return s->version - s->first_version;
+}
+
+/* Updates that the optimizer's state has had. */
+static inline uint64_t tally_store_optimizer_steps(const tally_store *s)
+{
+    const server_program *program = s->job->options->program;
+
+    return s->version + (program ? program->restored_updates : 0);
 }
 
 /* The lowest clock among workers that are not lost. */

@@ -19,6 +19,7 @@ static double rate_now(const tally_store *s)
 {
     uint64_t last = step_reporter_total(&s->reporter) - 1;
 
+    if (s->rate_count) return s->rate_sum / (double)s->rate_count;
     return tally_schedule_rate(s->job->schedule, tally_min(tally_store_step(s), last));
 }
 
@@ -31,7 +32,9 @@ static tally_status move(tally_store *s, tally_step t, tally_real *g,
     size_t most = l->rule->ops->whole ? s->slice.count : BLOCK;
     double norm;
 
-    t.number = s->version + 1;
+    t.number = tally_store_optimizer_steps(s) + 1;
+    s->rate_sum = 0;
+    s->rate_count = 0;
     if (l->clip->ops && tally_clip_scope_of(l->clip) == TALLY_CLIP_AGREED)
         TALLY_TRY(l->clip->ops->bound(l->clip, g, s->slice.count, &norm));
     for (size_t done = 0; done < s->slice.count; done += most) {

@@ -314,12 +314,13 @@ static tally_status push(worker *w)
     tally_near_tell();
     TALLY_TRY(grow_ring(w, tally_worker_choose_in_flight(w)));
     const bool stop = knows_of_signal(w);
+    const server_program *program = w->job->options->program;
 
     for (int s = 0; s < w->servers; s++) {
         round_trip *r = &slot->with[s];
 
         r->push = (tally_push){.layout = tally_layout_hash(&w->job->f->layout),
-                               .clock = w->clock,
+                               .rate = program ? program->rate : 0,
                                .ticket = w->turn.first,
                                .batches = (uint32_t)w->turn.count,
                                .version = r->reply.version,

@@ -102,5 +102,6 @@ class Strategy:
 
     def round_options(self) -> dict[str, Any]:
         """Returns the options of a trainer that sees only the steps in which a round is sent or merged."""
-        return {**self.options, **self.derived, "mix.every": 2 if self.overlap else 1,
+        optimizer = None if self.options.get("strategy") == "vote" else "sgd"
+        return {"optimizer": optimizer, **self.options, **self.derived, "mix.every": 2 if self.overlap else 1,
                 "mix.overlap": min(self.overlap, 1) if self.is_streaming else None}
