@@ -7,7 +7,8 @@ import torch
 from torch import nn
 
 import tally.torch as tally
-from cases import MINE, RANK, SIZE, expect_close, expect_replicas, loss_of, net, raises, sgd, weights
+from cases import ALL, MINE, RANK, SIZE, expect_close, expect_replicas, loss_of, net, raises, sgd, weights
+from tally._comm import default
 
 STRATEGIES = {
     "signum": lambda m: tally.Signum([{"params": m[0].parameters()}, {"params": m[2].parameters(), "lr": .02}], .01),
@@ -124,6 +125,43 @@ def test_parameter_server_bounds_staleness_and_loses_no_update():
                 tally.barrier()
         optimizer.close()
         assert counts[0].tolist() == [3 + 4 * rank for rank in range(SIZE)]
+
+
+def test_lookahead_on_one_rank_is_the_wrapped_optimizer():
+    alone = default().split(RANK)
+    for make in (torch.optim.Adam, lambda p, lr: torch.optim.AdamW(p, lr, (.8, .9), 1e-3),
+                 lambda p, lr: torch.optim.SGD(p, lr, .9), lambda p, lr: torch.optim.SGD(p, lr, .8, nesterov=True)):
+        models = net(), net()
+        for model, is_wrapped in zip(models, (False, True)):
+            optimizer = make([{"params": model[k].parameters(), "weight_decay": k / 10} for k in (0, 2)], .01)
+            schedule = torch.optim.lr_scheduler.ExponentialLR(optimizer, .8)
+            if is_wrapped:
+                tally.ParameterServer(optimizer, model, lookahead=True, comm=alone)
+            for _ in range(2):
+                train(model, optimizer, range(3), lambda _: schedule.step())
+                optimizer.load_state_dict(optimizer.state_dict())
+        optimizer.close()
+        expect_close(*map(weights, models))
+    alone.close()
+
+
+def test_lookahead_trains_and_refuses_what_it_would_ignore():
+    model = net()
+    two_rates = [{"params": model[k].parameters(), "lr": k + 1} for k in (0, 2)]
+    for words, inner in (("SGD with momentum", sgd(model, momentum=0)), ("dampening", sgd(model, dampening=.1)),
+                         ("same lr", torch.optim.Adam(two_rates))):
+        with raises(words):
+            tally.ParameterServer(inner, model, lookahead=True)
+    with raises("no staleness bound"):
+        tally.ParameterServer(sgd(model), model, 2, lookahead=True)
+    optimizer = tally.ParameterServer(sgd(model, lr=.02), model, lookahead=True)
+    train(model, optimizer, range(5 + RANK), lambda number: number < 5 and tally.barrier())
+    optimizer.param_groups[0]["momentum"] = .5
+    with raises("only the learning rate"):
+        optimizer.step()
+    optimizer.close()
+    expect_replicas(model)
+    assert loss_of(model, ALL) < loss_of(net(), ALL)
 
 
 def test_parameter_server_trains_a_loaded_16_bit_model():

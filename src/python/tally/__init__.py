@@ -6,6 +6,8 @@ docs/reference/python-api.md.
     total = tally.all_reduce(numpy.ones(10))         # in place
     exchange = tally.Exchange({"w": w.shape}, exchange="vote")
     exchange.mean([gradient])                        # in place: the combined gradient
+    optimizer = tally.DistOptimizer({"w": w}, strategy="async")
+    params = optimizer.step({"w": gradient}, lr=0.001)
 
     model = tally.train(X, y, ranks=4)               # in a plain script or a notebook
     tally.load("runs/a").predict(samples)            # inference with a trained model
@@ -23,10 +25,11 @@ from tally._comm import Comm, default, use
 from tally._exchange import Exchange
 from tally._inference import Model, load
 from tally._library import LIBRARY, TallyError
+from tally._optimizer import DistOptimizer
 from tally._plugins import load_plugin
 from tally._train import train
 
-__all__ = ["Comm", "Exchange", "Model", "TallyError", "all_reduce", "barrier", "broadcast",
+__all__ = ["Comm", "DistOptimizer", "Exchange", "Model", "TallyError", "all_reduce", "barrier", "broadcast",
            "broadcast_object", "load", "load_plugin", "rank", "size", "train", "use"]
 __version__ = LIBRARY.tally_version().decode()
 

@@ -21,6 +21,10 @@ _KINDS = {"float32": 0, "float64": 1, "int32": 2, "int64": 3}
 _OPERATORS = {"sum": 0, "mean": 0, "product": 1, "min": 2, "max": 3}
 
 
+def _writable(array: np.ndarray) -> np.ndarray:
+    return array if np.asarray(array).flags.writeable else np.array(array)
+
+
 class Comm:
     """A communicator over the whole job ("auto"), this process alone ("self"), or the ranks of an
     mpi4py communicator.  Creating one is collective."""
@@ -97,7 +101,8 @@ class Comm:
 
     def all_reduce(self, array: np.ndarray, operator: str = "sum") -> np.ndarray:
         """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns
-        it.  The result is bit-identical on all ranks."""
+        it.  The result is bit-identical on all ranks.  A read-only array, as in JAX, is copied."""
+        array = _writable(array)
         kind = _KINDS.get(array.dtype.name)
         if kind is None:
             raise TallyError(f"an array of {array.dtype.name} cannot be combined: only "
@@ -117,7 +122,8 @@ class Comm:
         return array
 
     def broadcast(self, array: np.ndarray, root: int = 0) -> np.ndarray:
-        """Overwrites `array` with that of rank `root`, and returns it."""
+        """Overwrites `array` with that of rank `root`, and returns it.  A read-only array is copied."""
+        array = _writable(array)
         if array.dtype.hasobject:
             raise TallyError("an array of objects has no bytes to send: see broadcast_object")
         values = np.ascontiguousarray(array)

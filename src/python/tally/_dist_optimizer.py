@@ -51,7 +51,7 @@ def recommend(shapes: Mapping[str, Sequence[int]], comm: _comm.Comm, step_second
         return (flags.value or b"").decode(), (reason.value or b"").decode()
 
 
-class DistOptimizer:
+class FlatOptimizer:
     """An open strategy.  Creating it, and every method but :meth:`state`, is collective.
 
     Args:
@@ -67,7 +67,7 @@ class DistOptimizer:
         handle = ctypes.c_void_p()
         LIBRARY.tally_dist_optimizer_new(ctypes.byref(handle))
         self.handle: int | None = handle.value
-        self.comm, self.weights, self._failed = comm, weights, False
+        self.comm, self.weights, self.failed = comm, weights, False
         comm.exchanges.append(self)
         try:
             _declare(handle, options, shapes)
@@ -83,7 +83,7 @@ class DistOptimizer:
             LIBRARY.tally_dist_optimizer_step(self.handle, lr, None if gradient is None else gradient.ctypes.data,
                                               self.weights.ctypes.data)
         except TallyError as error:
-            self._failed = error.status not in (TallyError.OPTION, TallyError.MISMATCH)
+            self.failed = error.status not in (TallyError.OPTION, TallyError.MISMATCH)
             raise
 
     def merge(self) -> None:
@@ -92,12 +92,12 @@ class DistOptimizer:
 
     def finish(self) -> None:
         """Makes ``weights`` the final ones, which all ranks have in common, unless a step failed."""
-        if not self._failed:
+        if not self.failed:
             LIBRARY.tally_dist_optimizer_finish(self.handle, self.weights.ctypes.data)
 
     def state(self) -> bytes | None:
         """Returns this rank's state without the weights; ``None`` after a step has failed."""
-        return None if self._failed else take_bytes(LIBRARY.tally_dist_optimizer_save, self.handle)
+        return None if self.failed else take_bytes(LIBRARY.tally_dist_optimizer_save, self.handle)
 
     def restore(self, state: bytes) -> None:
         """Restores :meth:`state` before the first step."""

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import ctypes
+import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, overload
 
 import numpy as np
 
 from tally import _comm
 from tally._library import LIBRARY, REAL, TallyError
+from tally._tree import Layout
 
 _free = ctypes.CDLL(None).free
 _free.argtypes, _free.restype = (ctypes.c_void_p,), None
@@ -58,21 +60,23 @@ def take_bytes(save: Callable[..., int], handle: int | None) -> bytes:
 class Exchange:
     """Synchronizes a fixed set of named tensors once per step.
 
+    shapes: a dict of shapes, or of arrays that have them; it may be nested.
     options: those of `tally train` that apply: exchange, compression, aggregate, bucket, seed,
     stall_timeout, timeout; and output, log_every, trace for a run folder.
     Creating one is collective.
     """
 
-    def __init__(self, shapes: Mapping[str, Sequence[int]], comm: _comm.Comm | None = None,
+    def __init__(self, shapes: Mapping[str, Any], comm: _comm.Comm | None = None,
                  **options: object) -> None:
         self.comm = comm or _comm.default()
+        self._layout = Layout(shapes)
         handle = ctypes.c_void_p()
         LIBRARY.tally_sync_new(ctypes.byref(handle))
         self.handle: int | None = handle.value
         try:
             for name, value in resolve_options(options).items():
                 LIBRARY.tally_sync_set(handle, name.encode(), option_text(value))
-            for name, shape in shapes.items():
+            for name, shape in self._layout.shapes.items():
                 LIBRARY.tally_sync_add(handle, *tensor_arguments(name, shape))
             LIBRARY.tally_sync_watch(handle, _comm.stalled, None)
             self.comm.expect_all_ranks()
@@ -81,8 +85,7 @@ class Exchange:
             LIBRARY.tally_sync_close(handle)
             self.handle = None
             raise
-        self.length = sum(int(np.prod(shape)) for shape in shapes.values())
-        self.count = len(shapes)
+        self.length, self.count = self._layout.length, len(self._layout.shapes)
         self.is_checked_by_world = False  # see Comm.close
         self.comm.exchanges.append(self)
 
@@ -93,6 +96,7 @@ class Exchange:
 
     def begin(self, rate: float = 0.0) -> np.ndarray:
         """Starts a step and returns the flat gradient buffer, which is reused in every step.
+        The ranks' buffers are summed: for the result of `mean`, write the gradient times `comm.share`.
         rate: the step's learning rate, by which error feedback rescales its residual."""
         address = ctypes.c_void_p()
         LIBRARY.tally_sync_begin(self.handle, rate, ctypes.byref(address))
@@ -103,7 +107,8 @@ class Exchange:
         LIBRARY.tally_sync_ready(self.handle, i)
 
     def finish(self) -> np.ndarray:
-        """Waits for the exchange and returns the combined gradient, valid until the next begin."""
+        """Waits for the exchange and returns the sum of the ranks' buffers, or the exchange's substitute
+        for it.  It is valid until the next begin."""
         address = ctypes.c_void_p()
         LIBRARY.tally_sync_finish(self.handle, ctypes.byref(address))
         return self._vector(address.value)
@@ -117,22 +122,46 @@ class Exchange:
         LIBRARY.tally_sync_reduce(self.handle, rate, (ctypes.c_void_p * self.count)(*addresses),
                                   (ctypes.c_double * self.count)(*weights))
 
-    def mean(self, arrays: Iterable[np.ndarray], rate: float = 0.0) -> None:
-        """Takes one step in place: each array, in the order of `shapes`, becomes its mean over the
-        ranks, or the exchange's substitute for it, such as the majority vote."""
-        arrays = list(arrays)
+    def _combine(self, arrays: Sequence[np.ndarray], rate: float) -> np.ndarray:
         vector, first = self.begin(rate), 0
+        for array in arrays:
+            np.multiply(array.ravel(), self.comm.share, out=vector[first:first + array.size],
+                        dtype=REAL if array.itemsize < vector.itemsize else None, casting="same_kind")
+            first += array.size
+        return self.finish()
+
+    def _check_list(self, arrays: Sequence[np.ndarray]) -> None:
         if sum(array.size for array in arrays) != self.length:
             raise TallyError(f"the arrays have {sum(array.size for array in arrays)} values, and "
                              f"the exchange has {self.length}")
-        for array in arrays:
-            np.multiply(array.ravel(), self.comm.share, out=vector[first:first + array.size],
-                        casting="same_kind")
-            first += array.size
-        vector, first = self.finish(), 0
+        if not all(np.asarray(array).flags.writeable for array in arrays):
+            raise TallyError("mean() cannot overwrite read-only arrays: pass a dict, and it returns a new one")
+        given, declared = [array.shape for array in arrays], list(self._layout.shapes.values())
+        if given != declared and sorted(given) == sorted(declared):
+            warnings.warn("the arrays are not in the declared order, so compression mixes up the tensors: "
+                          "pass a dict", stacklevel=3)
+
+    @overload
+    def mean(self, arrays: Mapping[str, Any], rate: float = 0.0) -> dict[str, Any]: ...
+
+    @overload
+    def mean(self, arrays: Iterable[np.ndarray], rate: float = 0.0) -> None: ...
+
+    def mean(self, arrays: Any, rate: float = 0.0) -> dict[str, Any] | None:
+        """Takes one step: each array's mean over the ranks, or the exchange's substitute for it,
+        such as the signs of a majority vote.
+
+        A dict is matched by name and left unchanged, and a new dict is returned.  The arrays of a
+        list, in the order of `shapes`, are overwritten."""
+        if isinstance(arrays, Mapping):
+            return self._layout.unflatten(self._combine(self._layout.match(arrays), rate).copy(), arrays)
+        arrays = list(arrays)
+        self._check_list(arrays)
+        vector, first = self._combine(arrays, rate), 0
         for array in arrays:
             array[...] = vector[first:first + array.size].reshape(array.shape)
             first += array.size
+        return None
 
     @property
     def steps(self) -> int:

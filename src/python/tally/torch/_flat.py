@@ -11,7 +11,7 @@ import numpy as np
 import torch
 
 from tally._comm import Comm
-from tally._dist_optimizer import DistOptimizer
+from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._consensus import compare
@@ -58,12 +58,12 @@ class FlatWeights:
         sizes = [math.prod(shape) for shape in shapes.values()]
         self.weights = torch.zeros(sum(sizes), dtype=REAL_DTYPE, device="cpu", pin_memory=pinned)
         self.parts = self.weights.split(sizes)
-        self.trainer: DistOptimizer | None = None
+        self.trainer: FlatOptimizer | None = None
         self._state: bytes | None = None
 
     def open(self) -> str | None:
         """Starts from the weights of rank 0, and returns why a loaded state does not fit.  Collective."""
-        self.trainer = DistOptimizer(self._shapes, self.weights.numpy(), self._comm, self._options)
+        self.trainer = FlatOptimizer(self._shapes, self.weights.numpy(), self._comm, self._options)
         state, self._state = self._state, None
         try:
             if state is not None:

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from tally._comm import Comm
-from tally._dist_optimizer import DistOptimizer, resolve
+from tally._dist_optimizer import FlatOptimizer, resolve
 from tally._library import REAL, TallyError
 
 NAMES = ("allreduce", "vote", "powersgd", "diloco", "sparseloco", "auto")
@@ -60,7 +60,7 @@ class Strategy:
         for last in "flush" if self.is_streaming else "average", "outer":
             self.derived = {"mix.last": last} if self.every else {}
             try:
-                return DistOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm,
+                return FlatOptimizer({"weight": (64, 64)}, np.zeros(64 * 64, REAL), comm,
                                      self.round_options() if self.every else self.options).close()
             except TallyError as error:
                 if last == "outer" or "mix.last" not in str(error):  # a plain mean would bypass a robust aggregate or a vote

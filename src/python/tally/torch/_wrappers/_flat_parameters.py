@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import warnings
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -9,12 +10,20 @@ from typing import Any
 import torch
 
 from tally._comm import Comm
-from tally._dist_optimizer import DistOptimizer
+from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
-from tally.torch._segment import RECORDS, HostVector, real_shape
+from tally.torch._segment import RECORDS, HostVector, gradient_of, real_shape
 from tally.torch._wrappers._tracker import Tracker
+
+
+def _declared_shape(parameter: torch.Tensor, decayed: Collection[torch.Tensor] | None) -> tuple[int, ...]:
+    """The library applies weight decay to matrices, and not to vectors."""
+    shape = tuple(real_shape(parameter))
+    if decayed is None:
+        return shape
+    return (1, 1, *shape) if parameter in decayed else (math.prod(shape),)
 
 
 class FlatParameters(FlatWeights):
@@ -27,14 +36,13 @@ class FlatParameters(FlatWeights):
     """
 
     def __init__(self, names: Mapping[torch.Tensor, str], comm: Comm, options: Mapping[str, Any],
-                 decay_biases: bool = False) -> None:
+                 decayed: Collection[torch.Tensor] | None = None) -> None:
         check_precision(names)
-        matrix = (1, 1) if decay_biases else ()  # the library takes a vector for a bias, without weight decay
-        super().__init__({f"{i}.{name}": (*matrix, *real_shape(p)) for i, (p, name) in enumerate(names.items())}, comm, options)
+        super().__init__({f"{i}.{name}": _declared_shape(p, decayed) for i, (p, name) in enumerate(names.items())}, comm, options)
         self.trackers = [Tracker.of(parameter, comm) for parameter in names]
         self._gradient, self._closed = torch.zeros_like(self.weights), False
         self.gradients = dict(zip(self.trackers, self._gradient.split([len(part) for part in self.parts])))
-        DistOptimizer(self._shapes, self._gradient.numpy(), comm, {k: v for k, v in options.items() if k not in RECORDS}).close()
+        FlatOptimizer(self._shapes, self._gradient.numpy(), comm, {k: v for k, v in options.items() if k not in RECORDS}).close()
         self.reset_trackers()
 
     @property
@@ -85,6 +93,14 @@ class FlatParameters(FlatWeights):
             self.weights.copy_(own)  # only a parameter server starts again from those of rank 0
         if not torch.equal(self.weights, own):
             self.write()
+
+    def read_gradients(self) -> None:
+        """Copies each ``.grad`` to ``gradients``, weighted by the size of this rank's batch."""
+        for tracker, part in self.gradients.items():
+            if tracker.parameter.grad is None or not tracker.share:
+                part.zero_()
+            else:
+                torch.mul(gradient_of(tracker.parameter).values, tracker.share * self._comm.size, out=part)
 
     def update(self, lr: float, skip: Collection[Tracker] = ()) -> None:
         """Updates the parameters with ``gradients``.  Follows :meth:`start`."""

@@ -3,11 +3,13 @@ asynchronous parameter server.
 
 The wrapped optimizer computes this rank's update.  The library's trainer receives it as a gradient
 with a learning rate of 1 and returns the weights, so any optimizer, parameter group and scheduler
-works, and the strategy is the one that ``tally train`` runs.
+works, and the strategy is the one that ``tally train`` runs.  Only the parameter server with
+look-ahead receives the gradient itself, and runs the optimizer.
 """
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -19,6 +21,7 @@ from tally._library import TallyError
 from tally.torch._flat import average_buffers
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._flat_parameters import FlatParameters
+from tally.torch._wrappers._server_optimizer import ServerOptimizer, common_value, translate
 from tally.torch._wrappers._wrapping import Wrapper, check_unwrapped, extend, merge_options, name_parameters
 
 
@@ -29,6 +32,7 @@ class _Local(Wrapper):
     _trained: list[torch.Tensor]
     _model: torch.nn.Module | None
     _comm: Comm
+    _on_server: ServerOptimizer | None
 
     @property
     def closed(self) -> bool:
@@ -41,6 +45,22 @@ class _Local(Wrapper):
             raise TallyError("parameters were added, frozen or unfrozen since the strategy started: "
                              "close() the optimizer and wrap it again")
 
+    def _push_gradient(self, closure: Callable[[], Any] | None, overflowed: bool) -> Any:
+        if translate(self) != self._on_server:
+            raise TallyError("with lookahead=True only the learning rate may change: pass cycle_momentum=False "
+                             "to the scheduler")
+        with torch.enable_grad():
+            loss = None if closure is None else closure()
+        gradients = [parameter.grad for parameter in self._trained if parameter.grad is not None]
+        if any(gradient.layout != torch.strided for gradient in gradients):
+            raise TallyError("a parameter has a sparse gradient: create its layer with sparse=False")
+        if gradients and not overflowed and any(tracker.share for tracker in self._flat.trackers):
+            self._flat.read_gradients()
+            self._flat.update(float(common_value(self, "lr")))
+        else:
+            self._flat.reset_trackers()
+        return loss
+
     def step(self, closure: Callable[[], Any] | None = None, *, grad_scaler: Any = None) -> Any:
         """Takes the wrapped optimizer's step, and then the strategy's.
 
@@ -51,6 +71,8 @@ class _Local(Wrapper):
         self._check_parameters()
         flat.start()
         overflowed = grad_scaler is not None and self._unscale(grad_scaler, None)
+        if self._on_server:
+            return self._push_gradient(closure, overflowed)
         for tracker, update in flat.gradients.items():
             update.copy_(flat.values(tracker).values)
         if not overflowed and any(tracker.share for tracker in flat.trackers):
@@ -98,7 +120,8 @@ class _Local(Wrapper):
         average_buffers(list(self._model.buffers()) if self._model else [], self._comm)
 
 
-def _wrap(optimizer: torch.optim.Optimizer, model: Any, comm: Comm | None, options: dict[str, Any]) -> Any:
+def _wrap(optimizer: torch.optim.Optimizer, model: Any, comm: Comm | None, options: dict[str, Any],
+          on_server: ServerOptimizer | None = None) -> Any:
     check_unwrapped(optimizer)
     comm = comm or default()
     module = model if isinstance(model, torch.nn.Module) else None
@@ -107,10 +130,12 @@ def _wrap(optimizer: torch.optim.Optimizer, model: Any, comm: Comm | None, optio
     names = {parameter: name for parameter, name in names.items() if parameter.requires_grad and parameter.numel()}
     if not names:
         raise TallyError("the optimizer has no parameter that requires a gradient")
-    flat = FlatParameters(names, comm, merge_options({"optimizer": "sgd"}, options))
+    spec, decayed = on_server or ("sgd", None)
+    flat = FlatParameters(names, comm, merge_options({"optimizer": spec}, options), decayed)
     extend(optimizer, _Local)
     assert isinstance(optimizer, _Local)
     optimizer._flat, optimizer._trained, optimizer._model, optimizer._comm = flat, list(names), module, comm
+    optimizer._on_server = on_server
     return optimizer
 
 
@@ -165,19 +190,37 @@ def Gossip(optimizer: torch.optim.Optimizer, model: Any = None, graph: str = "ex
     return _wrap(optimizer, model, comm, merge_options({"mix": f"gossip:graph={graph},method={method}"}, options))
 
 
-def ParameterServer(optimizer: torch.optim.Optimizer, model: Any = None, staleness: int | None = 2, *,
-                    comm: Comm | None = None, **options: Any) -> Any:
-    """Trains asynchronously: each step pushes this rank's update and pulls the current weights.
+class _DefaultBound(int):
+    """A staleness that the caller has not passed."""
+
+
+def ParameterServer(optimizer: torch.optim.Optimizer, model: Any = None, staleness: int | None = _DefaultBound(2), *,
+                    lookahead: bool | None = None, comm: Comm | None = None, **options: Any) -> Any:
+    """Trains asynchronously: each step pushes to the servers and pulls the current weights.
 
     Every rank is a worker and, in the background, the server of a slice of the weights.  Ranks may
-    take different numbers of steps; ``optimizer.close()`` serves until all have called it.  Each
-    update is applied in full, so n ranks move the weights n times as far as one.
+    take different numbers of steps; ``optimizer.close()`` serves until all have called it.
 
     Args:
-        staleness: By how many steps a rank may be ahead of the slowest (Ho et al. 2013).  ``None``
-            sets no bound; with 0 the updates of a step are averaged.
+        staleness: Without ``lookahead``, by how many steps a rank may be ahead of the slowest (Ho et
+            al. 2013).  ``None`` sets no bound; with 0 the updates of a step are averaged.
+        lookahead: ``True`` is the method of ``tally train --strategy async``.  The servers run the
+            optimizer (Adam, AdamW, or SGD with momentum) from new moments and without its step hooks,
+            adapt its learning rate, momentum and default betas to the ranks, and predict the weights.
+            A missing ``.grad`` counts as zeros.  Otherwise each rank's update is added in full, so n
+            ranks move the weights n times as far as one; ``False`` turns off the warning about that.
         **options: As for :func:`LocalSGD`, like the other arguments.
     """
+    check_unwrapped(optimizer)
+    comm = comm or default()
+    options = merge_options({"trainer": "server:servers=all"}, options)
+    if lookahead:
+        if staleness is not None and not isinstance(staleness, _DefaultBound):
+            raise TallyError("lookahead=True has no staleness bound: pass only one of them")
+        common_value(optimizer, "lr")
+        return _wrap(optimizer, model, comm, merge_options({"consistency": "lookahead"}, options), translate(optimizer))
+    if lookahead is None and staleness != 0 and comm.size > 4 and comm.rank == 0:
+        print(f"tally: WARNING: ParameterServer adds the updates of {comm.size} ranks in full, which may diverge: pass "
+              "lookahead=True, or lookahead=False with a lower learning rate", file=sys.stderr, flush=True)
     consistency = "async" if staleness is None else f"ssp:bound={staleness}"
-    return _wrap(optimizer, model, comm,
-                 merge_options({"trainer": "server:servers=all", "consistency": consistency}, options))
+    return _wrap(optimizer, model, comm, merge_options({"consistency": consistency}, options))

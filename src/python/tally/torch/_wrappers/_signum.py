@@ -11,7 +11,6 @@ import torch
 from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._segment import gradient_of
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._flat_parameters import FlatParameters
 from tally.torch._wrappers._tracker import Tracker
@@ -61,7 +60,7 @@ class Signum(Wrapper):
         names = {parameter: f"parameter{i}" for i, parameter in enumerate(group["params"])
                  if parameter.requires_grad and parameter.numel()}
         options = merge_options({"optimizer": _spec(group)}, self._options)
-        return _Group(_spec(group), FlatParameters(names, self._comm, options, decay_biases=True)) if names else None
+        return _Group(_spec(group), FlatParameters(names, self._comm, options, decayed=names)) if names else None
 
     def add_param_group(self, param_group: dict[str, Any]) -> None:
         """Adds parameters, and gives them the values of rank 0.  Collective."""
@@ -93,11 +92,7 @@ class Signum(Wrapper):
 
     def _step_group(self, flat: FlatParameters, lr: float, unused: set[Tracker]) -> None:
         flat.start()
-        for tracker, part in flat.gradients.items():
-            if tracker.parameter.grad is None or not tracker.share:
-                part.zero_()
-            else:
-                torch.mul(gradient_of(tracker.parameter).values, tracker.share * self._comm.size, out=part)
+        flat.read_gradients()
         flat.update(lr, skip=unused)
 
     def step(self, closure: Callable[[], Any] | None = None, *, grad_scaler: Any = None) -> Any:

@@ -1,0 +1,143 @@
+"""The training strategies for NumPy and JAX programs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+
+from tally import _comm
+from tally._dist_optimizer import FlatOptimizer, resolve
+from tally._exchange import resolve_options
+from tally._library import REAL, TallyError
+from tally._tree import layout_of_weights
+
+
+def _member(options: Mapping[str, object], name: str) -> str:
+    return resolve(options, name).partition(":")[0]
+
+
+def _with_defaults(options: dict[str, Any]) -> dict[str, Any]:
+    """Adds AdamW unless the strategy has its own optimizer, and the exchange that a compressor needs."""
+    options = {name: value for name, value in options.items() if value is not None}
+    method = {name: options.get(name) for name in ("strategy", "trainer", "consistency", "mix")}
+    if "rule" not in options and _member(method, "optimizer") == "sgd":
+        options.setdefault("optimizer", "adamw")
+    uses_all_reduce = (_member(method, "trainer") == "lockstep" and _member(method, "exchange") == "allreduce"
+                       and _member(method, "mix") != "gossip")
+    return resolve_options(options) if uses_all_reduce else options
+
+
+class DistOptimizer:
+    """Trains a dict of arrays by a strategy of ``tally train``.  Creating one is collective.
+
+        optimizer = tally.DistOptimizer(params, strategy="async")
+        for batch in batches:
+            optimizer.step(gradient(optimizer.params, batch), lr=1e-3)
+        params = optimizer.finish()
+
+    Args:
+        params: The initial weights; those of rank 0 count.  Dicts may be nested.  Arrays of two or
+            more dimensions have weight decay.
+        comm: The ranks; by default all.
+        state: What :meth:`state` returned on this rank, to resume.  Its weights replace ``params``.
+        **options: ``strategy``, ``optimizer``, ``compression``, ``mix``, ``consistency`` and the other
+            options of tally/dist_optimizer.h.  The default optimizer is AdamW, and Signum for the vote.
+    """
+
+    def __init__(self, params: Mapping[Any, Any], comm: _comm.Comm | None = None, *, state: bytes | None = None,
+                 **options: object) -> None:
+        self.comm = comm or _comm.default()
+        self._layout = layout_of_weights(params)
+        self._weights, self._gradient = np.zeros((2, self._layout.length), REAL)
+        self._layout.flatten(params, self._weights)
+        self._views = self._layout.unflatten(self._weights, params)
+        self._snapshot: np.ndarray | None = None
+        options = _with_defaults(options)
+        self._has_server = _member(options, "trainer") == "server"
+        self._check_state(state)
+        if state is not None:
+            self._load_weights(state)
+        self._flat = FlatOptimizer(self._layout.shapes, self._weights, self.comm, options)
+        self._final_state: bytes | None = None
+        if state is not None:
+            self._restore(state)
+
+    # A state is the number of weights, the weights, and the library's state.
+
+    def _header(self) -> bytes:
+        return self._layout.length.to_bytes(8, "little")
+
+    def _check_state(self, state: bytes | None) -> None:
+        error = None
+        if self.comm.broadcast_object(state is None) != (state is None):
+            error = "some ranks pass a state, but not all"
+        elif state is not None and (state[:8] != self._header() or len(state) <= 8 + self._weights.nbytes):
+            error = f"this is no complete state of a DistOptimizer with {self._layout.length} weights"
+        self.comm.agree(error)
+
+    def _load_weights(self, state: bytes) -> None:
+        self._weights[:] = np.frombuffer(state, REAL, self._layout.length, 8)
+
+    def _restore(self, state: bytes) -> None:
+        try:
+            self._flat.restore(bytes(state[8 + self._weights.nbytes:]))
+        except TallyError:
+            self._flat.close()
+            raise
+        if not self._has_server:  # opening has replaced them with those of rank 0
+            self._load_weights(state)
+
+    def _check_open(self) -> None:
+        if self._flat.handle is None:
+            raise TallyError("the optimizer has finished, or its communicator is closed")
+
+    @property
+    def params(self) -> dict[Any, Any]:
+        """The weights for the next gradient, as read-only arrays that later steps do not change.
+        They may be assigned, unless a parameter server holds them."""
+        if self._snapshot is None:
+            self._snapshot = self._weights.copy()
+            self._snapshot.flags.writeable = False
+        return self._layout.unflatten(self._snapshot, self._views)
+
+    @params.setter
+    def params(self, params: Mapping[Any, Any]) -> None:
+        self._check_open()
+        if self._has_server:
+            raise TallyError("the parameter server holds the weights, and only step() changes them")
+        self._layout.flatten(params, self._weights)
+        self._snapshot = None
+
+    def step(self, gradients: Mapping[Any, Any], lr: float) -> dict[Any, Any]:
+        """Takes a step with the mean gradient of this rank's batch, and returns :attr:`params`.
+
+        Collective, except that with ``strategy="async"`` ranks may take different numbers of steps.
+        That strategy takes the ``lr`` of all-reduce, and adapts it to the ranks.
+        """
+        self._check_open()
+        self._layout.flatten(gradients, self._gradient)
+        self._snapshot = None
+        self._flat.step(float(lr), self._gradient)
+        return self.params
+
+    def state(self) -> bytes:
+        """Returns this rank's weights and optimizer state, for a checkpoint."""
+        state = self._final_state if self._flat.handle is None else self._flat.state()
+        if state is None:
+            raise TallyError("the optimizer has no state: training has failed, or its communicator is closed")
+        return b"".join((self._header(), self._weights.tobytes(), state))
+
+    def finish(self) -> dict[Any, Any]:
+        """Ends training, and returns the final weights, which are the same on all ranks.  Collective."""
+        if self._flat.handle is not None:
+            try:
+                self._flat.finish()
+                self._final_state = self._flat.state()
+            finally:
+                self._flat.free()
+        if self._flat.failed:
+            raise TallyError("there are no final weights, because a step has failed")
+        self._snapshot = None
+        return self.params

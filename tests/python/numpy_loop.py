@@ -1,0 +1,116 @@
+"""numpy_loop.py — tally.DistOptimizer and tally.Exchange on nested dicts of read-only arrays."""
+
+import unittest
+
+import numpy as np
+from numpy.testing import assert_allclose, assert_equal
+
+import tally
+
+RANK, SIZE = tally.rank(), tally.size()
+CASE = unittest.TestCase()
+
+
+def raises(words):
+    return CASE.assertRaisesRegex(tally.TallyError, words)
+
+
+def tree(value):
+    return {"layer": {"w": np.broadcast_to(np.float32(value), (30, 20))}, "b": np.float64(-value)}
+
+
+def train(optimizer, steps, target=1 + RANK):
+    for step in steps:
+        p = optimizer.params
+        optimizer.step({"b": p["b"] + target, "layer": {"w": p["layer"]["w"] - target}}, lr=0.1 * (1 - step / 100))
+    return optimizer
+
+
+def test_exchange_matches_by_name():
+    exchange = tally.Exchange({"b": (), "layer": {"w": (30, 20)}})
+    first, second = exchange.mean(tree(SIZE * RANK)), exchange.mean(tree(0))
+    assert_equal(first, tree(SIZE * (SIZE - 1) / 2))
+    assert_equal(second, tree(0))
+    for words, wrong in (("layer.w is missing", {"b": 1.}), ("c was not declared", {**tree(0), "c": 1.}),
+                         ("has the shape", {"b": 1., "layer": {"w": np.ones((20, 30))}}),
+                         ("complex", {**tree(0), "b": 1j}), ("read-only", [np.ones(()), tree(0)["layer"]["w"]])):
+        with raises(words):
+            exchange.mean(wrong)
+    with CASE.assertWarnsRegex(UserWarning, "declared order"):
+        exchange.mean([np.ones((30, 20)), np.ones(())])
+    exchange.close()
+
+
+def test_exchange_in_parts_sums():
+    exchange = tally.Exchange(tree(0))
+    exchange.begin()[:] = exchange.comm.share
+    assert_allclose(exchange.finish(), np.ones(601), 1e-6)
+    exchange.close()
+
+
+def test_collectives_copy_read_only_arrays():
+    own = np.frombuffer(np.float64(1 + RANK).tobytes())
+    assert (tally.all_reduce(own, "max"), tally.broadcast(own), own) == (SIZE, 1, 1 + RANK)
+
+
+def test_the_first_step_is_that_of_adamw_from_rank_0():
+    optimizer = tally.DistOptimizer(tree(5 + RANK))
+    before = optimizer.params
+    after = optimizer.step(tree(7), 0.5)
+    assert_equal(before, tree(5))
+    assert_allclose([after["layer"]["w"][0, 0], after["b"]], [5 - 0.5 - 0.5 * 0.01 * 5, -4.5], 1e-6)
+    optimizer.params = tree(2)
+    assert_equal(optimizer.finish(), tree(2))
+
+
+def test_resumes_bit_for_bit():
+    methods = [{"strategy": name} for name in ("vote", "powersgd", "diloco", "sparseloco")]
+    methods += [{"compression": "topk:k=0.1"}, {"mix": "gossip"}] + [{"strategy": "async"}] * (SIZE == 1)
+    for options in methods:
+        whole = train(tally.DistOptimizer(tree(0), **options), range(3))
+        state = whole.state()
+        expected = train(whole, range(3, 6)).finish()
+        assert expected["layer"]["w"].any(), options
+        assert_equal(train(tally.DistOptimizer(tree(9), state=state, **options), range(3, 6)).finish(), expected)
+
+
+def test_the_server_converges_across_a_resume():
+    for options in {}, {"compression": "bf16", "consistency": "lookahead"}, {"consistency": "ssp"}:
+        first = train(tally.DistOptimizer(tree(0), strategy="async", **options), range(10 + RANK), 1)
+        state, saved = first.state(), tally.broadcast_object(first.params)
+        first.finish()
+        second = tally.DistOptimizer(tree(9), state=state, strategy="async", **options)
+        assert_equal(second.params, saved)
+        final = train(second, range(10 + RANK, 100), 1).finish()
+        assert_equal(final, tally.broadcast_object(final))
+        assert_allclose(final["layer"]["w"], 1, atol=0.2)
+
+
+def test_misuse():
+    optimizer = tally.DistOptimizer(tree(0), strategy="async")
+    with raises("holds the weights"):
+        optimizer.params = tree(1)
+    with raises("learning rate"):
+        optimizer.step(tree(0), -1)
+    assert_equal(optimizer.finish(), tree(0))
+    with raises("has finished"):
+        optimizer.step(tree(0), 1)
+    with raises("no complete state"):
+        tally.DistOptimizer(tree(0), state=optimizer.state()[:None if RANK else 20], strategy="async")
+    with raises("state of the optimizer"):
+        tally.DistOptimizer(tree(0), state=optimizer.state(), strategy="vote")
+    with raises("floating-point"):
+        tally.DistOptimizer({"w": (3, 4)})
+    diverged = tally.DistOptimizer(tree(0))
+    with raises("diverged|finite"):
+        diverged.step(tree(np.nan), 1)
+    with raises("a step has failed"):
+        diverged.finish()
+    tally.DistOptimizer({"w": np.ones(600)}, strategy="powersgd").finish()  # the script expects two warnings
+    tally.Exchange({"w": (600,)}, exchange="powersgd").close()
+
+
+for name, test in list(globals().items()):
+    if name.startswith("test_"):
+        test()
+train(tally.DistOptimizer(tree(0), strategy="async"), range(RANK))  # ends with the program
