@@ -28,6 +28,7 @@ include(GNUInstallDirs)
 include(cmake/ccache.cmake)
 include(cmake/quick_build.cmake)
 include(cmake/sources.cmake)
+include(cmake/static.cmake)
 include(cmake/warnings.cmake)
 
 set(modules openblas hwloc sleef jansson libxxhash zlib
@@ -99,6 +100,9 @@ if(MPI_C_FOUND)
 endif()
 list(TRANSFORM object_targets REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>" OUTPUT_VARIABLE objects)
 add_library(tally ${objects})
+if(NOT BUILD_SHARED_LIBS)
+  tally_hide_names(tally ${object_targets})
+endif()
 add_library(tally_static STATIC EXCLUDE_FROM_ALL ${objects})
 add_library(Tally::tally ALIAS tally)
 target_link_options(tally PRIVATE LINKER:--build-id=sha1) # src/base/system/build.c reads it

@@ -33,7 +33,10 @@ install(FILES ${PROJECT_BINARY_DIR}/TallyConfig.cmake
 file(RELATIVE_PATH TALLY_PREFIX /${pkgconfig_dir} /)
 if(TALLY_IS_STATIC)
   set(TALLY_REQUIRES "${TALLY_MODULES}")
-  string(REPLACE ";" " " TALLY_LIBS "${MPI_C_LIBRARIES} -lm -pthread -lc")
+  string(REPLACE ";" " " TALLY_LIBS "${MPI_C_LIBRARIES} -ldl -lm -pthread -lc")
+  if(NOT built_onednn STREQUAL none) # it has no pkg-config file
+    string(PREPEND TALLY_LIBS "${ONEDNN_LIBRARY} ")
+  endif()
 endif()
 if(TALLY_DOUBLE)
   set(TALLY_CFLAGS -DTALLY_DOUBLE)

@@ -18,6 +18,8 @@ tally_check(install_part TIER all USES mpich COMMAND ${here}/check-part ${PROJEC
   NEEDS tally ENVIRONMENT CC=${CMAKE_C_COMPILER} SECONDS 30)
 tally_check(install_compat-first TIER quick NEEDS tally_product SECONDS 15
   COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR} 1 ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
+tally_check(install_static TIER all COMMAND ${here}/check-static ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
+  NEEDS tally_product ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment} SECONDS 60)
 tally_check(install_compat TIER ci NEEDS tally_product SECONDS 70 COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR}
   ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
 tally_check(install_compat-python TIER ci USES torch debian-torch NEEDS tally_product SECONDS 70

@@ -14,5 +14,5 @@ if(DEFINED BUILD_SHARED_LIBS OR NOT "${CMAKE_BUILD_TYPE}" STREQUAL "")
   message(FATAL_ERROR "Tally sets BUILD_SHARED_LIBS=${BUILD_SHARED_LIBS} or the build type ${CMAKE_BUILD_TYPE}")
 endif()
 
-add_executable(example ${EXAMPLE})
+add_executable(example ${EXAMPLE} own_names.c)
 target_link_libraries(example PRIVATE Tally::tally)
