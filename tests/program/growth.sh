@@ -8,7 +8,8 @@ if nm "$TALLY" 2>/dev/null | grep -q __asan_init; then
     exit 77
 fi
 
-small="--data digits --model softmax --batch 8 --rate 0.001 --log-every 100000 --seed 3 --threads 1 --quiet --json"
+# Without --quiet, both runs search for faster flags, whatever their duration.  That takes memory once.
+small="--data digits --model softmax --batch 8 --rate 0.001 --log-every 100000 --seed 3 --threads 1 --json"
 
 # grows RANKS OPTIONS...
 grows() {

@@ -354,6 +354,7 @@ def check_layers():
     used = set(re.findall(r"^\s*(\w+)", "\n".join(NETS.values()), flags=re.M))
     missing = kinds_of_layers() - used - {"branch"}  # which shortcut makes
     missing -= {"class_token", "first_token", "normalize"}  # classifiers.py exports those
+    missing -= {"embedding_bag"}  # and sparse_optimizers.py this one
     assert not missing, f"no net here has {missing}"
 
 
