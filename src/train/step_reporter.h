@@ -7,9 +7,10 @@
 #include "tally/run.h"
 
 typedef struct step_reporter {
-    tally_run *run; /* private to step_reporter.c */
-    uint64_t first; /* steps before the start or resume */
-    double begun;   /* tally_now at the start or resume */
+    tally_run *run;     /* private to step_reporter.c */
+    uint64_t first;     /* steps before the start or resume */
+    double begun;       /* tally_now at the start or resume */
+    uint64_t completed; /* steps, as far as the trainer has announced them */
 } step_reporter;
 
 step_reporter step_reporter_open(tally_run *run);
@@ -20,6 +21,9 @@ uint64_t step_reporter_total(const step_reporter *r);
 
 /* Whether a signal or the run asks the trainer to stop. */
 bool step_reporter_wants_stop(const step_reporter *r);
+
+/* Steps up to `completed` wait to be reported.  They share the time since the last report. */
+void step_reporter_announce(step_reporter *r, uint64_t completed);
 
 /* Reports that `done` steps are complete.  Collective over the ranks that hold weights. */
 tally_status step_reporter_report(step_reporter *r, uint64_t done,

@@ -101,6 +101,9 @@ assert expected["better_flags"] in run["said"]
 near(expected["better_seconds"], train(expected["better_ranks"], SLOW, expected["better_flags"]))
 for flags in ("--strategy async", "--pipeline 2", "--strategy pdadmm", "--steps 1"):
     assert train(2, SLOW, flags)["forecast"]["speedup"] < 1.2, flags
+# A server that also computes reports many steps at once.
+run = train(8, f"{FAST},speeds=0.02x1x1x1x1x1x1x1", "--strategy async --steps 100", 2e7)
+near(run["forecast"]["expected_seconds"], run)
 
 # The benchmarks.
 rows = json.loads(tally(f"bench scaling {JOB} --strategy auto --hosts 4 --link 1mbit,1000ms --json").stdout)["rows"]

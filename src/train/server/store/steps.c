@@ -37,6 +37,7 @@ static tally_status report_step(tally_store *s, bool stop)
         note.score = s->scores[note.step % SCORES_KEPT];
         s->scores[note.step % SCORES_KEPT] = (tally_score){0};
         note.rate = tally_schedule_rate(s->job->schedule, note.step++);
+        step_reporter_announce(&s->reporter, tally_store_step(s));
     }
     TALLY_TRY(tally_store_tell_servers(s, &s->wire->steps, &note));
     return observe(s, &note);
