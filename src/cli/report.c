@@ -14,7 +14,7 @@ static const char usage[] =
     "Compares up to 64 run folders of tally train --output; unreadable ones are skipped.\n"
     "Writes one self-contained file: loss and accuracy against steps, time and bytes; time\n"
     "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
-    "command lines. Plots need gnuplot (Debian: gnuplot-nox).\n\n"
+    "command lines. Plots other than learning curves need gnuplot.\n\n"
     "Without --output the file is report.html, which is also sent to a pipe. Markdown goes to\n"
     "standard output, and so does HTML if that is redirected to a file.\n\n";
 

@@ -22,7 +22,7 @@ python_block "$page" >int4.py
 awk '/^```/ { fenced = !fenced } !fenced && /^    /' "$page" | sed 's/--html/--json &/' >commands
 timeout 600 bash -eu commands >out 2>err || fail "the tutorial: $(<err)"
 python3 - <<'END' || fail "the tutorial's result: $(<out)"
-import json, shutil
+import json
 result, page = json.loads(open("out").readline()), open("int4.html").read()
 rows = {row["strategy"]: row for row in result["rows"]}
 assert rows["int4"]["bytes_sent"] == 3 * (4 + result["weights"] // 2) > rows["vote"]["bytes_sent"] > rows["topk"]["bytes_sent"]
@@ -30,7 +30,7 @@ for row in rows.values():
     last = result["curves"][row["strategy"]][-1]
     assert row["target_s"] > 0 and last["accuracy"] >= result["target"] and row["strategy"] in page
     assert abs(last["bytes"] / last["step"] / row["bytes_sent"] - 1) < 0.05
-assert not shutil.which("gnuplot") or ("Accuracy against bytes sent" in page and "Accuracy against time" in page)
+assert "Accuracy against bytes sent" in page and "Accuracy against time" in page
 END
 tally export runs/int4 -o int4.onnx || fail "export"
 

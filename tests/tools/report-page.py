@@ -5,7 +5,6 @@ Then the first page is spoilt in several ways, and each must be found."""
 import os
 import pathlib
 import re
-import shutil
 import struct
 import sys
 import zlib
@@ -13,7 +12,6 @@ import zlib
 import browser
 
 AXE = pathlib.Path(sys.argv[1]).read_text(encoding="utf-8")
-DRAWS = shutil.which("gnuplot") is not None
 WIDTHS = 1280, 390
 GROUND = {"light": (255, 255, 255), "dark": (15, 19, 24)}
 
@@ -180,7 +178,7 @@ def appearance_faults(page):
     faults = read_aloud(page)
     for scheme in "light", "dark":
         page.show(scheme)
-        faults += look(page, scheme) if DRAWS else []
+        faults += look(page, scheme)
         faults += [f"in {scheme}: {fault}" for fault in check(page)]
     page.show("dark", "print")
     if page.evaluate("getComputedStyle(document.body).backgroundColor") != "rgb(255, 255, 255)":
@@ -216,8 +214,8 @@ def narrow_faults(chromium, path):
 # How the first page is spoilt, and what must be said of it then.
 SPOILT = [
     (r'aria-labelledby="p1-title p1-text">\n<title.*?</desc>', 'aria-labelledby="p1-title p1-text">',
-     ["has no words"] * DRAWS + ["svg-img-alt"] * bool(DRAWS and AXE)),
-    (r"var\(--c0\)", "var(--ground)", ["is not drawn in"] * DRAWS),
+     ["has no words"] + ["svg-img-alt"] * bool(AXE)),
+    (r"var\(--c0\)", "var(--ground)", ["is not drawn in"]),
     (r"--soft: #57606a", "--soft: #c0c4c8", ["color-contrast"] * bool(AXE)),
     (r'<html lang="en">', "<html>", ["the language is not said"]),
     (r"<caption[^>]*>.*?</caption>", "", ["no caption"]),

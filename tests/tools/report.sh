@@ -28,12 +28,13 @@ report sums votes -o tables.md
 report sums --format markdown -o tables.txt
 PATH=/nowhere "$TALLY" report sums -o plain.html 2>err || fail "without gnuplot: $(cat err)"
 grep -q "apt-get install gnuplot-nox" err || fail "nothing said of gnuplot: $(cat err)"
-grep -q "gnuplot-nox" plain.html || fail "the page does not say why it has no pictures"
+grep -q "gnuplot-nox" plain.html || fail "the page does not say why plots are missing"
+grep -q '<title id="[^"]*">Loss against bytes sent' plain.html || fail "no learning curves without gnuplot"
 mkdir broken
 printf '#!/bin/sh\nexit 3\n' >broken/gnuplot
 chmod +x broken/gnuplot
 PATH=$PWD/broken:$PATH "$TALLY" report sums -o broken.html 2>err || fail "a broken gnuplot: $(cat err)"
-grep -q "gnuplot failed: .*; the report has tables only" err || fail "nothing said of a broken gnuplot: $(cat err)"
+grep -q "gnuplot failed: .*; the report plots only learning curves" err || fail "nothing said of a broken gnuplot: $(cat err)"
 cmp -s plain.html broken.html || fail "a broken gnuplot gives another page than none"
 
 cat >check.py <<'PYTHON'
@@ -79,7 +80,7 @@ for table in root.iter("table"):
     for row in table.findall("tbody/tr"):
         assert len(row) == len(heads) and row[0].attrib["scope"] == "row", caption
 pictures = [n for n in every if local(n) == "svg"]
-assert len(pictures) >= 12 if shutil.which("gnuplot") else not pictures
+assert len(pictures) >= (12 if shutil.which("gnuplot") else 6)
 for picture in pictures:
     assert picture.attrib["role"] == "img"
     assert len(words(picture[0])) > 3 and len(words(picture[1])) > 20, words(picture[1])
@@ -200,7 +201,7 @@ assert any(words(n) == hostile for n in tables["Confusion matrix of evil <b>"].i
 assert any(words(n) == "evil <b>" for n in every if local(n) == "th")
 assert any(f"'--{hostile}'" in words(n) for n in every if local(n) == "code")
 plain = tree.parse("plain.html").getroot()
-assert not list(plain.iter("{http://www.w3.org/2000/svg}svg")) and len(list(plain.iter("table"))) > 5
+assert len(list(plain.iter("{http://www.w3.org/2000/svg}svg"))) >= 6 and len(list(plain.iter("table"))) > 5
 
 # Markdown: the same tables, as many cells in every row.
 markdown = open("tables.md", encoding="utf-8").read()
@@ -281,7 +282,7 @@ for line in lines:
     print(json.dumps(dict(zip(("step", "name", "value"), line))))
 PYTHON
 report odd -o odd.html
-grep -q "alike against steps" odd.html || ! command -v gnuplot >/dev/null || fail "no picture of what hardly moves"
+grep -q "alike against steps" odd.html || fail "no picture of what hardly moves"
 grep -q ">metric 29 of odd<" odd.html || fail "no table of the last of many metrics"
 ! grep -q ">metric 29 against steps<" odd.html || fail "a picture of each of many metrics"
 report sums wild wide more-sums "${many[@]}" -o many.html

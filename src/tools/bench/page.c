@@ -71,7 +71,7 @@ static tally_status write_ranking(html_page *p)
             "Throughput ignores convergence; --target ranks by the time to an accuracy.");
     html_table(p, "Medians, the fastest strategy first", false,
                has_target(p) ? by_target : by_speed);
-    if (!has_target(p) || !p->report.draws) return TALLY_OK;
+    if (!has_target(p)) return TALLY_OK;
     sheet_say(s, "The curves show the first run of each strategy.");
     return html_curves(p, &(report_chart){is_by_loss(p) ? "Loss" : "Accuracy",
                                           {metric},

@@ -24,7 +24,7 @@ static void judge(doctor *d, const void *all)
 
     if (r->complaint[0])
         doctor_say(d, DOCTOR_WARNING, "apt-get install gnuplot-nox",
-                   "tally report cannot draw plots: %s", r->complaint);
+                   "tally report can plot only learning curves: %s", r->complaint);
     else
         doctor_say(d, DOCTOR_OK, NULL, "gnuplot is available for tally report");
 }

@@ -62,7 +62,7 @@ void report_write_colours(report_page *p)
     const char *names[PLOT_RUNS];
     size_t colours[PLOT_RUNS];
 
-    if (!p->draws || p->count <= PLOT_RUNS) return;
+    if (p->sheet.style != REPORT_HTML || p->count <= PLOT_RUNS) return;
     sheet_say(&p->sheet, "%s  Point at a line to see which run it is.",
               p->groups ? "Runs of one color share the setting shown in the legend."
                         : "Colors repeat after eight runs.");

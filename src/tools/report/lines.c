@@ -4,6 +4,7 @@
  * ends of the lines, moved apart where the ends lie together. */
 
 #include "base/scalar.h"
+#include "tools/report/line_svg.h"
 #include "tools/report/page.h"
 
 #include <math.h>
@@ -21,10 +22,11 @@ typedef enum axis { BY_STEP, BY_SECONDS, BY_BYTES } axis;
 
 static const struct {
     const char *metric, *over, *label;
+    line_unit unit;
 } axes[] = {
-    {NULL,                  "steps",      "steps"               },
-    {"train/seconds",       "time",       "training time (s)"   },
-    {"exchange/bytes_sent", "bytes sent", "bytes sent by rank 0"},
+    {NULL,                  "steps",      "steps",                LINE_COUNT },
+    {"train/seconds",       "time",       "training time (s)",    LINE_NUMBER},
+    {"exchange/bytes_sent", "bytes sent", "bytes sent by rank 0", LINE_BYTES },
 };
 
 /* What a metric is called in a picture that says "loss" already. */
@@ -205,14 +207,6 @@ static int by_height(const void *a, const void *b)
     return (x->at > y->at) - (x->at < y->at);
 }
 
-static double height_of(const panel *p, double y)
-{
-    double height = p->log_y ? log(y / p->y[0]) / log(p->y[1] / p->y[0])
-                             : (y - p->y[0]) / (p->y[1] - p->y[0]);
-
-    return fmin(height, 1);
-}
-
 /* A line's height apart, from the foot up; then down again from the top. */
 static void move_apart(name *names, size_t n)
 {
@@ -234,29 +228,32 @@ static bool is_named(const panel *p, size_t k)
     return k == 0 || p->curves[k - 1].run != p->curves[k].run;
 }
 
-/* Word @i@ is that of run i; @m + page->count@ that of metric m. */
-static void add_names(const panel *p, tally_strbuf *script)
+static const char *name_of(const panel *p, const curve *c)
+{
+    return p->page->count == 1 ? metric_word(p->chart, c->metric)
+                               : p->page->label[c->run];
+}
+
+static void add_names(const panel *p, const line_frame *f, tally_strbuf *svg)
 {
     name names[CURVES_MOST];
     size_t n = 0;
 
-    for (size_t k = 0; k < p->count; k++)
+    for (size_t k = 0; k < p->count; k++) {
+        const double last = p->curves[k].y[p->curves[k].count - 1];
+
         if (is_named(p, k))
-            names[n++] =
-                (name){k, height_of(p, p->curves[k].y[p->curves[k].count - 1])};
+            names[n++] = (name){k, fmin(line_axis_fraction(&f->y, last), 1)};
+    }
     move_apart(names, n);
     for (size_t i = 0; i < n; i++) {
         const curve *k = &p->curves[names[i].curve];
-        bool alone = p->page->count == 1;
 
-        report_add(script,
-                   "set label '@%zu@' at graph 1.035, graph %.4f left tc rgb '%s'\n",
-                   alone ? 1 + k->metric : k->run, names[i].at,
-                   plot_colour(p->page->colour[k->run]));
+        line_svg_label(svg, f, names[i].at, p->page->colour[k->run], name_of(p, k));
     }
 }
 
-/* ---- the script ---- */
+/* ---- the chart ---- */
 
 /* Where the names begin, 0..1 of the width. */
 static double right_margin(const panel *p)
@@ -264,38 +261,25 @@ static double right_margin(const panel *p)
     size_t longest = 0;
 
     for (size_t k = 0; k < p->count; k++) {
-        const curve *c = &p->curves[k];
-        const char *word = p->page->count == 1 ? metric_word(p->chart, c->metric)
-                                               : p->page->label[c->run];
+        const char *word = name_of(p, &p->curves[k]);
 
         if (is_named(p, k) && plot_width(word) > longest) longest = plot_width(word);
     }
     return 0.96 - (double)longest / PLOT_WIDTH;
 }
 
-/* Characters of the longest number beside the axis. */
-static size_t longest_tick(const panel *p)
+static line_frame frame_of(const panel *p)
 {
-    double step = p->log_y ? 1 : plot_tick(p->y[1] - p->y[0], 5);
-    double first = p->log_y ? log10(p->y[0]) : p->y[0] / step;
-    double last = p->log_y ? log10(p->y[1]) : p->y[1] / step;
-    size_t most = 1;
+    const line_axis x = {p->x[0], p->x[1], p->log_x, axes[p->by].unit};
+    const line_axis y = {p->y[0], p->y[1], p->log_y,
+                         p->chart->share ? LINE_PERCENT : LINE_NUMBER};
 
-    for (double i = ceil(first); i <= last; i++) {
-        char text[32];
-        int n = snprintf(text, sizeof text, "%g", p->log_y ? pow(10, i) : i * step);
-
-        if ((size_t)n > most) most = (size_t)n;
-    }
-    return most + p->chart->share;
-}
-
-/* Where the axis stands, 0..1 of the width. */
-static double left_margin(const panel *p)
-{
-    double numbers = 20 + PLOT_DIGIT * (double)longest_tick(p);
-
-    return fmax(0.13, numbers / PLOT_WIDTH);
+    return (line_frame){.x = x,
+                        .y = y,
+                        .left = fmax(0.13 * PLOT_WIDTH, 20 + line_axis_label_width(&y)),
+                        .right = right_margin(p) * PLOT_WIDTH,
+                        .top = 0.05 * HEIGHT,
+                        .bottom = 0.8 * HEIGHT};
 }
 
 /* Seconds of a virtual clock are called so. */
@@ -310,57 +294,22 @@ static const char *label_of(const panel *p)
                                        : "seconds, some simulated";
 }
 
-static void add_axes(const panel *p, tally_strbuf *script)
+static void add_elements(const panel *p, tally_strbuf *svg)
 {
-    report_add(script,
-               "set lmargin at screen %.3f\nset rmargin at screen %.3f\n"
-               "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
-               "set xlabel '%s%s' offset 0, 0.4 tc rgb '#010101'\n"
-               "set xrange [%.10g:%.10g]\nset yrange [%.10g:%.10g]\n",
-               left_margin(p), right_margin(p), label_of(p),
-               p->log_x ? " (logarithmic)" : "", p->x[0], p->x[1], p->y[0], p->y[1]);
-    if (p->log_x) report_add(script, "set logscale x\n");
-    if (p->log_y)
-        report_add(script, "set logscale y\nset format y '%%.3g'\n");
-    else
-        report_add(script, "set ytics %.10g\n", plot_tick(p->y[1] - p->y[0], 5));
-    double tick = plot_tick(p->x[1] - p->x[0], 4);
-    if (!p->log_x)
-        report_add(script, "set xtics %.10g\n",
-                   p->by == BY_STEP ? fmax(1, tick) : tick);
-    if (p->chart->share) report_add(script, "set format y '%%g%%%%'\n");
-    if (p->by == BY_BYTES) report_add(script, "set format x '%%.0s %%cB'\n");
-}
+    const line_frame f = frame_of(p);
+    char label[64];
 
-/* A line of points; a lone point is a dot. */
-static void add_data(const panel *p, tally_strbuf *script)
-{
+    snprintf(label, sizeof label, "%s%s", label_of(p),
+             p->log_x ? " (logarithmic)" : "");
+    line_svg_axes(svg, &f, label);
     for (size_t k = 0; k < p->count; k++) {
         const curve *c = &p->curves[k];
 
-        report_add(script, "$c%zu << EOD\n", k);
-        for (size_t i = 0; i < c->count; i++)
-            report_add(script, "%.10g %.10g\n", c->x[i], c->y[i]);
-        report_add(script, "EOD\n");
+        line_svg_series(svg, &f,
+                        &(line_series){p->page->label[c->run], p->page->colour[c->run],
+                                       c->metric, c->count, c->x, c->y});
     }
-}
-
-static void add_curves(const panel *p, tally_strbuf *script)
-{
-    static const char *const strokes[CHART_METRICS_MOST] = {"1", "(9,5)", "(2,4)"};
-
-    for (size_t k = 0; k < p->count; k++) {
-        const curve *c = &p->curves[k];
-
-        report_add(script, "%s$c%zu with ", k ? ", " : "plot ", k);
-        if (c->count == 1)
-            report_add(script, "points pt 7 ps 0.8");
-        else
-            report_add(script, "lines lw 2.2 dt %s", strokes[c->metric]);
-        report_add(script, " lc rgb '%s' title '@%zu@'",
-                   plot_colour(p->page->colour[c->run]), c->run);
-    }
-    report_add(script, "\n");
+    add_names(p, &f, svg);
 }
 
 /* "vote, train/loss: 2.3 at 20, 0.12 at 60. " */
@@ -379,14 +328,9 @@ static void describe(const panel *p, tally_strbuf *text)
 
 static tally_status draw(report_page *page, panel *p)
 {
-    const char *words[REPORT_RUNS_MOST + CHART_METRICS_MOST];
     char title[128], note[192];
-    report_plot plot = {.height = HEIGHT, .title = title, .words = words};
+    report_plot plot = {.height = HEIGHT, .title = title};
 
-    for (size_t i = 0; i < page->count; i++)
-        words[i] = page->label[i];
-    for (size_t m = 0; m < CHART_METRICS_MOST; m++)
-        words[page->count + m] = metric_word(p->chart, m);
     snprintf(title, sizeof title, "%s against %s", p->chart->title, axes[p->by].over);
     describe(p, &plot.description);
     snprintf(note, sizeof note, "%s%s",
@@ -394,10 +338,7 @@ static tally_status draw(report_page *page, panel *p)
              p->cut
                  ? "Values far above those of the other runs appear only in the tables."
                  : "");
-    add_axes(p, &plot.script);
-    add_names(p, &plot.script);
-    add_data(p, &plot.script);
-    add_curves(p, &plot.script);
+    add_elements(p, &plot.elements);
     return report_draw(page, &plot, title, note);
 }
 
@@ -418,7 +359,7 @@ tally_status report_draw_lines(report_page *page, const report_chart *chart)
 {
     axis last = chart->by_step_alone ? BY_STEP : BY_BYTES;
 
-    if (!page->draws) return TALLY_OK;
+    if (page->sheet.style != REPORT_HTML) return TALLY_OK;
     for (axis by = BY_STEP; by <= last; by++)
         TALLY_TRY(draw_panel(page, chart, by));
     return TALLY_OK;

@@ -92,7 +92,7 @@ static tally_status write_chart(report_page *p, const report_chart *chart,
         sheet_say(s, "No values have been logged yet.");
         return TALLY_OK;
     }
-    if (p->draws) {
+    if (s->style == REPORT_HTML) {
         sheet_say(s, "%s", strokes);
         report_write_colours(p);
         sheet_pictures_begin(s);
@@ -167,7 +167,7 @@ static tally_status draw_others(report_page *p)
 
 static tally_status write_others(report_page *p)
 {
-    if (p->draws) TALLY_TRY(draw_others(p));
+    if (p->sheet.style == REPORT_HTML) TALLY_TRY(draw_others(p));
     sheet_tables_begin(&p->sheet);
     for (size_t i = 0; i < p->metric_count; i++) {
         report_chart chart = {.title = p->metrics[i], .metrics = {p->metrics[i]}};
@@ -248,8 +248,10 @@ tally_status report_page_write(report_page *p)
     write_title(p);
     write_contents(p);
     if (s->style == REPORT_HTML && !p->draws)
-        sheet_say(s, "This report has no plots because gnuplot was missing or failed; "
-                     "Debian's package is gnuplot-nox.");
+        sheet_say(
+            s,
+            "This report plots only learning curves because gnuplot was missing or failed; "
+            "Debian's package is gnuplot-nox.");
     if (p->left_out)
         sheet_say(s, "Left out, since %s cannot be read: %s.",
                   p->left_out == 1 ? "it" : "they", tally_strbuf_text(&p->reasons).at);

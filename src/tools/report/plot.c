@@ -217,14 +217,24 @@ static void dress(const report_plot *p, const char *at, const char *end,
     }
 }
 
-static tally_status add_svg(const report_plot *p, const char *raw, tally_strbuf *svg)
+static tally_status run_script(report_plot *p)
 {
-    const char *begin = raw ? strstr(raw, "<g id=\"gnuplot_canvas\">") : NULL;
+    TALLY_SCOPED_STRBUF raw = {0};
+
+    TALLY_TRY(run_gnuplot(p, &raw));
+    const char *begin = raw.at ? strstr(raw.at, "<g id=\"gnuplot_canvas\">") : NULL;
     const char *end = begin ? strstr(begin, "</svg>") : NULL;
 
     if (!end)
         return TALLY_FAIL(
             FILE, "gnuplot produced no SVG; check that it supports the svg terminal");
+    dress(p, begin, end, &p->elements);
+    return TALLY_OK;
+}
+
+static tally_status add_svg(const report_plot *p, tally_strbuf *svg)
+{
+    TALLY_TRY(tally_strbuf_status(&p->elements));
     report_add(svg,
                "<svg xmlns=\"http://www.w3.org/2000/svg\" "
                "xmlns:xlink=\"http://www.w3.org/1999/xlink\" viewBox=\"0 0 %d %d\" "
@@ -235,18 +245,18 @@ static tally_status add_svg(const report_plot *p, const char *raw, tally_strbuf 
     report_add(svg, "</title>\n<desc id=\"p%d-text\">", p->number);
     if (p->description.at) report_add_escaped(svg, p->description.at);
     report_add(svg, "</desc>\n");
-    dress(p, begin, end, svg);
+    tally_strbuf_add(svg, p->elements.at, p->elements.n);
     report_add(svg, "</svg>\n");
     return tally_strbuf_status(svg);
 }
 
 tally_status report_plot_draw(report_plot *p, tally_strbuf *svg)
 {
-    TALLY_SCOPED_STRBUF raw = {0};
     tally_status status = tally_strbuf_status(&p->script);
 
-    if (!status) status = run_gnuplot(p, &raw);
-    if (!status) status = add_svg(p, raw.at, svg);
+    if (!status && p->script.n) status = run_script(p);
+    if (!status) status = add_svg(p, svg);
+    tally_strbuf_close(&p->elements);
     tally_strbuf_close(&p->script);
     tally_strbuf_close(&p->description);
     return status;

@@ -27,6 +27,7 @@ typedef struct report_plot {
     const char *const *words; /* of the script's "@0@", "@1@", ...: see below */
     int height;               /* PLOT_WIDTH is the width */
     tally_strbuf script;      /* owned: how gnuplot draws it, but for the head */
+    tally_strbuf elements;    /* owned: finished SVG, in place of a script */
     tally_strbuf description; /* owned: what there is to see, for those who do not */
 } report_plot;
 

@@ -74,14 +74,15 @@ static void label_runs(report_page *p)
 
 /* ---- reading and writing ---- */
 
-/* Without a working gnuplot the page has tables only. */
+/* Without a working gnuplot the page plots only learning curves. */
 static tally_status find_gnuplot(report_page *p)
 {
     if (p->sheet.style != REPORT_HTML) return TALLY_OK;
     tally_status status = report_plot_try();
     p->draws = status == TALLY_OK;
     if (status == TALLY_OK || status == TALLY_MEMORY) return status;
-    fprintf(stderr, "tally: %s; the report has tables only\n", tally_error_sentence());
+    fprintf(stderr, "tally: %s; the report plots only learning curves\n",
+            tally_error_sentence());
     tally_error_clear();
     return TALLY_OK;
 }

@@ -158,7 +158,8 @@ static tally_status write_page(html_page *p, const html_section *sections,
     sheet_contents(s, links);
     p->report.draws = report_plot_try() == TALLY_OK;
     if (!p->report.draws)
-        sheet_say(s, "This page has no plots: %s.", tally_error_sentence());
+        sheet_say(s, "Plots other than learning curves are left out: %s.",
+                  tally_error_sentence());
     for (size_t i = 0; sections[i].id; i++) {
         sheet_section(s, sections[i].id, sections[i].title);
         TALLY_TRY(sections[i].write(p));
