@@ -17,6 +17,7 @@
 #include "comm/collective/blocking.h"
 #include "parallel/plugin/plugins.h"
 #include "run/config/config.h"
+#include "run/config/names.h"
 #include "run/weights/hub.h"
 
 #include <stdio.h>
@@ -178,28 +179,39 @@ static void quote(const char *line, int at, char value[VALUE_MOST])
              (int)strcspn(line + first, "\n"), line + first);
 }
 
-/* The first option that differs, as the one sees it who differs. */
+/* The first option that differs.  Those that the recipe derives from others come last. */
+static const char *find_difference(const char *mine, const char *theirs)
+{
+    const char *derived = NULL;
+
+    for (const tally_option *o = tally_config_about.options; o->name; o++) {
+        if (find_parting(find_value(mine, o->name), find_value(theirs, o->name)) < 0)
+            continue;
+        if (!tally_config_field_is_of(o->name, "rule schedule rate warmup"))
+            return o->name;
+        if (!derived) derived = o->name;
+    }
+    return derived;
+}
+
 static void contrast_options(const identity *all, int r, const char *mine,
                              const char *theirs, char *sentence, size_t most)
 {
     char who[96], whom[96], a[VALUE_MOST] = "", b[VALUE_MOST] = "";
-    const tally_option *o = tally_config_about.options;
+    const char *name = find_difference(mine, theirs);
 
-    for (; o->name; o++) {
-        const char *own = find_value(mine, o->name),
-                   *other = find_value(theirs, o->name);
-        int at = find_parting(own, other);
+    if (name) {
+        const char *own = find_value(mine, name), *other = find_value(theirs, name);
+        const int at = find_parting(own, other);
 
-        if (at < 0) continue;
         quote(own, at, a);
         quote(other, at, b);
-        break;
     }
     snprintf(sentence, most,
              "%s has %s=%s, %s has %s=%s; start all ranks with the same "
              "options",
-             name_rank(all, r, 0, who), o->name ? o->name : "option", a,
-             name_rank(all, 0, r, whom), o->name ? o->name : "option", b);
+             name_rank(all, r, 0, who), name ? name : "option", a,
+             name_rank(all, 0, r, whom), name ? name : "option", b);
 }
 
 /* The options of rank 0 to all, then what rank r makes of them. */
