@@ -47,6 +47,13 @@ wait_for() {
     fail "not $1 after $2 s: $(tail -n 3 "tally-$id.log")"
 }
 
+# Slurm delays a requeued job by two minutes, and may not start it at the first request.
+has_started() {
+    "$slurm" run scontrol show job "$id" | grep -q "JobState=PENDING " || return 0
+    "$slurm" run scontrol update "JobId=$id" StartTime=now
+    return 1
+}
+
 RUN=srun submit train.sbatch --exchange ordered --quiet
 wait_for COMPLETED 60
 RUN=mpirun submit mpirun.sbatch --exchange ordered --quiet
@@ -63,7 +70,7 @@ for ((i = 0; i < 100; i++)); do
 done
 "$slurm" run scancel --signal=USR1 "$id"
 wait_for PENDING 20
-"$slurm" run scontrol update "JobId=$id" StartTime=now # Slurm would wait two minutes
+await has_started
 wait_for COMPLETED 60
 "$slurm" run scontrol show job "$id" | grep -q "Restarts=1 " || fail "it did not start again"
 whole=$(ranks 4 train --data digits --model mlp:hidden=64 --epochs 200 --exchange ordered \
@@ -84,7 +91,8 @@ for pid in $(pgrep -x tally); do
 done
 wait_for PENDING 20
 "$slurm" run scontrol update NodeName=n2 State=DRAIN Reason=away
-"$slurm" run scontrol update "JobId=$id" NumNodes=1-2 NumTasks=2 StartTime=now
+"$slurm" run scontrol update "JobId=$id" NumNodes=1-2 NumTasks=2
+await has_started
 wait_for COMPLETED 60
 "$slurm" run scontrol show job "$id" | grep -q "NumNodes=1 " || fail "it did not go on with one node"
 [ "$(said lost)" = "$whole" ] || fail "with a lost process $(said lost), without $whole"
