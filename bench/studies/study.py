@@ -287,13 +287,6 @@ def search(cost, start, moves, trials):
     return min(tried, key=tried.get)
 
 
-def search_rate(score, start, trials):
-    """The learning rate of the greatest score among so many that are powers of 2 times start."""
-    def rate(point):
-        return float(f"{start * 2 ** point[0]:.4g}")
-    return rate(search(lambda point: -score(rate(point)), (0,), [(-1,), (1,)], trials))
-
-
 def probe(tally, run, *probes):
     """What `tally probe` finds at the newest weights of a run: {"sharpness/lower_bound": 1.5}."""
     words = [word for name in probes for word in ("--probe", name)]

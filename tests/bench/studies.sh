@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # studies.sh SOURCE — bench/studies/codec-accuracy chooses learning rates on the validation set, widens its search,
-# resumes, and reports failures; bench/studies/byzantine reports a divergence.  A stand-in for Tally has its best
-# validation accuracy at 0.2 and its best test accuracy at 0.4, and diverges under the attack nan.
+# resumes, and reports failures; bench/studies/methods reports a divergence.  A stand-in for Tally has its best
+# validation accuracy at 0.2 and its best test accuracy at 0.4, and diverges under the attack alie.
 # bench/studies/prediction-check refuses what it cannot measure.
 set -u
 source=${1:?say where the source is}
@@ -19,14 +19,15 @@ cat >"$work/tally" <<'END'
 #!/usr/bin/env bash
 echo "$*" >>"$(dirname "$0")/calls"
 [[ $* != *--data\ idx:dir=broken* ]] || { echo "tally: a sentence" >&2; exit 3; }
-[[ $* != *--attack\ nan* ]] || { echo "tally: the loss is not finite" >&2; exit 7; }
+[[ $* != *--attack\ alie* ]] || { echo "tally: the loss is not finite" >&2; exit 7; }
 case $* in
 *"--rate 0.2 "*"--validate 0"*) validate=null test=0.97 ;;
 *"--rate 0.2 "*) validate=0.9 test=0.1 ;;
 *"--rate 0.4 "*) validate=0.8 test=0.99 ;;
 *) validate=0.5 test=0.5 ;;
 esac
-echo "{\"validate_accuracy\": $validate, \"test_accuracy\": $test, \"bytes_sent_per_rank_per_step\": 5e5}"
+printf '{"test_loss": 1, "steps": 2, "time": {"total": 3}, "traffic": {"sent": {"total": 4}}, "auto": null, '
+echo "\"validate_accuracy\": $validate, \"test_accuracy\": $test, \"bytes_sent_per_rank_per_step\": 5e5}"
 END
 chmod +x "$work/tally"
 
@@ -61,10 +62,11 @@ has "there is no method fp33"
 runs codec-accuracy 2 --data mnist --methods fp32 --smallest
 [ "$(wc -l <"$work/codec-accuracy.jsonl")" -eq 7 ] || fail "--smallest has recorded its runs"
 
-# Five learning rates and three seeds, without and with the attack.
+# Two seeds of one host, and of eight defenses without an attack and under three.
 touch "$work/train-ubyte"
-runs byzantine 16 --data "$work" --defenses mean --attacks nan --jobs 2
-has '| mean | 50.0 [50.0 to 50.0] (0.5) | 3 of 3 diverged |'
+runs methods 66 byzantine --data "$work" --text /dev/null --seeds 1 2
+has '| 50.0 [50.0 to 50.0] | 2 of 2 diverged | 50.0 [50.0 to 50.0] |'
+runs methods 0 byzantine --data "$work" --text /dev/null --seeds 1 2
 
 # refuses WORDS ARGUMENTS...: prediction-check says so before it makes a host.
 refuses() {
