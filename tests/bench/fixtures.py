@@ -54,6 +54,8 @@ def write_all(folder):
         (folder / "mnist" / file.name.removeprefix("mnist1k-").replace("test", "t10k")).symlink_to(file)
     (folder / "bert").symlink_to(TOP / "tests/golden/classifiers/bert")
     write_lines(folder / "text.txt", (sentence() for _ in range(400)))
+    (folder / "text").mkdir()
+    (folder / "text/tinyshakespeare.txt").symlink_to(folder / "text.txt")
     write_lines(folder / "examples.jsonl", (json.dumps({"prompt": sentence(), "completion": " " + sentence()}) for _ in range(16)))
     write_lines(folder / "labeled.tsv", (f"{sentence()}\t{i % 2}" for i in range(64)))
     write_lines(folder / "sparse.svm", (f"{i % 2} 1:{i % 2 + draw.random()} 2:{draw.random()}" for i in range(16)))
