@@ -5,15 +5,20 @@ import signal
 import sys
 
 
-def main() -> None:
+def find_native() -> str:
+    """The folder tally/native of the installed package."""
     here = os.path.dirname(os.path.realpath(sys.argv[0]))
     # After an installation with --target the package lies beside the script's folder.
     for folder in [os.path.dirname(here), *sys.path]:
-        program = os.path.join(folder, "tally", "native", "tally")
-        if os.path.isfile(program):
-            break
-    else:
-        sys.exit(f"tally: the package tally-mpi is not installed for {sys.executable}")
+        native = os.path.join(folder, "tally", "native")
+        if os.path.isfile(os.path.join(native, "tally")):
+            return native
+    sys.exit(f"tally: the package tally-mpi is not installed for {sys.executable}")
+
+
+def main() -> None:
+    here = os.path.dirname(os.path.realpath(sys.argv[0]))
+    program = os.path.join(find_native(), "tally")
 
     # Without an active virtual environment, the python and mpirun of a launch are those of Tally's own.
     if sys.argv[1:2] in (["launch"], ["cluster"]) and sys.prefix != sys.base_prefix:

@@ -84,8 +84,8 @@ def bundle(wheel: pathlib.Path, environment: pathlib.Path, folder: pathlib.Path,
     run(sys.executable, "-m", "wheel", "unpack", "--dest", work, wheel)
     (tree,) = work.iterdir()
     native = tree / "tally/native"
-    libraries = needed_libraries(native / "libtally-openmpi.so", environment)
-    for file in [*native.glob("*.so"), native / "tally", native / "tally-switch"]:
+    libraries = needed_libraries(next(native.glob("openmpi/libtally.so.*")), environment)
+    for file in [*native.rglob("libtally*"), native / "tally", native / "tally-switch"]:
         run("patchelf", "--remove-rpath", file)
     staged = work / "lib"
     staged.mkdir()

@@ -6,6 +6,8 @@
 
 #include "cli/wheel/loader.h"
 
+#include "tally/tally.h"
+
 #include <dlfcn.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -218,9 +220,11 @@ static void find_launcher(search *s)
 static tally_status open_tally(search *s, const char *folder)
 {
     tally_loaded *loaded = s->result;
-    char name[32];
+    const char *version = TALLY_VERSION;
+    char name[64];
 
-    snprintf(name, sizeof name, "libtally-%s.so", s->abi->name);
+    snprintf(name, sizeof name, "%s/libtally.so.%.*s", s->abi->name,
+             (int)(strrchr(version, '.') - version), version);
     if (!exists(loaded->path, folder, strlen(folder), name))
         return fail(
             s, TALLY_UNSUPPORTED,
