@@ -3,6 +3,7 @@
 # It links LIBRARY, or without that uses the tally-config beside TALLY, as a wheel installs it.
 . "$(dirname "$0")/../program/lib.sh"
 
+unset MPIEXEC # of the tests, with flags; tally launch takes only a program
 root=$(cd "$(dirname "$0")/../.." && pwd)
 if [[ -n ${LIBRARY:-} ]]; then
     flags=("-I$root/include" "$LIBRARY" "-Wl,-rpath,$(dirname "$LIBRARY")")
