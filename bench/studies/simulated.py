@@ -38,7 +38,7 @@ LANGUAGE_MODELS = ("gpt", "lora")
 
 def add_options(p: argparse.ArgumentParser) -> None:
     p.add_argument("--seeds", nargs="+", type=int, default=[31, 32, 33])
-    p.add_argument("--results", type=os.path.abspath, default=os.path.join(study.TOP, "build/speedup.jsonl"),
+    p.add_argument("--results", default=os.path.join(study.TOP, "build/speedup.jsonl"),
                    help="finished runs, which are not repeated")
 
 
@@ -55,7 +55,7 @@ def write_inputs(jobs: list[str]) -> None:
 @contextlib.contextmanager
 def inputs(options: argparse.Namespace, jobs: list[str]) -> Iterator[None]:
     """Changes to a temporary folder with the files that the jobs name."""
-    options.tally = os.path.abspath(options.tally)
+    options.tally, options.results = os.path.abspath(options.tally), os.path.abspath(options.results)
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         os.symlink(options.data, "data")
         try:
