@@ -33,7 +33,7 @@ def _loaded_libmpi() -> str:
     process = ctypes.CDLL(None)
     info = (ctypes.c_char_p * 4)()  # Dl_info, which begins with the file's name
     process.dladdr(process.PMPI_Init, info)
-    return os.path.abspath(os.fsdecode(info[0]))
+    return os.path.abspath(os.fsdecode(info[0] or b""))
 
 
 def _program_flags(native: str) -> list[str]:
