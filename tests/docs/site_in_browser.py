@@ -46,7 +46,7 @@ with browser.Browser() as chromium:
     assert any("distributed/byzantine/" in address for address in found), found
     api = chromium.open(link(home, ".md-nav a", "C API"), width=390)
     assert api.evaluate("document.documentElement.scrollWidth") <= 390
-    header = chromium.open(link(api, "article a", "sync.h"))
+    header = chromium.open(link(api, "article a", "tally_sync"))
     assert "tally_sync_open" in header.evaluate("document.querySelector('article code').textContent")
     for page in home, api, header:
         complaints = [text for text in page.complaints() if not text.startswith((f"asks for {site}", "asks for data:"))]
