@@ -7,6 +7,9 @@ function(tally_warnings target)
     -Wformat=2 -Wnull-dereference -Wswitch-enum -Wno-missing-field-initializers
     $<$<C_COMPILER_ID:Clang>:-Wmissing-variable-declarations>
     $<$<BOOL:${TALLY_WERROR}>:-Werror>)
+  if(CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+    target_compile_options(${target} PRIVATE -Wno-enum-float-conversion) # a rule of C++; in C an enumerator is an int
+  endif()
   if(TALLY_SANITIZE)
     string(REPLACE ";" "," sanitizers "${TALLY_SANITIZE}")
     target_compile_options(${target} PRIVATE -fsanitize=${sanitizers}

@@ -180,7 +180,7 @@ static tally_status write_network(const tally_inference *m, onnx_graph *g,
                                   const onnx_texts *texts, const onnx_sparse *sparse,
                                   onnx_value *x)
 {
-    tally_torch_model tensors;
+    tally_torch_model tensors = {0};
     onnx_translator t = onnx_translator_of(tally_graph_open(TALLY_EVALUATES), &tensors,
                                            g, *x, texts ? 1 : m->source.features);
 

@@ -223,7 +223,7 @@ static void finalize(double timeout)
  * ends the other processes when this one exits. */
 /* After a rank may have been lost, the communicator cannot be freed: that is collective,
  * and MPI may still write to its windows.  This owns it until the process exits. */
-static __attribute__((used)) mpi_state abandoned;
+static __attribute__((used, unused)) mpi_state abandoned;
 
 tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_body body,
                         void *context)
