@@ -88,6 +88,8 @@ def warnings():
                          ("needs more steps", "--compression topk:k=0.001"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
                          ("no learning rate", "--mix gossip"),
+                         ("worker momentum", "--aggregate median"),
+                         ("worker momentum", "--aggregate krum:f=0"),
                          ("its own classes", f"{norm} --batch-norm local"),
                          ("majority", "--shards sizes --strategy vote"),
                          ("drift apart", "--shards dirichlet --strategy diloco"),
@@ -98,6 +100,12 @@ def warnings():
         assert words in run(f"--data digits --dry-run {flags}", 4).stderr, flags
     for flags in f"{norm} --compression bf16", f"--shards labels:k=4 {SERVER}", "--strategy sparseloco --class-weights balanced":
         assert "worse model" not in run(f"--data digits --dry-run {flags}", 4).stderr, flags
+    for flags in "median --optimizer local_momentum", "centered_clip":
+        assert "worse model" not in run(f"--data digits --dry-run --aggregate {flags}", 4).stderr, flags
+    Path("letters.txt").write_text("the quick brown fox jumps over the lazy dog\n" * 1000)
+    gpt = "--data letters.txt --model transformer:layers=1,heads=2,width=32,block=16 --dry-run"
+    for ranks, flags, warns in (16, "diloco", True), (8, "diloco", False), (16, "vote", False), (16, "diloco --steps 2000", False):
+        assert ("more local steps" in run(f"{gpt} --strategy {flags}", ranks).stderr) == warns, (ranks, flags)
     noise = table("noise.csv", [(*(round(rng.gauss(0, 1), 2) for _ in range(20)), int(i % 4 == 0)) for i in range(300)])
     assert "overfitted, so try --early-stop" in run(f"{noise} --validate 0.5 --strategy layerwise --model.hidden 64 --epochs 100", 1).stderr
 

@@ -63,7 +63,8 @@ const tally_rule_ops tally_rule_local_momentum = {
               .paper = "arXiv:2012.10333; arXiv:1905.10936",
               .options = options,
               .options_size = sizeof(local_momentum),
-              .slots = slots},
+              .slots = slots,
+              .brings = "provides worker_momentum"},
     .propose = propose,
     .apply = apply,
 };

@@ -12,7 +12,7 @@
 
 #include <math.h>
 
-enum { SHORT_RUN_STEPS = 2000, MIN_SENDS_PER_WEIGHT = 4 };
+enum { SHORT_RUN_STEPS = 2000, MIN_SENDS_PER_WEIGHT = 4, MAX_LOCAL_WORKERS = 8 };
 
 /* Of the tokens in a global batch, over their squared mean.  It is also about the relative bias of
  * dividing by them. */
@@ -63,6 +63,24 @@ static void check_recipe(const tally_run *run)
         (has(run, "mix") || has(run, "codec") || has(run, "server_ranks")))
         warn(run, "no learning rate is derived for this method",
              "give --lr, which tally tune can find");
+}
+
+static void check_aggregate(const tally_run *run)
+{
+    if (has(run, "variance_sensitive") && has(run, "synchronous") && !has(run, "mix") &&
+        !has(run, "worker_momentum") && !has(run, "sign_updates"))
+        warn(run,
+             "without worker momentum, small attacks harm this rule more than the mean",
+             "use --optimizer local_momentum, or --aggregate centered_clip");
+}
+
+static void check_local_steps(const tally_run *run)
+{
+    if (((const settings *)run->config)->mode.derives && has(run, "averaged_rounds") &&
+        has(run, "tokens") && !has(run, "pretrained_weights") &&
+        run->workers > MAX_LOCAL_WORKERS && run->steps < SHORT_RUN_STEPS)
+        warn(run, "a language model needs more local steps on this many workers",
+             "use fewer ranks, train longer, or use --strategy vote");
 }
 
 static void check_shards(const tally_run *run)
@@ -137,6 +155,8 @@ void run_warn_of_method_limits(const tally_run *run)
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_recipe(run);
+    check_aggregate(run);
+    check_local_steps(run);
     if (tally_sampler_is_partitioned(&run->sampler) && run->workers > 1)
         check_shards(run);
 }
