@@ -134,7 +134,7 @@ static tally_status fill(job_folder *f, bool with_run)
 {
     SCOPED_DESCRIPTOR lock = -1;
     char basis[TALLY_PATH_MOST];
-    bool is_complete = true, exists;
+    bool is_complete = true, exists = false;
 
     TALLY_TRY(receive_manifest(&f->base));
     if (tally_file_exists(f->base_path) && !extends_folder(f)) return TALLY_OK;
