@@ -127,4 +127,9 @@ if [ -n "$MPIEXEC" ]; then
     ! wait $! || fail "a stopped run has the exit code 0"
     [ "$(grep -c "stopped by a signal" err-signal)" = 1 ] || fail "$(<err-signal)"
 fi
+
+# No flags are predicted for ranks that share cores.
+if [ -n "$MPIEXEC" ] && (($(nproc --all) < 8)); then
+    expect 0 "speedup of 8 ranks .*; they share" ranks 8 train --data digits --model mlp:hidden=8 --batch-size 1 --strategy vote
+fi
 finish

@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/transport/virtual/pool.h"
+#include "kernels/machine/topology.h"
 #include "model/net.h"
 #include "run/auto/options.h"
 #include "run/auto/search.h"
@@ -25,6 +26,7 @@
 #include "train/observer.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 static const double min_speedup = 1.2;
@@ -87,7 +89,17 @@ static bool is_all_reduce(const tally_run *run)
            tally_config_is_default("exchange", run->options->exchange);
 }
 
-static void find_better(run_forecast *f, const tally_run *run, auto_conditions *c)
+/* Predictions assume a core for each rank. */
+static bool is_oversubscribed(const tally_run *run)
+{
+    const tally_comm *c = run->comm;
+
+    return c->nodes == 1 && !tally_provides(&c->ops->about, NULL, "simulated_ranks") &&
+           (size_t)c->size > tally_topology_cores();
+}
+
+static void find_better(run_forecast *f, const tally_run *run, auto_conditions *c,
+                        double start)
 {
     if (run_internals_of(run)->choice.flags[0] || auto_assess_methods(c, run->comm))
         return;
@@ -96,10 +108,12 @@ static void find_better(run_forecast *f, const tally_run *run, auto_conditions *
     const auto_plan all = auto_default_plan(c, auto_count_hosts(c));
     /* If all-reduce is slower than predicted, other flags may be too. */
     const double seconds =
-        is_all_reduce(run) ? fmin(f->seconds, all.seconds) : f->seconds;
+        is_all_reduce(run) ? fmin(f->seconds, start + all.seconds) : f->seconds;
 
-    if (best.hosts == 1 || best.cost * min_speedup < seconds)
+    if (best.hosts == 1 || (start + best.cost) * min_speedup < seconds) {
         auto_explain(c, &best, &f->better);
+        f->better.expected_seconds += start;
+    }
 }
 
 static auto_conditions conditions_of(const run_forecast *f, const tally_run *request,
@@ -129,8 +143,9 @@ static void compare_with_plans(run_forecast *f, const tally_run *run, double sta
             &c, samples > 0 ? samples : (double)run->steps * f->load.rows);
 
         if (isfinite(seconds)) f->one_host_seconds = start + seconds;
-        if (isfinite(seconds) && warns(f) && has_time_to_search(run->options))
-            find_better(f, run, &c);
+        if (isfinite(seconds) && warns(f) && has_time_to_search(run->options) &&
+            !is_oversubscribed(run))
+            find_better(f, run, &c, start);
     }
     tally_config_close(&request);
     tally_error_clear();
@@ -145,7 +160,12 @@ static void warn(const run_forecast *f, const tally_run *run)
     char advice[3 * AUTO_FLAGS_MAX] = "", fixed[AUTO_FLAGS_MAX];
     size_t used = 0;
 
-    if (b->flags[0]) {
+    if (is_oversubscribed(run)) {
+        const size_t cores = tally_topology_cores();
+
+        snprintf(advice, sizeof advice, "; they share %zu core%s", cores,
+                 tally_text_plural(cores));
+    } else if (b->flags[0]) {
         const bool replaces = auto_fixed_flags(f->request, fixed, sizeof fixed);
 
         tally_text_append(
