@@ -3,11 +3,12 @@
 import contextlib
 import os
 import select
+import sys
 import threading
 
 os.environ.setdefault("TQDM_POSITION", "-1")  # progress bars also under mpirun, where standard error is a pipe
 
-import huggingface_hub  # noqa: E402
+import huggingface_hub.utils  # noqa: E402
 
 ADVICE = {
     "GatedRepoError": "it is gated; accept its license on the Hub, and run hf auth login",
@@ -31,6 +32,8 @@ def handle(request: dict) -> dict:
         with contextlib.suppress(KeyError):
             return {"refused": ADVICE[type(error).__name__]}
         raise RuntimeError(str(error.__cause__ or error).strip().split("\n")[0][:200]) from None
+    if not huggingface_hub.utils.are_progress_bars_disabled():
+        print("\n", file=sys.stderr, flush=True)  # the cursor is on the line above the last progress bar
     return {"commit": os.path.basename(folder)}
 
 
