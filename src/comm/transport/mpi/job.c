@@ -57,6 +57,7 @@ static void skip_absent_fabrics(void)
         if (access(devices[k], F_OK) == 0) return;
     tally_setting_exclude("pml", "ucx,cm");
     tally_setting_exclude("osc", "ucx"); /* version 5 prints an error for each window */
+    tally_setting_exclude("btl", "ofi"); /* it sleeps for a second when it is closed */
 }
 
 /* Over TCP, Open MPI uses a rendezvous above the eager limit (64 KiB by default).  The
