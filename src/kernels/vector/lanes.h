@@ -103,7 +103,8 @@ static inline tally_lanes tally_lanes_load_some(const tally_real *x, size_t left
 #else
     tally_lanes v = {0};
 
-    memcpy(&v, x, left % TALLY_LANES * sizeof *x); /* GCC 14 misses the bound on left */
+    for (size_t i = 0; i < TALLY_LANES - 1; i++)
+        if (i < left) v[i] = x[i];
     return v;
 #endif
 }
