@@ -65,7 +65,9 @@ CI=true prints 1 skips "^FAILED.* silent" "^1 passed, 1 failed, 3 skipped$"
 
 # The second step's build starts during the tests of the first, and is stopped when its own turn comes.
 prints 0 "earlier double" "^2 passed, 0 failed, 0 skipped$"
-! pgrep --pidfile pid --runstates S,R || fail "the background build is still running"
+# At the lowest priority, a process may wait for a core long after its signal.
+background_build_ended() { ! pgrep --pidfile pid --runstates S,R,D >/dev/null; }
+await background_build_ended
 
 # ---- tiers ----
 
