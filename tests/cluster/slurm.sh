@@ -38,14 +38,9 @@ submit() {
     id=$(sed 's/.* //' out)
 }
 
-# wait_for STATE SECONDS: until the job is in it.
-wait_for() {
-    for ((i = 0; i < 5 * $2; i++)); do
-        "$slurm" run scontrol show job "$id" | grep -q "JobState=$1 " && return
-        sleep 0.2
-    done
-    fail "not $1 after $2 s: $(tail -n 3 "tally-$id.log")"
-}
+# wait_for STATE: until the job is in it.
+wait_for() { await has_state "$1" || tail -n 3 "tally-$id.log" >&2; }
+has_state() { [[ $("$slurm" run scontrol show job "$id") == *"JobState=$1 "* ]]; }
 
 # Slurm delays a requeued job by two minutes, and may not start it at the first request.
 has_started() {
@@ -55,23 +50,20 @@ has_started() {
 }
 
 RUN=srun submit train.sbatch --exchange ordered --quiet
-wait_for COMPLETED 60
+wait_for COMPLETED
 RUN=mpirun submit mpirun.sbatch --exchange ordered --quiet
-wait_for COMPLETED 60
+wait_for COMPLETED
 said() { "$TALLY" eval --checkpoint "$1" --json | field accuracy; }
 [ -n "$(said srun)" ] && [ "$(said srun)" = "$(said mpirun)" ] ||
     fail "job scripts: srun $(said srun), mpirun $(said mpirun)"
 
 # USR1, as --signal sends it: a checkpoint, and another turn that ends the run.
 RUN=long submit train.sbatch --exchange ordered --epochs 200 --quiet --checkpoint-every 5
-for ((i = 0; i < 100; i++)); do
-    [ -e long/checkpoints ] && break
-    sleep 0.2
-done
+await test -e long/checkpoints
 "$slurm" run scancel --signal=USR1 "$id"
-wait_for PENDING 20
+wait_for PENDING
 await has_started
-wait_for COMPLETED 60
+wait_for COMPLETED
 "$slurm" run scontrol show job "$id" | grep -q "Restarts=1 " || fail "it did not start again"
 whole=$(ranks 4 train --data digits --model mlp:hidden=64 --epochs 200 --exchange ordered \
     --threads 1 --quiet --out whole --json | field test_accuracy)
@@ -80,20 +72,17 @@ whole=$(ranks 4 train --data digits --model mlp:hidden=64 --epochs 200 --exchang
 
 # A process dies, and Slurm ends the others: another turn, on one node since the other is away.
 RUN=lost submit train.sbatch --exchange ordered --epochs 200 --quiet --checkpoint-every 5
-for ((i = 0; i < 100; i++)); do
-    compgen -G "lost/checkpoints/step-*[0-9]" >/dev/null && break # whichever is there now
-    sleep 0.2
-done
+await compgen -G "lost/checkpoints/step-*[0-9]" >/dev/null # whichever is there now
 for pid in $(pgrep -x tally); do
     { tr '\0' '\n' <"/proc/$pid/environ" | grep -qx "SLURM_JOB_ID=$id"; } 2>/dev/null || continue
     kill -9 "$pid"
     break
 done
-wait_for PENDING 20
+wait_for PENDING
 "$slurm" run scontrol update NodeName=n2 State=DRAIN Reason=away
 "$slurm" run scontrol update "JobId=$id" NumNodes=1-2 NumTasks=2
 await has_started
-wait_for COMPLETED 60
+wait_for COMPLETED
 "$slurm" run scontrol show job "$id" | grep -q "NumNodes=1 " || fail "it did not go on with one node"
 [ "$(said lost)" = "$whole" ] || fail "with a lost process $(said lost), without $whole"
 finish

@@ -355,28 +355,24 @@ expect 2 "seconds=0 is not in" "$TALLY" bench kernel --seconds 0
 expect 2 "did you mean --threads" "$TALLY" bench kernel --thread 2
 # A rank that is stopped is named when somebody asks, and the bench goes on.
 begin() { # ARGUMENTS: benches <- the processes of rank 0 and 1 of that bench, which can be asked
-    local rank
     mark
     timeout 300 $MPIEXEC -n 2 "$TALLY" bench "$@" >"$work/out" 2>"$work/err" &
     job=$!
-    for ((i = 0; i < 200; i++)); do
-        sleep 0.05
-        benches=()
-        for rank in 0 1; do
-            benches[rank]=$(rank_process $rank) && catches "${benches[rank]}" 12 || continue 2 # SIGUSR2
-        done
-        return
-    done
-    fail "there are no two ranks of: bench $*"
+    await ranks_catch_usr2
 }
-wait_for() { for ((i = 0; i < 200; i++)); do ! grep -q "$1" "$2" || return 0; sleep 0.05; done; fail "no \"$1\""; }
+ranks_catch_usr2() {
+    local rank
+    for rank in 0 1; do
+        benches[rank]=$(rank_process $rank) && catches "${benches[rank]}" 12 || return 1
+    done
+}
 
 if [ -n "$MPIEXEC" ]; then
     begin exchange --exchange ordered --sizes 1MiB --repeats 10000
-    wait_for "^ranks" "$work/out"
+    await grep -q "^ranks" "$work/out"
     kill -STOP "${benches[0]}"
     kill -USR2 "${benches[1]}"
-    wait_for "last collective started" "$work/err"
+    await grep -q "last collective started" "$work/err"
     grep -q "does not respond (stopped)" "$work/err" || fail "SIGUSR2: $(cat "$work/err")"
     kill -CONT "${benches[0]}"
     kill "$job"
@@ -387,7 +383,7 @@ if [ -n "$MPIEXEC" ]; then
         # shellcheck disable=SC2086
         begin $topic --timeout 0.5
         kill -USR2 "${benches[0]}"
-        wait_for "last collective started" "$work/err"
+        await grep -q "last collective started" "$work/err"
         kill -STOP "${benches[1]}"
         wait "$job"
         code=$?
