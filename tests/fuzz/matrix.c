@@ -11,7 +11,14 @@
 #include "fuzz.h"
 
 #include <assert.h>
+#include <float.h>
 #include <math.h>
+
+/* A subnormal float has few digits: its text must round to the same float. */
+static double tolerance(const tally_npy *array, double value)
+{
+    return fmax(1e-6 * fabs(value), array->size < 8 ? (double)FLT_TRUE_MIN / 2 : 0);
+}
 
 static void check_values(tally_matrix *a)
 {
@@ -25,7 +32,8 @@ static void check_values(tally_matrix *a)
             if (k == a->features && a->y.kind == 'U')
                 assert(isnan(value) && cell.n < TALLY_WORD_MOST);
             else if (tally_cell_number(&cell, '.', &again))
-                assert(fabs(again - value) <= 1e-6 * fabs(value));
+                assert(fabs(again - value) <=
+                       tolerance(k < a->features ? &a->x : &a->y, value));
             else
                 assert(!isfinite((tally_real)value));
         }
