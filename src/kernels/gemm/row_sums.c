@@ -22,11 +22,17 @@
 enum {
     VECTORS = 12, /* accumulators */
     STRIP = VECTORS * TALLY_LANES,
-    LINE = 16,          /* floats */
-    MAX_ROWS = 64,      /* of a at a time */
-    MAX_DEPTH = 64,     /* rows of b at a time */
-    BLOCK_VALUES = 6144 /* of b at a time */
+    LINE = 16,                       /* floats */
+    MAX_ROWS = 64,                   /* of a at a time */
+    BLOCK_VALUES = 6144,             /* of b at a time, which stay in the L1 cache */
+    MAX_DEPTH = BLOCK_VALUES / STRIP /* rows of b at a time */
 };
+
+_Static_assert(MAX_DEPTH > 0 && MAX_DEPTH * STRIP <= BLOCK_VALUES,
+               "each row of a block holds at least one strip");
+_Static_assert(BLOCK_VALUES <= UINT16_MAX, "an offset in a block has 16 bits");
+_Static_assert(STRIP % LINE == 0 && VECTORS % 6 == 0,
+               "strips divide without a remainder");
 
 /* The nonzero values in a part of a row of a, and the rows of b that they multiply. */
 typedef struct terms {
