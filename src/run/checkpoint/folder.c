@@ -13,6 +13,7 @@
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -34,6 +35,7 @@ static tally_status prepare(const char *path, bool resume,
     TALLY_TRY(tally_path(inside, "%s/checkpoints", path));
     if (resume && !tally_file_exists(path))
         return TALLY_FAIL(FILE, "cannot resume %s: there is no such folder", path);
+    TALLY_TRY(location_check_folder(path));
     return make(inside);
 }
 

@@ -1,0 +1,26 @@
+/* location.h — what a path on the command line names, and whether a command may write there.
+ * All functions are local, and write nothing. */
+
+#ifndef TALLY_RUN_CHECKPOINT_REWIND_LOCATION_H
+#define TALLY_RUN_CHECKPOINT_REWIND_LOCATION_H
+
+#include "base/file.h"
+
+bool location_is_checkpoint(const char *path);
+bool location_is_run(const char *path);
+
+/* Whether the path, or the target of its links, is RUN/best or RUN/checkpoints/step-N of a run
+ * folder.  That checkpoint need not exist.  run <- RUN, and name <- the rest of the path. */
+bool location_find_run(const char *path, char run[TALLY_PATH_MOST],
+                       char name[TALLY_PATH_MOST]);
+
+/* Returns TALLY_FILE if the files of a run or a search would damage what the folder holds: it is
+ * a checkpoint or another part of a run, a published model, or has files of another program under
+ * the names that a run uses. */
+tally_status location_check_folder(const char *path);
+
+/* Returns TALLY_FILE if writing the file would replace one that a run or a checkpoint needs.  path
+ * may be NULL. */
+tally_status location_check_file(const char *path);
+
+#endif
