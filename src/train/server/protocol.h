@@ -62,6 +62,9 @@ static inline int tally_server_capacity(const server_job *job, int peer)
     return job->overlaps_on_demand && is_local ? 1 : job->in_flight;
 }
 
+/* Whether a reply names the batch of its ticket. */
+bool tally_server_deals_parts(const server_job *job);
+
 /* Signs of life while others may wait for some. */
 enum { BEATS_PER_PATIENCE = 4 };
 
@@ -84,13 +87,15 @@ typedef struct tally_push {
 typedef struct tally_reply {
     uint64_t version, ticket;
     uint32_t batches; /* tickets from `ticket` on */
-    uint16_t end;     /* no weights follow: there is nothing left to do */
-    uint16_t whole; /* the weights as they are, whatever the codec; then, perhaps, what
-                       the worker remembered */
-    uint16_t remember; /* say with the next push, or now that all ends, what pushes left
-                          out */
-    uint16_t stop;     /* this server has received a signal: pass it on to server 0 */
-    uint32_t lost;     /* ranks that are gone */
+    uint32_t step;    /* in block order, the batch of the first ticket: store/parts.c */
+    uint16_t part;
+    uint16_t lost; /* ranks that are gone */
+    uint8_t end;   /* no weights follow: there is nothing left to do */
+    uint8_t whole; /* the weights as they are, whatever the codec; then, perhaps, what
+                      the worker remembered */
+    uint8_t remember; /* say with the next push, or now that all ends, what pushes left
+                         out */
+    uint8_t stop;     /* this server has received a signal: pass it on to server 0 */
 } tally_reply;
 
 static inline tally_turn tally_push_turn(const tally_push *push)

@@ -8,6 +8,8 @@ bool tally_store_deal(tally_store *s, tally_client *p)
     bool others_deal = s->index > 0;
 
     if (s->tickets.settled == s->tickets.end) return others_deal;
+    if (!others_deal && tally_server_deals_parts(s->job))
+        return tally_store_deal_part(s, p);
     if (!s->consistency->need)
         return others_deal || tally_tickets_deal(&s->tickets, p->turn_length, &p->turn);
     if (p->dealt > step) return tally_tickets_deal_again(&s->tickets, &p->turn);
@@ -21,9 +23,12 @@ void tally_store_lose(tally_store *s, tally_client *p)
     p->presence = LOST;
     p->tale->lost = true;
     s->tale->lost++;
-    for (int k = 0; k < p->pending && tally_store_coordinates(s); k++)
-        tally_tickets_give_back(
-            &s->tickets, tally_reply_turn(&tally_client_assignment(p, k)->reply));
+    for (int k = 0; k < p->pending && tally_store_coordinates(s); k++) {
+        const tally_reply *assigned = &tally_client_assignment(p, k)->reply;
+
+        tally_tickets_give_back(&s->tickets, tally_reply_turn(assigned));
+        if (tally_server_deals_parts(s->job)) tally_store_return_batches(s, assigned);
+    }
     if (s->consistency->need) tally_store_cover_for_lost(s);
 }
 

@@ -40,6 +40,9 @@ struct tally_client {
     uint64_t turn_length; /* of its next turn; a consistency model may change it */
     uint64_t saved_turn_length; /* that of the checkpoint; 0: unknown */
     uint64_t batches;           /* that it has computed in the whole run */
+    uint64_t part_step;         /* the next batch of its part of the data: parts.c */
+    uint32_t dealt_step;        /* the batch of `turn` */
+    uint16_t dealt_part;
     uint64_t dealt;   /* steps of which it was dealt its own part; gathering alone */
     uint64_t version; /* of the weights it was sent last */
     uint64_t replies; /* that it was sent in this session */

@@ -95,6 +95,7 @@ tally_status tally_store_open(tally_store *s)
     TALLY_TRY(tally_arena_check(&s->arena, "the gradients of %d workers", s->count));
     TALLY_TRY(tally_store_open_buffers(s));
     TALLY_TRY(tally_store_restore_progress(s));
+    TALLY_TRY(tally_store_open_parts(s));
     if (s->consistency->open) TALLY_TRY(s->consistency->open(s));
     s->first_version = s->version;
     return TALLY_OK;

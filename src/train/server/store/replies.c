@@ -116,11 +116,13 @@ static tally_status send_reply(tally_store *s, tally_client *p, bool end)
     a->reply = (tally_reply){.version = p->version,
                              .ticket = p->turn.first,
                              .batches = (uint32_t)p->turn.count,
+                             .step = p->dealt_step,
+                             .part = p->dealt_part,
                              .end = end,
                              .stop = tally_stop_requested(),
                              .remember = end ? tally_recall_asks_at_the_end(s)
                                              : tally_recall_is_due(s, p->turn),
-                             .lost = (uint32_t)s->tale->lost};
+                             .lost = (uint16_t)s->tale->lost};
     if (!end) TALLY_TRY(assign(s, p, a));
     TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply, sizeof a->reply,
                                 &a->sends[SEND_NOTE]));

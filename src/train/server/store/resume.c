@@ -129,6 +129,9 @@ tally_status tally_store_save_progress(tally_store *s)
         p->batches[m] = s->clients[m].batches;
         p->turn_length[m] = s->clients[m].turn_length;
     }
+    if (tally_server_deals_parts(s->job))
+        tally_store_list_part_steps(s, p->batches,
+                                    tally_min((size_t)s->count, WORKERS_MAX));
     to[LOSS_AT] = 0;
     for (size_t k = 0; k < SCORES_KEPT; k++) {
         p->correct += s->scores[k].correct;
@@ -183,6 +186,8 @@ tally_status tally_store_restore_progress(tally_store *s)
     TALLY_TRY(tally_tickets_restore(&s->tickets, &p->remaining));
     s->version = p->version;
     s->restored = true;
+    if (tally_server_deals_parts(s->job) && p->workers <= WORKERS_MAX)
+        tally_store_divide_part_steps(s, p->batches, p->workers);
     if (p->workers != workers) return TALLY_OK;
     tally_store_add_score(
         s, p->step,

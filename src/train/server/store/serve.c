@@ -214,7 +214,7 @@ static tally_status say_the_end(tally_store *s)
                                  &p->assignments[k / SENDS].sends[k % SENDS], NULL));
         TALLY_TRY(tally_test(s->job->comm, &a->sends[SEND_NOTE], &done, NULL));
         if (p->presence != LOST || !done) continue;
-        a->reply = (tally_reply){.end = 1, .lost = (uint32_t)s->tale->lost};
+        a->reply = (tally_reply){.end = 1, .lost = (uint16_t)s->tale->lost};
         TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply,
                                     sizeof a->reply, &a->sends[SEND_NOTE]));
     }

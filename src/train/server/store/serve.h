@@ -73,6 +73,21 @@ bool tally_store_deal(tally_store *s, tally_client *p);
 void tally_store_lose(tally_store *s, tally_client *p);
 void tally_store_welcome(tally_store *s, tally_client *p);
 
+/* ---- parts.c: on server 0, if tally_server_deals_parts ---- */
+
+/* Each part continues after the `batches` of its worker. */
+tally_status tally_store_open_parts(tally_store *s);
+bool tally_store_deal_part(tally_store *s, tally_client *p);
+
+/* Keeps the batches of tickets that were given back, for the worker that gets them. */
+void tally_store_return_batches(tally_store *s, const tally_reply *assigned);
+
+/* steps[m] <- the batches of part m that are done, for the first `count` parts. */
+void tally_store_list_part_steps(const tally_store *s, uint64_t *steps, size_t count);
+
+/* Sets each worker's `batches` to the mean of those of `count` parts that its own overlaps. */
+void tally_store_divide_part_steps(tally_store *s, const uint64_t *steps, size_t count);
+
 /* ---- receive.c ---- */
 
 /* Posts the receives for the push that answers p's oldest assignment. */

@@ -45,6 +45,8 @@ struct tally_store {
     tally_real *buffers, *part_buffers;
     bool *part_has_buffers; /* owned */
     tally_tickets tickets;
+    tally_reply *returned; /* owned: the assignments of tickets that were given back */
+    size_t returned_count;
     ticket_set unapplied; /* settled while the weights had this version: */
     uint64_t unapplied_version;
     bool restored; /* tickets and version are those of a checkpoint */

@@ -94,17 +94,6 @@ static tally_status straggle(worker *w)
     return tally_worker_nap(w, seconds);
 }
 
-/* In block order a worker keeps to its part of the data, unless it is so far ahead of the mean that
- * the other parts would be neglected. */
-static int shift_part(const server_job *job, int part, uint64_t step, uint64_t ticket)
-{
-    const uint64_t workers = (uint64_t)job->workers, mean = ticket / workers,
-                   epoch = tally_sampler_steps(job->sampler);
-    const uint64_t lead = step > mean ? step - mean : 0;
-
-    return (int)(((uint64_t)part + (lead + epoch / 2) / epoch) % workers);
-}
-
 /* Gathered gradients add up to the mean of their step.  Otherwise a worker with a partition goes
  * through its own samples at its own pace, whichever tickets it gets. */
 static tally_samples select_batch(worker *w, uint64_t ticket)
@@ -114,11 +103,12 @@ static tally_samples select_batch(worker *w, uint64_t ticket)
     uint64_t step = ticket / (uint64_t)job->workers;
     int part = (int)(ticket % (uint64_t)job->workers);
 
-    if (job->sampler && job->sampler->shards && !gathers) {
+    if (tally_server_deals_parts(job)) {
+        step = w->step + ticket - w->turn.first;
+        part = w->part;
+    } else if (tally_sampler_is_partitioned(job->sampler) && !gathers) {
         step = job->first_batch + w->taken;
         part = job->comm->rank - (job->comm->size - job->workers);
-        if (!tally_sampler_is_partitioned(job->sampler))
-            part = shift_part(job, part, step, ticket);
     }
     tally_samples s = trainer_batch(job->sampler, w->learner.weighting, job->workers,
                                     step, part, !gathers, w->rows);

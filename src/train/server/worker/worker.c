@@ -218,6 +218,8 @@ static tally_status read_replies(worker *w)
         memcpy(slot->w, w->known, w->job->f->layout.length * sizeof *slot->w);
     if (slot->with[0].buffers_in.bytes) w->buffers = slot->buffers_replied;
     w->turn = tally_reply_turn(&slot->with[0].reply);
+    w->step = slot->with[0].reply.step;
+    w->part = slot->with[0].reply.part;
     return TALLY_OK;
 }
 

@@ -85,7 +85,9 @@ typedef struct worker {
     tally_step t;
     const tally_local_ops *steps; /* NULL: a push is one gradient */
     tally_local local;
-    tally_turn turn;       /* at hand */
+    tally_turn turn; /* at hand */
+    uint64_t step;   /* its first batch, if the server deals parts */
+    int part;
     uint64_t clock, taken; /* pushes and gradients so far */
     double work; /* declared seconds of the gradient, for simulated comms; else 0 */
     double computing, starved, waiting, beaten;
