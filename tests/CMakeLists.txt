@@ -213,6 +213,8 @@ endif()
 tally_test(shards parallel/partition/conformance.c)
 tally_test(order data/order/order.c)
 tally_program_test(block-order TIER ci IN sanitize SECONDS 15)
+tally_program_test(block-exchange TIER ci IN sanitize SECONDS 15)
+tally_program_test(block-async TIER ci IN sanitize SECONDS 15)
 tally_program_test(host-files TIER ci IN sanitize SECONDS 15)
 tally_program_test(memory-limit TIER ci)
 tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
@@ -522,6 +524,8 @@ tally_check(bench_traffic TIER all USES hosts NEEDS tally_cli ENVIRONMENT ${prog
   COMMAND ${tests_dir}/bench/traffic.sh ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 tally_check(bench_quality TIER ci NEEDS tally_cli SECONDS 15
   COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli> --sample 20)
+tally_check(bench_quality_sorted TIER ci NEEDS tally_cli SECONDS 15
+  COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli> --sorted --sample 8)
 tally_check(bench_listed TIER quick COMMAND ${tests_dir}/bench/smallest)
 function(tally_bench_test group)
   tally_check(bench_${group} TIER all PINNED COMMAND ${tests_dir}/bench/smallest $<TARGET_FILE:tally_cli> ${group}

@@ -171,34 +171,3 @@ tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *s
         return run->sourceless ? earlier : share(run, earlier, schema);
     return run_loading(run, earlier, false, read_or_borrow, schema);
 }
-
-/* ---- the blocks that a rank reads ---- */
-
-typedef struct extent_list {
-    const tally_block_extent *extent;
-    size_t count;
-} extent_list;
-
-static tally_status complete(tally_run *run, const void *context)
-{
-    const extent_list *l = context;
-    TALLY_SCOPED size_t *blocks = tally_allocate(l->count + 1, sizeof *blocks);
-
-    (void)run;
-    if (!blocks)
-        return TALLY_FAIL(MEMORY, "no memory for a list of %zu blocks", l->count);
-    for (size_t i = 0, n = 0; i < l->count; i++) {
-        blocks[n++] = l->extent[i].block;
-        if (i + 1 < l->count && l->extent[i + 1].store == l->extent[i].store) continue;
-        TALLY_TRY(tally_store_complete(l->extent[i].store, blocks, n));
-        n = 0;
-    }
-    return TALLY_OK;
-}
-
-tally_status tally_rows_prepare(tally_run *run, const tally_block_extent *extents,
-                                size_t count)
-{
-    return run_loading(run, TALLY_OK, is_simulated(run), complete,
-                       &(extent_list){extents, count});
-}

@@ -5,16 +5,9 @@
 
 #include "tally/run.h"
 
-#include "data/blocks/extents.h"
-
 /* Opens run->source, unless `earlier` is a failure of this rank; its schema is that of
  * an earlier run, or NULL.  Returns the first failure.  Collective,
  * whatever became of the ranks so far. */
 tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *schema);
-
-/* Builds the blocks of these extents that this host lacks, so that no step waits for them.
- * Collective. */
-tally_status tally_rows_prepare(tally_run *run, const tally_block_extent *extents,
-                                size_t count);
 
 #endif

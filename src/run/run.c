@@ -27,6 +27,7 @@
 #include "run/config/preflight.h"
 #include "run/config/unused.h"
 #include "run/config/validation.h"
+#include "run/data/blocks.h"
 #include "run/data/full_batch.h"
 #include "run/data/order.h"
 #include "run/dataset.h"
@@ -278,14 +279,16 @@ static tally_status open_together(tally_run *run, tally_status alone)
     TALLY_TRY(tally_agree(run->comm, alone));
     TALLY_TRY(open_monitors(run));
     TALLY_TRY(tally_network_measure(run->comm));
-    TALLY_TRY(run_open_communication(run));
     TALLY_TRY(run_open_shares(run));
+    TALLY_TRY(run_prepare_blocks(run));
+    TALLY_TRY(run_open_communication(run));
     TALLY_TRY(run_choose_batch_split(run));
     TALLY_TRY(run_choose_weighting(run));
     tally_unused_warn(run);
     plan_warn(run);
     run_warn_of_method_limits(run);
     run_warn_of_dense_steps(run);
+    run_report_unequal_hosts(run);
     run_note_batch_norm_latency(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;
@@ -299,7 +302,6 @@ tally_status tally_run_open(tally_run *run, tally_comm *comm)
     if (auto_is_idle(run)) return alone;
     TALLY_TRY(open_together(run, alone));
     TALLY_TRY(run_open_records(run));
-    TALLY_TRY(run_prepare_blocks(run));
     TALLY_TRY(run_count_classes(run));
     TALLY_TRY(run_start_sharded_table(run));
     TALLY_TRY(run_cache_features(run));

@@ -47,5 +47,9 @@ for method in "--strategy async" "--strategy auto" "--mix federated --lr 0.2"; d
     # shellcheck disable=SC2086
     near 0.07 "$(on_hosts "${private[@]}" --steps 300 $method | field validate_accuracy)" 0.95 "$method"
 done
+# The hosts have 300 and 2 x 600 samples, so an epoch has 5 steps of 100 samples on each rank.
+unequal=("${small[@]}" --shards local --validate 0 --batch-size 100 --epochs 1)
+expect 0 "leaves out 200 of 1500 training samples and has 200 repetitions; 200 samples are not used" on_hosts "${unequal[@]}"
+expect 0 "the workers left out [0-9]* of 1500" on_hosts "${unequal[@]}" --strategy async
 expect 2 "only servers" on_hosts "${private[@]}" --strategy async --trainer.computes false --trainer.servers 1
 finish

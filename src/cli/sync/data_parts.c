@@ -1,10 +1,12 @@
 /* data_parts.c — finds the training files that each host can do without.
  *
  * A child process opens the data as the job will, on simulated ranks, and records what the hosts
- * replay (data/blocks/replay.h).  If that fails, or ranks may read any block, all hosts get all files. */
+ * replay (data/blocks/replay.h).  A host gets the files that its ranks prepare, and other blocks from
+ * the other hosts.  If that fails, or ranks may read any block, all hosts get all files. */
 
 #include "tally/collective.h"
 
+#include "base/allocation.h"
 #include "cli/sync/job.h"
 #include "data/blocks/lanes.h"
 #include "data/blocks/replay.h"
@@ -66,73 +68,81 @@ static bool keeps_to_its_blocks(const tally_run *run)
 
 /* ---- in the child process ---- */
 
-/* Sets the flags of the files that have these samples. */
-static void mark_files(const sync_job *job, const order_split *split,
-                       tally_span samples, bool value, bool *flags)
+/* Sets the flags of the files of a block's unit. */
+static void mark_files(const sync_job *job, const tally_block_extent *x, bool value,
+                       bool *flags)
 {
     const sync_manifest *m = &job->inputs.files.manifest;
-    const tally_unit_info *previous = NULL;
+    const tally_store_index *index = tally_store_index_of(x->store);
+    const size_t unit = index->unit[index->block[x->block].unit].input;
     char path[TALLY_PATH_MOST], real[TALLY_PATH_MOST];
 
-    for (const order_block *b = split->block; b < split->block + split->blocks; b++) {
-        if (!b->extent.store || !order_block_overlaps(b, samples)) continue;
-        const tally_store_index *index = tally_store_index_of(b->extent.store);
-        const tally_unit_info *unit = &index->unit[index->block[b->extent.block].unit];
+    for (size_t i = 0; tally_store_unit_file(x->store, unit, i, path); i++) {
+        const sync_entry *e = realpath(path, real) ? manifest_find(m, real) : NULL;
 
-        for (size_t i = 0; unit != previous &&
-                           tally_store_unit_file(b->extent.store, unit->input, i, path);
-             i++) {
-            const sync_entry *e = realpath(path, real) ? manifest_find(m, real) : NULL;
-
-            if (e) flags[e - m->at] = value && index->on_disk;
-        }
-        previous = unit;
+        if (e) flags[e - m->at] = value && index->on_disk;
     }
 }
 
-/* Every host gets the test files, those that opening the data reads, and the first one,
- * which tells the format. */
-static void mark_common(const sync_job *job, const tally_order *order, bool *omitted)
+static size_t unit_of(const tally_block_extent *x)
 {
-    const order_split *of = order->layout.of, *train = &of[TALLY_TRAIN];
-
-    mark_files(job, train, (tally_span){0, train->count}, true, omitted);
-    for (const order_block *b = train->block; b < train->block + train->blocks; b++)
-        if (b->index == 0 || tally_store_has_read(b->extent.store, b->extent.block))
-            mark_files(job, train, (tally_span){b->index, 1}, false, omitted);
-    mark_files(job, &of[TALLY_TEST], (tally_span){0, of[TALLY_TEST].count}, false,
-               omitted);
+    return tally_store_index_of(x->store)->block[x->block].unit;
 }
 
-static void mark_rank(const sync_job *job, const tally_order *order,
-                      const tally_sampler *p, int rank, bool *omitted)
+static void mark_split(const sync_job *job, const tally_source *s, tally_split split,
+                       bool value, bool *flags)
 {
-    const order_split *of = order->layout.of;
+    size_t count;
+    const tally_block_extent *x = tally_source_extents(s, split, &count);
 
-    mark_files(job, &of[TALLY_TRAIN], tally_order_reach(order, p, rank), false,
-               omitted);
-    for (tally_split split = TALLY_TRAIN; split <= TALLY_VALIDATE; split++)
-        mark_files(job, &of[split], tally_order_share(order, split, rank, p->size),
-                   false, omitted);
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || x[i].store != x[i - 1].store ||
+            unit_of(&x[i]) != unit_of(&x[i - 1]))
+            mark_files(job, &x[i], value, flags);
 }
 
-static tally_status mark_hosts(const sync_job *job, const tally_sampler *p)
+/* A host gets the training files that its ranks prepare, those that opening the data reads, and the
+ * first one, which tells the format.  It also gets the files of the other splits. */
+static void mark_host(const sync_job *job, const tally_source *s, const int *sender,
+                      tally_span ranks, bool *omitted)
+{
+    size_t count, marked = SIZE_MAX;
+    const tally_block_extent *train = tally_source_extents(s, TALLY_TRAIN, &count);
+
+    mark_split(job, s, TALLY_TRAIN, true, omitted);
+    for (const tally_block_extent *x = train; x < train + count; x++)
+        if (unit_of(x) != marked &&
+            (x == train || (uint64_t)sender[unit_of(x)] - ranks.first < ranks.count ||
+             tally_store_has_read(x->store, x->block))) {
+            mark_files(job, x, false, omitted);
+            marked = unit_of(x);
+        }
+    mark_split(job, s, TALLY_VALIDATE, false, omitted);
+    mark_split(job, s, TALLY_TEST, false, omitted);
+}
+
+static tally_status mark_hosts(const sync_job *job, const tally_run *run)
 {
     const host_list *list = &job->plan->hosts.list;
-    const tally_order *order = p->shards->order;
+    const order_split *of = run->sampler.shards->order->layout.of;
+    tally_block_store *store = of[TALLY_TRAIN].block->extent.store;
     bool *omitted = job->parts.omitted;
-    int rank = 0;
+    uint64_t rank = 0;
 
-    for (const order_split *split = order->layout.of;
-         split <= &order->layout.of[TALLY_TEST]; split++)
-        if (split->blocks && !split->block->extent.store)
-            return TALLY_FAIL(UNSUPPORTED, "the files of a split are unknown");
+    for (tally_split split = TALLY_TRAIN; split <= TALLY_TEST; split++)
+        for (const order_block *b = of[split].block;
+             b < of[split].block + of[split].blocks; b++)
+            if (!b->extent.store || (split == TALLY_TRAIN && b->extent.store != store))
+                return TALLY_FAIL(UNSUPPORTED, "the files of a split are unknown");
+    TALLY_SCOPED int *sender =
+        tally_allocate(tally_store_index_of(store)->units, sizeof *sender);
+
+    if (!sender) return TALLY_FAIL(MEMORY, "no memory for a list of units");
+    TALLY_TRY(tally_store_list_senders(store, run->comm->size, sender));
     for (const listed_host *h = list->hosts; h < list->hosts + list->count;
-         rank += (int)slots_of(h++)) {
+         rank += slots_of(h++)) {
         if (host_name_is_local(h->name)) continue;
-        mark_common(job, order, omitted);
-        for (int i = 0; i < (int)slots_of(h); i++)
-            mark_rank(job, order, p, rank + i, omitted);
+        mark_host(job, &run->source, sender, (tally_span){rank, slots_of(h)}, omitted);
         omitted += job->parts.files;
     }
     return TALLY_OK;
@@ -147,7 +157,7 @@ static tally_status divide(const sync_job *job, tally_run *run)
     const tally_status status = run_open_sampler_alone(run, &earlier);
 
     free(earlier.schema);
-    return status ? status : mark_hosts(job, &run->sampler);
+    return status ? status : mark_hosts(job, run);
 }
 
 static void say(void *context, const char *message)

@@ -28,7 +28,7 @@ typedef struct job {
 } job;
 
 /* Another process may have built it by now. */
-static bool is_built(const tally_block_store *s, size_t unit)
+bool store_is_built(const tally_block_store *s, size_t unit)
 {
     unit_state *u = &s->unit[unit];
 
@@ -73,7 +73,7 @@ static void work(void *context, size_t part)
 
         if (unit < previous) store_close_workspace(j->store, &workspace);
         if (!finish_unit(j, unit,
-                         is_built(j->store, unit)
+                         store_is_built(j->store, unit)
                              ? TALLY_OK
                              : store_build_unit(j->store, unit, &workspace)))
             break;
@@ -107,7 +107,8 @@ static tally_status check_space(const tally_block_store *s, const size_t *units,
     for (size_t i = 0; i < s->input.count; i++)
         all += (double)s->input.units[i].bytes;
     for (size_t i = 0; i < count; i++)
-        if (!is_built(s, units[i])) missing += (double)s->input.units[units[i]].bytes;
+        if (!store_is_built(s, units[i]))
+            missing += (double)s->input.units[units[i]].bytes;
     const uint64_t bytes = (uint64_t)(missing / all * (double)s->input.bytes);
 
     if (!tally_private_is_forbidden())
@@ -153,36 +154,4 @@ tally_status store_build_units(tally_block_store *s, const size_t *units, size_t
     return s->cache.written == written || s->cache_failed
                ? TALLY_OK
                : tally_cache_reserve(&s->cache, 0);
-}
-
-/* The ranks of a host often need the same units, so each starts at another place. */
-tally_status tally_store_complete(tally_block_store *s, const size_t *blocks,
-                                  size_t count)
-{
-    const size_t units = s->input.count;
-    TALLY_SCOPED_ARENA arena = {0};
-    bool *needed = tally_arena_allocate(&arena, units + 1, sizeof *needed);
-    size_t *list = tally_arena_allocate(&arena, units + 1, sizeof *list), n = 0, failed;
-    int place;
-    const size_t ranks = (size_t)tally_group_host_ranks(&place);
-
-    if (!s->index.on_disk || tally_private_is_forbidden()) return TALLY_OK;
-    TALLY_TRY(tally_arena_check(&arena, "a list of %zu units", units));
-    for (size_t i = 0; i < count; i++) {
-        const size_t unit = s->index.unit[s->index.block[blocks[i]].unit].input;
-
-        if (unit != SIZE_MAX)
-            needed[unit] =
-                ((const unit_record *)s->unit[unit].record.at)->data_bytes > 0;
-    }
-    pthread_mutex_lock(&s->lock);
-    for (size_t i = 0; i < units; i++) {
-        const size_t unit = (i + units * (size_t)place / ranks) % units;
-
-        if (needed[unit] && !is_built(s, unit)) list[n++] = unit;
-    }
-    pthread_mutex_unlock(&s->lock);
-    if (!n) return TALLY_OK;
-    store_stop_reading(s);
-    return store_build_units(s, list, n, &failed);
 }

@@ -87,6 +87,14 @@ tally_status tally_group_gather_host(const char *topic, tally_passage own,
     return gather(topic, TALLY_PER_HOST, own, all);
 }
 
+tally_status tally_group_all_to_all(const char *topic, const tally_passage *to,
+                                    tally_gathered *from, bool *any)
+{
+    const tally_data_group *g = tally_group_get();
+
+    return g->all_to_all(g->context, XXH3_64bits(topic, strlen(topic)), to, from, any);
+}
+
 tally_status tally_group_refuse_absent(void)
 {
     return TALLY_FAIL(

@@ -28,6 +28,8 @@ typedef struct tally_data_group {
     size_t threads;  /* of this rank; 0: all cores */
     tally_status (*gather)(void *context, tally_group_scope scope, uint64_t topic,
                            tally_passage own, tally_gathered *all);
+    tally_status (*all_to_all)(void *context, uint64_t topic, const tally_passage *to,
+                               tally_gathered *from, bool *any);
     void *context;
 } tally_data_group;
 
@@ -46,6 +48,11 @@ tally_status tally_group_gather(const char *topic, tally_passage own,
 /* The same call of all ranks, in which nothing leaves a host: other hosts count as absent. */
 tally_status tally_group_gather_host(const char *topic, tally_passage own,
                                      tally_gathered *all);
+
+/* Sends to[r] to rank r, in a group of several.  *any <- false, and `from` stays empty, if all
+ * messages of all ranks are empty or a rank is absent.  The received ones are not aligned. */
+tally_status tally_group_all_to_all(const char *topic, const tally_passage *to,
+                                    tally_gathered *from, bool *any);
 
 /* The ranks of this host; *place <- how many of them come before this one. */
 int tally_group_host_ranks(int *place);

@@ -44,6 +44,7 @@ typedef struct unit_state {
     char *input; /* the mapped input file, for arrays in place */
     size_t input_bytes;
     bool is_file;
+    bool is_new; /* this process has written its cache file */
 } unit_state;
 
 typedef struct block_state {
@@ -65,8 +66,8 @@ typedef struct read_ahead {
 struct tally_block_store {
     tally_arena arena;
     tally_store_input input;
-    uint64_t *key; /* of each unit's file, and last of the index's */
-    unit_state *unit;
+    uint64_t *key;    /* of each unit's file, of the index's, and of each excerpt's */
+    unit_state *unit; /* at the same places */
     tally_cache cache;
     uint64_t replay_name; /* of the index */
     tally_shared_array shared;
@@ -93,6 +94,8 @@ struct tally_block_store {
 tally_status store_build_unit(tally_block_store *s, size_t unit, void **workspace);
 void store_close_workspace(const tally_block_store *s, void **workspace);
 tally_status store_check_copied(const tally_block_store *s, size_t unit);
+bool store_has_files(const tally_block_store *s, size_t unit); /* and no placeholders */
+bool store_is_in_place(const tally_block_store *s, size_t unit); /* some array is */
 void store_unmap(store_mapping *m);
 tally_status store_input_changed(const tally_block_store *s, size_t unit);
 
@@ -100,6 +103,7 @@ tally_status store_input_changed(const tally_block_store *s, size_t unit);
  * first unit that has failed. */
 tally_status store_build_units(tally_block_store *s, const size_t *units, size_t count,
                                size_t *failed);
+bool store_is_built(const tally_block_store *s, size_t unit);
 
 /* index.c: the records of this host's units, in one cache file. */
 bool store_load_index(tally_block_store *s);

@@ -7,8 +7,8 @@
 
 enum { TALLY_MANY_FILES = 32 }; /* from so many on, the units of a file stay together */
 
-/* lane[i] <- the place of unit i in the sequence, which depends on the units alone; data/order cuts
- * it into lanes of equal rows.  rank[i] <- which of `ranks` prepares the unit: the sequence is cut
+/* lane[i] <- the place of unit i in the sequence, which depends on the units alone; data/order holds
+ * out rows in this sequence.  rank[i] <- which of `ranks` prepares the unit: the sequence is cut
  * into parts of equal bytes. */
 void tally_lanes_deal(const tally_unit *units, size_t count, int ranks, int *lane,
                       int *rank);

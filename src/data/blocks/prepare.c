@@ -87,7 +87,7 @@ static tally_status open_cache(preparation *p)
     s->index.on_disk = true;
     s->index.folder = s->cache.folder;
     TALLY_TRY(tally_cache_locate(&s->cache));
-    TALLY_TRY(tally_cache_keep(&s->cache, s->key, s->input.count + 1));
+    TALLY_TRY(tally_cache_keep(&s->cache, s->key, 2 * s->input.count + 1));
     s->replay_name = tally_replay_next(p->topic);
     p->has_index = store_load_index(s);
     return TALLY_OK;

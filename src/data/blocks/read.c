@@ -6,8 +6,8 @@
 
 #include "base/scalar.h"
 #include "base/system/thread.h"
+#include "data/blocks/excerpt.h"
 #include "data/blocks/group.h"
-#include "data/blocks/internal.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -170,6 +170,29 @@ static bool is_intact(const unit_state *u, const block_record *r)
     return XXH3_64bits(u->data + r->offset, r->bytes) == r->checksum;
 }
 
+/* Publishes block i of a unit if this host has an intact copy in an excerpt. */
+static tally_status load_from_excerpt(tally_block_store *s, size_t unit, size_t i,
+                                      block_state *b)
+{
+    const size_t excerpt = excerpt_of(s, unit);
+    unit_state *e = &s->unit[excerpt];
+    block_record r = {0};
+    tally_status status = TALLY_OK;
+
+    pthread_mutex_lock(&s->lock);
+    if (!e->data && !s->unit[unit].data && excerpt_load(s, unit, &e->record))
+        status = map_if_cached(s, excerpt);
+    const unit_state seen = *e;
+
+    if (e->data) r = ((const unit_record *)e->record.at)->block[i];
+    pthread_mutex_unlock(&s->lock);
+    if (status || !r.rows || !is_intact(&seen, &r)) return status;
+    pthread_mutex_lock(&s->lock);
+    status = publish(s, unit, &seen, &r, b);
+    pthread_mutex_unlock(&s->lock);
+    return status;
+}
+
 static tally_status load(tally_block_store *s, size_t block)
 {
     const tally_unit_info *info = &s->index.unit[s->index.block[block].unit];
@@ -180,6 +203,8 @@ static tally_status load(tally_block_store *s, size_t block)
     const unit_record *record = s->unit[unit].record.at;
     const block_record *r = &record->block[block - info->first_block];
 
+    TALLY_TRY(load_from_excerpt(s, unit, block - info->first_block, &s->block[block]));
+    if (s->block[block].ready) return TALLY_OK;
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
         pthread_mutex_lock(&s->lock);
         tally_status status = r->bytes ? map_data(s, unit, seen.data) : TALLY_OK;

@@ -1,7 +1,7 @@
 /* store.c — opens and closes a block store. */
 
+#include "data/blocks/excerpt.h"
 #include "data/blocks/extents.h"
-#include "data/blocks/internal.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,8 +13,8 @@ static tally_status copy_input(tally_block_store *s, const tally_store_input *in
     const uint64_t seed =
         XXH3_64bits_withSeed(in->kind, strlen(in->kind), in->settings);
 
-    s->key = tally_arena_allocate(&s->arena, in->count + 1, sizeof *s->key);
-    s->unit = tally_arena_allocate(&s->arena, in->count + 1, sizeof *s->unit);
+    s->key = tally_arena_allocate(&s->arena, 2 * in->count + 1, sizeof *s->key);
+    s->unit = tally_arena_allocate(&s->arena, 2 * in->count + 1, sizeof *s->unit);
     TALLY_TRY(tally_arena_check(&s->arena, "a list of %zu units", in->count));
     s->input = *in;
     s->input.units = units;
@@ -32,6 +32,7 @@ static tally_status copy_input(tally_block_store *s, const tally_store_input *in
         if (!in->bytes) s->input.bytes += u->bytes;
     }
     s->key[in->count] = XXH3_64bits_withSeed(s->key, in->count * sizeof *s->key, seed);
+    excerpt_set_keys(s);
     return tally_arena_check(&s->arena, "a list of %zu units", in->count);
 }
 
@@ -67,6 +68,7 @@ void tally_block_store_close(tally_block_store *s)
     for (size_t i = 0; i < s->input.count; i++) {
         store_unmap(&s->unit[i].memory);
         tally_strbuf_close(&s->unit[i].record);
+        tally_strbuf_close(&s->unit[excerpt_of(s, i)].record);
     }
     tally_strbuf_close(&s->mappings);
     tally_strbuf_close(&s->unit_infos);

@@ -140,10 +140,18 @@ tally_status tally_store_seek(tally_block_store *store, uint64_t row, tally_curs
 tally_status tally_store_seek_block(tally_block_store *store, size_t block,
                                     tally_cursor *c);
 
-/* Builds those of these blocks that this host lacks, on all threads.  Nobody may read
- * meanwhile. */
+/* Gets those of these blocks that this host lacks, from the ranks that prepare them or else by
+ * building them.  Adds the bytes that all hosts have exchanged to *exchanged.  Nobody may read
+ * meanwhile.  Collective over the group of this thread. */
 tally_status tally_store_complete(tally_block_store *store, const size_t *blocks,
-                                  size_t count);
+                                  size_t count, uint64_t *exchanged);
+
+/* Whether this host can read a block without building it. */
+bool tally_store_has_block(const tally_block_store *store, size_t block);
+
+/* rank[i] <- which of `ranks` prepares unit i of the input, and sends its blocks. */
+tally_status tally_store_list_senders(const tally_block_store *store, int ranks,
+                                      int *rank);
 
 /* Hints that return at once.  The first has a background thread read the block, or build
  * it, in the order of the calls.  The second gives up the block's memory. */

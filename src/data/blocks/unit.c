@@ -212,6 +212,22 @@ tally_status store_check_copied(const tally_block_store *s, size_t unit)
     return TALLY_OK;
 }
 
+bool store_has_files(const tally_block_store *s, size_t unit)
+{
+    if (!store_check_copied(s, unit)) return true;
+    tally_error_clear();
+    return false;
+}
+
+bool store_is_in_place(const tally_block_store *s, size_t unit)
+{
+    const unit_record *record = s->unit[unit].record.at;
+
+    for (size_t i = 0; i < record->blocks; i++)
+        if (record->block[i].in_place) return true;
+    return false;
+}
+
 static tally_status fill(tally_unit_writer *w, size_t unit, void **workspace)
 {
     const tally_block_store *s = w->store;
@@ -263,6 +279,7 @@ static tally_status build(tally_unit_writer *w, size_t unit, void **workspace)
         u->data = w->memory.at;
         u->is_file = false;
     }
+    u->is_new = !status && w->to == TO_CACHE;
     if (!status && !u->record.n)
         u->record = w->record;
     else

@@ -6,16 +6,17 @@
 
 #include "data/blocks/extents.h"
 
-/* The samples that a split has in one block. */
+/* The samples that a split has in one block, or a slice of them. */
 typedef struct order_block {
     tally_block_extent extent;
     uint64_t index, count; /* of the first sample, and how many */
-    uint64_t skipped; /* samples of the block that precede them, in another split */
-    uint64_t key;     /* of the arrangement of the block's rows */
-    bool is_permuted; /* otherwise they are only rotated */
+    uint64_t skipped;      /* samples of the block that precede them */
+    uint64_t key;          /* of the arrangement of the block's rows */
+    bool is_permuted;      /* otherwise they are only rotated */
 } order_block;
 
-/* Sorted by host, and then as in data/blocks/lanes.h.  No block is empty. */
+/* Sorted by host, and then as in data/blocks/lanes.h, or as order_deal leaves it.  No block is
+ * empty. */
 typedef struct order_split {
     order_block *block;
     size_t blocks;

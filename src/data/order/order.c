@@ -2,6 +2,9 @@
 
 #include "data/order/order.h"
 
+#include "base/scalar.h"
+#include "data/order/deal.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -59,6 +62,18 @@ static tally_status assign_to_workers(tally_order *o, const tally_sampler *p,
     return TALLY_OK;
 }
 
+static uint64_t hash_blocks(const order_split *train)
+{
+    uint64_t hash = 0;
+
+    for (const order_block *b = train->block; b < train->block + train->blocks; b++) {
+        const uint64_t fields[] = {b->extent.first, b->extent.rows};
+
+        hash = XXH3_64bits_withSeed(fields, sizeof fields, hash);
+    }
+    return hash;
+}
+
 tally_status tally_order_open(tally_order *o, tally_sampler *p, const tally_source *s,
                               order_ranks ranks, shuffle_options options)
 {
@@ -67,6 +82,9 @@ tally_status tally_order_open(tally_order *o, tally_sampler *p, const tally_sour
 
     *o = (tally_order){.shards.order = o, .rank = ranks.rank, .ranks = ranks.ranks};
     TALLY_TRY(order_layout_open(&o->layout, s, p));
+    o->hash = hash_blocks(&o->layout.of[TALLY_TRAIN]);
+    o->is_dealt = !options.keeps_units;
+    if (o->is_dealt) TALLY_TRY(order_deal(&o->layout));
     if (ranks.host) {
         TALLY_TRY(assign_to_workers(o, p, ranks.host));
         range = worker < 0 ? (tally_span){0, 0} : tally_order_reach(o, p, worker);
@@ -87,15 +105,13 @@ void tally_order_close(tally_order *o)
     *o = (tally_order){0};
 }
 
-uint64_t tally_order_hash(const tally_order *o)
+void tally_order_add_usage(const tally_sampler *p, int worker, uint64_t batches,
+                           order_usage *sum)
 {
-    const order_split *train = &o->layout.of[TALLY_TRAIN];
-    uint64_t hash = 0;
+    const uint64_t count = p->shards->count[worker],
+                   steps = tally_divide_up(count, p->batch);
+    const uint64_t uses = batches / steps * count + batches % steps * p->batch;
 
-    for (const order_block *b = train->block; b < train->block + train->blocks; b++) {
-        const uint64_t fields[] = {b->extent.first, b->extent.rows};
-
-        hash = XXH3_64bits_withSeed(fields, sizeof fields, hash);
-    }
-    return hash;
+    sum->unused += count - tally_min(uses, count);
+    sum->repeated += uses - tally_min(uses, count);
 }

@@ -15,6 +15,9 @@ typedef struct tally_order {
     order_shuffle *shuffle; /* NULL if this rank owns no samples */
     int *host;              /* of each rank; NULL unless hosts have their own files */
     int rank, ranks;
+    uint64_t
+        hash; /* changes with the division of the training set into blocks and hosts */
+    bool is_dealt; /* deal.h */
 } tally_order;
 
 /* The workers are the last p->size ranks. */
@@ -39,7 +42,12 @@ uint64_t tally_order_row(const tally_order *o, tally_split split, uint64_t index
 /* The indices that a worker trains on. */
 tally_span tally_order_reach(const tally_order *o, const tally_sampler *p, int worker);
 
-/* Changes with the division of the training set into blocks and hosts. */
-uint64_t tally_order_hash(const tally_order *o);
+/* With --shards local, after so many batches of a worker. */
+typedef struct order_usage {
+    uint64_t unused, repeated; /* samples, and uses beyond the first */
+} order_usage;
+
+void tally_order_add_usage(const tally_sampler *p, int worker, uint64_t batches,
+                           order_usage *sum);
 
 #endif

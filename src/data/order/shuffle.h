@@ -13,6 +13,8 @@ typedef struct shuffle_options {
         window; /* the fraction of the blocks that is shuffled together; 0: by their size */
     bool reads_ahead; /* this and the next change no order */
     bool releases;    /* the memory of blocks that have been used */
+    bool
+        keeps_units; /* the blocks are not dealt (deal.h), as in the runs of release 0.7 */
 } shuffle_options;
 
 /* Positions [first, first + count) of an epoch, sorted by lane, and a part of that list.

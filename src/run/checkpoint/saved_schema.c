@@ -3,6 +3,7 @@
  *     "schema": {...}      columns, scaling and classes, as the data source reports them
  *     "held_out": "1"      the seed of the validation split
  *     "blocks": "9f..."    in block order, the hash of the division into blocks
+ *     "dealt": true        in block order, whether lanes have blocks of all files
  *
  * They are in the run's description, and so in each checkpoint.  Older runs lack them:
  * their tables are read as they were then, and their main seed made the split. */
@@ -37,6 +38,7 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     m->has_same_data =
         strcmp(tally_json_text_at(options, "data"), run->options->data) == 0;
     m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
+    m->keeps_units = m->order && !json_is_true(json_object_get(description, "dealt"));
     snprintf(m->shards, sizeof m->shards, "%s", tally_json_text_at(options, "shards"));
     if (!split_seed) split_seed = json_object_get(options, "seed");
     if (json_is_string(split_seed))
@@ -82,13 +84,16 @@ tally_status tally_saved_schema_write(const job_outline *job, json_t *descriptio
     int bad = 0;
 
     if (!s) return TALLY_OK;
+    const tally_order *order = tally_sampler_order(job->sampler);
+
     snprintf(split_seed, sizeof split_seed, "%" PRIu64, job->sampler->apart);
     if (job->sampler->held_out)
         bad |= json_object_set_new(description, "held_out", json_string(split_seed));
-    if (tally_sampler_order(job->sampler))
-        bad |= json_object_set_new(
-            description, "blocks",
-            json_sprintf("%016" PRIx64, tally_order_hash(job->sampler->shards->order)));
+    if (order)
+        bad |= json_object_set_new(description, "blocks",
+                                   json_sprintf("%016" PRIx64, order->hash));
+    if (order && order->is_dealt)
+        bad |= json_object_set_new(description, "dealt", json_true());
     if (s->schema && *s->schema)
         bad |= json_object_set_new(description, "schema",
                                    json_loads(s->schema, JSON_REJECT_DUPLICATES, NULL));

@@ -14,6 +14,7 @@ typedef struct tally_saved_schema {
     uint64_t epochs, steps; /* its planned length */
     bool holds_out, has_same_data; /* as far as --data tells */
     uint64_t order;                /* in block order, the hash of its blocks; else 0 */
+    bool keeps_units;              /* in block order, without data/order/deal.h */
     char shards[64];               /* its --shards, in block order */
 } tally_saved_schema;
 

@@ -21,6 +21,7 @@
 #include "data/blocks/replay.h"
 #include "data/progress.h"
 #include "parallel/partition/shards.h"
+#include "run/data/all_to_all.h"
 #include "run/health/binding.h"
 
 #include <math.h>
@@ -296,6 +297,27 @@ static tally_status gather(void *context, tally_group_scope scope, uint64_t topi
     return status;
 }
 
+static tally_status all_to_all(void *context, uint64_t topic, const tally_passage *to,
+                               tally_gathered *from, bool *any)
+{
+    loading *l = context;
+    const size_t bytes = (size_t)l->comm->size * sizeof(uint64_t);
+    TALLY_SCOPED uint64_t *own = tally_allocate(bytes, 1);
+    TALLY_SCOPED_GATHERED lengths = {0};
+
+    if (!own) return TALLY_FAIL(MEMORY, "no memory for %d messages", l->comm->size);
+    for (int r = 0; r < l->comm->size; r++)
+        own[r] = to[r].n;
+    pthread_mutex_lock(&l->lock);
+    tally_status status = meet(l, (report){topic, bytes, .phase = GATHERS},
+                               (tally_passage){(const char *)own, bytes}, &lengths);
+
+    if (!status) status = run_all_to_all(l->comm, HOST_TAG, &lengths, to, from, any);
+    keep_failure(l, status);
+    pthread_mutex_unlock(&l->lock);
+    return status;
+}
+
 /* A rank that has stopped because another was absent reports that one's failure, if any. */
 static tally_status finish(loading *l, tally_status own)
 {
@@ -342,6 +364,7 @@ static tally_status find_hosts(loading *l, bool own, tally_arena *arena)
         .local = own && tally_spec_provides(&tally_shards_family,
                                             l->run->options->shards, "private_files"),
         .gather = gather,
+        .all_to_all = all_to_all,
         .context = l};
     for (int r = 0; r < c->size; r++) {
         int first = 0;

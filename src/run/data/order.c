@@ -12,7 +12,6 @@
 #include "parallel/partition/shards.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
-#include "run/dataset.h"
 #include "run/internals.h"
 #include "run/setup/transfer.h"
 #include "train/observer.h"
@@ -155,8 +154,7 @@ static tally_status check_blocks(const tally_run *run,
                                  const tally_saved_schema *earlier)
 {
     if (!(run->resume || (run->like && earlier->has_same_data && earlier->holds_out)) ||
-        !earlier->order ||
-        earlier->order == tally_order_hash(run_internals_of(run)->order))
+        !earlier->order || earlier->order == run_internals_of(run)->order->hash)
         return TALLY_OK;
     return TALLY_FAIL(
         MISMATCH,
@@ -176,6 +174,7 @@ tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier)
     if (!host || !order) return TALLY_FAIL(MEMORY, "no memory for the sample order");
     if (is_private) TALLY_TRY(find_hosts(run, host));
     TALLY_TRY(choose_shuffle(run, &shuffle));
+    shuffle.keeps_units = (run->resume || run->like) && earlier->keeps_units;
     TALLY_TRY(tally_order_open(
         order, &run->sampler, &run->source,
         (order_ranks){c->rank, c->size, is_private ? host : NULL}, shuffle));
@@ -193,8 +192,12 @@ void run_confine_order(tally_run *trial, const tally_run *real)
     order_split *train = &order->layout.of[TALLY_TRAIN];
     const tally_span own = host ? order_host_span(train, host[c->rank])
                                 : tally_shard(train->count, c->rank, c->size);
+    const order_block *b = order_block_at(train, own.count ? own.first : 0);
 
-    order_repeat_block(train, own.count ? own.first + own.count / 2 : 0);
+    while (b->index + b->count < own.first + own.count && b->extent.store &&
+           !tally_store_has_block(b->extent.store, b->extent.block))
+        b++;
+    order_repeat_block(train, b->index);
 }
 
 void run_close_order(tally_run *run)
@@ -205,27 +208,25 @@ void run_close_order(tally_run *run)
     free(order);
 }
 
-tally_status run_prepare_blocks(tally_run *run)
+void run_report_unequal_hosts(const tally_run *run)
 {
-    const tally_order *order = run_internals_of(run)->order;
+    if (!run_has_private_files(run) || !run_internals_of(run)->order || run->like)
+        return;
+    const tally_sampler *p = &run->sampler;
+    order_usage epoch = {0}, all = {0};
 
-    if (!order || run->like) return TALLY_OK;
-    const order_split *train = &order->layout.of[TALLY_TRAIN];
-    const int worker = run->options->pipeline > 1
-                           ? run_replica_of(run)
-                           : run->comm->rank - (run->comm->size - run->workers);
-    const tally_span own = worker < 0 ? (tally_span){0, 0}
-                                      : tally_order_reach(order, &run->sampler, worker);
-    TALLY_SCOPED tally_block_extent *extents =
-        tally_allocate(train->blocks, sizeof *extents);
-    size_t count = 0;
+    for (int worker = 0; worker < p->size; worker++) {
+        tally_order_add_usage(p, worker, tally_sampler_steps(p), &epoch);
+        tally_order_add_usage(p, worker, run->steps, &all);
+    }
+    if (!epoch.unused && !epoch.repeated) return;
+    const bool is_notable = epoch.unused > p->train_count / 20;
 
-    if (!extents)
-        return tally_agree(
-            run->comm, TALLY_FAIL(MEMORY, "no memory for %zu blocks", train->blocks));
-    TALLY_TRY(tally_agree(run->comm, TALLY_OK));
-    for (const order_block *b = train->block; b < train->block + train->blocks; b++)
-        if (b->extent.store && order_block_overlaps(b, own))
-            extents[count++] = b->extent;
-    return tally_rows_prepare(run, extents, count);
+    (is_notable ? run_warn : run_say)(
+        run,
+        "--shards local: an epoch leaves out %" PRIu64 " of %" PRIu64
+        " training samples and has %" PRIu64 " repetitions; %" PRIu64
+        " samples are not used in the whole run%s",
+        epoch.unused, p->train_count, epoch.repeated, all.unused,
+        is_notable ? "; start ranks in proportion to the data of each host" : "");
 }

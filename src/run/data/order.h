@@ -21,10 +21,10 @@ tally_status run_choose_order(tally_run *run, const tally_saved_schema *earlier)
 tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier);
 void run_close_order(tally_run *run);
 
-/* Keeps a run that only measures speed to one block that this rank of the real run has. */
+/* Keeps a run that only measures speed to one block, if possible one that this host has. */
 void run_confine_order(tally_run *trial, const tally_run *real);
 
-/* Builds the blocks that this rank trains on, if its host lacks them.  Collective. */
-tally_status run_prepare_blocks(tally_run *run);
+/* Says how many samples --shards local leaves out and repeats, if all workers take every step. */
+void run_report_unequal_hosts(const tally_run *run);
 
 #endif

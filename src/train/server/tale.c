@@ -8,7 +8,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
-#include "data/shards.h"
+#include "data/order/order.h"
 #include "train/server/store/service.h"
 #include "train/synchronous/straggler.h"
 
@@ -189,6 +189,23 @@ static void warn_of_uneven_partition(const tally_store *s)
             "one worker trained on more than twice the samples of another, so the model favors its part of the data; --consistency ssp keeps the workers level");
 }
 
+/* The workers of --shards local take as many batches as their speed allows. */
+static void tell_of_own_samples(const tally_store *s)
+{
+    const tally_sampler *p = s->job->sampler;
+    order_usage all = {0};
+
+    if (!tally_sampler_is_partitioned(p) || !tally_sampler_order(p) ||
+        !s->job->observer->said)
+        return;
+    for (int m = 0; m < s->count; m++)
+        tally_order_add_usage(p, m, s->clients[m].batches, &all);
+    say(s->job->observer,
+        "--shards local: at their speeds, the workers left out %llu of %llu training samples, and made %llu repetitions",
+        (unsigned long long)all.unused, (unsigned long long)p->train_count,
+        (unsigned long long)all.repeated);
+}
+
 /* A fast rank 0 may rightly compute the most, but then the others do not wait. */
 static void warn_of_idle_workers(const tally_store *s)
 {
@@ -280,6 +297,7 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
     if (s->index > 0) return TALLY_OK;
     warn_of_few_updates(s, (uint64_t)steps);
     warn_of_uneven_partition(s);
+    tell_of_own_samples(s);
     if (steps >= MIN_STEPS_FOR_SHARES) warn_of_idle_workers(s);
     tell_of_overlap(s);
     return tally_server_stats_report(s->tale, job->codec, job->observer);

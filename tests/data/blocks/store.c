@@ -183,7 +183,7 @@ Test(store, damaged_and_missing_files_are_rebuilt)
     expect_ok(read_all());
     expect_ok(reopen());
     for_files(unlink);
-    expect_ok(tally_store_complete(store, (size_t[]){0, 1, BLOCKS}, 3));
+    expect_ok(tally_store_complete(store, (size_t[]){0, 1, BLOCKS}, 3, &(uint64_t){0}));
     cr_assert(builds == 2);
     expect_ok(read_all());
 }

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MAX_UNITS = 200, MAX_BATCH = 256, BLOCKS_PER_UNIT = 6 };
+enum { MAX_UNITS = 400, MAX_BATCH = 256, BLOCKS_PER_UNIT = 6 };
 
 typedef struct fixture {
     tally_block_store *store;
@@ -29,7 +29,8 @@ static tally_status build(void *context, size_t unit, void **workspace,
 }
 
 /* A tenth is held out. */
-static void open_fixture(fixture *f, size_t count, uint64_t batch, order_ranks ranks)
+static void open_as(fixture *f, size_t count, uint64_t batch, order_ranks ranks,
+                    bool keeps_units)
 {
     static const tally_unit units[MAX_UNITS];
 
@@ -46,7 +47,12 @@ static void open_fixture(fixture *f, size_t count, uint64_t batch, order_ranks r
     expect_ok(tally_sampler_open(&f->sampler, &f->source, 5, f->source.train_count / 10,
                                  batch, ranks.ranks));
     expect_ok(tally_order_open(&f->order, &f->sampler, &f->source, ranks,
-                               (shuffle_options){5, 0.1, true, true}));
+                               (shuffle_options){5, 0.1, true, true, keeps_units}));
+}
+
+static void open_fixture(fixture *f, size_t count, uint64_t batch, order_ranks ranks)
+{
+    open_as(f, count, batch, ranks, false);
 }
 
 static void close_fixture(fixture *f)
@@ -170,12 +176,78 @@ Test(order, workers_divide_the_samples_of_their_host)
     cr_assert(eq(sz, strspn(uses, "\1"), f.source.train_count));
 }
 
+/* The classes are the tenths of the rows. */
+Test(order, every_rank_has_all_classes_in_proportion)
+{
+    enum { RANKS = 16, CLASSES = 10 };
+
+    static const int one_host[RANKS];
+    static const size_t units[] = {30, 130, MAX_UNITS};
+
+    for (size_t i = 0; i < 2 * sizeof units / sizeof *units; i++)
+        for (int rank = 0; rank < RANKS; rank += 5) {
+            uint64_t rows[MAX_BATCH];
+            double of_class[CLASSES] = {0}, all = 0;
+            fixture f;
+
+            open_fixture(&f, units[i / 2], 4,
+                         (order_ranks){rank, RANKS, i % 2 ? one_host : NULL});
+            for (uint64_t step = 0; step < tally_sampler_steps(&f.sampler); step++)
+                for (size_t n = tally_sampler_train(&f.sampler, step, rank, rows); n--;
+                     all++)
+                    of_class[rows[n] * CLASSES / f.source.train_count]++;
+            for (int c = 0; c < CLASSES; c++)
+                cr_assert(epsilon_eq(dbl, of_class[c] / all, 0.1, 0.05), "%zu units",
+                          units[i / 2]);
+            close_fixture(&f);
+        }
+}
+
+Test(order, dealing_keeps_the_validation_set_and_the_hash)
+{
+    for (size_t units = 1; units <= MAX_UNITS; units *= 20) {
+        fixture dealt, kept;
+
+        open_as(&dealt, units, 8, (order_ranks){.ranks = 1}, false);
+        open_as(&kept, units, 8, (order_ranks){.ranks = 1}, true);
+        const size_t rows = kept.source.train_count;
+        char *held = calloc(2, rows);
+
+        count_held_out(&dealt.sampler, 0, held);
+        count_held_out(&kept.sampler, 0, held + rows);
+        cr_assert(memcmp(held, held + rows, rows) == 0);
+        cr_assert(eq(u64, dealt.order.hash, kept.order.hash));
+        free(held);
+        close_fixture(&dealt);
+        close_fixture(&kept);
+    }
+}
+
+/* Stored runs depend on both orders.  The sums weight each row by its position. */
+Test(order, the_orders_of_stored_runs_do_not_change)
+{
+    static const uint64_t expected[] = {257756252734, 257837416427, 5363200570666,
+                                        5345858513879};
+
+    for (size_t i = 0; i < 4; i++) {
+        uint64_t rows[MAX_BATCH], sum = 0;
+        fixture f;
+
+        open_as(&f, i / 2 ? MAX_UNITS : 20, 100, (order_ranks){.ranks = 1}, i % 2);
+        for (uint64_t step = 0; step < 300; step++)
+            for (size_t n = global_batch(&f.sampler, step, rows); n--;)
+                sum += rows[n] * (100 * step + n);
+        cr_expect(eq(u64, sum, expected[i]));
+        close_fixture(&f);
+    }
+}
+
 Test(order, a_rank_prepares_consecutive_places_from_all_over_the_input)
 {
     static const tally_unit units[MAX_UNITS];
     int place[MAX_UNITS], rank[MAX_UNITS];
 
-    for (int count = 40; count <= MAX_UNITS; count += 4) {
+    for (int count = 40; count <= 200; count += 4) {
         int in_quarter[4][4] = {{0}};
 
         tally_lanes_deal(units, (size_t)count, 4, place, rank);
