@@ -49,19 +49,15 @@ typedef struct job {
 
 static tally_status read_manifest(job *j, tally_run *run)
 {
-    bool resized =
-        tally_config_says(run, "batch") || tally_config_says(run, "pipeline") ||
-        tally_config_says(run, "accumulate") || tally_config_says(run, "ranks");
     json_auto_t *description = NULL;
 
     TALLY_TRY(tally_description_read(&description, j->resume));
-    j->stored_batch.gives_batch = tally_config_says(run, "batch");
-    j->stored_batch.gives_accumulate = tally_config_says(run, "accumulate");
-    tally_micro_batches_read(&j->stored_batch, description);
-    if (!resized)
+    TALLY_TRY(request_prepare_resumed(run, j->resume, description));
+    request_read_stored_batch(run, description, &j->stored_batch);
+    if (!request_overrides(run, "batch") && !request_overrides(run, "accumulate") &&
+        !request_overrides(run, "pipeline") && !request_overrides(run, "ranks"))
         j->stored_ranks =
             (uint64_t)json_integer_value(json_object_get(description, "ranks"));
-    TALLY_TRY(request_prepare_resumed(run, j->resume, description));
     cli_plugins_compare(description);
     return TALLY_OK;
 }
@@ -118,7 +114,6 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     if (!supervision_find().launch) auto_allow_fewer_hosts(run);
     TALLY_TRY(elastic_restore(elastic, run, j->given->options, c));
     TALLY_TRY(elastic_choose_kernels(elastic, run, j->given));
-    if (run->resume && !j->resume) TALLY_TRY(tally_agree(c, request_recall(run)));
     run->observer = cli_progress_observer(p);
     const comm_bytes earlier = comm_bytes_of_setup(c);
 

@@ -46,6 +46,7 @@ typedef struct run_internals {
     checkpoint_schedule checkpoints;
     checkpoint_copy deferred_best; /* of run->best_step, until it is written */
     bool cannot_defer;             /* so each best checkpoint is written at once */
+    char *snapshot_description;    /* owned; see checkpoint/rollback.c */
     step_hook *hooks;              /* the first of the list */
     step_hook observe;
     uint64_t nonzero_scalars; /* bit i: scalar slot i of the optimizer was last not 0 */

@@ -21,6 +21,7 @@ typedef struct job_outline {
     size_t bucket_count;
     const tally_source *source;        /* NULL: the job reads no data */
     const tally_sampler *sampler;      /* of the source */
+    const char *flags;                 /* for the manifest, as JSON; NULL: none */
     const struct auto_choice *choice;  /* for the manifest; NULL: none */
     bool balances_tokens;              /* for the manifest */
     bool has_dataset_objective;        /* for the manifest */

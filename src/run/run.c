@@ -20,6 +20,7 @@
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
 #include "run/balance/batch_split.h"
+#include "run/checkpoint/description.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
@@ -42,8 +43,10 @@
 #include "run/memory/blas_buffers.h"
 #include "run/metrics/probes.h"
 #include "run/metrics/timeline.h"
+#include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/plan/report.h"
+#include "run/plan/request.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/setup.h"
@@ -89,12 +92,29 @@ static tally_status open_internals(tally_run *run)
     return plan_resolve(run);
 }
 
+/* An elastic restart and recovery in place repeat the first command, without --resume. */
+static tally_status load_stored_options(tally_run *run, const char *folder)
+{
+    json_auto_t *description = NULL;
+
+    if (!plan_is_new_command(run->config)) return TALLY_OK;
+    if (folder)
+        TALLY_TRY(tally_description_find(&description, folder));
+    else
+        description = tally_rollback_description(run);
+    return description ? request_continue(run, folder ? folder : ".", description)
+                       : TALLY_OK;
+}
+
 static tally_status open_options(tally_run *run)
 {
     tally_comm *c = run->comm;
 
     TALLY_TRY(open_internals(run));
-    tally_rollback_prepare(run);
+    const bool recovers = !run->resume && tally_rollback_has_folder(run);
+
+    TALLY_TRY(load_stored_options(run, recovers ? run->options->out : run->resume));
+    if (recovers) run->resume = run->options->out;
     tally_stall_open(&run_internals_of(run)->stall, c, &run->observer, &run->step,
                      run->options->patience);
     c->limit = c->watch ? 0 : run->options->timeout;

@@ -317,7 +317,9 @@ tally_status auto_choose(tally_run *run, tally_status earlier, const trial_ops *
         return TALLY_OK;
     }
     if (tally_rollback_recall_choice(run, choice))
-        return adopt_flags(run, choice->flags);
+        return ((const settings *)run->config)->request.is_resumed
+                   ? TALLY_OK
+                   : adopt_flags(run, choice->flags);
     TALLY_TRY(choose(run, (step_source){.ops = ops}, choice));
     if (choice->idle_ranks) TALLY_TRY(auto_open_hosts(run));
     auto_report(run);

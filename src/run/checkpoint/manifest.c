@@ -13,7 +13,8 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/saved_schema.h"
-#include "run/config/config.h"
+#include "run/config/precedence.h"
+#include "run/internals.h"
 #include "run/setup/sum_order.h"
 #include "run/setup/weighting.h"
 
@@ -38,6 +39,9 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
         run_sum_order(job->comm), "options", options);
     bool whole = manifest && tally_saved_schema_write(job, manifest) == TALLY_OK;
 
+    if (whole && job->flags)
+        whole = json_object_set_new(manifest, "flags",
+                                    json_loads(job->flags, 0, NULL)) == 0;
     if (whole && job->choice && job->choice->flags[0])
         whole =
             json_object_set_new(manifest, "auto", auto_choice_json(job->choice)) == 0;
@@ -52,4 +56,16 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     TALLY_TRY(tally_agree(
         writers, text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest")));
     return tally_folder_describe(folder, text);
+}
+
+tally_status run_write_manifest(const tally_run *run)
+{
+    job_outline job = job_outline_of(run);
+
+    job.flags = ((const settings *)run->config)->flags;
+    job.choice = &run_internals_of(run)->choice;
+    job.has_dataset_objective = run_internals_of(run)->weighting.is_of_dataset;
+    job.shares = run->learner->shares;
+    job.balances_tokens = run->learner->balances_tokens;
+    return tally_manifest_write(&job, run->crew, run->folder);
 }

@@ -9,4 +9,7 @@
 tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
                                   struct tally_folder *folder);
 
+/* The same for an open run, into run->folder.  Collective over run->crew. */
+tally_status run_write_manifest(const tally_run *run);
+
 #endif

@@ -40,8 +40,7 @@ static tally_status save_beside(tally_run *run, const tally_checkpoint *what)
 
     TALLY_TRY(tally_path(lost, "%s", tally_folder_path(run->folder)));
     TALLY_TRY(open_beside(run, lost));
-    const job_outline job = job_outline_of(run);
-    TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
+    TALLY_TRY(run_write_manifest(run));
     TALLY_TRY(tally_folder_save(run->folder, what, 1));
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", tally_folder_path(run->folder)));
     if (run->metrics) status = tally_metrics_move(run->metrics, path);

@@ -19,6 +19,7 @@
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
+#include "run/config/config.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/usage.h"
@@ -38,18 +39,38 @@ typedef struct header { /* the fields of a run that no state array holds */
     uint64_t step, steps, best_step;
     double best_loss;
     auto_choice choice;
+    size_t description_bytes; /* they follow the header if the run has no folder */
 } header;
 
-void tally_rollback_prepare(tally_run *run)
+static const tally_snapshot *find_shared(const tally_run *run, header *h)
+{
+    const tally_snapshot *common =
+        tally_snapshots_restarted(run->comm) ? tally_snapshots_shared(run->comm) : NULL;
+
+    if (common) memcpy(h, common->bytes, sizeof *h);
+    return common;
+}
+
+/* The loss may have preceded the creation of the folder. */
+bool tally_rollback_has_folder(const tally_run *run)
 {
     char path[TALLY_PATH_MOST];
     const char *out = run->options->out;
 
-    if (!tally_snapshots_restarted(run->comm) || run->resume || !out) return;
-    /* The loss may have preceded the creation of the folder. */
-    if (tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
-        tally_file_exists(path))
-        run->resume = out;
+    return tally_snapshots_restarted(run->comm) && out &&
+           tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
+           tally_file_exists(path);
+}
+
+json_t *tally_rollback_description(const tally_run *run)
+{
+    header h;
+    const tally_snapshot *common = find_shared(run, &h);
+
+    return common && h.description_bytes
+               ? json_loadb((const char *)common->bytes + sizeof h, h.description_bytes,
+                            0, NULL)
+               : NULL;
 }
 
 /* A lost process that is only cut off or stopped may still write while it holds the lock.
@@ -110,22 +131,43 @@ static tally_status open_shared(tally_arrays *a, const tally_run *run,
     return TALLY_OK;
 }
 
+static tally_status describe_options(const tally_run *run)
+{
+    char **text = &run_internals_of(run)->snapshot_description;
+
+    if (*text || run->folder) return TALLY_OK;
+    json_auto_t *description = json_pack("{s:i, s:o}", "ranks", run->comm->size,
+                                         "options", tally_config_json(run->options));
+
+    *text = json_dumps(description, JSON_COMPACT);
+    return *text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a snapshot");
+}
+
 static tally_status save(const tally_run *run, const tally_checkpoint *checkpoint)
 {
-    const header h = {run->step, run->steps, run->best_step, run->best_loss,
-                      run_internals_of(run)->choice};
+    enum { FIRST_SHARED = 2 };
+
+    TALLY_TRY(describe_options(run));
+    const char *description = run_internals_of(run)->snapshot_description;
+    const header h = {run->step,
+                      run->steps,
+                      run->best_step,
+                      run->best_loss,
+                      run_internals_of(run)->choice,
+                      description ? strlen(description) : 0};
     TALLY_SCOPED_ARRAYS shared = {0};
     TALLY_SCOPED_ARRAYS own = {0};
 
     TALLY_TRY(open_shared(&shared, run, checkpoint));
     TALLY_TRY(tally_arrays_open(&own, checkpoint, TALLY_ARRAYS_OWN));
-    const size_t first_own = 1 + shared.count;
+    const size_t first_own = FIRST_SHARED + shared.count;
     TALLY_SCOPED snapshot_array *all = calloc(first_own + own.count, sizeof *all);
 
     if (!all) return TALLY_FAIL(MEMORY, "no memory for a snapshot");
     all[0] = (snapshot_array){&h, sizeof h};
+    all[1] = (snapshot_array){description ? description : "", h.description_bytes};
     for (size_t i = 0; i < shared.count; i++)
-        all[1 + i] = (snapshot_array){shared.at[i].data, shared.at[i].bytes};
+        all[FIRST_SHARED + i] = (snapshot_array){shared.at[i].data, shared.at[i].bytes};
     for (size_t i = 0; i < own.count; i++)
         all[first_own + i] = (snapshot_array){own.at[i].data, own.at[i].bytes};
     return tally_snapshots_save(run->comm, run->step + 1,
@@ -181,13 +223,14 @@ static tally_status restore(tally_run *run, const tally_snapshot *common,
     tally_checkpoint checkpoint = tally_policy_describe(run, parts);
     TALLY_SCOPED_ARRAYS shared = {0};
     TALLY_SCOPED_ARRAYS mine = {0};
+    const size_t start = sizeof *h + h->description_bytes;
 
     TALLY_TRY(open_shared(&shared, run, &checkpoint));
     TALLY_TRY(tally_arrays_open(&mine, &checkpoint, TALLY_ARRAYS_OWN));
-    if (own->size != size_of(&mine) || common->size != sizeof *h + size_of(&shared))
+    if (own->size != size_of(&mine) || common->size != start + size_of(&shared))
         return TALLY_FAIL(MISMATCH, "the snapshot of step %llu does not match this run",
                           (unsigned long long)h->step);
-    read_arrays(&shared, (const unsigned char *)common->bytes + sizeof *h);
+    read_arrays(&shared, (const unsigned char *)common->bytes + start);
     read_arrays(&mine, own->bytes);
     run->step = h->step;
     run->steps = h->steps;
@@ -198,12 +241,9 @@ static tally_status restore(tally_run *run, const tally_snapshot *common,
 
 bool tally_rollback_recall_choice(const tally_run *run, auto_choice *choice)
 {
-    const tally_snapshot *common =
-        tally_snapshots_restarted(run->comm) ? tally_snapshots_shared(run->comm) : NULL;
     header h;
 
-    if (!common) return false;
-    memcpy(&h, common->bytes, sizeof h);
+    if (!find_shared(run, &h)) return false;
     *choice = h.choice;
     return true;
 }

@@ -8,8 +8,14 @@
 
 #include "run/auto/choice.h"
 
-/* After a loss, makes a run that has a folder resume in it.  Call it before opening. */
-void tally_rollback_prepare(tally_run *run);
+#include <jansson.h>
+
+/* Whether the ranks were restarted after a loss, and have a run folder to resume in. */
+bool tally_rollback_has_folder(const tally_run *run);
+
+/* After a loss in a run without a folder: the options in its snapshot, as a description that the
+ * caller owns.  Otherwise NULL. */
+json_t *tally_rollback_description(const tally_run *run);
 
 /* Opens run->folder.  After a loss it waits, for --timeout seconds at most, until the lost
  * process has released the folder's lock.  Collective. */

@@ -45,10 +45,12 @@ static tally_status settings_open(tally_run *run)
     return TALLY_OK;
 }
 
-static tally_status settings_add(settings *s, const char *name, const char *value)
+static tally_status settings_add(settings *s, const char *name, const char *value,
+                                 const char *typed)
 {
     const setting fresh = {s->origin, s->where, tally_settings_keep(s, name),
-                           tally_settings_keep(s, value), ""};
+                           tally_settings_keep(s, value),
+                           .typed = typed ? tally_settings_keep(s, typed) : NULL};
 
     TALLY_TRY(tally_arena_check(&s->texts, "option %s", name));
     TALLY_TRY(tally_array_reserve(&s->at, &s->room, s->count + 1, sizeof fresh));
@@ -76,6 +78,7 @@ tally_status tally_config_copy(tally_run *to, const tally_run *from,
 
     if (!source) return TALLY_OK;
     s->request = source->request;
+    s->flags = source->flags ? tally_settings_keep(s, source->flags) : NULL;
     s->shares = source->shares;
     s->inherits_micro_batches = source->inherits_micro_batches;
     for (size_t i = 0; i < source->count; i++) {
@@ -83,7 +86,7 @@ tally_status tally_config_copy(tally_run *to, const tally_run *from,
 
         if (wants && !wants(x->name)) continue;
         TALLY_TRY(tally_config_from(to, x->origin, x->where));
-        TALLY_TRY(settings_add(s, x->name, x->value));
+        TALLY_TRY(settings_add(s, x->name, x->value, x->typed));
         memcpy(s->at[s->count - 1].flag, x->flag, sizeof x->flag);
     }
     return tally_config_from(to, TALLY_FROM_COMMAND, NULL);
@@ -117,6 +120,8 @@ tally_status tally_run_set(tally_run *run, const char *name, const char *value)
 
     TALLY_TRY(settings_open(run));
     settings *s = run->config;
+    const char *typed = s->origin > TALLY_FROM_MANIFEST ? value : NULL;
+
     tally_config_field(name, field);
     value =
         tally_config_canonical(field, tally_mirror_path(value, mirrored), canonical);
@@ -125,7 +130,7 @@ tally_status tally_run_set(tally_run *run, const char *name, const char *value)
     if (strcmp(field, "adapter") == 0)
         TALLY_TRY(at_place(s->where, tally_config_detect_adapter(&value, canonical)));
     TALLY_TRY(at_place(s->where, tally_setting_check(field, name, value)));
-    TALLY_TRY(settings_add(s, field, value));
+    TALLY_TRY(settings_add(s, field, value, typed));
     if (s->origin > TALLY_FROM_MANIFEST && !strchr(name, '.') == !strchr(field, '.'))
         snprintf(s->at[s->count - 1].flag, sizeof s->at->flag, "%.*s",
                  (int)strcspn(name, "."), name);

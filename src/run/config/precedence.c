@@ -11,6 +11,7 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
+#include "run/config/names.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -183,6 +184,18 @@ const char *tally_setting_key(const setting *x, const char *option)
 
     return strncmp(x->name, option, n) == 0 && x->name[n] == '.' ? x->name + n + 1
                                                                  : NULL;
+}
+
+bool tally_setting_hides(const char *name, const char *other)
+{
+    for (const char *const *option = tally_strategy_options; *option; option++)
+        if (strcmp(name, "strategy") == 0 && tally_config_field_is_of(other, *option))
+            return true;
+    if (strcmp(name, "epochs") == 0) return strcmp(other, "steps") == 0;
+    if (strcmp(name, "pipeline") == 0) return strcmp(other, "accumulate") == 0;
+    if (strcmp(name, "global_batch") == 0)
+        return tally_config_field_is_of(other, "batch accumulate");
+    return tally_setting_key(&(setting){.name = other}, name) != NULL;
 }
 
 const setting *tally_settings_given(const settings *s, const char *name)

@@ -12,6 +12,7 @@ typedef struct setting {
     tally_origin origin;
     const char *where, *name, *value; /* name: "rate", "rule", "rule.beta2" */
     char flag[32];                    /* the option as it was spelled, without a key */
+    const char *typed;                /* the value before any translation, or NULL */
 } setting;
 
 /* A value of run/plan: below every setting, and above presets and defaults. */
@@ -40,6 +41,7 @@ typedef struct settings {
     /* Of each option: a message if its implied default was dropped in a conflict, or NULL. */
     const char *dropped[TALLY_CHOICES_MOST];
     request_kind request;
+    const char *flags; /* of the run's commands, as JSON (run/plan/resume.c); or NULL */
     plan_mode mode;
     plan_warnings warnings;
     derived_value derived[DERIVED_VALUES_MAX];
@@ -63,6 +65,9 @@ const setting *tally_settings_winner(const settings *s, const char *name);
 
 /* "beta2" if x is a key of that option, such as rule.beta2; else NULL. */
 const char *tally_setting_key(const setting *x, const char *option);
+
+/* Whether a setting of this name may void a setting of the other name that has a lower origin. */
+bool tally_setting_hides(const char *name, const char *other);
 
 /* The last setting of the option or of one of its keys, or NULL. */
 const setting *tally_settings_given(const settings *s, const char *name);

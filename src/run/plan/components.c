@@ -5,7 +5,6 @@
 
 #include "base/option.h"
 #include "base/spec/pairs.h"
-#include "run/config/names.h"
 #include "run/plan/job.h"
 
 #include <stdio.h>
@@ -227,42 +226,6 @@ static void choose_for_admm(plan_job *j)
 
 /* ---- all components ---- */
 
-/* A resumed run whose command names a stored member again keeps the keys that a plan may derive. */
-static void keep_stored_keys(plan_job *j)
-{
-    static const struct {
-        const char *option, *keys;
-    } derivable[] = {
-        {"rule",     "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio"},
-        {"schedule", "hold"                                                      },
-        {"mix",      "every residual last"                                       },
-        {"outer",    "beta"                                                      },
-        {"codec",    "k"                                                         },
-        {"exchange", "back decay"                                                },
-    };
-
-    char name[TALLY_LABEL_MOST], text[TALLY_OPTION_TEXT_MOST];
-
-    for (size_t i = 0; i < sizeof derivable / sizeof *derivable; i++) {
-        const char *option = derivable[i].option,
-                   *stored = tally_settings_stored(j->settings, option);
-        const tally_choice *c = plan_choice(j, option);
-
-        if (!stored || c->strategy ||
-            tally_spec_member(tally_settings_family(option), stored) != c->member)
-            continue;
-        for (const tally_option *o = c->member->options; o && o->name; o++) {
-            const tally_substring value = tally_spec_value(NULL, stored, o->name);
-
-            if (!value.at || !tally_config_field_is_of(o->name, derivable[i].keys))
-                continue;
-            snprintf(name, sizeof name, "%s.%s", option, o->name);
-            snprintf(text, sizeof text, "%.*s", (int)value.length, value.at);
-            j->recipe.choose(&j->recipe, name, text, "as stored");
-        }
-    }
-}
-
 /* They follow from what the fixed defaults select.  Keys are left out of that if they may be meant
  * for a member that the recipe chooses. */
 tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
@@ -285,7 +248,6 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
         if (plan_has(&j, "parallel_admm")) choose_for_admm(&j);
         if (trains_model_on_data(&s->selection))
             choose_for_optimizer(&j, rate_is_for_sgd);
-        if (s->request.is_resumed) keep_stored_keys(&j);
     }
     plan_choose_precision(&j);
     TALLY_TRY(j.status);

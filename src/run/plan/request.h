@@ -17,10 +17,6 @@
 /* Resolves the request for a new run, with the program's defaults and what --init-from passes on. */
 tally_status request_prepare(tally_run *request);
 
-/* The same for the run in `folder`, whose stored options come below the settings. */
-tally_status request_prepare_resumed(tally_run *request, const char *folder,
-                                     const json_t *description);
-
 /* Whether it has --recipe auto, and gives the optimizer or the learning rate. */
 bool request_gives_optimizer_or_rate(const tally_run *request);
 
@@ -33,8 +29,26 @@ tally_status request_fit_stored_batch(const tally_run *request,
                                       const resumed_batch *stored, int ranks,
                                       tally_run *run);
 
-/* For a run that was handed a new request, and has then found run->resume to be the run of that
- * same request: it keeps the stored plan. */
-tally_status request_recall(tally_run *run);
+/* ---- resume.c ---- */
+
+/* Remembers the flags of a new command, which its run will store. */
+tally_status request_keep_flags(tally_run *request);
+
+/* Resolves the request for the run in `folder`, with all its stored options.  Only a flag that
+ * differs from the run's stored flags overrides them. */
+tally_status request_prepare_resumed(tally_run *request, const char *folder,
+                                     const json_t *description);
+
+/* The same for a rank's run that was handed a new request, and then finds that this very request
+ * has already begun: none of its flags overrides a stored option. */
+tally_status request_continue(tally_run *run, const char *folder,
+                              const json_t *description);
+
+/* Whether a flag of a resumed request overrides that option. */
+bool request_overrides(const tally_run *request, const char *name);
+
+/* *stored <- what request_fit_stored_batch needs, for a resumed request. */
+void request_read_stored_batch(const tally_run *request, const json_t *description,
+                               resumed_batch *stored);
 
 #endif

@@ -14,6 +14,7 @@
 #include "run/setup/setup.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 /* Collective over the ranks that hold weights. */
 static tally_status open_folder(tally_run *run, const char *path)
@@ -25,14 +26,7 @@ static tally_status open_folder(tally_run *run, const char *path)
     tally_warn_no_file_locks(run, path);
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
     TALLY_TRY(tally_rollback_restore(run));
-    job_outline job = job_outline_of(run);
-
-    job.choice = &run_internals_of(run)->choice;
-    job.has_dataset_objective = run_internals_of(run)->weighting.is_of_dataset;
-    job.shares = run->learner->shares;
-    job.balances_tokens = run->learner->balances_tokens;
-    if (!run->resume || run->step < run->steps)
-        TALLY_TRY(tally_manifest_write(&job, run->crew, run->folder));
+    if (!run->resume || run->step < run->steps) TALLY_TRY(run_write_manifest(run));
     tally_status status = TALLY_OK;
     if (run->comm->rank == 0 && tally_sampler_is_partitioned(&run->sampler))
         status = tally_shards_write(run->sampler.shards, path);
@@ -73,7 +67,10 @@ tally_status run_check_records(tally_run *run)
 
 void run_close_records(tally_run *run)
 {
-    if (run->learner) checkpoint_copy_clear(&run_internals_of(run)->deferred_best);
+    if (run->learner) {
+        checkpoint_copy_clear(&run_internals_of(run)->deferred_best);
+        free(run_internals_of(run)->snapshot_description);
+    }
     tally_metrics_close(run->metrics);
     tally_folder_close(run->folder);
 }

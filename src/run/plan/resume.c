@@ -1,0 +1,346 @@
+/* resume.c — gives a continued run its stored options.
+ *
+ * --resume, an elastic restart and recovery in place all load every stored option.  A run also
+ * stores the flags that it was given, as they were typed.  What a flag of a later command does:
+ *
+ *     it repeats a stored flag           nothing, so the values derived from it stay
+ *     it names the stored member again   sets its keys, and resets those that an earlier flag gave
+ *     otherwise                          overrides the stored option */
+
+#include "base/declaration.h"
+#include "base/spec/pairs.h"
+#include "base/text.h"
+#include "data/json.h"
+#include "parallel/plugin/plugins.h"
+#include "run/config/names.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* The folder may have moved, the communicator is that of this start, and a trace is that of one
+ * process. */
+static bool belongs_to_launch(const char *name)
+{
+    return tally_config_field_is_of(name, "out comm trace");
+}
+
+/* request_fit_stored_batch restores --global-batch-size. */
+static bool is_restored(const char *name)
+{
+    return !belongs_to_launch(name) && strcmp(name, "global_batch") != 0;
+}
+
+/* ---- the flags of a command ---- */
+
+/* The result maps each name to its value as typed.  A game takes --model several times, so all
+ * values of the highest origin count. */
+static json_t *flags_of(const settings *s)
+{
+    json_t *flags = json_object();
+
+    for (const setting *x = s->at; x < s->at + s->count; x++) {
+        const char *before = tally_json_text_at(flags, x->name);
+
+        if (x->typed && !belongs_to_launch(x->name) &&
+            x->origin == tally_settings_winner(s, x->name)->origin)
+            json_object_set_new(
+                flags, x->name,
+                json_sprintf("%s%s%s", before, *before ? " " : "", x->typed));
+    }
+    return flags;
+}
+
+static tally_status keep_flags(settings *s, const json_t *flags)
+{
+    TALLY_SCOPED char *text = json_dumps(flags, JSON_COMPACT);
+
+    s->flags = text ? tally_settings_keep(s, text) : NULL;
+    return s->flags ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
+}
+
+tally_status request_keep_flags(tally_run *request)
+{
+    TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
+    json_auto_t *flags = flags_of(request->config);
+
+    return keep_flags(request->config, flags);
+}
+
+/* Whether one of the flags hides a setting of that name.  With `mutually`, also the reverse. */
+static bool is_hidden(json_t *flags, const char *name, bool mutually)
+{
+    for (void *at = json_object_iter(flags); at; at = json_object_iter_next(flags, at))
+        if (tally_setting_hides(json_object_iter_key(at), name) ||
+            (mutually && tally_setting_hides(name, json_object_iter_key(at))))
+            return true;
+    return false;
+}
+
+static json_t *changed_flags(json_t *flags, const json_t *earlier)
+{
+    json_t *changed = json_copy(flags);
+
+    for (void *at = json_object_iter(flags); at; at = json_object_iter_next(flags, at))
+        if (json_equal(json_object_iter_value(at),
+                       json_object_get(earlier, json_object_iter_key(at))))
+            json_object_del(changed, json_object_iter_key(at));
+    return changed;
+}
+
+/* The run's flags are now those of this command, and the earlier ones that still hold. */
+static tally_status merge_flags(settings *s, json_t *earlier, json_t *flags,
+                                json_t *changed)
+{
+    json_auto_t *merged = json_object();
+
+    for (void *at = json_object_iter(earlier); at;
+         at = json_object_iter_next(earlier, at))
+        if (!is_hidden(changed, json_object_iter_key(at), true))
+            json_object_set(merged, json_object_iter_key(at),
+                            json_object_iter_value(at));
+    json_object_update(merged, flags);
+    return keep_flags(s, merged);
+}
+
+/* A repeated flag stays if a changed one would hide its stored value.  --strategy is no option
+ * and has no stored value, so it moves to their origin. */
+static void remove_repeated(settings *s, json_t *changed)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->count; i++) {
+        setting x = s->at[i];
+        const bool stays = belongs_to_launch(x.name) ||
+                           json_object_get(changed, x.name) ||
+                           is_hidden(changed, x.name, false);
+
+        if (!stays && strcmp(x.name, "strategy") != 0) continue;
+        if (!stays) x.origin = TALLY_FROM_MANIFEST;
+        s->at[kept++] = x;
+    }
+    s->count = kept;
+}
+
+/* ---- a strategy that the stored flags lack ---- */
+
+/* The plan replaces a strategy's server by the row server. */
+static bool stands_for(const tally_family *family, const char *preset,
+                       const char *stored)
+{
+    return tally_spec_member(family, preset) == tally_spec_member(family, stored) ||
+           (tally_spec_provides(family, preset, "server_ranks") &&
+            tally_spec_provides(family, stored, "sharded_table"));
+}
+
+static bool has_members_of(const settings *s, const tally_about *strategy)
+{
+    for (const char *const *name = tally_strategy_options; *name; name++) {
+        const char *preset = tally_strategy_value(strategy, *name),
+                   *stored = tally_settings_stored(s, *name);
+        const tally_family *family = tally_settings_family(*name);
+
+        if (!preset || tally_config_field_is_of(*name, "rule rate") ||
+            (stored && stands_for(family, preset, stored)))
+            continue;
+        return false;
+    }
+    return true;
+}
+
+/* The presets of ADMM differ only in a key. */
+static bool has_method_of(const char *trainer, const char *strategy)
+{
+    const tally_substring method = tally_spec_value(NULL, trainer, "method");
+
+    return method.at && tally_substring_is(method, strategy);
+}
+
+/* Naming the strategy that the run has changes no derived value. */
+static void keep_stored_strategy(settings *s)
+{
+    const setting *given = tally_settings_winner(s, "strategy");
+    const char *trainer = tally_settings_stored(s, "trainer");
+
+    if (!given || !trainer || !tally_settings_stored(s, "recipe") ||
+        !(has_method_of(trainer, given->value) ||
+          tally_trainer_has(
+              (const void *)tally_spec_member(&tally_trainer_family, trainer),
+              TALLY_STEPS_BY_RULE)) ||
+        !has_members_of(s, tally_spec_member(&tally_strategy_family, given->value)))
+        return;
+    for (size_t i = 0; i < s->count; i++)
+        if (strcmp(s->at[i].name, "strategy") == 0) {
+            s->at[i].origin = TALLY_FROM_MANIFEST;
+            s->at[i].value = given->value;
+        }
+}
+
+/* ---- a member that is named again ---- */
+
+/* Releases up to 0.7 stored no flags.  These are the keys that their plans derived, and the table
+ * does not grow.  They kept those of the first column even if a flag had given them. */
+static const struct earlier_keys {
+    const char *option, *always_kept, *derived;
+} earlier_keys[] = {
+    {"rule",        "beta beta1 beta2 epsilon decay l2 output_ratio adamw_ratio", ""                                 },
+    {"schedule",    "hold",                                                       ""                                 },
+    {"mix",         "every residual last",                                        ""                                 },
+    {"outer",       "beta",                                                       ""                                 },
+    {"codec",       "k",                                                          ""                                 },
+    {"exchange",    "back decay",                                                 ""                                 },
+    {"model",       "",                                                           "sparse hidden head"               },
+    {"trainer",     "",                                                           "computes servers first input_norm"},
+    {"consistency", "",                                                           "every momentum pushes"            },
+    {"clip",        "",                                                           "scope"                            },
+};
+
+static bool has_given(const json_t *flags, const char *option,
+                      const tally_about *member, const tally_option *key)
+{
+    char name[2 * TALLY_LABEL_MOST];
+
+    snprintf(name, sizeof name, "%s.%s", option, key->name);
+    return json_object_get(flags, name) ||
+           tally_spec_value(member, tally_json_text_at(flags, option), key->name).at;
+}
+
+/* The lines of a model are the contents of its file. */
+static bool keeps_key(const settings *s, const json_t *flags, const char *option,
+                      const tally_about *member, const tally_option *key)
+{
+    const char *recipe = tally_settings_stored(s, "recipe");
+
+    if (flags && !has_given(flags, option, member, key))
+        return strcmp(key->name, "lines") != 0;
+    if (!recipe || strcmp(recipe, "fixed") == 0) return false;
+    for (size_t i = 0; i < sizeof earlier_keys / sizeof *earlier_keys; i++) {
+        const struct earlier_keys *e = &earlier_keys[i];
+
+        if (strcmp(e->option, option) == 0)
+            return tally_config_field_is_of(key->name, e->always_kept) ||
+                   (!flags && tally_config_field_is_of(key->name, e->derived));
+    }
+    return false;
+}
+
+/* NULL if the spec joins several members, or names none. */
+static const tally_about *single_member(const tally_family *family, const char *spec)
+{
+    char one[TALLY_SPEC_MOST];
+
+    tally_spec_take_member(family, &spec, one);
+    return spec ? NULL : tally_spec_member(family, one);
+}
+
+/* The stored keys go before those of the spec.  The keys of --data follow from its files. */
+static tally_status keep_stored_keys(settings *s, setting *x, const json_t *flags)
+{
+    const tally_family *family = tally_settings_family(x->name);
+    const char *stored = tally_settings_stored(s, x->name),
+               *own = strchr(x->value, ':');
+    const tally_about *member = family && stored ? single_member(family, stored) : NULL;
+    char spec[TALLY_SPEC_MOST], separator = ':';
+    size_t used = 0;
+
+    if (!member || member != single_member(family, x->value) ||
+        family == &tally_source_family)
+        return TALLY_OK;
+    bool fits = tally_text_append(spec, sizeof spec, &used, "%s", member->name);
+
+    for (const tally_option *key = member->options; key && key->name; key++) {
+        const tally_substring value = tally_spec_value(NULL, stored, key->name);
+
+        if (!value.at || tally_spec_value(member, x->value, key->name).at ||
+            !keeps_key(s, flags, x->name, member, key))
+            continue;
+        const int bracket = value.at[-1] == '(';
+
+        fits &= tally_text_append(spec, sizeof spec, &used, "%c%s=%.*s", separator,
+                                  key->name, (int)value.length + 2 * bracket,
+                                  value.at - bracket);
+        separator = ',';
+    }
+    if (own && own[1])
+        fits &= tally_text_append(spec, sizeof spec, &used, "%c%s", separator, own + 1);
+    if (!fits)
+        return TALLY_FAIL(OPTION, "--%s is too long with its stored keys", x->name);
+    const char *copy = tally_settings_keep(s, spec);
+
+    if (copy) x->value = copy;
+    return tally_arena_check(&s->texts, "option %s", x->name);
+}
+
+/* ---- all options ---- */
+
+static json_t *stored_flags(const json_t *description)
+{
+    json_t *flags = json_object_get(description, "flags");
+
+    return json_is_object(flags) ? flags : NULL;
+}
+
+/* changed: the flags that override stored options. */
+static tally_status load_options(tally_run *request, const char *folder,
+                                 const json_t *description, json_t *changed)
+{
+    settings *s = request->config;
+
+    remove_repeated(s, changed);
+    TALLY_TRY(plugins_explain(
+        tally_config_read(request, folder, description, is_restored), description));
+    s->request = (request_kind){.is_command = true,
+                                .is_resumed = true,
+                                .allows_fewer_hosts = s->request.allows_fewer_hosts};
+    s->inherits_micro_batches = false;
+    keep_stored_strategy(s);
+    for (setting *x = s->at; x < s->at + s->count; x++)
+        if (x->origin > TALLY_FROM_MANIFEST)
+            TALLY_TRY(keep_stored_keys(s, x, stored_flags(description)));
+    return plan_resolve(request);
+}
+
+tally_status request_prepare_resumed(tally_run *request, const char *folder,
+                                     const json_t *description)
+{
+    TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
+    json_auto_t *flags = flags_of(request->config);
+    json_auto_t *changed = changed_flags(flags, stored_flags(description));
+
+    if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
+    TALLY_TRY(merge_flags(request->config, stored_flags(description), flags, changed));
+    return load_options(request, folder, description, changed);
+}
+
+/* The supervisor of an elastic job may choose the threads for its present hosts. */
+tally_status request_continue(tally_run *run, const char *folder,
+                              const json_t *description)
+{
+    json_auto_t *changed = json_pack("{s:n}", "threads");
+    resumed_batch batch;
+
+    if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
+    if (stored_flags(description))
+        TALLY_TRY(keep_flags(run->config, stored_flags(description)));
+    TALLY_TRY(load_options(run, folder, description, changed));
+    request_read_stored_batch(run, description, &batch);
+    TALLY_TRY(request_fit_stored_batch(run, &batch, run->comm->size, run));
+    return plan_resolve(run);
+}
+
+bool request_overrides(const tally_run *request, const char *name)
+{
+    const setting *x = tally_settings_winner(request->config, name);
+
+    return x && x->origin > TALLY_FROM_MANIFEST;
+}
+
+void request_read_stored_batch(const tally_run *request, const json_t *description,
+                               resumed_batch *stored)
+{
+    *stored =
+        (resumed_batch){.gives_batch = request_overrides(request, "batch"),
+                        .gives_accumulate = request_overrides(request, "accumulate")};
+    tally_micro_batches_read(stored, description);
+}
