@@ -201,16 +201,21 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier)
 {
     tally_comm *c = run->comm;
     tally_status status = open_before_data(run, earlier);
+    order_facts order;
 
     if (loses_ranks(run))
         c->limit = SETUP_TIMEOUT_FACTOR * run->options->patience;
     else if (c->patience > 0)
         c->patience = fmax(c->patience, setup_stall_seconds);
     status = tally_precision_agree(run, status);
-    TALLY_TRY(tally_rows_open(run, status, earlier->schema));
-    run_internals_of(run)->facts = plan_facts_of(run);
-    TALLY_TRY(plan_apply(run, &run_internals_of(run)->facts, NULL));
-    TALLY_TRY(run_choose_order(run, earlier));
+    status = tally_rows_open(run, status, earlier->schema);
+    TALLY_TRY(run_gather_order_facts(run, status, earlier, &order));
+    plan_facts *facts = &run_internals_of(run)->facts;
+
+    *facts = plan_facts_of(run);
+    facts->order = order;
+    TALLY_TRY(plan_apply(run, facts, NULL));
+    run_note_order(run, earlier);
     TALLY_TRY(tally_config_check(run, run->comm->size));
     return follow_plan(run);
 }
@@ -309,7 +314,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     run_warn_of_method_limits(run);
     run_warn_of_dense_steps(run);
     run_report_unequal_hosts(run);
-    run_note_batch_norm_latency(run);
+    run_note_batch_norm(run);
     tally_warn_small_shared_memory(run);
     return TALLY_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/scalar.h"
 #include "base/system/memory.h"
 #include "base/text.h"
+#include "comm/collective/butterfly/merge.h"
 #include "data/order/order.h"
 #include "parallel/partition/shards.h"
 #include "run/config/config.h"
@@ -50,22 +51,15 @@ static uint64_t count_bytes(const tally_source *s)
     return bytes;
 }
 
-/* With --reproducible the machine must not matter. */
-static bool is_large(const tally_run *run)
+/* Tests lower the threshold with a variable.  With --reproducible the machine must not matter. */
+static uint64_t max_shuffled_bytes(const tally_run *run)
 {
-    const uint64_t bytes = count_bytes(&run->source);
+    const char *text = getenv("TALLY_LARGE_DATA_BYTES");
+    uint64_t large;
 
-    return bytes >= LARGE_DATA_BYTES ||
-           (!run->options->reproducible && bytes > tally_memory_limit() / 2);
-}
-
-static bool accepts_blocks(const tally_run *run)
-{
-    const tally_selection *s = &((const settings *)run->config)->selection;
-
-    return tally_selection_option(s, "shards")->read && !run->objective &&
-           !tally_selection_has(s, "task") && !tally_selection_has(s, "sampling") &&
-           !tally_selection_has(s, "estimator");
+    if (!text || !tally_text_count(text, &large) || !large) large = LARGE_DATA_BYTES;
+    return run->options->reproducible ? large - 1
+                                      : tally_min(large - 1, tally_memory_limit() / 2);
 }
 
 tally_status run_inherit_order(tally_run *run, const tally_saved_schema *earlier)
@@ -76,20 +70,41 @@ tally_status run_inherit_order(tally_run *run, const tally_saved_schema *earlier
 }
 
 /* A run from the weights of another must not validate on what that one trained on. */
-tally_status run_choose_order(tally_run *run, const tally_saved_schema *earlier)
+tally_status run_gather_order_facts(const tally_run *run, tally_status opened,
+                                    const tally_saved_schema *earlier,
+                                    order_facts *facts)
+{
+    *facts = (order_facts){0};
+    if (run->objective || run->like) return opened;
+    TALLY_TRY(tally_agree(run->comm, opened));
+    uint64_t complement = ~max_shuffled_bytes(run);
+
+    TALLY_TRY(tally_merge_max(run->comm, &complement));
+    if (!run->source.ops) return TALLY_OK;
+    *facts = (order_facts){.bytes = count_bytes(&run->source),
+                           .max_shuffled_bytes = ~complement,
+                           .is_inherited = run->resume ? earlier->found
+                                                       : earlier->holds_out &&
+                                                             earlier->has_same_data,
+                           .had_blocks = earlier->order != 0};
+    return TALLY_OK;
+}
+
+void run_note_order(tally_run *run, const tally_saved_schema *earlier)
 {
     tally_source *s = &run->source;
     size_t used = strlen(s->note);
 
-    if (!s->ops || run->resume || run->like || tally_config_says(run, "shards") ||
-        !accepts_blocks(run))
-        return TALLY_OK;
-    const bool keeps_split = earlier->holds_out && earlier->has_same_data;
-
-    if (keeps_split ? !earlier->order : !is_large(run)) return TALLY_OK;
-    tally_text_append(s->note, sizeof s->note, &used,
-                      "%sshuffled block by block (--shards blocks)", used ? "; " : "");
-    return tally_config_record(run, "shards", "blocks:window=0");
+    if (!run->resume && tally_derived_find(run->config, "shards"))
+        tally_text_append(s->note, sizeof s->note, &used,
+                          "%sshuffled block by block (--shards blocks)",
+                          used ? "; " : "");
+    if (run->resume && earlier->holds_out &&
+        run_follows_blocks(run) != (earlier->order != 0))
+        run_warn(
+            run,
+            "this --shards holds out other samples than the run did so far, so it validates "
+            "on samples that it has trained on");
 }
 
 /* ---- the order ---- */

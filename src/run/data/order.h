@@ -6,6 +6,7 @@
 #include "tally/run.h"
 
 #include "run/checkpoint/saved_schema.h"
+#include "run/plan/facts.h"
 
 bool run_follows_blocks(const tally_run *run);
 bool run_has_private_files(const tally_run *run);
@@ -14,8 +15,14 @@ bool run_has_private_files(const tally_run *run);
  * held-out samples.  Local. */
 tally_status run_inherit_order(tally_run *run, const tally_saved_schema *earlier);
 
-/* Once it is open: records --shards blocks where that is the default.  Local. */
-tally_status run_choose_order(tally_run *run, const tally_saved_schema *earlier);
+/* Once it is open: *facts <- what the plan decides the order by, the same on all ranks.  opened: how
+ * this rank has opened its data; a failure becomes that of all.  Collective. */
+tally_status run_gather_order_facts(const tally_run *run, tally_status opened,
+                                    const tally_saved_schema *earlier,
+                                    order_facts *facts);
+
+/* Reports an order that the plan has chosen, or that a resumed run changes. */
+void run_note_order(tally_run *run, const tally_saved_schema *earlier);
 
 /* After the sampler is opened.  Local. */
 tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier);

@@ -8,6 +8,7 @@
 #include "run/plan/sparse.h"
 #include "run/setup/batch_norm.h"
 #include "run/setup/transfer.h"
+#include "train/learner/batch_statistics.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -98,6 +99,8 @@ plan_facts plan_facts_of(const tally_run *run)
     facts.entries = sparse ? sparse->mean_entries : 0;
     facts.held_out = count_held_out(run);
     if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run, &facts);
+    if (run->options->batch_norm == BATCH_NORM_AUTO)
+        facts.model.norm = run_batch_norm_facts(run);
     if (uses_ridge(run)) facts.ridge = ridge_facts_of(&run->source);
     if (run->options->pipeline > 1)
         facts.model.norm_values = run_batch_norm_values(run);

@@ -7,6 +7,12 @@
 
 #include "run/plan/ridge.h"
 
+typedef struct batch_norm_facts {
+    uint64_t
+        values; /* per channel and sample, in the narrowest layer; 0: there is none */
+    bool may_share; /* a layer may take its statistics over several ranks */
+} batch_norm_facts;
+
 /* An invalid model has the sizes 1, and is reported when the run opens it. */
 typedef struct model_facts {
     double fan_in; /* inputs of a unit: the mean over all weights */
@@ -17,9 +23,18 @@ typedef struct model_facts {
     bool is_transformer, has_convolutions, gets_new_head;
     double
         table_width; /* of an embedding bag that reads the samples; 0: there is none */
-    bool needs_batches;   /* a layer cannot normalize a single sample */
-    uint64_t norm_values; /* of a pipeline: see run_batch_norm_values */
+    bool needs_batches;    /* a layer cannot normalize a single sample */
+    uint64_t norm_values;  /* of a pipeline: see run_batch_norm_values */
+    batch_norm_facts norm; /* only under --batch-norm auto */
 } model_facts;
+
+/* All zero: the samples get a full shuffle. */
+typedef struct order_facts {
+    uint64_t bytes;              /* of the training samples */
+    uint64_t max_shuffled_bytes; /* the smallest limit of any rank */
+    bool is_inherited,
+        had_blocks; /* an earlier run decides the order, and had this one */
+} order_facts;
 
 /* It has no pointers, so a caller can copy it and change the machine. */
 typedef struct plan_facts {
@@ -28,13 +43,14 @@ typedef struct plan_facts {
     double entries; /* nonzero features of a sample, as a mean; 0: the data is dense */
     model_facts model;
     ridge_facts ridge;
+    order_facts order;
     int ranks, hosts;
     int workers; /* the ranks that take a batch; a parameter server counts its own */
     bool only_evaluates;
     bool survives; /* the launcher lets the job continue without lost ranks */
 } plan_facts;
 
-/* Of a run whose trainer and data are open.  Local. */
+/* Of a run whose trainer and data are open, without the order: see run/data/order.h.  Local. */
 plan_facts plan_facts_of(const tally_run *run);
 
 #endif

@@ -58,6 +58,12 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 /* precision.c */
 void plan_choose_precision(plan_job *j);
 
+/* order.c: before the numbers.  It resolves the plan again. */
+tally_status plan_choose_order(tally_run *plan, const plan_facts *facts);
+
+/* batch_norm.c: once the batch size is chosen. */
+void plan_choose_batch_norm(plan_job *j);
+
 /* batch.c: also sets the steps and the batch of j->recipe. */
 tally_status plan_choose_batch(plan_job *j);
 

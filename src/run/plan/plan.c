@@ -60,6 +60,7 @@ static tally_status choose_numbers(plan_job *j)
         j->settings->resolved->rate < r->rate / 4)
         j->settings->warnings.higher_rate = r->rate;
     if (plan_chooses_messages(j)) synchronous_choose_messages(r);
+    plan_choose_batch_norm(j);
     return j->status;
 }
 
@@ -95,15 +96,22 @@ static bool is_rate_too_low(const plan_job *j)
            j->settings->resolved->rate < j->recipe.rate / 1.5;
 }
 
+static tally_status begin_job(tally_run *plan, const plan_facts *facts,
+                              bool rate_is_for_sgd, plan_job *j)
+{
+    TALLY_TRY(plan_choose_components(plan, rate_is_for_sgd));
+    TALLY_TRY(plan_choose_order(plan, facts));
+    *j = plan_job_of(plan, facts);
+    return TALLY_OK;
+}
+
 static tally_status choose_with(tally_run *plan, const plan_facts *facts,
                                 bool rate_is_for_sgd, plan_job *j)
 {
-    TALLY_TRY(plan_choose_components(plan, rate_is_for_sgd));
-    *j = plan_job_of(plan, facts);
+    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, j));
     TALLY_TRY(choose_numbers(j));
     if (!is_rate_too_low(j) || plan_is_given(j->settings, "batch")) return TALLY_OK;
-    TALLY_TRY(plan_choose_components(plan, rate_is_for_sgd));
-    *j = plan_job_of(plan, facts);
+    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, j));
     j->keeps_steps = true;
     return choose_numbers(j);
 }

@@ -1,12 +1,15 @@
 /* plan.h — decides the options of a run: plan = f(request, facts, candidate).
  *
  *     request.c, inheritance.c   what a command asks for: settings, each with its origin
+ *     resume.c                   the stored options of a run that continues
  *     facts.c                    the data, the model and the machine
  *     components.c, precision.c  what needs no facts: the mode, optimizer, schedule and precision
+ *     order.c                    the order of the samples
  *     sparse.c                   the model, epochs and rate for sparse features
  *     batch.c                    batch size, accumulation and epochs
  *     scaling.c                  the largest batch size that keeps the quality
  *     rate.c                     learning rate, warm-up and weight decay
+ *     batch_norm.c               whose statistics batch normalization uses
  *     train/recipe.h             what each method changes
  *     describe.c, report.c       a plan as JSON, and its messages
  *     preset.c                   the plan of a strategy, for help

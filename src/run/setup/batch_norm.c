@@ -14,7 +14,7 @@
 #include "model/layer/norm.h"
 #include "model/net.h"
 #include "parallel/partition/shards.h"
-#include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "train/learner/batch_statistics.h"
 #include "train/observer.h"
 #include "train/task/task.h"
@@ -39,27 +39,35 @@ static bool takes_single_samples(const tally_config *o)
     return estimator && estimator->traits & TALLY_OWNS_ROWS;
 }
 
-static uint64_t count_sharing_replicas(const tally_run *run)
+bool batch_norm_method_shares(const tally_config *o)
 {
-    const tally_config *o = run->options;
     const tally_mix_ops *mix =
         (const void *)tally_spec_member(&tally_mix_family, o->mix);
+
+    return !(mix && mix->apart) && tally_config_is_default("task", o->task) &&
+           !takes_single_samples(o) && o->batch_norm != BATCH_NORM_LOCAL;
+}
+
+static uint64_t count_sharing_replicas(const tally_run *run)
+{
     const bool shares =
         tally_provides(&run->trainer->about, run->trainer_options, "synchronous") &&
-        !(mix && mix->apart) && tally_config_is_default("task", o->task) &&
-        !takes_single_samples(o) && o->batch_norm != BATCH_NORM_LOCAL;
+        batch_norm_method_shares(run->options);
 
     return shares ? (uint64_t)run->workers : 1;
 }
 
 /* The samples that a rank passes through the model at once. */
+static uint64_t samples_of(const tally_config *o, uint64_t rows, uint64_t workers)
+{
+    return takes_single_samples(o)
+               ? 1
+               : tally_min(o->batch, (rows + workers - 1) / workers);
+}
+
 static uint64_t count_samples(const tally_run *run)
 {
-    const uint64_t workers = (uint64_t)run->workers;
-
-    if (takes_single_samples(run->options)) return 1;
-    return tally_min(run->options->batch,
-                     (run->source.train_count + workers - 1) / workers);
+    return samples_of(run->options, run->source.train_count, (uint64_t)run->workers);
 }
 
 /* Elsewhere --batch-size counts tasks or packed sequences, or --model is not trained. */
@@ -155,38 +163,44 @@ bool run_shares_batch_statistics(const tally_run *run)
            narrowest_of(run->options->model, &run->source, 1).any_shares;
 }
 
+batch_norm_facts run_batch_norm_facts(const tally_run *run)
+{
+    if (!trains_model_on_batches(run)) return (batch_norm_facts){0};
+    const narrowest_layer l = narrowest_of(run->options->model, &run->source, 1);
+
+    return (batch_norm_facts){l.values, l.any_shares};
+}
+
 /* The links have no say, so that a run gives the same weights on any network.  The statistics of
  * a shard are not those of the data. */
+bool batch_norm_may_be_local(const tally_config *o, const batch_norm_facts *f,
+                             uint64_t rows, int workers)
+{
+    const uint64_t samples = samples_of(o, rows, (uint64_t)workers);
+
+    return !tally_spec_provides(&tally_shards_family, o->shards, "owned_samples") &&
+           samples >= 2 && f->values * samples >= MIN_VALUES_WITHOUT_WARNING;
+}
+
 bool run_batch_norm_is_local(const tally_run *run, bool compresses)
 {
     const int mode = run->options->batch_norm;
 
     if (mode != BATCH_NORM_AUTO || !compresses) return mode == BATCH_NORM_LOCAL;
-    if (tally_spec_provides(&tally_shards_family, run->options->shards,
-                            "owned_samples"))
-        return false;
-    if (!trains_model_on_batches(run) || count_samples(run) < 2) return false;
-    return narrowest_of(run->options->model, &run->source, 1).values *
-               count_samples(run) >=
-           MIN_VALUES_WITHOUT_WARNING;
+    const batch_norm_facts f = run_batch_norm_facts(run);
+
+    return batch_norm_may_be_local(run->options, &f, run->source.train_count,
+                                   run->workers);
 }
 
-tally_status run_choose_batch_norm(tally_run *run)
+void run_note_batch_norm(const tally_run *run)
 {
-    if (run->options->batch_norm != BATCH_NORM_AUTO ||
-        !run_compresses_gradients(run->options) || !run_shares_batch_statistics(run))
-        return TALLY_OK;
-    if (!run_batch_norm_is_local(run, true))
-        return tally_config_record(run, "batch_norm", "sync");
-    run_say(
-        run,
-        "batch normalization uses the statistics of each rank's batch, and evaluation their mean; "
-        "--batch-norm sync shares them, for two exchanges per layer and step");
-    return tally_config_record(run, "batch_norm", "local");
-}
-
-void run_note_batch_norm_latency(const tally_run *run)
-{
+    if (run->options->batch_norm == BATCH_NORM_LOCAL &&
+        tally_derived_find(run->config, "batch_norm"))
+        run_say(
+            run,
+            "batch normalization uses the statistics of each rank's batch, and evaluation their mean; "
+            "--batch-norm sync shares them, for two exchanges per layer and step");
     if (tally_network_has_latency(run->comm) && run_shares_batch_statistics(run))
         run_say(
             run,

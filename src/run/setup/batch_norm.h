@@ -5,6 +5,18 @@
 
 #include "tally/run.h"
 
+#include "run/plan/facts.h"
+
+/* Of a run whose source is open.  Local. */
+batch_norm_facts run_batch_norm_facts(const tally_run *run);
+
+/* Whether the replicas of a synchronous trainer can share their statistics under these options. */
+bool batch_norm_method_shares(const tally_config *o);
+
+/* Whether the statistics of one rank's micro-batch are good enough to train with. */
+bool batch_norm_may_be_local(const tally_config *o, const batch_norm_facts *f,
+                             uint64_t rows, int workers);
+
 /* Once the source is open: the fewest values per channel that a layer normalizes for each sample
  * of a rank's micro-batch; 0 without batch normalization.  Local. */
 uint64_t run_batch_norm_values(const tally_run *run);
@@ -15,17 +27,15 @@ uint64_t run_batch_norm_merged_size(const tally_config *o, uint64_t values);
 bool run_compresses_gradients(const tally_config *o);
 
 /* Whether each rank of synchronous training would use its own statistics, with an exchange that
- * compresses the gradients or with one that does not.  Local, as are the next two. */
+ * compresses the gradients or with one that does not.  Local, as is the next one. */
 bool run_batch_norm_is_local(const tally_run *run, bool compresses);
 
 /* Whether a layer takes its statistics over several ranks. */
 bool run_shares_batch_statistics(const tally_run *run);
 
-/* Records what --batch-norm auto means for this run. */
-tally_status run_choose_batch_norm(tally_run *run);
-
-/* Once the links are known: says if shared statistics wait for them. */
-void run_note_batch_norm_latency(const tally_run *run);
+/* Once the links are known: says if the plan has chosen local statistics, or if shared ones wait
+ * for the network. */
+void run_note_batch_norm(const tally_run *run);
 
 /* Refuses a new run in which a layer would normalize a single value, and warns of a
  * resumed one, or of very few values.  Local. */

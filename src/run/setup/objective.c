@@ -46,7 +46,6 @@ static tally_status open_net(tally_run *run)
 {
     if (run->trainer->objective) return run->trainer->objective(run);
     TALLY_TRY(run_prepare_transfer(run));
-    TALLY_TRY(run_choose_batch_norm(run));
     TALLY_TRY(run_check_batch_norm(run));
     TALLY_TRY(tally_footprint_check_plan(run));
     TALLY_TRY(run_plan_shares(run));

@@ -182,6 +182,8 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
             fputs("recipe = derived\n", to);
         } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
             print_derived(to, name, json_string_value(value), early_reason(given, c));
+        } else if (strcmp(name, "shards") == 0 && tally_derived_find(plan, name)) {
+            print_derived(to, name, c->value, tally_derived_find(plan, name)->reason);
         } else if (!json_is_null(value)) {
             TALLY_SCOPED_STRBUF quoted = {0};
 
