@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# Which flags of a resumed run override its stored options.
+. "$(dirname "$0")/lib.sh"
+
+cd "$work" || exit 1
+export TALLY_CACHE=$work/cache
+awk 'BEGIN { srand(1); for (n = 0; n < 2500; n++) { i = 1 + int(700 * rand()); print i % 2, i ":1", 800 + int(700 * rand()) ":1" } }' >rows.svm
+train() { "$TALLY" train --threads 1 --quiet --json "$@" >out 2>err || fail "$*: $(<err)"; }
+begin() { rm -rf run && train "$@" --output run && nested options <out >first; }
+has() { [[ $(nested options "$1" <out) == $2 ]] || fail "$3: --$1 is $(nested options "$1" <out), expected $2"; }
+
+# As release 0.7 stored a run.  A manifest of format 1 needs no checksum.
+forget_flags() {
+    python3 - <<'PYTHON'
+import json, pathlib
+path = pathlib.Path("run/manifest.json")
+manifest = json.loads(path.read_text())
+del manifest["flags"], manifest["manifest"]
+path.write_text(json.dumps({**manifest, "format": "tally run 1"}))
+PYTHON
+}
+
+# ---- the first command, with --resume in place of --output ----
+
+digits="--data digits --model mlp:hidden=8 --steps 6"
+for flags in "--data rows.svm --model mlp:hidden=8 --steps 6" "--data rows.svm --model softmax --steps 6" \
+    "$digits --comm sim:ranks=3 --strategy async --consistency local_sgd:every=2,form=predicted" \
+    "$digits --comm sim:ranks=3 --trainer server --shards sizes" \
+    "$digits --comm sim:ranks=2 --pipeline 2 --batch-size 32 --precision auto --validate auto" \
+    "$digits --comm sim:ranks=3 --global-batch-size 100 --strategy sparseloco --mix.every 2"; do
+    read -ra words <<<"$flags"
+    begin "${words[@]}"
+    train "${words[@]}" --resume run
+    nested options <out | cmp -s - first || fail "repeated, $flags has $(nested options <out) for $(<first)"
+    [[ $flags != *--pipeline* && $flags != *--global* ]] || continue
+    forget_flags
+    train "${words[@]}" --resume run
+    nested options <out | cmp -s - first || fail "without stored flags, $flags has $(nested options <out) for $(<first)"
+done
+
+# ---- a changed flag ----
+
+begin --data rows.svm --model mlp:hidden=8,dropout=0.1 --steps 2 --lr 0.004
+train --resume run --steps 4 --model mlp:hidden=8
+has model '*sparse=true*' "a derived key"
+has model '*dropout=0,*' "a key that is no longer given"
+train --resume run --steps 6 --lr 0.001
+train --resume run --steps 8
+has rate 0.001 "an override"
+train --resume run --steps 10 --lr 0.004
+has rate 0.004 "the first command's value after an override"
+
+# ---- a repeated flag beside a changed one that would hide its stored value ----
+
+begin --data digits --model mlp:hidden=8 --epochs 1 --steps 2
+train --resume run --epochs 2 --steps 2
+has steps 2 "repeated --steps"
+begin --data digits --model mlp --model.hidden 8 --steps 2
+train --resume run --model mlp:dropout=0.1 --model.hidden 8 --steps 4
+has model 'mlp:hidden=8,*dropout=0.1*' "a repeated key"
+
+# ---- the ranks agree on the order, although only one of them has a low limit ----
+
+if [[ -n $MPIEXEC ]]; then
+    words=(train --data rows.svm --steps 2 --threads 1 --quiet --json)
+    $MPIEXEC -n 1 "$TALLY" "${words[@]}" : -n 1 env TALLY_LARGE_DATA_BYTES=1 "$TALLY" "${words[@]}" >out 2>err ||
+        fail "unequal limits: $(<err)"
+    has shards 'blocks*' "unequal limits"
+fi
+
+TALLY_LARGE_DATA_BYTES=1 begin --data rows.svm --steps 2 --validate 100
+expect 0 "validates on samples that it has trained on" "$TALLY" train --resume run --steps 4 --shards iid
+finish
