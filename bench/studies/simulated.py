@@ -21,6 +21,7 @@ class Cell(NamedTuple):
     link: str
     strategy: str = "auto"
     speed: int = 1
+    options: str = ""
 
 
 ONE_HOST = Cell(1, "", "allreduce")
@@ -67,7 +68,7 @@ def inputs(options: argparse.Namespace, jobs: list[str]) -> Iterator[None]:
 
 def train(options: argparse.Namespace, job: str, cell: Cell, seed: int) -> Any:
     command = (f"{JOBS[job]} --strategy {cell.strategy} --seed {seed} "
-               f"--comm sim:clock=cpu,ranks={cell.hosts},speeds={cell.speed}{LINKS[cell.link]}")
+               f"--comm sim:clock=cpu,ranks={cell.hosts},speeds={cell.speed}{LINKS[cell.link]} {cell.options}").strip()
     with open(study.size(options.results, os.devnull), "a+", encoding="utf-8") as file:
         file.seek(0)
         run = dict(map(json.loads, file)).get(command)
