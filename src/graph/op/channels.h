@@ -19,6 +19,8 @@
 
 enum { STRIP = 128, BLOCK = 64, PANEL = 16, PANEL_LANES = PANEL / TALLY_LANES };
 
+_Static_assert(PANEL % TALLY_LANES == 0, "a panel is whole registers");
+
 enum { MAX_CHANNELS = 2048 }; /* that are summed in one pass over a block */
 
 /* The workspace for x, the first operand. */

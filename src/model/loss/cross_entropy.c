@@ -56,6 +56,8 @@ static double exponentials(const tally_real *z, size_t classes, tally_real m,
 /* From this many classes on, as in a vocabulary, sums and maxima are taken in lanes. */
 enum { MANY_CLASSES = 256, SUMS = 16 };
 
+_Static_assert(SUMS % TALLY_LANES == 0, "the partial sums are whole registers");
+
 /* tally_loss_choice of many classes. */
 static size_t choose_of_many(const tally_real *z, size_t classes)
 {
