@@ -574,6 +574,8 @@ if(MPI_C_FOUND) # the pages describe every member, mpi among them
   endif()
 endif()
 
+include(kernels/emulated/emulated.cmake)
+
 # The installed parts must build in these configurations too.
 foreach(label double all-double nompi all-nompi sanitize ci-sanitize)
   add_dependencies(tests_${label} tally_product)

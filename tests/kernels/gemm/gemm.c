@@ -314,7 +314,7 @@ static void check_table(const char *line)
     };
 
     bool wide = tally_isa_best() == TALLY_AVX512;
-    bool onednn = wide && strstr(line, "oneDNN") && !strstr(line, "idle");
+    bool onednn = wide && strstr(line, "oneDNN") && !strstr(line, "unused");
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         bool there =
