@@ -6,7 +6,12 @@
 
 #include "run/config/micro_batches.h"
 
+#include "tally/run.h"
+
+#include "base/declaration.h"
+#include "base/scalar.h"
 #include "run/checkpoint/description.h"
+#include "train/cost.h"
 
 #include <stdlib.h>
 
@@ -60,8 +65,31 @@ void tally_micro_batches_inherit(tally_run *run, const tally_run *given)
 
 /* ---- resuming ---- */
 
+/* Of so many ranks of a stage, those that have a share of the batch. */
+static uint64_t count_workers(const char *trainer, const char *consistency,
+                              uint64_t ranks)
+{
+    const tally_about *about;
+    void *options;
+    int workers = 0;
+
+    if (!trainer || !consistency || !ranks) return ranks;
+    if (tally_family_open(&tally_trainer_family, trainer, &about, &options)) {
+        tally_error_clear();
+        return ranks;
+    }
+    if (tally_provides(about, options, "proximal_layers"))
+        workers = 1;
+    else if (tally_provides(about, options, "server_ranks") &&
+             !tally_provides(about, options, "sharded_table"))
+        workers = server_count_workers(options, consistency, (int)ranks);
+    tally_options_close(about, options);
+    return workers > 0 ? (uint64_t)workers : ranks;
+}
+
 void tally_micro_batches_read(resumed_batch *b, const json_t *description)
 {
+    const json_t *options = json_object_get(description, "options");
     const uint64_t stages = tally_description_count(description, "pipeline");
     const json_int_t ranks = json_integer_value(json_object_get(description, "ranks"));
     const uint64_t share = tally_description_count(description, "batch") *
@@ -71,11 +99,11 @@ void tally_micro_batches_read(resumed_batch *b, const json_t *description)
     b->replicas = (uint64_t)ranks / b->stages;
     b->has_idle_ranks = json_integer_value(json_object_get(
                             json_object_get(description, "auto"), "idle_ranks")) > 0;
-    b->global = share * b->replicas;
-    b->requested = share ? tally_description_count(description, "global_batch") : 0;
-    b->servers = b->requested && b->requested < b->global
-                     ? (b->global - b->requested) / share
-                     : 0;
+    b->workers = count_workers(
+        json_string_value(json_object_get(options, "trainer")),
+        json_string_value(json_object_get(options, "consistency")), b->replicas);
+    b->global = share * b->workers;
+    b->is_requested = share && tally_description_count(description, "global_batch");
 }
 
 static bool derives(const resumed_batch *stored, const tally_config *o)
@@ -91,32 +119,81 @@ static uint64_t largest_divisor(uint64_t of, uint64_t most)
     return most;
 }
 
+/* A larger batch shortens a run of so many epochs, which could then end before its schedule has. */
+bool tally_micro_batches_approximate(uint64_t global, uint64_t stored, uint64_t workers)
+{
+    const uint64_t tolerance = stored / 32;
+
+    return global <= stored + tolerance &&
+           global + tally_max(tolerance, workers - 1) >= stored;
+}
+
+/* The largest micro-batches, up to one and a half times the stored ones, that come close. */
+static bool round_batch(uint64_t global, uint64_t workers, tally_config *o)
+{
+    const uint64_t share = (global + workers / 2) / workers;
+
+    for (uint64_t batch = tally_min(o->batch + o->batch / 2, share); batch > 0;
+         batch--) {
+        const uint64_t nearest = (share + batch / 2) / batch;
+
+        for (uint64_t parts = nearest; parts > 0 && parts + 1 >= nearest; parts--) {
+            if (!tally_micro_batches_approximate(batch * parts * workers, global,
+                                                 workers))
+                continue;
+            o->batch = batch;
+            o->accumulate = parts;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool divide_batch(const resumed_batch *stored, uint64_t workers, tally_config *o)
+{
+    const uint64_t share = stored->global / workers;
+    const uint64_t given = stored->gives_accumulate ? o->accumulate : o->batch;
+    const bool is_open = !stored->gives_batch && !stored->gives_accumulate;
+
+    if (stored->global % workers != 0) {
+        if (!is_open || !round_batch(stored->global, workers, o)) return false;
+    } else if (o->batch * o->accumulate == share) {
+        return true;
+    } else if (is_open) {
+        const uint64_t divisor = largest_divisor(share, o->batch);
+        const bool grows = o->pipeline == 1 && share <= o->batch + o->batch / 2;
+
+        o->batch = grows ? share : divisor;
+        o->accumulate = share / o->batch;
+    } else {
+        if ((stored->gives_batch && stored->gives_accumulate) || share % given != 0)
+            return false;
+        if (stored->gives_accumulate) o->batch = share / given;
+        o->accumulate = share / o->batch;
+    }
+    if (!stored->gives_accumulate) tally_micro_batches_divide(o);
+    return true;
+}
+
 bool tally_micro_batches_fit(const resumed_batch *stored, uint64_t ranks,
                              tally_config *o)
 {
     if (stored->has_idle_ranks && ranks > stored->replicas && o->pipeline == 1 &&
         !stored->gives_batch && !stored->gives_accumulate)
         return false;
-    const bool is_requested = stored->requested && o->accumulate && !o->global_batch;
-    const uint64_t global = is_requested ? stored->requested : stored->global;
-    const uint64_t replicas =
-        (ranks > stored->servers ? ranks - stored->servers : ranks) / o->pipeline;
+    const uint64_t workers =
+        count_workers(o->trainer, o->consistency, ranks / o->pipeline);
+    const bool keeps =
+        !o->global_batch && (stored->is_requested || workers != stored->workers);
 
-    if (!(is_requested || derives(stored, o)) || !replicas || global % replicas != 0)
+    if (!stored->global || !o->accumulate || !workers ||
+        !(keeps || derives(stored, o)) ||
+        (workers != stored->workers &&
+         tally_spec_provides(&tally_trainer_family, o->trainer, "full_batch")) ||
+        !divide_batch(stored, workers, o))
         return false;
-    const uint64_t share = global / replicas;
-    const uint64_t given = stored->gives_accumulate ? o->accumulate : o->batch;
-
-    if (o->batch * o->accumulate == share) return true;
-    if (stored->gives_batch && stored->gives_accumulate) return false;
-    if (!stored->gives_batch && !stored->gives_accumulate)
-        o->batch = largest_divisor(share, o->batch);
-    else if (share % given != 0)
-        return false;
-    else if (stored->gives_accumulate)
-        o->batch = share / given;
-    o->accumulate = share / o->batch;
-    if (!stored->gives_accumulate) tally_micro_batches_divide(o);
+    if (keeps && stored->is_requested)
+        o->global_batch = o->batch * o->accumulate * workers;
     return true;
 }
 

@@ -20,22 +20,26 @@ void tally_micro_batches_inherit(tally_run *run, const tally_run *given);
 
 /* ---- resuming ---- */
 
-/* A resumed run that has or had stages, or was given --global-batch-size, keeps its global batch size: what the user does not
- * give of --batch-size and --accumulate follows from it. */
+/* A resumed run keeps its global batch size on other ranks or stages: what the user does not give
+ * of --batch-size and --accumulate follows from it. */
 typedef struct resumed_batch {
     uint64_t global;           /* 0: nothing is derived */
     uint64_t stages, replicas; /* as stored */
-    uint64_t requested,
-        servers; /* the stored --global-batch-size or 0, and ranks without a share of it */
-    bool has_idle_ranks; /* --strategy auto has left them out, and will again */
+    uint64_t workers;          /* the replicas that had a share of the batch */
+    bool is_requested;         /* by --global-batch-size */
+    bool has_idle_ranks;       /* --strategy auto has left them out, and will again */
     bool gives_batch, gives_accumulate;
 } resumed_batch;
 
 /* Fills in what the description of a run has stored. */
 void tally_micro_batches_read(resumed_batch *b, const json_t *description);
 
-/* Sets o->batch and o->accumulate for so many ranks.  False, and no change, if nothing is
- * derived or no values give the global batch size. */
+/* Whether a global batch size may replace a stored one that so many workers cannot divide. */
+bool tally_micro_batches_approximate(uint64_t global, uint64_t stored,
+                                     uint64_t workers);
+
+/* Sets o->batch and o->accumulate for so many ranks, and o->global_batch if that was requested.
+ * False, and no change, if nothing is derived or no values come close to the global batch size. */
 bool tally_micro_batches_fit(const resumed_batch *stored, uint64_t ranks,
                              tally_config *o);
 

@@ -49,8 +49,8 @@ tally_status request_fit_stored_batch(const tally_run *request,
     char count[24];
 
     if (!tally_micro_batches_fit(stored, (uint64_t)ranks, &o)) return TALLY_OK;
-    snprintf(count, sizeof count, "%" PRIu64, stored->requested);
-    if (stored->requested && !o.global_batch)
+    snprintf(count, sizeof count, "%" PRIu64, o.global_batch);
+    if (o.global_batch != request->options->global_batch)
         TALLY_TRY(tally_run_set(run, "global_batch", count));
     snprintf(count, sizeof count, "%" PRIu64, o.batch);
     TALLY_TRY(tally_run_set(run, "batch", count));

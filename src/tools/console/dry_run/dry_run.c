@@ -136,7 +136,9 @@ static tally_status check_without_model(const cli_dry_job *job, const tally_run 
     const uint64_t stored = job->stored_batch->global;
     char bytes[CLI_QUANTITY_MOST];
 
-    if (stored && batch && batch != stored)
+    if (stored && batch && batch != stored &&
+        !((uint64_t)run->workers != job->stored_batch->workers &&
+          tally_micro_batches_approximate(batch, stored, (uint64_t)run->workers)))
         return TALLY_FAIL(
             MISMATCH,
             "the checkpoint has a global batch size of %llu, this run "
