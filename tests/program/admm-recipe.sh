@@ -44,7 +44,7 @@ for method in pdadmm dladmm mdlam; do
         "$(on 1 "${small[@]}" --strategy $method --steps 6 | field train_loss)"
 done
 rm run/checkpoints/*6/rank-00004*
-expect 3 "rank-00004.* is missing" on 2 --resume run --steps 8
+expect 0 "lacks rank-00004.*recomputed from the weights" on 2 --resume run --steps 8
 
 # A row of 16 values takes 8 bytes, and 8 for its range.
 sent=$(on 2 "${small[@]}" --trainer admm:quantize=change,bits=4 --steps 5 | nested traffic sent gradients)

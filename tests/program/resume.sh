@@ -56,7 +56,7 @@ half=$(ranks 2 train --resume "$work/run" --quiet --json | field final_weights_x
 rm -rf "$work/run"
 ranks 2 train $small --steps 17 --out "$work/run" >/dev/null || fail "run on two ranks"
 expect 8 "batch-size x --accumulate x ranks = 64, such as with tally launch -n 2 or --ranks 2" \
-    ranks 3 train --resume "$work/run"
+    ranks 3 train --resume "$work/run" --batch 32 --accumulate 1
 expect 8 "resume with --validate 0" ranks 2 train --resume "$work/run" --validate 9
 ranks 1 train --resume "$work/run" --batch 64 --epochs 2 --json >"$work/out" 2>"$work/err" ||
     fail "resume on one rank: $(cat "$work/err")"
@@ -71,10 +71,10 @@ for line in again killed; do
 done
 rm -rf "$work/run"
 ranks 2 train $small --exchange vote --rule signum --steps 17 --out "$work/run" >/dev/null
-expect 8 "resume with 2" ranks 3 train --resume "$work/run"
+expect 0 "reset on rank 2: optimizer state" ranks 3 train --resume "$work/run"
 rm -rf "$work/run"
 ranks 2 train $small --exchange gather --codec sign --steps 17 --out "$work/run" >/dev/null
-expect 8 "exchange.error" ranks 3 train --resume "$work/run"
+expect 0 "reset on rank 2: error feedback" ranks 3 train --resume "$work/run"
 
 # Another model, and a newest checkpoint that was altered.
 rm -rf "$work/run"

@@ -57,6 +57,25 @@ Test(apart, every_file_system_gets_its_ranks_and_the_shared_files)
     example_remove(top);
 }
 
+static tally_status load_swapped(tally_comm *c, void *top)
+{
+    uint64_t step, skipped;
+
+    TALLY_TRY(example_load(c, path_of(top, 2 - c->rank), &step, &skipped));
+    return step == 2 && !skipped ? TALLY_OK
+                                 : TALLY_FAIL(DIVERGED, "step 2 was skipped");
+}
+
+Test(apart, a_rank_on_another_disk_gets_its_file)
+{
+    const char *top = example_directory();
+    run r = {.out = top, .first = 1, .last = 2};
+
+    expect_ok(tally_launch("sim:ranks=3", save_apart, &r));
+    expect_ok(tally_launch("sim:ranks=3", load_swapped, (void *)top));
+    example_remove(top);
+}
+
 Test(apart, a_kill_between_two_renames_goes_back_to_what_all_have)
 {
     const char *top = example_directory();

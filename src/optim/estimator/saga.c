@@ -29,6 +29,7 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 
 static const char declaration[] =
     "rule=sgd rate=0.05\n"
+    "provides recomputable_state\n"
     "rejects loss_scaling: the loss scale follows the gradient of a whole batch";
 
 const tally_estimator_ops tally_estimator_saga = {

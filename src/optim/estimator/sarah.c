@@ -67,7 +67,7 @@ const tally_estimator_ops tally_estimator_sarah = {
               .options = options,
               .options_size = sizeof(sarah),
               .slots = slots,
-              .brings = "rule=sgd rate=0.05"},
+              .brings = "rule=sgd rate=0.05\nprovides recomputable_state"},
     .traits = TALLY_REMEMBERS,
     .open = estimator_shard_open,
     .gradient = gradient,

@@ -14,7 +14,8 @@
 typedef struct tally_array_name {
     char name[2 * TALLY_NAME_MOST];
     size_t length; /* the shape */
-    bool is_sharded;
+    const tally_part *part;
+    const tally_slot *slot;
     tally_array_origin origin;
 } tally_array_name;
 
@@ -61,7 +62,8 @@ static tally_status add_slot(tally_arrays *a, const tally_part *part, size_t k)
                            slot->name))
         return TALLY_FAIL(OPTION, "the name of state %s.%s is longer than %zu",
                           part->name, slot->name, sizeof own->name - 1);
-    own->is_sharded = slot->sharing == TALLY_SHARDED;
+    own->part = part;
+    own->slot = slot;
     own->origin.vector = 1 + k;
     own->length = part->state->bytes[k] / size;
     a->to[a->count] = part->state->at[k];
@@ -158,9 +160,14 @@ void tally_arrays_close(tally_arrays *a)
     *a = (tally_arrays){0};
 }
 
-bool tally_arrays_is_sharded(const tally_arrays *a, size_t i)
+const tally_part *tally_arrays_part(const tally_arrays *a, size_t i)
 {
-    return a->own[i].is_sharded;
+    return a->own[i].part;
+}
+
+const tally_slot *tally_arrays_slot(const tally_arrays *a, size_t i)
+{
+    return a->own[i].slot;
 }
 
 tally_array_origin tally_arrays_origin(const tally_arrays *a, size_t i)

@@ -41,7 +41,9 @@ void tally_arrays_close(tally_arrays *a);
 /* A local variable that is closed on every return; it starts as {0}. */
 #define TALLY_SCOPED_ARRAYS __attribute__((cleanup(tally_arrays_close))) tally_arrays
 
-bool tally_arrays_is_sharded(const tally_arrays *a, size_t i);
+/* The part and the slot of array i, which must be state. */
+const tally_part *tally_arrays_part(const tally_arrays *a, size_t i);
+const tally_slot *tally_arrays_slot(const tally_arrays *a, size_t i);
 
 /* Where a remote array begins. */
 typedef struct tally_array_origin {

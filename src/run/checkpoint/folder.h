@@ -28,6 +28,16 @@
 
 #include "tally/collective.h"
 
+/* What becomes of a part's private slots if a rank has no file of its own in the checkpoint,
+ * because that is lost or the run has other ranks.  A slot that is reset keeps its initial value. */
+typedef enum tally_fallback {
+    TALLY_FALLBACK_RESET,     /* they are reset on that rank */
+    TALLY_FALLBACK_COPY,      /* that rank takes those of another, if one has a file */
+    TALLY_FALLBACK_RESET_ALL, /* they are reset on all ranks */
+    TALLY_FALLBACK_RECOMPUTE, /* all slots of the part, shared ones too, are zeroed on all ranks */
+    TALLY_FALLBACK_NONE /* the checkpoint cannot be loaded */
+} tally_fallback;
+
 /* One named piece of state: slots become "name.slot". */
 typedef struct tally_part {
     const char *name;
@@ -38,6 +48,8 @@ typedef struct tally_part {
     bool optional;
     /* Its slots with a value per weight hold only this rank's shard; NULL: all values. */
     const struct bucket_shard *shard;
+    tally_fallback fallback;
+    const char *title; /* for messages, such as "optimizer state"; NULL: the name */
 } tally_part;
 
 /* Replaces w and the slots without memory (split/remote.h); no ops: there are none. */
@@ -46,6 +58,15 @@ typedef struct tally_remote {
     void *context;
 } tally_remote;
 
+/* How a load has treated the private state. */
+typedef struct tally_recovered {
+    bool
+        has_other_ranks; /* the run's ranks or stages are not those of the checkpoint */
+    bool is_partial;     /* the parts' fallback has applied, on all ranks */
+    bool has_file;       /* this rank has read its own file or that of another rank */
+    char report[768];    /* on rank 0: what was reset or copied; "": nothing */
+} tally_recovered;
+
 /* What a checkpoint holds, and where load puts it. */
 typedef struct tally_checkpoint {
     uint64_t step;
@@ -53,6 +74,8 @@ typedef struct tally_checkpoint {
     uint64_t data_hash; /* 0: not checked */
     bool keeps_ranks; /* load: refuse one of another number of ranks, whatever it has */
     bool reshards;    /* load: per-rank state may be divided anew, as in reshard.h */
+    uint64_t job_ranks; /* load: with those that hold no weights; 0: not compared */
+    tally_recovered recovered; /* load: its result */
     const tally_layout *layout;
     tally_real *w;
     const tally_layout *kept; /* of the objective's buffers; NULL: it has none */
@@ -135,9 +158,11 @@ tally_status tally_folder_save(tally_folder *folder, const tally_checkpoint *wha
  * another file system but none on rank 0's, is TALLY_FILE.  One that cannot be read
  * (TALLY_FILE), or is of a newer format (TALLY_FORMAT), may be whole: it is not passed
  * over.
+ * A checkpoint that lacks only ranks' private files is loaded as the parts' `fallback` says,
+ * unless the one before it is complete; so is one of other ranks (ranks/files.h).
  * Refuses another layout or other data (TALLY_MISMATCH), and another number of ranks
- * when what->keeps_ranks, or when there is private or sharded state with a non-zero
- * length.  Stages and shards of the optimizer may differ from those of the checkpoint.
+ * when what->keeps_ranks.  Stages and shards of the optimizer may differ from those of the
+ * checkpoint.
  * Collective. */
 tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
                                uint64_t *skipped, char *why, size_t most);

@@ -1,10 +1,11 @@
-/* load.c — the newest checkpoint that is whole on every rank.
+/* load.c — the newest checkpoint that is intact on every rank.
  *
  *     every rank   lists the steps, newest first                            agree
  *     rank 0       says which                                               broadcast
  *     for each:
- *       every rank   reads the manifest, weights, state and its own rank's file from
- *                    its own file system; checks sizes and checksums        agree
+ *       every rank   reads the manifest, weights and state from its own file system,
+ *                    and a rank's file from any; checks sizes and checksums agree
+ *       a rank's file is lost: it is taken, unless the next is complete
  *       torn         remember why, take the next
  *       not read     a disk that fails, or a newer format: the end, and nothing is
  *                    changed
@@ -14,6 +15,7 @@
  * Nothing of the run changes before all ranks know that all of it will. */
 
 #include "base/allocation.h"
+#include "run/checkpoint/description.h"
 #include "run/checkpoint/loaded.h"
 
 #include <inttypes.h>
@@ -108,6 +110,35 @@ static void add_reason(reasons *r)
     r->count++;
 }
 
+/* l is closed first. */
+static tally_status open_step(loaded *l, const tally_folder *f, uint64_t step,
+                              const load_request *q)
+{
+    loaded_close(l);
+    TALLY_TRY(check_same(f->comm, loaded_read_step(l, f->path, step, q), l));
+    if (l->in_parts) TALLY_TRY(split_files_verify(loaded_folder(l), f));
+    return loaded_read_private(l, q->what, f);
+}
+
+/* l lacks files of ranks.  If the checkpoint before it restores all state, repeating one interval
+ * keeps the run exact.  With --keep 1, an older one is a leftover of any age. */
+static tally_status prefer_complete(loaded *l, const tally_folder *f, uint64_t previous,
+                                    const load_request *q, reasons *r)
+{
+    const uint64_t step = l->manifest.step;
+    char missing[TALLY_PATH_MOST];
+
+    if (tally_description_count(l->manifest.run, "keep") == 1) return TALLY_OK;
+    TALLY_TRY(tally_path(missing, "%s/%s", l->folder, l->ranks.first_lost));
+    const tally_status status = open_step(l, f, previous, q);
+
+    if (status && !tally_error_agreed()) return status;
+    if (status || l->ranks.lost || l->ranks.is_partial) return open_step(l, f, step, q);
+    (void)TALLY_FAIL(CORRUPT, "%s is missing", missing);
+    add_reason(r);
+    return TALLY_OK;
+}
+
 static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t count,
                                tally_checkpoint *what, loaded *l, reasons *r)
 {
@@ -115,18 +146,22 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
 
     TALLY_TRY(tally_checkpoint_split_hash(what, f->comm, &q.split_hash));
     for (size_t i = 0; i < count; i++) {
-        tally_status status = loaded_read_step(l, f->path, steps[i], &q);
+        tally_status status = open_step(l, f, steps[i], &q);
 
-        status = check_same(f->comm, status, l);
-        if (!status && l->in_parts) status = split_files_verify(loaded_folder(l), f);
+        if (!status && l->ranks.lost && i + 1 < count)
+            status = prefer_complete(l, f, steps[i + 1], &q, r);
         if (!status) return TALLY_OK;
-        loaded_close(l);
         if (!is_torn(status)) return refuse(f, status);
         add_reason(r);
     }
-    tally_status none =
-        TALLY_FAIL(FILE, "%s holds no intact checkpoint (%" PRIu64 " damaged): %s",
-                   f->path, r->count, tally_error_sentence());
+    const bool is_private = strstr(tally_error_sentence(), "/rank-") &&
+                            !strstr(tally_error_sentence(), " is missing");
+    tally_status none = TALLY_FAIL(
+        FILE, "%s holds no intact checkpoint (%" PRIu64 " damaged): %s%s", f->path,
+        r->count, tally_error_sentence(),
+        is_private
+            ? "; remove a damaged rank-* file to resume without that rank's private state"
+            : "");
     return tally_agree(f->comm, none); /* all know already; now the failure says so */
 }
 

@@ -118,16 +118,6 @@ static tally_status fill(const tally_arrays *a, const loaded_file *file)
     return TALLY_OK;
 }
 
-static tally_status read_if_listed(const loaded *l, loaded_file *file, const char *stem,
-                                   int rank)
-{
-    char name[32];
-
-    tally_numbered_name(name, sizeof name, stem, rank);
-    return tally_manifest_find(&l->manifest, name) ? read_file(l, file, name)
-                                                   : TALLY_OK;
-}
-
 static void compare_splits(loaded *l, const load_request *q)
 {
     const tally_manifest *m = &l->manifest;
@@ -139,20 +129,31 @@ static void compare_splits(loaded *l, const load_request *q)
                     (!staged || m->layout_hash == q->split_hash);
 }
 
-/* A rank that the checkpoint does not know has nothing of its own there. */
 tally_status loaded_read(loaded *l, const char *folder, const load_request *q)
 {
-    const tally_comm *c = q->comm;
-
     TALLY_TRY(tally_path(l->folder, "%s", folder));
     TALLY_TRY(tally_manifest_read(&l->manifest, folder));
     compare_splits(l, q);
     if (!l->in_parts) TALLY_TRY(read_file(l, &l->weights, tally_weights_name));
-    if (!c) return TALLY_OK;
-    if (!l->in_parts) TALLY_TRY(read_file(l, &l->state, tally_state_name));
-    if (!l->same_split) return TALLY_OK;
-    TALLY_TRY(read_if_listed(l, &l->own, "rank", c->rank));
-    return read_if_listed(l, &l->buffers, "buffers", c->rank);
+    if (!q->comm || l->in_parts) return TALLY_OK;
+    return read_file(l, &l->state, tally_state_name);
+}
+
+static tally_status read_private_file(loaded *l, loaded_file *file, ptrdiff_t i,
+                                      const tally_folder *f)
+{
+    TALLY_TRY(rank_files_fetch(loaded_folder(l), f, i));
+    return tally_agree(f->comm, i == SPLIT_NO_FILE
+                                    ? TALLY_OK
+                                    : read_file(l, file, l->manifest.files[i].name));
+}
+
+tally_status loaded_read_private(loaded *l, const tally_checkpoint *what,
+                                 const tally_folder *f)
+{
+    TALLY_TRY(rank_files_assign(&l->ranks, loaded_folder(l), l->same_split, what, f));
+    TALLY_TRY(read_private_file(l, &l->own, l->ranks.state, f));
+    return read_private_file(l, &l->buffers, l->ranks.buffers, f);
 }
 
 tally_status loaded_read_step(loaded *l, const char *out, uint64_t step,
@@ -207,41 +208,26 @@ static tally_status match_run(const loaded *l, const tally_folder *f)
         l->manifest.step, f->path, f->path);
 }
 
-/* kept: by the trainer, whatever state there is. */
-static tally_status match_ranks(const loaded *l, bool kept, const tally_arrays *own,
-                                int size)
+static tally_status match_ranks(const loaded *l, const tally_checkpoint *what,
+                                const tally_arrays *own, int size)
 {
-    uint64_t ranks = l->manifest.ranks;
-    bool held = own->count > 0;
+    const uint64_t ranks = l->manifest.ranks;
+    const char *required = rank_files_required(own);
 
-    if (l->same_split) return TALLY_OK;
-    if (kept && ranks != (uint64_t)size)
+    if (what->keeps_ranks && ranks != (uint64_t)size)
         return TALLY_FAIL(MISMATCH,
                           "the checkpoint was written by %" PRIu64
                           " rank%s and this run has %d, but its trainer needs the "
                           "same number: resume with %" PRIu64 " rank%s",
                           ranks, tally_text_plural(ranks), size, ranks,
                           tally_text_plural(ranks));
-    for (size_t i = 0; i < l->manifest.count; i++)
-        held = held || strncmp(l->manifest.files[i].name, "rank-", 5) == 0;
-    if (!held) return TALLY_OK;
-    if (ranks == (uint64_t)size || l->manifest.stages > 1)
-        return TALLY_FAIL(
-            MISMATCH,
-            "the checkpoint holds per-rank %s for another split of the "
-            "model: resume with --pipeline %" PRIu64 " on %" PRIu64 " rank%s%s",
-            own->count ? own->at[0].name : "state",
-            l->manifest.stages ? l->manifest.stages : 1, ranks,
-            tally_text_plural(ranks),
-            l->manifest.stages > 1
-                ? ", and keep --recompute and --batch-size, which can move the cuts"
-                : "");
-    return TALLY_FAIL(MISMATCH,
-                      "the checkpoint holds per-rank %s for %" PRIu64
-                      " rank%s; this run has %d rank%s: resume with %" PRIu64 " rank%s",
-                      own->count ? own->at[0].name : "state", ranks,
-                      tally_text_plural(ranks), size, tally_text_plural((uint64_t)size),
-                      ranks, tally_text_plural(ranks));
+    if (!required || !l->ranks.is_partial) return TALLY_OK;
+    return TALLY_FAIL(
+        MISMATCH,
+        "the checkpoint holds per-rank %s, which cannot be reset: resume with %" PRIu64
+        " rank%s%s",
+        required, ranks, tally_text_plural(ranks),
+        l->manifest.stages > 1 ? " and the same pipeline stages" : "");
 }
 
 static tally_status match_own(const loaded *l, const tally_arrays *own, int rank)
@@ -289,10 +275,11 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
                           " was trained on different data (hash %016" PRIx64
                           ", this run has %016" PRIx64 ")",
                           l->manifest.step, l->manifest.data_hash, what->data_hash);
-    if (!what->reshards) TALLY_TRY(match_ranks(l, what->keeps_ranks, &t->own, c->size));
+    TALLY_TRY(match_ranks(l, what, &t->own, c->size));
     if (!l->in_parts)
         TALLY_TRY(tally_arrays_match(&t->state, l->state.path, &l->state.tensors));
-    if (!what->reshards) TALLY_TRY(match_own(l, &t->own, c->rank));
+    if (!what->reshards && l->ranks.is_own && !l->ranks.has_other_ranks)
+        TALLY_TRY(match_own(l, &t->own, c->rank));
     if (!l->buffers.stream) return TALLY_OK;
     return tally_arrays_match(&t->buffers, l->buffers.path, &l->buffers.tensors);
 }
@@ -322,9 +309,13 @@ tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_fo
     if (l->in_parts) TALLY_TRY(split_read(loaded_folder(l), f, what));
     int32_t differs = 0;
 
-    if (what->reshards) TALLY_TRY(compare_own(l, &t.own, f->comm, &differs));
+    if (what->reshards && !l->ranks.is_partial)
+        TALLY_TRY(compare_own(l, &t.own, f->comm, &differs));
     if (differs) TALLY_TRY(checkpoint_reshard(loaded_folder(l), f->comm, &t.own));
+    TALLY_TRY(rank_files_select(&l->ranks, l->own.stream ? &l->own.tensors : NULL,
+                                &t.own, f->comm, &what->recovered));
     TALLY_TRY(tally_agree(f->comm, fill_target(&t, l, differs)));
+    if (l->ranks.is_partial) rank_files_clear_recomputed(what);
     what->step = l->manifest.step;
     what->ranks = l->manifest.ranks;
     return TALLY_OK;

@@ -4,7 +4,7 @@
 #define TALLY_RUN_CHECKPOINT_LOADED_H
 
 #include "model/weights/safetensors.h"
-#include "run/checkpoint/split/files.h"
+#include "run/checkpoint/ranks/files.h"
 
 #include <stdio.h>
 
@@ -29,15 +29,20 @@ typedef struct loaded {
     tally_manifest manifest;
     bool in_parts;   /* weights and state are left to split/reader.c */
     bool same_split; /* its ranks held the same tensors as those of the run */
+    rank_files ranks;
     loaded_file weights, state, own, buffers;
 } loaded;
 
-/* Reads and checks what this rank needs of a checkpoint's folder, or of a step of the run
- * folder `out`.  l starts as {0} or closed, and is closed also after a failure.  Local. */
+/* Reads and checks the manifest and the shared files of a checkpoint's folder, or of a step of
+ * the run folder `out`.  l starts as {0} or closed, and is closed also after a failure.  Local. */
 tally_status loaded_read(loaded *l, const char *folder, const load_request *q);
 tally_status loaded_read_step(loaded *l, const char *out, uint64_t step,
                               const load_request *q);
 void loaded_close(loaded *l);
+
+/* After that: finds, fetches and checks this rank's private files.  Collective. */
+tally_status loaded_read_private(loaded *l, const tally_checkpoint *what,
+                                 const tally_folder *f);
 
 #define SCOPED_LOADED __attribute__((cleanup(loaded_close))) loaded
 

@@ -17,7 +17,9 @@
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/ranks/recovery.h"
 #include "run/checkpoint/rescue.h"
+#include "run/config/micro_batches.h"
 #include "run/health/replicas.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -288,8 +290,8 @@ static tally_status fail_batch_size(const tally_run *run, double samples,
 }
 
 /* A checkpoint's step identifies a position in the data only for the same global batch
- * size and validation set. */
-static tally_status check_position(const tally_run *run, uint64_t ranks)
+ * size and validation set.  Other ranks may be unable to divide that size. */
+static tally_status check_position(const tally_run *run, const tally_checkpoint *what)
 {
     double samples = *(const double *)run->state.at[STEP_SAMPLES];
     double validate = *(const double *)run->state.at[VALIDATE];
@@ -297,8 +299,16 @@ static tally_status check_position(const tally_run *run, uint64_t ranks)
 
     if (!run->f->source) return TALLY_OK;
     if ((samples < expected || samples > expected) &&
-        !tally_provides(&run->trainer->about, NULL, "full_batch"))
-        return fail_batch_size(run, samples, ranks);
+        !tally_provides(&run->trainer->about, NULL, "full_batch")) {
+        if (!what->recovered.has_other_ranks ||
+            !tally_micro_batches_approximate((uint64_t)expected, (uint64_t)samples,
+                                             (uint64_t)run->workers))
+            return fail_batch_size(run, samples, what->ranks);
+        run_alarm(
+            run,
+            "the global batch size changes from %.0f to %.0f, so that %d workers can divide it",
+            samples, expected, run->workers);
+    }
     if (validate < held_out || validate > held_out)
         return TALLY_FAIL(
             MISMATCH,
@@ -364,8 +374,7 @@ tally_status tally_policy_resume(tally_run *run)
      * step. */
     bool reports = !tally_snapshots_restarted(run->comm);
 
-    what.reshards = tally_provides(&run->trainer->about, NULL, "resharding");
-    what.keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
+    recovery_declare(run, &what, parts);
     TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
     TALLY_TRY(tally_agree(run->crew, check_recorded(run, what.ranks ? what.step : 0)));
     if (what.ranks == 0) { /* the run ended before its first checkpoint */
@@ -374,7 +383,7 @@ tally_status tally_policy_resume(tally_run *run)
                     tally_folder_path(run->folder));
         return TALLY_OK;
     }
-    TALLY_TRY(tally_agree(run->crew, check_position(run, what.ranks)));
+    TALLY_TRY(tally_agree(run->crew, check_position(run, &what)));
     run->step = what.step;
     if (skipped) run_alarm(run, "skipped newer checkpoints: %s", why);
     if (reports)
@@ -383,6 +392,7 @@ tally_status tally_policy_resume(tally_run *run)
                 run->step < run->steps
                     ? ""
                     : ": nothing is left to do; raise --epochs or --steps");
+    TALLY_TRY(recovery_complete(run, &what));
     TALLY_TRY(tally_best_resume(run));
     return tally_agree(run->crew, warn_of_lr_jump(run));
 }

@@ -56,11 +56,17 @@ static tally_status fail_incomplete(const elastic_run *e)
 static tally_status restore(elastic_run *e, tally_run *run, const tally_config *o,
                             const tally_folder *folder)
 {
-    int64_t step;
+    int64_t step = -1;
 
     TALLY_TRY(disks_open(&e->disks, folder));
     if (e->disks.keepers) e->disks.keepers->limit = o->timeout;
-    TALLY_TRY(restore_disks(&e->disks, &e->restoration, false, o->keep, &step));
+    /* Second copies keep a run exact, and a host that has just failed may return. */
+    if (e->supervisor.saved || e->supervisor.failures)
+        TALLY_TRY(restore_disks(&e->disks, &e->restoration, RESTORE_COMPLETE, o->keep,
+                                &step));
+    if (step < 0 && !e->supervisor.failures)
+        TALLY_TRY(
+            restore_disks(&e->disks, &e->restoration, RESTORE_PARTIAL, o->keep, &step));
     const bool found = step >= 0;
 
     e->restored_step = found ? (uint64_t)step : 0;
@@ -346,8 +352,8 @@ tally_status elastic_end(elastic_run *e, tally_run *run, tally_status trained)
                                    first.request == SUPERVISION_SHRINK);
     /* If all hosts stay, the next launch makes the copies. */
     if (!first.status || first.request != SUPERVISION_RESTART)
-        TALLY_TRY(
-            restore_disks(&e->disks, &e->restoration, true, run->options->keep, &step));
+        TALLY_TRY(restore_disks(&e->disks, &e->restoration, RESTORE_WHOLE,
+                                run->options->keep, &step));
     comm_usage_switch(run->comm, COMM_SETUP);
     if (!first.status) return run->crew ? run_usage_complete(run) : TALLY_OK;
     return tally_error_adopt(TALLY_STOPPED, stop.sentence);

@@ -26,6 +26,8 @@ static void list_folder(held_folder *to, const char *path, bool verifies)
     for (size_t i = 0; i < m.count; i++) {
         bool exists = false;
 
+        if (tally_checkpoint_file_of(m.files[i].name) == TALLY_FILE_OF_RANK)
+            to->of_rank[i / 8] |= (uint8_t)(1 << i % 8);
         if (split_file_look(folder, &m.files[i], file, &exists) || !exists) continue;
         if (verifies && split_file_verify(folder, i)) continue;
         to->intact[i / 8] |= (uint8_t)(1 << i % 8);
@@ -101,15 +103,17 @@ int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
 }
 
 static bool is_complete(const inventory *all, int disks, const held_folder *folder,
-                        bool best)
+                        bool best, bool may_lack)
 {
     for (uint64_t i = 0; i < folder->files; i++)
-        if (inventory_holder(all, disks, folder->id, best, i) < 0) return false;
+        if (!(may_lack && folder->of_rank[i / 8] >> i % 8 & 1) &&
+            inventory_holder(all, disks, folder->id, best, i) < 0)
+            return false;
     return true;
 }
 
 const held_folder *inventory_choose(const inventory *all, int disks, bool best,
-                                    uint64_t max_step)
+                                    uint64_t max_step, bool may_lack)
 {
     const held_folder *chosen = NULL;
 
@@ -119,7 +123,7 @@ const held_folder *inventory_choose(const inventory *all, int disks, bool best,
 
             if ((k == INVENTORY_BEST) == best && folder->id &&
                 folder->step <= max_step && (!chosen || folder->step > chosen->step) &&
-                is_complete(all, disks, folder, best))
+                is_complete(all, disks, folder, best, may_lack))
                 chosen = folder;
         }
     return chosen;

@@ -15,6 +15,8 @@ typedef struct held_folder {
     uint64_t id; /* the checksum of its manifest; 0: there is no such folder */
     uint64_t step, files;
     uint8_t intact[INVENTORY_MAX_FILES / 8]; /* a bit for each file of the manifest */
+    uint8_t
+        of_rank[INVENTORY_MAX_FILES / 8]; /* the same: it is one rank's private file */
 } held_folder;
 
 typedef struct inventory {
@@ -38,8 +40,8 @@ int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
                      uint64_t i);
 
 /* The newest checkpoint or OUT/best up to max_step of which each file is on some disk;
- * NULL if there is none. */
+ * NULL if there is none.  With may_lack, the ranks' private files need not be. */
 const held_folder *inventory_choose(const inventory *all, int disks, bool best,
-                                    uint64_t max_step);
+                                    uint64_t max_step, bool may_lack);
 
 #endif

@@ -31,7 +31,7 @@ static const char incomplete[] = ".incomplete";
 typedef struct restoration {
     const disks *d;
     int me;
-    bool whole;
+    bool whole, may_lack;
     const inventory *all;
     const held_folder *checkpoint, *best; /* best may be NULL */
     file_transfer *transfer;              /* with all other disks, in their order */
@@ -240,7 +240,7 @@ static tally_status choose_checkpoint(restoration *r, inventory *mine, inventory
     for (uint64_t max_step = UINT64_MAX; max_step && !r->checkpoint;) {
         TALLY_TRY(inventory_take(mine, d->path, max_step));
         TALLY_TRY(tally_gather_all(d->keepers, mine, sizeof *mine, all));
-        r->checkpoint = inventory_choose(all, d->count, false, max_step);
+        r->checkpoint = inventory_choose(all, d->count, false, max_step, r->may_lack);
         max_step = 0;
         for (int disk = 0; disk < d->count; disk++)
             max_step = tally_max(max_step, all[disk].unlisted_step);
@@ -250,18 +250,20 @@ static tally_status choose_checkpoint(restoration *r, inventory *mine, inventory
 }
 
 /* *step <- that of the chosen checkpoint, if there is one. */
-static tally_status restore_keeper(const disks *d, file_transfer *transfer, bool whole,
-                                   int64_t *step)
+static tally_status restore_keeper(const disks *d, file_transfer *transfer,
+                                   restore_goal goal, int64_t *step)
 {
     TALLY_SCOPED_ARENA arena = {0};
     inventory *mine = tally_arena_allocate(&arena, 1, sizeof *mine);
     inventory *all = tally_arena_allocate(&arena, (size_t)d->count, sizeof *all);
-    restoration r = {d, d->keepers->rank, whole, all, .transfer = transfer};
+    restoration r = {
+        d,   d->keepers->rank,    goal == RESTORE_WHOLE, goal == RESTORE_PARTIAL,
+        all, .transfer = transfer};
 
     TALLY_TRY(tally_arena_check(&arena, "the checkpoints of %d disks", d->count));
     TALLY_TRY(choose_checkpoint(&r, mine, all));
     if (!r.checkpoint) return TALLY_OK;
-    r.best = inventory_choose(all, d->count, true, r.checkpoint->step);
+    r.best = inventory_choose(all, d->count, true, r.checkpoint->step, true);
     *step = (int64_t)r.checkpoint->step;
     TALLY_TRY(remove_outdated(&r));
     TALLY_TRY(exchange(&r));
@@ -269,11 +271,11 @@ static tally_status restore_keeper(const disks *d, file_transfer *transfer, bool
     return r.me == 0 ? truncate_metrics(d->path, r.checkpoint->step) : TALLY_OK;
 }
 
-tally_status restore_disks(const disks *d, file_transfer *transfer, bool whole,
+tally_status restore_disks(const disks *d, file_transfer *transfer, restore_goal goal,
                            uint64_t keep, int64_t *step)
 {
     *step = -1;
-    if (d->keepers) TALLY_TRY(restore_keeper(d, transfer, whole, step));
+    if (d->keepers) TALLY_TRY(restore_keeper(d, transfer, goal, step));
     TALLY_TRY(tally_all_reduce(d->comm, step, 1, TALLY_INT64, TALLY_LARGEST));
     if (*step >= 0 && d->keepers)
         tally_checkpoint_prune(d->path, (uint64_t)*step, keep);

@@ -6,10 +6,15 @@
 #include "run/elastic/disks.h"
 #include "run/elastic/transfer/transfer.h"
 
-/* *step <- that of the checkpoint; -1 if the disks hold no complete one, and then nothing is
- * changed.  With `whole`, two disks get all of the run folder.  transfer: {0}, which stays open
- * after a failure.  Collective. */
-tally_status restore_disks(const disks *d, file_transfer *transfer, bool whole,
+typedef enum restore_goal {
+    RESTORE_COMPLETE, /* the newest checkpoint of which every file is on some disk */
+    RESTORE_PARTIAL,  /* the newest that lacks at most private files of ranks */
+    RESTORE_WHOLE     /* a complete one, and two disks get all of the run folder */
+} restore_goal;
+
+/* *step <- that of the checkpoint; -1 if the disks hold none, and then nothing is changed.
+ * transfer: {0}, which stays open after a failure.  Collective. */
+tally_status restore_disks(const disks *d, file_transfer *transfer, restore_goal goal,
                            uint64_t keep, int64_t *step);
 
 /* For a run that starts from step 0: sets aside incomplete checkpoints, and removes the

@@ -286,6 +286,23 @@ static void close(tally_run *run)
 
 /* ---- an iteration ---- */
 
+static void reset_scalars(admm *a)
+{
+    a->scalars->nu = a->o->nu;
+    a->scalars->rho = a->o->rho;
+    a->scalars->lagrangian = (double)INFINITY;
+    a->scalars->cost[0] = a->scalars->cost[1] = (double)INFINITY;
+}
+
+/* After the loss of a rank's file, a forward pass gives variables that satisfy all constraints. */
+static tally_status recompute_variables(admm *a, uint64_t iteration)
+{
+    reset_scalars(a);
+    a->scalars->eps =
+        fmax(a->o->eps / exp2((double)iteration), fmin(a->o->eps_least, a->o->eps));
+    return admm_begin(a, 0, ADMM_FORWARD);
+}
+
 static tally_status begin_stage(loop *l, const tally_run *run)
 {
     admm *a = &l->a;
@@ -294,10 +311,7 @@ static tally_status begin_stage(loop *l, const tally_run *run)
     size_t kept = l->stage ? plan->depth[l->stage - 1] - 1 : 0;
 
     if (a->method->settle) TALLY_TRY(a->method->settle(a));
-    a->scalars->nu = a->o->nu;
-    a->scalars->rho = a->o->rho;
-    a->scalars->lagrangian = (double)INFINITY;
-    a->scalars->cost[0] = a->scalars->cost[1] = (double)INFINITY;
+    reset_scalars(a);
     admm_link(a, plan->depth[l->stage]);
     TALLY_TRY(admm_start_weights(a, run->options->seed, l->stage, last));
     return admm_begin(a, kept, last ? ADMM_SIGNS : ADMM_ZERO);
@@ -500,7 +514,9 @@ static tally_status train(tally_run *run)
 
     run->learner->barrier = (trainer_barrier){wait_for_all, run};
     if (!status) status = choose_lag(l, run);
-    if (!status && resumed && run->step < run->steps && !a->method->sequential)
+    if (!status && a->scalars->rho <= 0 && run->step < run->steps)
+        status = recompute_variables(a, run->step);
+    else if (!status && resumed && run->step < run->steps && !a->method->sequential)
         status = admm_meet(a);
     for (uint64_t k = run->step; status == TALLY_OK && k < run->steps; k++)
         status = take_step(l, run, k);
@@ -521,7 +537,7 @@ static tally_status train(tally_run *run)
 
 static const char declaration[] =
     "gamlp.init=uniform\n"
-    "provides full_batch resharding\n"
+    "provides full_batch resharding recomputable_state\n"
     "reads loss\n"
     "if !squared_error !log_likelihood rejects loss: ADMM solves for cross_entropy and mse\n"
     "rejects loss.*: ADMM solves for the plain loss\n"

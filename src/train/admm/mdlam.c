@@ -196,7 +196,8 @@ static tally_status iterate(admm *a, uint64_t iteration)
     admm_scalars *k = a->scalars;
     double next = (1 + sqrt(1 + 4 * k->s * k->s)) / 2;
 
-    if (iteration == 0) remember_start(a);
+    (void)iteration;
+    if (k->s <= 0) remember_start(a);
     k->omega = (k->s - 1) / next;
     for (size_t i = 0; i < a->count; i++) {
         admm_layer *l = &a->layers[i];

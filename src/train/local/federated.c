@@ -458,6 +458,17 @@ static void close(tally_mix *m)
     mix_rounds_close(m);
 }
 
+/* The round starts again from x.  With c_m = c, a client's first turn has no correction. */
+tally_status mix_recover_federated(tally_mix *m, bool has_state)
+{
+    const size_t bytes = m->state.bytes[CONTROL];
+
+    (void)has_state;
+    for (size_t at = 0; at < m->state.bytes[OWN]; at += bytes)
+        memcpy((char *)m->state.at[OWN] + at, m->state.at[CONTROL], bytes);
+    return TALLY_OK;
+}
+
 tally_status mix_cost_federated(const void *chosen, const cost_job *job,
                                 step_cost *cost)
 {
@@ -479,7 +490,7 @@ tally_status mix_cost_federated(const void *chosen, const cost_job *job,
 }
 
 static const char declaration[] = "rule=sgd\n"
-                                  "provides federated_rounds\n"
+                                  "provides federated_rounds coupled_state\n"
                                   "if method=fedprox uses pull\n"
                                   "if !owned_samples ignores .passes: without --shards";
 

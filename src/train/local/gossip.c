@@ -113,6 +113,15 @@ static void close(tally_mix *m)
     free(o);
 }
 
+/* All ranks start again from the mean of their weights. */
+tally_status mix_recover_gossip(tally_mix *m, bool has_state)
+{
+    gossiper *o = m->inner;
+
+    (void)has_state;
+    return o->method->open ? o->method->open(o, m->terms.learner->w) : TALLY_OK;
+}
+
 const char *gossip_warning(const tally_mix *m)
 {
     if (m->ops != &tally_mix_gossip) return NULL;
@@ -216,6 +225,7 @@ tally_status mix_cost_gossip(const void *chosen, const cost_job *job, step_cost 
 }
 
 static const char declaration[] =
+    "provides coupled_state\n"
     "if graph=file uses file\n"
     "if method=choco uses pull\n"
     "if method=clipped uses f tau\n"

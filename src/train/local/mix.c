@@ -2,6 +2,9 @@
 
 #include "train/local/mix.h"
 
+#include "tally/collective.h"
+#include "tally/exchange.h"
+
 #include "base/declaration.h"
 #include "train/cost.h"
 #include "train/learner/byzantine.h"
@@ -169,6 +172,46 @@ tally_status tally_mix_owners(const char *spec, uint64_t *owners)
     if (ops->owners) *owners = ops->owners(options);
     tally_options_close(about, options);
     return TALLY_OK;
+}
+
+static mix_recovery *recovery_of(const tally_mix_ops *ops)
+{
+#define MIX(name)                                                                      \
+    if (ops == &tally_mix_##name) return mix_recover_##name;
+#include "train/local/list.def"
+#undef MIX
+    return NULL;
+}
+
+bool tally_mix_is_recoverable(const tally_mix *m)
+{
+    return recovery_of(m->ops) != NULL;
+}
+
+/* The ranks of a group take each step together, so they need the same state. */
+static tally_status unify_group(tally_mix *m)
+{
+    const tally_state *states[] = {&m->own, &m->terms.learner->rule->state, &m->state,
+                                   &m->outer.state, &m->terms.exchange->state};
+
+    for (size_t i = 0; i < sizeof states / sizeof(const tally_state *); i++)
+        for (size_t k = 0; k < states[i]->count; k++)
+            if (states[i]->slots[k].sharing == TALLY_PRIVATE && states[i]->bytes[k])
+                TALLY_TRY(tally_broadcast(m->group, 0, states[i]->at[k],
+                                          states[i]->bytes[k]));
+    return TALLY_OK;
+}
+
+tally_status tally_mix_recover(tally_mix *m, bool has_state)
+{
+    if (!tally_mix_apart(m)) return TALLY_OK;
+    mix_recovery *recover = recovery_of(m->ops);
+    tally_real *previous = previous_weights(m);
+
+    if (previous && !has_state)
+        memcpy(previous, m->terms.learner->w, m->layout->length * sizeof *previous);
+    if (recover) TALLY_TRY(recover(m, has_state));
+    return m->group ? unify_group(m) : TALLY_OK;
 }
 
 static cost_function *cost_function_of(const tally_about *about)

@@ -9,6 +9,18 @@
 #include "train/local/list.def"
 #undef MIX
 
+/* Repairs a mix's state after a resume in which ranks have taken the private state of others, or,
+ * without has_state, the checkpoint's weights and the initial private state.  Collective. */
+typedef tally_status mix_recovery(tally_mix *m, bool has_state);
+
+#define MIX(name) mix_recovery mix_recover_##name;
+#include "train/local/list.def"
+#undef MIX
+
+/* That of any mix.  A registered one has none, so its private slots cannot be recovered. */
+mix_recovery tally_mix_recover;
+bool tally_mix_is_recoverable(const tally_mix *m);
+
 /* ops->pause of a mix with local steps, or nothing. */
 tally_status tally_mix_pause(tally_mix *m);
 

@@ -9,6 +9,13 @@ tally_status mix_cost_none(const void *chosen, const cost_job *job, step_cost *c
     return synchronous_cost(job, cost);
 }
 
+tally_status mix_recover_none(tally_mix *m, bool has_state)
+{
+    (void)m;
+    (void)has_state;
+    return TALLY_OK;
+}
+
 const tally_mix_ops tally_mix_none = {
     .about = {.name = "none",
               .brief = "no model averaging: all ranks hold the same weights",

@@ -266,6 +266,15 @@ static tally_status open(tally_mix *m)
     return tally_sum_open(&r->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
 }
 
+/* The ranks' shares of the current round must add up to 1. */
+tally_status mix_recover_outer(tally_mix *m, bool has_state)
+{
+    *number(m, MINE) = *number(m, ALL) / m->comm->size;
+    if (!has_state && m->state.bytes[START])
+        memcpy(m->state.at[START], m->terms.learner->w, m->state.bytes[START]);
+    return TALLY_OK;
+}
+
 static double count_state_vectors(const char *optimizer)
 {
     const tally_about *about = tally_spec_member(&tally_rule_family, optimizer);

@@ -371,6 +371,15 @@ static void close(tally_mix *m)
     mix_rounds_close(m);
 }
 
+/* The ranks' shares of each fragment must add up to 1. */
+tally_status mix_recover_streaming(tally_mix *m, bool has_state)
+{
+    (void)has_state;
+    for (size_t p = 0; p < fragment_count(m); p++)
+        state_of(m, p)->mine = state_of(m, p)->all / (tally_real)m->comm->size;
+    return TALLY_OK;
+}
+
 tally_status mix_cost_streaming(const void *chosen, const cost_job *job,
                                 step_cost *cost)
 {

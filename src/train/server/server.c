@@ -139,7 +139,7 @@ static tally_status call_breathe(void *context)
     return run->breathe(run);
 }
 
-/* A prediction is less exact than such messages.  Without their state, any number of ranks can resume. */
+/* A prediction is less exact than such messages.  */
 static bool saves_codec_state(const tally_run *run)
 {
     const bool predicts = tally_provides(run->consistency, run->consistency_options,
@@ -319,7 +319,7 @@ static tally_status train(tally_run *run)
 
 static const char declaration[] =
     "reads prox shards\n"
-    "provides byzantine_workers server_ranks\n"
+    "provides byzantine_workers server_ranks coupled_state\n"
     "if !in_flight=0|1 needs overlapped_pushes: its workers need the reply to a push before their next gradient; use --trainer.in_flight 1\n"
     "if aggregate implies consistency=buffered\n"
     "if damp=polynomial|hinge uses power\n"

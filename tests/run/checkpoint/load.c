@@ -365,12 +365,11 @@ Test(load, a_checkpoint_of_the_other_precision_is_refused)
     example_remove(top);
 }
 
-Test(load, state_of_each_rank_needs_as_many_ranks)
+Test(load, sharded_state_needs_as_many_ranks)
 {
     const char *top = example_directory();
     attempt a = {top, change_nothing, TALLY_MISMATCH,
-                 "holds per-rank exchange.e for 4 ranks; this run has 2 ranks: "
-                 "resume with 4"};
+                 "holds per-rank exchange.k, which cannot be reset: resume with 4"};
 
     expect_ok(tally_launch("sim:ranks=4", save_two, (void *)top));
     expect_ok(tally_launch("sim:ranks=2", try_load, &a));

@@ -31,6 +31,7 @@ typedef struct job {
     bool has_own;         /* each rank has state of its own */
     uint64_t first, last; /* the steps to save */
     uint64_t step;        /* that was loaded */
+    bool is_reset;        /* the load has reset the private state of all ranks */
     int progress;         /* a pipe that is told each saved step; 0: none */
 } job;
 
@@ -169,10 +170,14 @@ static void everything(visit *v, held *h, int rank)
     const tally_layout *own = shard ? &shard->layout : &h->layout;
     tally_real *m = h->rule.at[0], *most = h->rule.at[1];
     double *rounds = h->outer.at[1];
+    const bool is_reset = !v->sets && h->own.count && h->what.recovered.is_partial;
 
     weights(v, h);
     vector(v, h->outer.at[0], 2, &h->layout);
-    if (h->own.count) vector(v, h->own.at[0], 5 + (size_t)rank, &h->layout);
+    for (size_t i = 0; is_reset && i < h->layout.length; i++)
+        v->wrong += (size_t)((const tally_real *)h->own.at[0])[i] != 0;
+    if (h->own.count && !is_reset)
+        vector(v, h->own.at[0], 5 + (size_t)rank, &h->layout);
     for (size_t k = 0; k < own->count; k++) {
         const tally_span piece = own->tensors[k].span;
         const size_t first = shard ? shard->origins[k].first : piece.first;
@@ -209,6 +214,8 @@ static tally_status load_and_check(job *j, tally_folder *folder, held *h, int ra
 
     everything(&v, h, rank);
     if (rank == 0) j->step = h->what.step;
+    if (rank == 0)
+        j->is_reset = strstr(h->what.recovered.report, "reset on all ranks: exchange");
     return v.wrong ? TALLY_FAIL(DIVERGED, "%zu wrong values", v.wrong) : TALLY_OK;
 }
 
@@ -340,7 +347,7 @@ Test(split, another_model_is_refused)
     example_remove(j.top);
 }
 
-Test(split, state_of_each_rank_needs_the_same_split)
+Test(split, private_state_is_reset_for_another_split)
 {
     job j = {
         {2, 2},
@@ -353,7 +360,8 @@ Test(split, state_of_each_rank_needs_the_same_split)
         {4, 1},
         j.top, .has_own = true
     };
-    expect_fail(launch(&j), MISMATCH, "resume with --pipeline 2");
+    expect_ok(launch(&j));
+    cr_assert(j.is_reset);
     example_remove(j.top);
 }
 

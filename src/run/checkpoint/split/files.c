@@ -1,8 +1,8 @@
 /* files.c — the files of a checkpoint that several ranks read, on one disk or several.
  *
  * On hosts without a shared file system, each has the files that its own ranks wrote.  That
- * is enough to resume with the same split.  For another, the missing files are sent to
- * the hosts that need them. */
+ * is enough to resume with the same split and placement.  Otherwise the missing files are sent
+ * to the hosts that need them. */
 
 #include "run/checkpoint/split/files.h"
 
@@ -40,10 +40,20 @@ tally_status split_file_look(split_folder s, const tally_listed *listed, char *p
 
 static tally_status fail_missing(split_folder s, size_t i)
 {
-    return TALLY_FAIL(CORRUPT, "%s/%s is missing%s", s.path, s.manifest->files[i].name,
-                      s.manifest->stages ? " (if hosts have their own disks, copy the "
-                                           "files of all into one folder)"
-                                         : "");
+    const char *name = s.manifest->files[i].name;
+    const tally_checkpoint_file kind = tally_checkpoint_file_of(name);
+
+    if (kind == TALLY_FILE_OF_PIECES)
+        return TALLY_FAIL(
+            CORRUPT,
+            "%s/%s is missing, and no other file has this part of the optimizer state: copy it from the host that wrote it, or start a new run from the weights with --init-from",
+            s.path, name);
+    if (kind == TALLY_FILE_OF_WEIGHTS && s.manifest->stages > 1)
+        return TALLY_FAIL(
+            CORRUPT,
+            "%s/%s is missing, and no other file has the weights of this pipeline stage: if hosts have their own disks, copy the files of all into one folder (tally launch --elastic keeps a second copy)",
+            s.path, name);
+    return TALLY_FAIL(CORRUPT, "%s/%s is missing", s.path, name);
 }
 
 static tally_status hash_file(FILE *file, const char *path, uint64_t *hash)
@@ -87,7 +97,7 @@ typedef struct survey {
 } survey;
 
 static tally_status look_at_all(survey *v, tally_arena *arena, split_folder s,
-                                const tally_comm *c)
+                                const tally_comm *c, bool with_rank_files)
 {
     const tally_manifest *m = s.manifest;
     char path[TALLY_PATH_MOST];
@@ -97,7 +107,7 @@ static tally_status look_at_all(survey *v, tally_arena *arena, split_folder s,
     v->of_rank = tally_arena_allocate(arena, (size_t)c->size, sizeof *v->of_rank);
     TALLY_TRY(tally_arena_check(arena, "the files of %s", s.path));
     for (size_t i = 0; i < m->count; i++) {
-        if (!is_of_one_rank(&m->files[i]))
+        if (with_rank_files || !is_of_one_rank(&m->files[i]))
             TALLY_TRY(split_file_look(s, &s.manifest->files[i], path, &v->sees[i]));
         v->holder[i] = v->sees[i] ? c->rank : -1;
     }
@@ -105,9 +115,9 @@ static tally_status look_at_all(survey *v, tally_arena *arena, split_folder s,
 }
 
 static tally_status open_survey(survey *v, tally_arena *arena, split_folder s,
-                                tally_comm *c)
+                                tally_comm *c, bool with_rank_files)
 {
-    TALLY_TRY(tally_agree(c, look_at_all(v, arena, s, c)));
+    TALLY_TRY(tally_agree(c, look_at_all(v, arena, s, c, with_rank_files)));
     return tally_all_reduce(c, v->holder, s.manifest->count, TALLY_INT32,
                             TALLY_LARGEST);
 }
@@ -140,7 +150,7 @@ tally_status split_files_verify(split_folder s, const tally_folder *f)
     TALLY_SCOPED_ARENA arena = {0};
     survey v;
 
-    TALLY_TRY(open_survey(&v, &arena, s, f->comm));
+    TALLY_TRY(open_survey(&v, &arena, s, f->comm, false));
     TALLY_TRY(tally_gather_all(f->comm, &f->keeper, sizeof f->keeper, v.of_rank));
     return tally_agree(f->comm, verify_share(&v, s, f));
 }
@@ -225,6 +235,11 @@ static tally_status fetch_file(transfer *t, const survey *v, size_t i, int keepe
     if (keeper >= 0 && !v->sees[i]) receives[keeper] = 1;
     TALLY_TRY(
         tally_all_reduce(c, receives, (size_t)c->size, TALLY_INT32, TALLY_LARGEST));
+    bool verifies = false;
+
+    for (int r = 0; r < c->size; r++)
+        verifies |= receives[r] && c->rank == v->holder[i];
+    TALLY_TRY(tally_agree(c, verifies ? split_file_verify(t->from, i) : TALLY_OK));
     for (int r = 0; r < c->size; r++) {
         if (!receives[r] || r == v->holder[i]) continue;
         if (c->rank == v->holder[i]) TALLY_TRY(send_file(t, listed, r));
@@ -233,22 +248,27 @@ static tally_status fetch_file(transfer *t, const survey *v, size_t i, int keepe
     return tally_agree(c, t->of_files);
 }
 
-tally_status split_files_fetch(split_folder s, const tally_folder *f, bool needs,
+tally_status split_files_fetch(split_folder s, const tally_folder *f, ptrdiff_t wanted,
                                bool *any)
 {
     TALLY_SCOPED_ARENA arena = {0};
-    int32_t somebody = needs;
+    int32_t somebody = wanted != SPLIT_NO_FILE;
     survey v;
 
     TALLY_TRY(tally_all_reduce(f->comm, &somebody, 1, TALLY_INT32, TALLY_LARGEST));
     *any = somebody;
     if (!somebody) return TALLY_OK;
-    TALLY_TRY(open_survey(&v, &arena, s, f->comm));
+    TALLY_TRY(open_survey(&v, &arena, s, f->comm, true));
     transfer t = {s, f->comm, tally_arena_adopt(&arena, calloc(1, BLOCK_BYTES)),
                   f->read_only};
 
     TALLY_TRY(tally_agree(f->comm, tally_arena_check(&arena, "a copy of %s", s.path)));
-    for (size_t i = 0; i < s.manifest->count; i++)
-        if (v.holder[i] >= 0) TALLY_TRY(fetch_file(&t, &v, i, needs ? f->keeper : -1));
+    for (size_t i = 0; i < s.manifest->count; i++) {
+        const bool wants = wanted == SPLIT_COMMON_FILES
+                               ? !is_of_one_rank(&s.manifest->files[i])
+                               : wanted == (ptrdiff_t)i;
+
+        if (v.holder[i] >= 0) TALLY_TRY(fetch_file(&t, &v, i, wants ? f->keeper : -1));
+    }
     return TALLY_OK;
 }

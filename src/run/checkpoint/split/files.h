@@ -5,6 +5,8 @@
 
 #include "run/checkpoint/checkpoint.h"
 
+#include <stddef.h>
+
 /* A checkpoint's folder, and the manifest that has been read from it.  Borrowed. */
 typedef struct split_folder {
     const char *path;
@@ -23,9 +25,12 @@ tally_status split_file_verify(split_folder s, size_t i);
  * system share out the reading.  Files of a single rank are left out.  Collective. */
 tally_status split_files_verify(split_folder s, const tally_folder *f);
 
-/* Copies the files that a file system lacks to it, if one of its ranks `needs` more than it
- * has.  *any <- whether one does.  Collective. */
-tally_status split_files_fetch(split_folder s, const tally_folder *f, bool needs,
+/* Copies files from other disks to those whose ranks want but lack them.  wanted: file i of the
+ * manifest, SPLIT_NO_FILE, or SPLIT_COMMON_FILES for all that are not of a single rank.
+ * *any <- whether a rank wants one.  TALLY_CORRUPT if the original is.  Collective. */
+tally_status split_files_fetch(split_folder s, const tally_folder *f, ptrdiff_t wanted,
                                bool *any);
+
+enum { SPLIT_NO_FILE = -1, SPLIT_COMMON_FILES = -2 };
 
 #endif

@@ -271,7 +271,8 @@ tally_status split_read(split_folder s, const tally_folder *f,
 
     TALLY_TRY(tally_agree(f->comm, open_reader(&r, false)));
     TALLY_TRY(tally_agree(f->comm, read_all(&r)));
-    TALLY_TRY(split_files_fetch(s, f, find_lacking(&r), &fetched));
+    TALLY_TRY(split_files_fetch(
+        s, f, find_lacking(&r) ? SPLIT_COMMON_FILES : SPLIT_NO_FILE, &fetched));
     tally_status status = fetched ? read_all(&r) : TALLY_OK;
 
     TALLY_TRY(tally_agree(f->comm, status ? status : check_complete(&r)));

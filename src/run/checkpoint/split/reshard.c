@@ -23,6 +23,11 @@ typedef struct position {
     size_t read; /* of the vector, in the files so far */
 } position;
 
+static bool is_sharded(const tally_arrays *own, size_t i)
+{
+    return tally_arrays_slot(own, i)->sharing == TALLY_SHARDED;
+}
+
 static tally_status locate(tally_comm *c, const tally_arrays *own, position *positions)
 {
     TALLY_SCOPED_ARENA arena = {0};
@@ -43,8 +48,7 @@ static tally_status locate(tally_comm *c, const tally_arrays *own, position *pos
         const size_t i = tally_arrays_index(own, all[k].name);
         const int rank = (int)(k / count);
 
-        if (i == own->count || (rank != c->rank && !tally_arrays_is_sharded(own, i)))
-            continue;
+        if (i == own->count || (rank != c->rank && !is_sharded(own, i))) continue;
         if (rank == c->rank) positions[i].offset = positions[i].total;
         positions[i].total += (size_t)all[k].bytes;
     }
@@ -97,7 +101,7 @@ static void copy_overlaps(const tally_safetensors *file, const tally_arrays *own
         const tally_array *stored = tally_safetensors_find(file, own->at[i].name);
         position *p = &positions[i];
 
-        if (!stored || (p->read && !tally_arrays_is_sharded(own, i))) continue;
+        if (!stored || (p->read && !is_sharded(own, i))) continue;
         const size_t first = tally_max(p->offset, p->read);
         const size_t end =
             tally_min(p->offset + own->at[i].bytes, p->read + stored->bytes);
