@@ -323,6 +323,22 @@ void tally_cache_save(tally_cache *c, uint64_t key, tally_passage record)
         tally_error_clear();
 }
 
+bool tally_cache_save_error(const char *text, char path[TALLY_PATH_MOST])
+{
+    tally_cache c;
+
+    if (tally_private_is_forbidden() || tally_cache_open(&c, NULL) ||
+        tally_cache_locate(&c) || !c.folder[0] ||
+        tally_path(path, "%s/error-XXXXXX", c.folder))
+        return false;
+    const int file = mkostemp(path, O_CLOEXEC);
+
+    if (file < 0) return false;
+    const bool is_written = write(file, text, strlen(text)) == (ssize_t)strlen(text);
+
+    return close(file) == 0 && is_written;
+}
+
 static bool read_record(int file, uint64_t key, tally_strbuf *record)
 {
     struct stat info;

@@ -53,6 +53,9 @@ void tally_cache_discard(tally_cache_file *f);
 /* Writes a file without data, if it can. */
 void tally_cache_save(tally_cache *c, uint64_t key, tally_passage record);
 
+/* Writes a message to a file of the default cache, and path <- its name; false if it cannot. */
+bool tally_cache_save_error(const char *text, char path[TALLY_PATH_MOST]);
+
 /* Replaces *record by that of a file; false if that is missing or damaged.  descriptor:
  * NULL, or it receives the open file. */
 bool tally_cache_load(const tally_cache *c, uint64_t key, tally_strbuf *record,

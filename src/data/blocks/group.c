@@ -63,6 +63,7 @@ static tally_status gather(const char *topic, tally_group_scope scope,
     const tally_data_group *g = tally_group_get();
 
     tally_gathered_close(all);
+    all->count = (size_t)g->size;
     if (g->size > 1)
         return g->gather(g->context, scope,
                          XXH3_64bits_withSeed(topic, strlen(topic), scope), own, all);
@@ -175,9 +176,16 @@ tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64
         first++;
     if (g->rank == first) answer(&c, &own);
     TALLY_TRY(tally_strbuf_status(&own));
-    if (g->size > 1) TALLY_TRY(gather(topic, scope, tally_strbuf_text(&own), &all));
-    tally_passage got = all.of ? all.of[first] : tally_strbuf_text(&own);
+    const bool is_private = scope == TALLY_PER_JOB && g->local && g->hosts > 1;
+    tally_passage got = tally_strbuf_text(&own);
 
+    if (g->size > 1)
+        TALLY_TRY(gather(
+            topic, scope,
+            is_private && got.n && got.at[got.n - 1] ? (tally_passage){"", 0} : got,
+            &all));
+    if (g->rank != first) got = all.of[first];
+    if (!got.n && is_private) return tally_group_refuse_absent();
     if (!got.n) { /* the first rank is absent */
         answer(&c, &own);
         TALLY_TRY(tally_strbuf_status(&own));

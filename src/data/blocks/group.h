@@ -13,6 +13,7 @@
 typedef struct tally_gathered {
     tally_passage *of; /* by rank, aligned to 8 bytes; at is NULL for an absent rank */
     void *bytes;
+    size_t count;
 } tally_gathered;
 
 void tally_gathered_close(tally_gathered *g);
@@ -60,10 +61,18 @@ int tally_group_host_ranks(int *place);
 /* Appends to `result` what `compute` appends on the first rank of the job or of each host,
  * or fails as it does: a list of files, the types of columns, a vocabulary.  `compute` runs
  * without a group.  key: unless 0, the result is cached on disk under topic and key, which
- * must then cover the stamps of the input; pass 0 for small data. */
+ * must then cover the stamps of the input; pass 0 for small data.  With local shards, a result
+ * for the job must hold nothing private, and the other ranks fail with TALLY_ABORTED. */
 tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64_t key,
                               tally_status (*compute)(void *context, tally_strbuf *out),
                               void *context, tally_strbuf *result);
+
+/* Whether a collective step may be repeated in another way: after TALLY_FORMAT, or after a failure
+ * of another host with local shards, whose reason is not sent. */
+static inline bool tally_group_may_retry(tally_status status)
+{
+    return status == TALLY_FORMAT || status == TALLY_ABORTED;
+}
 
 /* The failures of local shards: a rank was absent, or a sample is on another host.  The first
  * gives way to the absent rank's own failure. */

@@ -58,8 +58,9 @@ void store_index_add(tally_block_store *s, const unit_record *record,
 {
     tally_store_index *x = &s->index;
 
-    info.summary = (tally_passage){(const char *)(record->block + record->blocks),
-                                   record->summary_bytes};
+    if (info.input != SIZE_MAX)
+        info.summary = (tally_passage){(const char *)(record->block + record->blocks),
+                                       record->summary_bytes};
     info.first_row = x->rows;
     info.first_block = x->blocks;
     info.blocks = record->blocks;
@@ -76,6 +77,8 @@ void store_index_add(tally_block_store *s, const unit_record *record,
     info.rows = x->rows - info.first_row;
     tally_strbuf_add(&s->unit_infos, &info, sizeof info);
     x->blocks += record->blocks;
+    if (info.input == 0) x->first_own = x->units;
+    x->own_units += info.input != SIZE_MAX;
     x->units++;
     x->hash = XXH3_64bits_withSeed(record, record->size, x->hash);
 }

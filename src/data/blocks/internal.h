@@ -71,6 +71,7 @@ struct tally_block_store {
     tally_cache cache;
     uint64_t replay_name; /* of the index */
     tally_shared_array shared;
+    bool is_private;          /* hosts.h */
     bool fits_memory;         /* so the cache may fail */
     atomic_bool cache_failed; /* units are built in memory, for this reason: */
     tally_error cache_error;

@@ -9,7 +9,7 @@
  * be equal, as in two archives of one file. */
 
 #include "base/system/memory.h"
-#include "data/blocks/group.h"
+#include "data/blocks/hosts.h"
 #include "data/blocks/internal.h"
 #include "data/blocks/lanes.h"
 #include "data/blocks/replay.h"
@@ -144,34 +144,43 @@ static tally_status deal(preparation *p)
 
 /* ---- the records ---- */
 
-static void remove_summaries(tally_strbuf *message)
+/* Keeps the rows and the bytes of each block.  A checksum could confirm a guess of the rows. */
+static void add_sizes(tally_strbuf *to, const unit_header *h)
 {
-    char *bytes = message->at;
-    size_t kept = 0;
+    const unit_record *r = (const void *)(h + 1);
+    const unit_record head = {sizeof *r + r->blocks * sizeof *r->block,
+                              .blocks = r->blocks};
 
-    for (size_t at = 0; at < message->n;) {
-        unit_record *r = (void *)(bytes + at + sizeof(unit_header));
-        const size_t whole = r->size, rest = sizeof *r + r->blocks * sizeof *r->block;
+    tally_strbuf_add(to, h, sizeof *h);
+    tally_strbuf_add(to, &head, sizeof head);
+    for (const block_record *b = r->block; b < r->block + r->blocks; b++) {
+        block_record sizes = {.rows = b->rows};
 
-        r->size = rest;
-        r->summary_bytes = 0;
-        memmove(bytes + kept, bytes + at, sizeof(unit_header) + rest);
-        kept += sizeof(unit_header) + rest;
-        at += sizeof(unit_header) + whole;
+        for (size_t i = 0; i < TALLY_BLOCK_ARRAYS; i++)
+            sizes.array->bytes += b->array[i].bytes;
+        tally_strbuf_add(to, &sizes, sizeof sizes);
     }
-    message->n = kept;
 }
 
-/* The other hosts get the records without their summaries. */
-static tally_status gather_privately(preparation *p, tally_strbuf *message,
+/* The other hosts get the sizes of the blocks, and after a failure nothing. */
+static tally_status gather_privately(preparation *p, tally_passage message,
                                      bool has_records)
 {
-    TALLY_TRY(
-        gather(p, "summaries", false, tally_strbuf_text(message), &p->host_records));
-    if (has_records) remove_summaries(message);
-    TALLY_TRY(gather(p, "records", true, tally_strbuf_text(message), &p->records));
+    TALLY_SCOPED_STRBUF sizes = {0};
+
+    TALLY_TRY(gather(p, "summaries", false, message, &p->host_records));
+    for (size_t at = 0; has_records && at < message.n;) {
+        const unit_header *h = (const void *)(message.at + at);
+
+        add_sizes(&sizes, h);
+        at += sizeof *h + ((const unit_record *)(h + 1))->size;
+    }
+    TALLY_TRY(tally_strbuf_status(&sizes));
+    TALLY_TRY(gather(p, has_records ? "records" : "failure", true,
+                     tally_strbuf_text(&sizes), &p->records));
     for (int r = 0; r < p->group->size; r++)
-        if (p->host_records.of[r].at) p->records.of[r] = p->host_records.of[r];
+        if (p->group->host[r] == p->group->host[p->group->rank])
+            p->records.of[r] = p->host_records.of[r];
     return TALLY_OK;
 }
 
@@ -203,10 +212,8 @@ static tally_status build_and_gather(preparation *p)
         tally_strbuf_add(&message, record->at, record->n);
     }
     TALLY_TRY(tally_strbuf_status(&message));
-    if (p->group->local && s->input.private_summaries)
-        return gather_privately(p, &message, !status);
-    return gather(p, "records", p->all_hosts || p->group->local,
-                  tally_strbuf_text(&message), &p->records);
+    if (s->is_private) return gather_privately(p, tally_strbuf_text(&message), !status);
+    return gather(p, "records", p->all_hosts, tally_strbuf_text(&message), &p->records);
 }
 
 static tally_status first_failure(const preparation *p)
@@ -283,8 +290,6 @@ static tally_status add_each_host(preparation *p)
             rank++;
         TALLY_TRY(add_received(p, host, state_of(p, rank)->units));
     }
-    tally_arena_adopt(&p->store->arena, p->records.bytes); /* the others' summaries */
-    p->records.bytes = NULL;
     return TALLY_OK;
 }
 
@@ -348,6 +353,7 @@ static tally_status prepare(preparation *p)
     s->fits_memory = s->cache.is_default && s->cache.limit == UINT64_MAX &&
                      !s->input.persistent &&
                      s->input.bytes < tally_memory_limit() / 2 / (uint64_t)host_ranks;
+    s->is_private = tally_hosts_are_private();
     TALLY_TRY(exchange_states(p));
     TALLY_TRY(deal(p));
     if (p->all_have_index && !local) {

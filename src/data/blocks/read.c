@@ -7,7 +7,7 @@
 #include "base/scalar.h"
 #include "base/system/thread.h"
 #include "data/blocks/excerpt.h"
-#include "data/blocks/group.h"
+#include "data/blocks/hosts.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -227,7 +227,14 @@ static tally_status load(tally_block_store *s, size_t block)
 tally_status tally_store_seek_block(tally_block_store *s, size_t block, tally_cursor *c)
 {
     assert(block < s->index.blocks);
-    if (!s->block[block].ready) TALLY_TRY(load(s, block));
+    if (!s->block[block].ready) {
+        const tally_status status = load(s, block);
+
+        if (status)
+            return s->is_private && !tally_hosts_are_private()
+                       ? tally_hosts_withhold_error(status)
+                       : status;
+    }
     *c = (tally_cursor){.array = s->block[block].array,
                         .rows = s->index.block[block].rows,
                         .block = block,

@@ -2,8 +2,8 @@
  *
  * A source divides the input of one split into units, which depend on the files alone, and
  * gives a function that turns a unit into blocks of rows and a summary.  After
- * tally_block_store_open every rank has all summaries, to merge in unit order, and can read any
- * row.  A block that is missing or damaged is built again when it is read.
+ * tally_block_store_open every rank has the summaries of its input, to merge in unit order, and can read any
+ * of its rows.  A block that is missing or damaged is built again when it is read.
  *
  * Small data stays in memory, once per host.  Other data is mapped from the cache folder,
  * where the next start finds it. */
@@ -61,11 +61,9 @@ typedef struct tally_store_input {
     /* For units of several files: path <- file i of a unit; false after the last.  May be NULL. */
     bool (*file)(void *context, size_t unit, size_t i, char *path);
 
-    int max_threads; /* 0: those of the rank; 1: calls of `build` never overlap */
-    bool transient;  /* the input has no stamp, as a pipe: it stays in memory */
-    bool persistent; /* costly to build: cached on disk even if it is small */
-    bool
-        private_summaries; /* with local shards, other hosts get empty ones, and another hash */
+    int max_threads;    /* 0: those of the rank; 1: calls of `build` never overlap */
+    bool transient;     /* the input has no stamp, as a pipe: it stays in memory */
+    bool persistent;    /* costly to build: cached on disk even if it is small */
     const char *folder; /* NULL: the cache folder of the settings */
 } tally_store_input;
 
@@ -81,8 +79,8 @@ typedef struct tally_block_array {
 tally_status tally_unit_add_block(tally_unit_writer *w, size_t rows,
                                   const tally_block_array *arrays, size_t count);
 
-/* The unit's summary, to append to; the store checks its status.  It is sent to all hosts
- * and read at each start, so it should be small and hold no rows. */
+/* The unit's summary, to append to; the store checks its status.  It is read at each start,
+ * so it should be small.  With local shards it stays on its host; see hosts.h. */
 tally_strbuf *tally_unit_summary(tally_unit_writer *w);
 
 /* Collective over the group of this thread (group.h), if there is one.  Fails as the first
@@ -94,7 +92,7 @@ void tally_block_store_close(tally_block_store *store); /* local; NULL is allowe
 /* ---- the index ---- */
 
 typedef struct tally_unit_info {
-    tally_passage summary; /* aligned to 8 bytes */
+    tally_passage summary; /* aligned to 8 bytes; empty for another host's */
     const char *path;      /* NULL also for another host's */
     uint64_t first_row, rows;
     size_t first_block, blocks;
@@ -113,6 +111,7 @@ typedef struct tally_store_index {
     const tally_unit_info *unit;
     const tally_block_info *block;
     size_t units, blocks;
+    size_t first_own, own_units; /* the units of this host's input */
     uint64_t rows, bytes;
     uint64_t hash;      /* of all summaries and blocks, without the arrays in place */
     bool on_disk;       /* false: small data, of which reading all rows is cheap */

@@ -137,7 +137,7 @@ tally_status tally_image_cache_open(tally_image_cache *c, uint64_t images,
     input.bytes = images * each;
     c->block_images = tally_max(1, tally_block_bytes(input.bytes) / each);
     input.settings += tally_image_format_hash(&c->format, 0) + c->block_images;
-    input.persistent = input.private_summaries = true;
+    input.persistent = true;
     input.folder = c->folder;
     c->unit = tally_arena_allocate(&c->arena, input.count + 1, sizeof *c->unit);
     TALLY_TRY(tally_arena_check(&c->arena, "a list of images"));

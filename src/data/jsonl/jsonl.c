@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "data/blocks/extents.h"
-#include "data/blocks/group.h"
+#include "data/blocks/hosts.h"
 #include "data/holdout.h"
 #include "data/jsonl/chat_schema.h"
 #include "data/jsonl/prepare.h"
@@ -54,7 +54,7 @@ static const tally_option options[] = {
         "learned from train"),
     TALLY_OPTION(
         COUNT, jsonl, vocabulary, "0", "[0, 1000000]",
-        "vocabulary size of the learned BPE, including 256 bytes and 3 special tokens; 0: 1024"),
+        "vocabulary size of the learned BPE, including 256 bytes and 3 special tokens; 0: 1024, or 259 for hosts with their own files"),
     TALLY_OPTION(
         TEXT, jsonl, template, NULL, NULL,
         "chat format of all examples with a prompt: model, a Jinja file, chatml, qwen3, llama2, "
@@ -96,7 +96,8 @@ typedef struct examples {
     tally_example_files files;
     tally_example_split of[3];
     tally_strbuf preview;
-    bool is_legacy; /* data/rows/version.h */
+    size_t vocabulary; /* of a tokenizer that is learned */
+    bool is_legacy;    /* data/rows/version.h */
 } examples;
 
 static size_t length_of(const jsonl *o)
@@ -134,8 +135,7 @@ static tally_status learn_tokenizer(void *context, tally_strbuf *schema)
     __attribute__((cleanup(tally_tokens_close))) tally_tokens t = {0};
 
     TALLY_TRY(tally_columns_open(&columns, o->columns, o->ignore));
-    TALLY_TRY(tally_tokenizer_learn_from(
-        &t, &r, &columns, o->vocabulary ? (size_t)o->vocabulary : VOCABULARY));
+    TALLY_TRY(tally_tokenizer_learn_from(&t, &r, &columns, x->vocabulary));
     TALLY_SCOPED char *text = tally_tokens_print(&t);
 
     if (!text) return TALLY_FAIL(MEMORY, "no memory for the vocabulary");
@@ -147,8 +147,13 @@ static tally_status open_tokenizer(tally_source *s)
 {
     const jsonl *o = s->options;
     examples *x = s->inner;
+
+    /* The merges of a BPE spell out words of its text. */
+    x->vocabulary = o->vocabulary               ? (size_t)o->vocabulary
+                    : tally_hosts_are_private() ? VOCABULARY_LEAST
+                                                : VOCABULARY;
     const char *const texts[] = {o->columns, o->ignore, o->encoding};
-    const uint64_t numbers[] = {o->vocabulary, (uint64_t)o->separator,
+    const uint64_t numbers[] = {x->vocabulary, (uint64_t)o->separator,
                                 (uint64_t)o->quotes};
     const uint64_t settings =
         tally_hash_texts(XXH3_64bits(numbers, sizeof numbers), texts, 3);

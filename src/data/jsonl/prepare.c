@@ -3,6 +3,7 @@
 #include "data/jsonl/prepare.h"
 
 #include "base/scalar.h"
+#include "data/blocks/hosts.h"
 #include "data/text/chat/templates.h"
 #include "data/units/lines.h"
 
@@ -58,6 +59,14 @@ static tally_status begin_unit(workspace *w, const tally_example_split *p, size_
     return tally_columns_open(&z->columns, p->columns, p->ignore);
 }
 
+static void add_summary(tally_strbuf *to, const summary *s, const json_t *unseen)
+{
+    TALLY_SCOPED char *text = json_dumps(unseen, JSON_COMPACT);
+
+    tally_strbuf_add(to, s, sizeof *s);
+    tally_strbuf_add_text(to, text ? text : "{}");
+}
+
 static tally_status build(void *context, size_t unit, void **kept,
                           tally_unit_writer *to)
 {
@@ -85,10 +94,7 @@ static tally_status build(void *context, size_t unit, void **kept,
     s.chats = z->used_chats;
     s.ran_jinja = z->ran_jinja;
     s.first_chat = z->first_chat ? (uint64_t)(z->first_chat - z->chat) : 0;
-    TALLY_SCOPED char *unseen = json_dumps(z->columns.unseen, JSON_COMPACT);
-
-    tally_strbuf_add(tally_unit_summary(to), &s, sizeof s);
-    tally_strbuf_add_text(tally_unit_summary(to), unseen ? unseen : "{}");
+    add_summary(tally_unit_summary(to), &s, z->columns.unseen);
     return TALLY_OK;
 }
 
@@ -116,47 +122,93 @@ static void merge_counts(tally_example_counts *c, const tally_example_counts *mo
     c->longest_read = tally_max(c->longest_read, more->longest_read);
 }
 
-static tally_status merge_state(tally_tokenizing *z, tally_passage bytes)
+static tally_status check_pairs(uint64_t records, bool are_pairs, const summary *more)
 {
-    const summary *s = (const void *)bytes.at;
-    json_auto_t *unseen =
-        json_loadb(bytes.at + sizeof *s, bytes.n - sizeof *s, 0, NULL);
+    if (!records || !more->records || are_pairs == (more->are_pairs != 0))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        FORMAT,
+        "data jsonl: only some examples have \"chosen\" and \"rejected\"; preference pairs cannot be mixed with other examples");
+}
+
+/* Adds the summary of a unit or of a host, and removes the columns that it has seen. */
+static tally_status merge_summary(summary *s, json_t *unseen, tally_passage bytes,
+                                  uint64_t *lines)
+{
+    const summary *more = (const void *)bytes.at;
+    json_auto_t *also = json_loadb(bytes.at + sizeof *s, bytes.n - sizeof *s, 0, NULL);
     const char *key;
     json_t *value;
     void *next;
 
-    if (z->records && s->records && z->are_pairs != (s->are_pairs != 0))
-        return TALLY_FAIL(
-            FORMAT,
-            "data jsonl: only some examples have \"chosen\" and \"rejected\"; preference pairs cannot be mixed with other examples");
-    if (s->records) z->are_pairs = s->are_pairs;
-    z->records += s->records;
-    z->ran_jinja |= (unsigned)s->ran_jinja;
-    for (tally_example_kind kind = 0; kind < TALLY_EXAMPLE_TEXT; kind++)
-        if (s->chats >> kind & 1) TALLY_TRY(tally_tokenizing_open_chat(z, kind));
-    if (s->chats && !z->first_chat) z->first_chat = &z->chat[s->first_chat];
-    json_object_foreach_safe(z->columns.unseen, next, key, value)
+    TALLY_TRY(check_pairs(s->records, s->are_pairs, more));
+    if (more->records) s->are_pairs = more->are_pairs;
+    if (!s->chats) s->first_chat = more->first_chat;
+    s->records += more->records;
+    s->chats |= more->chats;
+    s->ran_jinja |= more->ran_jinja;
+    s->hash = tally_row_hash_join(s->hash, more->hash, more->counts.examples);
+    merge_counts(&s->counts, &more->counts, tally_lines_before(lines, more->lines));
+    json_object_foreach_safe(unseen, next, key, value)
     {
-        if (!json_object_get(unseen, key)) json_object_del(z->columns.unseen, key);
+        if (!json_object_get(also, key)) json_object_del(unseen, key);
     }
     return TALLY_OK;
 }
 
-static tally_status merge(tally_example_split *p, tally_tokenizing *z)
+/* s <- the summary of this host.  p->unit_start counts from its first unit. */
+static tally_status merge_units(tally_example_split *p, summary *s, json_t *unseen)
 {
     const tally_store_index *index = tally_store_index_of(p->input.store);
     uint64_t lines = 0;
 
     p->unit_start = calloc(index->units + 1, sizeof *p->unit_start);
     if (!p->unit_start) return TALLY_FAIL(MEMORY, "no memory for examples");
-    for (size_t i = 0; i < index->units; i++) {
-        const summary *s = (const void *)index->unit[i].summary.at;
-
-        TALLY_TRY(merge_state(z, index->unit[i].summary));
-        merge_counts(&p->counts, &s->counts, tally_lines_before(&lines, s->lines));
-        p->hash = tally_row_hash_join(p->hash, s->hash, index->unit[i].rows);
-        p->unit_start[i + 1] = p->counts.tokens;
+    for (size_t i = index->first_own; i < index->first_own + index->own_units; i++) {
+        p->unit_start[i] = s->counts.tokens;
+        TALLY_TRY(merge_summary(s, unseen, index->unit[i].summary, &lines));
     }
+    return TALLY_OK;
+}
+
+static tally_status merge_hosts(tally_example_split *p, summary *all, json_t *unseen)
+{
+    const size_t units = tally_store_index_of(p->input.store)->units;
+    TALLY_SCOPED_STRBUF message = {0};
+    TALLY_SCOPED_GATHERED hosts = {0};
+    summary own = {0};
+    const tally_status status = merge_units(p, &own, unseen);
+    summary sent = own;
+
+    sent.counts.first_line = 0;
+    tally_unusable_withhold(&sent.counts.unusable);
+    tally_row_list_withhold(&sent.counts.empty_rows);
+    add_summary(&message, &sent, unseen);
+    TALLY_TRY(tally_hosts_gather("examples", status, &message, &hosts));
+    memcpy(message.at, &own, sizeof own);
+    hosts.of[tally_hosts_own()] = tally_strbuf_text(&message);
+    for (size_t h = 0; h < hosts.count; h++) {
+        for (size_t i = 0; h == tally_hosts_own() && i < units; i++)
+            p->unit_start[i] += all->counts.tokens;
+        TALLY_TRY(merge_summary(all, unseen, hosts.of[h], &(uint64_t){0}));
+    }
+    return TALLY_OK;
+}
+
+static tally_status merge(tally_example_split *p, tally_tokenizing *z)
+{
+    summary s = {0};
+
+    TALLY_TRY(merge_hosts(p, &s, z->columns.unseen));
+    TALLY_TRY(check_pairs(z->records, z->are_pairs, &s));
+    if (s.records) z->are_pairs = s.are_pairs;
+    z->records += s.records;
+    z->ran_jinja |= (unsigned)s.ran_jinja;
+    for (tally_example_kind kind = 0; kind < TALLY_EXAMPLE_TEXT; kind++)
+        if (s.chats >> kind & 1) TALLY_TRY(tally_tokenizing_open_chat(z, kind));
+    if (s.chats && !z->first_chat) z->first_chat = &z->chat[s.first_chat];
+    p->counts = s.counts;
+    p->hash = s.hash;
     return tally_unusable_check(&p->counts.unusable);
 }
 

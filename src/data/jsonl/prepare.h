@@ -13,7 +13,7 @@ typedef struct tally_example_split {
 
     tally_tokenizing settings; /* with which each unit starts; it owns nothing */
     tally_example_counts counts;
-    uint64_t *unit_start; /* owned: the tokens before each unit, and all */
+    uint64_t *unit_start; /* owned: the tokens before each unit of this host */
     uint64_t hash;
 } tally_example_split;
 

@@ -4,34 +4,13 @@
 
 #include "data/blocks/group.h"
 #include "data/labeled/text_labels.h"
+#include "data/labeled/text_summary.h"
 #include "data/text/characters.h"
-#include "data/units/lines.h"
 #include "data/units/ragged.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* What the first training file says of the columns. */
-typedef struct column_choice {
-    char name[3][TALLY_WORD_MOST];
-    uint64_t texts, at[3], columns, separator;
-    char note[512];
-} column_choice;
-
-typedef struct class_count {
-    uint64_t rows, line; /* of its first row */
-    char name[TALLY_WORD_MOST];
-} class_count;
-
-/* The class names of the last file follow it, as JSON. */
-typedef struct summary {
-    tally_text_counts counts;
-    tally_unit_lines lines;
-    column_choice choice;
-    uint64_t hash, classes;
-    class_count class[];
-} summary;
 
 typedef struct workspace {
     tally_text_encoder encoder;
@@ -47,11 +26,6 @@ typedef struct reading {
     tally_ragged_writer rows;
     tally_strbuf classes; /* class_count */
 } reading;
-
-static bool numbers_classes(const tally_text_schema *s)
-{
-    return s->target.kind == TALLY_CATEGORY && !s->target.words.closed;
-}
 
 static void close_workspace(void *context)
 {
@@ -88,25 +62,6 @@ static void choose_columns(column_choice *c, tally_text_schema *s, const size_t 
         c->at[i] = s->at[i];
     }
     tally_text_columns_describe(at, d, s->texts, c->note, sizeof c->note);
-}
-
-static tally_status adopt_columns(tally_source *source, tally_text_schema *s,
-                                  const column_choice *c)
-{
-    const tally_labeled_text *o = source->options;
-
-    memcpy(s->name, c->name, sizeof s->name);
-    for (size_t i = 0; i < 3; i++)
-        s->at[i] = c->at[i];
-    s->texts = c->texts;
-    s->columns = c->columns;
-    s->separator = (char)c->separator;
-    snprintf(source->note, sizeof source->note, "%s", c->note);
-    if (s->target.name && !(o->text || o->label || o->target)) return TALLY_OK;
-    free(s->target.name);
-    s->target.name = strdup(s->name[TALLY_LABEL_COLUMN]);
-    return s->target.name ? TALLY_OK
-                          : TALLY_FAIL(MEMORY, "no memory for a column's name");
 }
 
 static tally_status probe_columns(void *context, tally_strbuf *out)
@@ -246,85 +201,6 @@ static tally_status build(void *context, size_t unit, void **kept,
     return tally_ragged_flush(&r.rows);
 }
 
-/* ---- merging ---- */
-
-void tally_text_counts_merge(tally_text_counts *c, const tally_text_counts *more,
-                             uint64_t lines)
-{
-    c->rows += more->rows;
-    c->tokens += more->tokens;
-    c->squared_tokens += more->squared_tokens;
-    c->truncated += more->truncated;
-    c->ignores_names += more->ignores_names;
-    c->skipped.around += more->skipped.around;
-    c->skipped.headers += more->skipped.headers;
-    c->skipped.unquoted += more->skipped.unquoted;
-    tally_unusable_merge(&c->unusable, &more->unusable, lines);
-    tally_row_list_merge(&c->incomplete, &more->incomplete, lines);
-    tally_mean_variance_merge(&c->target, more->target);
-}
-
-/* place: of the line before the unit.  Appends the rows of each class to `rows`. */
-static tally_status merge_classes(tally_text_split *p, tally_labels *classes,
-                                  const summary *s, tally_place place,
-                                  tally_strbuf *rows)
-{
-    const size_t before = place.line;
-
-    tally_strbuf_add(&p->first_class, &(size_t){p->class_of.n / sizeof(int32_t)},
-                     sizeof(size_t));
-    for (const class_count *c = s->class; c < s->class + s->classes; c++) {
-        int32_t id = classes->closed ? tally_labels_find(classes, c->name) : -1;
-
-        place.line = before + c->line;
-        classes->reals = true; /* the unit has checked it */
-        if (id < 0) TALLY_TRY(tally_labels_take(classes, place, c->name, &id));
-        tally_strbuf_add(&p->class_of, &id, sizeof id);
-        tally_strbuf_add(rows, &c->rows, sizeof c->rows);
-    }
-    TALLY_TRY(tally_strbuf_status(&p->first_class));
-    TALLY_TRY(tally_strbuf_status(&p->class_of));
-    return tally_strbuf_status(rows);
-}
-
-static tally_status merge(tally_text_split *p, tally_source *source,
-                          tally_text_schema *schema, bool learns)
-{
-    const tally_store_index *index = tally_store_index_of(p->input.store);
-    const tally_file_list *files = p->input.files;
-    TALLY_SCOPED_STRBUF rows = {0};
-    tally_passage names = {"", 0};
-    uint64_t lines = 0;
-
-    for (size_t i = 0; i < index->units; i++) {
-        const tally_unit_info *u = &index->unit[i];
-        const summary *s = (const void *)u->summary.at;
-        const size_t fixed = sizeof *s + s->classes * sizeof *s->class;
-        const tally_place place = {u->path ? u->path : p->options->train, "column",
-                                   tally_lines_before(&lines, s->lines),
-                                   schema->at[TALLY_LABEL_COLUMN] + 1};
-
-        if (s->choice.texts) TALLY_TRY(adopt_columns(source, schema, &s->choice));
-        tally_text_counts_merge(&p->counts, &s->counts, place.line);
-        TALLY_TRY(merge_classes(p, &schema->target.words, s, place, &rows));
-        p->hash = tally_row_hash_join(p->hash, s->hash, u->rows);
-        if (u->rows)
-            names = (tally_passage){u->summary.at + fixed, u->summary.n - fixed};
-    }
-    TALLY_TRY(tally_unusable_check(&p->counts.unusable));
-    if (!p->counts.rows && files->count)
-        return TALLY_FAIL(FORMAT, "%s has no row with both a text and a label",
-                          files->path[files->count - 1]);
-    if (learns && schema->target.kind == TALLY_NUMBER)
-        tally_target_standardize(&schema->target, p->counts.target);
-    if (!numbers_classes(schema)) return TALLY_OK;
-    json_auto_t *order = json_loadb(names.at, names.n, 0, NULL);
-
-    return tally_text_labels_finish(&(tally_text_labels){schema, order},
-                                    p->options->train, p->options->alike,
-                                    p->class_of.at, rows.at, rows.n / sizeof(uint64_t));
-}
-
 /* ---- a split ---- */
 
 static uint64_t hash_settings(const tally_text_split *p)
@@ -375,13 +251,13 @@ static tally_status prepare(tally_text_split *p, tally_source *s,
                             tally_text_schema *schema, bool learns)
 {
     p->counts = (tally_text_counts){0};
-    p->hash = p->class_of.n = p->first_class.n = 0;
+    p->hash = 0;
     TALLY_TRY(tally_input_prepare(
         &p->input, (tally_store_input){"labeled texts 1", hash_settings(p),
                                        .bytes = 2 * p->input.bytes, .build = build,
                                        .close_workspace = close_workspace, .context = p,
                                        .file = tally_input_file}));
-    return merge(p, s, schema, learns);
+    return tally_text_split_merge(p, s, schema, learns);
 }
 
 tally_status tally_text_split_prepare(tally_text_split *p, tally_source *s,
@@ -394,7 +270,7 @@ tally_status tally_text_split_prepare(tally_text_split *p, tally_source *s,
         TALLY_TRY(tally_group_once("text columns 1", TALLY_PER_JOB,
                                    tally_input_key(&p->input, hash_settings(p)),
                                    probe_columns, p, &choice));
-        TALLY_TRY(adopt_columns(s, schema, choice.at));
+        TALLY_TRY(tally_text_adopt_columns(s, schema, choice.at));
         p->schema = *schema;
     }
     TALLY_TRY(tally_input_divide(
@@ -405,7 +281,7 @@ tally_status tally_text_split_prepare(tally_text_split *p, tally_source *s,
         p->schema.target.words = tally_text_classes_empty(p->options);
         const tally_status status = prepare(p, s, schema, false);
 
-        if (status != TALLY_FORMAT) return status;
+        if (!tally_group_may_retry(status)) return status;
         p->schema = *schema;
     }
     return prepare(p, s, schema, learns);

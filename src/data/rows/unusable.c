@@ -20,6 +20,25 @@ void tally_row_list_add(tally_name_list *l, const char *file, size_t line)
     tally_name_list_add(l, place, NULL);
 }
 
+void tally_row_list_withhold(tally_name_list *l)
+{
+    memset(l->name, 0, sizeof l->name);
+    for (size_t i = 0; i < l->count && i < TALLY_NAMES_KEPT; i++)
+        strcpy(l->name[i], "one on another host");
+}
+
+void tally_unusable_withhold(tally_unusable_rows *u)
+{
+    const size_t count = u->places.count;
+
+    *u = (tally_unusable_rows){u->usable, .places.count = count};
+    tally_row_list_withhold(&u->places);
+    if (count)
+        strcpy(
+            u->first,
+            "another host has a malformed row, which a run on that host alone names");
+}
+
 tally_status tally_unusable_check(const tally_unusable_rows *u)
 {
     const size_t count = u->places.count;

@@ -28,6 +28,10 @@ tally_status tally_unusable_check(const tally_unusable_rows *u);
 /* Names them in a warning of the source (data/note.h), if there are any. */
 void tally_unusable_warn(const tally_unusable_rows *u, tally_source *s);
 
+/* For other hosts (blocks/hosts.h): these keep only the counts. */
+void tally_row_list_withhold(tally_name_list *l);
+void tally_unusable_withhold(tally_unusable_rows *u);
+
 /* Adds "train.csv:7" to a list. */
 void tally_row_list_add(tally_name_list *l, const char *file, size_t line);
 

@@ -222,6 +222,46 @@ int32_t tally_labels_find(const tally_labels *l, const char *text)
     return similar;
 }
 
+tally_status tally_labels_count(tally_strbuf *rows, int32_t id, uint64_t more)
+{
+    while (rows->n <= (size_t)id * sizeof more && !rows->failed)
+        tally_strbuf_add(rows, &(uint64_t){0}, sizeof more);
+    if (!rows->failed) ((uint64_t *)rows->at)[id] += more;
+    return tally_strbuf_status(rows);
+}
+
+void tally_labels_pack(const tally_labels *l, const tally_strbuf *rows,
+                       tally_strbuf *to)
+{
+    char name[TALLY_WORD_MOST];
+
+    for (size_t i = 0; i < l->count; i++) {
+        const uint64_t count = rows ? ((const uint64_t *)rows->at)[l->at[i].id] : 0;
+
+        tally_labels_name(l, i, name);
+        tally_strbuf_add(to, name, strlen(name) + 1);
+        tally_strbuf_add(to, &count, sizeof count);
+    }
+    tally_strbuf_add(to, "", 1);
+}
+
+tally_status tally_labels_unpack(tally_labels *l, tally_strbuf *rows,
+                                 tally_passage *from)
+{
+    static const tally_place place = {"the labels of all hosts", "column", 1, 1};
+    const char *at = from->at;
+
+    for (uint64_t count; *at; at += strlen(at) + 1 + sizeof count) {
+        int32_t id;
+
+        memcpy(&count, at + strlen(at) + 1, sizeof count);
+        TALLY_TRY(tally_labels_take(l, place, at, &id));
+        TALLY_TRY(tally_labels_count(rows, id, count));
+    }
+    *from = (tally_passage){at + 1, from->n - (size_t)(at + 1 - from->at)};
+    return TALLY_OK;
+}
+
 void tally_labels_close(tally_labels *l)
 {
     for (size_t i = 0; i < l->count; i++)

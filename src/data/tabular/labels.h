@@ -3,6 +3,7 @@
 #ifndef TALLY_DATA_LABELS_H
 #define TALLY_DATA_LABELS_H
 
+#include "base/strbuf.h"
 #include "data/io/decimal.h"
 
 #include <stdbool.h>
@@ -49,6 +50,17 @@ void tally_labels_name(const tally_labels *l, size_t class, char text[TALLY_WORD
 /* Appends a label of a stored set, in its order; text NULL: the number.  Returns
  * TALLY_MEMORY. */
 tally_status tally_labels_restore(tally_labels *l, const char *text, double number);
+
+/* Adds `more` to the count of a label.  rows: uint64_t, by id.  Returns TALLY_MEMORY. */
+tally_status tally_labels_count(tally_strbuf *rows, int32_t id, uint64_t more);
+
+/* Appends the labels in sorted order, each with its count in `rows`, or else with 0. */
+void tally_labels_pack(const tally_labels *l, const tally_strbuf *rows,
+                       tally_strbuf *to);
+
+/* Takes and counts the packed labels at the start of *from, and moves past them. */
+tally_status tally_labels_unpack(tally_labels *l, tally_strbuf *rows,
+                                 tally_passage *from);
 
 void tally_labels_close(tally_labels *l);
 

@@ -8,6 +8,7 @@
 
 #include "data/tabular/sparse_scale.h"
 
+#include "data/blocks/hosts.h"
 #include "data/units/ragged.h"
 
 #include <assert.h>
@@ -27,7 +28,6 @@ typedef struct magnitude {
 
 typedef struct measuring {
     tally_block_store *rows;
-    size_t first_unit; /* of this host */
     size_t indices;
     bool standardizes;
 } measuring;
@@ -64,12 +64,23 @@ static void add_zeros(feature *f, double rows)
     f->max = f->max > 0 ? f->max : 0;
 }
 
+static void add_feature(tally_strbuf *summary, const feature *f, bool standardizes)
+{
+    const magnitude largest = {.index[0] = (uint32_t)f->index,
+                               .max = (tally_real)fmax(-f->min, f->max)};
+
+    if (standardizes)
+        tally_strbuf_add(summary, f, sizeof *f);
+    else
+        tally_strbuf_add(summary, &largest, sizeof largest);
+}
+
 static tally_status measure(void *context, size_t unit, void **workspace,
                             tally_unit_writer *to)
 {
     const measuring *m = context;
-    const tally_unit_info *u =
-        &tally_store_index_of(m->rows)->unit[m->first_unit + unit];
+    const tally_store_index *index = tally_store_index_of(m->rows);
+    const tally_unit_info *u = &index->unit[index->first_own + unit];
     TALLY_SCOPED feature *of = tally_allocate(m->indices + 1, sizeof *of);
     tally_cursor c = {0};
 
@@ -85,15 +96,9 @@ static tally_status measure(void *context, size_t unit, void **workspace,
         tally_store_done_with(m->rows, u->first_block + i);
     for (uint32_t i = 0; i < m->indices; i++) {
         if (of[i].moments.count < 1) continue;
-        const magnitude largest = {.index[0] = i,
-                                   .max = (tally_real)fmax(-of[i].min, of[i].max)};
-
         add_zeros(&of[i], (double)u->rows);
         of[i].index = i;
-        if (m->standardizes)
-            tally_strbuf_add(tally_unit_summary(to), &of[i], sizeof *of);
-        else
-            tally_strbuf_add(tally_unit_summary(to), &largest, sizeof largest);
+        add_feature(tally_unit_summary(to), &of[i], m->standardizes);
     }
     return TALLY_OK;
 }
@@ -117,6 +122,44 @@ static void merge_unit(feature *of, tally_passage summary, bool standardizes)
         of[*m[i].index].max = fmax(of[*m[i].index].max, (double)m[i].max);
 }
 
+/* A rare feature has a single value on a host, so all that is sent is rounded.  The extremes only tell
+ * whether the feature is constant.  The mean keeps the digits that its deviation calls for. */
+static feature round_feature(feature f, uint64_t index)
+{
+    tally_mean_variance *m = &f.moments;
+
+    if (m->count < TALLY_FEW_VALUES) {
+        m->mean = tally_round_coarsely(m->mean);
+    } else if (f.min < f.max && m->variance > 0) {
+        m->mean -= remainder(m->mean, ldexp(1, ilogb(sqrt(m->variance)) - 4));
+    } else {
+        *m = (tally_mean_variance){m->count, f.min};
+    }
+    m->variance = tally_round_coarsely(m->variance);
+    return (feature){m->mean - sqrt(m->variance),
+                     m->count > 0 ? m->mean + sqrt(m->variance)
+                                  : tally_round_coarsely(f.max),
+                     *m, index};
+}
+
+/* of[0..n) <- the features of all hosts. */
+static tally_status merge_hosts(feature *of, size_t n, bool standardizes)
+{
+    TALLY_SCOPED_STRBUF own = {0};
+    TALLY_SCOPED_GATHERED hosts = {0};
+
+    for (size_t i = 0; i < n; i++) {
+        const feature f = round_feature(of[i], i);
+
+        if (f.moments.count > 0 || f.max > 0) add_feature(&own, &f, standardizes);
+    }
+    TALLY_TRY(tally_hosts_gather("sparse scale", TALLY_OK, &own, &hosts));
+    memset(of, 0, n * sizeof *of);
+    for (size_t h = 0; h < hosts.count; h++)
+        merge_unit(of, hosts.of[h], standardizes);
+    return TALLY_OK;
+}
+
 /* x becomes (x - from) / by. */
 static void standardize(feature *f, double rows, double *from, double *by)
 {
@@ -131,7 +174,7 @@ tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
 {
     const size_t n = schema->features;
     const tally_store_index *index = tally_store_index_of(train->input.store);
-    measuring m = {train->input.store, 0, train->counts.indices, standardizes};
+    measuring m = {train->input.store, train->counts.indices, standardizes};
     TALLY_SCOPED feature *of = tally_allocate(n + 1, sizeof *of);
     tally_sparse_scale *s = &schema->scale;
     tally_input input = train->input;
@@ -140,8 +183,6 @@ tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
                               tally_allocate(n, sizeof *s->by)};
     if (!of || !s->from || !s->by)
         return TALLY_FAIL(MEMORY, "no memory to scale %zu features", n);
-    while (m.first_unit < index->units && index->unit[m.first_unit].input == SIZE_MAX)
-        m.first_unit++;
     input.store = NULL;
     TALLY_TRY(tally_input_prepare(
         &input, (tally_store_input){"sparse scale 1", sizeof(tally_real) + standardizes,
@@ -150,6 +191,7 @@ tally_status tally_sparse_scale_learn(tally_sparse_schema *schema,
         merge_unit(of, tally_store_index_of(input.store)->unit[i].summary,
                    standardizes);
     tally_block_store_close(input.store);
+    if (tally_hosts_are_private()) TALLY_TRY(merge_hosts(of, n + 1, standardizes));
     for (size_t i = 0; i < n; i++) {
         feature *f = &of[i + !schema->zero_based];
 

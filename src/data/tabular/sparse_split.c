@@ -3,6 +3,7 @@
 #include "data/tabular/sparse_split.h"
 
 #include "base/scalar.h"
+#include "data/blocks/hosts.h"
 #include "data/tabular/libsvm_parse.h"
 #include "data/text/hash_map.h"
 #include "data/units/lines.h"
@@ -116,9 +117,21 @@ static tally_status build(void *context, size_t unit, void **workspace,
     return tally_ragged_flush(&r.rows);
 }
 
+static void merge_counts(tally_sparse_counts *c, const tally_sparse_counts *more)
+{
+    c->rows += more->rows;
+    c->entries += more->entries;
+    c->hash = tally_row_hash_join(c->hash, more->hash, more->rows);
+    c->indices = tally_max(c->indices, more->indices);
+    c->zeros += more->zeros;
+    c->fractions += more->fractions;
+    tally_mean_variance_merge(&c->target, more->target);
+}
+
 tally_status tally_sparse_split_prepare(tally_sparse_split *p)
 {
-    tally_sparse_counts *c = &p->counts;
+    tally_sparse_counts *c = &p->counts, own = {0};
+    TALLY_SCOPED_GATHERED hosts = {0};
 
     TALLY_TRY(tally_input_divide(&p->input, NULL));
     TALLY_TRY(tally_input_prepare(
@@ -127,35 +140,29 @@ tally_status tally_sparse_split_prepare(tally_sparse_split *p)
                             .build = build, .context = p}));
     const tally_store_index *index = tally_store_index_of(p->input.store);
 
-    for (size_t i = 0; i < index->units; i++) {
-        const tally_sparse_counts *more = (const void *)index->unit[i].summary.at;
-
-        c->rows += more->rows;
-        c->entries += more->entries;
-        c->hash = tally_row_hash_join(c->hash, more->hash, more->rows);
-        c->indices = tally_max(c->indices, more->indices);
-        c->zeros += more->zeros;
-        c->fractions += more->fractions;
-        tally_mean_variance_merge(&c->target, more->target);
-    }
+    for (size_t i = 0; i < index->own_units; i++)
+        merge_counts(&own, (const void *)index->unit[index->first_own + i].summary.at);
+    c->target = own.target;
+    own.target = (tally_mean_variance){0};
+    TALLY_TRY(tally_hosts_gather("sparse rows", TALLY_OK,
+                                 &(tally_strbuf){&own, sizeof own}, &hosts));
+    for (size_t h = 0; h < hosts.count; h++)
+        merge_counts(c, (const void *)hosts.of[h].at);
     if (c->rows || !p->input.files->count) return TALLY_OK;
     return TALLY_FAIL(FORMAT, "%s holds no rows",
                       p->text.at ? piped : *p->input.files->path);
 }
 
-tally_status tally_sparse_split_classes(const tally_sparse_split *p,
-                                        tally_labels *classes)
+static tally_status take_own_classes(const tally_sparse_split *p, tally_labels *classes)
 {
     const tally_store_index *index = tally_store_index_of(p->input.store);
     uint64_t lines = 0;
 
-    for (size_t i = 0; i < index->units; i++) {
-        const tally_unit_info *u = &index->unit[i];
+    for (size_t i = 0; i < index->own_units; i++) {
+        const tally_unit_info *u = &index->unit[index->first_own + i];
         const summary *s = (const void *)u->summary.at;
         const uint64_t before = tally_lines_before(&lines, s->lines);
-        const char *name = u->path      ? u->path
-                           : p->text.at ? piped
-                                        : "a file of another host";
+        const char *name = p->text.at ? piped : u->path;
 
         for (size_t k = 0; k < (u->summary.n - sizeof *s) / sizeof *s->of; k++) {
             char text[32];
@@ -166,6 +173,22 @@ tally_status tally_sparse_split_classes(const tally_sparse_split *p,
                 &(int32_t){0}));
         }
     }
+    return TALLY_OK;
+}
+
+tally_status tally_sparse_split_classes(const tally_sparse_split *p,
+                                        tally_labels *classes)
+{
+    const tally_status status = take_own_classes(p, classes);
+    TALLY_SCOPED_STRBUF own = {0};
+    TALLY_SCOPED_STRBUF rows = {0};
+    TALLY_SCOPED_GATHERED hosts = {0};
+
+    if (classes->closed) return status;
+    tally_labels_pack(classes, NULL, &own);
+    TALLY_TRY(tally_hosts_gather("sparse classes", status, &own, &hosts));
+    for (size_t h = 0; h < hosts.count; h++)
+        TALLY_TRY(tally_labels_unpack(classes, &rows, &hosts.of[h]));
     return TALLY_OK;
 }
 

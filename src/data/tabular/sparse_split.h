@@ -11,10 +11,10 @@
 
 typedef struct tally_sparse_counts {
     uint64_t rows, entries, hash;
-    uint64_t indices;   /* the largest + 1 */
-    uint64_t zeros;     /* rows with index 0 */
-    uint64_t fractions; /* rows whose label is no integer */
-    tally_mean_variance target;
+    uint64_t indices;           /* the largest + 1 */
+    uint64_t zeros;             /* rows with index 0 */
+    uint64_t fractions;         /* rows whose label is no integer */
+    tally_mean_variance target; /* of this host */
 } tally_sparse_counts;
 
 /* Set the first group in a zeroed struct, which then does not move. */
@@ -29,7 +29,7 @@ typedef struct tally_sparse_split {
 /* Collective.  Returns TALLY_FORMAT with the place, TALLY_FILE or TALLY_MEMORY. */
 tally_status tally_sparse_split_prepare(tally_sparse_split *p);
 
-/* Takes each distinct label, as tally_labels_take does. */
+/* Takes each distinct label, as tally_labels_take does.  Collective. */
 tally_status tally_sparse_split_classes(const tally_sparse_split *p,
                                         tally_labels *classes);
 

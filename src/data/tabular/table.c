@@ -201,9 +201,12 @@ static tally_status find_labels(table *t, const tally_libsvm *o, bool known)
     if (!known) {
         *target = (tally_column){strdup(""), is_number ? TALLY_NUMBER : TALLY_CATEGORY,
                                  .words.most = (size_t)o->classes_most};
-        tally_target_standardize(target, train->target);
+        tally_mean_variance moments = train->target;
+
+        TALLY_TRY(tally_mean_variance_of_hosts(&moments));
+        tally_target_standardize(target, moments);
         if (!target->name) return TALLY_FAIL(MEMORY, "no memory for the labels");
-        if (is_number && !isfinite(target->from + train->target.variance))
+        if (is_number && !isfinite(target->from + moments.variance))
             return TALLY_FAIL(FORMAT, "%s: the targets are too large to be scaled",
                               o->train);
     }

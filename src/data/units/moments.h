@@ -42,6 +42,12 @@ static inline tally_mean_variance tally_mean_variance_of(const double *x, size_t
     return (tally_mean_variance){(double)n, mean, squares / (double)n};
 }
 
+/* x with four significant bits, for what is sent of a few values. */
+double tally_round_coarsely(double x);
+
+/* *m <- that of the values of all hosts (blocks/hosts.h).  Collective. */
+tally_status tally_mean_variance_of_hosts(tally_mean_variance *m);
+
 static inline void tally_target_standardize(tally_column *c, tally_mean_variance m)
 {
     c->from = c->empty = m.mean;

@@ -6,7 +6,7 @@
 #include "data/windows/large_text.h"
 
 #include "base/scalar.h"
-#include "data/blocks/group.h"
+#include "data/blocks/hosts.h"
 #include "data/io/file.h"
 #include "data/text/corpus.h"
 
@@ -119,30 +119,48 @@ static tally_status build(void *context, size_t unit, void **kept,
 
 /* ---- the vocabulary ---- */
 
-/* The summary has the length and the bytes of each distinct character. */
+/* Appends the length and the bytes of each distinct character of the texts. */
+static tally_status pack_characters(const tally_passage *texts, size_t count,
+                                    tally_strbuf *to)
+{
+    __attribute__((cleanup(tally_tokens_close))) tally_tokens t = {0};
+
+    TALLY_TRY(tally_tokens_learn(&t, TALLY_BY_CHARACTERS, 0, texts, count));
+    for (uint32_t i = 0; i < t.count; i++) {
+        const tally_passage text = tally_token_text(&t, i);
+
+        tally_strbuf_add(to, &(char){(char)text.n}, 1);
+        tally_strbuf_add(to, text.at, text.n);
+    }
+    return TALLY_OK;
+}
+
+/* Appends a tally_passage for each of them. */
+static void unpack_characters(tally_passage from, tally_strbuf *texts)
+{
+    for (size_t k = 0; k < from.n; k += 1 + (size_t)from.at[k])
+        tally_strbuf_add(texts, &(tally_passage){from.at + k + 1, (size_t)from.at[k]},
+                         sizeof from);
+}
+
 static tally_status list_characters(void *context, size_t unit, void **kept,
                                     tally_unit_writer *to)
 {
     const tally_text_part *p = context;
     const tally_file_range *range = tally_input_range(&p->windows->input, unit);
-    __attribute__((cleanup(tally_tokens_close))) tally_tokens t = {0};
     TALLY_SCOPED_STRBUF buffer = {0};
     tally_passage text = {0};
 
     (void)kept;
     TALLY_TRY(read_part(p, range->first, range->end, &buffer, &text));
-    TALLY_TRY(tally_tokens_learn(&t, TALLY_BY_CHARACTERS, 0, &text, 1));
-    for (uint32_t i = 0; i < t.count; i++) {
-        text = tally_token_text(&t, i);
-        tally_strbuf_add(tally_unit_summary(to), &(char){(char)text.n}, 1);
-        tally_strbuf_add(tally_unit_summary(to), text.at, text.n);
-    }
-    return TALLY_OK;
+    return pack_characters(&text, 1, tally_unit_summary(to));
 }
 
 static tally_status learn_characters(tally_large_text *t)
 {
     TALLY_SCOPED_STRBUF all = {0};
+    TALLY_SCOPED_STRBUF own = {0};
+    TALLY_SCOPED_GATHERED hosts = {0};
 
     for (tally_text_part *p = t->of; p < t->of + 3; p++) {
         tally_input *in = &p->windows->input;
@@ -152,14 +170,15 @@ static tally_status learn_characters(tally_large_text *t)
                                     .build = list_characters, .context = p}));
         const tally_store_index *index = tally_store_index_of(in->store);
 
-        for (size_t i = 0; i < index->units; i++) {
-            const tally_passage s = index->unit[i].summary;
-
-            for (size_t k = 0; k < s.n; k += 1 + (size_t)s.at[k])
-                tally_strbuf_add(&all, &(tally_passage){s.at + k + 1, (size_t)s.at[k]},
-                                 sizeof s);
-        }
+        for (size_t i = 0; i < index->units; i++)
+            unpack_characters(index->unit[i].summary, &all);
     }
+    TALLY_TRY(tally_strbuf_status(&all));
+    TALLY_TRY(pack_characters(all.at, all.n / sizeof(tally_passage), &own));
+    TALLY_TRY(tally_hosts_gather("characters", TALLY_OK, &own, &hosts));
+    all.n = 0;
+    for (size_t h = 0; h < hosts.count; h++)
+        unpack_characters(hosts.of[h], &all);
     TALLY_TRY(tally_strbuf_status(&all));
     return tally_tokens_learn(&t->tokens, TALLY_BY_CHARACTERS, 0, all.at,
                               all.n / sizeof(tally_passage));

@@ -4,6 +4,7 @@
 
 #include "base/scalar.h"
 #include "data/blocks/extents.h"
+#include "data/blocks/hosts.h"
 #include "data/source.h"
 #include "data/text/text.h"
 
@@ -60,31 +61,41 @@ tally_status tally_windows_write(const tally_windows *w, const tally_tokens *t,
     return TALLY_OK;
 }
 
+void tally_window_counts_add(tally_window_counts *c, const tally_window_counts *more)
+{
+    c->tokens += more->tokens;
+    c->samples += more->samples;
+    c->labels += more->labels;
+    c->label_bytes += more->label_bytes;
+    c->largest = tally_max(c->largest, more->largest);
+    c->bytes += more->bytes;
+    c->broken += more->broken;
+    c->hash =
+        XXH3_64bits_withSeed(&more->hash, sizeof more->hash, c->hash + c->samples);
+}
+
+static void add_units(const void *context, void *sum)
+{
+    const tally_store_index *index = context;
+
+    for (size_t i = 0; i < index->own_units; i++)
+        tally_window_counts_add(
+            sum, (const void *)index->unit[index->first_own + i].summary.at);
+}
+
 tally_status tally_windows_prepare(tally_source *s, tally_split split,
                                    tally_store_input how)
 {
     tally_windows *w = (tally_windows *)s->inner + split;
-    tally_window_counts *c = &w->counts;
     const uint64_t sizes[] = {w->length, w->stride};
 
     how.settings = XXH3_64bits_withSeed(sizes, sizeof sizes, how.settings);
     TALLY_TRY(tally_input_prepare(&w->input, how));
     w->store = w->input.store;
-    const tally_store_index *index = tally_store_index_of(w->store);
-
-    for (size_t i = 0; i < index->units; i++) {
-        const tally_window_counts *more = (const void *)index->unit[i].summary.at;
-
-        c->tokens += more->tokens;
-        c->samples += more->samples;
-        c->labels += more->labels;
-        c->label_bytes += more->label_bytes;
-        c->largest = tally_max(c->largest, more->largest);
-        c->bytes += more->bytes;
-        c->broken += more->broken;
-        s->hash =
-            XXH3_64bits_withSeed(&more->hash, sizeof more->hash, s->hash + c->samples);
-    }
+    w->counts.hash = s->hash;
+    TALLY_TRY(tally_hosts_in_turn("token counts", &w->counts, sizeof w->counts,
+                                  add_units, tally_store_index_of(w->store)));
+    s->hash = w->counts.hash;
     return TALLY_OK;
 }
 

@@ -18,6 +18,9 @@ typedef struct tally_window_counts {
     uint64_t bytes, broken; /* of text; those that are not UTF-8 */
 } tally_window_counts;
 
+/* Adds the counts of the tokens that follow, and continues the hash. */
+void tally_window_counts_add(tally_window_counts *c, const tally_window_counts *more);
+
 /* One split.  The `inner` of a source starts with three, by tally_split. */
 typedef struct tally_windows {
     size_t length, stride;

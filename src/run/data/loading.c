@@ -17,7 +17,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/nodes.h"
 #include "comm/transport/mpi/library.h"
-#include "data/blocks/group.h"
+#include "data/blocks/hosts.h"
 #include "data/blocks/replay.h"
 #include "data/progress.h"
 #include "parallel/partition/shards.h"
@@ -386,6 +386,14 @@ static void warn(void *context, const char *message)
     pthread_mutex_unlock(&l->lock);
 }
 
+/* The ranks are about to share the message of a failure.  Only rank 0 may print its own. */
+static tally_status withhold(loading *l, tally_status status)
+{
+    if (status && status != TALLY_ABORTED && l->group.rank == 0)
+        warn(l, tally_error_sentence());
+    return tally_hosts_withhold_error(status);
+}
+
 tally_status run_loading(tally_run *run, tally_status earlier, bool alone,
                          tally_status (*work)(tally_run *run, const void *context),
                          const void *context)
@@ -411,8 +419,9 @@ tally_status run_loading(tally_run *run, tally_status earlier, bool alone,
     tally_progress *listener = tally_progress_listen(&l.progress);
 
     tally_replay_begin();
-    const tally_status status = earlier ? earlier : work(run, context);
+    tally_status status = earlier ? earlier : work(run, context);
 
+    if (!earlier && tally_hosts_are_private()) status = withhold(&l, status);
     tally_replay_end();
     tally_progress_listen(listener);
     tally_group_set(group);

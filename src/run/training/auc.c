@@ -99,7 +99,20 @@ static tally_status count_pairs(tally_comm *c, const auc_margins *sent, size_t m
     return TALLY_OK;
 }
 
-tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples, double *auc)
+/* Keeps eight significant bits, and hides the order of the samples. */
+static void round_margins(auc_margins *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        int exponent;
+        const float fraction = frexpf(m->at[i], &exponent);
+
+        m->at[i] = ldexpf(roundf(256 * fraction), exponent - 8);
+    }
+    if (m->count) qsort(m->at, m->count, sizeof *m->at, compare);
+}
+
+tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples,
+                         bool is_private, double *auc)
 {
     const uint64_t own[2] = {r->of_class[0].count, r->of_class[1].count};
     uint64_t total[2] = {0}, max[2] = {0}, twice = 0, sum = 0;
@@ -114,6 +127,8 @@ tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples, doubl
     if (!total[0] || !total[1] || total[0] + total[1] != samples) return TALLY_OK;
     const bool rare = total[1] <= total[0];
 
+    for (size_t i = 0; is_private && i < 2; i++)
+        round_margins(&r->of_class[i]);
     TALLY_TRY(
         count_pairs(c, &r->of_class[rare], max[rare], &r->of_class[!rare], &twice));
     TALLY_TRY(tally_gather_all(c, &twice, sizeof twice, all));

@@ -28,8 +28,10 @@ void auc_start(auc_recorder *r, tally_loss *loss);
 void auc_stop(auc_recorder *r);
 
 /* *auc <- that of the samples of all ranks.  NAN if a class has none, or if not exactly `samples` finite
- * outputs were recorded.  Collective. */
-tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples, double *auc);
+ * outputs were recorded.  is_private: the margins are rounded, and what a rank sends amounts to their
+ * histogram.  Collective. */
+tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples,
+                         bool is_private, double *auc);
 
 void auc_close(auc_recorder *r);
 

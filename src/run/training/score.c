@@ -120,7 +120,8 @@ tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
                                 score_locally(run, split, max, recorder, score), score);
 
     if (!status && recorder && score->count)
-        status = auc_compute(recorder, run->crew, score->count, auc);
+        status = auc_compute(recorder, run->crew, score->count,
+                             run_internals_of(run)->data_host != NULL, auc);
     comm_usage_switch(run->comm, before);
     return status;
 }

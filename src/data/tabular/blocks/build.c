@@ -95,14 +95,16 @@ static tally_status write_rows(builder *b, tally_unit_writer *w)
 /* ---- the summary ---- */
 
 /* merge.c adds the file, and the lines before the unit. */
-static void add_unusable(tally_strbuf *out, const tally_unusable_rows *u,
-                         const char *path)
+static void add_unusable(tally_strbuf *out, const tally_unit_reader *r)
 {
-    const char *error = u->first;
+    const tally_unusable_rows *u = &r->unusable;
+    const char *error = u->first,
+               *path = tally_table_job_paths(r->job, r->range)[*r->unusable_file];
 
     if (!u->places.count) return;
     for (size_t i = 0; i < u->places.count && i < TALLY_NAMES_KEPT; i++)
-        tally_strbuf_add(out, &u->line[i], sizeof *u->line);
+        tally_strbuf_add(out, &(tally_unit_line){r->unusable_file[i], u->line[i]},
+                         sizeof(tally_unit_line));
     if (strncmp(error, path, strlen(path)) == 0) error += strlen(path);
     if (strncmp(error, ": line ", 7) == 0) error += 7 + strspn(error + 7, "0123456789");
     tally_summary_add_text(out, error);
@@ -169,7 +171,7 @@ static void write_summary(builder *b, tally_strbuf *out)
                                       .skipped = v->file.counts};
 
     tally_strbuf_add(out, &counts, sizeof counts);
-    add_unusable(out, &u->unusable, u->csv.path);
+    add_unusable(out, u);
     for (size_t i = 0; i < u->csv.slots; i++)
         add_column(out, b, &u->csv.slot[i]);
 }

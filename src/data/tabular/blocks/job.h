@@ -4,7 +4,8 @@
  *     units.c         divides the files
  *     unit_reader.c   reads the rows of a unit
  *     build.c         turns them into blocks and a summary
- *     merge.c         turns all summaries into a schema */
+ *     merge.c         turns all summaries into a schema
+ *     exchange.c      merges those of private hosts */
 
 #ifndef TALLY_DATA_TABULAR_BLOCKS_JOB_H
 #define TALLY_DATA_TABULAR_BLOCKS_JOB_H
@@ -24,12 +25,14 @@ typedef enum tally_range_kind {
 
 typedef struct tally_table_range {
     uint64_t kind, file, first, end;
-    uint64_t bytes; /* its share of the file */
+    uint64_t bytes;      /* its share of the file, or the size of all */
+    uint64_t more_files; /* that follow it in this unit; all are then whole */
 } tally_table_range;
 
 /* What the first rows show of a column, beyond the schema's JSON. */
 typedef struct tally_column_plan {
-    double base;  /* of the frame */
+    double
+        base; /* of the frame; infinite: it is a private value, so each unit chooses its own */
     double words; /* as in tally_profile, like the next two lines */
     uint32_t values, numbers, whole;
     bool abbreviations;
@@ -49,7 +52,7 @@ typedef struct tally_table_job {
     tally_dense_table *table;
     tally_split split;
     uint64_t unit_bytes, block_bytes;
-    bool divides_text;
+    bool divides_text, is_private;
 
     tally_table_plan *plan; /* NULL: the units are read with table->schema */
     size_t plan_bytes;
@@ -83,6 +86,10 @@ tally_status tally_table_job_divide(tally_table_job *j);
 
 const tally_unit *tally_table_job_file(const tally_table_job *j,
                                        const tally_table_range *r);
+
+/* The paths of its files. */
+char *const *tally_table_job_paths(const tally_table_job *j,
+                                   const tally_table_range *r);
 
 /* The key under which a result about the files is cached; 0 for a small table. */
 uint64_t tally_table_job_key(const tally_table_job *j, uint64_t seed);

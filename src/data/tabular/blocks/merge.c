@@ -1,11 +1,12 @@
 /* merge.c — merges the summaries of a split in unit order, and completes the schema.
  *
  * Every rank does this on the same summaries, and so comes to the same schema or the same error.  It goes
- * through all units for one column at a time. */
+ * through all units for one column at a time.  Private hosts merge their own units, and then exchange
+ * the results. */
 
-#include "data/tabular/blocks/job.h"
+#include "data/blocks/hosts.h"
+#include "data/tabular/blocks/merger.h"
 #include "data/tabular/blocks/settle.h"
-#include "data/tabular/blocks/summary.h"
 #include "data/tabular/csv/csv_summary.h"
 
 #include <stdio.h>
@@ -14,34 +15,27 @@
 
 typedef struct unit {
     tally_passage summary; /* what is left of it */
-    const char *path;
+    char *const *path;     /* of its files */
     size_t rows, lines_before;
-    size_t categories; /* of the current column */
+    size_t first_id; /* of the current column */
+    tally_frame *layout;
 } unit;
 
 typedef struct merger {
-    tally_table_job *job;
-    unit *unit;
-    tally_frame *layout;
-    size_t units, incomplete;
-    tally_csv_values
-        total;         /* the counts of all units, as if one reader had made them */
-    tally_frame frame; /* without cells */
-    tally_number_summary *numbers; /* by position, then by unit */
-    bool is_revised;
+    tally_table_merger all;
+    unit *unit; /* of this host */
+    size_t units;
+    tally_frame *layout; /* by unit of the store */
     tally_arena memory;
 } merger;
 
-typedef struct column {
-    tally_csv_slot slot;
-    bool has_numbers, is_full;
-    uint64_t *rows; /* by the id of a category */
-    tally_category_sketch sketch;
-} column;
-
 static void close_merger(merger *m)
 {
-    tally_frame_close(&m->frame);
+    for (size_t k = 0; k < m->all.columns; k++) {
+        tally_strbuf_close(&m->all.column[k].rows);
+        tally_strbuf_close(&m->all.column[k].numbers);
+    }
+    tally_frame_close(&m->all.frame);
     tally_arena_free(&m->memory);
 }
 
@@ -50,108 +44,68 @@ static void close_merger(merger *m)
 static void merge_unusable(tally_unusable_rows *all, unit *u, size_t count)
 {
     const size_t before = all->places.count;
-    size_t line[TALLY_NAMES_KEPT];
+    tally_unit_line at[TALLY_NAMES_KEPT];
 
     if (!count) return;
     for (size_t i = 0; i < count && i < TALLY_NAMES_KEPT; i++) {
-        tally_summary_take(&u->summary, &line[i], sizeof *line);
-        tally_row_list_add(&all->places, u->path, u->lines_before + line[i]);
+        tally_summary_take(&u->summary, &at[i], sizeof *at);
+        tally_row_list_add(&all->places, u->path[at[i].file],
+                           u->lines_before + at[i].line);
     }
     const char *error = tally_summary_take_text(&u->summary);
 
     all->places.count = before + count;
     if (!before)
-        snprintf(all->first, sizeof all->first, "%s: line %zu%s", u->path,
-                 u->lines_before + *line, error);
+        snprintf(all->first, sizeof all->first, "%s: line %zu%s", u->path[at->file],
+                 u->lines_before + at->line, error);
 }
 
-static void merge_counts(merger *m, uint64_t *hash)
+static void merge_rows(merger *m)
 {
-    const tally_store_index *index = tally_store_index_of(m->job->store);
-    tally_csv_values *v = &m->total;
-
     for (size_t i = 0, lines = 0; i < m->units; i++) {
         unit *u = &m->unit[i];
         tally_unit_counts c;
 
-        u->summary = index->unit[i].summary;
-        u->path = index->unit[i].path ? index->unit[i].path : "a file of another host";
         tally_summary_take(&u->summary, &c, sizeof c);
         u->rows = c.rows;
         u->lines_before = c.starts_file ? 0 : lines;
         lines = u->lines_before + c.lines;
-        *hash = XXH3_64bits_withSeed(&c.hash, sizeof c.hash, *hash + m->job->split);
-        m->incomplete += c.incomplete;
-        v->rows += c.rows;
-        v->totals |= c.totals != 0;
-        v->file.dialect.transcoded |= c.transcoded != 0;
-        v->file.counts.around += c.skipped.around;
-        v->file.counts.headers += c.skipped.headers;
-        v->file.counts.empty += c.skipped.empty;
-        merge_unusable(v->file.unusable, u, c.unusable);
+        tally_table_merge_counts(&m->all, &c);
+        merge_unusable(m->all.total.file.unusable, u, c.unusable);
     }
-    v->file.unusable->usable = v->rows;
-    v->path = v->file.dialect.file = m->unit->path;
-    m->frame.count = index->rows;
+}
+
+static void chain_hashes(const void *context, void *state)
+{
+    const tally_table_job *j = context;
+    const tally_store_index *index = tally_store_index_of(j->store);
+    uint64_t *hash = state;
+
+    for (size_t i = 0; i < index->own_units; i++) {
+        const tally_unit_counts *c =
+            (const void *)index->unit[index->first_own + i].summary.at;
+
+        *hash = XXH3_64bits_withSeed(&c->hash, sizeof c->hash, *hash + j->split);
+    }
 }
 
 /* ---- one column ---- */
 
-static void merge_gaps(tally_csv_values *v, tally_csv_gaps *all,
-                       const tally_csv_gaps *g, const unit *u)
+/* Appends to `ids` those that the unit's categories have among all. */
+static tally_status merge_categories(merger *m, tally_merged_column *c, unit *u,
+                                     const tally_column_head *head, tally_strbuf *ids)
 {
-    if (!*all->marker) memcpy(all->marker, g->marker, sizeof g->marker);
-    if (!all->unknown) memcpy(all->category, g->category, sizeof g->category);
-    if (!all->words) {
-        memcpy(all->word, g->word, sizeof g->word);
-        all->place = (tally_place){u->path, "field", u->lines_before + g->place.line,
-                                   g->place.at};
-    }
-    all->missing += g->missing;
-    all->words += g->words;
-    all->unknown += g->unknown;
-    v->missing += g->missing;
-    v->unknown += g->unknown;
-}
-
-/* Only a mark or a currency that the first rows did not show can differ between units. */
-static tally_status merge_notation(tally_column *c, const tally_column_head *head,
-                                   const unit *u)
-{
-    if (*c->unit && *head->unit && strcmp(c->unit, head->unit) != 0)
-        return TALLY_FAIL(
-            FORMAT,
-            "%s: column %s has the units %s and %s; write all its values in one unit",
-            u->path, c->name, c->unit, head->unit);
-    if (u->lines_before && c->mark && head->mark && c->mark != head->mark)
-        return TALLY_FAIL(
-            FORMAT,
-            "%s: column %s has both decimal points and decimal commas; correct it after line %zu",
-            u->path, c->name, u->lines_before);
-    if (head->mark) c->mark = head->mark;
-    if (*head->unit) memcpy(c->unit, head->unit, sizeof c->unit);
-    return TALLY_OK;
-}
-
-/* The unit's layout gets the ids that its categories have among those of all units; in a full column,
- * the complements of their hashes. */
-static tally_status merge_categories(merger *m, column *c, size_t i,
-                                     const tally_column_head *head)
-{
-    unit *u = &m->unit[i];
-    const tally_place place = {u->path, "field", u->lines_before + 1, c->slot.cell + 1};
-    const bool is_label = c->slot.to == &m->total.schema->target;
+    const tally_place place = {*u->path, "field", u->lines_before + 1,
+                               c->slot.cell + 1};
+    const bool is_label = c->slot.to == &m->all.total.schema->target;
     tally_labels *l = &c->slot.to->words;
     tally_category_sketch sketch;
 
     c->is_full |= head->is_full;
-    u->categories = head->categories;
-    int32_t *id = u->categories
-                      ? tally_arena_allocate(&m->job->memory, u->categories, sizeof *id)
-                      : NULL;
+    u->first_id = ids->n / sizeof(int32_t);
+    int32_t *id = tally_strbuf_extend(ids, head->categories * sizeof *id);
 
-    TALLY_TRY(tally_arena_check(&m->job->memory, "%zu categories", u->categories));
-    m->layout[i].category[c->slot.place] = id;
+    TALLY_TRY(tally_strbuf_status(ids));
     for (size_t k = 0; k < head->categories; k++) {
         tally_category_count count;
 
@@ -159,10 +113,10 @@ static tally_status merge_categories(merger *m, column *c, size_t i,
         const char *name = tally_summary_take_text(&u->summary);
 
         tally_category_sketch_add(&c->sketch, count.hash, count.rows);
-        if (id) id[count.id] = ~(int32_t)count.hash;
-        if (c->is_full || !id) continue;
+        id[count.id] = ~(int32_t)count.hash;
+        if (c->is_full) continue;
         TALLY_TRY(tally_labels_take(l, place, name, &id[count.id]));
-        c->rows[id[count.id]] += count.rows;
+        TALLY_TRY(tally_labels_count(&c->rows, id[count.id], count.rows));
         c->is_full = !is_label && l->count == l->most;
     }
     if (!head->is_full) return TALLY_OK;
@@ -172,91 +126,99 @@ static tally_status merge_categories(merger *m, column *c, size_t i,
     return TALLY_OK;
 }
 
-/* A column that was empty in the first rows has the type of its first value, which each unit has taken for
- * its own first one. */
-static void merge_kind(merger *m, column *c, bool is_category)
+static tally_status merge_unit(merger *m, tally_merged_column *c, unit *u,
+                               tally_strbuf *ids)
 {
     tally_column *to = c->slot.to;
-
-    if (is_category && !c->has_numbers) to->kind = TALLY_CATEGORY;
-    c->has_numbers = to->kind == TALLY_NUMBER;
-    if (is_category != c->has_numbers) return;
-    tally_column_plan *planned = &m->job->plan->column[c->slot.column];
-
-    planned->is_category = !c->has_numbers;
-    planned->values = planned->numbers = planned->whole = 1;
-    m->is_revised = true;
-}
-
-static tally_status merge_unit(merger *m, column *c, size_t i)
-{
-    tally_csv_values *v = &m->total;
-    tally_column *to = c->slot.to;
-    unit *u = &m->unit[i];
     tally_column_head head;
     tally_csv_gaps gaps = {0};
+    tally_number_summary numbers = {0};
 
     tally_summary_take(&u->summary, &head, sizeof head);
     if (head.has_gaps) tally_summary_take(&u->summary, &gaps, sizeof gaps);
-    m->layout[i].base[c->slot.place] = head.base;
-    merge_gaps(v, &v->gaps[c->slot.column], &gaps, u);
-    if (!v->learns) return TALLY_OK;
-    if (u->rows > gaps.missing) merge_kind(m, c, head.is_category);
+    u->layout->base[c->slot.place] = head.base;
+    gaps.place = (tally_place){u->path[head.word_file], "field",
+                               u->lines_before + gaps.place.line, gaps.place.at};
+    tally_table_merge_gaps(&m->all, c->slot.column, &gaps);
+    if (!m->all.total.learns) return TALLY_OK;
+    if (u->rows > gaps.missing)
+        tally_column_types_merge(
+            &c->types,
+            (tally_column_types){head.is_category ? TALLY_CATEGORY : TALLY_NUMBER});
     if (head.is_prose) snprintf(to->why, sizeof to->why, "free text");
-    TALLY_TRY(merge_categories(m, c, i, &head));
+    TALLY_TRY(merge_categories(m, c, u, &head, ids));
     if (head.is_category) return TALLY_OK;
-    tally_summary_take(&u->summary, &m->numbers[c->slot.place * m->units + i],
-                       sizeof *m->numbers);
-    return merge_notation(to, &head, u);
+    tally_summary_take(&u->summary, &numbers, sizeof numbers);
+    tally_strbuf_add(&c->numbers, &numbers, sizeof numbers);
+    if (u->lines_before && to->mark && head.mark && to->mark != head.mark)
+        return TALLY_FAIL(
+            FORMAT,
+            "%s: column %s has both decimal points and decimal commas; correct it after line %zu",
+            *u->path, to->name, u->lines_before);
+    return tally_column_merge_notation(to, head.mark, head.unit, *u->path);
 }
 
-static tally_status number_categories(merger *m, const column *c)
+static tally_status merge_column(merger *m, tally_merged_column *c)
 {
-    TALLY_SCOPED int32_t *order =
-        tally_allocate(c->slot.to->words.count + 1, sizeof *order);
+    tally_arena *memory = &m->all.job->memory;
+    TALLY_SCOPED_STRBUF ids = {0};
 
-    if (!order)
-        return TALLY_FAIL(MEMORY, "no memory for the categories of %s",
-                          c->slot.to->name);
-    TALLY_TRY(tally_settle_categories(&m->total, c->slot.to, c->rows, false, order));
-    for (size_t i = 0; i < m->units; i++) {
-        int32_t *id = m->layout[i].category[c->slot.place];
+    for (size_t i = 0; i < m->units; i++)
+        TALLY_TRY(merge_unit(m, c, &m->unit[i], &ids));
+    c->distinct = c->is_full ? tally_category_sketch_distinct(&c->sketch)
+                             : (double)c->slot.to->words.count;
+    if (!m->all.total.learns || !ids.n) return tally_strbuf_status(&c->numbers);
+    c->ids = ids.n / sizeof *c->id;
+    c->id = tally_arena_allocate(memory, c->ids, sizeof *c->id);
+    TALLY_TRY(tally_arena_check(memory, "%zu categories", c->ids));
+    memcpy(c->id, ids.at, ids.n);
+    for (size_t i = 0; i < m->units; i++)
+        m->unit[i].layout->category[c->slot.place] = c->id + m->unit[i].first_id;
+    return tally_strbuf_status(&c->numbers);
+}
 
-        for (size_t k = 0; k < m->unit[i].categories; k++)
-            id[k] = id[k] < 0 ? tally_category_bucket(c->slot.to, (uint32_t)~id[k])
-                              : order[id[k]];
+/* ---- the schema ---- */
+
+/* Returns whether the plan has been revised, because units have read a column in different ways. */
+static bool settle_types(tally_table_merger *m)
+{
+    bool is_revised = false;
+
+    for (const tally_merged_column *c = m->column; c < m->column + m->columns; c++) {
+        tally_column_plan *planned = &m->job->plan->column[c->slot.column];
+
+        if (c->types.first) c->slot.to->kind = (tally_column_kind)c->types.first;
+        if (!c->types.are_mixed) continue;
+        planned->is_category = c->types.first == TALLY_CATEGORY;
+        planned->values = planned->numbers = planned->whole = 1;
+        is_revised = true;
     }
+    return is_revised;
+}
+
+static tally_status settle_column(const tally_csv_values *v,
+                                  const tally_merged_column *c)
+{
+    tally_column *to = c->slot.to;
+    tally_csv_gaps *gaps = &v->gaps[c->slot.column];
+    const bool is_elsewhere = gaps->words && !gaps->place.file;
+
+    /* Only a host with a word among the numbers can name it, and the schema must not. */
+    if (is_elsewhere) gaps->place = (tally_place){"", ""};
+    const tally_status status =
+        tally_csv_values_finish(v, &c->slot, (size_t)c->distinct);
+
+    if (status) return is_elsewhere ? tally_group_refuse_absent() : status;
+    if (to->kind == TALLY_IGNORED && tally_hosts_are_private())
+        snprintf(to->why, sizeof to->why, "codes");
+    if (to != &v->schema->target && to->kind != TALLY_IGNORED)
+        tally_settle_judge(v, c->slot.column, c->distinct, c->is_full);
     return TALLY_OK;
 }
 
-static tally_status merge_column(merger *m, size_t k)
-{
-    tally_csv_values *v = &m->total;
-    tally_column *to = tally_table_column(v->schema, k);
-    const bool is_label = k == v->schema->count;
-    TALLY_SCOPED uint64_t *rows = tally_allocate(to->words.most + 1, sizeof *rows);
-    column c = {
-        .slot = {is_label ? v->schema->label : k, tally_table_place(&m->frame, k), k,
-                 to},
-        .rows = rows
-    };
-
-    if (!rows)
-        return TALLY_FAIL(MEMORY, "no memory for the categories of %s", to->name);
-    for (size_t i = 0; i < m->units; i++)
-        TALLY_TRY(merge_unit(m, &c, i));
-    if (!v->learns || m->is_revised) return TALLY_OK;
-    TALLY_TRY(tally_csv_values_finish(v, &c.slot));
-    if (!is_label && to->kind != TALLY_IGNORED)
-        tally_settle_judge(v, k,
-                           c.is_full ? tally_category_sketch_distinct(&c.sketch) : 0);
-    return to->kind == TALLY_CATEGORY ? number_categories(m, &c) : TALLY_OK;
-}
-
-/* ---- the table ---- */
-
-/* Decides whether missing values are imputed, and revises the plan if the units have dropped other rows. */
-static void settle_missing(merger *m)
+/* Decides whether missing values are imputed.  Returns whether the plan has been revised, because the
+ * units have dropped other rows. */
+static bool settle_missing(tally_table_merger *m)
 {
     const tally_csv_values *v = &m->total;
     tally_table_plan *plan = m->job->plan;
@@ -275,109 +237,153 @@ static void settle_missing(merger *m)
         v->options, is_count_wrong ? longest : m->incomplete, v->rows);
 
     v->schema->fills = fills;
-    m->is_revised = is_count_wrong ? !(fills && plan->fills)
-                                   : m->incomplete && fills != plan->fills;
-    if (!m->is_revised) return;
+    if (is_count_wrong ? fills && plan->fills : !m->incomplete || fills == plan->fills)
+        return false;
     plan->fills = fills;
     for (size_t k = 0; k < plan->count; k++)
         plan->column[k].is_required = tally_column_is_required(&v->schema->column[k]);
+    return true;
 }
 
-static tally_status fit_scales(const merger *m)
+static tally_status number_categories(const tally_csv_values *v,
+                                      const tally_merged_column *c)
 {
-    tally_schema *schema = m->total.schema;
+    tally_column *to = c->slot.to;
+    TALLY_SCOPED int32_t *order = tally_allocate(to->words.count + 1, sizeof *order);
 
-    TALLY_TRY(tally_settle_check_trainable(&m->total));
-    for (size_t k = 0; k <= schema->count; k++) {
-        tally_column *c = tally_table_column(schema, k);
-
-        if (c->kind != TALLY_NUMBER) continue;
-        TALLY_TRY(tally_number_summaries_fit(
-            c, m->numbers + tally_table_place(&m->frame, k) * m->units, m->units,
-            k < schema->count ? m->total.options->scale : TALLY_TABLE_STANDARD,
-            schema->target.kind == TALLY_NUMBER));
-    }
+    if (!order)
+        return TALLY_FAIL(MEMORY, "no memory for the categories of %s", to->name);
+    TALLY_TRY(tally_settle_categories(v, to, c->rows.at, false, order));
+    for (int32_t *id = c->id; c->ids && id < c->id + c->ids; id++)
+        *id = *id < 0 ? tally_category_bucket(to, (uint32_t) ~*id) : order[*id];
     return TALLY_OK;
 }
 
-/* The layouts outlive the merger. */
-static tally_status open_layouts(merger *m)
+static tally_status settle(tally_table_merger *m, bool *is_revised)
 {
-    tally_arena *memory = &m->job->memory;
-    const size_t width = m->frame.width;
-    size_t *place = tally_arena_allocate(memory, m->frame.place_count, sizeof *place);
-    double *base = tally_arena_allocate(memory, m->units, width * sizeof *base);
-    int32_t **category =
-        tally_arena_allocate(memory, m->units, width * sizeof *category);
+    const tally_csv_values *v = &m->total;
+    const tally_merged_column *end = m->column + m->columns, *label = end - 1;
 
-    m->layout = tally_arena_allocate(memory, m->units, sizeof *m->layout);
-    TALLY_TRY(tally_arena_check(memory, "the index of a table"));
-    memcpy(place, m->frame.place, m->frame.place_count * sizeof *place);
-    for (size_t i = 0; i < m->units; i++)
-        m->layout[i] =
-            (tally_frame){.width = width,
-                          .base = base + i * width,
+    if ((*is_revised = settle_types(m))) return TALLY_OK;
+    for (const tally_merged_column *c = m->column; c < end; c++)
+        TALLY_TRY(settle_column(v, c));
+    if ((*is_revised = settle_missing(m))) return TALLY_OK;
+    if (tally_hosts_are_private()) TALLY_TRY(tally_table_exchange_values(m));
+    for (const tally_merged_column *c = m->column; c < end; c++)
+        if (c->slot.to->kind == TALLY_CATEGORY) TALLY_TRY(number_categories(v, c));
+    TALLY_TRY(tally_settle_check_trainable(v));
+    for (const tally_merged_column *c = m->column; c < end; c++)
+        if (c->slot.to->kind == TALLY_NUMBER)
+            TALLY_TRY(tally_number_summaries_fit(
+                c->slot.to, c->numbers.at, c->numbers.n / sizeof(tally_number_summary),
+                c == label ? TALLY_TABLE_STANDARD : v->options->scale,
+                label->slot.to->kind == TALLY_NUMBER));
+    return TALLY_OK;
+}
+
+/* ---- the table ---- */
+
+/* The layouts outlive the merger. */
+static tally_status open_units(merger *m)
+{
+    tally_table_job *j = m->all.job;
+    const tally_store_index *index = tally_store_index_of(j->store);
+    const tally_frame *f = &m->all.frame;
+    size_t *place = tally_arena_allocate(&j->memory, f->place_count, sizeof *place);
+    double *base =
+        tally_arena_allocate(&j->memory, m->units + 1, f->width * sizeof *base);
+    int32_t **category =
+        tally_arena_allocate(&j->memory, m->units + 1, f->width * sizeof *category);
+
+    m->layout = tally_arena_allocate(&j->memory, index->units, sizeof *m->layout);
+    TALLY_TRY(tally_arena_check(&j->memory, "the index of a table"));
+    memcpy(place, f->place, f->place_count * sizeof *place);
+    for (size_t i = 0; i < m->units; i++) {
+        m->unit[i] = (unit){
+            index->unit[index->first_own + i].summary,
+            tally_table_job_paths(j, (const tally_table_range *)j->ranges.at + i),
+            .layout = &m->layout[index->first_own + i]};
+        *m->unit[i].layout =
+            (tally_frame){.width = f->width,
+                          .base = base + i * f->width,
                           .place = place,
-                          .category = m->job->plan ? category + i * width : NULL};
+                          .category = j->plan ? category + i * f->width : NULL};
+    }
     return TALLY_OK;
 }
 
 static tally_status open_merger(merger *m)
 {
-    const tally_table_plan *plan = m->job->plan;
-    tally_dense_table *t = m->job->table;
-    tally_csv_values *v = &m->total;
+    tally_table_merger *all = &m->all;
+    const tally_table_plan *plan = all->job->plan;
+    tally_dense_table *t = all->job->table;
+    tally_csv_values *v = &all->total;
     tally_dialect *d = &v->file.dialect;
 
-    *v = (tally_csv_values){t->options, .schema = &t->schema, .frame = &m->frame,
+    *v = (tally_csv_values){t->options, .schema = &t->schema, .frame = &all->frame,
                             .learns = plan != NULL};
-    v->file.unusable = memset(&t->unusable[m->job->split], 0, sizeof *t->unusable);
-    TALLY_TRY(tally_frame_open(&m->frame, &t->schema));
+    v->file.unusable = memset(&t->unusable[all->job->split], 0, sizeof *t->unusable);
+    TALLY_TRY(tally_frame_open(&all->frame, &t->schema));
     d->notation = tally_csv_request(t->options, &t->schema).notation;
     d->columns = t->schema.count;
     d->bytes = plan && plan->lacks_header;
     d->profile = tally_arena_allocate(&m->memory, d->columns, sizeof *d->profile);
     v->gaps = tally_arena_allocate(&m->memory, d->columns + 1, sizeof *v->gaps);
-    m->unit = tally_arena_allocate(&m->memory, m->units, sizeof *m->unit);
-    if (plan)
-        m->numbers = tally_arena_allocate(&m->memory, m->units,
-                                          m->frame.width * sizeof *m->numbers);
+    m->unit = tally_arena_allocate(&m->memory, m->units + 1, sizeof *m->unit);
+    all->column =
+        tally_arena_allocate(&m->memory, all->frame.width, sizeof *all->column);
     TALLY_TRY(tally_arena_check(&m->memory, "the summaries of a table"));
-    for (size_t k = 0; plan && k < d->columns; k++)
-        tally_column_plan_profile(&plan->column[k], &d->profile[k]);
-    return open_layouts(m);
+    for (size_t k = 0; k <= d->columns; k++) {
+        tally_column *c = tally_table_column(&t->schema, k);
+
+        if (plan && k < d->columns)
+            tally_column_plan_profile(&plan->column[k], &d->profile[k]);
+        if (c->kind != TALLY_IGNORED)
+            all->column[all->columns++].slot =
+                (tally_csv_slot){k < d->columns ? k : t->schema.label,
+                                 tally_table_place(&all->frame, k), k, c};
+    }
+    TALLY_TRY(open_units(m));
+    v->path = d->file = m->units ? *m->unit->path : t->options->train;
+    return TALLY_OK;
+}
+
+static tally_status merge_units(merger *m)
+{
+    TALLY_TRY(open_merger(m));
+    merge_rows(m);
+    for (size_t k = 0; k < m->all.columns; k++)
+        TALLY_TRY(merge_column(m, &m->all.column[k]));
+    return TALLY_OK;
 }
 
 tally_status tally_table_job_merge(tally_table_job *j, tally_source *s,
                                    bool *is_revised)
 {
+    const tally_store_index *index = tally_store_index_of(j->store);
     __attribute__((cleanup(close_merger)))
-    merger m = {j, .units = tally_store_index_of(j->store)->units};
-    const tally_csv_values *v = &m.total;
-    uint64_t hash = s->hash;
+    merger m = {.all.job = j, .units = index->own_units};
+    const tally_csv_values *v = &m.all.total;
 
     *is_revised = false;
-    if (!m.units)
+    if (!index->units)
         return j->split == TALLY_TRAIN
                    ? TALLY_FAIL(FORMAT, "%s holds no rows", j->table->options->train)
                    : TALLY_OK;
-    TALLY_TRY(open_merger(&m));
-    merge_counts(&m, &hash);
+    const tally_status status = merge_units(&m);
+
+    TALLY_TRY(tally_hosts_are_private() ? tally_table_exchange_counts(&m.all, status)
+                                        : status);
+    m.all.frame.count = index->rows;
+    v->file.unusable->usable = v->rows;
     TALLY_TRY(tally_settle_check_read(v));
-    for (size_t k = 0; k <= v->schema->count; k++)
-        if (tally_table_column(v->schema, k)->kind != TALLY_IGNORED)
-            TALLY_TRY(merge_column(&m, k));
-    if (j->plan && !m.is_revised) settle_missing(&m);
-    *is_revised = m.is_revised;
-    if (m.is_revised) return TALLY_OK;
-    TALLY_TRY(j->plan ? fit_scales(&m) : tally_settle_check_kept(v));
-    j->table->split[j->split] =
-        (tally_table_split){j->store, 0, m.frame.count, m.layout};
-    s->hash = hash;
+    TALLY_TRY(j->plan ? settle(&m.all, is_revised) : tally_settle_check_kept(v));
+    if (*is_revised) return TALLY_OK;
+    j->table->split[j->split] = (tally_table_split){j->store, 0, index->rows, m.layout};
     if (j->split == TALLY_TRAIN)
         tally_csv_describe_table(s->note, sizeof s->note, v);
     else
         tally_csv_describe_split(s->note, sizeof s->note, v,
                                  tally_split_words[j->split]);
-    return TALLY_OK;
+    return tally_hosts_in_turn("table hash", &s->hash, sizeof s->hash, chain_hashes, j);
 }

@@ -91,7 +91,7 @@ static tally_status open_store(tally_table_job *j)
     const tally_table_range *range = j->ranges.at;
     const size_t count = j->ranges.n / sizeof *range;
     TALLY_SCOPED tally_unit *units = tally_allocate(count + 1, sizeof *units);
-    tally_store_input input = {.kind = "table 1",
+    tally_store_input input = {.kind = "table 2",
                                .units = units,
                                .count = count,
                                .build = tally_table_build,
@@ -135,7 +135,7 @@ static tally_status prepare(tally_table_job *j)
 {
     const tally_status status = open_store(j);
 
-    if (status != TALLY_FORMAT || !has_divided_text(j)) return status;
+    if (!tally_group_may_retry(status) || !has_divided_text(j)) return status;
     tally_error_clear();
     j->divides_text = false;
     return open_store(j);
@@ -210,7 +210,8 @@ static tally_status read_training_set(tally_dense_table *t, tally_source *s,
         const tally_status status = read_split(t, s, TALLY_TRAIN);
 
         if (!status && equals(&t->schema, input_bytes, known)) return TALLY_OK;
-        if (status && status != TALLY_FORMAT && status != TALLY_OPTION) return status;
+        if (status && !tally_group_may_retry(status) && status != TALLY_OPTION)
+            return status;
         tally_error_clear();
         close_job(&t->job[TALLY_TRAIN]);
         tally_schema_close(&t->schema);

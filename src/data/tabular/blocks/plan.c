@@ -3,7 +3,7 @@
  * A unit must know which rows to drop before all have been seen.  So the first rows also predict which
  * columns stay and whether missing values are imputed; merge.c checks that prediction. */
 
-#include "data/blocks/group.h"
+#include "data/blocks/hosts.h"
 #include "data/tabular/blocks/job.h"
 #include "data/tabular/blocks/settle.h"
 
@@ -42,7 +42,8 @@ void tally_column_plan_profile(const tally_column_plan *c, tally_profile *p)
 }
 
 /* out <- the plan and the schema. */
-static tally_status examine(tally_csv_reader *r, tally_strbuf *out)
+static tally_status examine(const tally_table_job *j, tally_csv_reader *r,
+                            tally_strbuf *out)
 {
     const tally_csv_values *v = &r->values;
     tally_schema *schema = v->schema;
@@ -56,12 +57,17 @@ static tally_status examine(tally_csv_reader *r, tally_strbuf *out)
     if (v->rows && v->frame->width == 1) return tally_settle_check_trainable(v);
     plan->count = schema->count;
     plan->lacks_header = !v->file.dialect.name && v->file.dialect.bytes;
-    for (size_t k = 0; k <= schema->count; k++)
-        record_column(&plan->column[k], v, k);
+    for (size_t k = 0; k <= schema->count; k++) {
+        tally_column_plan *c = &plan->column[k];
+
+        record_column(c, v, k);
+        if (j->is_private && fabs(c->base) > 0) c->base = (double)INFINITY;
+    }
     for (size_t k = 0; k < schema->count; k++) {
         tally_column *c = &schema->column[k];
 
-        if (c->kind != TALLY_IGNORED) tally_settle_judge(v, k, 0);
+        if (c->kind != TALLY_IGNORED)
+            tally_settle_judge(v, k, (double)c->words.count, false);
         if (v->gaps[k].words) c->kind = TALLY_IGNORED;
         plan->column[k].is_required = tally_column_is_required(c);
     }
@@ -92,7 +98,7 @@ static tally_status compute(void *context, tally_strbuf *out)
         r.values.file.unusable = &unusable;
         tally_status status = tally_csv_reader_open(&r, &schema, &frame);
 
-        if (!status) status = examine(&r, &result);
+        if (!status) status = examine(j, &r, &result);
         if ((rows = r.values.rows)) {
             j->arrow.python = r.values.file.arrow.python;
             r.values.file.arrow.python = (tally_python){0};
@@ -122,8 +128,11 @@ static bool has_vocabularies(const tally_table_job *j)
 tally_status tally_table_job_plan(tally_table_job *j)
 {
     tally_strbuf result = {0};
-    const tally_status status = tally_group_once(
-        "table plan 2", TALLY_PER_JOB, tally_table_job_key(j, 0), compute, j, &result);
+
+    j->is_private = tally_hosts_are_private();
+    const tally_status status =
+        tally_group_once("table plan 2", TALLY_PER_JOB,
+                         tally_table_job_key(j, j->is_private), compute, j, &result);
 
     j->plan = tally_arena_adopt(&j->memory, result.at);
     TALLY_TRY(status);

@@ -21,19 +21,19 @@ enum {
 
 enum { FEW_ROWS = 10 }; /* fill=auto drops this many in any case */
 
-void tally_settle_judge(const tally_csv_values *v, size_t column, double distinct)
+void tally_settle_judge(const tally_csv_values *v, size_t column, double distinct,
+                        bool is_full)
 {
     const tally_csv *o = v->options;
     tally_column *c = &v->schema->column[column];
     const size_t rows = v->rows, missing = v->gaps[column].missing;
     const bool is_category = c->kind == TALLY_CATEGORY && !*c->why;
     const size_t words =
-        distinct > 0 ? (size_t)fmax(distinct, (double)c->words.most) : c->words.count;
+        (size_t)(is_full ? fmax(distinct, (double)c->words.most) : distinct);
     const bool has_many = is_category && words > o->words_most;
 
     if (has_many)
-        c->buckets =
-            distinct > 0 ? tally_category_buckets((double)words, o->buckets) : 1;
+        c->buckets = is_full ? tally_category_buckets((double)words, o->buckets) : 1;
     if (missing == rows)
         snprintf(c->why, sizeof c->why, "no values");
     else if (has_many && !tally_csv_embeds(o))
@@ -162,7 +162,6 @@ static double estimate_distinct(const tally_frame *f, const tally_column *c,
     tally_category_sketch sketch = {0};
     char name[TALLY_WORD_MOST];
 
-    if (c->kind != TALLY_CATEGORY || c->words.count < c->words.most) return 0;
     for (size_t i = 0; i < c->words.count; i++) {
         tally_labels_name(&c->words, i, name);
         tally_category_sketch_add(&sketch, tally_category_hash(name, strlen(name)), 1);
@@ -200,9 +199,14 @@ tally_status tally_settle_frame(const tally_csv_values *v)
 
     for (size_t i = 0; i < schema->count; i++) {
         tally_column *c = &schema->column[i];
+        const bool is_full =
+            c->kind == TALLY_CATEGORY && c->words.count >= c->words.most;
 
         if (c->kind != TALLY_IGNORED)
-            tally_settle_judge(v, i, estimate_distinct(f, c, f->place[i]));
+            tally_settle_judge(v, i,
+                               is_full ? estimate_distinct(f, c, f->place[i])
+                                       : (double)c->words.count,
+                               is_full);
         TALLY_TRY(renumber(v, c, f->place[i]));
     }
     TALLY_TRY(renumber(v, &schema->target, f->width - 1));

@@ -14,8 +14,9 @@ tally_status tally_settle_check_kept(const tally_csv_values *v);
 tally_status tally_settle_check_trainable(const tally_csv_values *v);
 
 /* Drops a column that cannot be a feature, and says why; gives buckets to one with many categories.
- * distinct: their estimated number if they have exceeded its limit, else 0. */
-void tally_settle_judge(const tally_csv_values *v, size_t column, double distinct);
+ * distinct: their number; is_full: they have reached its limit, and that is an estimate. */
+void tally_settle_judge(const tally_csv_values *v, size_t column, double distinct,
+                        bool is_full);
 
 /* Sorts the categories of c and merges their spellings.  Both arrays are indexed by the id with which a
  * category arrived; order <- its number, or -1 for a rare one.  is_noise: features/association.h. */

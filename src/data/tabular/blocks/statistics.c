@@ -3,11 +3,14 @@
  *     moments      sums of deviations from the first value, merged by the pairwise update
  *                  M2 = M2a + M2b + d^2 na nb / (na + nb), where d is the difference of the means
  *     quantiles    of a reservoir sample, merged as weighted points
- *     categories   a bottom-k sketch: distinct = (k - 1) / (the k-th smallest hash, in [0, 1]) */
+ *     categories   a bottom-k sketch: distinct = (k - 1) / (the k-th smallest hash, in [0, 1])
+ *     of hosts     Flajolet et al., HyperLogLog, 2007, of the hashes in such sketches */
 
 #include "data/tabular/blocks/statistics.h"
 
+#include "data/blocks/hosts.h"
 #include "data/tabular/heavy_tails.h"
+#include "data/units/moments.h"
 #include "kernels/vector/elementary.h"
 
 #include <stdlib.h>
@@ -187,10 +190,10 @@ static bool correlates_better(const tally_moments *m, const point *p, size_t n,
            fabs(m->products) / sqrt(m->squares * m->count);
 }
 
-static void fit_tails(tally_column *c, const tally_moments *m,
-                      const tally_number_summary *unit, size_t units, bool has_target)
+/* p <- the quantiles of the units as sorted points; returns their number. */
+static size_t collect_points(point *p, const tally_moments *m,
+                             const tally_number_summary *unit, size_t units)
 {
-    point p[QUANTILE_UNITS_MAX * TALLY_QUANTILES];
     size_t n = 0;
 
     for (size_t k = 0; k < units; k += units / QUANTILE_UNITS_MAX + 1) {
@@ -202,8 +205,92 @@ static void fit_tails(tally_column *c, const tally_moments *m,
                         u->moments.target_mean - m->target_mean + (double)u->target[i],
                         u->moments.count};
     }
-    if (n == 0) return;
     qsort(p, n, sizeof *p, compare_points);
+    return n;
+}
+
+tally_number_summary tally_number_summaries_merge(const tally_number_summary *unit,
+                                                  size_t units)
+{
+    point p[QUANTILE_UNITS_MAX * TALLY_QUANTILES];
+    tally_number_summary to = {0};
+
+    for (size_t k = 0; k < units; k++)
+        merge_moments(&to.moments, &unit[k].moments);
+    const size_t n = collect_points(p, &to.moments, unit, units);
+    const double share = total_weight(p, n) / TALLY_QUANTILES;
+
+    to.median = n ? quantile(p, n, 0.5) : to.moments.mean;
+    for (size_t i = 0; n && i < TALLY_QUANTILES; i++) {
+        double sum = 0,
+               start = -(double)i *
+                       share; /* of a point, in the weight around the quantile */
+
+        for (size_t k = 0; k < n; start += p[k++].weight)
+            sum += p[k].target *
+                   fmax(0, fmin(start + p[k].weight, share) - fmax(start, 0));
+        to.quantile[i] =
+            (float)(quantile(p, n, ((double)i + 0.5) / TALLY_QUANTILES) - to.median);
+        to.target[i] = (float)(sum / share);
+    }
+    return to;
+}
+
+/* The largest power of two that is at most x > 0. */
+static double step_below(double x)
+{
+    return ldexp(1, ilogb(x));
+}
+
+/* A date is a number of hours.  Its extremes become days, and the last shows whether it had a time. */
+void tally_number_summary_round(tally_number_summary *s, bool is_date)
+{
+    enum { DAY = 24 };
+
+    tally_moments *m = &s->moments;
+    const double deviation = m->count > 0 ? sqrt(m->squares / m->count) : 0;
+    const double spread =
+        (double)s->quantile[TALLY_QUANTILES - 2] - (double)s->quantile[1];
+
+    if (is_date) {
+        const double first = DAY * floor(m->min / DAY),
+                     last = DAY * floor(m->max / DAY);
+
+        *s = (tally_number_summary){
+            {m->count, first, first, m->max > last ? last + DAY - 1 : last}
+        };
+    } else if (m->count < TALLY_FEW_VALUES) {
+        const double mean = tally_round_coarsely(m->mean),
+                     reach = tally_round_coarsely(deviation);
+
+        *s = (tally_number_summary){
+            {m->count, mean, mean - reach, mean + reach, m->count * reach * reach},
+            mean
+        };
+    } else if (m->min < m->max && deviation > 0) {
+        const double wide = step_below(deviation),
+                     step = step_below((spread > 0 ? spread : deviation) / 16);
+        const double median = s->median - remainder(s->median, step);
+
+        m->min = wide * floor(m->min / wide);
+        m->max = wide * ceil(m->max / wide);
+        for (size_t i = 0; i < TALLY_QUANTILES; i++) {
+            s->quantile[i] =
+                (float)(step *
+                        round((s->median + (double)s->quantile[i] - median) / step));
+            s->target[i] = (float)tally_round_coarsely((double)s->target[i]);
+        }
+        s->median = median;
+    }
+}
+
+static void fit_tails(tally_column *c, const tally_moments *m,
+                      const tally_number_summary *unit, size_t units, bool has_target)
+{
+    point p[QUANTILE_UNITS_MAX * TALLY_QUANTILES];
+    const size_t n = collect_points(p, m, unit, units);
+
+    if (n == 0) return;
     const double median = quantile(p, n, 0.5);
     const double spread =
         tally_heavy_tails_spread(c, quantile(p, n, 0.1), quantile(p, n, 0.9));
@@ -252,4 +339,54 @@ double tally_category_sketch_distinct(const tally_category_sketch *s)
 {
     if (s->count < TALLY_SKETCH_SIZE) return (double)s->count;
     return (TALLY_SKETCH_SIZE - 1.0) * TALLY_CATEGORY_HASHES / s->hash[s->count - 1];
+}
+
+static uint8_t rank_of(uint32_t hash)
+{
+    return (uint8_t)-ilogb((hash + 0.5) / TALLY_CATEGORY_HASHES);
+}
+
+tally_distinct_sketch tally_distinct_sketch_of(const tally_category_sketch *s,
+                                               double count)
+{
+    tally_distinct_sketch to = {
+        count, s->count < TALLY_SKETCH_SIZE ? 0 : rank_of(s->hash[s->count - 1])};
+
+    for (size_t i = s->count; i-- > 0;)
+        to.rank[s->hash[i] % TALLY_DISTINCT_REGISTERS] = rank_of(s->hash[i]);
+    return to;
+}
+
+void tally_distinct_union_add(tally_distinct_union *u, const tally_distinct_sketch *s)
+{
+    if (s->count > u->largest.count) u->largest = *s;
+    if (s->floor > u->all.floor) u->all.floor = s->floor;
+    u->all.count += s->count;
+    for (size_t i = 0; i < TALLY_DISTINCT_REGISTERS; i++)
+        if (s->rank[i] > u->all.rank[i]) u->all.rank[i] = s->rank[i];
+}
+
+/* The number of hashes whose rank is above the floor. */
+static double count_above(const tally_distinct_sketch *s, int floor)
+{
+    const double m = TALLY_DISTINCT_REGISTERS;
+    double sum = 0, empty = 0;
+
+    for (size_t i = 0; i < TALLY_DISTINCT_REGISTERS; i++) {
+        sum += s->rank[i] > floor ? ldexp(1, floor - s->rank[i]) : 1;
+        empty += s->rank[i] <= floor;
+    }
+    const double estimate = 0.7213 / (1 + 1.079 / m) * m * m / sum;
+
+    return estimate < 2.5 * m && empty > 0 ? m * tally_math_log(m / empty) : estimate;
+}
+
+double tally_distinct_union_count(const tally_distinct_union *u)
+{
+    const int floor = (int)u->all.floor;
+    const double part = count_above(&u->largest, floor);
+
+    if (!(part > 0)) return u->all.count;
+    return round(fmin(u->all.count,
+                      u->largest.count * fmax(1, count_above(&u->all, floor) / part)));
 }

@@ -41,6 +41,14 @@ void tally_row_statistics_add(tally_row_statistics *s, const tally_real *row);
 tally_number_summary tally_row_statistics_of(const tally_row_statistics *s,
                                              size_t place, const double *base);
 
+/* One summary of the values of several. */
+tally_number_summary tally_number_summaries_merge(const tally_number_summary *unit,
+                                                  size_t units);
+
+/* Rounds what would be a value of some row, before a host sends it: the extremes outwards, and the
+ * quantiles.  Of a few values it also rounds the mean and the variance. */
+void tally_number_summary_round(tally_number_summary *s, bool is_date);
+
 /* Sets the scaling of c from the summaries of all units.  Fails as tally_frame_measure. */
 tally_status tally_number_summaries_fit(tally_column *c,
                                         const tally_number_summary *unit, size_t units,
@@ -62,5 +70,29 @@ void tally_category_sketch_add(tally_category_sketch *s, uint32_t hash, uint64_t
 
 /* Exact until the sketch is full; then its standard error is 9 %. */
 double tally_category_sketch_distinct(const tally_category_sketch *s);
+
+enum { TALLY_DISTINCT_REGISTERS = 256 };
+
+/* A HyperLogLog sketch, which counts the categories of several hosts and holds none of their hashes.
+ * The rank of a hash is the place of its first 1 bit. */
+typedef struct tally_distinct_sketch {
+    double count;   /* of its own categories */
+    uint64_t floor; /* it has seen only the hashes of higher rank */
+    uint8_t rank[TALLY_DISTINCT_REGISTERS];
+} tally_distinct_sketch;
+
+tally_distinct_sketch tally_distinct_sketch_of(const tally_category_sketch *s,
+                                               double count);
+
+/* Starts zeroed. */
+typedef struct tally_distinct_union {
+    tally_distinct_sketch all; /* its count is the sum */
+    tally_distinct_sketch largest;
+} tally_distinct_union;
+
+void tally_distinct_union_add(tally_distinct_union *u, const tally_distinct_sketch *s);
+
+/* The count of the largest sketch if that has all categories; otherwise an estimate. */
+double tally_distinct_union_count(const tally_distinct_union *u);
 
 #endif

@@ -1,6 +1,6 @@
 /* summary.h — the layout of the summary of a table's unit, which holds no path.
  *
- *     summary  = tally_unit_counts, {line of an unusable row}, [its error], {column in use}
+ *     summary  = tally_unit_counts, {tally_unit_line of an unusable row}, [its error], {column in use}
  *     column   = tally_column_head, [tally_csv_gaps], {tally_category_count, name},
  *                [tally_category_sketch], [tally_number_summary]
  *
@@ -20,9 +20,14 @@ typedef struct tally_unit_counts {
     tally_row_counts skipped;
 } tally_unit_counts;
 
+typedef struct tally_unit_line {
+    size_t file, line; /* the file counts from the unit's first */
+} tally_unit_line;
+
 typedef struct tally_column_head {
     double base;
     uint32_t categories;
+    uint32_t word_file; /* that of tally_csv_gaps.place */
     bool is_category, has_gaps;
     bool is_full, is_prose; /* it has reached its limit of categories */
     char mark, unit[TALLY_UNIT_MOST];

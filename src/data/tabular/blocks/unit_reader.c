@@ -192,7 +192,9 @@ tally_status tally_unit_reader_open(tally_unit_reader *u)
     for (const tally_csv_slot *s = u->csv.slot; s < u->csv.slot + u->csv.slots; s++) {
         const tally_column_plan *planned = j->plan ? &j->plan->column[s->column] : NULL;
 
-        u->frame.base[s->place] = planned ? planned->base : tally_column_base(s->to);
+        if (!planned || !isinf(planned->base))
+            u->frame.base[s->place] =
+                planned ? planned->base : tally_column_base(s->to);
         if (planned)
             tally_column_plan_profile(planned, &file->dialect.profile[s->cell]);
     }

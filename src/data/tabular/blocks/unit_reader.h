@@ -15,6 +15,7 @@ typedef struct tally_unit_reader {
     tally_schema learned; /* with a plan: the unit's own categories */
     tally_frame frame;
     tally_unusable_rows unusable;
+    size_t unusable_file[TALLY_NAMES_KEPT]; /* of its first places, among the unit's */
     tally_stream head; /* of a divided text; the dialect points into it */
 
     size_t row;                    /* in the Arrow batch */

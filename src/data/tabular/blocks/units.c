@@ -30,6 +30,14 @@ const tally_unit *tally_table_job_file(const tally_table_job *j,
                           [r->file];
 }
 
+char *const *tally_table_job_paths(const tally_table_job *j, const tally_table_range *r)
+{
+    return tally_dense_table_files(
+               j->table, r->kind == TALLY_RANGE_TEST_ARRAYS ? TALLY_TRAIN : j->split)
+               ->path +
+           r->file;
+}
+
 static uint64_t hash_files(const tally_table_job *j, uint64_t seed)
 {
     const tally_dense_table *t = j->table;
@@ -177,7 +185,7 @@ tally_status tally_table_job_divide(tally_table_job *j)
                                                2 * j->unit_bytes + j->divides_text);
 
     j->ranges.n = 0;
-    TALLY_TRY(tally_group_once("table units 1", TALLY_PER_HOST,
+    TALLY_TRY(tally_group_once("table units 2", TALLY_PER_HOST,
                                tally_table_job_key(j, seed), compute, j, &j->ranges));
     j->is_unlabeled = ((const char *)j->ranges.at)[--j->ranges.n];
     return TALLY_OK;

@@ -166,7 +166,7 @@ tally_status tally_csv_reader_next(tally_csv_reader *r, bool *found)
     }
     if (!*found) {
         for (const tally_csv_slot *s = r->slot; s < end && !r->is_partial; s++)
-            TALLY_TRY(tally_csv_values_finish(&r->values, s));
+            TALLY_TRY(tally_csv_values_finish(&r->values, s, s->to->words.count));
         return TALLY_OK;
     }
     TALLY_TRY(tally_frame_next_row(f, &row));

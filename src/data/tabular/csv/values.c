@@ -307,7 +307,8 @@ tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
                                        : read_category(v, s, c, to);
 }
 
-tally_status tally_csv_values_finish(const tally_csv_values *v, const tally_csv_slot *s)
+tally_status tally_csv_values_finish(const tally_csv_values *v, const tally_csv_slot *s,
+                                     size_t distinct)
 {
     const tally_csv_gaps *gaps = &v->gaps[s->column];
     const tally_profile *p = &v->file.dialect.profile[s->cell];
@@ -315,7 +316,7 @@ tally_status tally_csv_values_finish(const tally_csv_values *v, const tally_csv_
         p->whole == p->numbers ? 100 : 10; /* codes are seldom fractions */
 
     if (gaps->words == 0) return TALLY_OK;
-    if (s->to->words.count < CODE_WORDS || gaps->words * one_in < v->rows)
+    if (distinct < CODE_WORDS || gaps->words * one_in < v->rows)
         return refuse_word(v, s, gaps->place, gaps->word);
     s->to->kind = TALLY_IGNORED;
     snprintf(s->to->why, sizeof s->to->why, "codes such as %s", gaps->word);

@@ -44,9 +44,9 @@ tally_status tally_csv_values_read(tally_csv_values *v, const tally_csv_slot *s,
                                    tally_real *to);
 
 /* After the last row of a training file: drops the slot's column if it holds codes, and
- * refuses a stray word among its numbers. */
-tally_status tally_csv_values_finish(const tally_csv_values *v,
-                                     const tally_csv_slot *s);
+ * refuses a stray word among its numbers.  distinct: the number of such words. */
+tally_status tally_csv_values_finish(const tally_csv_values *v, const tally_csv_slot *s,
+                                     size_t distinct);
 
 void tally_csv_values_close(tally_csv_values *v);
 
