@@ -173,7 +173,7 @@ static tally_status open_tokenizer(tally_source *s)
     return tally_tokens_parse(&x->tokens, learned.at);
 }
 
-static tally_status find_files(examples *x, const jsonl *o)
+static tally_status find_files(examples *x, const jsonl *o, const char *schema)
 {
     const char *const paths[] = {o->train, o->validation, o->test};
 
@@ -190,7 +190,7 @@ static tally_status find_files(examples *x, const jsonl *o)
                                          .is_legacy = x->is_legacy};
         p->columns = o->columns;
         p->ignore = o->ignore;
-        TALLY_TRY(tally_input_open(&p->input, &x->files.of[i]));
+        TALLY_TRY(tally_input_open(&p->input, &x->files.of[i], schema));
     }
     return TALLY_OK;
 }
@@ -224,7 +224,7 @@ static tally_status read_splits(tally_source *s, tally_tokenizing *z)
     tally_example_counts counts[3];
 
     TALLY_TRY(tally_columns_open(&z->columns, o->columns, o->ignore));
-    TALLY_TRY(find_files(x, o));
+    TALLY_TRY(find_files(x, o, s->schema));
     TALLY_TRY(open_tokenizer(s));
     if (!x->is_legacy && !t->chat_is_guessed)
         TALLY_TRY(tally_chat_record(t, "decodes_calls", json_true()));
@@ -322,7 +322,7 @@ static tally_status write_schema(tally_source *s, bool divides_texts,
     if (divides_texts) json_object_set_new(schema, divides_key, json_true());
     TALLY_SCOPED char *text = json_dumps(schema, JSON_COMPACT);
 
-    return tally_schema_record_units(s, text, unit_bytes);
+    return tally_schema_record_units(s, text, &x->of[TALLY_TRAIN].input, unit_bytes);
 }
 
 static tally_status open(tally_source *s)

@@ -140,7 +140,7 @@ static tally_status read_split(texts *r, tally_split split, tally_passage *skips
                             .tokens = &r->encoder.tokens,
                             .card = r->files.card,
                             .is_training = split == TALLY_TRAIN};
-    TALLY_TRY(tally_input_open(&p->input, files));
+    TALLY_TRY(tally_input_open(&p->input, files, s->schema));
     TALLY_TRY(tally_text_split_prepare(p, s, &r->schema, r->learns && p->is_training));
     *count = p->counts.rows;
     s->hash = XXH3_64bits_withSeed(&p->hash, sizeof p->hash, s->hash);
@@ -322,7 +322,7 @@ static tally_status open(tally_source *s)
     }
     summarize(r);
     warn(r);
-    return tally_schema_record_units(s, schema, unit_bytes);
+    return tally_schema_record_units(s, schema, &train->input, unit_bytes);
 }
 
 static tally_status fetch(const tally_source *s, tally_split split,

@@ -16,7 +16,7 @@ static const char piped[] = "standard input";
 
 typedef struct first_row {
     double label;
-    uint64_t line;
+    uint64_t file, line;
 } first_row;
 
 /* It lists the distinct labels up to the first that cannot be a class. */
@@ -32,7 +32,7 @@ typedef struct reading {
     tally_sparse_counts counts;
     tally_hash_map labels;
     tally_strbuf first_rows;
-    size_t max_classes;
+    size_t max_classes, file; /* the file counts from the unit's first */
 } reading;
 
 static void close_reading(reading *r)
@@ -55,7 +55,7 @@ static tally_status end_row(void *context, double label)
     if (known <= r->max_classes && !c->fractions)
         TALLY_TRY(tally_hash_map_insert(&r->labels, __builtin_bswap64(bits), &number));
     if (r->labels.count > known)
-        tally_strbuf_add(&r->first_rows, &(first_row){label, r->parser.line},
+        tally_strbuf_add(&r->first_rows, &(first_row){label, r->file, r->parser.line},
                          sizeof(first_row));
     c->rows++;
     c->fractions += floor(label) < label;
@@ -65,13 +65,14 @@ static tally_status end_row(void *context, double label)
 }
 
 static tally_status parse_range(const tally_sparse_split *p,
-                                const tally_file_range *range,
+                                const tally_file_range *range, size_t file,
                                 tally_libsvm_parser *parser)
 {
-    const char *path = p->input.files->path[range->files.first];
+    const char *path = p->input.files->path[range->files.first + file];
     TALLY_SCOPED_STREAM s = {0};
     size_t done = 0;
 
+    parser->line = 0;
     parser->name = p->text.at ? piped : path;
     if (p->text.at) return tally_libsvm_parse(parser, p->text, true, &done);
     TALLY_TRY(range->kind == TALLY_BYTE_RANGE
@@ -101,8 +102,9 @@ static tally_status build(void *context, size_t unit, void **workspace,
                                      &r.rows.array[TALLY_RAGGED_VALUES],
                                      end_row,
                                      &r};
-    TALLY_TRY(
-        tally_lines_correct_error(&p->input, unit, parse_range(p, range, &r.parser)));
+    for (; r.file < range->files.count; r.file++)
+        TALLY_TRY(tally_lines_correct_error(&p->input, unit,
+                                            parse_range(p, range, r.file, &r.parser)));
     TALLY_TRY(tally_strbuf_status(&r.first_rows));
     r.counts.entries = r.rows.ids;
     r.counts.hash = r.rows.hash;
@@ -136,8 +138,8 @@ tally_status tally_sparse_split_prepare(tally_sparse_split *p)
     TALLY_TRY(tally_input_divide(&p->input, NULL));
     TALLY_TRY(tally_input_prepare(
         &p->input,
-        (tally_store_input){"sparse rows 1", p->max_classes << 8 | sizeof(tally_real),
-                            .build = build, .context = p}));
+        (tally_store_input){"sparse rows 2", p->max_classes << 8 | sizeof(tally_real),
+                            .build = build, .context = p, .file = tally_input_file}));
     const tally_store_index *index = tally_store_index_of(p->input.store);
 
     for (size_t i = 0; i < index->own_units; i++)
@@ -162,9 +164,11 @@ static tally_status take_own_classes(const tally_sparse_split *p, tally_labels *
         const tally_unit_info *u = &index->unit[index->first_own + i];
         const summary *s = (const void *)u->summary.at;
         const uint64_t before = tally_lines_before(&lines, s->lines);
-        const char *name = p->text.at ? piped : u->path;
+        char *const *path =
+            p->input.files->path + tally_input_range(&p->input, i)->files.first;
 
         for (size_t k = 0; k < (u->summary.n - sizeof *s) / sizeof *s->of; k++) {
+            const char *name = p->text.at ? piped : path[s->of[k].file];
             char text[32];
 
             snprintf(text, sizeof text, "%.17g", s->of[k].label);

@@ -293,7 +293,7 @@ static tally_status read_splits(tally_source *s, tally_passage piped)
     for (tally_split i = 0; i < 3; i++) {
         tally_sparse_split *p = &t->of[i];
 
-        TALLY_TRY(tally_input_open(&p->input, &t->files.of[i]));
+        TALLY_TRY(tally_input_open(&p->input, &t->files.of[i], s->schema));
         if (p->input.is_transient && !piped.at) {
             TALLY_TRY(tally_stream_open(&t->piped, "-", NULL));
             TALLY_TRY(tally_stream_expect_table(&t->piped));
@@ -342,9 +342,10 @@ static tally_status write_schema(tally_source *s)
                                          hash_text, t, &hash)
                       : hash_text(t, &hash));
     if (hash.n) memcpy(&s->hash, hash.at, sizeof s->hash);
+    if (text) return tally_schema_record_units(s, text, train, unit_bytes);
     free(s->schema);
     s->schema = NULL;
-    return text ? tally_schema_record_units(s, text, unit_bytes) : TALLY_OK;
+    return TALLY_OK;
 }
 
 static void summarize(tally_source *s, bool is_too_wide)

@@ -2,7 +2,7 @@
  *
  *     plain JSON Lines, LIBSVM        ranges of lines
  *     Parquet, Arrow                  runs of row groups
- *     documents                       runs of files
+ *     documents, many small files     runs of files
  *     compressed, CSV, JSON arrays    whole files */
 
 #include "data/units/input.h"
@@ -13,6 +13,7 @@
 #include "data/io/file_name.h"
 #include "data/rows/arrow.h"
 #include "data/text/characters.h"
+#include "data/units/grouping.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +36,8 @@ uint64_t tally_hash_texts(uint64_t seed, const char *const *text, size_t n)
     return seed;
 }
 
-tally_status tally_input_open(tally_input *in, const tally_file_list *files)
+tally_status tally_input_open(tally_input *in, const tally_file_list *files,
+                              const char *schema)
 {
     *in = (tally_input){files, calloc(files->count + 1, sizeof *in->file)};
     if (!in->file) return TALLY_FAIL(MEMORY, "no memory for %zu files", files->count);
@@ -49,6 +51,8 @@ tally_status tally_input_open(tally_input *in, const tally_file_list *files)
     }
     in->unit_bytes = tally_unit_bytes(in->bytes);
     in->block_bytes = tally_block_bytes(in->bytes);
+    in->groups_files =
+        tally_files_are_grouped(files->count) && tally_schema_groups_files(schema);
     in->is_large =
         !in->is_transient &&
         (tally_group_get()->local || in->bytes > SMALL_UNITS_MAX * tally_unit_bytes(0));
@@ -91,6 +95,23 @@ static void add_files(tally_strbuf *ranges, size_t first, size_t count)
     if (count) add_range(ranges, (tally_file_range){TALLY_WHOLE_FILES, files});
 }
 
+void tally_ranges_add_file(tally_strbuf *ranges, const tally_input *in, size_t file,
+                           uint64_t *bytes)
+{
+    tally_file_range *last =
+        ranges->n ? (tally_file_range *)((char *)ranges->at + ranges->n) - 1 : NULL;
+
+    if (in->groups_files && last && last->kind == TALLY_WHOLE_FILES &&
+        last->files.first + last->files.count == file &&
+        tally_unit_takes_file(*bytes, in->file[file].bytes, in->unit_bytes)) {
+        last->files.count++;
+    } else {
+        add_files(ranges, file, 1);
+        *bytes = 0;
+    }
+    *bytes += in->file[file].bytes;
+}
+
 void tally_ranges_add(tally_strbuf *ranges, tally_file_range all, uint64_t max_bytes)
 {
     for (uint64_t left = tally_divide_up(all.end - all.first, max_bytes); left;
@@ -127,7 +148,8 @@ typedef struct division {
     const tally_row_request *request;
 } division;
 
-static tally_status divide_lines(const division *d, size_t file, tally_strbuf *ranges)
+static tally_status divide_lines(const division *d, size_t file, tally_strbuf *ranges,
+                                 uint64_t *bytes)
 {
     const tally_span files = {file, 1};
     TALLY_SCOPED_STREAM s = {0};
@@ -139,7 +161,7 @@ static tally_status divide_lines(const division *d, size_t file, tally_strbuf *r
         tally_ranges_add(ranges, (tally_file_range){TALLY_BYTE_RANGE, files, 0, s.size},
                          d->input->unit_bytes);
     else
-        add_files(ranges, file, 1);
+        tally_ranges_add_file(ranges, d->input, file, bytes);
     return TALLY_OK;
 }
 
@@ -169,14 +191,15 @@ static tally_status divide_files(void *context, tally_strbuf *ranges)
     const division *d = context;
     const tally_input *in = d->input;
     TALLY_SCOPED_ARROW_READER arrow = {0};
+    uint64_t bytes = 0;
 
     for (size_t i = 0; i < in->files->count; i++) {
         if (in->file[i].bytes <= in->unit_bytes)
-            add_files(ranges, i, 1);
+            tally_ranges_add_file(ranges, in, i, &bytes);
         else if (d->request && tally_file_is_arrow(in->files->path[i]))
             TALLY_TRY(divide_groups(d, i, &arrow, ranges));
         else
-            TALLY_TRY(divide_lines(d, i, ranges));
+            TALLY_TRY(divide_lines(d, i, ranges, &bytes));
     }
     return tally_strbuf_status(ranges);
 }
@@ -201,9 +224,12 @@ tally_status tally_input_divide(tally_input *in, const tally_row_request *q)
     if (in->is_large && !(q && in->files->are_documents))
         return tally_group_once(
             "ranges 1", TALLY_PER_HOST,
-            tally_input_key(in, tally_hash_texts(in->unit_bytes, settings, 2)),
+            tally_input_key(
+                in, tally_hash_texts(in->unit_bytes + in->groups_files, settings, 2)),
             divide_files, &(division){in, q}, &in->ranges);
-    group_files(in, in->is_large ? in->unit_bytes : q ? UINT64_MAX : 0);
+    group_files(in, in->is_large || (!q && in->groups_files) ? in->unit_bytes
+                    : q                                      ? UINT64_MAX
+                                                             : 0);
     return tally_strbuf_status(&in->ranges);
 }
 
@@ -291,16 +317,22 @@ uint64_t tally_recorded_unit_bytes(const char *schema, const tally_input *train)
 }
 
 tally_status tally_schema_record_units(tally_source *s, const char *text,
-                                       uint64_t unit_bytes)
+                                       const tally_input *train, uint64_t unit_bytes)
 {
-    json_auto_t *json =
-        text && unit_bytes ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
+    const bool groups_files =
+        train->groups_files ||
+        ((unit_bytes || s->schema) && tally_schema_groups_files(s->schema));
+    json_auto_t *json = text && (unit_bytes || groups_files)
+                            ? json_loads(text, JSON_ALLOW_NUL, NULL)
+                            : NULL;
 
-    json_object_set_new(json, unit_key, json_integer((json_int_t)unit_bytes));
+    if (unit_bytes)
+        json_object_set_new(json, unit_key, json_integer((json_int_t)unit_bytes));
+    if (groups_files) tally_schema_set_groups_files(json);
     free(s->schema);
-    s->schema = unit_bytes ? json_dumps(json, JSON_COMPACT)
-                : text     ? strdup(text)
-                           : NULL;
+    s->schema = unit_bytes || groups_files ? json_dumps(json, JSON_COMPACT)
+                : text                     ? strdup(text)
+                                           : NULL;
     return s->schema ? TALLY_OK
                      : TALLY_FAIL(MEMORY, "no memory for the schema of the data");
 }

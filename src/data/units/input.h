@@ -29,21 +29,28 @@ typedef struct tally_input {
     uint64_t bytes, stamp;        /* of all */
     size_t unit_bytes, block_bytes;
     bool is_transient;   /* standard input */
+    bool groups_files;   /* grouping.h */
     bool is_large;       /* worth dividing, or divided among hosts already */
     tally_strbuf ranges; /* tally_file_range, by unit */
     tally_block_store *store;
 } tally_input;
 
-/* Reads the sizes and times of the files.  Close `in` also after a failure. */
-tally_status tally_input_open(tally_input *in, const tally_file_list *files);
+/* Reads the sizes and times of the files.  schema: the source's.  Close `in` also after a failure. */
+tally_status tally_input_open(tally_input *in, const tally_file_list *files,
+                              const char *schema);
 void tally_input_close(tally_input *in);
 
 /* The key for tally_group_once of a result that depends on the files and on `settings`. */
 uint64_t tally_input_key(const tally_input *in, uint64_t settings);
 
 /* Finds the ranges of files of rows, of which small input has one.  q NULL: any line is a row,
- * and each file has its own ranges.  Collective. */
+ * and small input is divided too.  Collective. */
 tally_status tally_input_divide(tally_input *in, const tally_row_request *q);
+
+/* Appends a range with this whole file, or adds it to the last one if files are grouped.
+ * *bytes: those of the last such range; it starts as 0. */
+void tally_ranges_add_file(tally_strbuf *ranges, const tally_input *in, size_t file,
+                           uint64_t *bytes);
 
 /* Appends ranges of equal size, at most max_bytes, that cover `all`. */
 void tally_ranges_add(tally_strbuf *ranges, tally_file_range all, uint64_t max_bytes);
@@ -70,9 +77,10 @@ tally_status tally_range_open_rows(tally_row_reader *r, const char *path,
  * their summaries.  Returns that size, or 0 for any other run.  schema NULL: the run is new. */
 uint64_t tally_recorded_unit_bytes(const char *schema, const tally_input *train);
 
-/* Replaces s->schema by `text`, which may be NULL, with that size in it. */
+/* Replaces s->schema by `text`, which may be NULL, with that size in it, and with whether
+ * the run groups files. */
 tally_status tally_schema_record_units(tally_source *s, const char *text,
-                                       uint64_t unit_bytes);
+                                       const tally_input *train, uint64_t unit_bytes);
 
 /* The hash of any other run is taken in two passes over all rows.  It replaces
  * s->hash, the hash of the summaries, under which it is cached.  Collective. */

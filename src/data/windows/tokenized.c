@@ -1,7 +1,8 @@
 /* tokenized.c — files of token IDs for language modeling, as nanoGPT and llm.c prepare them.
  *
- * The files are read where they lie; the block store keeps only their checksums.  No sample spans
- * two files.  Without a tokenizer the schema is {"tokens": "ids", "count": 50257}. */
+ * The files are read where they lie, and the block store keeps only their checksums, unless it groups
+ * small ones.  No sample spans two files.
+ *  Without a tokenizer the schema is {"tokens": "ids", "count": 50257}. */
 
 #include "base/scalar.h"
 #include "base/text.h"
@@ -98,28 +99,58 @@ static void divide_file(tally_windows *w, size_t file, tally_token_file layout,
                          bytes);
 }
 
+/* Writes the samples that start in bytes [first, end) of a file. */
+static tally_status write_tokens(const split_files *p, const tally_unit *file,
+                                 tally_span bytes, bool in_place, tally_unit_writer *to,
+                                 tally_window_counts *counts)
+{
+    const tally_windows *w = p->windows;
+    const size_t width = ((const tally_token_file *)p->layouts.at)->width;
+    const size_t n =
+        tally_min(bytes.count + w->length * width, file->bytes - bytes.first);
+    TALLY_SCOPED void *tokens = tally_allocate(n + 1, 1);
+
+    if (!tokens) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of tokens", n);
+    TALLY_TRY(tally_read_at(file->path, bytes.first, tokens, n));
+    TALLY_TRY(tally_windows_write(w, p->tokens,
+                                  (tally_block_array){tokens, n, in_place, bytes.first},
+                                  width, to, counts));
+    counts->tokens = bytes.count / width;
+    return TALLY_OK;
+}
+
 static tally_status build(void *context, size_t unit, void **workspace,
                           tally_unit_writer *to)
 {
     const split_files *p = context;
-    const tally_windows *w = p->windows;
-    const tally_file_range *range = tally_input_range(&w->input, unit);
-    const tally_unit *file = &w->input.file[range->files.first];
-    const size_t width = ((const tally_token_file *)p->layouts.at)->width;
-    const size_t n =
-        tally_min(range->end + w->length * width, file->bytes) - range->first;
-    TALLY_SCOPED void *tokens = tally_allocate(n, 1);
+    const tally_file_range *range = tally_input_range(&p->windows->input, unit);
+    const tally_unit *file = &p->windows->input.file[range->files.first];
+    const tally_token_file *layout =
+        (const tally_token_file *)p->layouts.at + range->files.first;
     tally_window_counts counts = {0};
 
     (void)workspace;
-    if (!tokens) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of tokens", n);
-    TALLY_TRY(tally_read_at(file->path, range->first, tokens, n));
-    TALLY_TRY(tally_windows_write(w, p->tokens,
-                                  (tally_block_array){tokens, n, true, range->first},
-                                  width, to, &counts));
-    counts.tokens = (range->end - range->first) / width;
+    if (range->kind == TALLY_BYTE_RANGE)
+        TALLY_TRY(write_tokens(p, file,
+                               (tally_span){range->first, range->end - range->first},
+                               true, to, &counts));
+    for (size_t i = 0; range->kind == TALLY_WHOLE_FILES && i < range->files.count;
+         i++) {
+        tally_window_counts more = {0};
+
+        TALLY_TRY(write_tokens(
+            p, &file[i],
+            (tally_span){layout[i].offset, file[i].bytes - layout[i].offset}, false, to,
+            &more));
+        tally_window_counts_add(&counts, &more);
+    }
     tally_strbuf_add(tally_unit_summary(to), &counts, sizeof counts);
     return TALLY_OK;
+}
+
+static bool find_file(void *context, size_t unit, size_t i, char *path)
+{
+    return tally_input_file(&((split_files *)context)->windows->input, unit, i, path);
 }
 
 static tally_status read_split(tally_source *s, tally_split split, uint64_t unit_bytes,
@@ -131,6 +162,7 @@ static tally_status read_split(tally_source *s, tally_split split, uint64_t unit
     split_files *p = &t->split[split];
     const tally_file_list *files = w->input.files;
     const size_t limit = s->classes ? s->classes : TALLY_TOKENS_MOST;
+    uint64_t grouped_bytes = 0;
 
     *p = (split_files){o, &t->tokens, w};
     TALLY_TRY(tally_group_once("token files 1", TALLY_PER_HOST,
@@ -139,12 +171,16 @@ static tally_status read_split(tally_source *s, tally_split split, uint64_t unit
     if (p->layouts.n != files->count * sizeof(tally_token_file))
         return TALLY_FAIL(FILE, "the files of %s changed while they were listed",
                           o->train);
-    for (size_t i = 0; i < files->count; i++)
-        divide_file(w, i, ((const tally_token_file *)p->layouts.at)[i], unit_bytes);
-    TALLY_TRY(tally_windows_prepare(s, split,
-                                    (tally_store_input){"token files 1",
-                                                        settings + (uint64_t)o->dtype,
-                                                        .build = build, .context = p}));
+    for (size_t i = 0; i < files->count; i++) {
+        if (w->input.groups_files && 2 * w->input.file[i].bytes <= w->input.unit_bytes)
+            tally_ranges_add_file(&w->input.ranges, &w->input, i, &grouped_bytes);
+        else
+            divide_file(w, i, ((const tally_token_file *)p->layouts.at)[i], unit_bytes);
+    }
+    TALLY_TRY(tally_windows_prepare(
+        s, split,
+        (tally_store_input){"token files 1", settings + (uint64_t)o->dtype,
+                            .build = build, .context = p, .file = find_file}));
     const char *name = files->count == 1 ? *files->path : o->train;
 
     if (w->counts.largest >= limit)
@@ -220,7 +256,7 @@ static tally_status open(tally_source *s)
     TALLY_TRY(tally_parts_find(&t->files, paths, ".bin"));
     tally_windows_begin(t->of, o->length, o->stride);
     for (size_t i = 0; i < 3; i++)
-        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files.of[i]));
+        TALLY_TRY(tally_input_open(&t->of[i].input, &t->files.of[i], s->schema));
     const uint64_t recorded = tally_recorded_unit_bytes(s->schema, &t->of->input);
     const uint64_t unit_bytes = recorded ? recorded : t->of->input.unit_bytes;
 
@@ -234,7 +270,8 @@ static tally_status open(tally_source *s)
     snprintf(ids, sizeof ids, "{\"tokens\":\"ids\",\"count\":%zu}", s->classes);
     TALLY_SCOPED char *schema = t->tokens.count ? tally_tokens_print(&t->tokens) : NULL;
 
-    return tally_schema_record_units(s, t->tokens.count ? schema : ids, unit_bytes);
+    return tally_schema_record_units(s, t->tokens.count ? schema : ids, &t->of->input,
+                                     unit_bytes);
 }
 
 static void close(tally_source *s)

@@ -15,6 +15,7 @@
 #include "data/json.h"
 #include "data/order/order.h"
 #include "data/rows/version.h"
+#include "data/units/grouping.h"
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
@@ -54,8 +55,10 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
         tally_spec_has_key(run->options->data, "templates"))
         json_object_del(json_object_get(schema, "chat_settings"), "adopted");
     /* It reads texts by today's rules, but holds out the images that the older one did. */
-    if (!run->resume && !run->like && !json_object_get(schema, "picture"))
+    if (!run->resume && !run->like && !json_object_get(schema, "picture")) {
         tally_reader_set_version(schema);
+        tally_schema_set_groups_files(schema);
+    }
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }

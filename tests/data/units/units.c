@@ -5,6 +5,8 @@
 #include "data/detect.h"
 #include "data/scratch.h"
 #include "data/sequences.h"
+#include "data/tabular/blocks/statistics.h"
+#include "data/units/grouping.h"
 #include "support/expect.h"
 #include "support/golden.h"
 
@@ -271,4 +273,117 @@ Test(units, wrong_token_files_are_refused)
                 MISMATCH, "--data.dtype");
     expect_fail(open_data(&s, "tokenized:length=9000,train", "a.bin", NULL, NULL),
                 FORMAT, "use a smaller --data.length");
+}
+
+/* ---- many small files ---- */
+
+enum { PARTS = TALLY_UNGROUPED_FILES_MAX + 1 };
+
+static void write_part(const char *extension, int i, const char *text)
+{
+    char name[32];
+
+    snprintf(name, sizeof name, "p%04d.%s", i, extension);
+    scratch_write(name, text, strlen(text));
+}
+
+/* A run of 0.7 has the same schema without the key, and a unit for each file. */
+static void expect_grouped(const char *source, const char *pattern, const char *note)
+{
+    tally_source s, resumed, older;
+
+    setenv("TALLY_CACHE", scratch_path(""), 1);
+    setenv("TALLY_CACHE_MIN", "20k", 1);
+    expect_ok(open_data(&s, source, pattern, "64", NULL));
+    cr_assert(units_of(&s) > 1 && units_of(&s) < PARTS / 2, "%zu units", units_of(&s));
+    cr_assert(strstr(s.note, note) != NULL, "%s", s.note);
+    expect_ok(open_data(&resumed, source, pattern, "64", s.schema));
+    cr_assert(resumed.hash == s.hash && units_of(&resumed) == units_of(&s));
+    cr_assert_str_eq(resumed.schema, s.schema);
+    json_auto_t *schema = json_loads(s.schema, JSON_ALLOW_NUL, NULL);
+
+    cr_assert(json_object_del(schema, "groups_files") == 0);
+    char *text = json_dumps(schema, JSON_COMPACT);
+
+    expect_ok(open_data(&older, source, pattern, "64", text));
+    cr_assert(eq(sz, units_of(&older), PARTS));
+    cr_assert_str_eq(older.schema, text);
+    expect_same(&s, &older);
+    free(text);
+    tally_source_close(&older);
+    tally_source_close(&resumed);
+    tally_source_close(&s);
+}
+
+Test(units, small_parts_of_a_table_are_grouped)
+{
+    tally_source s;
+    char text[128];
+
+    for (int i = 0; i < PARTS; i++) {
+        if (i % 2)
+            snprintf(text, sizeof text, "y,town,x\nb,t%d,%d.5\n%s", i % 3, i,
+                     i == 701 ? "a,t1\n" : "");
+        else
+            snprintf(text, sizeof text, "x,town,y\n%d.25,t%d,a\n%s,t0,b\n", i % 9,
+                     i % 5, i == 500 ? "" : "0.5");
+        write_part("csv", i, text);
+    }
+    expect_grouped("csv:label=y,train", "p*.csv", "p0701.csv: line 3 has 2 fields");
+    write_part("csv", 902, "x,town,y\n1,t0,a\noops,t0,a\n");
+    expect_fail(open_data(&s, "csv:label=y,train", "p*.csv", "64", NULL), FORMAT,
+                "p0902.csv: line 3");
+}
+
+Test(units, small_parts_of_other_data_are_grouped)
+{
+    tally_source s;
+    char text[128];
+
+    for (int i = 0; i < PARTS; i++) {
+        snprintf(text, sizeof text, "{\"text\": \"this is part %d\"}\n", i);
+        write_part("jsonl", i, text);
+        snprintf(text, sizeof text, "%d 1:%d.5 3:0.125\n1 2:%d\n", i % 2, i, i % 7);
+        write_part("svm", i, text);
+        snprintf(text, sizeof text, "a\1b\1%c\1d\1e\1%c\1g\1h\1i\1j\1", 'a' + i % 20,
+                 'a' + i % 7);
+        write_part("bin", i, text);
+    }
+    expect_grouped("jsonl:vocabulary=260,train", "p*.jsonl", "1025 examples");
+    expect_grouped("libsvm:train", "p*.svm", "2050 rows");
+    expect_grouped("tokenized:length=4,dtype=uint16,train", "p*.bin",
+                   "10250 training tokens");
+    write_part("svm", 902, "1 1:1\n0.5 1:1\n");
+    expect_fail(open_data(&s, "libsvm:regression=false,train", "p*.svm", "64", NULL),
+                FORMAT, "p0902.svm: line 2");
+}
+
+/* ---- the categories of several hosts ---- */
+
+/* Host h has the categories from h * shift on. */
+static double count_union(int hosts, int each, int shift)
+{
+    tally_distinct_union all = {0};
+
+    for (int h = 0; h < hosts; h++) {
+        tally_category_sketch own = {0};
+
+        for (int i = h * shift; i < h * shift + each; i++)
+            tally_category_sketch_add(
+                &own, tally_category_hash((const char *)&i, sizeof i), 1);
+        const tally_distinct_sketch sketch = tally_distinct_sketch_of(&own, each);
+
+        tally_distinct_union_add(&all, &sketch);
+    }
+    return tally_distinct_union_count(&all);
+}
+
+Test(units, hosts_count_their_categories_without_sending_them)
+{
+    for (int each = 3; each < 100000; each *= 5) {
+        cr_assert(each == (int)count_union(8, each, 0));
+        for (int shift = each / 3; shift <= each; shift += 2 * each / 3)
+            cr_assert(fabs(count_union(8, each, shift) / (each + 7 * shift) - 1) < 0.25,
+                      "%d, %d", each, shift);
+    }
 }

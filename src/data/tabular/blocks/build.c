@@ -131,13 +131,14 @@ static void add_column(tally_strbuf *out, const builder *b, const tally_csv_slot
 {
     const tally_csv_values *v = &b->reader.csv.values;
     const tally_column *c = s->to;
-    tally_csv_gaps *gaps = &v->gaps[s->column];
+    const tally_csv_gaps *gaps = &v->gaps[s->column];
     category_counts *counts = b->counts[s->place];
     tally_column_head head;
 
     memset(&head, 0, sizeof head);
     head.base = v->frame->base[s->place];
     head.categories = v->learns ? (uint32_t)c->words.count : 0;
+    head.word_file = b->reader.word_file[s->column];
     head.is_category = c->kind == TALLY_CATEGORY;
     head.has_gaps = gaps->missing || gaps->words || gaps->unknown;
     head.is_full = counts && c != &v->schema->target && c->words.count == c->words.most;
@@ -145,7 +146,6 @@ static void add_column(tally_strbuf *out, const builder *b, const tally_csv_slot
     head.mark = c->mark;
     memcpy(head.unit, c->unit, strlen(c->unit));
     tally_strbuf_add(out, &head, sizeof head);
-    gaps->place.file = gaps->place.unit = NULL;
     if (head.has_gaps) tally_strbuf_add(out, gaps, sizeof *gaps);
     if (!v->learns) return;
     add_categories(out, &c->words, counts, head.is_full);
@@ -160,7 +160,7 @@ static void write_summary(builder *b, tally_strbuf *out)
 {
     tally_unit_reader *u = &b->reader;
     const tally_csv_values *v = &u->csv.values;
-    const tally_unit_counts counts = {.hash = tally_unit_reader_hash(u),
+    const tally_unit_counts counts = {.hash = u->hash,
                                       .rows = v->rows,
                                       .incomplete = b->incomplete,
                                       .lines = tally_unit_reader_lines(u),

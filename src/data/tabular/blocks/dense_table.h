@@ -21,6 +21,7 @@ typedef struct tally_dense_table {
     const char *known;          /* the schema that the source was given, or NULL */
     tally_example_files files;
     tally_unit *file[3];  /* their sizes and stamps */
+    bool groups_files;    /* units/grouping.h */
     bool has_pipe;        /* one of them is standard input */
     uint64_t bytes;       /* of all files */
     uint64_t large_bytes; /* from which the store uses the disk */

@@ -52,7 +52,7 @@ typedef struct tally_table_job {
     tally_dense_table *table;
     tally_split split;
     uint64_t unit_bytes, block_bytes;
-    bool divides_text, is_private;
+    bool divides_text, groups_files, is_private;
 
     tally_table_plan *plan; /* NULL: the units are read with table->schema */
     size_t plan_bytes;

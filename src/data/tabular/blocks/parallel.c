@@ -9,10 +9,12 @@
 
 #include "data/tabular/blocks/parallel.h"
 
+#include "base/file.h"
 #include "data/blocks/group.h"
 #include "data/io/file_name.h"
 #include "data/rows/version.h"
 #include "data/tabular/blocks/job.h"
+#include "data/units/grouping.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,12 +38,13 @@ static uint64_t split_bytes(const tally_dense_table *t, tally_split split)
     return bytes;
 }
 
-static char *print_schema(const tally_schema *schema, json_int_t input_bytes)
+static char *print_schema(const tally_dense_table *t, json_int_t input_bytes)
 {
-    TALLY_SCOPED char *text = tally_schema_print(schema);
+    TALLY_SCOPED char *text = tally_schema_print(&t->schema);
     json_auto_t *json = text ? json_loads(text, 0, NULL) : NULL;
 
     json_object_set_new(json, "input_bytes", json_integer(input_bytes));
+    if (t->groups_files) tally_schema_set_groups_files(json);
     return json_dumps(json, JSON_COMPACT);
 }
 
@@ -85,6 +88,15 @@ static void close_job(tally_table_job **job)
     *job = NULL;
 }
 
+static bool find_file(void *context, size_t unit, size_t i, char *path)
+{
+    const tally_table_job *j = context;
+    const tally_table_range *r = (const tally_table_range *)j->ranges.at + unit;
+
+    return i <= r->more_files &&
+           !tally_path(path, "%s", tally_table_job_paths(j, r)[i]);
+}
+
 static tally_status open_store(tally_table_job *j)
 {
     TALLY_TRY(tally_table_job_divide(j));
@@ -96,7 +108,8 @@ static tally_status open_store(tally_table_job *j)
                                .count = count,
                                .build = tally_table_build,
                                .close_workspace = tally_table_close_workspace,
-                               .context = j};
+                               .context = j,
+                               .file = find_file};
 
     if (!units) return TALLY_FAIL(MEMORY, "no memory for %zu units", count);
     input.settings = XXH3_64bits_withSeed(j->schema, strlen(j->schema),
@@ -109,6 +122,9 @@ static tally_status open_store(tally_table_job *j)
         units[i] =
             (tally_unit){file->path, range[i].first, range[i].bytes,
                          XXH3_64bits_withSeed(layout, sizeof layout, file->stamp)};
+        for (size_t k = 1; k <= range[i].more_files; k++)
+            units[i].stamp = XXH3_64bits_withSeed(&file[k].stamp, sizeof file->stamp,
+                                                  units[i].stamp);
         input.bytes += range[i].bytes * tally_table_expansion(file->path);
     }
     if (count && range->kind == TALLY_RANGE_ROW_GROUPS)
@@ -180,6 +196,8 @@ static tally_status read_split(tally_dense_table *t, tally_source *s, tally_spli
     j->unit_bytes = tally_unit_bytes(bytes);
     j->block_bytes = tally_block_bytes(bytes);
     j->divides_text = true;
+    j->groups_files = t->groups_files &&
+                      tally_files_are_grouped(tally_dense_table_files(t, split)->count);
     if (t->schema.count)
         j->schema = tally_arena_adopt(&j->memory, tally_schema_print(&t->schema));
     else
@@ -190,10 +208,10 @@ static tally_status read_split(tally_dense_table *t, tally_source *s, tally_spli
 
 /* ---- the table ---- */
 
-static bool equals(const tally_schema *schema, json_int_t input_bytes,
+static bool equals(const tally_dense_table *t, json_int_t input_bytes,
                    const json_t *known)
 {
-    TALLY_SCOPED char *text = print_schema(schema, input_bytes);
+    TALLY_SCOPED char *text = print_schema(t, input_bytes);
     json_auto_t *inferred = text ? json_loads(text, 0, NULL) : NULL;
 
     return json_equal(inferred, known);
@@ -209,7 +227,7 @@ static tally_status read_training_set(tally_dense_table *t, tally_source *s,
     if (json_integer_value(json_object_get(known, "input_bytes")) == input_bytes) {
         const tally_status status = read_split(t, s, TALLY_TRAIN);
 
-        if (!status && equals(&t->schema, input_bytes, known)) return TALLY_OK;
+        if (!status && equals(t, input_bytes, known)) return TALLY_OK;
         if (status && !tally_group_may_retry(status) && status != TALLY_OPTION)
             return status;
         tally_error_clear();
@@ -226,11 +244,12 @@ tally_status tally_table_open_parallel(tally_dense_table *t, tally_source *s)
     const json_int_t input_bytes =
         tally_group_get()->local ? 0 : (json_int_t)split_bytes(t, TALLY_TRAIN);
 
+    t->groups_files = tally_schema_groups_files(t->known);
     TALLY_TRY(read_training_set(t, s, input_bytes));
     TALLY_TRY(read_split(t, s, TALLY_VALIDATE));
     TALLY_TRY(read_split(t, s, TALLY_TEST));
     free(s->schema);
-    s->schema = print_schema(&t->schema, input_bytes);
+    s->schema = print_schema(t, input_bytes);
     return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
 

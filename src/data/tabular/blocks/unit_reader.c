@@ -8,6 +8,7 @@
 #include "base/text.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -114,7 +115,7 @@ static tally_status next_of_groups(tally_unit_reader *u, bool *found)
 
     if (u->row == u->arrow->rows) {
         TALLY_TRY(tally_arrow_next(u->arrow));
-        u->hash += hash_batch(u->arrow);
+        u->cell_hash += hash_batch(u->arrow);
         u->row = 0;
     }
     *found = u->arrow->rows > 0;
@@ -168,20 +169,19 @@ static tally_status open_file(tally_unit_reader *u)
     return tally_row_reader_open(file, NULL);
 }
 
-tally_status tally_unit_reader_open(tally_unit_reader *u)
+static tally_status begin_file(tally_unit_reader *u)
 {
     const tally_table_job *j = u->job;
     tally_schema *schema = j->plan ? &u->learned : &j->table->schema;
     tally_row_reader *file = &u->csv.values.file;
 
     u->csv = (tally_csv_reader){j->table->options,
-                                tally_table_job_file(j, u->range)->path,
+                                tally_table_job_paths(j, u->range)[u->file],
                                 true,
                                 tally_dense_table_part(j->table, j->split),
                                 .seed = 1,
                                 .is_partial = true};
     if (u->range->kind == TALLY_RANGE_TEST_ARRAYS) u->csv.part = TALLY_PART_OTHER;
-    if (j->plan) TALLY_TRY(tally_table_job_schema(j, schema));
     file->request = tally_csv_request(u->csv.options, schema);
     file->unusable = &u->unusable;
     TALLY_TRY(open_file(u));
@@ -206,21 +206,24 @@ tally_status tally_unit_reader_open(tally_unit_reader *u)
     return TALLY_OK;
 }
 
-tally_status tally_unit_reader_next(tally_unit_reader *u, bool *found)
+tally_status tally_unit_reader_open(tally_unit_reader *u)
 {
-    return u->range->kind == TALLY_RANGE_ROW_GROUPS
-               ? next_of_groups(u, found)
-               : tally_csv_reader_next(&u->csv, found);
+    if (u->job->plan) TALLY_TRY(tally_table_job_schema(u->job, &u->learned));
+    TALLY_TRY(begin_file(u));
+    u->word_file =
+        tally_allocate(u->csv.values.schema->count + 1, sizeof *u->word_file);
+    return u->word_file ? TALLY_OK
+                        : TALLY_FAIL(MEMORY, "no memory to read %s", u->csv.path);
 }
 
-uint64_t tally_unit_reader_hash(tally_unit_reader *u)
+static uint64_t hash_file(tally_unit_reader *u)
 {
     const tally_table_range *r = u->range;
     const tally_row_reader *file = &u->csv.values.file;
     const tally_matrix *a = &u->csv.matrix;
     const size_t row = a->features * a->x.size;
 
-    if (r->kind == TALLY_RANGE_ROW_GROUPS) return u->hash;
+    if (r->kind == TALLY_RANGE_ROW_GROUPS) return u->cell_hash;
     if (r->kind == TALLY_RANGE_ARRAY_ROWS)
         return XXH3_64bits(a->x.values + r->first * row, (r->end - r->first) * row);
     uint64_t hash = tally_csv_reader_hash(&u->csv);
@@ -230,8 +233,66 @@ uint64_t tally_unit_reader_hash(tally_unit_reader *u)
     return hash;
 }
 
+/* The summary names no path, so the places in this file get its number. */
+static void end_file(tally_unit_reader *u)
+{
+    const tally_csv_values *v = &u->csv.values;
+    const uint64_t hash = hash_file(u);
+
+    u->hash = u->file ? XXH3_64bits_withSeed(&hash, sizeof hash, u->hash) : hash;
+    while (u->unusable_before < u->unusable.places.count &&
+           u->unusable_before < TALLY_NAMES_KEPT)
+        u->unusable_file[u->unusable_before++] = u->file;
+    for (size_t k = 0; k <= v->schema->count; k++) {
+        if (v->gaps[k].place.file) u->word_file[k] = (uint32_t)u->file;
+        v->gaps[k].place.file = v->gaps[k].place.unit = NULL;
+    }
+}
+
+/* The frame and the counts continue. */
+static tally_status next_file(tally_unit_reader *u)
+{
+    tally_csv_values *v = &u->csv.values;
+    const tally_csv_values before = *v;
+    const tally_frame frame = u->frame;
+
+    v->gaps = NULL;
+    tally_csv_reader_close(&u->csv);
+    u->frame = (tally_frame){0};
+    u->file++;
+    const tally_status status = begin_file(u);
+
+    tally_frame_close(&u->frame);
+    u->frame = frame;
+    free(v->gaps);
+    v->gaps = before.gaps;
+    v->rows = before.rows;
+    v->totals = before.totals;
+    v->missing = before.missing;
+    v->unknown = before.unknown;
+    v->file.dialect.transcoded |= before.file.dialect.transcoded;
+    v->file.counts.around += before.file.counts.around;
+    v->file.counts.headers += before.file.counts.headers;
+    v->file.counts.empty += before.file.counts.empty;
+    return status;
+}
+
+tally_status tally_unit_reader_next(tally_unit_reader *u, bool *found)
+{
+    for (;;) {
+        TALLY_TRY(u->range->kind == TALLY_RANGE_ROW_GROUPS
+                      ? next_of_groups(u, found)
+                      : tally_csv_reader_next(&u->csv, found));
+        if (*found) return TALLY_OK;
+        end_file(u);
+        if (u->file == u->range->more_files) return TALLY_OK;
+        TALLY_TRY(next_file(u));
+    }
+}
+
 void tally_unit_reader_close(tally_unit_reader *u)
 {
+    free(u->word_file);
     tally_csv_reader_close(&u->csv);
     tally_schema_close(&u->learned);
     tally_frame_close(&u->frame);

@@ -15,21 +15,24 @@ typedef struct tally_unit_reader {
     tally_schema learned; /* with a plan: the unit's own categories */
     tally_frame frame;
     tally_unusable_rows unusable;
-    size_t unusable_file[TALLY_NAMES_KEPT]; /* of its first places, among the unit's */
     tally_stream head; /* of a divided text; the dialect points into it */
+
+    /* Files count from the unit's first. */
+    size_t file;
+    size_t unusable_file[TALLY_NAMES_KEPT],
+        unusable_before; /* of the first places; before this file */
+    uint32_t *word_file; /* owned; by column: of tally_csv_gaps.place */
+    uint64_t hash;       /* of the files that have ended, whatever the schema */
 
     size_t row;                    /* in the Arrow batch */
     tally_strbuf cell;             /* one of its values as text */
     double marker_min, marker_max; /* of the numbers that mean missing */
-    uint64_t hash;
+    uint64_t cell_hash;
 } tally_unit_reader;
 
 /* These fail as the functions of csv_parse.h.  In a range of bytes, lines count from its start. */
 tally_status tally_unit_reader_open(tally_unit_reader *u);
 tally_status tally_unit_reader_next(tally_unit_reader *u, bool *found);
-
-/* After the last row: a hash of the input, whatever the schema. */
-uint64_t tally_unit_reader_hash(tally_unit_reader *u);
 
 /* After the last row: the lines of a range of bytes; otherwise 0. */
 size_t tally_unit_reader_lines(const tally_unit_reader *u);

@@ -4,12 +4,13 @@
  *     Parquet, Arrow            consecutive row groups
  *     .npy                      ranges of rows
  *     anything else             the whole file
+ *     many small files          consecutive ones of the same kind
  *
  * The hash and the sample order of stored runs depend on this division. */
 
-#include "data/blocks/group.h"
 #include "data/io/file_name.h"
 #include "data/tabular/blocks/job.h"
+#include "data/units/grouping.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -129,11 +130,28 @@ static tally_status find_extent(const tally_table_job *j, tally_table_range *r)
     return TALLY_OK;
 }
 
+/* Adds a whole file to the last range, if that can take it. */
+static bool join_last(tally_strbuf *ranges, const tally_table_range *r,
+                      uint64_t unit_bytes)
+{
+    if (!ranges->n) return false;
+    tally_table_range *last = (tally_table_range *)((char *)ranges->at + ranges->n) - 1;
+
+    if (last->kind != r->kind || last->end ||
+        last->file + last->more_files + 1 != r->file ||
+        !tally_unit_takes_file(last->bytes, r->bytes, unit_bytes))
+        return false;
+    last->bytes += r->bytes;
+    last->more_files++;
+    return true;
+}
+
 static tally_status divide_file(tally_table_job *j, size_t i, tally_strbuf *out)
 {
     const tally_unit *file = &j->table->file[j->split][i];
     const uint64_t min = HEAD_BYTES + UNIT_BYTES_PER_COLUMN * j->table->schema.count;
-    const uint64_t count = file->bytes / (j->unit_bytes > min ? j->unit_bytes : min);
+    const uint64_t unit_bytes = j->unit_bytes > min ? j->unit_bytes : min,
+                   count = file->bytes / unit_bytes;
     tally_table_range r = {TALLY_RANGE_FILE, i, .bytes = file->bytes};
 
     if (tally_file_is_arrow(file->path)) r.kind = TALLY_RANGE_ROW_GROUPS;
@@ -142,7 +160,7 @@ static tally_status divide_file(tally_table_job *j, size_t i, tally_strbuf *out)
     if (count > 1) TALLY_TRY(find_extent(j, &r));
     if (count > 1 && r.kind != TALLY_RANGE_FILE)
         add_ranges(out, r, count);
-    else
+    else if (!j->groups_files || !join_last(out, &r, unit_bytes))
         tally_strbuf_add(out, &r, sizeof r);
     return TALLY_OK;
 }
@@ -181,8 +199,9 @@ static tally_status compute(void *context, tally_strbuf *out)
 
 tally_status tally_table_job_divide(tally_table_job *j)
 {
-    const uint64_t seed = XXH3_64bits_withSeed(j->schema, strlen(j->schema),
-                                               2 * j->unit_bytes + j->divides_text);
+    const uint64_t seed = XXH3_64bits_withSeed(
+        j->schema, strlen(j->schema),
+        4 * j->unit_bytes + 2 * (uint64_t)j->groups_files + j->divides_text);
 
     j->ranges.n = 0;
     TALLY_TRY(tally_group_once("table units 2", TALLY_PER_HOST,
