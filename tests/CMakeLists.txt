@@ -217,6 +217,7 @@ tally_program_test(block-exchange TIER ci IN sanitize SECONDS 15)
 tally_program_test(block-async TIER ci IN sanitize SECONDS 15)
 tally_program_test(host-files TIER ci IN sanitize SECONDS 15)
 tally_program_test(private-rows TIER ci USES strace SECONDS 30)
+tally_program_test(lost-cache TIER ci SECONDS 15)
 tally_program_test(memory-limit TIER ci)
 tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
   train/local/bowls.c train/local/federated.c train/local/streaming.c train/local/golden.c IN double)

@@ -8,6 +8,7 @@
 #include "base/system/rank_report.h"
 #include "base/text.h"
 #include "cli/launch/words.h"
+#include "data/blocks/mappings.h"
 #include "kernels/machine/affinity.h"
 #include "parallel/plugin/plugins.h"
 #include "tools/console/command.h"
@@ -107,6 +108,13 @@ static void fill_standard_streams(void)
             return; /* there is no /dev/null */
 }
 
+static void end_for_lost_data(tally_status status)
+{
+    cli_failure_print(&(cli_failure){0});
+    if (tally_rank_reports_exit()) tally_rank_report(RANK_EXITED, (int)status);
+    _exit((int)status);
+}
+
 int main(int count, char **words)
 {
     const char *backtrace = getenv("TALLY_BACKTRACE");
@@ -121,6 +129,7 @@ int main(int count, char **words)
     for (int i = 1; i < count; i++)
         failure.backtrace |= strcmp(words[i], "--backtrace") == 0;
     signal(SIGXFSZ, SIG_IGN); /* a write past the limit fails with a sentence instead */
+    tally_mappings_on_loss(end_for_lost_data);
     tally_status status = plugins_finish(run(&failure, count - 1, words + 1));
     if (!status && (fflush(stdout) != 0 || ferror(stdout)))
         status = TALLY_FAIL(FILE, "cannot write to standard output");

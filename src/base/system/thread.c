@@ -8,6 +8,7 @@ int tally_thread_start(pthread_t *thread, const pthread_attr_t *attributes,
     sigset_t all, before;
 
     sigfillset(&all);
+    sigdelset(&all, SIGBUS);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int code = pthread_create(thread, attributes, body, context);
     pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -4,7 +4,8 @@
  *
  * The folder belongs to the user, because the data folder may be read-only or someone else's.
  * A file is renamed into place when it is complete, so processes and hosts share the folder
- * without locks, and a killed one leaves no partial file.  Any file may be removed at any time. */
+ * without locks, and a killed one leaves no partial file.  Any file may be removed at any time,
+ * even one that is mapped: see mappings.c. */
 
 #include "data/blocks/cache.h"
 

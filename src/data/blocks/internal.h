@@ -83,10 +83,9 @@ struct tally_block_store {
     size_t *block_near; /* the block of row i << shift */
     int shift;
 
-    pthread_mutex_t lock;  /* for the first use of a block */
-    tally_strbuf mappings; /* of files: store_mapping */
-    void *workspace;       /* for units that are built on demand */
-    size_t next_unit;      /* the first that this workspace can build */
+    pthread_mutex_t lock; /* for the first use of a block */
+    void *workspace;      /* for units that are built on demand */
+    size_t next_unit;     /* the first that this workspace can build */
     read_ahead ahead;
 };
 

@@ -8,6 +8,7 @@
 #include "base/system/thread.h"
 #include "data/blocks/excerpt.h"
 #include "data/blocks/hosts.h"
+#include "data/blocks/mappings.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -54,41 +55,147 @@ static void release_pages(const void *at, size_t bytes)
     advise(start, end - start, MADV_DONTNEED);
 }
 
-/* ---- mapping, under the store's lock ---- */
+/* ---- cache files, under the store's lock ---- */
 
-/* Closes the file. */
-static tally_status map_file(tally_block_store *s, int file, size_t bytes, char **at)
+/* Returns the unit's file, or -1 if that is missing or has another record. */
+static int open_cached(const tally_block_store *s, size_t unit)
 {
-    store_mapping m = {mmap(NULL, bytes, PROT_READ, MAP_SHARED, file, 0), bytes};
-    const int error = errno;
-
-    close(file);
-    if (m.at == MAP_FAILED)
-        return TALLY_FAIL(
-            MEMORY,
-            "cannot map %zu more bytes of data: %s; see ulimit -v and vm.max_map_count",
-            bytes, strerror(error));
-    madvise(m.at, bytes, MADV_RANDOM);
-    tally_strbuf_add(&s->mappings, &m, sizeof m);
-    if (s->mappings.failed) store_unmap(&m);
-    *at = m.at;
-    return tally_strbuf_status(&s->mappings);
-}
-
-static tally_status map_if_cached(tally_block_store *s, size_t unit)
-{
-    unit_state *u = &s->unit[unit];
-    const unit_record *expected = u->record.at;
+    const tally_strbuf *expected = &s->unit[unit].record;
     TALLY_SCOPED_STRBUF record = {0};
     int file;
 
     if (!s->index.on_disk || !tally_cache_load(&s->cache, s->key[unit], &record, &file))
-        return TALLY_OK;
-    u->is_file =
-        record.n == expected->size && memcmp(record.at, expected, record.n) == 0;
-    if (u->is_file) return map_file(s, file, expected->data_bytes, &u->data);
+        return -1;
+    if (record.n == expected->n && memcmp(record.at, expected->at, record.n) == 0)
+        return file;
     close(file);
-    return TALLY_OK;
+    return -1;
+}
+
+static tally_status build_again(tally_block_store *s, size_t unit)
+{
+    if (unit < s->next_unit) store_close_workspace(s, &s->workspace);
+    s->next_unit = unit + 1;
+    const tally_data_group *group = tally_group_set(NULL);
+    const tally_status status = store_build_unit(s, unit, &s->workspace);
+
+    tally_group_set(group);
+    return status;
+}
+
+static tally_status refuse_cache(const tally_block_store *s)
+{
+    return TALLY_FAIL(
+        FILE, "a file in %s differs from what was just written; the disk may be faulty",
+        s->cache.folder);
+}
+
+/* ---- lost files (mappings.h) ---- */
+
+/* Readers do not verify a block twice, so this verifies all.  It reads them in a way that can fail. */
+static bool has_blocks(int file, const unit_record *record)
+{
+    TALLY_SCOPED_STRBUF bytes = {0};
+
+    for (const block_record *r = record->block; r < record->block + record->blocks;
+         r++) {
+        bytes.n = 0;
+        if (r->bytes &&
+            (!tally_strbuf_extend(&bytes, r->bytes) ||
+             pread(file, bytes.at, r->bytes, (off_t)r->offset) != (ssize_t)r->bytes ||
+             XXH3_64bits(bytes.at, r->bytes) != r->checksum))
+            return false;
+    }
+    return true;
+}
+
+static tally_status copy_blocks(excerpt_writer *w, const excerpt_source *from,
+                                const unit_record *kept)
+{
+    TALLY_SCOPED_STRBUF bytes = {0};
+
+    for (size_t i = 0; i < kept->blocks; i++) {
+        if (!kept->block[i].rows) continue;
+        bytes.n = 0;
+        if (!tally_strbuf_extend(&bytes, kept->block[i].bytes) ||
+            !excerpt_source_read(from, &w->whole->block[i], bytes.at))
+            return TALLY_FAIL(FILE, "cannot read a block that was just prepared");
+        TALLY_TRY(excerpt_add(w, i, bytes.at));
+    }
+    return excerpt_commit(w);
+}
+
+/* The host that has sent the blocks is not listening any more, so this one builds their unit. */
+static tally_status write_excerpt_again(tally_block_store *s, size_t excerpt)
+{
+    const size_t unit = excerpt - excerpt_of(s, 0);
+    __attribute__((cleanup(excerpt_discard))) excerpt_writer w = {0};
+    excerpt_source from;
+
+    TALLY_TRY(build_again(s, unit));
+    TALLY_TRY(excerpt_begin(&w, s, unit));
+    excerpt_source_open(&from, s, unit);
+    const tally_status status = copy_blocks(&w, &from, s->unit[excerpt].record.at);
+
+    excerpt_source_close(&from);
+    return status;
+}
+
+/* Another job or rank may have replaced the file by an equal one. */
+static tally_status remap(tally_block_store *s, size_t unit, char *at, size_t bytes)
+{
+    const unit_state *u = &s->unit[unit];
+
+    for (int attempt = 0; !u->memory.at; attempt++) {
+        const int file = open_cached(s, unit);
+
+        if (file >= 0 && has_blocks(file, u->record.at))
+            return store_remap_file(at, bytes, file);
+        if (file >= 0) close(file);
+        if (attempt == ATTEMPTS) return refuse_cache(s);
+        TALLY_TRY(unit < s->input.count ? build_again(s, unit)
+                                        : write_excerpt_again(s, unit));
+    }
+    return store_remap_copy(at, bytes, u->memory.at);
+}
+
+/* While a run opens its data, it withholds the messages itself. */
+static tally_status withhold(const tally_block_store *s, tally_status status)
+{
+    return s->is_private && !tally_hosts_are_private()
+               ? tally_hosts_withhold_error(status)
+               : status;
+}
+
+static tally_status restore_data(tally_block_store *s, size_t unit, char *at,
+                                 size_t bytes)
+{
+    pthread_mutex_lock(&s->lock);
+    const tally_status status = remap(s, unit, at, bytes);
+    pthread_mutex_unlock(&s->lock);
+    return withhold(s, status);
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter) */
+static tally_status restore_input(tally_block_store *s, size_t unit, char *at,
+                                  size_t bytes)
+{
+    (void)at, (void)bytes;
+    return withhold(s, store_input_changed(s, unit));
+}
+
+/* ---- mapping, under the store's lock ---- */
+
+static tally_status map_if_cached(tally_block_store *s, size_t unit)
+{
+    unit_state *u = &s->unit[unit];
+    const int file = open_cached(s, unit);
+
+    if (file < 0) return TALLY_OK;
+    u->is_file = true;
+    return store_map_file(s, unit, file,
+                          ((const unit_record *)u->record.at)->data_bytes, restore_data,
+                          &u->data);
 }
 
 /* damaged: a mapping of the unit that has failed a checksum, or NULL. */
@@ -99,13 +206,8 @@ static tally_status map_data(tally_block_store *s, size_t unit, const char *dama
     if (!u->data) TALLY_TRY(map_if_cached(s, unit));
     if (u->data && u->data != damaged) return TALLY_OK;
     u->data = NULL;
-    if (unit < s->next_unit) store_close_workspace(s, &s->workspace);
-    s->next_unit = unit + 1;
-    const tally_data_group *group = tally_group_set(NULL);
-    const tally_status status = store_build_unit(s, unit, &s->workspace);
-
-    tally_group_set(group);
-    return status || u->data ? status : map_if_cached(s, unit);
+    TALLY_TRY(build_again(s, unit));
+    return u->data ? TALLY_OK : map_if_cached(s, unit);
 }
 
 static bool has_path(const tally_block_store *s, size_t unit, const char *path)
@@ -127,7 +229,7 @@ static tally_status map_input(tally_block_store *s, size_t unit)
         close(file);
         return store_input_changed(s, unit);
     }
-    TALLY_TRY(map_file(s, file, (size_t)info.st_size, &at));
+    TALLY_TRY(store_map_file(s, unit, file, (size_t)info.st_size, restore_input, &at));
     while (unit && has_path(s, unit - 1, path))
         unit--;
     for (; has_path(s, unit, path); unit++) {
@@ -219,22 +321,13 @@ static tally_status load(tally_block_store *s, size_t block)
         pthread_mutex_unlock(&s->lock);
         return status;
     }
-    return TALLY_FAIL(
-        FILE, "a file in %s differs from what was just written; the disk may be faulty",
-        s->cache.folder);
+    return refuse_cache(s);
 }
 
 tally_status tally_store_seek_block(tally_block_store *s, size_t block, tally_cursor *c)
 {
     assert(block < s->index.blocks);
-    if (!s->block[block].ready) {
-        const tally_status status = load(s, block);
-
-        if (status)
-            return s->is_private && !tally_hosts_are_private()
-                       ? tally_hosts_withhold_error(status)
-                       : status;
-    }
+    if (!s->block[block].ready) TALLY_TRY(withhold(s, load(s, block)));
     *c = (tally_cursor){.array = s->block[block].array,
                         .rows = s->index.block[block].rows,
                         .block = block,

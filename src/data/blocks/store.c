@@ -2,6 +2,7 @@
 
 #include "data/blocks/excerpt.h"
 #include "data/blocks/extents.h"
+#include "data/blocks/mappings.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -63,14 +64,12 @@ void tally_block_store_close(tally_block_store *s)
     store_stop_reading(s);
     tally_extents_forget(s);
     store_close_workspace(s, &s->workspace);
-    for (size_t i = 0; i < s->mappings.n / sizeof(store_mapping); i++)
-        store_unmap((store_mapping *)s->mappings.at + i);
+    store_unmap_files(s);
     for (size_t i = 0; i < s->input.count; i++) {
         store_unmap(&s->unit[i].memory);
         tally_strbuf_close(&s->unit[i].record);
         tally_strbuf_close(&s->unit[excerpt_of(s, i)].record);
     }
-    tally_strbuf_close(&s->mappings);
     tally_strbuf_close(&s->unit_infos);
     tally_strbuf_close(&s->block_infos);
     tally_shared_array_close(&s->shared);

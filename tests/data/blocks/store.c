@@ -1,7 +1,9 @@
 /* store.c — the block store in one process: reuse, repair, limits and failures. */
 
+#include "base/system/thread.h"
 #include "data/blocks/extents.h"
 #include "data/blocks/group.h"
+#include "data/blocks/mappings.h"
 #include "data/io/private.h"
 #include "data/progress.h"
 #include "data/scratch.h"
@@ -13,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -186,6 +189,112 @@ Test(store, damaged_and_missing_files_are_rebuilt)
     expect_ok(tally_store_complete(store, (size_t[]){0, 1, BLOCKS}, 3, &(uint64_t){0}));
     cr_assert(builds == 2);
     expect_ok(read_all());
+}
+
+/* Its pages then raise SIGBUS, like those of a file that another NFS client has removed. */
+static int lose(const char *path)
+{
+    return truncate(path, 0) || unlink(path);
+}
+
+static int replace(const char *path)
+{
+    char bytes[8192];
+    const int old = open(path, O_RDWR);
+    const ssize_t n = read(old, bytes, sizeof bytes);
+
+    if (unlink(path) || ftruncate(old, 0) || close(old)) return 1;
+    const int fresh = creat(path, 0600);
+
+    return n == sizeof bytes || write(fresh, bytes, (size_t)n) != n || close(fresh);
+}
+
+static void *read_on_thread(void *status)
+{
+    *(tally_status *)status = read_all();
+    return NULL;
+}
+
+Test(store, a_mapped_file_that_is_lost_is_restored_under_its_readers)
+{
+    tally_status status[3];
+    pthread_t thread[3];
+    tally_cursor c = {0};
+
+    expect_ok(reopen());
+    expect_ok(read_all());
+    builds = 0;
+    for_files(replace);
+    expect_ok(read_all());
+    cr_assert(builds == 0);
+    expect_ok(tally_store_seek(store, 1234, &c));
+    for_files(lose);
+    cr_assert(1234 == ((const volatile uint64_t *)c.array[0].at)[c.row]);
+    for (size_t i = 0; i < 3; i++)
+        cr_assert(tally_thread_start(&thread[i], NULL, read_on_thread, &status[i]) ==
+                  0);
+    for (size_t i = 0; i < 3; i++)
+        cr_assert(pthread_join(thread[i], NULL) == 0 && !status[i]);
+    cr_assert(builds == UNITS);
+}
+
+Test(store, a_lost_file_that_cannot_be_written_again_goes_to_memory)
+{
+    struct rlimit before;
+
+    unsetenv("TALLY_CACHE");
+    setenv("XDG_CACHE_HOME", scratch_path(""), 1);
+    cr_assert(mkdir(scratch_path("tally"), 0700) == 0 &&
+              symlink("..", scratch_path("tally/blocks")) == 0);
+    expect_ok(reopen());
+    expect_ok(read_all());
+    cr_assert(for_files(lose) > 0);
+    signal(SIGXFSZ, SIG_IGN);
+    getrlimit(RLIMIT_FSIZE, &before);
+    setrlimit(RLIMIT_FSIZE, &(struct rlimit){1000, before.rlim_max});
+    const tally_status status = read_all();
+
+    setrlimit(RLIMIT_FSIZE, &before);
+    expect_ok(status);
+    expect_ok(read_all());
+    cr_assert(eq(sz, for_files(NULL), 0));
+    cr_assert(unlink(scratch_path("tally/blocks")) == 0 &&
+              rmdir(scratch_path("tally")) == 0);
+}
+
+static void end_with(tally_status status)
+{
+    scratch_close();
+    _exit(strstr(tally_error_sentence(), "has changed") ? (int)status : 1);
+}
+
+Test(store, a_lost_file_whose_input_has_changed_ends_with_a_message,
+     .exit_code = TALLY_MISMATCH)
+{
+    tally_mappings_on_loss(end_with);
+    expect_ok(reopen());
+    expect_ok(read_all());
+    for_files(lose);
+    first_value++;
+    expect_ok(read_all());
+}
+
+static void exit_with_signal(int number)
+{
+    scratch_close();
+    _exit(number);
+}
+
+Test(store, other_faults_reach_the_handler_of_the_program, .exit_code = SIGBUS)
+{
+    scratch_write("empty", "", 0);
+    const volatile char *beyond =
+        mmap(NULL, 1, PROT_READ, MAP_SHARED, open(scratch_path("empty"), O_RDONLY), 0);
+
+    signal(SIGBUS, exit_with_signal);
+    expect_ok(reopen());
+    expect_ok(read_all());
+    cr_assert(beyond[0] == 0);
 }
 
 Test(store, input_that_changes_during_a_run_is_an_error)
