@@ -1,7 +1,7 @@
 /* shuffle.c — shuffles a range of training samples while few of its blocks are in memory.
  *
  *     lane        one of L contiguous parts of the range, of equal size
- *     window      W blocks of a lane, from a permutation of its blocks that is new in each epoch
+ *     window      W consecutive blocks of a lane, which begins at another block in each epoch
  *     position q  sample q / L of lane reverse_bits(q mod L); a window's samples are permuted
  *
  * Reversing the bits spreads any consecutive positions evenly over the lanes.  A batch is sorted by
@@ -20,7 +20,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-enum { MIN_LANES = 64, MAX_LANES = 1024, BLOCKS_PER_LANE = 256 };
+enum { MIN_LANES = 64, MAX_LANES = 1024, BLOCKS_PER_LANE = 256, MIN_WINDOW_BLOCKS = 4 };
 
 /* Of all windows together.  As much again is read ahead. */
 static const double default_window = 0.05, min_window_bytes = 0x1p22,
@@ -58,11 +58,15 @@ struct order_shuffle {
 
 /* ---- the windows of a lane ---- */
 
+/* Consecutive dealt blocks are spread evenly over the input, so their order is only rotated. */
 static const order_block *block_of(const order_shuffle *s, const lane *l,
                                    uint64_t epoch, uint64_t i)
 {
-    return l->block + tally_random_permute(s->options.seed, TALLY_FOR_SHARDS,
-                                           epoch * s->lanes + l->phase, l->blocks, i);
+    const uint64_t drawn = tally_random_permute(s->options.seed, TALLY_FOR_SHARDS,
+                                                epoch * s->lanes + l->phase, l->blocks,
+                                                s->options.keeps_units ? i : 0);
+
+    return l->block + (s->options.keeps_units ? drawn : (drawn + i) % l->blocks);
 }
 
 static tally_span blocks_of(const lane *l, size_t window)
@@ -288,18 +292,22 @@ static size_t count_blocks(const order_split *train, tally_span range)
            1;
 }
 
-static double window_fraction(const order_split *train, double given)
+static double window_fraction(const order_split *train, const shuffle_options *options)
 {
     const double bytes = (double)train->bytes + 1;
+    const double min = options->keeps_units
+                           ? 0
+                           : MIN_LANES * MIN_WINDOW_BLOCKS / (double)train->blocks;
 
-    if (given > 0) return given;
-    return fmin(fmax(default_window * bytes, min_window_bytes), max_window_bytes) /
+    if (options->window > 0) return options->window;
+    return fmin(fmax(fmax(default_window, min) * bytes, min_window_bytes),
+                max_window_bytes) /
            bytes;
 }
 
 static void open_lanes(order_shuffle *s, const order_split *train, uint64_t first)
 {
-    const double fraction = fmin(window_fraction(train, s->options.window), 1);
+    const double fraction = fmin(window_fraction(train, &s->options), 1);
 
     for (size_t i = 0; i < s->lanes; i++) {
         lane *l = &s->lane[i];

@@ -5,7 +5,7 @@
 const tally_option shards_block_options[] = {
     TALLY_OPTION(
         REAL, shards_blocks, window, "0", "[0, 1]",
-        "fraction of the data that is shuffled together; 0: a twentieth, from 4 MiB to 1 GiB"),
+        "fraction of the data that is shuffled together; 0: a twentieth, from 4 MiB and 256 blocks to 1 GiB"),
     TALLY_END,
 };
 
