@@ -341,8 +341,11 @@ static void print_summary(const job *j, const predict_input *r)
 {
     const predict_counts *n = &r->counts;
     const size_t skipped = n->skipped_lines + n->skipped;
+    const tally_passage warnings = tally_strbuf_text(&r->warnings);
     char text[4096];
 
+    for (size_t at = 0; at < warnings.n; at += strlen(warnings.at + at) + 1)
+        cli_say(stderr, "tally: warning: ", warnings.at + at);
     if (j->quiet && skipped)
         fprintf(stderr, "tally: warning: no prediction for %zu skipped %s%s\n", skipped,
                 n->skipped ? "file" : "line", tally_text_plural(skipped));

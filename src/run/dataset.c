@@ -14,9 +14,11 @@
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "data/blocks/group.h"
+#include "data/files/record.h"
 #include "data/json.h"
 #include "data/shared_source.h"
 #include "data/source.h"
+#include "run/data/files.h"
 #include "run/data/loading.h"
 #include "run/internals.h"
 #include "run/setup/class_order.h"
@@ -56,6 +58,7 @@ static tally_status open_as(tally_run *run, const char *schema, char **loan)
 {
     const char *data = run->options->data;
 
+    if (tally_file_record_get()) tally_file_record_clear(tally_file_record_get());
     return loan ? tally_source_open_lending(&run->source, data, schema, loan)
                 : tally_source_open_as(&run->source, data, schema);
 }
@@ -140,6 +143,11 @@ static tally_status read_or_borrow(tally_run *run, const void *schema)
     return open_source(run, schema, NULL);
 }
 
+static tally_status open_recorded(tally_run *run, const void *schema)
+{
+    return run_files_open(run, read_or_borrow, schema);
+}
+
 static bool is_simulated(const tally_run *run)
 {
     return tally_provides(&run->comm->ops->about, NULL, "simulated_ranks");
@@ -152,7 +160,7 @@ static tally_status share(tally_run *run, tally_status status, const char *schem
     tally_comm *c = run->comm;
 
     if (c->rank == 0) {
-        status = run_loading(run, status, true, read_or_borrow, schema);
+        status = run_loading(run, status, true, open_recorded, schema);
         if (!status) common = tally_shared_source_create(&run->source);
         for (int to = 1; to < c->size; to++)
             TALLY_TRY(tally_send(c, to, LOAN_TAG, &common, sizeof common));
@@ -161,7 +169,7 @@ static tally_status share(tally_run *run, tally_status status, const char *schem
     TALLY_TRY(tally_receive(c, 0, LOAN_TAG, &common, sizeof common));
     if (status) return status;
     if (common) return tally_shared_source_attach(common, &run->source);
-    return open_source(run, schema, NULL);
+    return run_files_open(run, read_or_borrow, schema);
 }
 
 tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *schema)
@@ -169,5 +177,5 @@ tally_status tally_rows_open(tally_run *run, tally_status earlier, const char *s
     if (run->objective) return earlier; /* it needs none */
     if (is_simulated(run))
         return run->sourceless ? earlier : share(run, earlier, schema);
-    return run_loading(run, earlier, false, read_or_borrow, schema);
+    return run_loading(run, earlier, false, open_recorded, schema);
 }

@@ -27,6 +27,7 @@ typedef struct run_internals {
     run_task task;
     struct pipeline *pipeline;     /* owned; NULL: every rank has the whole model */
     struct run_features *features; /* owned; NULL: none are cached */
+    struct run_files *files;       /* owned; NULL: this rank has opened no data */
     struct tally_order *order;     /* owned; NULL: it does not follow the blocks */
     int *
         data_host; /* owned; under --shards local, whose files each rank has; else NULL */

@@ -29,6 +29,7 @@
 #include "run/config/unused.h"
 #include "run/config/validation.h"
 #include "run/data/blocks.h"
+#include "run/data/files.h"
 #include "run/data/full_batch.h"
 #include "run/data/order.h"
 #include "run/dataset.h"
@@ -276,6 +277,7 @@ static tally_status open_monitors(tally_run *run)
     tally_comm *c = run->comm;
 
     if (run_has_sharded_table(run)) job.served_weights = job.model->tensors->span.count;
+    job.files = run_internals_of(run)->files;
     TALLY_TRY(tally_identity_check(&job, imported ? run->w : NULL));
     c->patience = run->options->patience;
     TALLY_TRY(tally_stall_watch(&run_internals_of(run)->stall, job));
@@ -381,6 +383,7 @@ void tally_run_close(tally_run *run)
     auto_close_hosts(run);
     run_usage_close(run);
     if (run->learner) free(run_internals_of(run)->data_host);
+    if (run->learner) run_files_close(run_internals_of(run)->files);
     free(run_internals_of(run));
     tally_source_close(&run->source);
     tally_config_close(run);

@@ -13,6 +13,8 @@ const char tally_model_extensions[] =
 
 static const char compressed[] = ".gz .xz .lzma .bz2 .zst .lz4 .z .zip .7z .tar .tgz";
 
+const char tally_codec_extensions[] = ".gzip .zstd .bzip2";
+
 static const char formats[] =
     ".csv .tsv .json .jsonl .ndjson .html .htm .md .markdown .xml .yaml .yml .toml "
     ".xlsx .xlsm .xlsb .xls .ods .numbers .parquet .pq .feather .arrow .orc .avro .npy .npz "
@@ -42,7 +44,9 @@ bool tally_name_is_of(const char *path, const char *extensions)
     size_t length = strlen(path);
 
     return match(path, length, extensions) > 0 ||
-           match(path, length - match(path, length, compressed), extensions) > 0;
+           match(path, length - match(path, length, compressed), extensions) > 0 ||
+           match(path, length - match(path, length, tally_codec_extensions),
+                 extensions) > 0;
 }
 
 bool tally_name_is_compressed(const char *path)

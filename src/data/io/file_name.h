@@ -21,6 +21,9 @@ bool tally_name_is_compressed(const char *path);
 tally_status tally_name_check(const char *path, const char *extensions,
                               const char *what);
 
+/* Extensions that spell out a codec, as in a.parquet.gzip.  tally_name_is_of skips them too. */
+extern const char tally_codec_extensions[];
+
 /* Extensions of files with a model. */
 extern const char tally_model_extensions[];
 

@@ -12,6 +12,9 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "data/files/audit.h"
+#include "data/files/record.h"
+#include "data/files/split_words.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/note.h"
@@ -19,64 +22,22 @@
 #include "data/rows/metadata.h"
 #include "data/rows/partitions.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 
-typedef enum split {
-    TRAIN,
-    VALIDATION,
-    TEST,
-    UNNAMED,
-    UNUSED
-} split; /* extends tally_split */
-
-const char *const tally_split_words[] = {"training", "validation", "test"};
+typedef tally_named_split split;
 
 void tally_example_files_close(tally_example_files *f)
 {
     for (size_t i = 0; i < 3; i++)
         tally_file_list_close(&f->of[i]);
+    tally_file_list_close(&f->unread);
+    tally_file_list_close(&f->empty);
     json_decref(f->card);
 }
 
 /* ---- a folder ---- */
-
-/* By the last word of the path that names one. */
-static split split_of(const char *path, bool whole_names)
-{
-    static const struct {
-        const char *word;
-        split split;
-    } words[] = {
-        {"train",      TRAIN     },
-        {"training",   TRAIN     },
-        {"test",       TEST      },
-        {"testing",    TEST      },
-        {"eval",       TEST      },
-        {"evaluation", TEST      },
-        {"validation", VALIDATION},
-        {"valid",      VALIDATION},
-        {"val",        VALIDATION},
-        {"dev",        VALIDATION}
-    };
-
-    split found = UNNAMED;
-
-    for (const char *p = path; *p; p += *p != '\0') {
-        const char *word = p;
-
-        while (whole_names ? *p && !strchr("/.", *p) : isalpha((unsigned char)*p))
-            p++;
-        for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-            if (strlen(words[i].word) == (size_t)(p - word) &&
-                strncasecmp(word, words[i].word, (size_t)(p - word)) == 0)
-                found = words[i].split;
-    }
-    return found;
-}
 
 /* Whether a partition such as split=train divides the splits, unlike mode=train beside mode=bus. */
 static bool names_splits(const tally_file_list *l, size_t root, tally_passage key)
@@ -90,8 +51,8 @@ static bool names_splits(const tally_file_list *l, size_t root, tally_passage ke
         for (const char *rest = l->path[i] + root; tally_partition_next(&rest, &p);) {
             if (p.key.n != key.n || memcmp(p.key.at, key.at, key.n) != 0) continue;
             snprintf(value, sizeof value, "%.*s", (int)p.value.n, p.value.at);
-            if (split_of(value, false) == UNNAMED) return false;
-            has_train |= split_of(value, false) == TRAIN;
+            if (tally_split_of_path(value, false) == UNNAMED) return false;
+            has_train |= tally_split_of_path(value, false) == TRAIN;
         }
     return has_train;
 }
@@ -132,12 +93,15 @@ static void remove_partitions(const tally_file_list *l, const char *name,
     tally_text_append(to, TALLY_PATH_MOST, &used, "%s", name);
 }
 
-/* The length of a shard's path up to its first partition, its number or its UUID. */
+/* The length of a shard's path up to its first partition, its number or its UUID.  In a folder such as
+ * train/ the names of the files do not count. */
 static int stem_length(const char *path, const char *folder)
 {
     const char *name = strrchr(path, '/') + 1, *rest = path + strlen(folder);
     tally_partition p;
 
+    if (tally_split_folder_length(rest) == name - rest && name > rest)
+        return (int)(name - path);
     if (tally_partition_next(&rest, &p)) return (int)(p.value.at - path);
     return (int)((size_t)(name - path) + (strspn(name, "0123456789abcdef-") >= 32
                                               ? 0
@@ -171,20 +135,23 @@ static split find_split(const tally_example_files *f, const char *path,
     if (tally_shard_is_stale(path) || (listed && !json_object_get(listed, name)))
         return UNUSED;
     if (*tally_json_text_at(listed, name))
-        return split_of(tally_json_text_at(listed, name), false);
+        return tally_split_of_path(tally_json_text_at(listed, name), false);
     remove_partitions(all, name, plain);
     const char *slash = strrchr(plain, '/');
 
     snprintf(folders, sizeof folders, "%.*s", slash ? (int)(slash - plain) : 0, plain);
-    return split_of(folders, true) != UNNAMED ? split_of(folders, true)
-                                              : split_of(plain, all->are_documents);
+    return tally_split_of_path(folders, true) != UNNAMED
+               ? tally_split_of_path(folders, true)
+               : tally_split_of_path(plain, all->are_documents);
 }
 
 /* A split that is there in several formats is read in the most common one. */
-static void keep_one_format(const tally_file_list *all, split *of, split s)
+static tally_status keep_one_format(tally_example_files *f, const tally_file_list *all,
+                                    split *of, split s)
 {
-    static const char *const formats[] = {".parquet .pq", ".arrow .feather",
-                                          ".jsonl .ndjson .json", ".csv", ".tsv"};
+    static const char *const formats[] = {
+        (".parquet .pq " TALLY_RARE_PARQUET_EXTENSIONS), ".arrow .feather",
+        ".jsonl .ndjson .json", ".csv", ".tsv"};
     const char *best = NULL;
 
     for (size_t k = 0, max = 0; k < sizeof formats / sizeof *formats; k++) {
@@ -196,8 +163,12 @@ static void keep_one_format(const tally_file_list *all, split *of, split s)
         max = count;
         best = formats[k];
     }
-    for (size_t i = 0; best && i < all->count; i++)
-        if (of[i] == s && !tally_name_is_of(all->path[i], best)) of[i] = UNUSED;
+    for (size_t i = 0; best && i < all->count; i++) {
+        if (of[i] != s || tally_name_is_of(all->path[i], best)) continue;
+        of[i] = UNUSED;
+        TALLY_TRY(tally_file_list_add(&f->unread, all->path[i]));
+    }
+    return TALLY_OK;
 }
 
 static const char *name_in(const char *folder, const char *path)
@@ -205,7 +176,7 @@ static const char *name_in(const char *folder, const char *path)
     return path + strlen(folder) + (path[strlen(folder)] == '/');
 }
 
-/* role: the split for which the folder was named. */
+/* role: the split for which the folder was named; UNNAMED: it is the input of a prediction. */
 static tally_status choose_splits(tally_example_files *f, const tally_file_list *all,
                                   const char *folder, split role, bool is_legacy)
 {
@@ -218,15 +189,19 @@ static tally_status choose_splits(tally_example_files *f, const tally_file_list 
     for (size_t i = 0; i < all->count; i++) {
         const char *name = name_in(folder, all->path[i]);
 
-        of[i] = is_legacy ? split_of(name, all->are_documents)
+        of[i] = is_legacy ? tally_split_of_path(name, all->are_documents)
                           : find_split(f, all->path[i], name, all);
         count[of[i]]++;
         is_one_set |=
             strcmp(tally_json_text_at(json_object_get(f->card, "files"), name),
                    "train") == 0;
     }
+    f->is_train_unnamed = !count[TRAIN] && count[UNNAMED];
+    for (size_t i = 0; role == UNNAMED && f->is_train_unnamed && i < all->count; i++)
+        if (of[i] < UNNAMED && tally_split_word_is_inner(name_in(folder, all->path[i])))
+            of[i] = UNNAMED;
     for (split s = TRAIN; s < UNUSED && !is_legacy; s++)
-        keep_one_format(all, of, s);
+        TALLY_TRY(keep_one_format(f, all, of, s));
     if (is_legacy || !(count[TRAIN] + count[UNNAMED]))
         to[VALIDATION] = count[TEST] ? UNUSED : TEST;
     if (role == VALIDATION && count[VALIDATION] + count[TEST]) {
@@ -258,6 +233,9 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
     if (all->count == 0 && l.hidden.count)
         return TALLY_FAIL(FILE, "%s has only uncommitted parts, such as %s", folder,
                           name_in(folder, *l.hidden.path));
+    if (all->count == 0 && l.empty.count)
+        return TALLY_FAIL(FILE, "%s has only empty parts, such as %s", folder,
+                          name_in(folder, *l.empty.path));
     if (all->count == 0)
         return TALLY_FAIL(FILE, "%s has no %s files", folder,
                           extensions ? extensions
@@ -277,41 +255,73 @@ static tally_status find_in_folder(tally_example_files *f, const char *folder,
         tally_name_list_add(&f->left_out, name_in(folder, l.hidden.path[i]), NULL);
     for (size_t i = 0; l.shards.count && i < l.texts.count; i++)
         tally_name_list_add(&f->left_out, name_in(folder, l.texts.path[i]), NULL);
-    return choose_splits(f, all, folder, role, is_legacy);
+    TALLY_TRY(choose_splits(f, all, folder, role, is_legacy));
+    tally_file_list_sort(&l.others);
+    for (size_t i = 0; i < l.others.count; i++) {
+        tally_name_list_add(&f->left_out, name_in(folder, l.others.path[i]), NULL);
+        TALLY_TRY(tally_file_list_add(&f->unread, l.others.path[i]));
+    }
+    f->empty = l.empty;
+    l.empty = (tally_file_list){0};
+    return TALLY_OK;
 }
 
 /* ---- any path ---- */
 
-static tally_status find(tally_example_files *f, const char *path, split role,
+static tally_status list(tally_example_files *f, const char *path, split role,
                          const char *extensions, bool is_legacy)
 {
     struct stat facts;
     const bool exists = stat(path, &facts) == 0;
 
-    *f = (tally_example_files){0};
-    if (exists && S_ISDIR(facts.st_mode))
-        return find_in_folder(f, path, role, extensions, is_legacy);
-    if (exists || !strpbrk(path, "*?["))
-        return tally_file_list_add(&f->of[TRAIN], path);
+    *f = (tally_example_files){.has_parts = exists ? S_ISDIR(facts.st_mode)
+                                                   : strpbrk(path, "*?[") != NULL};
+    if (!f->has_parts) return tally_file_list_add(&f->of[TRAIN], path);
+    if (exists) return find_in_folder(f, path, role, extensions, is_legacy);
     const char *slash = memrchr(path, '/', strcspn(path, "*?[\\"));
 
     TALLY_TRY(tally_file_list_match(&f->of[TRAIN], path));
     return find_partitions(&f->of[TRAIN], slash ? (size_t)(slash - path) : 0);
 }
 
+/* New files may make a folder unreadable, which does not matter to a run that has recorded its own. */
+static tally_status find(tally_example_files *f, const char *path, split role,
+                         const char *extensions, bool is_legacy)
+{
+    const tally_status status = list(f, path, role, extensions, is_legacy);
+    tally_error error;
+    bool is_restored;
+
+    tally_error_save(&error);
+    TALLY_TRY(tally_file_record_restore(path, f->of, false, &is_restored));
+    if (is_restored || !status) {
+        tally_error_clear();
+        tally_files_audit(f);
+        return TALLY_OK;
+    }
+    tally_error_restore(&error);
+    return status;
+}
+
 static tally_status find_splits(tally_example_files *f, const char *const path[3],
                                 const char *extensions, bool is_legacy)
 {
     TALLY_TRY(find(f, path[TRAIN], TRAIN, extensions, is_legacy));
+    TALLY_TRY(tally_file_record_add(path[TRAIN], f->of,
+                                    1U << TRAIN |
+                                        (path[VALIDATION] ? 0 : 1U << VALIDATION) |
+                                        (path[TEST] ? 0 : 1U << TEST)));
     for (split s = VALIDATION; s <= TEST; s++) {
         __attribute__((cleanup(tally_example_files_close)))
         tally_example_files other = {0};
         split from = s;
+        unsigned examined = 1U << s;
 
         if (!path[s]) continue;
         TALLY_TRY(find(&other, path[s], s, extensions, is_legacy));
         while (from > TRAIN && !other.of[from].count)
-            from--;
+            examined |= 1U << --from;
+        TALLY_TRY(tally_file_record_add(path[s], other.of, examined));
         tally_file_list_close(&f->of[s]);
         f->of[s] = other.of[from];
         f->lacks_yaml |= other.lacks_yaml;
@@ -330,6 +340,12 @@ tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
                               const char *extensions)
 {
     return find_splits(f, path, extensions, false);
+}
+
+tally_status tally_input_parts_find(tally_example_files *f, const char *path,
+                                    const char *extensions)
+{
+    return find(f, path, UNNAMED, extensions, false);
 }
 
 void tally_example_files_describe(const tally_example_files *f, char *text,

@@ -5,37 +5,38 @@
 
 #include "tally/source.h"
 
+#include "data/files/list.h"
 #include "data/messages/name_list.h"
 
 #include <jansson.h>
 
-extern const char *const tally_split_words[3]; /* "training", "validation", "test" */
-
-/* A zeroed struct is empty. */
-typedef struct tally_file_list {
-    char **path; /* owned, as are the strings; sorted */
-    size_t count, capacity;
-    bool are_documents;   /* text files, each one example */
-    char partitions[512]; /* the keys of its KEY=VALUE folders, as in "year/month/" */
-} tally_file_list;
-
 typedef struct tally_example_files {
     tally_file_list of[3]; /* by tally_split */
     bool is_folder;
+    bool has_parts;           /* a path is a folder or a pattern */
     bool lacks_yaml;          /* to read its README.md */
-    tally_name_list left_out; /* its files of examples that are in no list */
+    tally_name_list left_out; /* its files that are in no list */
+    tally_file_list unread;   /* the paths of those that no description excludes, */
+    tally_file_list empty;    /* and of the parts that have 0 bytes */
+    bool is_train_unnamed;    /* no name says that the training files are such */
     json_t *card;             /* owned, or NULL: metadata.h */
 } tally_example_files;
 
 /* Finds the files of each split; the training set has at least one.  A split whose path is NULL
  * has those of the training folder.  is_legacy: version.h.  Close f also after a failure.  Returns
- * TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY. */
+ * TALLY_FILE, TALLY_FORMAT, TALLY_OPTION or TALLY_MEMORY.  A run that is continued gets the files
+ * that it has recorded (data/files/record.h). */
 tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
                                       bool is_legacy);
 
 /* The same for parts of another format.  extensions: such as ".npy .npz". */
 tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
                               const char *extensions);
+
+/* The same for the input of a prediction, in which ab_test_orders.csv beside orders.csv is no test
+ * set.  extensions may be NULL. */
+tally_status tally_input_parts_find(tally_example_files *f, const char *path,
+                                    const char *extensions);
 
 /* Whether a folder has such parts, and no images. */
 bool tally_folder_has_parts(const char *path, const char *extensions);

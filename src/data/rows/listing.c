@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "data/files/record.h"
 #include "data/io/file_name.h"
 #include "data/io/stream.h"
 #include "data/rows/table_log.h"
@@ -12,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -39,36 +41,6 @@ bool tally_file_is_arrow(const char *path)
             memcmp(head, "\xff\xff\xff\xff", 4) == 0);
 }
 
-/* ---- lists ---- */
-
-tally_status tally_file_list_add(tally_file_list *l, const char *path)
-{
-    TALLY_TRY(
-        tally_array_reserve(&l->path, &l->capacity, l->count + 1, sizeof *l->path));
-    l->path[l->count] = strdup(path);
-    if (!l->path[l->count]) return TALLY_FAIL(MEMORY, "no memory to list %s", path);
-    l->count++;
-    return TALLY_OK;
-}
-
-void tally_file_list_close(tally_file_list *l)
-{
-    for (size_t i = 0; i < l->count; i++)
-        free(l->path[i]);
-    free(l->path);
-    *l = (tally_file_list){0};
-}
-
-static int compare_paths(const void *a, const void *b)
-{
-    return strverscmp(*(char *const *)a, *(char *const *)b);
-}
-
-static void sort(tally_file_list *l)
-{
-    if (l->count) qsort(l->path, l->count, sizeof *l->path, compare_paths);
-}
-
 /* ---- a folder ---- */
 
 void tally_listing_close(tally_listing *l)
@@ -76,6 +48,8 @@ void tally_listing_close(tally_listing *l)
     tally_file_list_close(&l->shards);
     tally_file_list_close(&l->texts);
     tally_file_list_close(&l->hidden);
+    tally_file_list_close(&l->empty);
+    tally_file_list_close(&l->others);
 }
 
 /* Hidden, or a description of the data. */
@@ -86,6 +60,11 @@ static bool is_skipped(const char *name)
         "state.json", "cache-"};
 
     if (strncmp(name, "__", 2) == 0) return !strchr(name, '=');
+    /* license_plates.csv and the folder licenses/ are data. */
+    if (strncasecmp(name, "license", 7) == 0 && name[7] && name[7] != '.' &&
+        !tally_files_are_legacy())
+        return tally_name_ends_in(name, texts) ||
+               (!strchr(name, '.') && strncmp(name, "LICENSE", 7) == 0);
     for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
         if (strncasecmp(name, starts[i], strlen(starts[i])) == 0)
             return *starts[i] != 'c' || tally_name_ends_in(name, ".arrow");
@@ -102,9 +81,24 @@ static bool is_hidden(const char *path)
     return false;
 }
 
+/* Whether a.csv lies beside a.csv.gzip. */
+static bool has_unpacked_copy(const char *path)
+{
+    char copy[TALLY_PATH_MOST];
+
+    snprintf(copy, sizeof copy, "%.*s", (int)(strrchr(path, '.') - path), path);
+    return tally_file_exists(copy);
+}
+
 /* Hive, Trino and Athena write Parquet files without an extension. */
 static bool is_shard(const tally_listing *l, const char *path, const char *name)
 {
+    const bool is_rare = tally_name_ends_in(name, TALLY_RARE_PARQUET_EXTENSIONS);
+
+    if ((is_rare || tally_name_ends_in(name, tally_codec_extensions)) &&
+        (tally_files_are_legacy() || has_unpacked_copy(path)))
+        return false;
+    if (is_rare) return !l->extensions || strstr(l->extensions, ".parquet");
     if (l->extensions) return tally_name_is_of(name, l->extensions);
     return tally_name_is_of(name, shards) ||
            (!l->is_legacy && *name != '_' && !strchr(name, '.') &&
@@ -143,10 +137,15 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
                                                                             : NULL;
 
     l->has_image |= tally_name_ends_in(name, images);
-    if (!to) return TALLY_OK;
+    if (!to)
+        return l->is_probe || is_hidden(path + root)
+                   ? TALLY_OK
+                   : tally_file_list_add(&l->others, path);
     if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
     if (to == &l->shards && !l->is_legacy && is_hidden(path + root)) to = &l->hidden;
-    return is_empty(path, facts.st_size) ? TALLY_OK : tally_file_list_add(to, path);
+    if (is_empty(path, facts.st_size))
+        to = to == &l->shards && facts.st_size == 0 ? &l->empty : &l->others;
+    return tally_file_list_add(to, path);
 }
 
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
@@ -187,9 +186,10 @@ tally_status tally_listing_read(tally_listing *l, const char *folder)
         l->shards = l->hidden;
         l->hidden = (tally_file_list){0};
     }
-    sort(&l->shards);
-    sort(&l->texts);
-    sort(&l->hidden);
+    tally_file_list_sort(&l->shards);
+    tally_file_list_sort(&l->texts);
+    tally_file_list_sort(&l->hidden);
+    tally_file_list_sort(&l->empty);
     return TALLY_OK;
 }
 
@@ -242,7 +242,7 @@ tally_status tally_file_list_match(tally_file_list *l, const char *pattern)
         status = tally_file_list_add(l, matches.gl_pathv[i]);
     }
     globfree(&matches);
-    sort(l);
+    tally_file_list_sort(l);
     return status || l->count ? status
                               : TALLY_FAIL(FILE, "no file matches %s", pattern);
 }

@@ -5,6 +5,9 @@
 
 #include "data/rows/files.h"
 
+#define TALLY_RARE_PARQUET_EXTENSIONS                                                  \
+    ".parq .parquet.snappy .parquet.br .parquet.brotli"
+
 /* Set the first group in a zeroed struct. */
 typedef struct tally_listing {
     const char *extensions; /* of the shards; NULL: files of rows, and texts */
@@ -13,15 +16,15 @@ typedef struct tally_listing {
 
     tally_file_list shards, texts;
     tally_file_list hidden; /* shards such as _temporary/0/part-0.parquet */
+    tally_file_list empty;  /* shards of 0 bytes */
+    tally_file_list others; /* all other files but descriptions; none for a probe */
     bool has_image;
 } tally_listing;
 
 tally_status tally_listing_read(tally_listing *l, const char *folder);
 void tally_listing_close(tally_listing *l);
 
-tally_status tally_file_list_add(tally_file_list *l, const char *path);
 tally_status tally_file_list_match(tally_file_list *l, const char *pattern);
-void tally_file_list_close(tally_file_list *l);
 
 #define TALLY_SCOPED_LISTING __attribute__((cleanup(tally_listing_close))) tally_listing
 

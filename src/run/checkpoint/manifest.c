@@ -63,6 +63,7 @@ tally_status run_write_manifest(const tally_run *run)
     job_outline job = job_outline_of(run);
 
     job.flags = ((const settings *)run->config)->flags;
+    job.files = run_internals_of(run)->files;
     job.choice = &run_internals_of(run)->choice;
     job.has_dataset_objective = run_internals_of(run)->weighting.is_of_dataset;
     job.shares = run->learner->shares;

@@ -4,6 +4,7 @@
  *     "held_out": "1"      the seed of the validation split
  *     "blocks": "9f..."    in block order, the hash of the division into blocks
  *     "dealt": true        in block order, whether lanes have blocks of all files
+ *     "files": {...}       the list of files, which run/data/files.c reads and writes
  *
  * They are in the run's description, and so in each checkpoint.  Older runs lack them:
  * their tables are read as they were then, and their main seed made the split. */
@@ -19,6 +20,7 @@
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
+#include "run/data/files.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -100,5 +102,6 @@ tally_status tally_saved_schema_write(const job_outline *job, json_t *descriptio
     if (s->schema && *s->schema)
         bad |= json_object_set_new(description, "schema",
                                    json_loads(s->schema, JSON_REJECT_DUPLICATES, NULL));
+    bad |= !run_files_describe(job->files, description);
     return bad ? TALLY_FAIL(MEMORY, "no memory for the manifest") : TALLY_OK;
 }

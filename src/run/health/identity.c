@@ -18,6 +18,7 @@
 #include "parallel/plugin/plugins.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
+#include "run/data/files.h"
 #include "run/weights/hub.h"
 
 #include <stdio.h>
@@ -100,7 +101,9 @@ static bool contrast_programs(const identity *all, int r, char *sentence, size_t
     return true;
 }
 
-static bool contrast(const identity *all, int r, char *sentence, size_t most)
+/* files: how those of rank r differ, or "". */
+static bool contrast(const identity *all, int r, const char *files, char *sentence,
+                     size_t most)
 {
     const identity *a = &all[r], *b = &all[0];
     unsigned long long mine, theirs, hash, other;
@@ -122,9 +125,10 @@ static bool contrast(const identity *all, int r, char *sentence, size_t most)
         return false;
     }
     snprintf(sentence, most,
-             "%s has %s (%llu %s, %016llx) than %s (%llu %s, %016llx); start all "
+             "%s has %s (%llu %s, %016llx) than %s (%llu %s, %016llx)%s%s; start all "
              "ranks with the same model and data%s",
-             who, what, mine, unit, hash, whom, theirs, unit, other,
+             who, what, mine, unit, hash, whom, theirs, unit, other, *files ? ": " : "",
+             files,
              a->data != b->data && strcmp(a->host, b->host) != 0
                  ? ", or use --shards local"
                  : "");
@@ -234,12 +238,14 @@ static tally_status compare(const job_outline *job, const identity *all,
                             const char *options)
 {
     tally_comm *c = job->comm;
-    char sentence[768] = "";
+    char sentence[768] = "", files[256] = "";
 
     for (int r = 1; r < c->size; r++) {
         bool options_differ = all[r].options != all[0].options;
 
-        if (contrast(all, r, sentence, sizeof sentence))
+        if (all[r].data != all[0].data && all[r].build == all[0].build)
+            TALLY_TRY(run_files_contrast(job->files, c, r, files, sizeof files));
+        if (contrast(all, r, files, sentence, sizeof sentence))
             ; /* it says what */
         else if (options_differ)
             TALLY_TRY(settle_options(c, all, r, options, sentence, sizeof sentence));

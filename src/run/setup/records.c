@@ -7,6 +7,8 @@
 #include "run/checkpoint/model_copy.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rollback.h"
+#include "run/data/files.h"
+#include "run/data/order.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -42,8 +44,14 @@ static tally_status open_records(tally_run *run)
     const char *path = run->resume ? run->resume : run->options->out;
 
     if (!path) return tally_rollback_restore(run);
-    if (run->crew == run->comm) return open_folder(run, path);
-    return tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK);
+    TALLY_TRY(
+        run->crew == run->comm
+            ? open_folder(run, path)
+            : tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK));
+    return run_has_private_files(run)
+               ? tally_agree(run->comm,
+                             run_files_save_private(run_internals_of(run)->files, path))
+               : TALLY_OK;
 }
 
 tally_status run_open_records(tally_run *run)

@@ -3,9 +3,11 @@
 #include "tools/console/saved_run.h"
 
 #include "base/declaration.h"
+#include "base/mirror.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "run/data/loading.h"
 #include "run/setup/setup.h"
 #include "run/weights/adapter_folder.h"
@@ -156,10 +158,22 @@ static void print_progress(void *context, const char *message)
     cli_say(stderr, "", message);
 }
 
+/* The resolved options no longer tell test data that was typed from the run's own, whose files are recorded. */
+static tally_status repeat_if_typed(const launch *l, tally_run *run, const char *name)
+{
+    const setting *s = tally_settings_winner(l->given.config, name);
+
+    return s && s->origin > TALLY_FROM_MANIFEST
+               ? tally_run_set(run, name, tally_mirror_original(s->value))
+               : TALLY_OK;
+}
+
 static tally_status open_and_work(const launch *l, tally_run *run, tally_comm *c)
 {
     TALLY_TRY(cli_meet(c, l->parsed));
     TALLY_TRY(tally_config_take(run, l->options, NULL));
+    TALLY_TRY(repeat_if_typed(l, run, "data.test"));
+    TALLY_TRY(repeat_if_typed(l, run, "data.validation"));
     run->like = l->given.like;
     run_loading_report_to(print_progress);
     TALLY_TRY(tally_run_open(run, c));

@@ -1,6 +1,7 @@
 /* files.c — the files that the input of `tally predict` stands for. */
 
 #include "base/text.h"
+#include "data/files/record.h"
 #include "tools/predict/input.h"
 
 #include <fcntl.h>
@@ -27,7 +28,7 @@ tally_status predict_input_list(predict_input *r, const char *path,
     if (!extensions && !tally_folder_has_examples(path, true) &&
         tally_folder_has_parts(path, ".npy .npz"))
         extensions = ".npy .npz";
-    TALLY_TRY(tally_parts_find(&f, (const char *[3]){path}, extensions));
+    TALLY_TRY(tally_input_parts_find(&f, path, extensions));
     const tally_split split = f.of[TALLY_TEST].count ? TALLY_TEST : TALLY_TRAIN;
     const tally_file_list *l = &f.of[split];
 
@@ -44,6 +45,11 @@ tally_status predict_input_list(predict_input *r, const char *path,
     if (split == TALLY_TEST || f.of[TALLY_VALIDATE].count)
         tally_text_append(r->omissions, sizeof r->omissions, &used,
                           "; only the %s split of %s", tally_split_words[split], path);
+    if (split == TALLY_TEST && f.is_train_unnamed && tally_file_record_get())
+        tally_warnings_add(
+            &tally_file_record_get()->warnings,
+            "only the test files of %s are predicted; to predict %s too, name the files",
+            path, *f.of[TALLY_TRAIN].path);
     if (f.left_out.count)
         tally_text_append(r->omissions, sizeof r->omissions, &used, "; not read: %s",
                           tally_name_list_print(&f.left_out, 2, names));

@@ -7,6 +7,7 @@
 
 #include "tools/predict/input.h"
 
+#include "data/files/record.h"
 #include "data/image/decode/decode.h"
 #include "data/image/shards/probe.h"
 #include "data/io/file_name.h"
@@ -37,13 +38,22 @@ tally_status predict_input_open(predict_input *r, const predict_request *a)
     r->parts = 1;
     r->inner = calloc(1, r->reader->size);
     if (!r->inner) return TALLY_FAIL(MEMORY, "no memory for the input");
-    return r->reader->open(r, a);
+    tally_file_record record = {.is_kept = true};
+    tally_file_record *previous = tally_file_record_set(&record);
+    const tally_status status = r->reader->open(r, a);
+
+    tally_file_record_set(previous);
+    r->warnings = record.warnings;
+    record.warnings = (tally_strbuf){0};
+    tally_file_record_clear(&record);
+    return status;
 }
 
 void predict_input_close(predict_input *r)
 {
     if (r->inner) r->reader->close(r);
     free(r->inner);
+    tally_strbuf_close(&r->warnings);
     tally_schema_close(&r->schema);
     tally_file_list_close(&r->files);
 }

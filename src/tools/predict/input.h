@@ -66,7 +66,8 @@ struct predict_input {
     predict_counts counts;
     bool is_stdin, has_small_parts;
     bool is_silent; /* another rank reads the same samples, and prints the warnings */
-    char omissions[1024]; /* other files and folders, each part after "; " */
+    char omissions[1024];  /* other files and folders, each part after "; " */
+    tally_strbuf warnings; /* about the parts, each with its NUL */
     const predict_reader *reader;
     void *inner; /* owned */
 };

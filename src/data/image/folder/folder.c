@@ -11,7 +11,9 @@
 
 #include "base/allocation.h"
 #include "data/blocks/group.h"
+#include "data/files/record.h"
 #include "data/image/folder/labels.h"
+#include "data/rows/files.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -78,6 +80,40 @@ static void name_split_folders(tally_image_list *l, const tally_image_layout *la
             tally_name_list_add(&l->split_folders, layout->folder[split], NULL);
 }
 
+/* Removes the images that a continued run has not recorded.  Its list is in the same order. */
+static tally_status follow_record(tally_image_list *l)
+{
+    __attribute__((cleanup(tally_example_files_close)))
+    tally_example_files images = {0};
+    const char *slash = strcmp(l->root, "/") == 0 ? "" : "/";
+    const size_t root = strlen(l->root) + strlen(slash);
+    char path[TALLY_PATH_MOST];
+    size_t next[3] = {0}, kept = 0;
+    bool is_restored;
+
+    if (!tally_file_record_get()) return TALLY_OK;
+    for (size_t i = 0; i < l->count; i++) {
+        if (!l->file[i].looks_like_image) continue;
+        TALLY_TRY(
+            tally_path(path, "%s%s%s", l->root, slash, tally_image_list_name(l, i)));
+        TALLY_TRY(tally_file_list_add(&images.of[l->file[i].set], path));
+    }
+    TALLY_TRY(tally_file_record_restore(l->root, images.of, true, &is_restored));
+    for (size_t i = 0; i < l->count; i++) {
+        const tally_image_file *f = &l->file[i];
+        const tally_file_list *wanted = &images.of[f->set];
+
+        if (f->looks_like_image &&
+            (next[f->set] == wanted->count || strcmp(wanted->path[next[f->set]] + root,
+                                                     tally_image_list_name(l, i)) != 0))
+            continue;
+        next[f->set] += f->looks_like_image;
+        l->file[kept++] = *f;
+    }
+    l->count = kept;
+    return tally_file_record_add(l->root, images.of, TALLY_ALL_SPLITS);
+}
+
 static tally_status read_folder(tally_image_list *l, const char *root,
                                 const tally_folder_rules *rules)
 {
@@ -86,6 +122,7 @@ static tally_status read_folder(tally_image_list *l, const char *root,
     *l = (tally_image_list){0};
     TALLY_TRY(tally_image_layout_find(&layout, root, rules));
     TALLY_TRY(tally_image_list_read(l, root, &layout));
+    TALLY_TRY(follow_record(l));
     TALLY_TRY(label(l, &layout, rules));
     name_split_folders(l, &layout);
     if (rules->version < TALLY_LAYOUT_LABEL_FILES)
