@@ -11,9 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     const tally_passage head = {(const char *)bytes, count};
     tally_token_file f;
 
-    for (size_t width = 0; width <= 4; width += 2)
+    for (size_t width = 0; width <= 8; width = width ? 2 * width : 2)
         if (tally_token_file_parse(&f, "input", head, count, width) == TALLY_OK)
-            assert((f.width == 2 || f.width == 4) &&
+            assert((f.width == 2 || f.width == 4 || f.width == 8) &&
                    f.offset + f.count * f.width == count);
     return 0;
 }

@@ -1,6 +1,6 @@
 /* token_file.c — the token files of nanoGPT and llm.c.
  *
- *     nanoGPT    uint16 tokens; some forks write uint32
+ *     nanoGPT    uint16 tokens; some forks write uint32 or int64
  *     llm.c      256 int32: 20240520, 1, count, 0, ...; then uint16 tokens
  *                           20240801, 7, count, 0, ...; then uint32 tokens
  *
@@ -9,6 +9,7 @@
 #include "data/windows/token_file.h"
 
 #include "base/scalar.h"
+#include "data/files/record.h"
 #include "data/io/file.h"
 #include "data/io/file_name.h"
 #include "data/io/file_type.h"
@@ -40,17 +41,22 @@ static bool has_header(tally_passage head)
            word_at(head, 255) == 0;
 }
 
-/* No vocabulary has more than 2^19 tokens, and no text has a token below 8 in every other place. */
+/* No vocabulary has more than 2^19 tokens, and no text has a token below 8 in every other place.  A
+ * small negative number, such as a label of -100, tells nothing. */
 static size_t detect_width(tally_passage head, uint64_t size)
 {
-    uint64_t bits = 0;
+    const bool is_legacy = tally_files_are_legacy();
+    uint64_t half[2] = {0};
 
     for (size_t i = 0; i < head.n / 4; i++)
-        bits |= word_at(head, i);
-    return size % 4 == 0 && bits &&
-                   (bits >> 16 == 0 || (bits >> 19 == 0 && bits & 0xff00))
-               ? 4
-               : 2;
+        if (is_legacy || word_at(head, i) < UINT32_MAX - UINT8_MAX)
+            half[i % 2] |= word_at(head, i);
+    const uint64_t bits = half[0] | half[1];
+
+    if ((is_legacy && size % 4) || !bits ||
+        !(bits >> 16 == 0 || (bits >> 19 == 0 && bits & 0xff00)))
+        return 2;
+    return half[1] || is_legacy ? 4 : 8;
 }
 
 static tally_status parse_header(tally_token_file *f, const char *name,
@@ -89,8 +95,10 @@ tally_status tally_token_file_parse(tally_token_file *f, const char *name,
             FORMAT,
             "%s is %s, expected uncompressed tokens; --data.dtype uint16 reads it anyway",
             name, type.name);
-    if (!width) width = detect_width(head, size);
-    *f = (tally_token_file){0, width, size / width};
+    const size_t detected = detect_width(head, size);
+
+    if (!width) width = detected;
+    *f = (tally_token_file){0, width, size / width, detected};
     if (size % width == 0) return TALLY_OK;
     return TALLY_FAIL(FORMAT,
                       "%s has %" PRIu64

@@ -8,6 +8,7 @@
 typedef struct tally_token_file {
     uint64_t offset, width; /* of the tokens, in bytes */
     uint64_t count;
+    uint64_t detected_width; /* of a file without a header, whatever was asked for */
 } tally_token_file;
 
 /* Describes a file of `size` bytes by its first ones.  width: of a file without a header; 0

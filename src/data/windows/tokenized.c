@@ -1,12 +1,13 @@
 /* tokenized.c — files of token IDs for language modeling, as nanoGPT and llm.c prepare them.
  *
  * The files are read where they lie, and the block store keeps only their checksums, unless it groups
- * small ones.  No sample spans two files.
- *  Without a tokenizer the schema is {"tokens": "ids", "count": 50257}. */
+ * small ones or they are int64.  No sample spans two files.
+ * Without a tokenizer the schema is {"tokens": "ids", "count": 50257}. */
 
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/blocks/group.h"
+#include "data/files/record.h"
 #include "data/holdout.h"
 #include "data/io/file.h"
 #include "data/note.h"
@@ -17,11 +18,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 typedef struct tokenized {
     char *train, *test, *validation, *tokenizer, *pretrained;
     uint64_t vocabulary, length, stride;
-    int dtype; /* half the bytes of a token */
+    int dtype; /* a token has 2^dtype bytes; 0: they are detected */
 } tokenized;
 
 static const tally_option options[] = {
@@ -40,7 +42,7 @@ static const tally_option options[] = {
         "folder of a pretrained model whose tokenizer made them; default: that of --model"),
     TALLY_OPTION(COUNT, tokenized, vocabulary, "0", "[0, 4194304]",
                  "vocabulary size without a tokenizer; 0: the largest token + 1"),
-    TALLY_OPTION(CHOICE, tokenized, dtype, "auto", "auto|uint16|uint32",
+    TALLY_OPTION(CHOICE, tokenized, dtype, "auto", "auto|uint16|uint32|int64",
                  "type of the tokens in a file without a header"),
     TALLY_OPTION(COUNT, tokenized, length, "0", "[0, 1000000]",
                  "sequence length in tokens; 0: the model's context length, or 64"),
@@ -63,6 +65,11 @@ typedef struct token_data {
     tally_tokens tokens; /* empty without a tokenizer */
 } token_data;
 
+static const char *type_name(uint64_t width)
+{
+    return width == 2 ? "uint16" : width == 4 ? "uint32" : "int64";
+}
+
 static tally_status read_layouts(void *context, tally_strbuf *out)
 {
     const split_files *p = context;
@@ -72,13 +79,14 @@ static tally_status read_layouts(void *context, tally_strbuf *out)
     for (size_t i = 0; i < files->count; i++) {
         const uint64_t before = layout.width;
 
-        TALLY_TRY(tally_token_file_read(&layout, files->path[i],
-                                        2 * (size_t)p->options->dtype));
+        TALLY_TRY(tally_token_file_read(
+            &layout, files->path[i],
+            p->options->dtype ? (size_t)1 << p->options->dtype : 0));
         if (i && layout.width != before)
-            return TALLY_FAIL(FORMAT,
-                              "%s has uint%" PRIu64
-                              " tokens, unlike %s; --data.dtype names the type",
-                              files->path[i], 8 * layout.width, *files->path);
+            return TALLY_FAIL(
+                FORMAT,
+                "%s has %s tokens, unlike %s; convert it, or name the type of all with --data.dtype",
+                files->path[i], type_name(layout.width), *files->path);
         tally_strbuf_add(out, &layout, sizeof layout);
     }
     return TALLY_OK;
@@ -99,6 +107,17 @@ static void divide_file(tally_windows *w, size_t file, tally_token_file layout,
                          bytes);
 }
 
+/* int64 becomes uint32, in place.  What does not fit is outside every vocabulary. */
+static void narrow(void *tokens, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t token = (uint32_t)tally_min(
+            tally_unsigned_at((const uint8_t *)tokens + 8 * i, 8, true), UINT32_MAX);
+
+        memcpy((char *)tokens + 4 * i, &token, sizeof token);
+    }
+}
+
 /* Writes the samples that start in bytes [first, end) of a file. */
 static tally_status write_tokens(const split_files *p, const tally_unit *file,
                                  tally_span bytes, bool in_place, tally_unit_writer *to,
@@ -112,9 +131,13 @@ static tally_status write_tokens(const split_files *p, const tally_unit *file,
 
     if (!tokens) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of tokens", n);
     TALLY_TRY(tally_read_at(file->path, bytes.first, tokens, n));
-    TALLY_TRY(tally_windows_write(w, p->tokens,
-                                  (tally_block_array){tokens, n, in_place, bytes.first},
-                                  width, to, counts));
+    const bool is_narrowed = width == 8;
+    const tally_block_array array = {tokens, is_narrowed ? n / 2 : n,
+                                     in_place && !is_narrowed, bytes.first};
+
+    if (is_narrowed) narrow(tokens, n / width);
+    TALLY_TRY(
+        tally_windows_write(w, p->tokens, array, tally_min(width, 4), to, counts));
     counts->tokens = bytes.count / width;
     return TALLY_OK;
 }
@@ -165,9 +188,10 @@ static tally_status read_split(tally_source *s, tally_split split, uint64_t unit
     uint64_t grouped_bytes = 0;
 
     *p = (split_files){o, &t->tokens, w};
-    TALLY_TRY(tally_group_once("token files 1", TALLY_PER_HOST,
-                               tally_input_key(&w->input, (uint64_t)o->dtype),
-                               read_layouts, p, &p->layouts));
+    TALLY_TRY(tally_group_once(
+        "token files 2", TALLY_PER_HOST,
+        tally_input_key(&w->input, 2 * (uint64_t)o->dtype + tally_files_are_legacy()),
+        read_layouts, p, &p->layouts));
     if (p->layouts.n != files->count * sizeof(tally_token_file))
         return TALLY_FAIL(FILE, "the files of %s changed while they were listed",
                           o->train);
@@ -177,6 +201,7 @@ static tally_status read_split(tally_source *s, tally_split split, uint64_t unit
         else
             divide_file(w, i, ((const tally_token_file *)p->layouts.at)[i], unit_bytes);
     }
+    if (files->count) settings += ((const tally_token_file *)p->layouts.at)->width << 8;
     TALLY_TRY(tally_windows_prepare(
         s, split,
         (tally_store_input){"token files 1", settings + (uint64_t)o->dtype,
@@ -221,18 +246,37 @@ static tally_status open_tokenizer(tally_source *s, tally_tokens *t)
     return TALLY_OK;
 }
 
+static void warn_of_width(tally_source *s)
+{
+    const token_data *t = s->inner;
+
+    for (size_t split = 0; split < 3; split++)
+        for (size_t i = 0; i < t->files.of[split].count; i++) {
+            const tally_token_file *f =
+                (const tally_token_file *)t->split[split].layouts.at + i;
+
+            if (f->detected_width <= f->width) continue;
+            tally_note_warn(
+                s, "%s seems to have %s tokens, but is read as %s; check --data.dtype",
+                t->files.of[split].path[i], type_name(f->detected_width),
+                type_name(f->width));
+            return;
+        }
+}
+
 static void summarize(tally_source *s)
 {
     const token_data *t = s->inner;
     const tally_token_file *first = t->split[TALLY_TRAIN].layouts.at;
     size_t used = 0;
 
-    tally_text_append(s->note, sizeof s->note, &used,
-                      "%" PRIu64 " training tokens as uint%" PRIu64
-                      ", vocabulary size %zu, sequence length %zu",
-                      t->of[TALLY_TRAIN].counts.tokens, 8 * first->width, s->classes,
-                      s->features);
+    tally_text_append(
+        s->note, sizeof s->note, &used,
+        "%" PRIu64 " training tokens as %s, vocabulary size %zu, sequence length %zu",
+        t->of[TALLY_TRAIN].counts.tokens, type_name(first->width), s->classes,
+        s->features);
     tally_example_files_describe(&t->files, s->note, sizeof s->note, &used);
+    warn_of_width(s);
     if (!t->tokens.count && !s->schema)
         tally_note_warn(
             s,

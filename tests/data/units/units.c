@@ -211,7 +211,7 @@ static void write_tokens(const char *name, size_t width, uint32_t magic, uint32_
 
     if (magic) tally_strbuf_add(&bytes, header, sizeof header);
     for (size_t i = 0; i < ROWS; i++)
-        tally_strbuf_add(&bytes, &(uint32_t){token_at(i, width)}, width);
+        tally_strbuf_add(&bytes, &(uint64_t){token_at(i, width)}, width);
     scratch_write(name, bytes.at, bytes.n);
 }
 
@@ -254,6 +254,23 @@ Test(units, token_files_give_each_window_once)
         expect_windows(&s, width, stride[i]);
         tally_source_close(&s);
     }
+}
+
+Test(units, int64_tokens_are_detected)
+{
+    tally_source s;
+
+    write_tokens("a.bin", 8, 0, ROWS);
+    expect_ok(
+        open_data(&s, "tokenized:length=16,dtype=uint32,train", "a.bin", NULL, NULL));
+    cr_assert(strstr(s.note, "seems to have int64 tokens"), "%s", s.note);
+    tally_source_close(&s);
+    write_tokens("web_val_000000.bin", 8, 0, ROWS);
+    write_tokens("web_train_000001.bin", 8, 0, ROWS);
+    write_tokens("web_train_000002.bin", 8, 0, ROWS);
+    expect_ok(open_data(&s, "tokenized:length=16,stride=5,train", "", "1024", NULL));
+    expect_windows(&s, 8, 5);
+    tally_source_close(&s);
 }
 
 Test(units, wrong_token_files_are_refused)
