@@ -1,7 +1,8 @@
 /* reader.c — reads the encoded images of a shard in order.
  *
  * In a tar file, consecutive members whose names agree up to the first dot are a sample, as
- * WebDataset defines it: 0001.jpg with 0001.cls, or with 0001.json that has a key "label". */
+ * WebDataset defines it: 0001.jpg with 0001.cls, or with 0001.json that has a key "label".
+ * An extension that occurs again starts another sample. */
 
 #include "data/image/shards/reader.h"
 
@@ -16,6 +17,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
+#include <xxhash.h>
 
 enum { READ_BYTES = 256 << 10, MEMBER_BYTES_MAX = 1 << 30 };
 
@@ -95,6 +97,9 @@ static tally_status open_tar(tally_shard_reader *r)
     archive_read_support_filter_bzip2(r->tar);
     archive_read_support_filter_zstd(r->tar);
     archive_read_support_format_tar(r->tar);
+    if (!r->is_legacy)
+        archive_read_set_format_option(r->tar, "tar", "read_concatenated_archives",
+                                       "1");
     if (archive_read_open_filename(r->tar, r->path, READ_BYTES) != ARCHIVE_OK)
         return tar_error(r);
     return next_member(r);
@@ -126,8 +131,21 @@ static tally_status read_json_label(tally_shard_reader *r)
     return TALLY_OK;
 }
 
+/* Returns false if the sample has a member with that extension already. */
+static bool add_extension(tally_shard_reader *r, const char *extension)
+{
+    const size_t n = strlen(extension) + 1;
+    const tally_passage known = tally_strbuf_text(&r->extensions);
+
+    for (size_t at = 0; at < known.n; at += strlen(known.at + at) + 1)
+        if (strcmp(known.at + at, extension) == 0) return false;
+    tally_strbuf_add(&r->extensions, extension, n);
+    r->kinds += XXH3_64bits(extension, n);
+    return true;
+}
+
 /* Of several images the first counts, but 1.jpg comes before 1.mask.png. */
-static tally_status next_in_tar(tally_shard_reader *r, bool *found)
+static tally_status read_sample(tally_shard_reader *r, bool *found)
 {
     char key[sizeof r->name];
     bool has_main_image = false;
@@ -139,6 +157,7 @@ static tally_status next_in_tar(tally_shard_reader *r, bool *found)
 
         snprintf(key, sizeof key, "%.*s", (int)(extension - 1 - name), name);
         if (r->members && strcmp(key, r->name) != 0) break;
+        if (!r->is_legacy && !add_extension(r, extension)) break;
         memcpy(r->name, key, sizeof key);
         if (name[tally_image_stem_length(name)]) {
             if (!r->image.n || (is_plain && !has_main_image))
@@ -154,6 +173,24 @@ static tally_status next_in_tar(tally_shard_reader *r, bool *found)
         TALLY_TRY(next_member(r));
     }
     return TALLY_OK;
+}
+
+/* Samples with one key can be told apart only if they have the same kinds of members. */
+static tally_status next_in_tar(tally_shard_reader *r, bool *found)
+{
+    const uint64_t previous_kinds = r->kinds;
+    char previous[sizeof r->name];
+
+    memcpy(previous, r->name, sizeof previous);
+    r->extensions.n = r->kinds = 0;
+    TALLY_TRY(read_sample(r, found));
+    if (*found && previous_kinds && r->kinds != previous_kinds &&
+        strcmp(previous, r->name) == 0)
+        return TALLY_FAIL(
+            FORMAT,
+            "%s has several samples with the key %s, and their members cannot be told apart; give each sample its own key",
+            r->path, r->name);
+    return tally_strbuf_status(&r->extensions);
 }
 
 uint64_t tally_shard_reader_position(const tally_shard_reader *r)
@@ -237,6 +274,7 @@ tally_status tally_shard_reader_open(tally_shard_reader *r, const char *path,
     r->tar = NULL;
     r->images = r->labels = NULL;
     r->path = path;
+    r->kinds = 0;
     return tally_file_is_arrow(path) ? open_columns(r, first, groups) : open_tar(r);
 }
 
@@ -256,5 +294,6 @@ void tally_shard_reader_close(tally_shard_reader *r)
     tally_strbuf_close(&r->label);
     tally_strbuf_close(&r->bytes);
     tally_strbuf_close(&r->text);
+    tally_strbuf_close(&r->extensions);
     *r = (tally_shard_reader){0};
 }

@@ -10,6 +10,8 @@
 typedef struct tally_shard_reader {
     const char *label_name; /* a column, extension or JSON key; NULL: the usual ones */
     const char *partitions; /* as in tally_row_request */
+    bool
+        is_legacy; /* samples with one key are merged, and only the first of concatenated archives is read */
 
     /* The current sample. */
     char name[512];      /* its key, or "row 7" */
@@ -21,6 +23,8 @@ typedef struct tally_shard_reader {
     struct archive *tar;
     struct archive_entry *entry; /* the next member; NULL: the end */
     tally_strbuf bytes, text;
+    tally_strbuf extensions; /* of the sample's members, each with its NUL */
+    uint64_t kinds;          /* a hash of that set */
     tally_arrow_reader arrow;
     const tally_arrow_column *images, *labels; /* labels may be NULL */
     size_t row;                                /* the next one of the batch */

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "data/blocks/group.h"
+#include "data/files/record.h"
 #include "data/image/shards/probe.h"
 #include "data/image/shards/reader.h"
 #include "data/rows/files.h"
@@ -111,7 +112,8 @@ static tally_status add_units(planner *p, tally_shard_reader *r, const char *pat
 static tally_status make_plan(void *context, tally_strbuf *out)
 {
     planner *p = context;
-    TALLY_SCOPED_SHARD_READER r = {.label_name = p->rules->column};
+    TALLY_SCOPED_SHARD_READER r = {.label_name = p->rules->column,
+                                   .is_legacy = tally_files_are_legacy()};
     TALLY_SCOPED_STRBUF paths = {0};
     shard_plan head = {.left_out = p->files.left_out};
 
@@ -162,7 +164,9 @@ static tally_status list_and_plan(void *context, tally_strbuf *out)
             key = hash_text(file.path, key + file.stamp + split);
             p->bytes += file.bytes;
         }
-    key += tally_unit_bytes(p->bytes) + p->files.left_out.count;
+    key = XXH3_64bits_withSeed(&p->files.left_out, sizeof p->files.left_out,
+                               key + tally_unit_bytes(p->bytes) +
+                                   tally_files_are_legacy());
     return tally_group_once("image shards 1", TALLY_PER_HOST, key, make_plan, p, out);
 }
 
@@ -183,6 +187,7 @@ typedef struct decoding {
     const tally_image_cache *cache;
     const shard_plan *plan;
     const char *label_name;
+    bool is_legacy;
 } decoding;
 
 static tally_status decode_sample(const tally_shard_reader *r, tally_image_writer *w)
@@ -212,6 +217,7 @@ static tally_status build(void *context, size_t unit, void **workspace,
 
     if (!r) return TALLY_FAIL(MEMORY, "no memory to read a shard");
     r->label_name = d->label_name;
+    r->is_legacy = d->is_legacy;
     r->partitions = d->plan->partitions[u->split];
     TALLY_TRY(
         tally_shard_reader_open(r, path_of(d->plan, unit), u->first_group, u->groups));
@@ -301,14 +307,15 @@ tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l
     tally_unit *units = tally_arena_allocate(&c->arena, p->units + 1, sizeof *units);
 
     TALLY_TRY(tally_arena_check(&c->arena, "a list of shards"));
-    *d = (decoding){c, p, rules->column};
+    *d = (decoding){c, p, rules->column, tally_files_are_legacy()};
     for (size_t i = 0; i < p->units; i++)
         units[i] = (tally_unit){
             .path = path_of(p, i),
             .offset = p->unit[i].first_group,
             .bytes = p->unit[i].bytes,
             .stamp = hash_text(p->partitions[p->unit[i].split], p->unit[i].stamp)};
-    const tally_store_input input = {.settings = hash_text(rules->column, 0),
+    const tally_store_input input = {.settings =
+                                         hash_text(rules->column, !d->is_legacy),
                                      .units = units,
                                      .count = p->units,
                                      .build = build,
