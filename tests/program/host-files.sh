@@ -18,7 +18,11 @@ first_start "${table[@]}" >out || fail "equal copies"
 sed -i '3000y/0123456789/1234567890/' b/parts/part-005.csv
 expect 8 "rank 1 has different data" start "${table[@]}"
 expect 8 "rank 1 has different data" start "${table[@]}"
-expect 8 "rank 1 has different data" first_start "${table[@]}"
+expect 8 "rank 1 has different data.*another copy of part-005.csv" first_start "${table[@]}"
+touch -r a/parts/part-000.csv {a,b}/parts/*
+expect 8 "rank 1 has different data.*another copy of part-005.csv" first_start "${table[@]}"
+rm b/parts/part-005.csv
+expect 8 "rank 1 has different data.*it lacks part-005.csv" first_start "${table[@]}"
 
 # Equal times, and files that are read in place.
 for host in a b; do yes "z.$host" | tr ".\n" "\0" | head -c 600000 >$host/tokens.bin; done
@@ -31,6 +35,21 @@ cp a/parts/* b/parts
 touch -d 2020-01-01 b/parts/*
 gzip -1 {a,b}/parts/*
 first_start "${table[@]}" >out || fail "equal rows in different archives"
+
+# ---- private files: each host keeps its own list ----
+
+for host in a b; do python3 "$generator" $host/own 4 50 abcd $host; done
+rm a/own/part-001.csv
+mv b/own/part-002.csv b/own/patients.csv
+private=(train --data own --label label --model softmax --shards local --threads 1 --validate 0 --quiet --json)
+on_hosts "${private[@]}" --schedule constant --warmup 0 --steps 2 --output run >out 2>err || fail "private files: $(cat err)"
+grep -q missing err && fail "a host's own parts count as incomplete"
+[[ $(grep -rl patients {a,b}/run) == b/run/files-1.json ]] || fail "a private name is in $(grep -rl patients {a,b}/run)"
+cp a/own/part-000.csv b/own/later.csv
+expect 0 "rank 1, .* ignores 1 new file in own; files-1.json" on_hosts train --resume run --steps 4 --quiet
+[[ $(grep -rl later.csv err {a,b}/run) == b/run/files-1.json ]] || fail "a warning names a private file"
+rm b/own/patients.csv
+expect 8 "^tally: .*rank 1" on_hosts train --resume run --steps 6 --quiet
 
 # ---- DPO with --shards local ----
 

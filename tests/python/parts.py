@@ -111,6 +111,37 @@ def check_delta():
     assert "deletionVectors" in train("marked", fails=True)
 
 
+def check_delta_history():
+    """A run keeps the files of its version through an append, a delete and a compaction."""
+    if not importlib.util.find_spec("deltalake"):
+        return print("SKIPPED: reading a Delta table needs the package deltalake")
+    import deltalake
+
+    deltalake.write_deltalake("log", table(100))
+    common = ["train", "--data", "log", "--label", "label", "--model", "softmax", "--threads", "1", "--recipe", "fixed",
+              "--schedule", "constant", "--json"]
+    wanted = json.loads(run(*common, "--steps", "6").stdout)["final_weights_xxh3"]
+    run(*common, "--steps", "2", "--output", "logged")
+    first = next(Path("log").glob("*.parquet"))
+    deltalake.write_deltalake("log", table(60), mode="append")
+    assert "ignores 1 new file" in run("train", "--resume", "logged", "--steps", "4").stderr
+    deltalake.DeltaTable("log").delete("a > 0")
+    deltalake.DeltaTable("log").optimize.compact()
+    assert json.loads(run("train", "--resume", "logged", "--steps", "6", "--json").stdout)["final_weights_xxh3"] == wanted
+    deltalake.DeltaTable("log").vacuum(0, dry_run=False, enforce_retention_duration=False)
+    assert f"{first} is missing" in run("train", "--resume", "logged", "--steps", "8", fails=True).stderr
+
+
+def check_extensions():
+    for name in "de.parquet", "en.parquet.gzip", "es.parq", "fr.parquet.snappy":
+        write(f"languages/train/{name}", table())
+    assert train("languages")["samples"] == 160
+    whole = Path("languages/train/de.parquet").read_bytes()
+    for size in 3, len(whole) // 2:
+        Path("languages/train/it.parquet").write_bytes(whole[:size])
+        assert "it.parquet" in train("languages", fails=True), size
+
+
 def check_vectors():
     frame = table()
     frame.loc[::3, "a"] = 0

@@ -1,0 +1,223 @@
+"""data_files.py [CHECK...]: incomplete folders of parts, and folders that change under a run."""
+
+import array
+import gzip
+import io
+import json
+import os
+import random
+import shlex
+import shutil
+import struct
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+
+TALLY = os.environ["TALLY"]
+TABLE = ["--label", "y", "--model", "softmax"]
+IMAGES = ["--data.size", "4", "--model", "softmax"]
+TOKENS = ["--data.length", "8", "--model", "transformer:layers=1,width=8,heads=1"]
+FIXED = ["--recipe", "fixed", "--schedule", "constant", "--threads", "1", "--batch-size", "8"]
+draw = random.Random(0)
+
+
+def run(*words, code=0, ranks=1):
+    launcher = [*shlex.split(os.environ["MPIEXEC"]), "-n", str(ranks)] if ranks > 1 and os.environ["MPIEXEC"] else []
+    simulated = ["--comm", f"sim:ranks={ranks}"] if ranks > 1 and not launcher else []
+    done = subprocess.run([*launcher, TALLY, *map(str, words), *simulated], capture_output=True, text=True, timeout=200)
+    assert done.returncode == code, (words, done.returncode, done.stderr)
+    return done
+
+
+def train(data, kind, *words, **options):
+    return run("train", "--data", data, *kind, *FIXED, "--json", "--quiet", *words, **options)
+
+
+def weights(done):
+    return json.loads(done.stdout)["final_weights_xxh3"]
+
+
+def samples(data, kind):
+    return json.loads(train(data, kind, "--epochs", 1, "--validate", 0).stdout)["samples"]
+
+
+def write(path, content):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_bytes(content)
+
+
+def rows():
+    return b"a,b,y\n" + b"".join(b"%.3f,%.3f,%d\n" % (draw.random(), draw.random(), i % 2) for i in range(40))
+
+
+def texts():
+    return b"".join(b'{"text": "row %d of many"}\n' % draw.randrange(1000) for _ in range(40))
+
+
+def tokens(kind="H"):
+    return array.array(kind, [300 + draw.randrange(200) for _ in range(400)]).tobytes()
+
+
+def bitmap(label):
+    pixels = bytes(150 * label + draw.randrange(99) for _ in range(48))
+    return struct.pack("<2sI4xIIiiHH24x", b"BM", 102, 54, 40, 4, 4, 1, 24) + pixels
+
+
+def archive(members):
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w") as tar:
+        for name, content in members:
+            member = tarfile.TarInfo(name)
+            member.size = len(content)
+            tar.addfile(member, io.BytesIO(content))
+    return out.getvalue()
+
+
+def pairs(key=lambda i: i):
+    return [member for i in range(40) for member in [(f"{key(i)}.bmp", bitmap(i % 2)), (f"{key(i)}.cls", b"%d" % (i % 2))]]
+
+
+def shard():
+    return archive(pairs())
+
+
+KINDS = {"csv": (rows, TABLE), "jsonl": (texts, TOKENS), "bin": (tokens, TOKENS), "tar": (shard, IMAGES)}
+
+
+def folder(name, *files):
+    for file in files:
+        write(f"{name}/{file}", rows())
+    return name
+
+
+def warnings(data, kind=TABLE):
+    return train(data, kind, "--steps", 1).stderr
+
+
+def check_incomplete_folders():
+    for extension, (make, kind) in KINDS.items():
+        for number in 0, 3:
+            write(f"gap-{extension}/train-0000{number}-of-00005.{extension}", make())
+        write(f"gap-{extension}/train-00001-of-00005.{extension}", b"")
+        write(f"gap-{extension}/train-00002-of-00005.{extension}.tmp", make())
+        said = [warnings(f"gap-{extension}", kind), train(f"gap-{extension}", kind, "--steps", 1, "--output", extension).stderr,
+                run("eval", extension, "--split", "train").stderr]
+        if extension in ("csv", "tar"):
+            said.append(run("predict", extension, f"gap-{extension}", "--quiet").stderr)
+        for text in said:
+            for words in ("2 parts of the data are missing: gap-{0}/train-00002-of-00005.{0}, gap-{0}/train-00004-of-",
+                          "is empty: gap-{0}/train-00001", "not read: gap-{0}/train-00002-of-00005.{0}.tmp"):
+                assert text.count(words.format(extension)) == 1, (extension, words, text)
+
+
+def check_numbers():
+    assert "missing: plain/part-9.csv" in warnings(folder("plain", *(f"part-{i}.csv" for i in range(12) if i != 9)))
+    assert "missing: one/x-2-of-3.csv" in warnings(folder("one", "x-1-of-3.csv", "x-3-of-3.csv"))
+    assert "twice" in warnings(folder("twice", "x-0-of-1.csv", "x-0-of-2.csv", "x-1-of-2.csv"))
+    assert "not read: mixed/2.jsonl" in warnings(folder("mixed", "0.csv", "1.csv", "2.jsonl"))
+    write("cut/part-1.csv", rows()[:-1])
+    assert "truncated: cut/part-1.csv" in warnings(folder("cut", "part-0.csv"))
+    uuid = "1b9d6bcd-bbfd-4b2d-9b5d-ab8dfbbd4bed"
+    for data in (folder("days", "2024-03-01.csv", "2024-03-04.csv"), folder("keys", "shop-17.csv", "shop-40.csv"),
+                 folder("spark", f"part-00000-{uuid}.csv", f"part-00002-{uuid}.csv"), "one/x-1-of-3.csv",
+                 folder("whole", "x-1-of-3.csv", "x-2-of-3.csv", "x-3-of-3.csv", "x-1-of-3.csv.md5"),
+                 "csv:train=whole/x-[13]*.csv", folder("dealt", "train/0.csv", "test/1.csv", "train/2.csv")):
+        assert "of the data" not in warnings(data), data
+
+
+def check_names():
+    write("named/train/fr.csv.gzip", gzip.compress(rows()))
+    assert samples(folder("named", "train/de.csv", "train/license_plates.csv", "LICENSE.txt"), TABLE) == 120
+    write("named/notes.xlsx", b"x")
+    assert "left out: notes.xlsx" in run("train", "--data", "named", *TABLE, "--steps", 1, "--output", "model").stderr
+    done = run("predict", "model", folder("orders", "orders.csv", "ab_test_orders.csv"))
+    assert len(done.stdout.splitlines()) == 81
+    done = run("predict", "model", folder("tested", "orders.csv", "test_orders.csv"), "--quiet")
+    assert len(done.stdout.splitlines()) == 41 and "tested/orders.csv" in done.stderr
+
+
+def check_tar_files():
+    state = draw.getstate()
+    write("unique/0.tar", shard())
+    draw.setstate(state)
+    write("shared/0.tar", archive(pairs(lambda i: i // 2)))
+    assert weights(train("shared", IMAGES, "--steps", 5)) == weights(train("unique", IMAGES, "--steps", 5))
+    write("sorted/0.tar", archive(sorted(pairs(lambda i: i // 2), key=lambda member: member[0])))
+    assert "sorted/0.tar has several samples with the key 0" in train("sorted", IMAGES, code=4).stderr
+    write("joined/0.tar", shard() + shard())
+    assert samples("joined", [*IMAGES, "--data.test", 0]) == 80
+    write("short/0.tar", shard()[:20 * 2048])
+    assert "truncated: short/0.tar" in warnings("short", IMAGES)
+
+
+def check_continuations():
+    kinds = {**KINDS, "bmp": (lambda: bitmap(draw.randrange(2)), IMAGES)}
+    for extension, (make, kind) in kinds.items():
+        data, out, ranks = f"data-{extension}", f"run-{extension}", 2 if extension in ("csv", "tar") else 1
+        names = [f"{'ab'[i % 2]}/{i}.bmp" for i in range(1, 60)] if extension == "bmp" else [
+            f"part-{i}.{extension}" for i in (1, 2, 3)]
+        for name in names:
+            write(f"{data}/{name}", make())
+        held_out = [] if extension == "bin" else ["--validate", "0.2"]
+        wanted = weights(train(data, kind, "--steps", 6, *held_out, ranks=ranks))
+        train(data, kind, "--steps", 2, "--output", out, *held_out, ranks=ranks)
+        loss = json.loads(run("eval", out, "--split", "train", "--json").stdout)["loss"]
+        new = "c/0.bmp" if extension == "bmp" else f"part-0.{extension}"
+        write(f"{data}/{new}", make())
+        done = run("eval", out, "--split", "train", "--json")
+        assert json.loads(done.stdout)["loss"] == loss and f"ignores 1 new file in {data}: {new}" in done.stderr
+        done = run("train", "--resume", out, "--steps", 4, "--quiet", ranks=ranks)
+        assert done.stderr.count(f"ignores 1 new file in {data}: {new}") == 1, done.stderr
+
+        changed = Path(data, names[1])
+        content = changed.read_bytes()
+        for words, edit in ("has changed", lambda: changed.write_bytes(make())), ("is missing", changed.unlink):
+            edit()
+            assert f"{changed} {words}" in run("train", "--resume", out, "--steps", 6, code=8, ranks=ranks).stderr
+            done = run("eval", out, "--split", "train", code=0 if extension == "bmp" else 8, ranks=ranks)
+            assert f"{changed} {words}" in done.stderr or (extension, words) == ("bmp", "has changed"), done.stderr
+        changed.write_bytes(content)
+        shutil.move(data, f"moved-{extension}")
+        Path(out, "manifest.json").unlink()  # the checkpoint has the list too
+        done = run("train", "--resume", out, "--data", f"moved-{extension}", *(kind[:2]), "--steps", 6, "--json", ranks=ranks)
+        assert weights(done) == wanted, extension
+
+
+def check_evaluation():
+    train(folder("both", "train-0.csv", "train-1.csv", "test-0.csv"), TABLE, "--steps", 2, "--output", "scored")
+    train("both/train-0.csv", TABLE, "--steps", 2, "--test-data", folder("apart", "0.csv"), "--output", "separate")
+
+    def count(*words):
+        return json.loads(run("eval", *words, "--json").stdout)["samples"]
+
+    folder("both", "test-1.csv", "other/train.csv")
+    folder("apart", "1.csv")
+    Path("both/train-1.csv").unlink()
+    assert count("scored") == count("separate") == 40
+    assert count("separate", "--test-data", "apart") == 80
+    assert count("scored", "--data", folder("else", "train-0.csv", "test-0.csv", "test-1.csv"), *TABLE[:2]) == 80
+
+
+def check_equal_samples():
+    """Other bytes with the same rows are no change."""
+    content = rows()
+    write("packed/0.csv.gz", gzip.compress(content, 1, mtime=1))
+    train("packed", TABLE, "--steps", 2, "--output", "repacked")
+    write("packed/0.csv.gz", gzip.compress(content, 9, mtime=2))
+    run("train", "--resume", "repacked", "--steps", 4)
+
+
+def check_runs_without_a_list():
+    """Such a run never read this extension, also after a resume has given it a list."""
+    train(folder("early", "0.csv"), TABLE, "--steps", 2, "--output", "old")
+    manifest = json.loads(Path("old/manifest.json").read_text())
+    del manifest["files"], manifest["manifest"]
+    Path("old/manifest.json").write_text(json.dumps({**manifest, "format": "tally run 1"}))
+    write("early/1.csv.gzip", gzip.compress(rows()))
+    for steps in 4, 6:
+        assert "not read: early/1.csv.gzip" in run("train", "--resume", "old", "--steps", steps).stderr
+
+
+for name in sys.argv[1:] or [name[6:] for name in dir() if name.startswith("check_")]:
+    globals()["check_" + name]()
