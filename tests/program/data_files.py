@@ -8,6 +8,7 @@ import os
 import random
 import shlex
 import shutil
+import signal
 import struct
 import subprocess
 import sys
@@ -19,11 +20,12 @@ TABLE = ["--label", "y", "--model", "softmax"]
 IMAGES = ["--data.size", "4", "--model", "softmax"]
 TOKENS = ["--data.length", "8", "--model", "transformer:layers=1,width=8,heads=1"]
 FIXED = ["--recipe", "fixed", "--schedule", "constant", "--threads", "1", "--batch-size", "8"]
+MPIEXEC = os.environ.pop("MPIEXEC")  # tally launch would take it for a program
 draw = random.Random(0)
 
 
 def run(*words, code=0, ranks=1):
-    launcher = [*shlex.split(os.environ["MPIEXEC"]), "-n", str(ranks)] if ranks > 1 and os.environ["MPIEXEC"] else []
+    launcher = [*shlex.split(MPIEXEC), "-n", str(ranks)] if ranks > 1 and MPIEXEC else []
     simulated = ["--comm", f"sim:ranks={ranks}"] if ranks > 1 and not launcher else []
     done = subprocess.run([*launcher, TALLY, *map(str, words), *simulated], capture_output=True, text=True, timeout=200)
     assert done.returncode == code, (words, done.returncode, done.stderr)
@@ -182,6 +184,41 @@ def check_continuations():
         Path(out, "manifest.json").unlink()  # the checkpoint has the list too
         done = run("train", "--resume", out, "--data", f"moved-{extension}", *(kind[:2]), "--steps", 6, "--json", ranks=ranks)
         assert weights(done) == wanted, extension
+
+
+def find_rank(rank):
+    wanted = {f"STARTED_IN={os.getcwd()}".encode(), f"OMPI_COMM_WORLD_RANK={rank}".encode()}
+    for path in Path("/proc").glob("[0-9]*/environ"):
+        try:
+            if wanted <= set(path.read_bytes().split(b"\0")):
+                return int(path.parent.name)
+        except OSError:
+            continue
+    raise AssertionError(f"rank {rank} is not running")
+
+
+def check_restarts():
+    """An elastic restart, and recovery in place without a run folder."""
+    if not MPIEXEC or "mpich" in MPIEXEC:
+        return print("SKIPPED: recovery in place needs Open MPI")
+    command = ["-n", "2", "train", "--data", folder("growing", "1.csv", "2.csv"), *TABLE, *FIXED, "--json"]
+    elastic = ["launch", "--elastic", *command, "--steps", 60, "--checkpoint-every", 30, "--output", "elastic"]
+    plain = ["launch", "--oversubscribe", "--bind-to", "none", *command, "--steps", "60"]
+    wanted, undisturbed = weights(run(*elastic)), weights(run(*plain))
+    job = subprocess.Popen([TALLY, *plain, "--snapshot-every", "2", "--trainer.nap", "0.05"],
+                           env={**os.environ, "STARTED_IN": os.getcwd()}, stdin=subprocess.DEVNULL,
+                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    next(line for line in job.stderr if line.startswith("epoch"))
+    folder("growing", "0.csv")
+    os.kill(find_rank(0), signal.SIGKILL)
+    said = job.stderr.read()
+    assert "ignores 1 new file" in said and json.load(job.stdout)["final_weights_xxh3"] == undisturbed, said
+    job.wait()
+    shutil.rmtree("elastic/checkpoints/step-000000000060")
+    for name in "metrics.jsonl", "elastic.json":
+        Path("elastic", name).unlink()
+    done = run(*elastic)
+    assert "ignores 1 new file" in done.stderr and weights(done) == wanted, done.stderr
 
 
 def check_evaluation():

@@ -20,6 +20,7 @@
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/config.h"
+#include "run/data/files.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/usage.h"
@@ -139,7 +140,8 @@ static tally_status describe_options(const tally_run *run)
     json_auto_t *description = json_pack("{s:i, s:o}", "ranks", run->comm->size,
                                          "options", tally_config_json(run->options));
 
-    *text = json_dumps(description, JSON_COMPACT);
+    if (run_files_describe(run_internals_of(run)->files, description))
+        *text = json_dumps(description, JSON_COMPACT);
     return *text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a snapshot");
 }
 

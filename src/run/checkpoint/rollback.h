@@ -13,7 +13,7 @@
 /* Whether the ranks were restarted after a loss, and have a run folder to resume in. */
 bool tally_rollback_has_folder(const tally_run *run);
 
-/* After a loss in a run without a folder: the options in its snapshot, as a description that the
+/* After a loss in a run without a folder: the options and files in its snapshot, as a description that the
  * caller owns.  Otherwise NULL. */
 json_t *tally_rollback_description(const tally_run *run);
 

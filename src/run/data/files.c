@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/printable.h"
 #include "base/text.h"
+#include "comm/recovery/snapshots.h"
 #include "data/blocks/group.h"
 #include "data/blocks/replay.h"
 #include "data/files/checksums.h"
@@ -23,6 +24,7 @@
 #include "data/note.h"
 #include "data/progress.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rollback.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
 
@@ -77,10 +79,12 @@ static tally_status read_stored(run_files *f, const tally_run *run)
     tally_file_record *r = &f->record;
     json_auto_t *description = NULL;
 
-    if (!path ||
-        (run->like && (is_typed(run, "data.test") || is_typed(run, "data.validation"))))
+    if (run->like && (is_typed(run, "data.test") || is_typed(run, "data.validation")))
         return TALLY_OK;
-    TALLY_TRY(tally_description_find(&description, path));
+    if (path)
+        TALLY_TRY(tally_description_find(&description, path));
+    else
+        description = tally_rollback_description(run);
     const json_t *files = json_object_get(description, "files");
     const char *data =
         tally_json_text_at(json_object_get(description, "options"), "data");
@@ -91,7 +95,8 @@ static tally_status read_stored(run_files *f, const tally_run *run)
                    (files ? json_is_true(json_object_get(files, "legacy"))
                           : json_object_get(description, "version") != NULL);
     json_auto_t *own =
-        r->is_private && json_integer_value(json_object_get(files, "hosts")) == f->hosts
+        path && r->is_private &&
+                json_integer_value(json_object_get(files, "hosts")) == f->hosts
             ? read_private(f, path)
             : NULL;
 
@@ -167,6 +172,23 @@ static tally_status keep(run_files *f, const tally_source *s, json_t *sets)
                       : TALLY_FAIL(MEMORY, "no memory for the list of files");
 }
 
+static bool has_snapshots(const tally_run *run)
+{
+    return run->options->guard && tally_snapshots_enabled(run->comm);
+}
+
+/* The snapshot of any process may be the one that is left. */
+static tally_status share(run_files *f)
+{
+    TALLY_SCOPED char *text = f->printed ? json_dumps(f->printed, JSON_COMPACT) : NULL;
+    TALLY_SCOPED_GATHERED all = {0};
+
+    TALLY_TRY(tally_group_gather("files", tally_passage_of(text), &all));
+    if (!f->printed && all.of->n)
+        f->printed = json_loadb(all.of->at, all.of->n, 0, NULL);
+    return TALLY_OK;
+}
+
 /* opened: how opening the source has ended. */
 static tally_status check(run_files *f, tally_run *run, tally_status opened)
 {
@@ -174,7 +196,8 @@ static tally_status check(run_files *f, tally_run *run, tally_status opened)
     const bool differs = opened ? opened == TALLY_FILE || opened == TALLY_FORMAT ||
                                       opened == TALLY_MISMATCH
                                 : run->source.hash != f->stored_hash;
-    const bool stores = !opened && !run->like && (run->resume || run->options->out) &&
+    const bool stores = !opened && !run->like &&
+                        (run->resume || run->options->out || has_snapshots(run)) &&
                         (r->is_private || tally_group_get()->rank == 0);
     char sentence[TALLY_FILE_MESSAGE_MAX];
     json_auto_t *sets = NULL;
@@ -206,14 +229,14 @@ tally_status run_files_open(tally_run *run,
 
     tally_file_record_set(previous);
     if (g->local ? place == 0 : g->rank == 0) report_warnings(run, f);
-    return status;
+    return !status && has_snapshots(run) && !g->local ? share(f) : status;
 }
 
 /* ---- storing ---- */
 
 bool run_files_describe(const run_files *f, json_t *description)
 {
-    if (!f || !f->record.sets) return true;
+    if (!f || !(f->record.sets || f->printed)) return true;
     json_t *files = f->record.is_private ? json_pack("{s:i}", "hosts", f->hosts)
                     : f->printed         ? json_copy(f->printed)
                                          : json_object();
