@@ -215,8 +215,7 @@ def check_restarts():
     assert "ignores 1 new file" in said and json.load(job.stdout)["final_weights_xxh3"] == undisturbed, said
     job.wait()
     shutil.rmtree("elastic/checkpoints/step-000000000060")
-    for name in "metrics.jsonl", "elastic.json":
-        Path("elastic", name).unlink()
+    Path("elastic/metrics.jsonl").unlink()
     done = run(*elastic)
     assert "ignores 1 new file" in done.stderr and weights(done) == wanted, done.stderr
 

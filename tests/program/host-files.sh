@@ -50,6 +50,8 @@ expect 0 "rank 1, .* ignores 1 new file in own; files-1.json" on_hosts train --r
 [[ $(grep -rl later.csv err {a,b}/run) == b/run/files-1.json ]] || fail "a warning names a private file"
 rm b/own/patients.csv
 expect 8 "^tally: .*rank 1" on_hosts train --resume run --steps 6 --quiet
+grep -q patients err && fail "an error names a private file"
+grep -rq "own/patients.csv is missing" b/cache || fail "the host has not kept its error: $(cat err)"
 
 # ---- DPO with --shards local ----
 
