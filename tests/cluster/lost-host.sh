@@ -34,6 +34,12 @@ for host in b c; do await in_job $host "project/run/checkpoints/$(printf step-%0
 lose a
 wait $job && fail "the job has survived the loss of a host"
 
+# An elastic job takes over such a checkpoint too.
+alice cp -r run elastic
+launch 0 --elastic --host b,c train --resume elastic --trainer.nap 0
+said 1 'resumed from step [1-9]'
+said 1 'lacks rank-00000'
+
 launch 0 --host b,c train --resume run --trainer.nap 0 --json
 said 1 'resumed from step [1-9]'
 said 1 'written by 3 ranks, not 2, and lacks rank-00000'

@@ -43,7 +43,7 @@ for method in pdadmm dladmm mdlam; do
     near "$method on 6 and then 5 ranks" 0.002 "$(on 5 --resume run --steps 6 | field train_loss)" \
         "$(on 1 "${small[@]}" --strategy $method --steps 6 | field train_loss)"
 done
-rm run/checkpoints/*6/rank-00004*
+rm run/checkpoints/*/rank-00004*
 expect 0 "lacks rank-00004.*recomputed from the weights" on 2 --resume run --steps 8
 
 # A row of 16 values takes 8 bytes, and 8 for its range.

@@ -77,7 +77,7 @@ method() {
 }
 
 feedback='error feedback \(error'
-method exact "--strategy vote" 'reset on rank 1: optimizer state \(m\)$' 'reset on ranks 4-5: optimizer state \(m\)$'
+method exact "--strategy vote" 'reset on rank 1: momentum \(m\)$' 'reset on ranks 4-5: momentum \(m\)$'
 method exact "--compression topk" "reset on rank 1: .*$feedback" "reset on ranks 4-5: .*$feedback"
 method exact "--exchange powersgd" "reset on rank 1: $feedback" "reset on ranks 4-5: $feedback"
 method exact,unsent "--strategy sparseloco --mix.every 8" "reset on rank 1: $feedback.*copied from another rank to rank 1: optimizer" \
@@ -112,6 +112,31 @@ expect 0 "skipped newer checkpoints: .*rank-00002.safetensors is missing" train 
 [[ $(field final_weights_xxh3 <out) == "$(field final_weights_xxh3 <whole.json)" ]] || fail "the older one is not exact"
 rm run/checkpoints/*/rank-00002.safetensors
 expect 0 "resumed from step 120" train 4 --resume run
+
+# Working directories stand for the disks of three hosts.  In another order the run is exact, and it survives rank 0's.
+on_disks() {
+    local disk words=()
+
+    for disk in $1; do words+=(: -n 1 -wdir "$work/$disk" "$TALLY" train --json "${@:2}"); done
+    # shellcheck disable=SC2086 # the launcher is several words
+    timeout -k 5 120 $MPIEXEC "${words[@]:1}"
+}
+if [[ -n $MPIEXEC ]]; then
+    mkdir a b c
+    on_disks "a b c" "${common[@]}" --strategy vote --output run --quiet >whole.json
+    rm -r {a,b,c}/run/checkpoints/*120 a/run/metrics.jsonl
+    for disk in a b c; do cp -r $disk other-$disk; done
+    expect 0 "resumed from step 70" on_disks "other-c other-a other-b" --resume run
+    [[ $(field final_weights_xxh3 <out) == "$(field final_weights_xxh3 <whole.json)" ]] || fail "other disks: not exact"
+    expect 0 "not 2, and lacks rank-00000.*dropped with 1 rank: momentum" on_disks "c b" --resume run
+fi
+
+# Running statistics of a rank's own.
+printf '%s\n' 'dense out=16' batch_norm relu dense >net.txt
+rm -rf whole
+train 4 "${common[@]}" --model file:path=net.txt --batch-norm local --output whole --quiet >whole.json
+interrupted buffers-00001.safetensors
+name="batch norm" && continues 4 'reset on rank 1: buffers'
 
 # A shard of the optimizer and a pipeline stage cannot be reset.
 for split in "--zero shard-00001 optimizer" "--pipeline=2 weights-00001 stage"; do

@@ -71,7 +71,7 @@ for line in again killed; do
 done
 rm -rf "$work/run"
 ranks 2 train $small --exchange vote --rule signum --steps 17 --out "$work/run" >/dev/null
-expect 0 "reset on rank 2: optimizer state" ranks 3 train --resume "$work/run"
+expect 0 "reset on rank 2: momentum" ranks 3 train --resume "$work/run"
 rm -rf "$work/run"
 ranks 2 train $small --exchange gather --codec sign --steps 17 --out "$work/run" >/dev/null
 expect 0 "reset on rank 2: error feedback" ranks 3 train --resume "$work/run"

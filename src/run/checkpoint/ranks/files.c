@@ -222,28 +222,35 @@ typedef struct rank_report {
     char list[KEPT + 1][200];
 } rank_report;
 
+/* A part's title describes its private state. */
+static const char *title_of(const tally_arrays *own, size_t i)
+{
+    const tally_part *part = tally_arrays_part(own, i);
+
+    return part->title && tally_arrays_slot(own, i)->sharing != TALLY_SHARED
+               ? part->title
+               : part->name;
+}
+
 static void list_arrays(char *text, size_t size, const rank_files *r,
                         const tally_safetensors *file, const tally_arrays *own,
                         outcome wanted)
 {
-    const tally_part *last = NULL;
     const bool names_slots = wanted != RECOMPUTED;
+    const char *last = NULL;
     size_t used = 0;
 
     for (size_t i = 0; i < own->count; i++) {
-        const tally_part *part = tally_arrays_part(own, i);
+        const char *title = title_of(own, i);
 
         if (outcome_of(r, file, own, i) != wanted) continue;
-        if (part != last)
-            tally_text_append(text, size, &used, "%s%s",
-                              !last         ? ""
-                              : names_slots ? "), "
-                                            : ", ",
-                              part->title ? part->title : part->name);
+        if (title != last && last)
+            tally_text_append(text, size, &used, "%s", names_slots ? "), " : ", ");
+        if (title != last) tally_text_append(text, size, &used, "%s", title);
         if (names_slots)
-            tally_text_append(text, size, &used, "%s%s", part == last ? ", " : " (",
+            tally_text_append(text, size, &used, "%s%s", title == last ? ", " : " (",
                               tally_arrays_slot(own, i)->name);
-        last = part;
+        last = title;
     }
     if (last && names_slots) tally_text_append(text, size, &used, ")");
 }

@@ -30,47 +30,65 @@ static tally_fallback of_local_weights(const tally_mix *m)
     return declared_by(m->ops, m->options, TALLY_FALLBACK_COPY);
 }
 
-void recovery_declare(const tally_run *run, tally_checkpoint *what, tally_part *parts)
+static const char *optimizer_title(const tally_rule *r)
 {
+    const bool sends_momentum =
+        r->ops && (tally_provides(&r->ops->about, r->options, "sign_updates") ||
+                   tally_provides(&r->ops->about, r->options, "worker_momentum"));
+
+    return sends_momentum ? "momentum" : "optimizer state";
+}
+
+static void declare(tally_part *part, const char *title, tally_fallback fallback)
+{
+    part->title = title;
+    part->fallback = fallback;
+}
+
+static void declare_part(const tally_run *run, tally_part *p)
+{
+    const tally_rule *rule = &run->rule;
     const tally_mix *m = &run->mix;
     const tally_exchange *x = &run->exchange;
-    const tally_fallback reset = TALLY_FALLBACK_RESET;
-    const bool keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
+    const tally_estimator *e = &run->estimator;
+    const tally_fallback reset = TALLY_FALLBACK_RESET, none = TALLY_FALLBACK_NONE;
+    const tally_fallback of_rule = tally_mix_apart(m) ? TALLY_FALLBACK_COPY : reset;
+    const tally_fallback of_trainer =
+        tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS) ? none : reset;
 
-    const struct {
-        const tally_state *state;
-        const char *title;
-        tally_fallback fallback;
-    } components[] = {
-        {&run->rule.state,                                  "optimizer state",
-         declared_by(run->rule.ops,                                        run->rule.options,
-         tally_mix_apart(m) ? TALLY_FALLBACK_COPY : reset)},
-        {&x->state, "error feedback",                          declared_by(x->ops,    x->options, reset)},
-        {&x->aggregator.state,                               "aggregation state",
-         declared_by(x->aggregator.ops,x->aggregator.options, reset)},
-        {&run->trainer_state,                              "trainer state",
-         declared_by(run->trainer,                                    run->trainer_options,
-         keeps_ranks ? TALLY_FALLBACK_NONE : reset)},
-        {&run->attack.state,                                           "attack state",
-         declared_by(run->attack.ops,                                    run->attack.options, reset)},
-        {&run->estimator.state,                          "gradient estimator",
-         declared_by(run->estimator.ops,                       run->estimator.options, reset)},
-        {&m->outer.state,                                "outer optimizer state",
-         declared_by(m->outer.ops,                                      m->outer.options, reset)},
-        {&m->own,                                           "local model",                                                                    of_local_weights(m)                                 },
-        {&m->state,                    "averaging state",
-         tally_mix_is_recoverable(m) ? of_local_weights(m) : TALLY_FALLBACK_NONE},
-    };
+    if (p->state == &rule->state)
+        declare(p, optimizer_title(rule),
+                declared_by(rule->ops, rule->options, of_rule));
+    else if (p->state == &x->state)
+        declare(p, "error feedback", declared_by(x->ops, x->options, reset));
+    else if (p->state == &x->aggregator.state)
+        declare(p, "aggregation state",
+                declared_by(x->aggregator.ops, x->aggregator.options, reset));
+    else if (p->state == &run->trainer_state)
+        declare(p, "trainer state",
+                declared_by(run->trainer, run->trainer_options, of_trainer));
+    else if (p->state == &run->attack.state)
+        declare(p, "attack state",
+                declared_by(run->attack.ops, run->attack.options, reset));
+    else if (p->state == &e->state)
+        declare(p, "gradient estimator", declared_by(e->ops, e->options, reset));
+    else if (p->state == &m->outer.state)
+        declare(p, "outer optimizer state",
+                declared_by(m->outer.ops, m->outer.options, reset));
+    else if (p->state == &m->own)
+        declare(p, "local model", of_local_weights(m));
+    else if (p->state == &m->state)
+        declare(p, "averaging state",
+                tally_mix_is_recoverable(m) ? of_local_weights(m) : none);
+}
 
-    what->keeps_ranks = keeps_ranks;
+void recovery_declare(const tally_run *run, tally_checkpoint *what, tally_part *parts)
+{
+    what->keeps_ranks = tally_trainer_has(run->trainer, TALLY_KEEPS_RANKS);
     what->reshards = tally_provides(&run->trainer->about, NULL, "resharding");
     what->job_ranks = (uint64_t)run->comm->size;
     for (size_t i = 0; i < what->part_count; i++)
-        for (size_t k = 0; k < sizeof components / sizeof *components; k++) {
-            if (parts[i].state != components[k].state) continue;
-            parts[i].title = components[k].title;
-            parts[i].fallback = components[k].fallback;
-        }
+        declare_part(run, &parts[i]);
 }
 
 tally_status recovery_complete(tally_run *run, const tally_checkpoint *what)
