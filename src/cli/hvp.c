@@ -13,6 +13,7 @@
 #include "model/net.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/config/config.h"
 #include "run/weights/import.h"
 #include "tools/console/command.h"
@@ -147,6 +148,7 @@ static tally_status report(const job *j, const tally_run *run, const product *p)
     if (!tally_all_finite(p->hv, n))
         return TALLY_FAIL(DIVERGED, "the product is not finite; the loss is %g",
                           p->loss);
+    TALLY_TRY(location_check_file(j->output));
     TALLY_TRY(tally_weights_write_like(j->output, j->vector, &run->net, &what));
     if (!j->json) {
         printf("loss %.6g, |Hv| %.6g, v'Hv %.6g on %.0f %s samples or tokens\n",

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "model/model.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/config/names.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -102,6 +103,7 @@ static bool wants_json(const job *j)
 
 static tally_status check_output(const job *j)
 {
+    TALLY_TRY(location_check_file(j->out));
     if (wants_json(j))
         return tally_name_check(j->out, json_lines, "--format jsonl writes JSON Lines");
     return tally_name_check(j->out, ".csv .tsv",

@@ -345,7 +345,7 @@ expect 3 "a directory" "$TALLY" report sums -o empty
 expect 3 "not a regular file" "$TALLY" report sums -o /dev/null
 for name in manifest.json metrics.jsonl; do
     ln -sf votes/$name link.html
-    expect 3 "the run votes needs that file" "$TALLY" report sums votes -o link.html
+    expect 3 "the run .*/votes needs that file" "$TALLY" report sums votes -o link.html
     expect 2 "writes .html or .md" "$TALLY" report sums votes -o votes/$name
 done
 [ -c /dev/null ] || fail "/dev/null was replaced"

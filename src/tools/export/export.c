@@ -14,6 +14,7 @@
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/checked_json.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/weights/torch.h"
 
 #include <stdio.h>
@@ -150,6 +151,7 @@ static tally_status export_file(tally_inference *model, const export_request *r)
 tally_status export_model(tally_inference *model, const export_request *r)
 {
     model->warning[0] = '\0';
+    TALLY_TRY(location_check_file(r->path));
     tally_status status = r->format >= EXPORT_GGUF ? export_language_model(model, r)
                                                    : export_file(model, r);
     const char *precision = model->run.options->compute;

@@ -15,6 +15,7 @@
 
 #include "base/file.h"
 #include "data/io/file_name.h"
+#include "run/checkpoint/rewind/location.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
 #include "tools/report/plot.h"
@@ -87,22 +88,6 @@ static tally_status find_gnuplot(report_page *p)
     return TALLY_OK;
 }
 
-static bool is_of_run(const struct stat *facts, const char *folder)
-{
-    static const char *const names[] = {"manifest.json", "metrics.jsonl"};
-    char path[TALLY_PATH_MOST];
-    struct stat of;
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        int n = snprintf(path, sizeof path, "%s/%s", folder, names[i]);
-
-        if (n > 0 && (size_t)n < sizeof path && stat(path, &of) == 0 &&
-            of.st_dev == facts->st_dev && of.st_ino == facts->st_ino)
-            return true;
-    }
-    return false;
-}
-
 /* The report replaces its output file, which must not be a device or a file of a run. */
 static tally_status check_place(const report_job *j)
 {
@@ -113,12 +98,7 @@ static tally_status check_place(const report_job *j)
         return TALLY_FAIL(FILE, "cannot write the report to %s: it is %s", j->out,
                           S_ISDIR(facts.st_mode) ? "a directory"
                                                  : "not a regular file");
-    for (size_t i = 0; i < j->count; i++)
-        if (is_of_run(&facts, j->folders[i]))
-            return TALLY_FAIL(
-                FILE, "cannot write the report to %s: the run %s needs that file",
-                j->out, j->folders[i]);
-    return TALLY_OK;
+    return location_check_file(j->out);
 }
 
 /* Sets j->out; NULL is standard output.  HTML is not printed to a terminal, but a

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "parallel/plugin/plugins.h"
 #include "run/checkpoint/lock.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/health/identity.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -119,6 +120,7 @@ static tally_status prepare(const tune_job *j, tune_group *g)
 static tally_status open_scheduler(tune_group *g, tally_lock *lock)
 {
     if (g->plan->out) {
+        TALLY_TRY(location_check_folder(g->plan->out));
         TALLY_TRY(tally_directory_make(g->plan->out));
         TALLY_TRY(tally_lock_take(lock, g->plan->out));
         TALLY_TRY(tally_lock_claim(lock, g->plan->out, 0));

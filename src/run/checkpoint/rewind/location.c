@@ -11,7 +11,7 @@
 
 static const size_t max_json_bytes = (size_t)64 << 20;
 
-static bool has(const char *folder, const char *name)
+static bool contains(const char *folder, const char *name)
 {
     char path[TALLY_PATH_MOST];
 
@@ -25,7 +25,8 @@ static bool has_text(const char *folder, const char *name, const char *words)
     TALLY_SCOPED char *text = NULL;
     size_t n;
 
-    return has(folder, name) && tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
+    return contains(folder, name) &&
+           tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
            tally_file_read(path, max_json_bytes, &text, &n) == TALLY_OK &&
            strstr(text, words);
 }
@@ -44,7 +45,7 @@ bool location_is_run(const char *path)
     size_t count = 0;
 
     if (location_is_checkpoint(path)) return false;
-    return (has(path, "checkpoints") && has(path, "lock")) ||
+    return (contains(path, "checkpoints") && contains(path, "lock")) ||
            has_text(path, "manifest.json", "\"tally run ") ||
            (tally_checkpoint_list(path, &steps, &count) == TALLY_OK && count > 0);
 }
@@ -85,6 +86,13 @@ bool location_find_run(const char *path, char run[TALLY_PATH_MOST],
              !strchr(name, '.')));
 }
 
+/* Under --elastic, a host may have received only some files of best/. */
+bool location_has_foreign_best(const char *run)
+{
+    return contains(run, "best") && !contains(run, "best/score.json") &&
+           !contains(run, "best/state.safetensors") && !contains(run, "elastic.json");
+}
+
 /* NULL if a run may write into the folder. */
 static const char *find_obstacle(const char *path)
 {
@@ -94,17 +102,16 @@ static const char *find_obstacle(const char *path)
     if (location_is_checkpoint(path)) return "is a checkpoint";
     if (location_find_run(path, run, name) || is_in_run(path, "checkpoints", run, name))
         return "is reserved for the checkpoints of a run";
-    if (has(path, "manifest.json")) return "has a manifest.json that describes no run";
+    if (contains(path, "manifest.json"))
+        return "has a manifest.json that describes no run";
     /* With a manifest.json, the folder would no longer be read as a model. */
-    if (has(path, "adapter_model.safetensors") ||
+    if (contains(path, "adapter_model.safetensors") ||
         ((has_text(path, "config.json", "\"model_type\"") ||
           has_text(path, "config.json", "\"architecture")) &&
-         (has(path, "model.safetensors") || has(path, "model.safetensors.index.json") ||
-          has(path, "pytorch_model.bin"))))
+         (contains(path, "model.safetensors") ||
+          contains(path, "model.safetensors.index.json") ||
+          contains(path, "pytorch_model.bin"))))
         return "holds a published model";
-    if (has(path, "best") && !has(path, "best/score.json") &&
-        !has(path, "elastic.json"))
-        return "has a best/ that no run has written, and a run would replace it";
     return NULL;
 }
 
@@ -140,6 +147,6 @@ tally_status location_check_file(const char *path)
     if (!path || !realpath(path, real) || !split(real, "*", folder, name) ||
         !is_needed(folder, name))
         return TALLY_OK;
-    return TALLY_FAIL(
-        FILE, "cannot write %s: a run needs that file; choose another name", path);
+    return TALLY_FAIL(FILE, "cannot write %s: the run %s needs that file", path,
+                      folder);
 }

@@ -14,9 +14,12 @@ bool location_is_run(const char *path);
 bool location_find_run(const char *path, char run[TALLY_PATH_MOST],
                        char name[TALLY_PATH_MOST]);
 
+/* Whether RUN/best is something that no run has written. */
+bool location_has_foreign_best(const char *run);
+
 /* Returns TALLY_FILE if the files of a run or a search would damage what the folder holds: it is
- * a checkpoint or another part of a run, a published model, or has files of another program under
- * the names that a run uses. */
+ * a checkpoint or another part of a run, a published model, or has another program's
+ * manifest.json. */
 tally_status location_check_folder(const char *path);
 
 /* Returns TALLY_FILE if writing the file would replace one that a run or a checkpoint needs.  path

@@ -4,6 +4,7 @@
  * has files is not, because it may be a model that Tally did not write. */
 
 #include "data/text/tokenizer/files.h"
+#include "run/checkpoint/rewind/location.h"
 #include "tools/export/export.h"
 #include "tools/export/language/language_model.h"
 
@@ -61,6 +62,7 @@ static tally_status write_and_rename(const language_model *lm, const export_requ
     for (size_t n = strlen(path); n > 1 && path[n - 1] == '/';)
         path[--n] = '\0';
     if (r->format != EXPORT_GGUF) TALLY_TRY(check_folder(path));
+    TALLY_TRY(location_check_folder(path));
     TALLY_TRY(tally_path(staged, "%s.partial-%ld", path, (long)getpid()));
     TALLY_TRY(tally_path_beside(above, path, "."));
     TALLY_TRY(tally_directory_make(above));
