@@ -14,6 +14,7 @@
 #include "run/auto/hosts.h"
 #include "run/auto/suggestion.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/config/validation.h"
@@ -39,7 +40,7 @@
 typedef struct job {
     cli_failure *failure;
     bool help, help_all, dry, json, quiet;
-    const char *resume;     /* a run folder; NULL */
+    const char *resume;     /* a run folder or a checkpoint; NULL */
     const tally_run *given; /* what the words say, resolved, not opened */
     uint64_t stored_ranks;  /* of the resumed run, if its global batch stays; else 0 */
     resumed_batch stored_batch;
@@ -50,8 +51,11 @@ typedef struct job {
 static tally_status read_manifest(job *j, tally_run *run)
 {
     json_auto_t *description = NULL;
+    resume_point point;
+    bool is_pending;
 
-    TALLY_TRY(tally_description_read(&description, j->resume));
+    TALLY_TRY(resume_point_find(&point, j->resume, run, true));
+    TALLY_TRY(resume_point_read(&point, &description, &is_pending));
     TALLY_TRY(request_prepare_resumed(run, j->resume, description));
     request_read_stored_batch(run, description, &j->stored_batch);
     if (!request_overrides(run, "batch") && !request_overrides(run, "accumulate") &&
@@ -59,7 +63,7 @@ static tally_status read_manifest(job *j, tally_run *run)
         j->stored_ranks =
             (uint64_t)json_integer_value(json_object_get(description, "ranks"));
     cli_plugins_compare(description);
-    return TALLY_OK;
+    return resume_point_mark(&point, run);
 }
 
 /* run->options <- manifest, run file and words, in rising order. */
@@ -67,10 +71,6 @@ static tally_status resolve(job *j, tally_run *run)
 {
     if (!j->resume) return request_prepare(run);
     TALLY_TRY(read_manifest(j, run));
-    if (run->options->out && strcmp(run->options->out, j->resume) != 0)
-        return TALLY_FAIL(OPTION, "a run resumes in its own folder %s; remove --output",
-                          j->resume);
-    TALLY_TRY(tally_run_set(run, "out", j->resume));
     return plan_resolve(run);
 }
 
@@ -248,7 +248,7 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
     const cli_flag flags[] = {
         CLI_PLUGIN_FLAG, /* first, because only --help-all shows it */
         {"resume",   &j.resume, NULL,        "DIR",
-                                                        "resume the run in DIR with its stored options; flags override them"       },
+                                                        "continue the run or checkpoint in DIR, there or in a new --output"        },
         {"dry-run",  NULL,      &j.dry,      NULL,
                                                         "make the checks of the run and write nothing; print options and memory"   },
         {"json",     NULL,      &j.json,     NULL,

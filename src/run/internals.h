@@ -11,6 +11,7 @@
 #include "model/loss/class_weights.h"
 #include "run/auto/choice.h"
 #include "run/balance/balance.h"
+#include "run/checkpoint/rewind/resume_point.h"
 #include "run/checkpoint/schedule/copy.h"
 #include "run/checkpoint/schedule/schedule.h"
 #include "run/health/outcome.h"
@@ -44,6 +45,7 @@ typedef struct run_internals {
     tally_comm *job_comm; /* if run->comm is a part of it, which the run owns */
     plan_facts facts;
     run_balance balance;
+    resume_point resume;
     checkpoint_schedule checkpoints;
     checkpoint_copy deferred_best; /* of run->best_step, until it is written */
     bool cannot_defer;             /* so each best checkpoint is written at once */

@@ -112,6 +112,7 @@ static tally_status open_options(tally_run *run)
     tally_comm *c = run->comm;
 
     TALLY_TRY(open_internals(run));
+    TALLY_TRY(run_find_resumed(run));
     const bool recovers = !run->resume && tally_rollback_has_folder(run);
 
     TALLY_TRY(load_stored_options(run, recovers ? run->options->out : run->resume));

@@ -33,7 +33,18 @@ for flag in --precision=float --quiet; do
     grep -q '"compute": *"float"' out || fail "the precision with $flag: $(<out)"
 done
 
-# ---- so does one of release 0.6 its fixed defaults, which either flag selected ----
+# ---- a job goes back once, however often it is started ----
+
+"${elastic[@]}" -n 1 train "${tiny[@]}" --steps 4 --checkpoint-every 2 --output back >out 2>err || fail "$(<err)"
+for output in back fork; do
+    for step in 2 6; do
+        expect 0 "ranks from step $step" "${elastic[@]}" -n 1 train --resume back/checkpoints/step-000000000002 --steps 6 \
+            --output $output
+    done
+done
+[ -d back/abandoned-1/checkpoints/step-000000000004 ] || fail "the later checkpoint is not set aside"
+
+# ---- a run of release 0.6 keeps its fixed defaults, which either flag selected ----
 
 for flag in --lr=0.001 --optimizer=adamw; do
     earlier=(-n 1 train --data digits --model mlp:hidden=8 --steps 2 --quiet --json "$flag" --output "earlier$flag")

@@ -2,8 +2,11 @@
 
 #include "cli/elastic/admission.h"
 
+#include "base/allocation.h"
 #include "cli/elastic/policy/identity.h"
 #include "cli/elastic/policy/placement.h"
+#include "run/checkpoint/checked_json.h"
+#include "run/checkpoint/rewind/rewind.h"
 
 #include <string.h>
 
@@ -68,6 +71,25 @@ static int64_t progress_on(const host *h)
     return step_on(h) > saved ? step_on(h) : saved;
 }
 
+static json_t *description_on(const host *h)
+{
+    return h ? json_loads(message_text(h->hello, "manifest"), 0, NULL) : NULL;
+}
+
+static size_t rewinds_on(const host *h)
+{
+    json_auto_t *description = description_on(h);
+
+    return rewind_count(json_object_get(description, REWIND_KEY));
+}
+
+/* A host that was absent when the run went back has only abandoned progress. */
+static bool is_further(const host *a, const host *b)
+{
+    return rewinds_on(a) != rewinds_on(b) ? rewinds_on(a) > rewinds_on(b)
+                                          : progress_on(a) > progress_on(b);
+}
+
 static const host *furthest_run(const host_table *t)
 {
     char difference[MAX_DIFFERENCE_BYTES];
@@ -75,8 +97,7 @@ static const host *furthest_run(const host_table *t)
 
     EACH_HOST(h, t)
     {
-        if (!is_source(t, h) || (furthest && progress_on(h) <= progress_on(furthest)))
-            continue;
+        if (!is_source(t, h) || (furthest && !is_further(h, furthest))) continue;
         if (t->job->resumes ||
             identity_matches(t->history, stored_on(latest_of_run(t, h)), difference))
             furthest = h;
@@ -100,20 +121,35 @@ static tally_status check_folders_empty(const host_table *t)
     return TALLY_OK;
 }
 
+/* The hosts get a manifest with the record of the rewind, and the ranks complete it. */
+static tally_status go_back(host_table *t, const json_t *current, json_t **manifest)
+{
+    json_auto_t *description = NULL;
+    TALLY_SCOPED char *text = NULL;
+
+    TALLY_TRY(resume_point_describe(&t->job->resume, current, &description));
+    TALLY_TRY(tally_checked_json_print(description, &text));
+    t->history->saved = (int64_t)rewind_step(json_object_get(description, REWIND_KEY));
+    *manifest = json_string(text);
+    return *manifest ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest");
+}
+
 tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manifest)
 {
     const host *source = job->folder ? furthest_run(t) : NULL;
+    json_auto_t *current = description_on(source);
 
-    if (job->resumes && !source)
+    if (job->resumes && !source && !job->resume.changes_folder)
         return TALLY_FAIL(FILE,
                           "cannot resume %s: none of the hosts has its manifest.json",
                           job->folder);
     if (!source) TALLY_TRY(check_folders_empty(t));
     if (source) history_adopt(t->history, stored_on(source));
-    if (job->resumes) {
+    if (resume_point_is_pending(&job->resume, current))
+        TALLY_TRY(go_back(t, current, manifest));
+    else if (job->resumes && source)
         *manifest = json_incref(json_object_get(source->hello, "manifest"));
-        TALLY_TRY(job_take_manifest(job, json_string_value(*manifest)));
-    }
+    if (job->resumes) TALLY_TRY(job_take_manifest(job, json_string_value(*manifest)));
     EACH_HOST(h, t)
     history_raise_term(t->history, message_number(stored_on(h), "term"));
     placement_choose(t, job);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/elastic/roles.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/config/config.h"
 #include "run/plan/request.h"
 #include "tools/console/arguments.h"
@@ -121,7 +122,10 @@ static tally_status read_training(elastic_job *job)
                           MAX_RUN_FILE_BYTES);
     hash_command(job);
     job->resumes = resume && !dry;
-    job->folder = resume;
+    if (job->resumes) {
+        TALLY_TRY(resume_point_find(&job->resume, resume, &job->settings, true));
+        job->folder = job->resume.folder;
+    }
     if (!job->resumes) {
         TALLY_TRY(request_prepare(&job->settings));
         TALLY_TRY(take_options(job));
@@ -130,7 +134,8 @@ static tally_status read_training(elastic_job *job)
         job->folder = job->out = strdup(job->settings.options->out);
     if (dry && resume) job->adds_ranks = false;
     if (dry) job->folder = NULL;
-    if (dry || job->folder) return TALLY_OK;
+    if (dry) return TALLY_OK;
+    if (job->folder) return location_check_folder(job->folder);
     return TALLY_FAIL(OPTION,
                       "--elastic continues from checkpoints, so tally train needs "
                       "--output DIR");

@@ -7,6 +7,7 @@
 
 #include "cli/elastic/environment.h"
 #include "cli/launch/plan.h"
+#include "run/checkpoint/rewind/resume_point.h"
 
 typedef struct elastic_job {
     const launch_plan *plan; /* with the first list of hosts, and the remote shell */
@@ -34,6 +35,7 @@ typedef struct elastic_job {
     cli_run_file run_file;
     tally_run settings;
     char *out;
+    resume_point resume;
 } elastic_job;
 
 /* Close the job after a failure too. */

@@ -133,6 +133,9 @@ static tally_status open_record(sync_job *job)
     if (!*folder) disk_close(&job->run_lock);
     if (sync_fetch_earlier(&job->plan->shell, key, NULL))
         sync_say("WARNING: continuing without the results of some hosts");
+    /* Results only add files to the folder here, so this is where the run goes back. */
+    if (job->inputs.point.command && !job->inputs.is_dry)
+        TALLY_TRY(resume_point_apply(&job->inputs.point));
     return record_create(&job->record, NULL, key, job->directory, folder,
                          run_state_print(run_state_read(folder), state));
 }

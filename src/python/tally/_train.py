@@ -81,6 +81,19 @@ def _remove(folder: Path, owner: int) -> None:
         shutil.rmtree(folder, ignore_errors=True)
 
 
+def _run_folder(options: Mapping[str, Any]) -> Path:
+    """The folder that the command writes; a checkpoint continues in that of its run."""
+    path = Path(os.path.abspath(options.get("output", options.get("resume"))))
+    if "output" in options or (path / "checkpoints").is_dir():
+        return path
+    for checkpoint in (path, path.resolve()):
+        if checkpoint.parent.name == "checkpoints" and checkpoint.name.startswith("step-"):
+            return checkpoint.parent.parent
+        if checkpoint.name == "best" and (checkpoint.parent / "checkpoints").is_dir():
+            return checkpoint.parent
+    return path
+
+
 def _manifest(run: Path) -> bytes | None:
     return (run / "manifest.json").read_bytes() if (run / "manifest.json").is_file() else None
 
@@ -100,9 +113,10 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
                 optimizer__beta2=0.99, hosts=["a", "b"], sync=True, quiet=True.  test_data and validation_data
                 also take (X, y), and init_from takes a Model.
 
-    `output` keeps the run with a copy of the data, so train(resume=output) continues it.  Without it the run is
-    deleted with the model.  An interrupt saves a checkpoint, ends all ranks and raises KeyboardInterrupt; a second
-    one does not wait for the checkpoint.  A failed job raises TallyError with the command's message.
+    `output` keeps the run with a copy of the data, so train(resume=output) continues it; `resume` also takes one of
+    its checkpoints, and a new `output`.  Without either the run is deleted with the model.  An interrupt saves a
+    checkpoint, ends all ranks and raises KeyboardInterrupt; a second one does not wait for the checkpoint.  A failed
+    job raises TallyError with the command's message.
     """
     if _torchrun.has_launcher():
         raise TallyError("tally.train starts its own ranks: run this program without a launcher, and pass ranks=N")
@@ -129,7 +143,7 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     is_temporary = not {"output", "resume"} & set(options)
     if is_temporary:
         options["output"] = _temporary_folder(options)
-    run = Path(os.path.abspath(options.get("resume", options.get("output"))))
+    run = _run_folder(options)
     files, manifest = DataFiles(run), _manifest(run)
     try:
         if is_in_memory:

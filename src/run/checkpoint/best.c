@@ -14,14 +14,14 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/rewind/rewind.h"
 #include "run/internals.h"
 #include "train/observer.h"
 
-#include <dirent.h>
 #include <jansson.h>
 #include <math.h>
 #include <stdio.h>
-#include <unistd.h>
 
 typedef struct record {
     double loss;
@@ -29,26 +29,6 @@ typedef struct record {
 } record;
 
 /* ---- the copy ---- */
-
-/* Copies if the file system has no hard links. */
-static tally_status link_files(const char *from, const char *to)
-{
-    char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
-    DIR *directory = opendir(from);
-    const struct dirent *entry;
-    tally_status status = TALLY_OK;
-
-    if (!directory) return TALLY_FAIL(FILE, "cannot list %s", from);
-    while (!status && (entry = readdir(directory))) {
-        if (entry->d_name[0] == '.') continue;
-        status = tally_path(source, "%s/%s", from, entry->d_name);
-        if (!status) status = tally_path(copy, "%s/%s", to, entry->d_name);
-        if (!status && link(source, copy) != 0)
-            status = tally_file_copy(source, copy, SIZE_MAX / 2);
-    }
-    closedir(directory);
-    return status;
-}
 
 static tally_status write_score(const char *folder, record best)
 {
@@ -65,14 +45,13 @@ static tally_status replace_best(const char *out, record best)
     char from[TALLY_PATH_MOST], staged[TALLY_PATH_MOST], old[TALLY_PATH_MOST],
         to[TALLY_PATH_MOST];
 
+    if (location_has_foreign_best(out)) return TALLY_OK;
     TALLY_TRY(tally_checkpoint_path(from, out, best.step, ""));
     TALLY_TRY(tally_path(to, "%s/best", out));
     TALLY_TRY(tally_path(staged, "%s/best.new", out));
     TALLY_TRY(tally_path(old, "%s/best.old", out));
-    tally_directory_remove(staged);
     tally_directory_remove(old);
-    TALLY_TRY(tally_directory_make(staged));
-    TALLY_TRY(link_files(from, staged));
+    TALLY_TRY(rewind_link_files(from, staged));
     TALLY_TRY(write_score(staged, best));
     bool had_old = rename(to, old) == 0;
     if (rename(staged, to) != 0) {

@@ -10,6 +10,12 @@
 
 #include <jansson.h>
 
+/* The first pinned checkpoints are those of an elastic job. */
+enum { TALLY_PINNED_HEALTHY = 2, TALLY_PINNED_COUNT };
+
+/* In a description: the steps whose checkpoints are never pruned. */
+#define TALLY_KEPT_STEPS_KEY "kept_steps"
+
 struct tally_folder {
     tally_comm *comm; /* borrowed */
     char path[TALLY_PATH_MOST];
@@ -18,15 +24,22 @@ struct tally_folder {
     bool read_only;      /* opened by tally_folder_inspect */
     uint64_t saved;      /* the step that was saved last; 0: none yet */
     double save_seconds; /* that it took */
-    uint64_t pinned[2];  /* steps whose checkpoints are not pruned; 0: none */
+    uint64_t pinned
+        [TALLY_PINNED_COUNT]; /* steps whose checkpoints are not pruned; 0: none */
     uint64_t run;        /* which run it holds, the same on all ranks; 0: not known */
     json_t *description; /* what checkpoints say of it; owned; NULL: nothing */
+    json_t *
+        rewind; /* the record of rewind/rewind.h; owned; NULL: the run never went back */
+    const char *source; /* the checkpoint to load; borrowed; NULL: the newest */
 };
 
 bool tally_folder_is_keeper(const tally_folder *folder);
 
 /* Of a keeper: fails unless the lock that it holds is the one that stands there. */
 tally_status tally_folder_check_lock(const tally_folder *f);
+
+/* Calls rewind_apply with folder->rewind on every disk.  Collective. */
+tally_status tally_folder_rewind(tally_folder *folder, bool is_new);
 
 /* A file of a checkpoint, as its manifest knows it. */
 typedef struct tally_listed {
@@ -81,7 +94,7 @@ tally_status tally_checkpoint_list(const char *out, uint64_t **steps, size_t *co
 void tally_checkpoint_set_aside(const char *out, uint64_t step, const char *folder);
 
 /* Removes all but the newest `keep` checkpoints up to step `newest`, and sets later ones
- * aside.  What cannot be removed stays. */
+ * aside.  The kept steps of the newest one stay, and so does what cannot be removed. */
 void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep);
 
 /* The same, except for the pinned ones, on a keeper that still holds its lock. */

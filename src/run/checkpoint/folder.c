@@ -14,6 +14,7 @@
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/rewind/rewind.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -185,30 +186,76 @@ static tally_status take(tally_folder *f, expected_content content)
 
 /* ---- open and close ---- */
 
-/* Which run it is, by rank 0's manifest; one that does not say becomes a new one. */
-static tally_status recall_run(tally_folder *f)
+/* The text of one rank, on all. */
+static tally_status share_text(tally_comm *c, int root, const char *text, char **shared)
 {
-    json_t *description = NULL;
-    tally_status status =
-        f->comm->rank == 0 ? tally_description_find(&description, f->path) : TALLY_OK;
+    uint64_t n = text ? strlen(text) : 0;
+
+    TALLY_TRY(tally_broadcast(c, root, &n, sizeof n));
+    *shared = calloc(n + 1, 1);
+    TALLY_TRY(tally_agree(
+        c, *shared ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest")));
+    if (c->rank == root && text) memcpy(*shared, text, n);
+    return tally_broadcast(c, root, *shared, n);
+}
+
+/* f->rewind <- the record of one rank.  Hosts may know the checkpoint by different paths. */
+static tally_status share_rewind(tally_folder *f, int root, const json_t *record)
+{
+    TALLY_SCOPED char *text = json_dumps(record, JSON_COMPACT);
+    TALLY_SCOPED char *shared = NULL;
+
+    TALLY_TRY(share_text(f->comm, root, text, &shared));
+    json_decref(f->rewind);
+    f->rewind = json_loads(shared, 0, NULL);
+    return TALLY_OK;
+}
+
+/* A disk may have missed the last rewind, so the longest record counts. */
+static tally_status recall_rewind(tally_folder *f, const json_t *mine)
+{
+    tally_comm *c = f->comm;
+    int64_t longest = (int64_t)rewind_count(mine) * c->size + c->rank;
+
+    TALLY_TRY(tally_all_reduce(c, &longest, 1, TALLY_INT64, TALLY_LARGEST));
+    if (longest < c->size) return TALLY_OK;
+    TALLY_TRY(share_rewind(f, (int)(longest % c->size), mine));
+    return tally_folder_rewind(f, false);
+}
+
+/* Which run it is, by rank 0's manifest; one that does not say becomes a new one. */
+static tally_status recall_run(tally_folder *f, expected_content content)
+{
+    json_auto_t *description = NULL;
+    const tally_status status = tally_folder_is_keeper(f)
+                                    ? tally_description_find(&description, f->path)
+                                    : TALLY_OK;
     uint64_t run = tally_description_run(description);
 
-    json_decref(description);
-    TALLY_TRY(tally_agree(f->comm, status));
+    TALLY_TRY(tally_agree(f->comm,
+                          content == A_RUN && f->comm->rank == 0 ? status : TALLY_OK));
     TALLY_TRY(tally_broadcast(f->comm, 0, &run, sizeof run));
     if (run) f->run = run;
-    return TALLY_OK;
+    return recall_rewind(f, json_object_get(description, REWIND_KEY));
+}
+
+tally_status tally_folder_rewind(tally_folder *folder, bool is_new)
+{
+    const bool writes = tally_folder_is_keeper(folder) && !folder->read_only;
+
+    return tally_agree(folder->comm,
+                       writes ? rewind_apply(folder->path, folder->rewind, is_new)
+                              : TALLY_OK);
 }
 
 static tally_status set_up(tally_folder *f, expected_content content)
 {
-    const bool resume = content == A_RUN;
-
-    TALLY_TRY(tally_agree(f->comm, prepare(f->path, resume, tally_directory_make)));
+    TALLY_TRY(
+        tally_agree(f->comm, prepare(f->path, content == A_RUN, tally_directory_make)));
     TALLY_TRY(elect(f));
     TALLY_TRY(
         tally_agree(f->comm, tally_folder_is_keeper(f) ? take(f, content) : TALLY_OK));
-    return resume ? recall_run(f) : TALLY_OK;
+    return content == NO_RUN ? TALLY_OK : recall_run(f, content);
 }
 
 static tally_status allocate(tally_folder **folder, tally_comm *c, const char *path)
@@ -256,7 +303,7 @@ tally_status tally_folder_inspect(tally_folder **folder, tally_comm *c,
         f->keeper++;
     TALLY_TRY(tally_agree(c, prepare(path, resume, tally_writable_directory)));
     TALLY_TRY(tally_agree(c, check_content(f, resume)));
-    return resume ? recall_run(f) : TALLY_OK;
+    return resume ? recall_run(f, A_RUN) : TALLY_OK;
 }
 
 void tally_folder_close(tally_folder *folder)
@@ -264,6 +311,7 @@ void tally_folder_close(tally_folder *folder)
     if (!folder) return;
     tally_lock_release(&folder->lock);
     json_decref(folder->description);
+    json_decref(folder->rewind);
     free(folder);
 }
 
@@ -273,19 +321,6 @@ const char *tally_folder_path(const tally_folder *folder)
 }
 
 /* ---- the run's own manifest ---- */
-
-/* Rank 0's words, on all ranks: another machine would describe itself otherwise. */
-static tally_status share_text(tally_comm *c, const char *text, char **shared)
-{
-    uint64_t n = text ? strlen(text) : 0;
-
-    TALLY_TRY(tally_broadcast(c, 0, &n, sizeof n));
-    *shared = calloc(n + 1, 1);
-    TALLY_TRY(tally_agree(
-        c, *shared ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest")));
-    if (c->rank == 0) memcpy(*shared, text, n);
-    return tally_broadcast(c, 0, *shared, n);
-}
 
 static tally_status take_description(tally_folder *f, const char *text)
 {
@@ -317,7 +352,10 @@ tally_status tally_folder_describe(tally_folder *folder, const char *text)
 {
     TALLY_SCOPED char *shared = NULL;
 
-    TALLY_TRY(share_text(folder->comm, text, &shared));
+    TALLY_TRY(share_text(folder->comm, 0, text, &shared));
     TALLY_TRY(tally_agree(folder->comm, take_description(folder, shared)));
+    if (folder->rewind) TALLY_TRY(share_rewind(folder, 0, folder->rewind));
+    if (folder->rewind)
+        json_object_set(folder->description, REWIND_KEY, folder->rewind);
     return tally_agree(folder->comm, write_description(folder));
 }

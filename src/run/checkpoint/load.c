@@ -82,7 +82,8 @@ static bool is_torn(tally_status status)
 
 static tally_status refuse(tally_folder *f, tally_status status)
 {
-    if (!tally_error_agreed() || (status != TALLY_FILE && status != TALLY_FORMAT))
+    if (!tally_error_agreed() || f->source ||
+        (status != TALLY_FILE && status != TALLY_FORMAT))
         return status;
     return tally_agree(
         f->comm,
@@ -115,7 +116,10 @@ static tally_status open_step(loaded *l, const tally_folder *f, uint64_t step,
                               const load_request *q)
 {
     loaded_close(l);
-    TALLY_TRY(check_same(f->comm, loaded_read_step(l, f->path, step, q), l));
+    TALLY_TRY(check_same(f->comm,
+                         f->source ? loaded_read(l, f->source, q)
+                                   : loaded_read_step(l, f->path, step, q),
+                         l));
     if (l->in_parts) TALLY_TRY(split_files_verify(loaded_folder(l), f));
     return loaded_read_private(l, q->what, f);
 }
@@ -157,8 +161,8 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
     const bool is_private = strstr(tally_error_sentence(), "/rank-") &&
                             !strstr(tally_error_sentence(), " is missing");
     tally_status none = TALLY_FAIL(
-        FILE, "%s holds no intact checkpoint (%" PRIu64 " damaged): %s%s", f->path,
-        r->count, tally_error_sentence(),
+        FILE, "%s holds no intact checkpoint (%" PRIu64 " damaged): %s%s",
+        f->source ? f->source : f->path, r->count, tally_error_sentence(),
         is_private
             ? "; remove a damaged rank-* file to resume without that rank's private state"
             : "");
@@ -171,13 +175,14 @@ tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
     reasons r = {0, why, most};
     TALLY_SCOPED uint64_t *steps = NULL;
     SCOPED_LOADED l = {0};
-    size_t count;
+    size_t count = 1;
 
     if (most) why[0] = '\0';
     *skipped = what->ranks = 0;
-    TALLY_TRY(share_list(folder, &steps, &count));
+    if (!folder->source) TALLY_TRY(share_list(folder, &steps, &count));
     if (count == 0) return TALLY_OK;
-    tally_status status = find_whole(folder, steps, count, what, &l, &r);
+    tally_status status =
+        find_whole(folder, steps ? steps : &(uint64_t){0}, count, what, &l, &r);
 
     *skipped = r.count;
     return status ? status : loaded_take(&l, what, folder);

@@ -8,17 +8,19 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
-#include "base/digits.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/monitor/trace.h"
 #include "comm/recovery/snapshots.h"
 #include "data/holdout.h"
+#include "data/json.h"
 #include "model/tuning/tuning.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/ranks/recovery.h"
 #include "run/checkpoint/rescue.h"
+#include "run/checkpoint/rewind/healthy.h"
+#include "run/checkpoint/schedule/extension.h"
 #include "run/config/micro_batches.h"
 #include "run/health/replicas.h"
 #include "run/internals.h"
@@ -207,9 +209,11 @@ static tally_status write_checkpoint(tally_run *run)
     TALLY_TRY(record_distance(run, what.w));
     if (!run->folder) return TALLY_OK;
     TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
+    TALLY_TRY(healthy_describe(run));
     tally_status status = tally_best_flush(run);
 
     if (!status) status = tally_folder_save(run->folder, &what, run->options->keep);
+    if (!status) run_internals_of(run)->outcome.unjudged_step = run->step;
     if (status && tally_error_agreed()) TALLY_TRY(tally_rescue(run, &what));
     return status;
 }
@@ -327,7 +331,7 @@ static tally_status check_recorded(const tally_run *run, uint64_t loaded)
     uint64_t recorded;
     bool exists;
 
-    if (run->comm->rank != 0) return TALLY_OK;
+    if (run->comm->rank != 0 || run->folder->source) return TALLY_OK;
     TALLY_TRY(tally_path(metrics, "%s/metrics.jsonl", out));
     TALLY_TRY(tally_metrics_saved(metrics, &recorded));
     if (recorded <= loaded) return TALLY_OK;
@@ -338,30 +342,6 @@ static tally_status check_recorded(const tally_run *run, uint64_t loaded)
                       "%s is missing, but %s records it: restore it, or move the "
                       "metrics file away to resume from step %llu",
                       checkpoint, metrics, (unsigned long long)loaded);
-}
-
-/* Adding epochs to a finished schedule can raise the learning rate unexpectedly. */
-static tally_status warn_of_lr_jump(const tally_run *run)
-{
-    const tally_config *o = run->options;
-    double now = tally_schedule_rate(&run->schedule, run->step), before;
-    tally_schedule previous;
-
-    if (run->step == 0 || run->step >= run->steps || run->planned == run->steps ||
-        run->step > run->planned)
-        return TALLY_OK;
-    TALLY_TRY(tally_schedule_open(&previous, o->schedule, run->schedule.rate, o->warmup,
-                                  run->planned));
-    before = tally_schedule_rate(&previous, run->step - 1);
-    tally_schedule_close(&previous);
-    if (!(now > 2 * before)) return TALLY_OK;
-    run_warn(run,
-             "the schedule now ends at step %llu, not %llu: the learning rate rises "
-             "again, from %.3g to %.3g (%s times); to continue at the final rate, use "
-             "--schedule constant --lr %.3g",
-             (unsigned long long)run->steps, (unsigned long long)run->planned, before,
-             now, TALLY_DIGITS(now / before, 3), before);
-    return TALLY_OK;
 }
 
 tally_status tally_policy_resume(tally_run *run)
@@ -377,6 +357,13 @@ tally_status tally_policy_resume(tally_run *run)
     recovery_declare(run, &what, parts);
     TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
     TALLY_TRY(tally_agree(run->crew, check_recorded(run, what.ranks ? what.step : 0)));
+    if (what.ranks == 0 && run->folder->rewind)
+        return tally_agree(
+            run->crew,
+            TALLY_FAIL(FILE,
+                       "%s holds no checkpoint, and %s, which it continues, is gone",
+                       tally_folder_path(run->folder),
+                       tally_json_text_at(run->folder->rewind, "checkpoint")));
     if (what.ranks == 0) { /* the run ended before its first checkpoint */
         if (reports)
             run_say(run, "%s holds no checkpoint yet: starting from step 0",
@@ -393,8 +380,7 @@ tally_status tally_policy_resume(tally_run *run)
                     ? ""
                     : ": nothing is left to do; raise --epochs or --steps");
     TALLY_TRY(recovery_complete(run, &what));
-    TALLY_TRY(tally_best_resume(run));
-    return tally_agree(run->crew, warn_of_lr_jump(run));
+    return tally_agree(run->crew, extension_warn(run));
 }
 
 tally_status tally_policy_check_folder(tally_run *run)

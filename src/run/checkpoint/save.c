@@ -339,33 +339,50 @@ static void remove_if_readable(const char *path)
     if (rename(path, partial) == 0) tally_directory_remove(partial);
 }
 
+static bool is_kept(uint64_t step, const uint64_t *pinned, const json_t *description)
+{
+    const json_t *kept = json_object_get(description, TALLY_KEPT_STEPS_KEY);
+
+    for (size_t i = 0; step && pinned && i < TALLY_PINNED_COUNT; i++)
+        if (pinned[i] == step) return true;
+    for (size_t i = 0; i < json_array_size(kept); i++)
+        if ((uint64_t)json_integer_value(json_array_get(kept, i)) == step) return true;
+    return false;
+}
+
+/* f: the open folder, or NULL. */
 static void prune(const char *out, uint64_t newest, uint64_t keep,
-                  const uint64_t pinned[2])
+                  const tally_folder *f)
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
+    json_auto_t *description = f ? json_incref(f->description) : NULL;
     size_t count, kept = 0;
 
     if (tally_checkpoint_list(out, &steps, &count)) return;
     for (size_t i = 0; i < count; i++) {
+        TALLY_SCOPED_MANIFEST m = {0};
+
         if (tally_checkpoint_path(path, out, steps[i], "")) continue;
+        if (steps[i] <= newest && !description && !tally_manifest_read(&m, path))
+            description = json_incref(m.run);
         if (steps[i] > newest)
             tally_checkpoint_set_aside(out, steps[i], path);
         else if (kept++ >= (keep ? keep : 1) &&
-                 !(steps[i] && (steps[i] == pinned[0] || steps[i] == pinned[1])))
+                 !is_kept(steps[i], f ? f->pinned : NULL, description))
             remove_if_readable(path);
     }
 }
 
 void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep)
 {
-    prune(out, newest, keep, (const uint64_t[2]){0});
+    prune(out, newest, keep, NULL);
 }
 
 void tally_folder_prune(const tally_folder *f, uint64_t newest, uint64_t keep)
 {
     if (tally_folder_is_keeper(f) && tally_folder_check_lock(f) == TALLY_OK)
-        prune(f->path, newest, keep, f->pinned);
+        prune(f->path, newest, keep, f);
 }
 
 /* What stood in the place of the new one: an earlier save of this run, or a checkpoint
@@ -383,7 +400,7 @@ static void tidy(const saving *s, uint64_t keep)
 {
     if (tally_folder_check_lock(s->folder)) return;
     clear_partial(s);
-    prune(s->folder->path, s->what->step, keep, s->folder->pinned);
+    prune(s->folder->path, s->what->step, keep, s->folder);
 }
 
 static tally_status prepare(saving *s)

@@ -65,7 +65,8 @@ void run_outcome_begin(run_outcome *o, const tally_run *run)
         .first_hash = hash_weights(run),
         .window_step = run->step,
         .auc = {(double)NAN, (double)NAN, (double)NAN},
-        .best_window = (double)INFINITY
+        .best_window = (double)INFINITY,
+        .lowest = (double)INFINITY
     };
 }
 
@@ -144,13 +145,18 @@ static void close_window(run_outcome *o, const tally_run *run, bool ends_epoch)
     o->window_step = run->step;
 }
 
+/* The losses of games, of reinforcement learning and of a program's objective need not fall. */
+static bool minimizes_loss(const tally_run *run)
+{
+    return !run->objective && !run->trainer->objective && run_is_meant_to_learn(run);
+}
+
 static void watch_loss(run_outcome *o, const tally_run *run, const tally_score *score)
 {
     const bool ends_epoch = run->step % run->steps_per_epoch == 0;
 
-    if (o->has_warned || run->objective || run->trainer->objective ||
-        !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE) ||
-        !run_is_meant_to_learn(run))
+    if (o->has_warned || !minimizes_loss(run) ||
+        !tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE))
         return;
     o->window.sum += score->loss_sum;
     o->window.count += (double)score->count;
@@ -173,6 +179,31 @@ void run_outcome_step(run_outcome *o, const tally_run *run, const tally_score *s
     watch_loss(o, run, score);
     o->recent.sum = recent_decay * o->recent.sum + score->loss_sum;
     o->recent.count = recent_decay * o->recent.count + (double)score->count;
+    if (run->step >= MIN_ITERATIONS)
+        o->lowest = fmin(o->lowest, o->recent.sum / o->recent.count);
+}
+
+/* The limit is lower than that of a collapse, because a false alarm only keeps one more checkpoint
+ * for a while.  The loss of a single step is noisier, and gets three times the margin. */
+bool run_outcome_is_degraded(const run_outcome *o, const tally_run *run,
+                             const tally_score *score)
+{
+    if (!(o->recent.count > 0)) return false;
+    const double recent = o->recent.sum / o->recent.count;
+    const double last = score ? score->loss_sum / (double)score->count : recent;
+    const double margin = fmax(0.2, fabs(o->lowest) / 2);
+
+    if (!isfinite(last)) return true;
+    return minimizes_loss(run) &&
+           (recent > o->lowest + margin || last > o->lowest + 3 * margin ||
+            is_collapse(o, run, recent) || is_collapse(o, run, last));
+}
+
+bool run_outcome_ends_collapsed(const run_outcome *o, const tally_run *run)
+{
+    return run_outcome_is_degraded(o, run, NULL) &&
+           (o->has_collapsed || o->advised_step ||
+            is_collapse(o, run, o->recent.sum / o->recent.count));
 }
 
 /* A pipeline stage may be frozen, so one rank with new weights is enough. */

@@ -20,7 +20,11 @@ typedef struct run_outcome {
     uint64_t window_step;
     int64_t bad_lead;   /* its steps with the loss of a collapse, minus the others */
     double best_window; /* the lowest mean of an earlier one */
+    double lowest;      /* of the recent loss */
     bool has_collapsed, has_warned;
+    /* For checkpoint/rewind/healthy.c; 0: there is no such checkpoint. */
+    uint64_t unjudged_step, advised_step;
+    bool has_advised;
     double auc[3];        /* by split, of its last evaluation; NAN: none */
     bool beats_baseline;  /* the final model does, by its loss or its AUC */
     bool needs_threshold; /* and yet its accuracy is that of the most frequent class */
@@ -33,6 +37,14 @@ void run_outcome_begin(run_outcome *o, const tally_run *run);
 
 /* After each step, with the score of all ranks.  Warns once if training collapses.  Local. */
 void run_outcome_step(run_outcome *o, const tally_run *run, const tally_score *score);
+
+/* Whether the recent loss, or that of the step with this score (which may be NULL), is clearly above
+ * what the run has reached.  Local. */
+bool run_outcome_is_degraded(const run_outcome *o, const tally_run *run,
+                             const tally_score *score);
+
+/* Whether the recent loss is that of a collapse, or has not recovered from one.  Local. */
+bool run_outcome_ends_collapsed(const run_outcome *o, const tally_run *run);
 
 /* After the final evaluation, with the final weights in run->w.  Returns TALLY_DIVERGED if they have
  * never changed, or if the final loss is not finite.  *changed <- whether there is a newly trained

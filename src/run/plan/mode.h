@@ -16,6 +16,7 @@ typedef struct request_kind {
     bool is_resumed;         /* its settings include the stored options */
     bool omits_dropout;      /* that --init-from would pass on */
     bool allows_fewer_hosts; /* see run/auto/hosts.h */
+    uint64_t command_hash;   /* see run/checkpoint/rewind/resume_point.h */
 } request_kind;
 
 /* All zero: the fixed defaults. */

@@ -1,12 +1,20 @@
 /* records.c — opens the folder of a run, and resumes from it. */
 
+#include "base/mirror.h"
+#include "comm/recovery/snapshots.h"
 #include "data/shards.h"
 #include "parallel/partition/shards.h"
+#include "run/checkpoint/best.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/description.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/manifest.h"
 #include "run/checkpoint/model_copy.h"
 #include "run/checkpoint/policy.h"
+#include "run/checkpoint/rewind/location.h"
+#include "run/checkpoint/rewind/rewind.h"
 #include "run/checkpoint/rollback.h"
+#include "run/config/precedence.h"
 #include "run/data/files.h"
 #include "run/data/order.h"
 #include "run/health/warnings.h"
@@ -14,9 +22,99 @@
 #include "run/metrics/metrics.h"
 #include "run/setup/reference.h"
 #include "run/setup/setup.h"
+#include "train/observer.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+tally_status run_find_resumed(tally_run *run)
+{
+    resume_point *p = &run_internals_of(run)->resume;
+    json_auto_t *description = NULL;
+    bool is_pending;
+
+    if (!run->resume) return TALLY_OK;
+    /* Programs have always resumed a run folder in place, whatever their option "out" says. */
+    TALLY_TRY(resume_point_find(p, run->resume, run,
+                                ((const settings *)run->config)->request.is_command));
+    if (!p->command) return TALLY_OK;
+    TALLY_TRY(resume_point_read(p, &description, &is_pending));
+    run->resume = is_pending ? p->checkpoint : p->folder;
+    return TALLY_OK;
+}
+
+static const char *folder_of(const tally_run *run)
+{
+    const resume_point *p = &run_internals_of(run)->resume;
+
+    return p->command ? p->folder : run->resume ? run->resume : run->options->out;
+}
+
+static bool begins_new_folder(const tally_run *run)
+{
+    const resume_point *p = &run_internals_of(run)->resume;
+
+    return p->changes_folder && run->resume == p->checkpoint;
+}
+
+/* The new record stays in memory until the checkpoint has loaded, so a failure changes nothing. */
+static tally_status choose_source(tally_run *run)
+{
+    const resume_point *p = &run_internals_of(run)->resume;
+    tally_folder *f = run->folder;
+    json_auto_t *description = NULL;
+    json_t *record = NULL;
+    bool goes_back =
+        run->resume == p->checkpoint && rewind_command(f->rewind) != p->command;
+
+    TALLY_TRY(tally_broadcast(run->crew, 0, &goes_back, sizeof goes_back));
+    if (!goes_back) return TALLY_OK;
+    TALLY_TRY(
+        tally_agree(run->crew, tally_description_read(&description, p->checkpoint)));
+    const tally_status status =
+        rewind_record(&record, f->rewind, p->checkpoint, p->command);
+
+    json_decref(f->rewind);
+    f->rewind = record;
+    f->source = p->checkpoint;
+    if (p->changes_folder && tally_description_run(description))
+        f->run = tally_description_run(description);
+    return tally_agree(run->crew, status);
+}
+
+static void report_rewind(const tally_run *run)
+{
+    const resume_point *p = &run_internals_of(run)->resume;
+    const json_t *record = run->folder->rewind;
+    const uint64_t step = rewind_step(record);
+    char aside[TALLY_PATH_MOST];
+
+    if (!p->command || tally_snapshots_restarted(run->comm) ||
+        rewind_abandoned_path(aside, p->folder, record))
+        return;
+    const char *folder = tally_mirror_original(p->folder);
+    const bool has_abandoned = tally_file_exists(aside);
+
+    if (run->step < step)
+        run_alarm(run,
+                  "the checkpoint of step %" PRIu64 " is missing or incomplete in %s",
+                  step, folder);
+    else if (run->step > step)
+        run_say(run,
+                "this command has already gone back to step %" PRIu64
+                ", so it continues %s; to go back again, %s",
+                step, folder,
+                p->changes_folder ? "name another --output"
+                                  : "change an option or add --output DIR");
+    else
+        run_say(
+            run,
+            "%s continues from that checkpoint with its weights, optimizer state and "
+            "position in the data, and keeps it%s%s",
+            folder, has_abandoned ? "; the later steps are set aside in " : "",
+            has_abandoned ? tally_mirror_original(aside) : "");
+}
 
 /* Collective over the ranks that hold weights. */
 static tally_status open_folder(tally_run *run, const char *path)
@@ -24,15 +122,31 @@ static tally_status open_folder(tally_run *run, const char *path)
     char metrics[4096];
 
     snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
-    TALLY_TRY(tally_rollback_open_folder(run, path));
+    TALLY_TRY(begins_new_folder(run) ? tally_folder_take(&run->folder, run->crew, path)
+                                     : tally_rollback_open_folder(run, path));
     tally_warn_no_file_locks(run, path);
+    if (run->sampler.validate_count && location_has_foreign_best(path))
+        run_warn(
+            run,
+            "%s/best is no checkpoint, so it stays as it is, and the best checkpoint is not kept",
+            path);
+    if (run->resume) TALLY_TRY(choose_source(run));
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
+    if (run->step) TALLY_TRY(tally_best_resume(run));
     TALLY_TRY(tally_rollback_restore(run));
-    if (!run->resume || run->step < run->steps) TALLY_TRY(run_write_manifest(run));
+    const bool is_changed =
+        !run->resume || run->step < run->steps || run->folder->source;
+
+    if (is_changed) TALLY_TRY(run_write_manifest(run));
+    if (run->folder->source) {
+        TALLY_TRY(tally_folder_rewind(run->folder, true));
+        TALLY_TRY(tally_best_resume(run)); /* a new folder has only now got its best/ */
+    }
+    report_rewind(run);
     tally_status status = TALLY_OK;
     if (run->comm->rank == 0 && tally_sampler_is_partitioned(&run->sampler))
         status = tally_shards_write(run->sampler.shards, path);
-    if (run->comm->rank == 0 && !status && (!run->resume || run->step < run->steps))
+    if (run->comm->rank == 0 && !status && is_changed)
         status = tally_model_copy_write(&run->net, path);
     if (run->comm->rank == 0 && !status)
         status = tally_metrics_open(&run->metrics, metrics, run->step);
@@ -41,13 +155,14 @@ static tally_status open_folder(tally_run *run, const char *path)
 
 static tally_status open_records(tally_run *run)
 {
-    const char *path = run->resume ? run->resume : run->options->out;
+    const char *path = folder_of(run);
 
     if (!path) return tally_rollback_restore(run);
     TALLY_TRY(
         run->crew == run->comm
             ? open_folder(run, path)
             : tally_agree(run->comm, run->crew ? open_folder(run, path) : TALLY_OK));
+    if (run->resume) run->resume = path;
     return run_has_private_files(run)
                ? tally_agree(run->comm,
                              run_files_save_private(run_internals_of(run)->files, path))
@@ -61,13 +176,16 @@ tally_status run_open_records(tally_run *run)
 
 static tally_status inspect_folder(tally_run *run, const char *path)
 {
-    TALLY_TRY(tally_folder_inspect(&run->folder, run->crew, path, run->resume != NULL));
-    return run->resume ? tally_policy_resume(run) : TALLY_OK;
+    TALLY_TRY(tally_folder_inspect(&run->folder, run->crew, path,
+                                   run->resume && !begins_new_folder(run)));
+    if (!run->resume) return TALLY_OK;
+    TALLY_TRY(choose_source(run));
+    return tally_policy_resume(run);
 }
 
 tally_status run_check_records(tally_run *run)
 {
-    const char *path = run->resume ? run->resume : run->options->out;
+    const char *path = folder_of(run);
 
     if (!path) return TALLY_OK;
     return tally_agree(run->comm, run->crew ? inspect_folder(run, path) : TALLY_OK);

@@ -49,7 +49,11 @@ tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST]
 tally_status run_open_communication(tally_run *run);
 void run_close_communication(tally_run *run);
 
-/* records.c: the run folder, the checkpoint to resume from, and the metrics.  Collective. */
+/* records.c: points run->resume to what describes the run: its folder or, until run_open_records,
+ * the checkpoint to which it goes back.  Local. */
+tally_status run_find_resumed(tally_run *run);
+
+/* The run folder, the checkpoint to resume from, and the metrics.  Collective. */
 tally_status run_open_records(tally_run *run);
 tally_status run_check_records(tally_run *run); /* instead: it writes nothing */
 void run_close_records(tally_run *run);

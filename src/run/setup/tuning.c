@@ -9,6 +9,7 @@
 #include "model/tuning/peft.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/config/config.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/setup.h"
@@ -175,7 +176,9 @@ tally_status run_read_initial_weights(tally_run *run)
     const tally_net *net = tally_tuned_net(&run->net);
     const char *peft = net ? net->tuning->low_rank.init : NULL;
 
-    if (run->resume && has_checkpoint(run->resume)) return TALLY_OK;
+    if (run->resume &&
+        (location_is_checkpoint(run->resume) || has_checkpoint(run->resume)))
+        return TALLY_OK;
     if (run->options->start) TALLY_TRY(refuse_peft_folder(run->options->start));
     if (run->options->start && peft) TALLY_TRY(warn_of_unread_adapter(run, peft));
     if (run->options->start && net && net->tuning->values)

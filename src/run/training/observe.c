@@ -15,6 +15,7 @@
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/policy.h"
+#include "run/checkpoint/rewind/healthy.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
 #include "run/health/replicas.h"
@@ -224,6 +225,7 @@ tally_status tally_observe_hook(void *context, const step_event *event)
     *count += (double)score->count;
     run->result.train_loss = mean(*loss_sum, *count);
     run_outcome_step(&run_internals_of(run)->outcome, run, score);
+    healthy_step(run, score);
     if (run->observer.stepped && run->comm->rank == 0)
         run->observer.stepped(run->observer.context, run, run->step,
                               mean(score->loss_sum, (double)score->count), event->rate);

@@ -10,6 +10,7 @@
 #include "run/accounting.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/policy.h"
+#include "run/checkpoint/rewind/healthy.h"
 #include "run/checkpoint/rollback.h"
 #include "run/health/baseline.h"
 #include "run/health/warnings.h"
@@ -32,6 +33,7 @@ static tally_status begin(tally_run *run)
     result->test_accuracy = result->test_loss = result->train_loss = (double)NAN;
     result->start_seconds = tally_process_seconds();
     run_outcome_begin(&run_internals_of(run)->outcome, run);
+    TALLY_TRY(healthy_begin(run));
     TALLY_TRY(run_baseline_begin(run));
     tally_watch_step(run->comm, run->step + 1);
     if (run->step < run->steps) TALLY_TRY(job_counters_log(&counters));
@@ -134,8 +136,10 @@ tally_status tally_run_train(tally_run *run)
 
     comm_usage_switch(run->comm, COMM_SETUP); /* of the next run on this communicator */
     if (!status) tally_report_sparsity(run);
-    if (!can_communicate(run, status)) return status;
     tally_error_save(&error);
+    healthy_end(run, status);
+    tally_error_restore(&error);
+    if (!can_communicate(run, status)) return status;
     if (status) (void)tally_best_flush(run); /* the first failure stays the error */
     tally_status written = tally_timeline_write(run->timeline);
     if (!status) return written;

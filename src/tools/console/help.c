@@ -188,6 +188,7 @@ void cli_help_train(FILE *to, const cli_flag *flags, bool all)
         "  tally train --data digits --epochs 5\n"
         "  tally train --data table.csv --label species --optimizer adamw --output runs/a\n"
         "  tally train --resume runs/a --epochs 20\n"
+        "  tally train --resume runs/a/best --lr 1e-4 --output runs/b\n"
         "  tally train --model SmolLM2-135M-Instruct/ --adapter lora --data chats.jsonl\n"
         "  tally launch -n 4 train --data photos/ --model resnet --compression topk:k=0.01\n"
         "  tally launch -n 4 train --data digits --strategy vote\n",

@@ -43,6 +43,15 @@ class Jobs(Case):
             np.testing.assert_array_equal(model.predict(x), whole.predict(x))
             self.assertEqual((sorted(run.glob("data/*")), model.labels.dtype), (files, bool))
 
+    def test_going_back(self):
+        whole = train(X, Y > 0, model="softmax", steps=20, checkpoint_every=10, output="run")
+        checkpoint = self.folder / "run/checkpoints/step-000000000010"
+        for output in (None, "new"):
+            model = train(resume=checkpoint, output=output)
+            self.assertEqual((Path(model.path).name, model.labels.dtype), (output or "run", bool))
+            np.testing.assert_array_equal(model.predict(X), whole.predict(X))
+        self.assertTrue(os.path.isdir("run/abandoned-1"))
+
     def test_sync_to_a_mock_host(self):
         mocks = Path(__file__).parents[2] / "cluster/sync"
         os.makedirs("hosts/a")

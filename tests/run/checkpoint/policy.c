@@ -61,6 +61,27 @@ static tally_status resume(const char *folder, int steps)
     return status;
 }
 
+Test(policy, a_program_goes_back_to_a_checkpoint_once)
+{
+    char settings[512], second[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
+
+    open_folders();
+    train(out, 4);
+    expect_ok(tally_checkpoint_path(second, out, 2, ""));
+    for (int i = 0; i < 2; i++) {
+        errand e = errand_in(out, 8, settings);
+
+        e.resume = second;
+        expect_ok(errand_run(&e, "sim:ranks=2"));
+        errand_close(&e);
+    }
+    expect_ok(tally_path(path, "%s/abandoned-1/checkpoints/step-000000000004", out));
+    cr_assert(tally_file_exists(path));
+    expect_ok(tally_path(path, "%s/abandoned-2", out));
+    cr_assert(not(tally_file_exists(path)));
+    cr_assert(tally_file_exists(second));
+}
+
 /* ---- folders that are moved, deleted or replaced ---- */
 
 static tally_status move_and_train(errand *e, tally_run *r)

@@ -6,6 +6,7 @@
 #include "tally/run.h"
 
 #include "cli/sync/contents/file_set.h"
+#include "run/checkpoint/rewind/resume_point.h"
 
 /* ---- installation.c ---- */
 
@@ -34,6 +35,8 @@ typedef struct sync_inputs {
     bool is_tally, trains, tunes, is_python, has_python_plugin;
     const char *script; /* of Python, or NULL */
     const char *resume;
+    resume_point point; /* of tally train --resume */
+    bool is_dry;
     tally_run run; /* the options of train or tune */
 } sync_inputs;
 

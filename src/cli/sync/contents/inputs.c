@@ -9,6 +9,7 @@
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/plan/plan.h"
@@ -144,10 +145,10 @@ static tally_status read_arguments(sync_inputs *in, const char *command,
 
 static tally_status read_training(sync_inputs *in)
 {
-    bool dry = false, help = false;
+    bool help = false;
     const cli_flag flags[] = {
         {.name = "resume",   .text = &in->resume},
-        {.name = "dry-run",  .set = &dry        },
+        {.name = "dry-run",  .set = &in->is_dry },
         {.name = "json",     .set = NULL        },
         {.name = "quiet",    .set = NULL        },
         {.name = "help-all", .set = &help       },
@@ -161,9 +162,14 @@ static tally_status read_training(sync_inputs *in)
         return TALLY_FAIL(OPTION, "see tally train --help and tally launch --help");
     const setting *out =
         in->run.config ? tally_settings_winner(in->run.config, "out") : NULL;
-    const char *folder = in->resume ? in->resume : out && !dry ? out->value : NULL;
+    const char *folder = in->resume           ? in->point.folder
+                         : out && !in->is_dry ? out->value
+                                              : NULL;
 
     if (!folder) return TALLY_OK;
+    if (in->resume)
+        TALLY_TRY(resume_point_find(&in->point, in->resume, &in->run, true));
+    TALLY_TRY(location_check_folder(folder));
     TALLY_TRY(file_set_add_parents(&in->files, folder, in->folder));
     if (realpath(".", here) && path_is_within(here, in->folder))
         return TALLY_FAIL(
@@ -217,11 +223,18 @@ static tally_status resolve_resumed_search(sync_inputs *in)
 static tally_status resolve(sync_inputs *in)
 {
     json_auto_t *description = NULL;
+    char real[TALLY_PATH_MOST];
+    bool is_pending;
 
     if (!in->resume) return request_prepare(&in->run);
     if (in->tunes) return resolve_resumed_search(in);
-    TALLY_TRY(tally_description_read(&description, in->resume));
-    return request_prepare_resumed(&in->run, in->resume, description);
+    TALLY_TRY(resume_point_read(&in->point, &description, &is_pending));
+    /* The hosts need the links on the way to the checkpoint, and in a dry run its files. */
+    if (is_pending) TALLY_TRY(add_input(in, in->point.checkpoint));
+    if (!in->point.changes_folder)
+        TALLY_TRY(file_set_add_parents(&in->files, in->resume, real));
+    TALLY_TRY(request_prepare_resumed(&in->run, in->resume, description));
+    return resume_point_mark(&in->point, &in->run);
 }
 
 static tally_status add_option(sync_inputs *in, const tally_option *o,

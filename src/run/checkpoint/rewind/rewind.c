@@ -1,0 +1,316 @@
+/* rewind.c — takes a run folder back to an earlier checkpoint.
+ *
+ *     set aside    copy the metrics to OUT/abandoned-N and truncate them; move the verdict, probes,
+ *                  best/ and checkpoints of later steps there
+ *     adopt        if OUT lacks the checkpoint: copy the records of its run, then link its files
+ *
+ * Each phase ends with the rename that makes it unnecessary, so a kill only repeats it. */
+
+#include "run/checkpoint/rewind/rewind.h"
+
+#include "base/allocation.h"
+#include "base/mirror.h"
+#include "data/json.h"
+#include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/rewind/location.h"
+#include "run/metrics/metrics.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- the record ---- */
+
+tally_status rewind_record(json_t **record, const json_t *previous,
+                           const char *checkpoint, uint64_t command)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+    char real[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_manifest_read(&m, checkpoint));
+    if (!previous) previous = json_object_get(m.run, REWIND_KEY);
+    json_t *steps = json_array();
+
+    json_array_extend(steps, json_object_get(previous, "steps"));
+    json_array_append_new(steps, json_integer((json_int_t)m.step));
+    *record =
+        json_pack("{s:o, s:s, s:o, s:o}", "steps", steps, "checkpoint",
+                  tally_mirror_original(realpath(checkpoint, real) ? real : checkpoint),
+                  "id", json_sprintf("%016" PRIx64, m.xxh3), "command",
+                  json_sprintf("%016" PRIx64, command));
+    return *record ? TALLY_OK
+                   : TALLY_FAIL(FORMAT, "the path %s is not UTF-8", checkpoint);
+}
+
+size_t rewind_count(const json_t *record)
+{
+    return json_array_size(json_object_get(record, "steps"));
+}
+
+static uint64_t step_at(const json_t *record, size_t i)
+{
+    return (uint64_t)json_integer_value(
+        json_array_get(json_object_get(record, "steps"), i));
+}
+
+uint64_t rewind_step(const json_t *record)
+{
+    return step_at(record, rewind_count(record) - 1);
+}
+
+uint64_t rewind_command(const json_t *record)
+{
+    return strtoull(tally_json_text_at(record, "command"), NULL, 16);
+}
+
+tally_status rewind_abandoned_path(char path[TALLY_PATH_MOST], const char *out,
+                                   const json_t *record)
+{
+    return tally_path(path, "%s/abandoned-%zu", out, rewind_count(record));
+}
+
+/* ---- files ---- */
+
+static tally_status fail_rename(const char *from, const char *to)
+{
+    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", from, to, strerror(errno));
+}
+
+tally_status rewind_link_files(const char *from, const char *to)
+{
+    char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
+    const struct dirent *entry;
+    struct stat info;
+    tally_status status = TALLY_OK;
+
+    tally_directory_remove(to);
+    TALLY_TRY(tally_directory_make(to));
+    DIR *directory = opendir(from);
+
+    if (!directory)
+        return TALLY_FAIL(FILE, "cannot list %s: %s", from, strerror(errno));
+    while (!status && (entry = readdir(directory))) {
+        status = tally_path(source, "%s/%s", from, entry->d_name);
+        if (!status) status = tally_path(copy, "%s/%s", to, entry->d_name);
+        if (status || stat(source, &info) != 0 || !S_ISREG(info.st_mode)) continue;
+        if (linkat(AT_FDCWD, source, AT_FDCWD, copy, AT_SYMLINK_FOLLOW) != 0)
+            status = tally_file_copy(source, copy, SIZE_MAX / 2);
+    }
+    closedir(directory);
+    return status ? status : tally_directory_sync(to);
+}
+
+/* A file that `to` has already stays as it is. */
+static tally_status copy_once(const char *from, const char *to, const char *name)
+{
+    char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(source, "%s/%s", from, name));
+    TALLY_TRY(tally_path(copy, "%s/%s", to, name));
+    if (!tally_file_exists(source) || tally_file_exists(copy)) return TALLY_OK;
+    TALLY_TRY(tally_directory_make(to));
+    return tally_file_copy(source, copy, SIZE_MAX / 2);
+}
+
+static tally_status truncate_metrics(const char *out, uint64_t step)
+{
+    char path[TALLY_PATH_MOST];
+    tally_metrics *metrics;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
+    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_metrics_open(&metrics, path, step));
+    tally_metrics_close(metrics);
+    return TALLY_OK;
+}
+
+/* ---- setting aside ---- */
+
+typedef struct rewinding {
+    const char *out;
+    const json_t *record;
+    uint64_t step;
+    bool is_new;
+    char aside[TALLY_PATH_MOST];
+} rewinding;
+
+/* A checkpoint is abandoned if the run has gone back to an earlier step since it was saved. */
+static bool is_abandoned(const rewinding *r, const tally_manifest *m)
+{
+    for (size_t i = rewind_count(json_object_get(m->run, REWIND_KEY));
+         i < rewind_count(r->record); i++)
+        if (step_at(r->record, i) < m->step) return true;
+    return false;
+}
+
+/* name: below the run folder.  A folder that is linked to another disk keeps it, renamed. */
+static tally_status move_aside(const rewinding *r, const char *name)
+{
+    char from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+    const char *slash = strchr(name, '/');
+
+    TALLY_TRY(tally_path(from, "%s/%s", r->out, name));
+    if (!tally_file_exists(from)) return TALLY_OK;
+    TALLY_TRY(
+        tally_path(to, "%s/%.*s", r->aside, slash ? (int)(slash - name) : 0, name));
+    TALLY_TRY(tally_directory_make(to));
+    TALLY_TRY(tally_path(to, "%s/%s", r->aside, name));
+    if (rename(from, to) == 0) return TALLY_OK;
+    TALLY_TRY(tally_path(to, "%s.abandoned-%zu", from, rewind_count(r->record)));
+    return rename(from, to) == 0 ? TALLY_OK : fail_rename(from, to);
+}
+
+static tally_status move_later_probes(const rewinding *r)
+{
+    char path[TALLY_PATH_MOST];
+    const struct dirent *entry;
+    tally_status status = tally_path(path, "%s/probes", r->out);
+    DIR *directory = status ? NULL : opendir(path);
+
+    while (directory && !status && (entry = readdir(directory))) {
+        const char *dash = strrchr(entry->d_name, '-');
+
+        if (!dash || strtoull(dash + 1, NULL, 10) <= r->step) continue;
+        status = tally_path(path, "probes/%s", entry->d_name);
+        if (!status) status = move_aside(r, path);
+    }
+    if (directory) closedir(directory);
+    return status;
+}
+
+static tally_status find_later(void *context, uint64_t step, tally_reading line)
+{
+    uint64_t *last = context;
+
+    (void)line;
+    if (step > *last) *last = step;
+    return TALLY_OK;
+}
+
+static tally_status set_aside_records(const rewinding *r)
+{
+    char path[TALLY_PATH_MOST];
+    uint64_t last = 0;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->out));
+    if (tally_file_exists(path))
+        TALLY_TRY(tally_metrics_visit(path, "", find_later, &last));
+    if (last <= r->step) return TALLY_OK;
+    TALLY_TRY(copy_once(r->out, r->aside, "metrics.jsonl"));
+    TALLY_TRY(move_later_probes(r));
+    TALLY_TRY(move_aside(r, "verdict.json"));
+    return truncate_metrics(r->out, r->step);
+}
+
+/* is_later: by its name, which counts if its manifest cannot be read.  *stays <- whether it does. */
+static tally_status set_aside_checkpoint(const rewinding *r, const char *name,
+                                         bool is_later, bool *stays)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s/%s", r->out, name));
+    *stays =
+        tally_manifest_read(&m, path) ? !(r->is_new && is_later) : !is_abandoned(r, &m);
+    tally_error_clear();
+    if (*stays) return TALLY_OK;
+    TALLY_TRY(set_aside_records(r));
+    /* The checkpoints of the first release do not describe their run. */
+    if (m.step && !m.run) TALLY_TRY(copy_once(r->out, r->aside, "manifest.json"));
+    return move_aside(r, name);
+}
+
+/* *has_step <- whether the checkpoint of r->step, or a later one, remains. */
+static tally_status set_aside(const rewinding *r, bool *has_step)
+{
+    char name[TALLY_PATH_MOST];
+    TALLY_SCOPED uint64_t *steps = NULL;
+    size_t count;
+    bool stays;
+
+    *has_step = false;
+    if (r->is_new) TALLY_TRY(set_aside_records(r));
+    TALLY_TRY(set_aside_checkpoint(r, "best", false, &stays));
+    TALLY_TRY(tally_checkpoint_list(r->out, &steps, &count));
+    for (size_t i = 0; i < count; i++) {
+        TALLY_TRY(tally_checkpoint_path(name, "", steps[i], ""));
+        TALLY_TRY(set_aside_checkpoint(r, name + 1, steps[i] >= r->step, &stays));
+        *has_step |= stays && steps[i] >= r->step;
+    }
+    return TALLY_OK;
+}
+
+/* ---- adopting ---- */
+
+static bool is_source(const rewinding *r, const char *path)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    return tally_manifest_read(&m, path) == TALLY_OK &&
+           m.xxh3 == strtoull(tally_json_text_at(r->record, "id"), NULL, 16);
+}
+
+static tally_status adopt_best(const rewinding *r, const char *run)
+{
+    char from[TALLY_PATH_MOST], staged[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    TALLY_TRY(tally_path(from, "%s/best", run));
+    TALLY_TRY(tally_path(staged, "%s/best.new", r->out));
+    TALLY_TRY(tally_path(to, "%s/best", r->out));
+    if (tally_file_exists(to) || tally_manifest_read(&m, from) || m.step > r->step)
+        return TALLY_OK;
+    TALLY_TRY(rewind_link_files(from, staged));
+    return rename(staged, to) == 0 ? TALLY_OK : fail_rename(staged, to);
+}
+
+static tally_status adopt_records(const rewinding *r, const char *run)
+{
+    TALLY_TRY(copy_once(run, r->out, "metrics.jsonl"));
+    TALLY_TRY(truncate_metrics(r->out, r->step));
+    TALLY_TRY(copy_once(run, r->out, "reference.safetensors"));
+    TALLY_TRY(copy_once(run, r->out, "python-labels.json"));
+    return adopt_best(r, run);
+}
+
+/* A host that lacks the checkpoint may get it from another, so that is no error here. */
+static tally_status adopt(const rewinding *r)
+{
+    char buffer[TALLY_PATH_MOST], run[TALLY_PATH_MOST], partial[TALLY_PATH_MOST],
+        path[TALLY_PATH_MOST];
+    const char *source = buffer;
+
+    TALLY_TRY(tally_path(buffer, "%s/best", r->out));
+    if (!is_source(r, source)) {
+        source = tally_mirror_path(tally_json_text_at(r->record, "checkpoint"), buffer);
+        if (!is_source(r, source)) return TALLY_OK;
+        if (location_find_run(source, run, path)) TALLY_TRY(adopt_records(r, run));
+    }
+    TALLY_TRY(tally_checkpoint_path(partial, r->out, r->step, ".partial"));
+    TALLY_TRY(rewind_link_files(source, partial));
+    TALLY_TRY(tally_path(path, "%s/score.json", partial));
+    unlink(path);
+    TALLY_TRY(tally_checkpoint_path(path, r->out, r->step, ""));
+    if (rename(partial, path) != 0) return fail_rename(partial, path);
+    TALLY_TRY(tally_path(path, "%s/checkpoints", r->out));
+    return tally_directory_sync(path);
+}
+
+tally_status rewind_apply(const char *out, const json_t *record, bool is_new)
+{
+    rewinding r = {out, record, rewind_step(record), is_new};
+    bool has_step;
+
+    if (!rewind_count(record)) return TALLY_OK;
+    TALLY_TRY(rewind_abandoned_path(r.aside, out, record));
+    TALLY_TRY(set_aside(&r, &has_step));
+    if (!has_step) TALLY_TRY(adopt(&r));
+    tally_error_clear();
+    return TALLY_OK;
+}
