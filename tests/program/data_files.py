@@ -232,6 +232,8 @@ def check_evaluation():
     Path("both/train-1.csv").unlink()
     assert count("scored") == count("separate") == 40
     assert count("separate", "--test-data", "apart") == 80
+    shutil.rmtree("both/other")
+    assert count("scored", "--data", "both", *TABLE[:2]) == 80
     assert count("scored", "--data", folder("else", "train-0.csv", "test-0.csv", "test-1.csv"), *TABLE[:2]) == 80
 
 

@@ -164,7 +164,7 @@ def check_local():
     train("folder", "--output", "pooled")
     local, pooled = (json.loads(Path(name, "manifest.json").read_text())["schema"] for name in ("local", "pooled"))
     assert local == pooled
-    assert "rank 1: data images: cannot read" in on_ranks(["c", "empty"], "--shards", "local", code=3).stderr
+    assert "rank 1: cannot read the data of its host" in on_ranks(["c", "empty"], "--shards", "local", code=3).stderr
 
 
 write_folder("folder", SAMPLES)

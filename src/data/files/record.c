@@ -205,7 +205,8 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
 
     if (!stored) return TALLY_OK;
     const bool is_file = find_root(path, root);
-    const bool is_required = r->is_resumed || has_path(stored, path);
+    const bool is_required =
+        r->is_resumed || (r->is_required && has_path(stored, path));
 
     if (is_file != json_is_true(json_object_get(stored, "is_file"))) return TALLY_OK;
     /* A single file is evaluated as it is now. */

@@ -30,10 +30,10 @@ typedef struct tally_file_set {
 
 /* Set the first group in a zeroed struct. */
 typedef struct tally_file_record {
-    json_t *stored; /* owned; the sets of the earlier run, or NULL */
-    /* A resumed run requires the stored files, wherever their folder is.  To an evaluation, another
-     * path that lacks them holds other data. */
-    bool is_resumed;
+    json_t *stored;  /* owned; the sets of the earlier run, or NULL */
+    bool is_resumed; /* otherwise the run is evaluated */
+    bool
+        is_required; /* otherwise a path that lacks the stored files holds other data */
     bool
         is_legacy; /* the run began without a record, and keeps the rules of that time */
     bool is_private; /* --shards local */

@@ -90,6 +90,7 @@ static tally_status read_stored(run_files *f, const tally_run *run)
         tally_json_text_at(json_object_get(description, "options"), "data");
 
     r->is_resumed = !run->like;
+    r->is_required = r->is_resumed || tally_settings_stored(run->config, "data");
     /* An exported file has neither a record nor a version. */
     r->is_legacy = (r->is_resumed || strcmp(data, run->options->data) == 0) &&
                    (files ? json_is_true(json_object_get(files, "legacy"))

@@ -108,7 +108,7 @@ static void expect_change(tally_file_record *r, const char *words)
 
 Test(file_record, the_sums_of_a_group_name_its_changed_file)
 {
-    tally_file_record r = {.is_kept = true};
+    tally_file_record r = {.is_required = true, .is_kept = true};
     char name[32];
 
     for (int i = 0; i < 1000; i++) {

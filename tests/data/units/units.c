@@ -263,7 +263,7 @@ Test(units, int64_tokens_are_detected)
     write_tokens("a.bin", 8, 0, ROWS);
     expect_ok(
         open_data(&s, "tokenized:length=16,dtype=uint32,train", "a.bin", NULL, NULL));
-    cr_assert(strstr(s.note, "seems to have int64 tokens"), "%s", s.note);
+    cr_assert_not_null(strstr(s.note, "seems to have int64 tokens"), "%s", s.note);
     tally_source_close(&s);
     write_tokens("web_val_000000.bin", 8, 0, ROWS);
     write_tokens("web_train_000001.bin", 8, 0, ROWS);
