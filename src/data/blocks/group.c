@@ -7,6 +7,7 @@
 #include "data/blocks/cache.h"
 #include "data/blocks/replay.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -93,6 +94,7 @@ tally_status tally_group_all_to_all(const char *topic, const tally_passage *to,
 {
     const tally_data_group *g = tally_group_get();
 
+    assert(g->all_to_all);
     return g->all_to_all(g->context, XXH3_64bits(topic, strlen(topic)), to, from, any);
 }
 
@@ -184,7 +186,7 @@ tally_status tally_group_once(const char *topic, tally_group_scope scope, uint64
             topic, scope,
             is_private && got.n && got.at[got.n - 1] ? (tally_passage){"", 0} : got,
             &all));
-    if (g->rank != first) got = all.of[first];
+    if (all.of && g->rank != first) got = all.of[first];
     if (!got.n && is_private) return tally_group_refuse_absent();
     if (!got.n) { /* the first rank is absent */
         answer(&c, &own);

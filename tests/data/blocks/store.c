@@ -281,7 +281,6 @@ Test(store, a_lost_file_whose_input_has_changed_ends_with_a_message,
 
 static void exit_with_signal(int number)
 {
-    scratch_close();
     _exit(number);
 }
 
@@ -294,6 +293,7 @@ Test(store, other_faults_reach_the_handler_of_the_program, .exit_code = SIGBUS)
     signal(SIGBUS, exit_with_signal);
     expect_ok(reopen());
     expect_ok(read_all());
+    scratch_close();
     cr_assert(beyond[0] == 0);
 }
 
