@@ -11,7 +11,7 @@ mkdir tokens
 python3 -c 'import struct
 for part in range(36):
     tokens = [(part + i * i) % 16 for i in range(1000 + part)]
-    open(f"tokens/train-{part:02}.bin", "wb").write(struct.pack(f"<{len(tokens)}H", *tokens))'
+    open(f"tokens/train-{part:02}.bin", "wb").write(struct.pack(f"<{len(tokens)}I", *tokens))'
 create_inputs
 for host in a b c; do create_host $host; done
 training=(--model mlp:hidden=8 --shards blocks --batch-size 32 --threads 1 --recipe fixed --schedule constant)
@@ -19,7 +19,10 @@ hosts=(--host "a,b,c" -n 3 --mca mpi_yield_when_idle 1)
 parts_on() { grep -lx a,b,c,d,label "$(cache "$1")"/store/* | wc -l; }
 
 launch 0 "${hosts[@]}" train --data parts --label label "${training[@]}" --steps 30 --output run
+cp parts/part-000.csv parts/later.csv
 launch 0 "${hosts[@]}" train --resume run --steps 110 --json
+said 1 "ignores 1 new file in parts: later.csv"
+rm parts/later.csv
 same_weights --data parts --label label "${training[@]}" --steps 110 --ranks 3
 for host in a b c; do
     echo "host $host has $(parts_on $host) of 90 files"

@@ -28,6 +28,11 @@ void tally_replay_end(void)
     tally_strbuf_close(&topics);
 }
 
+bool tally_replay_is_active(void)
+{
+    return is_active;
+}
+
 uint64_t tally_replay_next(uint64_t topic)
 {
     uint64_t name = topic;

@@ -17,6 +17,7 @@
 /* Between these calls, this thread records or replays if one of the variables is set. */
 void tally_replay_begin(void);
 void tally_replay_end(void);
+bool tally_replay_is_active(void);
 
 /* Names the next result on a topic; 0 if nothing is recorded or replayed. */
 uint64_t tally_replay_next(uint64_t topic);

@@ -7,6 +7,7 @@
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/blocks/group.h"
+#include "data/blocks/replay.h"
 #include "data/files/record.h"
 #include "data/holdout.h"
 #include "data/io/file.h"
@@ -90,6 +91,18 @@ static tally_status read_layouts(void *context, tally_strbuf *out)
         tally_strbuf_add(out, &layout, sizeof layout);
     }
     return TALLY_OK;
+}
+
+/* A placeholder of --sync has no header, so the layouts are replayed however small the files are. */
+static uint64_t layouts_key(const split_files *p)
+{
+    const tally_input *in = &p->windows->input;
+    const uint64_t settings =
+        2 * (uint64_t)p->options->dtype + tally_files_are_legacy();
+
+    return tally_replay_is_active()
+               ? XXH3_64bits_withSeed(&settings, sizeof settings, in->stamp) | 1
+               : tally_input_key(in, settings);
 }
 
 /* A range ends where the first sample of the next one starts. */
@@ -188,10 +201,8 @@ static tally_status read_split(tally_source *s, tally_split split, uint64_t unit
     uint64_t grouped_bytes = 0;
 
     *p = (split_files){o, &t->tokens, w};
-    TALLY_TRY(tally_group_once(
-        "token files 2", TALLY_PER_HOST,
-        tally_input_key(&w->input, 2 * (uint64_t)o->dtype + tally_files_are_legacy()),
-        read_layouts, p, &p->layouts));
+    TALLY_TRY(tally_group_once("token files 2", TALLY_PER_HOST, layouts_key(p),
+                               read_layouts, p, &p->layouts));
     if (p->layouts.n != files->count * sizeof(tally_token_file))
         return TALLY_FAIL(FILE, "the files of %s changed while they were listed",
                           o->train);
