@@ -219,7 +219,7 @@ static tally_status exchange_among_hosts(block_exchange *x, const size_t *blocks
                                          size_t count)
 {
     const size_t units = x->store->input.count;
-    bool has_sent;
+    bool has_sent = false;
 
     x->sender = tally_arena_allocate(&x->arena, units, sizeof *x->sender);
     x->is_requested = tally_arena_allocate(&x->arena, units, sizeof *x->is_requested);

@@ -14,6 +14,7 @@
 #include "base/scalar.h"
 #include "base/strbuf.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { MIN_UNCUT_BLOCKS = 1000, SLICES = 8192 }; /* of one host */
@@ -86,6 +87,7 @@ static tally_status deal_split(order_split *split, bool may_cut)
         add_host(&list, first, b, may_cut);
     }
     TALLY_TRY(tally_strbuf_status(&list));
+    assert(list.at);
     free(split->block);
     split->block = list.at;
     split->blocks = list.n / sizeof *split->block;

@@ -9,6 +9,8 @@
 #include "data/shards.h"
 #include "train/server/store/serve.h"
 
+#include <assert.h>
+
 /* Other blocks must be prepared first, which is not worth saving this fraction of an epoch. */
 enum { NEGLIGIBLE_DIVISOR = 64 };
 
@@ -122,6 +124,7 @@ void tally_store_divide_part_steps(tally_store *s, const uint64_t *steps, size_t
 {
     const size_t parts = (size_t)s->count;
 
+    assert(count > 0);
     for (size_t m = 0; m < parts; m++) {
         uint64_t sum = 0;
 
