@@ -98,11 +98,12 @@ static tally_status load_stored_options(tally_run *run, const char *folder)
 {
     json_auto_t *description = NULL;
 
+    TALLY_TRY(tally_rollback_recall_description(run));
     if (!plan_is_new_command(run->config)) return TALLY_OK;
     if (folder)
         TALLY_TRY(tally_description_find(&description, folder));
     else
-        description = tally_rollback_description(run);
+        description = json_loads(run_internals_of(run)->snapshot_description, 0, NULL);
     return description ? request_continue(run, folder ? folder : ".", description)
                        : TALLY_OK;
 }

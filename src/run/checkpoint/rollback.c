@@ -63,15 +63,15 @@ bool tally_rollback_has_folder(const tally_run *run)
            tally_file_exists(path);
 }
 
-json_t *tally_rollback_description(const tally_run *run)
+tally_status tally_rollback_recall_description(const tally_run *run)
 {
+    char **text = &run_internals_of(run)->snapshot_description;
     header h;
     const tally_snapshot *common = find_shared(run, &h);
 
-    return common && h.description_bytes
-               ? json_loadb((const char *)common->bytes + sizeof h, h.description_bytes,
-                            0, NULL)
-               : NULL;
+    if (!common || !h.description_bytes) return TALLY_OK;
+    *text = strndup((const char *)common->bytes + sizeof h, h.description_bytes);
+    return *text ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a snapshot");
 }
 
 /* A lost process that is only cut off or stopped may still write while it holds the lock.

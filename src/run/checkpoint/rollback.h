@@ -8,14 +8,12 @@
 
 #include "run/auto/choice.h"
 
-#include <jansson.h>
-
 /* Whether the ranks were restarted after a loss, and have a run folder to resume in. */
 bool tally_rollback_has_folder(const tally_run *run);
 
-/* After a loss in a run without a folder: the options and files in its snapshot, as a description that the
- * caller owns.  Otherwise NULL. */
-json_t *tally_rollback_description(const tally_run *run);
+/* After a loss in a run without a folder, sets the run's snapshot_description, which has its options
+ * and files as JSON. */
+tally_status tally_rollback_recall_description(const tally_run *run);
 
 /* Opens run->folder.  After a loss it waits, for --timeout seconds at most, until the lost
  * process has released the folder's lock.  Collective. */

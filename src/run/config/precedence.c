@@ -11,7 +11,6 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "run/config/names.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -188,14 +187,17 @@ const char *tally_setting_key(const setting *x, const char *option)
 
 bool tally_setting_hides(const char *name, const char *other)
 {
+    const setting hidden = {.name = other};
+
     for (const char *const *option = tally_strategy_options; *option; option++)
-        if (strcmp(name, "strategy") == 0 && tally_config_field_is_of(other, *option))
+        if (strcmp(name, "strategy") == 0 &&
+            (strcmp(other, *option) == 0 || tally_setting_key(&hidden, *option)))
             return true;
     if (strcmp(name, "epochs") == 0) return strcmp(other, "steps") == 0;
     if (strcmp(name, "pipeline") == 0) return strcmp(other, "accumulate") == 0;
     if (strcmp(name, "global_batch") == 0)
-        return tally_config_field_is_of(other, "batch accumulate");
-    return tally_setting_key(&(setting){.name = other}, name) != NULL;
+        return strcmp(other, "batch") == 0 || strcmp(other, "accumulate") == 0;
+    return tally_setting_key(&hidden, name) != NULL;
 }
 
 const setting *tally_settings_given(const settings *s, const char *name)

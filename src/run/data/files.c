@@ -24,7 +24,6 @@
 #include "data/note.h"
 #include "data/progress.h"
 #include "run/checkpoint/description.h"
-#include "run/checkpoint/rollback.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
 
@@ -84,7 +83,7 @@ static tally_status read_stored(run_files *f, const tally_run *run)
     if (path)
         TALLY_TRY(tally_description_find(&description, path));
     else
-        description = tally_rollback_description(run);
+        description = json_loads(run_internals_of(run)->snapshot_description, 0, NULL);
     const json_t *files = json_object_get(description, "files");
     const char *data =
         tally_json_text_at(json_object_get(description, "options"), "data");

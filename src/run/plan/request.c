@@ -7,8 +7,6 @@
 #include "run/plan/inheritance.h"
 #include "run/plan/plan.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 tally_status request_prepare(tally_run *request)
@@ -39,21 +37,4 @@ tally_status request_hand_over(const tally_run *request, tally_run *run,
     tally_footprint_allow(run);
     tally_micro_batches_inherit(run, request);
     return TALLY_OK;
-}
-
-tally_status request_fit_stored_batch(const tally_run *request,
-                                      const resumed_batch *stored, int ranks,
-                                      tally_run *run)
-{
-    tally_config o = *request->options;
-    char count[24];
-
-    if (!tally_micro_batches_fit(stored, (uint64_t)ranks, &o)) return TALLY_OK;
-    snprintf(count, sizeof count, "%" PRIu64, o.global_batch);
-    if (o.global_batch != request->options->global_batch)
-        TALLY_TRY(tally_run_set(run, "global_batch", count));
-    snprintf(count, sizeof count, "%" PRIu64, o.batch);
-    TALLY_TRY(tally_run_set(run, "batch", count));
-    snprintf(count, sizeof count, "%" PRIu64, o.accumulate);
-    return tally_run_set(run, "accumulate", count);
 }

@@ -24,11 +24,6 @@ bool request_gives_optimizer_or_rate(const tally_run *request);
 tally_status request_hand_over(const tally_run *request, tally_run *run,
                                bool (*wants)(const char *name));
 
-/* After that: a resumed pipeline keeps its global batch size on so many ranks. */
-tally_status request_fit_stored_batch(const tally_run *request,
-                                      const resumed_batch *stored, int ranks,
-                                      tally_run *run);
-
 /* ---- resume.c ---- */
 
 /* Remembers the flags of a new command, which its run will store. */
@@ -50,5 +45,10 @@ bool request_overrides(const tally_run *request, const char *name);
 /* *stored <- what request_fit_stored_batch needs, for a resumed request. */
 void request_read_stored_batch(const tally_run *request, const json_t *description,
                                resumed_batch *stored);
+
+/* After request_hand_over: a resumed run keeps its global batch size on so many ranks. */
+tally_status request_fit_stored_batch(const tally_run *request,
+                                      const resumed_batch *stored, int ranks,
+                                      tally_run *run);
 
 #endif

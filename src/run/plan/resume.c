@@ -16,6 +16,7 @@
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -343,4 +344,21 @@ void request_read_stored_batch(const tally_run *request, const json_t *descripti
         (resumed_batch){.gives_batch = request_overrides(request, "batch"),
                         .gives_accumulate = request_overrides(request, "accumulate")};
     tally_micro_batches_read(stored, description);
+}
+
+tally_status request_fit_stored_batch(const tally_run *request,
+                                      const resumed_batch *stored, int ranks,
+                                      tally_run *run)
+{
+    tally_config o = *request->options;
+    char count[24];
+
+    if (!tally_micro_batches_fit(stored, (uint64_t)ranks, &o)) return TALLY_OK;
+    snprintf(count, sizeof count, "%" PRIu64, o.global_batch);
+    if (o.global_batch != request->options->global_batch)
+        TALLY_TRY(tally_run_set(run, "global_batch", count));
+    snprintf(count, sizeof count, "%" PRIu64, o.batch);
+    TALLY_TRY(tally_run_set(run, "batch", count));
+    snprintf(count, sizeof count, "%" PRIu64, o.accumulate);
+    return tally_run_set(run, "accumulate", count);
 }
