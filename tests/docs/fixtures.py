@@ -149,6 +149,9 @@ class Fixtures:
                 (folder / path.name).symlink_to(path)
         for word in words:
             path = folder / word.replace("*", "a")
+            if run := re.fullmatch(r"(runs/\w+)/checkpoints/step-\d+", word):
+                shutil.copytree(self.run_named(run[1], command, page_runs), folder / run[1])
+                next(path.parent.iterdir()).rename(path)
             if word in outputs or not re.fullmatch(r"runs/[\w*-]+|[\w-]+\.safetensors", word) or path.exists():
                 continue
             if word.startswith("runs/"):

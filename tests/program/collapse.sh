@@ -56,8 +56,8 @@ for schedule in cosine cosine:hold=0.5 step:every=10; do
     expect 0 "add --schedule constant" "$TALLY" train --resume short --steps 102 --output "$schedule-102"
     grep -q "learn almost nothing" err || fail "$schedule: $(<err)"
     expect 0 "add --schedule constant" "$TALLY" train --resume short --steps 400 --output "$schedule-400"
-    # shellcheck disable=SC2046
-    "$TALLY" train --resume short --steps 400 $(sed -n 's/.* add \(--schedule .*\)/\1/p' err) --json >out 2>err
+    read -ra advice < <(sed -n 's/.* add \(--schedule .*\)/\1/p' err)
+    "$TALLY" train --resume short --steps 400 "${advice[@]}" --json >out 2>err
     grep -q "add --schedule" err && fail "advice against the advice: $(<err)"
     below "$(field test_loss <out)" "$(awk "BEGIN { print 0.9 * $loss }")" ||
         fail "$schedule: from a loss of $loss, the advice gives $(field test_loss <out)"

@@ -51,7 +51,8 @@ expect 8 "global batch size" "$TALLY" train --resume "$(at run 20)" --batch-size
 expect 3 "no such folder" "$TALLY" train --resume "$(at run 25)"
 expect 3 "name its folder" "$TALLY" train --resume "$(at run 20)/weights.safetensors"
 "$TALLY" train --resume "$(at run 20)" --dry-run >out 2>err || fail "a dry run: $(<err)"
-"$TALLY" train --resume "$(at run 20)" --output dry --dry-run >out 2>err && [ ! -e dry ] || fail "a dry run: $(<err)"
+"$TALLY" train --resume "$(at run 20)" --output dry --dry-run >out 2>err || fail "a dry run: $(<err)"
+[ ! -e dry ] || fail "a dry run has made its folder"
 [ "$(contents run)" = "$original" ] || fail "a refused command has changed the run"
 printf x | dd of="$(at run 20)/weights.safetensors" bs=1 seek=999 conv=notrunc 2>/dev/null
 expect 3 "is corrupt" "$TALLY" train --resume "$(at run 20)"
@@ -97,8 +98,8 @@ for flags in "--strategy vote" "--zero --optimizer adamw"; do
     expect 0 "set aside" two --resume "$(at two 10)"
     expect 0 "resumed from step 20" two --resume "$(at two 20)" --output new
     for disk in disk0 ${MPIEXEC:+disk1}; do
-        same_weights "$(at $disk/two 30)" "$(at $disk/two/abandoned-1 30)"
-        same_weights "$(at $disk/new 30)" "$(at $disk/two 30)"
+        same_weights "$(at "$disk/two" 30)" "$(at "$disk/two/abandoned-1" 30)"
+        same_weights "$(at "$disk/new" 30)" "$(at "$disk/two" 30)"
     done
 done
 

@@ -47,7 +47,7 @@ class Jobs(Case):
         whole = train(X, Y > 0, model="softmax", steps=20, checkpoint_every=10, output="run")
         checkpoint = self.folder / "run/checkpoints/step-000000000010"
         for output in (None, "new"):
-            model = train(resume=checkpoint, output=output)
+            model = train(resume=checkpoint, steps=20, output=output)
             self.assertEqual((Path(model.path).name, model.labels.dtype), (output or "run", bool))
             np.testing.assert_array_equal(model.predict(X), whole.predict(X))
         self.assertTrue(os.path.isdir("run/abandoned-1"))

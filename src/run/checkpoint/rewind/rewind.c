@@ -232,7 +232,7 @@ static tally_status set_aside(const rewinding *r, bool *has_step)
     char name[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count;
-    bool stays;
+    bool stays = true;
 
     *has_step = false;
     if (r->is_new) TALLY_TRY(set_aside_records(r));
