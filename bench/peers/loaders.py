@@ -57,7 +57,8 @@ def write_tokens(path: Path, size: int) -> int:
 
 def vary(kind: str, data: bytes, number: int) -> bytes:
     """Changes a few bytes, because --sync sends equal files once."""
-    at = {"csv": data.find(b"\n") + 1, "parquet": data.rfind(b"parquet-cpp"), "images": len(data), "tokens": 1024}[kind]
+    label_padding = data.find(b"0.cls") + 600
+    at = {"csv": data.find(b"\n") + 1, "parquet": data.rfind(b"parquet-cpp"), "images": label_padding, "tokens": 1024}[kind]
     new = np.array(divmod(number, 16), "<u4").tobytes() if kind == "tokens" else b"%d" % (100 + number)
     return data[:at] + new + data[at + len(new):]
 
