@@ -177,7 +177,7 @@ def check_continuations():
         for words, edit in ("has changed", lambda: changed.write_bytes(make())), ("is missing", changed.unlink):
             edit()
             assert f"{changed} {words}" in run("train", "--resume", out, "--steps", 6, code=8, ranks=ranks).stderr
-            done = run("eval", out, "--split", "train", code=0 if extension == "bmp" else 8, ranks=ranks)
+            done = run("eval", out, "--split", "train", ranks=ranks)
             assert f"{changed} {words}" in done.stderr or (extension, words) == ("bmp", "has changed"), done.stderr
         changed.write_bytes(content)
         shutil.move(data, f"moved-{extension}")
@@ -233,7 +233,10 @@ def check_evaluation():
     assert count("scored") == count("separate") == 40
     assert count("separate", "--test-data", "apart") == 80
     shutil.rmtree("both/other")
-    assert count("scored", "--data", "both", *TABLE[:2]) == 80
+    assert count("scored", "--data", "both", *TABLE[:2]) == 40
+    Path("both/test-0.csv").rename("both/test-2.csv")
+    done = run("eval", "scored", "--json")
+    assert json.loads(done.stdout)["samples"] == 80 and "both/train-1.csv is missing, as are 1 more" in done.stderr
     assert count("scored", "--data", folder("else", "train-0.csv", "test-0.csv", "test-1.csv"), *TABLE[:2]) == 80
 
 
@@ -244,6 +247,14 @@ def check_equal_samples():
     train("packed", TABLE, "--steps", 2, "--output", "repacked")
     write("packed/0.csv.gz", gzip.compress(content, 9, mtime=2))
     run("train", "--resume", "repacked", "--steps", 4)
+
+
+def check_other_errors():
+    """Newer files with the same content are not blamed for an error."""
+    train(folder("touched", "0.csv", "1.csv"), TABLE, "--steps", 2, "--output", "blamed")
+    os.utime("touched/0.csv", (2**32, 2**32))
+    done = run("train", "--resume", "blamed", "--steps", 4, "--test-data", "absent.csv", code=3)
+    assert "absent.csv" in done.stderr, done.stderr
 
 
 def check_runs_without_a_list():

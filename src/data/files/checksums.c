@@ -201,13 +201,13 @@ static bool compare_lists(const tally_file_record *r, const json_t *sets,
     return false;
 }
 
-/* An evaluation may have another hash of the data for other reasons, so times tell it nothing. */
 bool tally_file_record_find_change(const tally_file_record *r, const json_t *sets,
+                                   bool is_certain,
                                    char sentence[TALLY_FILE_MESSAGE_MAX])
 {
     const comparison c = {.sentence = sentence};
 
     *sentence = '\0';
     return compare_lists(r, sets, compare_sums, c) ||
-           (r->is_resumed && compare_lists(r, sets, compare_times, c));
+           (is_certain && compare_lists(r, sets, compare_times, c));
 }

@@ -10,8 +10,9 @@
 tally_status tally_file_record_print(const tally_file_record *r, json_t **sets);
 
 /* Names a file that differs between `sets`, as printed now, and the stored ones.  Returns false if none is
- * known to. */
+ * known to.  is_certain: the samples have changed, so the newest file is named if the checksums name none. */
 bool tally_file_record_find_change(const tally_file_record *r, const json_t *sets,
+                                   bool is_certain,
                                    char sentence[TALLY_FILE_MESSAGE_MAX]);
 
 #endif

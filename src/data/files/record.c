@@ -168,33 +168,29 @@ static tally_status warn_of_new_files(tally_file_record *r, const search *s,
     if (added.count)
         tally_warnings_add(
             &r->warnings,
-            "the run keeps to the files that it began with, and ignores %zu new file%s in %s: %s",
+            "the run uses its recorded list of files, and ignores %zu new file%s in %s: %s",
             added.count, tally_text_plural(added.count), path,
             tally_name_list_print(&added, 2, text));
     return TALLY_OK;
 }
 
-/* Returns TALLY_OK if the source can do without the files.  A folder that has none of them may hold the
- * same samples in other files, which the hash of the data tells. */
-static tally_status judge_missing(tally_file_record *r, const search *s)
+/* Whether the files that are left can stand for the stored ones.  If none is left, the folder may hold
+ * the same samples in other files, which the hash of the data tells. */
+static bool can_do_without(const tally_file_record *r, const search *s)
 {
-    const bool may_evaluate = s->may_skip || (s->found.of[TALLY_TEST].count &&
-                                              s->incomplete == 1U << TALLY_TRAIN);
+    return s->present &&
+           (s->may_skip || (!r->is_resumed && s->found.of[TALLY_TEST].count &&
+                            s->incomplete == 1U << TALLY_TRAIN));
+}
+
+static void report_missing(tally_file_record *r, const search *s)
+{
     char more[64] = "";
 
     if (s->missing > 1)
         snprintf(more, sizeof more, ", as are %zu more", s->missing - 1);
-    if (may_evaluate && !r->is_resumed) {
-        tally_warnings_add(
-            &r->warnings, "the data is no longer all that the run had: %s is missing%s",
-            s->first_missing, more);
-        return TALLY_OK;
-    }
     snprintf(r->missing, sizeof r->missing, "%.400s is missing%s", s->first_missing,
              more);
-    return s->present && !s->may_skip
-               ? TALLY_FAIL(MISMATCH, "a data file of the run is missing")
-               : TALLY_OK;
 }
 
 static tally_status restore(tally_file_record *r, search *s, const char *path,
@@ -205,8 +201,7 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
 
     if (!stored) return TALLY_OK;
     const bool is_file = find_root(path, root);
-    const bool is_required =
-        r->is_resumed || (r->is_required && has_path(stored, path));
+    const bool is_same_data = r->is_resumed || has_path(stored, path);
 
     if (is_file != json_is_true(json_object_get(stored, "is_file"))) return TALLY_OK;
     /* A single file is evaluated as it is now. */
@@ -218,8 +213,12 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
 
         if (list) TALLY_TRY(find_list(s, list, root, split));
     }
-    if (!is_required && (s->missing || s->sizes_differ)) return TALLY_OK;
-    if (s->missing) TALLY_TRY(judge_missing(r, s));
+    if (!is_same_data && (s->missing || s->sizes_differ)) return TALLY_OK;
+    if (s->missing) report_missing(r, s);
+    if (s->missing && !can_do_without(r, s))
+        return r->is_resumed && s->present
+                   ? TALLY_FAIL(MISMATCH, "a data file of the run is missing")
+                   : TALLY_OK;
     if (!s->present) return TALLY_OK;
     TALLY_TRY(warn_of_new_files(r, s, of, path));
     for (size_t split = 0; split < 3; split++) {
@@ -231,7 +230,7 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
         of[split] = s->found.of[split];
         s->found.of[split] = listed;
     }
-    if (r->is_resumed || (is_required && !s->may_skip)) r->restored = stored;
+    if (r->is_resumed || (is_same_data && !s->may_skip)) r->restored = stored;
     *is_restored = of[TALLY_TRAIN].count > 0;
     return TALLY_OK;
 }

@@ -32,10 +32,7 @@ typedef struct tally_file_set {
 typedef struct tally_file_record {
     json_t *stored;  /* owned; the sets of the earlier run, or NULL */
     bool is_resumed; /* otherwise the run is evaluated */
-    bool
-        is_required; /* otherwise a path that lacks the stored files holds other data */
-    bool
-        is_legacy; /* the run began without a record, and keeps the rules of that time */
+    bool is_legacy;  /* the run began without a record, under the rules of 0.7 */
     bool is_private; /* --shards local */
     bool is_kept;    /* by this rank, the first of its host */
 
@@ -55,9 +52,9 @@ tally_file_record *tally_file_record_get(void);
 /* Whether the run keeps the rules for parts that it had before there were records. */
 bool tally_files_are_legacy(void);
 
-/* Replaces the lists of a path by the stored ones, if there are any, and sets *is_restored.  Returns
- * TALLY_MISMATCH if a stored file is missing, unless may_skip: the source skips some files, so only the hash of
- * the data tells whether that one matters, and an evaluation takes the rest. */
+/* Replaces the lists of a path by the stored ones, if there are any, and sets *is_restored.  If a stored
+ * file is missing, a resumed run gets TALLY_MISMATCH, and an evaluation keeps its lists.  may_skip: the source
+ * skips some files, so both take the rest, and the hash of the data tells whether that file matters. */
 tally_status tally_file_record_restore(const char *path, tally_file_list of[3],
                                        bool may_skip, bool *is_restored);
 

@@ -89,7 +89,6 @@ static tally_status read_stored(run_files *f, const tally_run *run)
         tally_json_text_at(json_object_get(description, "options"), "data");
 
     r->is_resumed = !run->like;
-    r->is_required = r->is_resumed || tally_settings_stored(run->config, "data");
     /* An exported file has neither a record nor a version. */
     r->is_legacy = (r->is_resumed || strcmp(data, run->options->data) == 0) &&
                    (files ? json_is_true(json_object_get(files, "legacy"))
@@ -146,14 +145,18 @@ static void report_warnings(tally_run *run, const run_files *f)
         json_object_set(f->printed, "warnings", said);
 }
 
-/* With private files, run_loading keeps the message on this host. */
-static tally_status refuse(const tally_run *run, const char *sentence)
+/* An evaluation goes on.  With private files, run_loading keeps an error on this host. */
+static tally_status report_change(run_files *f, const char *sentence,
+                                  tally_status opened)
 {
-    return TALLY_FAIL(MISMATCH,
-                      "the run was trained on different data: %s; restore it, or %s",
-                      sentence,
-                      run->like ? "name other data with --test-data"
-                                : "start a new run with --init-from");
+    if (f->record.is_resumed)
+        return TALLY_FAIL(
+            MISMATCH,
+            "the run was trained on different data: %s; restore it, or start a new run with --init-from",
+            sentence);
+    tally_warnings_add(&f->record.warnings, "the run was trained on different data: %s",
+                       sentence);
+    return opened;
 }
 
 static tally_status keep(run_files *f, const tally_source *s, json_t *sets)
@@ -202,11 +205,12 @@ static tally_status check(run_files *f, tally_run *run, tally_status opened)
     char sentence[TALLY_FILE_MESSAGE_MAX];
     json_auto_t *sets = NULL;
 
-    if (differs && *r->missing) return refuse(run, r->missing);
+    if (differs && *r->missing) return report_change(f, r->missing, opened);
     if (!r->is_kept || !r->sets || !(stores || (differs && r->stored))) return opened;
     TALLY_TRY(tally_file_record_print(r, &sets));
-    if (differs && tally_file_record_find_change(r, sets, sentence))
-        return refuse(run, sentence);
+    if (differs &&
+        tally_file_record_find_change(r, sets, r->is_resumed && !opened, sentence))
+        return report_change(f, sentence, opened);
     return stores ? keep(f, &run->source, sets) : opened;
 }
 

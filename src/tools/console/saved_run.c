@@ -158,35 +158,22 @@ static void print_progress(void *context, const char *message)
     cli_say(stderr, "", message);
 }
 
-static bool is_data(const char *name)
+/* The resolved options do not tell typed test data from the run's own, whose files are recorded. */
+static tally_status repeat_if_typed(const launch *l, tally_run *run, const char *name)
 {
-    return strcmp(name, "data") == 0;
-}
+    const setting *s = tally_settings_winner(l->given.config, name);
 
-/* The resolved options do not tell typed data from the run's own, whose files are recorded
- * (run/data/files.c).  So the settings that do are repeated. */
-static tally_status keep_origin_of_data(const launch *l, tally_run *run)
-{
-    static const char *const keys[] = {"data.test", "data.validation"};
-    const setting *data = tally_settings_winner(l->given.config, "data");
-
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        const setting *s = tally_settings_winner(l->given.config, keys[i]);
-
-        if (s && s->origin > TALLY_FROM_MANIFEST)
-            TALLY_TRY(tally_run_set(run, keys[i], tally_mirror_original(s->value)));
-    }
-    if (!data || data->origin > TALLY_FROM_MANIFEST) return TALLY_OK;
-    TALLY_TRY(tally_config_from(run, TALLY_FROM_MANIFEST, NULL));
-    TALLY_TRY(tally_config_take(run, l->options, is_data));
-    return tally_config_from(run, TALLY_FROM_COMMAND, NULL);
+    return s && s->origin > TALLY_FROM_MANIFEST
+               ? tally_run_set(run, name, tally_mirror_original(s->value))
+               : TALLY_OK;
 }
 
 static tally_status open_and_work(const launch *l, tally_run *run, tally_comm *c)
 {
     TALLY_TRY(cli_meet(c, l->parsed));
     TALLY_TRY(tally_config_take(run, l->options, NULL));
-    TALLY_TRY(keep_origin_of_data(l, run));
+    TALLY_TRY(repeat_if_typed(l, run, "data.test"));
+    TALLY_TRY(repeat_if_typed(l, run, "data.validation"));
     run->like = l->given.like;
     run_loading_report_to(print_progress);
     TALLY_TRY(tally_run_open(run, c));

@@ -102,13 +102,14 @@ static void expect_change(tally_file_record *r, const char *words)
     json_auto_t *sets = list_and_print(r);
     char sentence[TALLY_FILE_MESSAGE_MAX];
 
-    cr_assert_eq(tally_file_record_find_change(r, sets, sentence), words != NULL);
+    cr_assert_eq(tally_file_record_find_change(r, sets, false, sentence),
+                 words != NULL);
     if (words) cr_assert_not_null(strstr(sentence, words), "%s", sentence);
 }
 
 Test(file_record, the_sums_of_a_group_name_its_changed_file)
 {
-    tally_file_record r = {.is_required = true, .is_kept = true};
+    tally_file_record r = {.is_kept = true};
     char name[32];
 
     for (int i = 0; i < 1000; i++) {
