@@ -117,6 +117,15 @@ def check_numbers():
     assert "missing: plain/part-9.csv" in warnings(folder("plain", *(f"part-{i}.csv" for i in range(12) if i != 9)))
     assert "missing: one/x-2-of-3.csv" in warnings(folder("one", "x-1-of-3.csv", "x-3-of-3.csv"))
     assert "twice" in warnings(folder("twice", "x-0-of-1.csv", "x-0-of-2.csv", "x-1-of-2.csv"))
+    assert "twice" in warnings(folder("uploads", *(f"x-0-of-1-{digit * 16}.csv" for digit in "ab")))
+    for data, name in ("copy", "de.csv"), ("copies", "x-0-of-1.csv"):
+        write(f"{data}/{name}.gz", gzip.compress(rows()))
+        assert f"twice: {data}/{name}.gz" in warnings(folder(data, name))
+    assert "missing: own/train/1.csv" in warnings(folder("own", "train/0.csv", "train/2.csv", "test/0.csv", "test/1.csv"))
+    write("blank/part-1.csv.gz", gzip.compress(b""))
+    assert "is empty: blank/part-1.csv.gz" in warnings(folder("blank", "part-0.csv"))
+    write("blank/part-2.csv", b"")
+    write("blank/_SUCCESS", b"")
     assert "not read: mixed/2.jsonl" in warnings(folder("mixed", "0.csv", "1.csv", "2.jsonl"))
     write("cut/part-1.csv", rows()[:-1])
     assert "truncated: cut/part-1.csv" in warnings(folder("cut", "part-0.csv"))
@@ -124,13 +133,18 @@ def check_numbers():
     for data in (folder("days", "2024-03-01.csv", "2024-03-04.csv"), folder("keys", "shop-17.csv", "shop-40.csv"),
                  folder("spark", f"part-00000-{uuid}.csv", f"part-00002-{uuid}.csv"), "one/x-1-of-3.csv",
                  folder("whole", "x-1-of-3.csv", "x-2-of-3.csv", "x-3-of-3.csv", "x-1-of-3.csv.md5"),
-                 "csv:train=whole/x-[13]*.csv", folder("dealt", "train/0.csv", "test/1.csv", "train/2.csv")):
+                 "csv:train=whole/x-[13]*.csv", folder("dealt", "train/0.csv", "test/1.csv", "train/2.csv"),
+                 folder("moved", "train/x-0-of-2.csv", "test/x-1-of-2.csv"), "blank",
+                 folder("dates", "2024/03/01.csv", "2024/03/04.csv"), folder("ids", "c_000123.csv", "c_004567.csv")):
         assert "of the data" not in warnings(data), data
 
 
 def check_names():
     write("named/train/fr.csv.gzip", gzip.compress(rows()))
     assert samples(folder("named", "train/de.csv", "train/license_plates.csv", "LICENSE.txt"), TABLE) == 120
+    for name in "county", "state":
+        write(f"levels/{name}.jsonl", texts())
+    assert "2 training files" in run("train", "--data", "levels", *TOKENS, "--steps", 1).stderr
     write("named/notes.xlsx", b"x")
     assert "left out: notes.xlsx" in run("train", "--data", "named", *TABLE, "--steps", 1, "--output", "model").stderr
     done = run("predict", "model", folder("orders", "orders.csv", "ab_test_orders.csv"))
@@ -149,6 +163,11 @@ def check_tar_files():
     assert "sorted/0.tar has several samples with the key 0" in train("sorted", IMAGES, code=4).stderr
     write("joined/0.tar", shard() + shard())
     assert samples("joined", [*IMAGES, "--data.test", 0]) == 80
+    for name in "a.0.tar", "a.2.tar":
+        write(f"dotted/{name}", shard())
+    write("dotted/a.2.tar.gz", gzip.compress(shard()))
+    said = warnings("dotted", IMAGES)
+    assert "missing: dotted/a.1.tar" in said and "twice: dotted/a.2.tar.gz" in said, said
     write("short/0.tar", shard()[:20 * 2048])
     assert "truncated: short/0.tar" in warnings("short", IMAGES)
 

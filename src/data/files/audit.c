@@ -1,7 +1,7 @@
 /* audit.c — finds signs that a set of parts is incomplete.
  *
  *     missing      train-00000-of-00002 alone; part-0 and part-2 without part-1
- *     repeated     part-0.csv and part-0.csv.gz; -of-00002 beside -of-00004
+ *     duplicated   a.csv and a.csv.gz; -of-00002 beside -of-00004
  *     not read     an empty part; part-1.csv.tmp beside part-0.csv
  *     truncated    a tar file without its end marker; a text without the line break that ends the others
  *
@@ -24,7 +24,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { DIGITS_MAX = 9, TAR_END_BYTES = 1024, UUID_LENGTH = 32 };
+enum { DIGITS_MAX = 9, TAR_END_BYTES = 1024, UUID_LENGTH = 32, HASH_LENGTH = 16 };
 
 static const char digits[] = "0123456789";
 
@@ -47,6 +47,26 @@ static void add_path(tally_name_list *l, const char *path, const char *remark)
     tally_name_list_add(l, path, remark);
 }
 
+/* ---- compressed copies ---- */
+
+static size_t length_without_codec(const char *path)
+{
+    return tally_name_is_compressed(path) && !tally_name_ends_in(path, ".tar .tgz")
+               ? (size_t)(strrchr(path, '.') - path)
+               : strlen(path);
+}
+
+static void check_copies(const tally_file_list *l, findings *found)
+{
+    for (size_t i = 1; i < l->count; i++) {
+        const size_t n = length_without_codec(l->path[i]);
+
+        if (n == length_without_codec(l->path[i - 1]) &&
+            memcmp(l->path[i], l->path[i - 1], n) == 0)
+            add_path(&found->repeated, l->path[i], NULL);
+    }
+}
+
 /* ---- numbers ---- */
 
 typedef struct part_number {
@@ -59,12 +79,11 @@ typedef struct part_number {
 static part_number find_number(const char *path)
 {
     part_number n = {path};
-    const char *name = base_name(path), *end = strrchr(name, '.');
+    const char *name = base_name(path);
+    const size_t length = length_without_codec(name);
+    const char *dot = memrchr(name, '.', length), *end = dot ? dot : name + length;
 
-    if (end && tally_name_is_compressed(name) &&
-        memrchr(name, '.', (size_t)(end - name)))
-        end = memrchr(name, '.', (size_t)(end - name));
-    for (const char *p = name; *p && (!end || p < end) && !n.total; p++) {
+    for (const char *p = name; p < end && !n.total; p++) {
         const size_t width = strspn(p, digits);
 
         if (!width) continue;
@@ -91,30 +110,44 @@ static bool is_counter(const part_number *first, const part_number *last, size_t
     for (const char *p = name; *p; p++)
         if (strspn(p, "0123456789abcdef-") >= UUID_LENGTH) return false;
     if (strchr(first->path, '=')) return false;
-    if (first->width > 2 && *at == '0') return true;
-    return first->value <= 1 && last->value - first->value < 4 * count &&
-           !(at - name >= 2 && isdigit((unsigned char)at[-2]));
+    const bool is_dense = last->value - first->value < 4 * count;
+    const bool is_date = at - first->path >= 2 && isdigit((unsigned char)at[-2]) &&
+                         (at - name >= 2 || first->width == 2);
+
+    if (first->width > 2 && *at == '0') return first->value <= 1 || is_dense;
+    return first->value <= 1 && is_dense && !is_date;
 }
 
-/* The names of the validation and the test files and, if there are any, of the training files. */
+/* As in train-00000-of-00001-1a2b3c4d5e6f7a8b.parquet, which each upload to the Hub names anew. */
+static bool ends_in_hash(const char *path)
+{
+    const char *dash = strrchr(base_name(path), '-');
+
+    return dash && strspn(dash + 1, "0123456789abcdef") == HASH_LENGTH;
+}
+
+/* An object that says of each file name whether only one folder has it. */
 static json_t *index_names(const tally_example_files *f)
 {
     json_t *names = json_object();
 
-    for (size_t split = 3; split-- > 0 && (split || json_object_size(names));)
-        for (size_t i = 0; i < f->of[split].count; i++)
-            json_object_set_new_nocheck(names, base_name(f->of[split].path[i]),
-                                        json_true());
+    for (size_t split = 0; split < 3; split++)
+        for (size_t i = 0; i < f->of[split].count; i++) {
+            const char *name = base_name(f->of[split].path[i]);
+
+            json_object_set_new_nocheck(names, name,
+                                        json_boolean(!json_object_get(names, name)));
+        }
     return names;
 }
 
 typedef struct series {
-    const json_t *names; /* in all splits */
+    const json_t *names; /* in all folders; NULL if each folder has its own numbers */
     part_number first;
     tally_name_list missing;
 } series;
 
-/* A part is not missing if a pattern leaves it out, or if it belongs to another split. */
+/* A part is not missing if a pattern leaves it out, or if it is in another folder. */
 static void add_gap(series *s, uint64_t from, uint64_t end)
 {
     const part_number *n = &s->first;
@@ -125,8 +158,7 @@ static void add_gap(series *s, uint64_t from, uint64_t end)
          from++, tried++) {
         snprintf(path, sizeof path, "%.*s%0*" PRIu64 "%s", (int)n->at, n->path,
                  (int)n->width, from, n->path + n->at + n->width);
-        if (!tally_file_exists(path) &&
-            (n->total || !json_object_get(s->names, base_name(path))))
+        if (!tally_file_exists(path) && !json_object_get(s->names, base_name(path)))
             add_path(&s->missing, path, NULL);
     }
     if (from < end && s->missing.count >= TALLY_NAMES_KEPT)
@@ -138,7 +170,8 @@ static void check_series(const json_t *names, char *const *path, size_t count,
                          findings *found)
 {
     const part_number last = find_number(path[count - 1]);
-    series s = {names, find_number(*path)};
+    series s = {json_is_true(json_object_get(names, base_name(*path))) ? names : NULL,
+                find_number(*path)};
     const uint64_t total = s.first.total;
     const bool counts = total || is_counter(&s.first, &last, count);
     const uint64_t base = last.value == total && s.first.value > 0;
@@ -146,11 +179,9 @@ static void check_series(const json_t *names, char *const *path, size_t count,
 
     for (size_t i = 0; i < count; i++) {
         const part_number n = find_number(path[i]);
-        const size_t stem = n.at + n.width;
 
         if (n.total != total ||
-            (i && n.value + 1 == next && path[i][stem] == '.' &&
-             (total || strncmp(path[i], path[i - 1], strlen(path[i - 1])) == 0))) {
+            (total && i && n.value + 1 == next && ends_in_hash(path[i]))) {
             add_path(&found->repeated, path[i], NULL);
             continue;
         }
@@ -283,6 +314,7 @@ void tally_files_audit(const tally_example_files *f)
     for (const tally_file_list *l = f->of; l < f->of + 3; l++) {
         if (l->are_documents) continue;
         if (f->has_parts) check_numbers(names, l, &found);
+        check_copies(l, &found);
         check_ends(l, &found);
     }
     if (!f->of[TALLY_TRAIN].are_documents) check_unread(f, &found);
@@ -293,5 +325,5 @@ void tally_files_audit(const tally_example_files *f)
     report(warnings, &empty, "empty");
     report(warnings, &found.unread, "in another format or incomplete, and not read");
     report(warnings, &found.truncated, "probably truncated");
-    report(warnings, &found.repeated, "probably there twice, and read twice");
+    report(warnings, &found.repeated, "probably duplicated, and read twice");
 }

@@ -60,7 +60,8 @@ static bool is_skipped(const char *name)
         "state.json", "cache-"};
 
     if (strncmp(name, "__", 2) == 0) return !strchr(name, '=');
-    /* license_plates.csv and the folder licenses/ are data. */
+    /* state.jsonl, license_plates.csv and the folder licenses/ are data. */
+    if (strncasecmp(name, "state.jsonl", 11) == 0) return tally_files_are_legacy();
     if (strncasecmp(name, "license", 7) == 0 && name[7] && name[7] != '.' &&
         !tally_files_are_legacy())
         return tally_name_ends_in(name, texts) ||
@@ -117,6 +118,16 @@ static bool is_empty(const char *path, off_t size)
                          s.used == 0);
 }
 
+/* Spark writes _SUCCESS when all parts are complete.  Only a text has 0 bytes if it has no rows. */
+static bool may_be_empty(const char *folder, const char *name)
+{
+    char marker[TALLY_PATH_MOST];
+
+    snprintf(marker, sizeof marker, "%s/_SUCCESS", folder);
+    return !tally_name_is_of(name, ".parquet .pq .arrow .feather .tar") &&
+           tally_file_exists(marker);
+}
+
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
                                 int depth);
 
@@ -143,9 +154,9 @@ static tally_status list_entry(tally_listing *l, const char *folder, const char 
                    : tally_file_list_add(&l->others, path);
     if (error) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(error));
     if (to == &l->shards && !l->is_legacy && is_hidden(path + root)) to = &l->hidden;
-    if (is_empty(path, facts.st_size))
-        to = to == &l->shards && facts.st_size == 0 ? &l->empty : &l->others;
-    return tally_file_list_add(to, path);
+    if (!is_empty(path, facts.st_size)) return tally_file_list_add(to, path);
+    if (may_be_empty(folder, name)) return TALLY_OK;
+    return tally_file_list_add(to == &l->shards ? &l->empty : &l->others, path);
 }
 
 static tally_status list_folder(tally_listing *l, const char *folder, size_t root,
