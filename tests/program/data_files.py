@@ -163,6 +163,10 @@ def check_tar_files():
     assert "sorted/0.tar has several samples with the key 0" in train("sorted", IMAGES, code=4).stderr
     write("joined/0.tar", shard() + shard())
     assert samples("joined", [*IMAGES, "--data.test", 0]) == 80
+    write("trailing/0.tar", shard() + b"no header" * 100)
+    assert samples("trailing", [*IMAGES, "--data.test", 0]) == 40
+    write("damaged/0.tar", shard() + shard()[:2048] + b"no header" * 100)
+    assert "damaged/0.tar is damaged" in train("damaged", IMAGES, code=4).stderr
     for name in "a.0.tar", "a.2.tar":
         write(f"dotted/{name}", shard())
     write("dotted/a.2.tar.gz", gzip.compress(shard()))

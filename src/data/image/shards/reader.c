@@ -71,6 +71,35 @@ static const char *member_name(const tally_shard_reader *r)
     return name ? name : "";
 }
 
+static struct archive *new_archive(void)
+{
+    struct archive *tar = archive_read_new();
+
+    if (!tar) return NULL;
+    archive_read_support_filter_gzip(tar);
+    archive_read_support_filter_xz(tar);
+    archive_read_support_filter_bzip2(tar);
+    archive_read_support_filter_zstd(tar);
+    archive_read_support_format_tar(tar);
+    return tar;
+}
+
+/* Whether the header that has just failed lies behind the end of the file's first archive, and no
+ * other member does.  tar ignores such bytes too. */
+static bool has_trailing_bytes(const tally_shard_reader *r)
+{
+    struct archive *tar = new_archive();
+    struct archive_entry *entry;
+    int code =
+        tar ? archive_read_open_filename(tar, r->path, READ_BYTES) : ARCHIVE_FATAL;
+    int members = -1;
+
+    for (; code == ARCHIVE_OK || code == ARCHIVE_WARN; members++)
+        code = archive_read_next_header(tar, &entry);
+    archive_read_free(tar);
+    return code == ARCHIVE_EOF && members + 1 == archive_file_count(r->tar);
+}
+
 static tally_status next_member(tally_shard_reader *r)
 {
     int code;
@@ -85,18 +114,13 @@ static tally_status next_member(tally_shard_reader *r)
             return TALLY_OK;
     }
     r->entry = NULL;
-    return code == ARCHIVE_EOF ? TALLY_OK : tar_error(r);
+    return code == ARCHIVE_EOF || has_trailing_bytes(r) ? TALLY_OK : tar_error(r);
 }
 
 static tally_status open_tar(tally_shard_reader *r)
 {
-    r->tar = archive_read_new();
+    r->tar = new_archive();
     if (!r->tar) return TALLY_FAIL(MEMORY, "no memory to read %s", r->path);
-    archive_read_support_filter_gzip(r->tar);
-    archive_read_support_filter_xz(r->tar);
-    archive_read_support_filter_bzip2(r->tar);
-    archive_read_support_filter_zstd(r->tar);
-    archive_read_support_format_tar(r->tar);
     if (!r->is_legacy)
         archive_read_set_format_option(r->tar, "tar", "read_concatenated_archives",
                                        "1");
