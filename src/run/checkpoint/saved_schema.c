@@ -57,10 +57,11 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
         tally_spec_has_key(run->options->data, "templates"))
         json_object_del(json_object_get(schema, "chat_settings"), "adopted");
     /* It reads texts by today's rules, but holds out the images that the older one did. */
-    if (!run->resume && !run->like && !json_object_get(schema, "picture")) {
+    if (!run->resume && !run->like && !json_object_get(schema, "picture"))
         tally_reader_set_version(schema);
+    /* It groups small files, unless the older one's validation set depends on its blocks. */
+    if (!run->resume && !run->like && !(m->order && m->holds_out && m->has_same_data))
         tally_schema_set_groups_files(schema);
-    }
     m->schema = schema ? json_dumps(schema, JSON_COMPACT) : strdup("");
     return m->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for a schema");
 }
