@@ -99,6 +99,33 @@ def check_damaged_tar():
         run(PROGRAM, *TRAIN, "--data", "images:dir=bad.tar", codes=(0, 3, 4))
 
 
+def check_many_shards():
+    def schema(name):
+        return json.loads(Path(name, "manifest.json").read_text())["schema"]
+
+    def cached():
+        return len(list(Path("cache").iterdir()))
+
+    samples = [(f"{i:04}", *SAMPLES[i % 120][1:]) for i in range(1030)]
+    samples[701] = "cut", SAMPLES[0][1][:60], 0
+    write_tar("whole.tar", samples)
+    for i, sample in enumerate(samples):
+        write_tar(f"many/{i:04}.tar", [sample])
+    before, done = cached(), train("many")
+    assert cached() - before < 100 and "1 unreadable image skipped: 0701.tar (./v1.0/cut: " in done.stderr
+    assert weights(done) == weights(train("whole.tar"))
+    blocks = "--shards", "blocks", "--recipe", "fixed", "--schedule", "constant", "--validate", "0.2"
+    train("many", *blocks, "--steps", "9", "--output", "grouped")
+    resumed = run(PROGRAM, "train", "--resume", "grouped", "--steps", "20", "--json")
+    assert weights(resumed) == weights(train("many", *blocks))
+
+    # A run from the weights of one without groups keeps its blocks, and so its validation set, on the same data only.
+    train("whole.tar", *blocks, "--output", "single")
+    for data in "whole.tar", "many":
+        train(data, *blocks, "--init-from", "single", "--output", f"from-{data}")
+        assert ("groups_files" in schema(f"from-{data}")) == (data == "many")
+
+
 def check_tables():
     for i in range(2):
         pq.write_table(hub_table(SAMPLES[60 * i:60 * i + 60]), new(f"hub/data/train-0000{i}-of-00002.parquet"), 25)

@@ -21,6 +21,8 @@
 #include "data/io/file_name.h"
 #include "data/source.h"
 #include "data/tabular/label_checks.h"
+#include "data/units/grouping.h"
+#include "data/units/input.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -87,6 +89,7 @@ typedef struct image_source {
     double fraction; /* of each class for the test set */
     bool
         only_tests; /* dir is the test folder, whose samples stand in for a training set */
+    bool groups_files; /* in some folder */
     tally_image_splits splits;
     tally_image_schema schema;
     tally_real value[256]; /* scaled value of each byte */
@@ -189,15 +192,21 @@ static tally_folder_rules choose_rules(const tally_source *s,
         .has_targets = p->schema.target.kind == TALLY_NUMBER};
 }
 
-static tally_status decode(const image_options *o, tally_image_folder *f,
+static tally_status decode(const tally_source *s, tally_image_folder *f,
                            const char *path, const tally_folder_rules *rules,
                            const tally_image_format *format)
 {
+    const image_options *o = s->options;
+    const bool groups_files =
+        tally_files_are_grouped(tally_image_shards_count(&f->shards)) &&
+        tally_schema_groups_files(s->schema);
+
+    ((image_source *)s->inner)->groups_files |= groups_files;
     tally_image_cache_close(&f->cache);
     f->cache = (tally_image_cache){o->cache, *format};
-    return f->shards.n
-               ? tally_image_shards_decode(&f->cache, &f->list, &f->shards, path, rules)
-               : tally_image_folder_decode(&f->cache, &f->list);
+    return f->shards.n ? tally_image_shards_decode(&f->cache, &f->list, &f->shards,
+                                                   path, rules, groups_files)
+                       : tally_image_folder_decode(&f->cache, &f->list);
 }
 
 /* Only decoding shows how many bits the files have. */
@@ -209,7 +218,7 @@ static tally_status read_images(const tally_source *s, tally_image_folder *f,
 
     TALLY_TRY(tally_image_shards_find(&f->shards, path, rules));
     if (!f->shards.n) TALLY_TRY(tally_image_folder_read(&f->list, path, rules));
-    TALLY_TRY(decode(s->options, f, path, rules, format));
+    TALLY_TRY(decode(s, f, path, rules, format));
     if (p->schema.classes) return TALLY_OK;
     uint64_t deep = tally_image_cache_has_16_bits(&f->cache);
 
@@ -217,7 +226,7 @@ static tally_status read_images(const tally_source *s, tally_image_folder *f,
     format->deep = deep;
     p->schema.bits = deep ? 16 : 8;
     p->schema.label_files = true;
-    return deep ? decode(s->options, f, path, rules, format) : TALLY_OK;
+    return deep ? decode(s, f, path, rules, format) : TALLY_OK;
 }
 
 static tally_status refuse_folder(const tally_image_folder *f, size_t classes)
@@ -408,9 +417,10 @@ static tally_status open(tally_source *s)
     TALLY_TRY(tally_hosts_sum(&s->hash, NULL, 1));
     for (tally_split k = TALLY_TRAIN; k <= TALLY_TEST; k++)
         TALLY_TRY(tally_image_samples_publish(samples_of(p, k), s, k));
-    free(s->schema);
-    s->schema = tally_image_schema_print(&p->schema);
-    return s->schema ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for classes");
+    TALLY_SCOPED char *schema = tally_image_schema_print(&p->schema);
+
+    return tally_schema_record_units(
+        s, schema, &(tally_input){.groups_files = p->groups_files}, 0);
 }
 
 /* ---- samples ---- */

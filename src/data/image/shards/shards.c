@@ -1,16 +1,17 @@
 /* shards.c — decodes shards of images into the block store.
  *
- * A unit is a tar file or some row groups.  Its summary has the label of each image, from which
- * the same list is made as for a folder. */
+ * A unit of the plan is a tar file or some row groups, and one of the store is one or several of those.
+ * Its summary has the label of each image, from which the same list is made as for a folder. */
 
 #include "data/image/shards/shards.h"
 
+#include "base/file.h"
 #include "base/text.h"
-#include "data/blocks/group.h"
 #include "data/files/record.h"
 #include "data/image/shards/probe.h"
 #include "data/image/shards/reader.h"
 #include "data/rows/files.h"
+#include "data/units/grouping.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -181,6 +182,11 @@ tally_status tally_image_shards_find(tally_strbuf *plan, const char *path,
     return status;
 }
 
+size_t tally_image_shards_count(const tally_strbuf *plan)
+{
+    return plan->n ? ((const shard_plan *)plan->at)->units : 0;
+}
+
 /* ---- decoding ---- */
 
 typedef struct decoding {
@@ -188,9 +194,12 @@ typedef struct decoding {
     const shard_plan *plan;
     const char *label_name;
     bool is_legacy;
+    tally_span *shards; /* for each unit of the store, those of the plan */
 } decoding;
 
-static tally_status decode_sample(const tally_shard_reader *r, tally_image_writer *w)
+/* In a unit of several shards, the error message of an image is followed by the number of its shard. */
+static tally_status decode_sample(const tally_shard_reader *r, tally_image_writer *w,
+                                  tally_span shards, uint64_t i)
 {
     const tally_status status =
         r->image.n ? tally_image_decode_bytes(&w->decoder, r->path, r->image.at,
@@ -202,14 +211,16 @@ static tally_status decode_sample(const tally_shard_reader *r, tally_image_write
         return tally_image_writer_add_decoded(w, TALLY_IMAGE_GOOD, r->label.at);
     if (status != TALLY_FORMAT) return status;
     snprintf(why, sizeof why, "%.60s: %.90s", r->name, tally_error_sentence());
-    return tally_image_writer_add_decoded(w, TALLY_IMAGE_DAMAGED, why);
+    TALLY_TRY(tally_image_writer_add_decoded(w, TALLY_IMAGE_DAMAGED, why));
+    if (shards.count > 1) tally_strbuf_add(&w->text, &i, sizeof i);
+    return TALLY_OK;
 }
 
 static tally_status build(void *context, size_t unit, void **workspace,
                           tally_unit_writer *out)
 {
     const decoding *d = context;
-    const shard_unit *u = &d->plan->unit[unit];
+    const tally_span shards = d->shards[unit];
     TALLY_SCOPED_IMAGE_WRITER w = {0};
 
     if (!*workspace) *workspace = calloc(1, sizeof(tally_shard_reader));
@@ -218,15 +229,27 @@ static tally_status build(void *context, size_t unit, void **workspace,
     if (!r) return TALLY_FAIL(MEMORY, "no memory to read a shard");
     r->label_name = d->label_name;
     r->is_legacy = d->is_legacy;
-    r->partitions = d->plan->partitions[u->split];
-    TALLY_TRY(
-        tally_shard_reader_open(r, path_of(d->plan, unit), u->first_group, u->groups));
     TALLY_TRY(tally_image_writer_open(&w, d->cache, out));
-    for (bool found;;) {
-        TALLY_TRY(tally_shard_reader_next(r, &found));
-        if (!found) return tally_image_writer_finish(&w);
-        TALLY_TRY(decode_sample(r, &w));
+    for (uint64_t i = 0; i < shards.count; i++) {
+        const shard_unit *u = &d->plan->unit[shards.first + i];
+
+        r->partitions = d->plan->partitions[u->split];
+        TALLY_TRY(tally_shard_reader_open(r, path_of(d->plan, shards.first + i),
+                                          u->first_group, u->groups));
+        for (bool found = true; found;) {
+            TALLY_TRY(tally_shard_reader_next(r, &found));
+            if (found) TALLY_TRY(decode_sample(r, &w, shards, i));
+        }
     }
+    return tally_image_writer_finish(&w);
+}
+
+static bool find_file(void *context, size_t unit, size_t i, char *path)
+{
+    const decoding *d = context;
+
+    return i < d->shards[unit].count &&
+           !tally_path(path, "%s", path_of(d->plan, d->shards[unit].first + i));
 }
 
 static void close_workspace(void *reader)
@@ -248,15 +271,24 @@ static tally_status set_class(tally_image_list *l, tally_image_file *f,
         l->root, label);
 }
 
-static tally_status list_unit(tally_image_list *l, const tally_image_unit *u,
-                              const char *path, tally_split set,
-                              const tally_folder_rules *rules)
+static uint32_t add_name(tally_image_list *l, const char *path)
 {
     const char *name = tally_base_name(path);
     const uint32_t offset = (uint32_t)l->names.n;
-    const size_t unlabeled = l->unlabeled;
 
     tally_strbuf_add(&l->names, name, strlen(name) + 1);
+    return offset;
+}
+
+/* Only the names of damaged images are shown, so the others have that of the unit's first shard. */
+static tally_status list_unit(tally_image_list *l, const tally_image_unit *u,
+                              const shard_plan *p, tally_span shards,
+                              const tally_folder_rules *rules)
+{
+    const tally_split set = (tally_split)p->unit[shards.first].split;
+    const uint32_t offset = add_name(l, path_of(p, shards.first));
+    const size_t unlabeled = l->unlabeled;
+
     TALLY_TRY(tally_array_reserve(&l->file, &l->file_capacity, l->count + u->count,
                                   sizeof *l->file));
     for (size_t k = 0; k < u->count; k++) {
@@ -265,6 +297,12 @@ static tally_status list_unit(tally_image_list *l, const tally_image_unit *u,
 
         *f = (tally_image_file){
             .name = offset, .class = TALLY_UNLABELED, .set = set, .part = (int16_t)set};
+        if (u->stats[k].state == TALLY_IMAGE_DAMAGED && shards.count > 1) {
+            uint64_t i;
+
+            memcpy(&i, label + strlen(label) + 1, sizeof i);
+            f->name = add_name(l, path_of(p, shards.first + i));
+        }
         if (u->stats[k].state != TALLY_IMAGE_GOOD) continue;
         if (!*label && !rules->unlabelled) {
             l->unlabeled++;
@@ -288,8 +326,7 @@ static tally_status make_list(tally_image_list *l, const decoding *d, const char
     if (!l->root || !l->class_index)
         return TALLY_FAIL(MEMORY, "no memory to list %s", path);
     for (size_t i = 0; i < d->cache->count; i++)
-        TALLY_TRY(list_unit(l, &d->cache->unit[i], path_of(d->plan, i),
-                            (tally_split)d->plan->unit[i].split, rules));
+        TALLY_TRY(list_unit(l, &d->cache->unit[i], d->plan, d->shards[i], rules));
     if (l->unlabeled && !l->classes)
         return TALLY_FAIL(
             FORMAT,
@@ -298,29 +335,55 @@ static tally_status make_list(tally_image_list *l, const decoding *d, const char
     return tally_image_list_sort_classes(l, NULL);
 }
 
+/* Fills the units of the store and their shards; returns their number. */
+static size_t find_units(const shard_plan *p, bool groups_files, tally_unit *units,
+                         tally_span *shards)
+{
+    uint64_t total = 0;
+    size_t n = 0;
+
+    for (size_t i = 0; i < p->units; i++)
+        total += p->unit[i].bytes;
+    const size_t unit_bytes = tally_unit_bytes(total);
+
+    for (size_t i = 0; i < p->units; i++) {
+        const shard_unit *u = &p->unit[i];
+        const uint64_t stamp = hash_text(p->partitions[u->split], u->stamp);
+
+        if (groups_files && n && u[-1].split == u->split &&
+            tally_unit_takes_file(units[n - 1].bytes, u->bytes, unit_bytes)) {
+            units[n - 1].bytes += u->bytes;
+            units[n - 1].stamp =
+                XXH3_64bits_withSeed(&stamp, sizeof stamp, units[n - 1].stamp);
+            shards[n - 1].count++;
+        } else {
+            units[n] = (tally_unit){path_of(p, i), u->first_group, u->bytes, stamp};
+            shards[n++] = (tally_span){i, 1};
+        }
+    }
+    return n;
+}
+
 tally_status tally_image_shards_decode(tally_image_cache *c, tally_image_list *l,
                                        const tally_strbuf *plan, const char *path,
-                                       const tally_folder_rules *rules)
+                                       const tally_folder_rules *rules,
+                                       bool groups_files)
 {
     const shard_plan *p = plan->at;
     decoding *d = tally_arena_allocate(&c->arena, 1, sizeof *d);
     tally_unit *units = tally_arena_allocate(&c->arena, p->units + 1, sizeof *units);
+    tally_span *shards = tally_arena_allocate(&c->arena, p->units + 1, sizeof *shards);
 
     TALLY_TRY(tally_arena_check(&c->arena, "a list of shards"));
-    *d = (decoding){c, p, rules->column, tally_files_are_legacy()};
-    for (size_t i = 0; i < p->units; i++)
-        units[i] = (tally_unit){
-            .path = path_of(p, i),
-            .offset = p->unit[i].first_group,
-            .bytes = p->unit[i].bytes,
-            .stamp = hash_text(p->partitions[p->unit[i].split], p->unit[i].stamp)};
-    const tally_store_input input = {.settings =
-                                         hash_text(rules->column, !d->is_legacy),
-                                     .units = units,
-                                     .count = p->units,
-                                     .build = build,
-                                     .close_workspace = close_workspace,
-                                     .context = d};
+    *d = (decoding){c, p, rules->column, tally_files_are_legacy(), shards};
+    const tally_store_input input = {
+        .settings = hash_text(rules->column, !d->is_legacy),
+        .units = units,
+        .count = find_units(p, groups_files, units, shards),
+        .build = build,
+        .close_workspace = close_workspace,
+        .context = d,
+        .file = find_file};
 
     TALLY_TRY(tally_image_cache_open(c, p->images, input));
     return make_list(l, d, path, rules);
