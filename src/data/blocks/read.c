@@ -149,6 +149,10 @@ static tally_status remap(tally_block_store *s, size_t unit, char *at, size_t by
 {
     const unit_state *u = &s->unit[unit];
 
+    /* An exchange may have given an excerpt more blocks since it was mapped, and so other offsets. */
+    if (!u->record.n || ((const unit_record *)u->record.at)->data_bytes != bytes)
+        return TALLY_FAIL(FILE, "a file in %s was removed while it was in use",
+                          s->cache.folder);
     for (int attempt = 0; !u->memory.at; attempt++) {
         const int file = open_cached(s, unit);
 
