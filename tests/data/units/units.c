@@ -404,3 +404,23 @@ Test(units, hosts_count_their_categories_without_sending_them)
                       "%d, %d", each, shift);
     }
 }
+
+Test(units, a_small_host_sends_no_target_of_a_single_row)
+{
+    for (int rows = 10; rows <= 160; rows *= 2) {
+        TALLY_SCOPED_ARENA memory = {0};
+        tally_row_statistics all;
+        int means = 1;
+
+        cr_assert(TALLY_OK == tally_row_statistics_open(&all, 2, true, &memory));
+        for (int i = 0; i < rows; i++)
+            tally_row_statistics_add(
+                &all, (tally_real[]){(tally_real)i, (tally_real)(3 * i)});
+        tally_number_summary s = tally_row_statistics_of(&all, 0, (double[]){0, 0});
+
+        tally_number_summary_round(&s, false);
+        for (size_t i = 1; i < TALLY_QUANTILES; i++)
+            means += s.target[i] > s.target[i - 1];
+        cr_assert(means == (rows < 150 ? rows / 10 : TALLY_QUANTILES), "%d rows", rows);
+    }
+}

@@ -242,6 +242,25 @@ static double step_below(double x)
     return ldexp(1, ilogb(x));
 }
 
+/* The targets of single rows would show which quantiles of different columns belong to one row.  So
+ * neighboring quantiles share a mean until that has enough rows. */
+static void pool_targets(tally_number_summary *s)
+{
+    const size_t groups =
+        (size_t)fmin(s->moments.count / TALLY_FEW_VALUES, TALLY_QUANTILES);
+
+    for (size_t g = 0; g < groups; g++) {
+        const size_t first = g * TALLY_QUANTILES / groups,
+                     end = (g + 1) * TALLY_QUANTILES / groups;
+        double sum = 0;
+
+        for (size_t i = first; i < end; i++)
+            sum += (double)s->target[i];
+        for (size_t i = first; i < end; i++)
+            s->target[i] = (float)tally_round_coarsely(sum / (double)(end - first));
+    }
+}
+
 /* A date is a number of hours.  Its extremes become days, and the last shows whether it had a time. */
 void tally_number_summary_round(tally_number_summary *s, bool is_date)
 {
@@ -274,14 +293,13 @@ void tally_number_summary_round(tally_number_summary *s, bool is_date)
 
         m->min = wide * floor(m->min / wide);
         m->max = wide * ceil(m->max / wide);
-        for (size_t i = 0; i < TALLY_QUANTILES; i++) {
+        for (size_t i = 0; i < TALLY_QUANTILES; i++)
             s->quantile[i] =
                 (float)(step *
                         round((s->median + (double)s->quantile[i] - median) / step));
-            s->target[i] = (float)tally_round_coarsely((double)s->target[i]);
-        }
         s->median = median;
     }
+    pool_targets(s);
 }
 
 static void fit_tails(tally_column *c, const tally_moments *m,
