@@ -159,7 +159,8 @@ static tally_status on_rank(tally_comm *c, void *context)
 
 static tally_status check_outputs(const job *j, const tally_config *o)
 {
-    if (o->out && !j->resume && tally_name_ends_in(o->out, tally_model_extensions))
+    if (o->out && !(j->resume && tally_file_exists(o->out)) &&
+        tally_name_ends_in(o->out, tally_model_extensions))
         return TALLY_FAIL(OPTION,
                           "--output %s would be a run folder, not such a file; name a "
                           "folder, and write the model with tally export",

@@ -125,6 +125,17 @@ expect 3 "needs that file" "$TALLY" train "${base[@]}" --trace first/manifest.js
 expect 0 "stays as it is" "$TALLY" train "${base[@]}" --steps 10 --output photos
 [ "$(ls photos/best)" = 1.jpg ] || fail "another best/ has changed"
 
+# A published model in model/, and a copy of best/ that a user has made.
+mkdir project && cp -r "$golden/classifiers/vit" project/model && cp -r first/best project/best.old
+cp -r first/best project/best.new
+others() { for folder in model best.old best.new; do contents project/$folder; done; }
+before=$(others)
+"$TALLY" train --model "$golden/lm/llama-config4" --data "$golden/lm/rows.jsonl" --validate 1 --steps 2 --batch-size 1 \
+    --threads 1 --quiet --output project 2>err || fail "a folder with a model: $(<err)"
+[ -d project/best ] || fail "the run has kept no best checkpoint"
+[ "$(others)" = "$before" ] || fail "the run has changed other files of its folder"
+expect 2 "would be a run folder" "$TALLY" train --resume first --output model.onnx
+
 # A folder with other files, or with such a name outside a run, stays usable.
 mkdir checkpoints best && echo '{"lr": 1}' | tee checkpoints/config.json >best/notes.json
 for folder in checkpoints best; do

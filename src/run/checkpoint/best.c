@@ -48,8 +48,8 @@ static tally_status replace_best(const char *out, record best)
     if (location_has_foreign_best(out)) return TALLY_OK;
     TALLY_TRY(tally_checkpoint_path(from, out, best.step, ""));
     TALLY_TRY(tally_path(to, "%s/best", out));
-    TALLY_TRY(tally_path(staged, "%s/best.new", out));
-    TALLY_TRY(tally_path(old, "%s/best.old", out));
+    TALLY_TRY(tally_path(staged, "%s/best.partial", out));
+    TALLY_TRY(tally_path(old, "%s/best.old.partial", out));
     tally_directory_remove(old);
     TALLY_TRY(rewind_link_files(from, staged));
     TALLY_TRY(write_score(staged, best));

@@ -10,6 +10,7 @@
 #include "model/model.h"
 #include "model/net.h"
 #include "model/pretrained/pretrained.h"
+#include "run/checkpoint/rewind/location.h"
 
 #include <string.h>
 
@@ -31,7 +32,8 @@ tally_status tally_model_copy_write(const tally_objective *f, const char *out)
     const tally_net *net = tally_net_of(f);
     char to[TALLY_PATH_MOST];
 
-    if (!net || !net->pretrained || net->tuning) return TALLY_OK;
+    if (!net || !net->pretrained || net->tuning || location_has_foreign_model(out))
+        return TALLY_OK;
     TALLY_TRY(tally_path(to, "%s/model", out));
     TALLY_TRY(tally_directory_make(to));
     TALLY_TRY(tally_tokenizer_files_copy(net->pretrained->dir, to));

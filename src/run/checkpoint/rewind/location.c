@@ -93,6 +93,22 @@ bool location_has_foreign_best(const char *run)
            !contains(run, "best/state.safetensors") && !contains(run, "elastic.json");
 }
 
+static bool has_model_weights(const char *path)
+{
+    return contains(path, "model.safetensors") ||
+           contains(path, "model.safetensors.index.json") ||
+           contains(path, "pytorch_model.bin");
+}
+
+bool location_has_foreign_model(const char *run)
+{
+    char path[TALLY_PATH_MOST];
+
+    return tally_path(path, "%s/model", run) == TALLY_OK &&
+           (has_model_weights(path) || contains(path, "adapter_model.safetensors") ||
+            contains(path, "manifest.json"));
+}
+
 /* NULL if a run may write into the folder. */
 static const char *find_obstacle(const char *path)
 {
@@ -108,9 +124,7 @@ static const char *find_obstacle(const char *path)
     if (contains(path, "adapter_model.safetensors") ||
         ((has_text(path, "config.json", "\"model_type\"") ||
           has_text(path, "config.json", "\"architecture")) &&
-         (contains(path, "model.safetensors") ||
-          contains(path, "model.safetensors.index.json") ||
-          contains(path, "pytorch_model.bin"))))
+         has_model_weights(path)))
         return "holds a published model";
     return NULL;
 }

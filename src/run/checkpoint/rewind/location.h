@@ -17,6 +17,9 @@ bool location_find_run(const char *path, char run[TALLY_PATH_MOST],
 /* Whether RUN/best is something that no run has written. */
 bool location_has_foreign_best(const char *run);
 
+/* Whether RUN/model holds weights or another run, which a run's copy of a config never does. */
+bool location_has_foreign_model(const char *run);
+
 /* Returns TALLY_FILE if the files of a run or a search would damage what the folder holds: it is
  * a checkpoint or another part of a run, a published model, or has another program's
  * manifest.json. */
