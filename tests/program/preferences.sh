@@ -40,7 +40,7 @@ done
 # ---- the reference is the run's first weights, also when those are gone ----
 "$TALLY" train --model base --data jsonl:train=pairs.jsonl,columns=completion=chosen --lr 1e-3 --steps 3 --threads 1 \
     --quiet --output tuned >/dev/null || fail "supervised tuning on the chosen answers"
-options=(--init-from tuned --lr 1e-3 --schedule constant --warmup 0 --batch-size 2)
+options=(--init-from tuned --lr 1e-3 --schedule constant --warmup 0 --batch-size 2 --keep 9)
 ranks 2 "${dpo[@]}" "${options[@]}" --steps 6 --output whole >whole.json
 ranks 2 "${dpo[@]}" "${options[@]}" --steps 3 --output half >/dev/null
 score() { "$TALLY" eval "$@" --threads 1 --json 2>err | field loss; }
@@ -52,6 +52,9 @@ rm -r tuned base
 resumed=$(ranks 2 train --resume half --steps 6 --quiet --json | field final_weights_xxh3)
 [[ -n $resumed && $resumed == $(field final_weights_xxh3 <whole.json) ]] || fail "the resumed run differs"
 near "$(margin half train)" "$(margin whole train)" || fail "the resumed run has another margin"
+ranks 2 train --resume half/checkpoints/step-000000000003 --steps 4 --quiet 2>err || fail "going back: $(<err)"
+ranks 2 train --resume half/abandoned-1 --output fork --quiet 2>err || fail "a new folder: $(<err)"
+near "$(score fork)" "$(field test_loss <whole.json)" || fail "abandoned steps have lost the reference: $(<err)"
 printf x | dd of=half/reference.safetensors bs=1 seek=400 conv=notrunc status=none
 expect 12 "reference.safetensors is corrupt" "$TALLY" train --resume half --steps 7
 

@@ -118,6 +118,13 @@ static tally_status copy_once(const char *from, const char *to, const char *name
     return tally_file_copy(source, copy, SIZE_MAX / 2);
 }
 
+/* These files of a run folder belong to all of its checkpoints. */
+static tally_status copy_run_files(const char *from, const char *to)
+{
+    TALLY_TRY(copy_once(from, to, "reference.safetensors"));
+    return copy_once(from, to, "python-labels.json");
+}
+
 static tally_status truncate_metrics(const char *out, uint64_t step)
 {
     char path[TALLY_PATH_MOST];
@@ -221,6 +228,7 @@ static tally_status set_aside_checkpoint(const rewinding *r, const char *name,
     tally_error_clear();
     if (*stays) return TALLY_OK;
     TALLY_TRY(set_aside_records(r));
+    TALLY_TRY(copy_run_files(r->out, r->aside));
     /* The checkpoints of the first release do not describe their run. */
     if (m.step && !m.run) TALLY_TRY(copy_once(r->out, r->aside, "manifest.json"));
     return move_aside(r, name);
@@ -262,7 +270,7 @@ static tally_status adopt_best(const rewinding *r, const char *run)
     TALLY_SCOPED_MANIFEST m = {0};
 
     TALLY_TRY(tally_path(from, "%s/best", run));
-    TALLY_TRY(tally_path(staged, "%s/best.new", r->out));
+    TALLY_TRY(tally_path(staged, "%s/best.partial", r->out));
     TALLY_TRY(tally_path(to, "%s/best", r->out));
     if (tally_file_exists(to) || tally_manifest_read(&m, from) || m.step > r->step)
         return TALLY_OK;
@@ -274,8 +282,7 @@ static tally_status adopt_records(const rewinding *r, const char *run)
 {
     TALLY_TRY(copy_once(run, r->out, "metrics.jsonl"));
     TALLY_TRY(truncate_metrics(r->out, r->step));
-    TALLY_TRY(copy_once(run, r->out, "reference.safetensors"));
-    TALLY_TRY(copy_once(run, r->out, "python-labels.json"));
+    TALLY_TRY(copy_run_files(run, r->out));
     return adopt_best(r, run);
 }
 
