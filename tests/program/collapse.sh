@@ -2,6 +2,7 @@
 # A collapsed or diverged run keeps its last healthy checkpoint.  That advice, and that for extending a run, works.
 . "$(dirname "$0")/lib.sh"
 
+compat=$(realpath "$(dirname "$0")/../compat")
 cd "$work" || exit 1
 mkdir bin && ln -s "$TALLY" bin/tally
 base=(--data digits --model mlp:hidden=16 --batch-size 32 --threads 1 --quiet)
@@ -25,11 +26,20 @@ run="it's a run"
 has_steps "$run" 200
 cp -a "$run" healthy
 expect 0 "has collapsed" "$TALLY" train --resume "$run" --steps 350 --lr 10 --checkpoint-every 10
+grep -q "add --schedule" err && fail "advice on a schedule that is constant: $(<err)"
 has_steps "$run" "200 350"
 expect 0 "is that of step 200" "$TALLY" train --resume "$run" --steps 380
 has_steps "$run" "200 380"
 go_back "$run" 200
 has_steps "$run" "200 380"
+
+# ---- a stored run of an earlier release, which has no statistics of its loss ----
+
+for stored in shares reproducible; do # the second has local steps
+    cp -r --no-preserve=mode "$compat/5/runs/$stored" $stored
+    expect 0 "is that of step 60" "$TALLY" train --resume $stored --steps 300 --schedule constant --lr 3
+    has_steps $stored "60 300"
+done
 
 # ---- the first bad update is saved before any loss shows it ----
 

@@ -19,6 +19,7 @@
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/rewind.h"
 #include "run/internals.h"
+#include "run/metrics/metrics.h"
 #include "train/observer.h"
 
 #include <ctype.h>
@@ -60,6 +61,27 @@ static double number_at(const json_t *json, const char *key, double otherwise)
     return json_is_number(value) ? json_number_value(value) : otherwise;
 }
 
+static tally_status note_loss(void *context, uint64_t step, tally_reading line)
+{
+    double *last = context;
+
+    (void)step;
+    if (!*line.name) *last = line.value;
+    return TALLY_OK;
+}
+
+/* The last training loss in the metrics, which end at the resumed step; INFINITY if there is none. */
+static double logged_loss(const tally_run *run)
+{
+    char path[TALLY_PATH_MOST];
+    double last = (double)INFINITY;
+
+    if (tally_path(path, "%s/metrics.jsonl", run->folder->path) ||
+        tally_metrics_visit(path, "train/loss", note_loss, &last))
+        tally_error_clear();
+    return isfinite(last) ? last : (double)INFINITY;
+}
+
 /* The step of a run that was restored from a snapshot may have no checkpoint. */
 static tally_status read_health(const tally_run *run, stored_health *h, uint64_t *step)
 {
@@ -75,12 +97,14 @@ static tally_status read_health(const tally_run *run, stored_health *h, uint64_t
     if (has_checkpoint(run, *step, path) && tally_manifest_read(&m, path))
         tally_error_clear();
     const json_t *json = json_object_get(m.run, "health");
+    /* Releases up to 0.7 stored no statistics. */
+    const double reached = m.step && !json ? logged_loss(run) : (double)INFINITY;
 
     *h = (stored_health){
         {number_at(json, "initial_sum", 0), number_at(json, "initial_count", 0)},
         {number_at(json, "recent_sum",  0), number_at(json, "recent_count",  0)},
-        number_at(json, "best_window", (double)INFINITY),
-        number_at(json, "lowest", (double)INFINITY),
+        number_at(json, "best_window", reached),
+        number_at(json, "lowest", reached),
         (uint64_t)json_integer_value(json_object_get(json, "healthy_step")),
         (uint64_t)json_integer_value(json_object_get(json, "advised_step"))
     };
@@ -111,6 +135,9 @@ tally_status healthy_begin(tally_run *run)
     o->advised_step = found.h.advised_step;
     o->unjudged_step = found.step;
     *healthy_step_of(run) = found.h.healthy_step;
+    /* With local steps the next loss is that of a whole round, which may already collapse. */
+    if (!found.h.healthy_step && !run_outcome_is_degraded(o, run, NULL))
+        *healthy_step_of(run) = found.step;
     return TALLY_OK;
 }
 

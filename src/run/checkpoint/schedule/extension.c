@@ -11,6 +11,7 @@
 #include "train/observer.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,7 +70,7 @@ tally_status extension_warn(const tally_run *run)
             "the schedule has lowered the learning rate from %.3g to %.3g, so the added "
             "steps learn almost nothing; add --schedule constant --lr %.3g",
             peak, now, advised);
-    else if (now > 2 * before)
+    else if (now > 2 * before * fmax(1, peak / earlier_peak)) /* not by a higher --lr */
         run_warn(
             run,
             "the schedule now ends at step %" PRIu64 ", not %" PRIu64
