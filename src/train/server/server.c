@@ -139,7 +139,7 @@ static tally_status call_breathe(void *context)
     return run->breathe(run);
 }
 
-/* A prediction is less exact than such messages.  */
+/* A prediction is less exact than such messages. */
 static bool saves_codec_state(const tally_run *run)
 {
     const bool predicts = tally_provides(run->consistency, run->consistency_options,
