@@ -59,6 +59,18 @@ begin --data digits --model mlp --model.hidden 8 --steps 2
 train --resume run --model mlp:dropout=0.1 --model.hidden 8 --steps 4
 has model 'mlp:hidden=8,*dropout=0.1*' "a repeated key"
 
+# ---- a run that has stopped early stays finished ----
+
+for strategy in allreduce async; do
+    words=(--data digits --model mlp:hidden=32 --epochs 200 --lr 0.01 --early-stop 1 --comm sim:ranks=3 --strategy "$strategy")
+    begin "${words[@]}"
+    steps=$(nested steps <out)
+    train "${words[@]}" --resume run
+    [[ $(nested steps <out) == "$steps" ]] || fail "$strategy stops at step $steps, and resumes until $(nested steps <out)"
+    train "${words[@]}" --resume run --early-stop 3
+    (($(nested steps <out) > steps)) || fail "$strategy ignores a higher --early-stop"
+done
+
 # ---- the ranks agree on the order, although only one of them has a low limit ----
 
 if [[ -n $MPIEXEC ]]; then

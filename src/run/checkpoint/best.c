@@ -2,7 +2,8 @@
  *
  *     OUT/best              hard links to that checkpoint's files, so it needs no
  *                           space until the checkpoint is deleted from checkpoints/
- *     OUT/best/score.json   {"step": 1234, "validate_loss": 0.25}
+ *     OUT/best/score.json   {"step": 1234, "validate_loss": 0.25}, and after an early stop
+ *                           its step as "stopped"
  *
  * The new folder is built beside the old one and renamed over it.  A kill in between
  * leaves one of them, or only the regular checkpoints. */
@@ -17,6 +18,7 @@
 #include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/rewind/rewind.h"
 #include "run/internals.h"
+#include "run/plan/request.h"
 #include "train/observer.h"
 
 #include <jansson.h>
@@ -25,16 +27,22 @@
 
 typedef struct record {
     double loss;
-    uint64_t step; /* 0: there is none */
+    uint64_t step;    /* 0: there is none */
+    uint64_t stopped; /* the step at which the run has stopped early, or 0 */
 } record;
 
 /* ---- the copy ---- */
 
 static tally_status write_score(const char *folder, record best)
 {
-    char path[TALLY_PATH_MOST], text[128];
-    int n = snprintf(text, sizeof text, "{\"step\": %llu, \"validate_loss\": %.17g}\n",
-                     (unsigned long long)best.step, best.loss);
+    char path[TALLY_PATH_MOST], text[160], stopped[48] = "";
+
+    if (best.stopped)
+        snprintf(stopped, sizeof stopped, ", \"stopped\": %llu",
+                 (unsigned long long)best.stopped);
+    int n =
+        snprintf(text, sizeof text, "{\"step\": %llu, \"validate_loss\": %.17g%s}\n",
+                 (unsigned long long)best.step, best.loss, stopped);
 
     TALLY_TRY(tally_path(path, "%s/score.json", folder));
     return tally_file_replace(path, text, (size_t)n);
@@ -62,16 +70,20 @@ static tally_status replace_best(const char *out, record best)
     return TALLY_OK;
 }
 
+/* If the folder was replaced, the next save reports it. */
+static bool writes_best(const tally_run *run)
+{
+    return tally_folder_is_keeper(run->folder) &&
+           tally_folder_check_lock(run->folder) == TALLY_OK;
+}
+
 static tally_status publish_best(const tally_run *run)
 {
     const record best = {run->best_loss, run->best_step};
-    /* If the folder was replaced, the next save reports it. */
-    const bool writes = tally_folder_is_keeper(run->folder) &&
-                        tally_folder_check_lock(run->folder) == TALLY_OK;
 
-    return tally_agree(run->crew,
-                       writes ? replace_best(tally_folder_path(run->folder), best)
-                              : TALLY_OK);
+    return tally_agree(
+        run->crew, writes_best(run) ? replace_best(tally_folder_path(run->folder), best)
+                                    : TALLY_OK);
 }
 
 tally_status tally_best_flush(tally_run *run)
@@ -95,18 +107,35 @@ bool tally_best_improves(const tally_run *run)
     return isfinite(loss) && (run->best_step == 0 || loss < run->best_loss);
 }
 
+static bool is_out_of_patience(const tally_run *run)
+{
+    const uint64_t patience = run->options->early_stop * run->steps_per_epoch;
+
+    return patience && run->step < run->steps && run->step - run->best_step >= patience;
+}
+
+/* A checkpoint precedes the validation of its step, so it cannot tell that the run ends there. */
+static tally_status record_stop(tally_run *run)
+{
+    const record best = {run->best_loss, run->best_step, run->step};
+    char folder[TALLY_PATH_MOST];
+
+    if (!run->folder) return TALLY_OK;
+    TALLY_TRY(tally_best_flush(run));
+    TALLY_TRY(tally_path(folder, "%s/best", tally_folder_path(run->folder)));
+    const bool writes = writes_best(run) && location_is_checkpoint(folder);
+
+    return tally_agree(run->crew, writes ? write_score(folder, best) : TALLY_OK);
+}
+
 tally_status tally_best_update(tally_run *run, bool saved)
 {
-    uint64_t patience = run->options->early_stop * run->steps_per_epoch;
-
     if (tally_best_improves(run)) {
         run->best_loss = run->result.validate_loss;
         run->best_step = run->step;
         return saved && run->folder ? publish_best(run) : TALLY_OK;
     }
-    if (patience == 0 || run->step >= run->steps ||
-        run->step - run->best_step < patience)
-        return TALLY_OK;
+    if (!is_out_of_patience(run)) return TALLY_OK;
     run->steps = run->step;
     run_say(run,
             "stopped early: the validation loss has not improved for %llu epoch%s; "
@@ -115,7 +144,7 @@ tally_status tally_best_update(tally_run *run, bool saved)
             tally_text_plural(run->options->early_stop), run->best_loss,
             (unsigned long long)run->best_step,
             run->folder ? "; that checkpoint is in best/" : "");
-    return TALLY_OK;
+    return record_stop(run);
 }
 
 static record read_score(const char *out)
@@ -130,7 +159,8 @@ static record read_score(const char *out)
     json_auto_t *json = json_loadb(text, n, 0, NULL);
 
     return (record){json_number_value(json_object_get(json, "validate_loss")),
-                    (uint64_t)json_integer_value(json_object_get(json, "step"))};
+                    (uint64_t)json_integer_value(json_object_get(json, "step")),
+                    (uint64_t)json_integer_value(json_object_get(json, "stopped"))};
 }
 
 tally_status tally_best_resume(tally_run *run)
@@ -142,5 +172,11 @@ tally_status tally_best_resume(tally_run *run)
     if (best.step > run->step) return TALLY_OK; /* from a discarded later step */
     run->best_loss = best.loss;
     run->best_step = best.step;
+    if (best.stopped != run->step || !is_out_of_patience(run) ||
+        request_overrides(run, "epochs") || request_overrides(run, "steps"))
+        return TALLY_OK;
+    run->steps = run->step;
+    run_say(run,
+            "the run has stopped early at this step; to train on, raise --early-stop");
     return TALLY_OK;
 }
