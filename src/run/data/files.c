@@ -59,13 +59,13 @@ static bool is_typed(const tally_run *run, const char *name)
     return s && s->origin > TALLY_FROM_MANIFEST;
 }
 
-/* path: the run folder, or a checkpoint in it.  NULL: this host has no list. */
+/* path: the run folder, or a checkpoint in it or in its abandoned-N.  NULL: this host has no list. */
 static json_t *read_private(const run_files *f, const char *path)
 {
     char file[TALLY_PATH_MOST];
 
-    for (int up = 0; up <= 2; up++)
-        if (!tally_path(file, "%s/%.*sfiles-%d.json", path, 3 * up, "../../",
+    for (int up = 0; up <= 3; up++)
+        if (!tally_path(file, "%s/%.*sfiles-%d.json", path, 3 * up, "../../../",
                         f->host) &&
             tally_file_exists(file))
             return json_load_file(file, 0, NULL);
