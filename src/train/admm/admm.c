@@ -294,7 +294,13 @@ static void reset_scalars(admm *a)
     a->scalars->cost[0] = a->scalars->cost[1] = (double)INFINITY;
 }
 
-/* After the loss of a rank's file, a forward pass gives variables that satisfy all constraints. */
+/* The loss of a rank's file zeroes all state.  Otherwise nu is positive. */
+static bool has_lost_variables(const admm *a)
+{
+    return a->scalars->nu <= 0;
+}
+
+/* A forward pass gives variables that satisfy all constraints. */
 static tally_status recompute_variables(admm *a, uint64_t iteration)
 {
     reset_scalars(a);
@@ -514,7 +520,7 @@ static tally_status train(tally_run *run)
 
     run->learner->barrier = (trainer_barrier){wait_for_all, run};
     if (!status) status = choose_lag(l, run);
-    if (!status && a->scalars->rho <= 0 && run->step < run->steps)
+    if (!status && has_lost_variables(a) && run->step < run->steps)
         status = recompute_variables(a, run->step);
     else if (!status && resumed && run->step < run->steps && !a->method->sequential)
         status = admm_meet(a);
