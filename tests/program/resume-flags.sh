@@ -7,6 +7,7 @@ export TALLY_CACHE=$work/cache
 awk 'BEGIN { srand(1); for (n = 0; n < 2500; n++) { i = 1 + int(700 * rand()); print i % 2, i ":1", 800 + int(700 * rand()) ":1" } }' >rows.svm
 train() { "$TALLY" train --threads 1 --quiet --json "$@" >out 2>err || fail "$*: $(<err)"; }
 begin() { rm -rf run && train "$@" --output run && nested options <out >first; }
+# shellcheck disable=SC2053 # the value is a pattern
 has() { [[ $(nested options "$1" <out) == $2 ]] || fail "$3: --$1 is $(nested options "$1" <out), expected $2"; }
 
 # As release 0.7 stored a run.  A manifest of format 1 needs no checksum.

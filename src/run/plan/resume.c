@@ -8,7 +8,9 @@
  *     otherwise                          overrides the stored option */
 
 #include "base/declaration.h"
+#include "base/mirror.h"
 #include "base/spec/pairs.h"
+#include "base/strbuf.h"
 #include "base/text.h"
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
@@ -18,6 +20,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* The folder may have moved, the communicator is that of this start, and a trace is that of one
@@ -35,6 +38,17 @@ static bool is_restored(const char *name)
 
 /* ---- the flags of a command ---- */
 
+/* --sync has put this host's folder before the paths in a value. */
+static void add_typed(tally_strbuf *text, const char *typed)
+{
+    const char *root = getenv(TALLY_SYNC_ROOT);
+
+    if (root && *root)
+        tally_strbuf_add_replacing(text, tally_passage_of(typed), root, "");
+    else
+        tally_strbuf_add_text(text, typed);
+}
+
 /* The result maps each name to its value as typed.  A game takes --model several times, so all
  * values of the highest origin count. */
 static json_t *flags_of(const settings *s)
@@ -42,13 +56,16 @@ static json_t *flags_of(const settings *s)
     json_t *flags = json_object();
 
     for (const setting *x = s->at; x < s->at + s->count; x++) {
-        const char *before = tally_json_text_at(flags, x->name);
+        TALLY_SCOPED_STRBUF text = {0};
 
-        if (x->typed && !belongs_to_launch(x->name) &&
-            x->origin == tally_settings_winner(s, x->name)->origin)
-            json_object_set_new(
-                flags, x->name,
-                json_sprintf("%s%s%s", before, *before ? " " : "", x->typed));
+        if (!x->typed || belongs_to_launch(x->name) ||
+            x->origin < tally_settings_winner(s, x->name)->origin)
+            continue;
+        tally_strbuf_add_text(&text, tally_json_text_at(flags, x->name));
+        if (text.n) tally_strbuf_add_text(&text, " ");
+        add_typed(&text, x->typed);
+        json_object_set_new(flags, x->name,
+                            json_stringn(tally_strbuf_text(&text).at, text.n));
     }
     return flags;
 }
@@ -79,14 +96,26 @@ static bool is_hidden(json_t *flags, const char *name, bool mutually)
     return false;
 }
 
+/* A run stores the contents of a model's file, which may have been edited since. */
+static bool reads_model_file(const json_t *flags, const char *name)
+{
+    return tally_config_field_is_of(name, "model") &&
+           (json_object_get(flags, "model.path") ||
+            tally_spec_has_key(tally_json_text_at(flags, "model"), "path"));
+}
+
 static json_t *changed_flags(json_t *flags, const json_t *earlier)
 {
     json_t *changed = json_copy(flags);
 
-    for (void *at = json_object_iter(flags); at; at = json_object_iter_next(flags, at))
-        if (json_equal(json_object_iter_value(at),
-                       json_object_get(earlier, json_object_iter_key(at))))
-            json_object_del(changed, json_object_iter_key(at));
+    for (void *at = json_object_iter(flags); at;
+         at = json_object_iter_next(flags, at)) {
+        const char *name = json_object_iter_key(at);
+
+        if (json_equal(json_object_iter_value(at), json_object_get(earlier, name)) &&
+            !reads_model_file(flags, name))
+            json_object_del(changed, name);
+    }
     return changed;
 }
 
