@@ -44,7 +44,8 @@ exchange() { "$TALLY" bench exchange --comm sim:ranks=3 --exchange gather --size
 [[ $(exchange "${own[@]}") == "$(exchange --compression topk | tee out)" && -s out ]] || fail "bench exchange"
 "$TALLY" bench train "${job[@]}" --plugin restated.py --comm sim:ranks=3 --rounds 1 --csv \
     --compare my_topk:k=0.1,allreduce:exchange=gather,compression=topk:k=0.1 >out
-[[ $(grep topk out | sed 's/.*k=0.1"*,//' | uniq -c) == *" 2 "* ]] || fail "bench train: $(<out)"
+# A time is a difference of readings of the simulated clock, so 0 may have a rounding error.
+[[ $(grep topk out | sed -E 's/.*k=0.1"*,//; s/[0-9.]+e-1[5-9]/0/g' | uniq -c) == *" 2 "* ]] || fail "bench train: $(<out)"
 "$TALLY" tune "${job[@]}" "${own[@]}" --comm sim:ranks=2 --together 2 --vary compression.k=0.01..0.5 --trials 2 \
     --output search --quiet | grep -q "train --plugin restated.py .*--compression.k" || fail "tune"
 expect 2 "started with --plugin restated.py" "$TALLY" tune --resume search
