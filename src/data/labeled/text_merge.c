@@ -58,7 +58,8 @@ static tally_status merge_classes(tally_text_split *p, tally_labels *classes,
     uint64_t lines = 0;
 
     p->class_of.n = p->first_class.n = 0;
-    for (const tally_unit_info *u = index->unit; u < index->unit + index->units; u++) {
+    for (size_t unit = 0; unit < index->units; unit++) {
+        const tally_unit_info *u = &index->unit[unit];
         const summary *s = (const void *)u->summary.at;
 
         tally_strbuf_add(&p->first_class, &(size_t){p->class_of.n / sizeof(int32_t)},

@@ -55,7 +55,8 @@ static json_t *flags_of(const settings *s)
 {
     json_t *flags = json_object();
 
-    for (const setting *x = s->at; x < s->at + s->count; x++) {
+    for (size_t i = 0; i < s->count; i++) {
+        const setting *x = &s->at[i];
         TALLY_SCOPED_STRBUF text = {0};
 
         if (!x->typed || belongs_to_launch(x->name) ||
@@ -325,9 +326,9 @@ static tally_status load_options(tally_run *request, const char *folder,
                                 .allows_fewer_hosts = s->request.allows_fewer_hosts};
     s->inherits_micro_batches = false;
     keep_stored_strategy(s);
-    for (setting *x = s->at; x < s->at + s->count; x++)
-        if (x->origin > TALLY_FROM_MANIFEST)
-            TALLY_TRY(keep_stored_keys(s, x, stored_flags(description)));
+    for (size_t i = 0; i < s->count; i++)
+        if (s->at[i].origin > TALLY_FROM_MANIFEST)
+            TALLY_TRY(keep_stored_keys(s, &s->at[i], stored_flags(description)));
     return plan_resolve(request);
 }
 

@@ -47,19 +47,21 @@ static bool is_same_row(const tally_source *a, const tally_source *b, uint64_t r
 {
     tally_real x[2][WIDTH];
     tally_sequence e[2];
-    int32_t label[2];
+    int32_t label[2][WIDTH] = {0}; /* a window of tokens has one for each position */
 
     if (tally_sequences_of(a))
         return !tally_sequence_read(a, TALLY_TRAIN, row, e) &&
                !tally_sequence_read(b, TALLY_TRAIN, row, e + 1) &&
                e[0].first == e[1].first && e[0].count == e[1].count &&
                memcmp(e[0].token, e[1].token, 4 * e->count) == 0;
-    if (a->ops->fetch(a, TALLY_TRAIN, &row, 1, x[0], label) ||
-        b->ops->fetch(b, TALLY_TRAIN, &row, 1, x[1], label + 1))
+    if (a->ops->fetch(a, TALLY_TRAIN, &row, 1, x[0], label[0]) ||
+        b->ops->fetch(b, TALLY_TRAIN, &row, 1, x[1], label[1]))
         return false;
     for (size_t i = 0; i < a->features; i++)
         if (!(fabs((double)(x[0][i] - x[1][i])) < 1e-5)) return false;
-    return abs(label[0] - label[1]) <= (a->classes == 1);
+    for (size_t i = 0; i < WIDTH; i++)
+        if (abs(label[0][i] - label[1][i]) > (a->classes == 1)) return false;
+    return true;
 }
 
 static void expect_same(const tally_source *a, const tally_source *b)
