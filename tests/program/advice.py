@@ -86,7 +86,7 @@ LISTED = f"""
 --adapter lora
 --data table.csv --target y --loss cross_entropy:smoothing=0.1
 --resume stored --batch-size 3
---resume stored --ranks 3 --batch-size 5
+--resume stored --ranks 2 --batch-size 5
 --resume stored --validate 7
 --resume stored --zero --optimizer lars
 --resume guarded --pipeline 2

@@ -190,7 +190,7 @@ def check_local():
     assert json.loads(done.stdout)["test_accuracy"] == 1
     train("folder", "--output", "pooled")
     local, pooled = (json.loads(Path(name, "manifest.json").read_text())["schema"] for name in ("local", "pooled"))
-    assert local == pooled
+    assert local == {**pooled, "groups_files": True}  # --shards local always groups files
     assert "rank 1: cannot read the data of its host" in on_ranks(["c", "empty"], "--shards", "local", code=3).stderr
 
 
