@@ -65,7 +65,7 @@ tally_status tally_file_record_add(const char *path, const tally_file_list of[3]
 /* Forgets the sets and the messages, before a source is opened again. */
 void tally_file_record_clear(tally_file_record *r);
 
-/* Appends a sentence to a list of warnings. */
+/* Appends a message to a list of warnings. */
 void tally_warnings_add(tally_strbuf *warnings, const char *format, ...)
     TALLY_PRINTF(2, 3);
 
