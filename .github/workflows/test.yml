@@ -17,6 +17,15 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.ci }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # Each job has some steps of launch/test: those of the tier ci, and those that the tier all adds.
+        include:
+          - { ci: release, all: mpich nompi latest }
+          - { ci: sanitize fuzz, all: tsan }
+          - { ci: style, all: double wheel aarch64 }
     runs-on: ubuntu-latest
     timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 150 || 360 }}
     container:
@@ -26,6 +35,7 @@ jobs:
       options: --privileged --init --shm-size=4g
     env:
       LC_ALL: C.UTF-8
+      CCACHE_MAXSIZE: 1G
     steps:
       - name: Install git and Python
         run: |
@@ -34,12 +44,23 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
+      - name: Cache compiled objects and the results of clang-tidy
+        uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/tally/lint
+          key: ${{ matrix.ci }}-${{ github.sha }}
+          restore-keys: ${{ matrix.ci }}-
       - name: Build and test
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          .ci/run ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && '--ci' || '--all' }}
+          case $GITHUB_EVENT_NAME in
+            push | pull_request) .ci/run --ci ${{ matrix.ci }} ;;
+            *) .ci/run --all ${{ matrix.ci }} ${{ matrix.all }} ;;
+          esac
       - name: Test the wheel and the static library if the build or the launcher has changed
-        if: github.event_name == 'push' || github.event_name == 'pull_request'
+        if: contains(matrix.all, 'wheel') && (github.event_name == 'push' || github.event_name == 'pull_request')
         env:
           BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
         # An unknown base, as after a forced push, counts as a change.
@@ -50,5 +71,5 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: logs
+          name: logs-${{ matrix.ci }}
           path: build/logs
