@@ -88,6 +88,27 @@ void cli_help_flags(FILE *to, const cli_flag *flags)
              f->help, NULL);
 }
 
+/* Most options with a text value name a component. */
+static const char *text_value_word(const char *option)
+{
+    static const char *const words[][2] = {
+        {"trace",           "FILE"     },
+        {"data",            "PATH|NAME"},
+        {"out",             "DIR"      },
+        {"start",           "DIR"      },
+        {"validate",        "SIZE"     },
+        {"freeze",          "PATTERN"  },
+        {"base_hash",       "HASH"     },
+        {"class_weights",   "LIST"     },
+        {"batch_shares",    "LIST"     },
+        {"pipeline_shares", "LIST"     },
+    };
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strcmp(option, words[i][0]) == 0) return words[i][1];
+    return "NAME";
+}
+
 static const char *value_word(const tally_option *o)
 {
     switch (o->kind) {
@@ -100,10 +121,7 @@ static const char *value_word(const tally_option *o)
     case TALLY_CHOICE:
         return o->range;
     case TALLY_TEXT:
-        if (strcmp(o->name, "trace") == 0) return "FILE";
-        if (strcmp(o->name, "data") == 0) return "PATH|NAME";
-        return strcmp(o->name, "out") == 0 || strcmp(o->name, "start") == 0 ? "DIR"
-                                                                            : "NAME";
+        return text_value_word(o->name);
     case TALLY_SIZES:
         return "NxN";
     }
