@@ -4,6 +4,7 @@
     python3 docs/example/sample_data.py images     shapes/CLASS/N.png, 16 x 16 pixels
     python3 docs/example/sample_data.py reviews    reviews.csv, and new-reviews.csv without labels
     python3 docs/example/sample_data.py clicks     clicks/part-N.csv, and new-clicks.csv without labels
+    python3 docs/example/sample_data.py graph      nodes.csv, most of them without a label, and edges.csv
 """
 import math
 import random
@@ -51,6 +52,22 @@ def write_clicks(path: str, day: int, rows: int, labeled: bool) -> None:
     Path(path).write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
+def write_graph(papers: int) -> None:
+    """A paper's own columns say little about its topic, but it mostly cites papers of that topic."""
+    topics, venues = ["biology", "physics", "software"], ["journal", "preprint", "conference"]
+    nodes, edges = ["paper,year,pages,venue,topic"], ["source,target"]
+    for paper in range(papers):
+        k = paper % 3
+        venue = venues[k] if random.random() < 0.35 else random.choice(venues)
+        topic = topics[k] if random.random() < 0.2 else ""
+        nodes.append(f"P{paper:04},{random.randint(1995, 2024)},{random.randint(4, 20) + 3 * k},{venue},{topic}")
+        for _ in range(4):
+            cited = random.randrange(k, papers, 3) if random.random() < 0.85 else random.randrange(papers)
+            edges.append(f"P{paper:04},P{cited:04}")
+    Path("nodes.csv").write_text("\n".join(nodes) + "\n", encoding="utf-8")
+    Path("edges.csv").write_text("\n".join(edges) + "\n", encoding="utf-8")
+
+
 def png(rows: list[bytes]) -> bytes:
     """An 8-bit grayscale PNG file."""
     def chunk(kind: bytes, data: bytes) -> bytes:
@@ -89,6 +106,8 @@ def main() -> None:
         for day in range(1, 15):
             write_clicks(f"clicks/part-{day:02}.csv", day, 5000, labeled=True)
         write_clicks("new-clicks.csv", 15, 3, labeled=False)
+    elif sys.argv[1:] == ["graph"]:
+        write_graph(3000)
     elif sys.argv[1:] == ["images"]:
         for shape in "cross", "disk", "frame":
             folder = Path("shapes", shape)
@@ -96,7 +115,7 @@ def main() -> None:
             for number in range(150):
                 (folder / f"{number}.png").write_bytes(png(draw(shape)))
     else:
-        sys.exit("usage: sample_data.py table|images|reviews|clicks")
+        sys.exit("usage: sample_data.py table|images|reviews|clicks|graph")
 
 
 main()

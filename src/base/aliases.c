@@ -50,6 +50,7 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_FLAG, false, NULL, "dataset",                     "data"},
     {TALLY_ALIAS_FLAG, false, NULL, "label",                       "data.label"},
     {TALLY_ALIAS_FLAG, false, NULL, "target",                      "data.target"},
+    {TALLY_ALIAS_FLAG, false, NULL, "edges",                       "data.edges"},
     {TALLY_ALIAS_FLAG, false, NULL, "test_data",                   "data.test"},
     {TALLY_ALIAS_FLAG, false, NULL, "validation_data",             "data.validation"},
     {TALLY_ALIAS_FLAG, false, NULL, "partition",                   "shards"},

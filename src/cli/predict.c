@@ -34,7 +34,7 @@ typedef struct job {
     size_t count;
     predict_option *options; /* the same */
     size_t option_count;
-    const char *run, *data, *out, *format, *read, *like, *model;
+    const char *run, *data, *out, *format, *read, *like, *model, *edges;
     bool help, all_classes, quiet;
     cli_failure *failure;
     tally_status parsed; /* the status of the arguments */
@@ -47,6 +47,7 @@ static const char usage[] =
     "or a Hugging Face classifier.\n"
     "FILE is data like that of training: a table with the same columns in any order, or LIBSVM\n"
     "samples (default: standard input); an IDX file; images; or a folder of such files.\n"
+    "A model of a graph predicts every node of FILE (default: the graph of training).\n"
     "Under tally launch the ranks divide the work.\n"
     "--data.KEY VALUE sets an option of its data source, such as --data.header false; see\n"
     "tally info data csv.\n\n";
@@ -118,6 +119,8 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
          "the output file: .csv, .tsv or .jsonl; also -o (standard output)"                         },
         {"data",          &j->data,   NULL,            "SPEC",
          "instead of FILE: a data source's test set, or all its samples if it has none"             },
+        {"edges",         &j->edges,  NULL,            "PATH",
+         "the edges between the nodes of FILE (those of training)"                                  },
         {"format",        &j->format, NULL,            "csv|jsonl",
          "delimited text, or a JSON object per line (jsonl for FILE.jsonl, otherwise csv)"          },
         {"probabilities", NULL,       &j->all_classes, NULL,
@@ -146,6 +149,7 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
         return TALLY_OK;
     }
     TALLY_TRY(status);
+    if (j->edges) j->options[j->option_count++] = (predict_option){"edges", j->edges};
     if (!j->run)
         return TALLY_FAIL(OPTION, "tally predict needs a run folder, such as "
                                   "tally predict runs/a new.csv -o predictions.csv");
@@ -395,6 +399,7 @@ static tally_status open_predictor(const job *j, predictor *k)
         .all_classes = j->all_classes && k->input.schema.target.kind == TALLY_CATEGORY,
         .schema = &k->input.schema,
         .text_columns = k->input.text_columns,
+        .last_column = k->input.last_column,
         .form = k->input.form};
     return predict_writer_open(&k->writer);
 }

@@ -4,7 +4,7 @@
  *     tar or Parquet shards of images       pictures
  *     folder of shards, without images      jsonl; csv if a label is named
  *     other folder                          pictures
- *     .npz with an adjacency matrix         graph
+ *     .npz with edges; OGB folder           graph
  *     NumPy files for a model of images     image_arrays
  *     .csv, .tsv, other NumPy files         csv
  *     lines such as "1 3:0.5 7:1"           libsvm
@@ -21,6 +21,7 @@
 #include "data/detect.h"
 
 #include "base/file.h"
+#include "data/graph/graph.h"
 #include "data/image/shards/probe.h"
 #include "data/io/file_name.h"
 #include "data/io/npz.h"
@@ -64,6 +65,8 @@ static tally_status detect_archive(const char *path, const char **source)
     tally_status status = tally_npz_read(&archive, path);
 
     if (!status) status = tally_npz_find(&archive, "adj_indptr", &array, &is_graph);
+    if (!status && !is_graph)
+        status = tally_npz_find(&archive, "edge_index", &array, &is_graph);
     tally_npz_close(&archive);
     *source = is_graph ? "graph:file" : "csv:train";
     return status;
@@ -148,7 +151,10 @@ tally_status tally_source_detect(const char *path, tally_data_hint hint, char *s
     struct stat facts;
     bool quoted = strchr(path, ',') != NULL;
 
-    if (hint == TALLY_HINT_LABELED_TEXTS)
+    if (hint == TALLY_HINT_NODES ||
+        (hint == TALLY_HINT_NONE && tally_path_is_ogb(path)))
+        source = "graph:file";
+    else if (hint == TALLY_HINT_LABELED_TEXTS)
         source = "labeled_text:train";
     else if (hint == TALLY_HINT_IMAGE_ARRAYS)
         source = "image_arrays:train";

@@ -11,6 +11,7 @@
 typedef enum tally_data_hint {
     TALLY_HINT_NONE,
     TALLY_HINT_TABLE,         /* a column to predict is named */
+    TALLY_HINT_NODES,         /* a table of edges is named */
     TALLY_HINT_BYTES,         /* its tokens are bytes */
     TALLY_HINT_LABELED_TEXTS, /* it is for a text classifier */
     TALLY_HINT_IMAGE_ARRAYS,  /* it is a NumPy file whose samples are images */

@@ -35,6 +35,12 @@ launch 0 "${hosts[@]}" train --data photos "${training[@]}" --steps 4 --json
 said 1 "only its part"
 same_weights --data photos "${training[@]}" --steps 4 --ranks 3
 
+# Each host needs all nodes and edges of a graph.
+python3 "$source/docs/example/sample_data.py" graph
+graph=(--data nodes.csv --edges edges.csv --label topic --threads 1 --recipe fixed --steps 4)
+launch 0 "${hosts[@]}" train "${graph[@]}" --json
+same_weights "${graph[@]}" --ranks 3
+
 # Tokens are read in place, so a host needs a copy of the blocks of other files.
 language=(--data tokens "${training[@]}" --model "transformer:layers=1,heads=1,width=8,block=16" --steps 30)
 launch 0 "${hosts[@]}" train "${language[@]}" --json

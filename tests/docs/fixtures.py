@@ -98,6 +98,8 @@ class Fixtures:
         rows = "".join(f"{i % 7},{i % 11 + 0.5},{'ab'[i % 2]}\n" for i in range(200))
         self.write("size,price,species\n" + rows, "penguins.csv", "houses.csv", "later.csv")
         self.write("size,price,review\n1,2,a good book\n", "new.csv")
+        self.write("id,size,topic\n" + "".join(f"n{i},{i % 5},{'ab'[i % 2]}\n" for i in range(200)), "nodes.csv")
+        self.write("source,target\nn0,n2\nn1,n3\n", "edges.csv")
         self.write("review,sentiment\n" + "a good film,yes\na bad book,no\n" * 100, "reviews.csv")
         self.write("sentence\tlabel\na good film\t1\na bad book\t0\n", "dev.tsv")
         self.write("".join(f"The sea is {i * i} m deep.\n" for i in range(1000)),

@@ -1,9 +1,11 @@
 /* graph.c — arrays of any values as a graph and its split, then propagated.
  *
  * Of each key in turn: a byte for the type, a byte for how many values, the values; a
- * type of 0 leaves the key out.  The archive around them is fuzzed by itself. */
+ * type of 0 leaves the key out, and one from 128 has two columns.
+ * The archive around them is fuzzed by itself. */
 
 #include "data/graph/graph_parse.h"
+#include "data/graph/node_features.h"
 #include "data/graph/propagate.h"
 #include "fuzz.h"
 
@@ -14,9 +16,10 @@
 #include <string.h>
 
 static const char *const keys[] = {
-    "adj_data",     "adj_indices", "adj_indptr", "adj_shape", "attr_data",
-    "attr_indices", "attr_indptr", "attr_shape", "labels",    "train_idx",
-    "val_idx",      "test_idx",    "val_mask"};
+    "adj_data",     "adj_indices", "adj_indptr", "adj_shape",  "attr_data",
+    "attr_indices", "attr_indptr", "attr_shape", "labels",     "train_idx",
+    "val_idx",      "test_idx",    "val_mask",   "train_mask", "edge_index",
+    "edge_weight",  "x",           "y"};
 
 enum { KEYS = sizeof keys / sizeof *keys };
 
@@ -34,15 +37,15 @@ static const struct type {
 
 /* An array of `count` such values, as NumPy writes it; the caller frees it. */
 static uint8_t *array_of(struct type t, const uint8_t *values, size_t count,
-                         size_t *length)
+                         bool is_matrix, size_t *length)
 {
     uint8_t *bytes = malloc(128 + count * t.size);
     char *header = (char *)bytes + 10;
 
     assert(bytes);
     int n = snprintf(header, 118,
-                     "{'descr': '%s', 'fortran_order': False, 'shape': (%zu,)}\n",
-                     t.descr, count);
+                     "{'descr': '%s', 'fortran_order': False, 'shape': (%zu,%s)}\n",
+                     t.descr, is_matrix ? count / 2 : count, is_matrix ? " 2" : "");
     memcpy(bytes, "\x93NUMPY\x01\x00", 8);
     bytes[8] = (uint8_t)n;
     bytes[9] = 0;
@@ -64,7 +67,8 @@ static size_t cut(const uint8_t *bytes, size_t count, char *name,
         if (values > most) values = most;
         if (bytes[0]) {
             members[n] = (tally_npz_member){.name = name, .key = keys[key]};
-            members[n].bytes = array_of(t, bytes + 2, values, &members[n].count);
+            members[n].bytes =
+                array_of(t, bytes + 2, values, bytes[0] >= 128, &members[n].count);
             n++;
         }
         bytes += 2 + values * t.size;
@@ -101,8 +105,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
     tally_graph_split p = {0};
 
     z.count = cut(bytes, count, name, members);
-    tally_status status = tally_graph_parse(&g, &z);
-    if (!status) status = tally_graph_split_parse(&p, &z, &g);
+    tally_status status = tally_graph_parse(&g, &z, true);
+    if (!status) status = tally_graph_split_parse(&g, &z);
+    if (!status) status = tally_graph_split_list(&p, &g);
+    if (!status && tally_node_features_are_absent(&g.features))
+        status = tally_node_features_embed(&g);
     assert(status == TALLY_OK || status == TALLY_FORMAT);
     if (status) assert(*tally_error_sentence());
     if (!status && g.features.columns <= 1000) {

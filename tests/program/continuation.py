@@ -30,6 +30,7 @@ NORMALIZED = "file:lines=conv out=4 size=3;batch_norm;relu;flatten;dense out=8;b
 KINDS = {
     "table": ["--data", "table.csv", "--label", "y"],
     "embeddings": ["--data", "sales.csv", "--label", "bought"],
+    "graph": ["--data", "table.csv", "--edges", "edges.csv", "--label", "y", "--data.scale", "standard"],
     "sparse": ["--data", "rows.svm", "--model", "mlp:hidden=8"],
     "images": ["--data", "photos", "--model", NORMALIZED, "--validate", "0.1"],
     "tokens": ["--data", "tokens.bin", "--data.dtype", "uint16", "--validate", "40",
@@ -56,7 +57,8 @@ REFUSED = ["*,*,async,recovery", *(f"{kind},*,pdadmm,*" for kind in ("images", "
 SAMPLE = ["table,blocks,allreduce,recovery", "table,small,pdadmm,elastic", "embeddings,small,allreduce,elastic",
           "embeddings,blocks,async,requeue", "sparse,small,vote,requeue", "sparse,blocks,async,elastic",
           "images,blocks,vote,elastic", "tokens,blocks,async,resume", "chats,blocks,allreduce,requeue",
-          "frozen,small,vote,recovery", "published,small,allreduce,elastic", "table,small,async,recovery"]
+          "frozen,small,vote,recovery", "published,small,allreduce,elastic", "table,small,async,recovery",
+          "graph,small,vote,elastic"]
 
 
 class Refused(Exception):
@@ -82,6 +84,7 @@ def write_data():
     r = random.Random(1)
     points = [(r.gauss(0, 1), r.gauss(0, 1)) for _ in range(1200)]
     write_lines("table.csv", ["a,b,y", *(f"{a:.3f},{b:.3f},{'yes' if a > b else 'no'}" for a, b in points)])
+    write_lines("edges.csv", (f"{i},{i * i % 1200}" for i in range(1200)))
     sales = [(r.randrange(600), r.randrange(600)) for _ in range(9000)]
     write_lines("sales.csv", ["user,item,bought", *(f"u{u},i{i},{'yes' if u % 7 + i % 7 > 6 else 'no'}" for u, i in sales)])
     rows = [sorted(r.sample(range(1, 1500), 4)) for _ in range(2500)]
@@ -245,7 +248,8 @@ def outcome(cell, undisturbed):
 
 
 def main():
-    table = [",".join(cell) for cell in itertools.product(KINDS, SIZES, STRATEGIES, WAYS)]
+    table = [",".join(cell) for cell in itertools.product(KINDS, SIZES, STRATEGIES, WAYS)
+             if cell[:2] != ("graph", "blocks")]  # a graph is always in memory
     patterns = sys.argv[2:] or (["*"] if os.environ.get("TALLY_TEST_FULL") else SAMPLE)
     cells = [cell for cell in table if any(fnmatch.fnmatch(cell, pattern) for pattern in patterns)]
     assert {value for cell in SAMPLE for value in cell.split(",")} == {*KINDS, *SIZES, *STRATEGIES, *WAYS}

@@ -1,11 +1,4 @@
-/* csr.c — a matrix by its entries, row by row (compressed sparse rows).
- *
- *     renormalised:  S = (D + I)^-1/2 (A + I) (D + I)^-1/2,   D = diag(A 1)
- *
- * Kipf and Welling, Semi-Supervised Classification with Graph Convolutional Networks,
- * 2016, arXiv:1609.02907, section 2.2.  A is taken symmetric, 0 or 1, without loops: an
- * edge that is given in one direction counts in both, and a loop that is given is the
- * one of I.  A node alone keeps its features: D + I is 1 there. */
+/* csr.c — a matrix by its entries, row by row (compressed sparse rows). */
 
 #include "data/graph/csr.h"
 
@@ -38,6 +31,12 @@ void tally_csr_close(tally_csr *m)
     *m = (tally_csr){0};
 }
 
+void tally_csr_adopt(tally_csr *m, tally_sparse_batch *rows, size_t columns)
+{
+    *m = (tally_csr){rows->count, columns, rows->start, rows->index, rows->value};
+    *rows = (tally_sparse_batch){0};
+}
+
 /* ---- reading ---- */
 
 enum { DATA, INDICES, INDPTR, SHAPE, PARTS };
@@ -57,7 +56,7 @@ static tally_status find_parts(const tally_npz *z, const char *prefix,
             return TALLY_FAIL(
                 FORMAT,
                 "%s has no %s; expected a graph as in gnn-benchmark: adj_* and "
-                "attr_* in CSR format, and labels",
+                "attr_* in CSR format, and labels; or as in PyG: edge_index, x and y",
                 z->name, key);
         if (part[i].dimensions != 1)
             return TALLY_FAIL(FORMAT, "%s has %zu dimensions, expected 1", part[i].name,
@@ -149,15 +148,15 @@ typedef struct entry {
 
 static int compare(const void *a, const void *b)
 {
-    uint32_t x = ((const entry *)a)->column, y = ((const entry *)b)->column;
+    const entry *x = a, *y = b;
 
-    return (x > y) - (x < y);
+    if (x->column != y->column) return x->column > y->column ? 1 : -1;
+    return (x->value > y->value) - (x->value < y->value);
 }
 
-/* SciPy leaves the columns of a row in any order. */
-static tally_status sort_rows(const tally_npy *a, tally_csr *m)
+tally_status tally_csr_sort_rows(tally_csr *m, const char *name)
 {
-    size_t longest = 0;
+    size_t longest = 0, used = 0;
 
     for (size_t i = 0; i < m->rows; i++)
         if (m->first[i + 1] - m->first[i] > longest)
@@ -171,14 +170,18 @@ static tally_status sort_rows(const tally_npy *a, tally_csr *m)
         for (size_t k = 0; k < n; k++)
             row[k] = (entry){m->column[first + k], m->value[first + k]};
         qsort(row, n, sizeof *row, compare);
-        for (size_t k = 0; k < n && !status; k++) {
-            m->column[first + k] = row[k].column;
-            m->value[first + k] = row[k].value;
-            if (k > 0 && row[k].column == row[k - 1].column)
-                status = TALLY_FAIL(FORMAT, "%s: row %zu has column %u twice", a->name,
-                                    i, row[k].column);
+        m->first[i] = used;
+        for (size_t k = 0; k < n; used++) {
+            m->column[used] = row[k].column;
+            m->value[used] = row[k++].value;
+            while (k < n && row[k].column == m->column[used])
+                m->value[used] += row[k++].value;
+            if (!isfinite(m->value[used]))
+                status = TALLY_FAIL(FORMAT, "%s: the sum of a repeated entry overflows",
+                                    name);
         }
     }
+    m->first[m->rows] = used;
     free(row);
     return status;
 }
@@ -196,84 +199,7 @@ tally_status tally_csr_read(tally_csr *m, const tally_npz *z, const char *prefix
     TALLY_TRY(read_rows(&part[INDPTR], m, entries));
     TALLY_TRY(read_columns(&part[INDICES], m));
     TALLY_TRY(read_values(&part[DATA], m));
-    return sort_rows(&part[INDICES], m);
-}
-
-/* ---- the renormalised adjacency ---- */
-
-/* The columns of the transpose, row by row; values are left 0. */
-static tally_status transpose(tally_csr *t, const tally_csr *m)
-{
-    size_t entries = m->first[m->rows];
-
-    TALLY_TRY(tally_csr_open(t, m->columns, m->rows, entries));
-    size_t *end = t->first;
-    end[t->rows] = 0;
-    for (size_t k = 0; k < entries; k++)
-        end[m->column[k] + 1]++;
-    for (size_t i = 0; i < t->rows; i++)
-        end[i + 1] += end[i];
-    /* Row i is filled from first[i], which so becomes its end, the first of i + 1. */
-    for (size_t i = 0; i < m->rows; i++)
-        for (size_t k = m->first[i]; k < m->first[i + 1]; k++)
-            t->column[end[m->column[k]]++] = (uint32_t)i;
-    memmove(end + 1, end, t->rows * sizeof *end);
-    end[0] = 0;
-    return TALLY_OK;
-}
-
-/* Writes the sorted union of row i of a, of b, and i itself; returns how many.  out may
- * be NULL. */
-static size_t unite(const tally_csr *a, const tally_csr *b, size_t i, uint32_t *out)
-{
-    size_t p = a->first[i], q = b->first[i], count = 0;
-    bool self = true;
-
-    while (p < a->first[i + 1] || q < b->first[i + 1] || self) {
-        uint32_t least = self ? (uint32_t)i : UINT32_MAX;
-
-        if (p < a->first[i + 1] && a->column[p] < least) least = a->column[p];
-        if (q < b->first[i + 1] && b->column[q] < least) least = b->column[q];
-        if (p < a->first[i + 1] && a->column[p] == least) p++;
-        if (q < b->first[i + 1] && b->column[q] == least) q++;
-        if (least == i) self = false;
-        if (out) out[count] = least;
-        count++;
-    }
-    return count;
-}
-
-static tally_status fill_renormalised(tally_csr *s, const tally_csr *edges,
-                                      const tally_csr *back)
-{
-    size_t entries = 0, n = edges->rows;
-
-    for (size_t i = 0; i < n; i++)
-        entries += unite(edges, back, i, NULL);
-    TALLY_TRY(tally_csr_open(s, n, n, entries));
-    for (size_t i = 0; i < n; i++)
-        s->first[i + 1] = s->first[i] + unite(edges, back, i, s->column + s->first[i]);
-    for (size_t i = 0; i < n; i++)
-        for (size_t k = s->first[i]; k < s->first[i + 1]; k++) {
-            size_t j = s->column[k];
-            double product = (double)(s->first[i + 1] - s->first[i]) *
-                             (double)(s->first[j + 1] - s->first[j]);
-
-            s->value[k] = (tally_real)(1 / sqrt(product));
-        }
-    return TALLY_OK;
-}
-
-tally_status tally_csr_renormalise(tally_csr *s, const tally_csr *edges)
-{
-    tally_csr back = {0};
-
-    *s = (tally_csr){0};
-    tally_status status = transpose(&back, edges);
-    if (!status) status = fill_renormalised(s, edges, &back);
-    tally_csr_close(&back);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return tally_csr_sort_rows(m, part[DATA].name);
 }
 
 void tally_csr_scale_rows(tally_csr *m)

@@ -6,6 +6,7 @@
 #include "tally/layout.h"
 
 #include "data/io/npz.h"
+#include "data/sparse_rows.h"
 
 /* Row i has the entries [first[i], first[i + 1]); columns ascend in a row.  All owned.
  */
@@ -26,10 +27,12 @@ tally_status tally_csr_read(tally_csr *m, const tally_npz *z, const char *prefix
 tally_status tally_csr_open(tally_csr *m, size_t rows, size_t columns, size_t entries);
 void tally_csr_close(tally_csr *m);
 
-/* s <- (D + I)^-1/2 (A + I) (D + I)^-1/2, where A is 1 wherever `edges` or its
- * transpose has an entry off the diagonal, and D holds the row sums of A.  edges is
- * square. */
-tally_status tally_csr_renormalise(tally_csr *s, const tally_csr *edges);
+/* Moves the arrays of a batch, whose indices ascend in each sample, into m. */
+void tally_csr_adopt(tally_csr *m, tally_sparse_batch *rows, size_t columns);
+
+/* Sorts the columns of each row, and sums the values of a repeated one.  Returns TALLY_MEMORY, or
+ * TALLY_FORMAT if a sum overflows. */
+tally_status tally_csr_sort_rows(tally_csr *m, const char *name);
 
 /* Divides each row by its Euclidean length; rows of zeros stay. */
 void tally_csr_scale_rows(tally_csr *m);

@@ -5,85 +5,111 @@
  *     labels                                              a class of each node, from 0
  *
  * The keys of Shchur, Mumme, Bojchevski and Guennemann, Pitfalls of Graph Neural
- * Network Evaluation, 2018, arXiv:1811.05868 (gnn-benchmark).  Edges have the weight 1:
- * a graph with others is refused.  Other keys are ignored. */
+ * Network Evaluation, 2018, arXiv:1811.05868 (gnn-benchmark).  PyG's keys are edge_index, edge_weight,
+ * x, y and the masks of a split.  Other keys are ignored. */
 
 #include "data/graph/graph_parse.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
+#include "data/graph/adjacency.h"
 
+#include <math.h>
 #include <stdlib.h>
 
-static tally_status check_edges(const tally_npz *z, const tally_csr *edges)
+tally_status tally_graph_open_nodes(tally_edges *g, const char *file, size_t nodes)
 {
-    if (edges->rows != edges->columns)
-        return TALLY_FAIL(FORMAT, "%s: adj_shape is %zu x %zu, expected a square",
-                          z->name, edges->rows, edges->columns);
-    for (size_t k = 0; k < edges->first[edges->rows]; k++)
-        if (edges->value[k] < 1 || edges->value[k] > 1)
-            return TALLY_FAIL(
-                FORMAT,
-                "%s: value %zu of adj_data is %g, expected 1: edge weights are "
-                "not supported",
-                z->name, k, (double)edges->value[k]);
+    if (nodes < 1 || nodes > INT32_MAX)
+        return TALLY_FAIL(FORMAT, "%s has %zu nodes, expected 1 to %d", file, nodes,
+                          INT32_MAX);
+    g->nodes = nodes;
+    g->label = tally_allocate(nodes, sizeof *g->label);
+    if (!g->label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", nodes);
+    for (size_t i = 0; i < nodes; i++)
+        g->label[i] = TALLY_NO_LABEL;
     return TALLY_OK;
 }
 
-static tally_status read_edges(tally_edges *g, const tally_npz *z)
+tally_status tally_graph_set_label(tally_edges *g, const char *file, size_t node,
+                                   double value)
 {
-    tally_csr edges = {0};
-    tally_status status = tally_csr_read(&edges, z, "adj");
+    if (floor(value) < value || value >= (double)g->nodes)
+        return TALLY_FAIL(FORMAT,
+                          "%s: value %zu is %g, expected a class from 0 and below "
+                          "the number of nodes, %zu, or -1 for none",
+                          file, node, value, g->nodes);
+    if (!(value >= 0)) return TALLY_OK;
+    g->label[node] = (int32_t)value;
+    if ((size_t)value >= g->classes) g->classes = (size_t)value + 1;
+    return TALLY_OK;
+}
 
-    if (!status) status = check_edges(z, &edges);
-    if (!status) status = tally_csr_renormalise(&g->s, &edges);
-    if (!status) {
-        g->nodes = edges.rows;
-        g->edges = (g->s.first[g->nodes] - g->nodes) / 2;
-    }
-    tally_csr_close(&edges);
-    return status;
+/* *a <- the array under either key; its name is NULL if there is none. */
+static tally_status find(const tally_npz *z, const char *key, const char *other,
+                         tally_npy *a)
+{
+    bool found;
+
+    TALLY_TRY(tally_npz_find(z, key, a, &found));
+    if (!found && other) TALLY_TRY(tally_npz_find(z, other, a, &found));
+    if (!found) *a = (tally_npy){0};
+    return TALLY_OK;
 }
 
 static tally_status read_labels(tally_edges *g, const tally_npz *z)
 {
     tally_npy a;
-    bool found;
 
-    TALLY_TRY(tally_npz_find(z, "labels", &a, &found));
-    if (!found)
-        return TALLY_FAIL(FORMAT, "%s holds no labels, expected one per node", z->name);
-    if (a.dimensions != 1 || a.count != g->nodes)
+    TALLY_TRY(find(z, "labels", "y", &a));
+    if (!a.name)
+        return TALLY_FAIL(FORMAT, "%s holds no labels or y, expected one per node",
+                          z->name);
+    if (a.count != g->nodes)
         return TALLY_FAIL(FORMAT,
                           "%s: %zu label%s in %zu dimension%s, expected %zu in 1",
                           z->name, a.count, tally_text_plural(a.count), a.dimensions,
                           tally_text_plural(a.dimensions), g->nodes);
-    g->label = tally_allocate(g->nodes, sizeof *g->label);
-    if (!g->label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", g->nodes);
-    for (size_t i = 0; i < g->nodes; i++) {
-        int64_t value;
-
-        TALLY_TRY(tally_npy_integer(&a, i, &value));
-        if (value < 0 || (uint64_t)value >= g->nodes)
-            return TALLY_FAIL(
-                FORMAT,
-                "%s: value %zu is %lld, expected a class from 0 and below "
-                "the number of nodes, %zu",
-                a.name, i, (long long)value, g->nodes);
-        g->label[i] = (int32_t)value;
-        if ((size_t)value >= g->classes) g->classes = (size_t)value + 1;
-    }
-    if (g->classes < 2)
-        return TALLY_FAIL(FORMAT,
-                          "%s: all nodes have the same label, expected two or "
-                          "more classes",
-                          a.name);
+    for (size_t i = 0; i < g->nodes; i++)
+        TALLY_TRY(tally_graph_set_label(g, a.name, i, tally_npy_real(&a, i)));
     return TALLY_OK;
 }
 
-tally_status tally_graph_parse(tally_edges *g, const tally_npz *z)
+static tally_status read_dense_features(tally_edges *g, const tally_npy *x)
 {
-    *g = (tally_edges){0};
-    TALLY_TRY(read_edges(g, z));
+    if (x->dimensions < 1 || x->dimensions > 2 || x->shape[0] != g->nodes)
+        return TALLY_FAIL(FORMAT,
+                          "%s is not a matrix with a row for each of the %zu nodes",
+                          x->name, g->nodes);
+    const size_t columns = x->count / g->nodes;
+    TALLY_SCOPED tally_real *row = tally_allocate(columns + 1, sizeof *row);
+    __attribute__((cleanup(tally_sparse_batch_close))) tally_sparse_batch rows = {0};
+
+    if (!row) return TALLY_FAIL(MEMORY, "no memory for %zu features", columns);
+    TALLY_TRY(tally_sparse_batch_begin(&rows, g->nodes));
+    for (size_t v = 0; v < g->nodes; v++) {
+        for (size_t c = 0; c < columns; c++) {
+            row[c] = (tally_real)tally_npy_real(x, x->column_major ? c * g->nodes + v
+                                                                   : v * columns + c);
+            if (!isfinite(row[c]))
+                return TALLY_FAIL(
+                    FORMAT, "%s: row %zu, column %zu is %g, expected a finite number",
+                    x->name, v, c, (double)row[c]);
+        }
+        TALLY_TRY(tally_sparse_batch_add_dense(&rows, row, columns));
+    }
+    tally_csr_adopt(&g->features, &rows, columns);
+    return TALLY_OK;
+}
+
+static tally_status read_features(tally_edges *g, const tally_npz *z)
+{
+    tally_npy a;
+
+    TALLY_TRY(find(z, "attr_data", "attr_indptr", &a));
+    if (!a.name) {
+        TALLY_TRY(find(z, "x", "attr_matrix", &a));
+        return a.name ? read_dense_features(g, &a) : TALLY_OK;
+    }
     TALLY_TRY(tally_csr_read(&g->features, z, "attr"));
     if (g->features.rows != g->nodes)
         return TALLY_FAIL(
@@ -91,8 +117,59 @@ tally_status tally_graph_parse(tally_edges *g, const tally_npz *z)
             "%s: attr_shape has %zu rows, expected one for each of the %zu "
             "nodes",
             z->name, g->features.rows, g->nodes);
-    TALLY_TRY(read_labels(g, z));
     return TALLY_OK;
+}
+
+static tally_status read_matrix(tally_edges *g, const tally_npz *z,
+                                tally_edge_list *list)
+{
+    __attribute__((cleanup(tally_csr_close))) tally_csr a = {0};
+
+    TALLY_TRY(tally_csr_read(&a, z, "adj"));
+    if (a.rows != a.columns)
+        return TALLY_FAIL(FORMAT, "%s: adj_shape is %zu x %zu, expected a square",
+                          z->name, a.rows, a.columns);
+    for (uint32_t v = 0; v < a.rows; v++)
+        for (size_t k = a.first[v]; k < a.first[v + 1]; k++)
+            TALLY_TRY(tally_edge_list_add(list, v, a.column[k], (double)a.value[k]));
+    return tally_graph_open_nodes(g, z->name, a.rows);
+}
+
+static tally_status read_edge_index(tally_edges *g, const tally_npz *z,
+                                    const tally_npy *index, tally_edge_list *list)
+{
+    tally_npy rows, weights = {0};
+
+    TALLY_TRY(find(z, "x", "y", &rows));
+    if (!rows.name) TALLY_TRY(find(z, "labels", NULL, &rows));
+    if (!rows.dimensions)
+        return TALLY_FAIL(
+            FORMAT, "%s holds neither x nor y, expected a row for each node", z->name);
+    if (!rows.count) TALLY_TRY(find(z, "y", "labels", &rows));
+    TALLY_TRY(tally_graph_open_nodes(
+        g, z->name, rows.count && rows.dimensions ? rows.shape[0] : 0));
+    if (list->is_weighted) TALLY_TRY(find(z, "edge_weight", NULL, &weights));
+    list->is_weighted = weights.name != NULL;
+    return tally_edge_list_add_array(list, g, index, weights.name ? &weights : NULL);
+}
+
+tally_status tally_graph_parse(tally_edges *g, const tally_npz *z, bool reads_weights)
+{
+    TALLY_SCOPED_EDGE_LIST list = {.file = z->name, .is_weighted = reads_weights};
+    tally_npy matrix, index = {0}, split;
+
+    TALLY_TRY(find(z, "adj_indptr", NULL, &matrix));
+    if (!matrix.name) TALLY_TRY(find(z, "edge_index", NULL, &index));
+    g->is_benchmark = !index.name;
+    TALLY_TRY(index.name ? read_edge_index(g, z, &index, &list)
+                         : read_matrix(g, z, &list));
+    TALLY_TRY(tally_adjacency_build(g, &list));
+    TALLY_TRY(read_features(g, z));
+    if (g->skips_labels) return TALLY_OK;
+    TALLY_TRY(read_labels(g, z));
+    if (g->is_benchmark) return TALLY_OK;
+    TALLY_TRY(find(z, "train_mask", "train_idx", &split));
+    return split.name ? tally_graph_split_parse(g, z) : TALLY_OK;
 }
 
 void tally_edges_close(tally_edges *g)
@@ -100,5 +177,7 @@ void tally_edges_close(tally_edges *g)
     tally_csr_close(&g->s);
     tally_csr_close(&g->features);
     free(g->label);
+    free(g->split);
+    tally_lexicon_close(&g->ids);
     *g = (tally_edges){0};
 }

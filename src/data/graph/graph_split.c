@@ -1,6 +1,7 @@
 /* graph_split.c — who of a graph's nodes trains, validates and tests.
  *
- *     from a file    train_idx, val_idx, test_idx; *_mask, when there, must agree
+ *     from a file    train_idx, val_idx, test_idx; or *_mask; both must agree
+ *     stratified     an equal share of each class is held out, and the rest trains
  *     at random      a keyed permutation of the nodes; the first 20 of each class
  *                    train, the next 1,000 validate, the next 1,000 test
  *
@@ -8,6 +9,7 @@
  * Evaluation, 2018, arXiv:1811.05868, with counts as options.  It is a function of
  * (seed, node). */
 
+#include "base/allocation.h"
 #include "data/graph/graph_parse.h"
 #include "kernels/random/random.h"
 
@@ -17,7 +19,7 @@
 static const char *const prefixes[TALLY_GRAPH_SPLITS] = {
     [TALLY_TRAIN] = "train", [TALLY_VALIDATE] = "val", [TALLY_TEST] = "test"};
 
-enum { NOWHERE = -1 };
+enum { NOWHERE = TALLY_IN_NO_SPLIT };
 
 /* where[node] <- its split; every node starts NOWHERE. */
 static tally_status open_where(int8_t **where, size_t nodes)
@@ -49,19 +51,45 @@ static tally_status list(tally_graph_split *p, const int8_t *where, size_t nodes
 
 /* ---- from a file ---- */
 
-static tally_status take_indices(const tally_npz *z, size_t nodes, int split,
-                                 int8_t *where)
+tally_status tally_graph_split_clear(tally_edges *g)
+{
+    free(g->split);
+    return open_where(&g->split, g->nodes);
+}
+
+tally_status tally_graph_split_list(tally_graph_split *p, const tally_edges *g)
+{
+    TALLY_SCOPED int8_t *where = NULL;
+
+    TALLY_TRY(open_where(&where, g->nodes));
+    for (size_t i = 0; i < g->nodes; i++)
+        if (g->label[i] != TALLY_NO_LABEL) where[i] = g->split[i];
+    return list(p, where, g->nodes);
+}
+
+/* OGB writes valid for val. */
+static tally_status find(const tally_npz *z, int split, const char *kind, tally_npy *a,
+                         bool *found)
 {
     char key[32];
-    tally_npy a;
-    bool found;
 
-    snprintf(key, sizeof key, "%s_idx", prefixes[split]);
-    TALLY_TRY(tally_npz_find(z, key, &a, &found));
-    if (!found)
-        return TALLY_FAIL(FORMAT,
-                          "%s holds no %s, expected train_idx, val_idx and test_idx",
-                          z->name, key);
+    snprintf(key, sizeof key, "%s_%s", prefixes[split], kind);
+    TALLY_TRY(tally_npz_find(z, key, a, found));
+    if (*found || split != TALLY_VALIDATE) return TALLY_OK;
+    snprintf(key, sizeof key, "valid_%s", kind);
+    return tally_npz_find(z, key, a, found);
+}
+
+static tally_status take_indices(const tally_npz *z, size_t nodes, int split,
+                                 int8_t *where, bool *found)
+{
+    tally_npy a;
+
+    TALLY_TRY(find(z, split, "idx", &a, found));
+    if (!*found) return TALLY_OK;
+    if (split == TALLY_TRAIN && a.count == 0)
+        return TALLY_FAIL(FORMAT, "%s: train_idx is empty, expected nodes to train on",
+                          z->name);
     if (a.dimensions != 1)
         return TALLY_FAIL(FORMAT, "%s has %zu dimensions, expected 1", a.name,
                           a.dimensions);
@@ -82,56 +110,101 @@ static tally_status take_indices(const tally_npz *z, size_t nodes, int split,
     return TALLY_OK;
 }
 
-static tally_status check_mask(const tally_npz *z, size_t nodes, int split,
-                               const int8_t *where)
+/* A mask with several columns holds several splits, of which the first is taken. */
+static tally_status take_mask(const tally_npz *z, size_t nodes, int split,
+                              int8_t *where, bool has_indices)
 {
-    char key[32];
     tally_npy a;
     bool found;
 
-    snprintf(key, sizeof key, "%s_mask", prefixes[split]);
-    TALLY_TRY(tally_npz_find(z, key, &a, &found));
+    TALLY_TRY(find(z, split, "mask", &a, &found));
+    if (!found && !has_indices && split == TALLY_TRAIN)
+        return TALLY_FAIL(FORMAT, "%s holds no train_idx or train_mask", z->name);
     if (!found) return TALLY_OK;
-    if (a.dimensions != 1 || a.count != nodes)
+    if (a.dimensions < 1 || a.dimensions > 2 || a.shape[0] != nodes || !a.count)
         return TALLY_FAIL(FORMAT,
                           "%s has %zu values, expected one for each of %zu nodes",
                           a.name, a.count, nodes);
     for (size_t i = 0; i < nodes; i++) {
         int64_t value;
 
-        TALLY_TRY(tally_npy_integer(&a, i, &value));
-        if (value != (where[i] == split))
+        TALLY_TRY(
+            tally_npy_integer(&a, a.column_major ? i : i * (a.count / nodes), &value));
+        if (has_indices && value != (where[i] == split))
             return TALLY_FAIL(
                 FORMAT, "%s: value %zu is %lld, expected %d according to %s_idx",
                 a.name, i, (long long)value, where[i] == split, prefixes[split]);
+        if (has_indices || !value) continue;
+        if (where[i] != NOWHERE)
+            return TALLY_FAIL(FORMAT, "%s: node %zu is in the split %s already", a.name,
+                              i, prefixes[where[i]]);
+        where[i] = (int8_t)split;
     }
     return TALLY_OK;
 }
 
-static tally_status take_file(tally_graph_split *p, const tally_npz *z, size_t nodes,
-                              int8_t *where)
+tally_status tally_graph_split_parse(tally_edges *g, const tally_npz *z)
 {
-    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
-        TALLY_TRY(take_indices(z, nodes, split, where));
-    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
-        TALLY_TRY(check_mask(z, nodes, split, where));
-    TALLY_TRY(list(p, where, nodes));
-    if (p->count[TALLY_TRAIN] == 0)
-        return TALLY_FAIL(FORMAT, "%s: train_idx is empty, expected nodes to train on",
-                          z->name);
+    TALLY_TRY(tally_graph_split_clear(g));
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++) {
+        bool has_indices;
+
+        TALLY_TRY(take_indices(z, g->nodes, split, g->split, &has_indices));
+        TALLY_TRY(take_mask(z, g->nodes, split, g->split, has_indices));
+    }
     return TALLY_OK;
 }
 
-tally_status tally_graph_split_parse(tally_graph_split *p, const tally_npz *z,
-                                     const tally_edges *g)
-{
-    int8_t *where;
+/* ---- stratified ---- */
 
-    *p = (tally_graph_split){0};
+/* Whether item i of n is among `count` evenly spaced ones. */
+static bool is_selected(uint64_t i, uint64_t count, uint64_t n)
+{
+    return (i + 1) * count / n > i * count / n;
+}
+
+/* One node of each class trains.  The others are the candidates: they are numbered by class, and
+ * within a class at random, and evenly spaced ones are held out. */
+tally_status tally_graph_split_stratified(tally_graph_split *p, const tally_edges *g,
+                                          uint64_t seed, uint64_t validate,
+                                          uint64_t test)
+{
+    TALLY_SCOPED uint64_t *first = tally_allocate(g->classes, sizeof *first);
+    TALLY_SCOPED uint64_t *left = tally_allocate(g->classes, sizeof *left);
+    TALLY_SCOPED int8_t *where = NULL;
+    const uint64_t held = validate + test;
+    uint64_t candidates = 0;
+
+    if (!first || !left)
+        return TALLY_FAIL(MEMORY, "no memory for %zu classes", g->classes);
     TALLY_TRY(open_where(&where, g->nodes));
-    tally_status status = take_file(p, z, g->nodes, where);
-    free(where);
-    return status;
+    for (size_t i = 0; i < g->nodes; i++)
+        if (g->label[i] != TALLY_NO_LABEL) left[g->label[i]]++;
+    for (size_t c = 0; c < g->classes; c++) {
+        first[c] = candidates;
+        candidates += left[c] ? left[c] - 1 : 0;
+    }
+    if (held > candidates)
+        return TALLY_FAIL(
+            OPTION,
+            "data graph: at most %llu labeled nodes can be held out, not %llu; lower --data.validate or --data.test",
+            (unsigned long long)candidates, (unsigned long long)held);
+    for (size_t i = 0; i < g->nodes; i++) {
+        const uint64_t node =
+            tally_random_permute(seed, TALLY_FOR_NODES, 0, g->nodes, i);
+        const int32_t c = g->label[node];
+
+        if (c == TALLY_NO_LABEL) continue;
+        where[node] = TALLY_TRAIN;
+        if (--left[c] == 0 || held == 0) continue;
+        const uint64_t k = first[c] + left[c] - 1;
+
+        if (is_selected(k, held, candidates))
+            where[node] = is_selected(k * held / candidates, test, held)
+                              ? TALLY_TEST
+                              : TALLY_VALIDATE;
+    }
+    return list(p, where, g->nodes);
 }
 
 /* ---- at random ---- */
@@ -142,6 +215,8 @@ static void deal(const tally_edges *g, uint64_t seed, uint64_t *left,
 {
     for (size_t i = 0; i < g->nodes; i++) {
         uint64_t node = tally_random_permute(seed, TALLY_FOR_NODES, 0, g->nodes, i);
+
+        if (g->label[node] == TALLY_NO_LABEL) continue;
         uint64_t *mine = &left[g->label[node]];
         int split = *mine > 0                  ? TALLY_TRAIN
                     : room[TALLY_VALIDATE] > 0 ? TALLY_VALIDATE

@@ -1,6 +1,6 @@
 /* propagate.c — the features of a graph's nodes after 0, 1, ..., K hops.
  *
- *     row of node v = [H; S H; S^2 H; ...; S^K H] at v,    S symmetric
+ *     row of node v = [H; S H; S^2 H; ...; S^K H] at v
  *
  * Wang, Yu, Chai, Chen and Zhao, Toward Quantized Model Parallelism for Graph-Augmented
  * MLPs Based on Gradient-Free ADMM Framework, 2022, arXiv:2105.09837, section III,
@@ -28,10 +28,17 @@
 
 enum { WIDTH = 64 }; /* columns at a time: a quarter of a page a node */
 
+enum { PREFETCH_ENTRIES = 16 }; /* the neighbors in a large graph miss the caches */
+
 /* The columns [first, first + count) of H. */
 typedef struct slab {
     size_t first, count;
 } slab;
+
+static size_t width_of(const tally_csr *features)
+{
+    return features->columns < WIDTH ? features->columns : WIDTH;
+}
 
 static uint64_t product(uint64_t a, uint64_t b)
 {
@@ -49,44 +56,47 @@ uint64_t tally_hops_bytes(const tally_hops *h)
     uint64_t values = product(h->kept, product(h->hops + 1, columns));
 
     if (h->kept < h->count) values = sum(values, product(nodes, columns));
-    values = sum(values, product(nodes, 2 * WIDTH));
+    values = sum(values, product(nodes, 2 * width_of(&h->graph->features)));
     uint64_t entries =
         h->graph->s.first[nodes] + h->graph->features.first[nodes] + 2 * nodes;
     return sum(product(values, sizeof(tally_real)),
                product(entries, sizeof(tally_real) + sizeof(uint32_t)));
 }
 
-/* x: nodes × WIDTH <- a slab of H.  next[v] is the entry of row v to go on with. */
+/* x: nodes × width <- a slab of H.  next[v] is the entry of row v to go on with. */
 static void spread(const tally_csr *features, slab s, size_t *next, tally_real *x)
 {
-    memset(x, 0, features->rows * WIDTH * sizeof *x);
+    const size_t width = width_of(features);
+
+    memset(x, 0, features->rows * width * sizeof *x);
     for (size_t v = 0; v < features->rows; v++) {
         size_t k = next[v];
 
         for (; k < features->first[v + 1] && features->column[k] < s.first + s.count;
              k++)
-            x[v * WIDTH + features->column[k] - s.first] = features->value[k];
+            x[v * width + features->column[k] - s.first] = features->value[k];
         next[v] = k;
     }
 }
 
-/* y <- S x, both nodes × WIDTH; false when a sum is not finite. */
-static bool hop(const tally_csr *s, const tally_real *restrict x,
-                tally_real *restrict y)
+bool tally_hop(const tally_csr *s, size_t width, const tally_real *restrict x,
+               tally_real *restrict y)
 {
     tally_real broken = 0; /* 0 times what is not finite is not 0 */
 
     for (size_t v = 0; v < s->rows; v++) {
-        tally_real *to = y + v * WIDTH;
+        tally_real *to = y + v * width;
 
-        memset(to, 0, WIDTH * sizeof *to);
+        memset(to, 0, width * sizeof *to);
         for (size_t k = s->first[v]; k < s->first[v + 1]; k++) {
-            const tally_real *from = x + (size_t)s->column[k] * WIDTH;
+            const tally_real *from = x + (size_t)s->column[k] * width;
 
-            for (size_t c = 0; c < WIDTH; c++)
+            if (k + PREFETCH_ENTRIES < s->first[s->rows])
+                __builtin_prefetch(x + (size_t)s->column[k + PREFETCH_ENTRIES] * width);
+            for (size_t c = 0; c < width; c++)
                 to[c] += s->value[k] * from[c];
         }
-        for (size_t c = 0; c < WIDTH; c++)
+        for (size_t c = 0; c < width; c++)
             broken += 0 * to[c];
     }
     return isfinite(broken);
@@ -96,17 +106,18 @@ static bool hop(const tally_csr *s, const tally_real *restrict x,
 static void keep(tally_hops *h, size_t k, slab s, const tally_real *x)
 {
     size_t columns = h->graph->features.columns, row = (h->hops + 1) * columns;
+    const size_t width = width_of(&h->graph->features);
 
     for (size_t i = 0; i < h->kept; i++)
-        memcpy(h->rows + i * row + k * columns + s.first, x + h->node[i] * WIDTH,
+        memcpy(h->rows + i * row + k * columns + s.first, x + h->node[i] * width,
                s.count * sizeof *x);
     if (!h->middle_rows || k != h->middle) return;
     for (size_t v = 0; v < h->graph->nodes; v++)
-        memcpy(h->middle_rows + v * columns + s.first, x + v * WIDTH,
+        memcpy(h->middle_rows + v * columns + s.first, x + v * width,
                s.count * sizeof *x);
 }
 
-/* x, y: nodes × WIDTH.  next: nodes + 1. */
+/* x, y: nodes × width.  next: nodes + 1. */
 static tally_status propagate(tally_hops *h, tally_real *x, tally_real *y, size_t *next)
 {
     const tally_edges *g = h->graph;
@@ -120,7 +131,7 @@ static tally_status propagate(tally_hops *h, tally_real *x, tally_real *y, size_
         for (size_t k = 1; k <= h->hops; k++) {
             tally_real *swap = x;
 
-            if (!hop(&g->s, x, y))
+            if (!tally_hop(&g->s, width_of(&g->features), x, y))
                 return TALLY_FAIL(FORMAT,
                                   "data graph: features are too large: they overflow "
                                   "after %zu hop%s; use --data.features row",
@@ -159,9 +170,9 @@ tally_status tally_hops_allocate(tally_hops *h)
 
 tally_status tally_hops_compute(tally_hops *h)
 {
-    size_t nodes = h->graph->nodes;
-    tally_real *x = tally_allocate(nodes, WIDTH * sizeof *x);
-    tally_real *y = tally_allocate(nodes, WIDTH * sizeof *y);
+    size_t nodes = h->graph->nodes, width = width_of(&h->graph->features);
+    tally_real *x = tally_allocate(nodes, width * sizeof *x);
+    tally_real *y = tally_allocate(nodes, width * sizeof *y);
     size_t *next = tally_allocate(nodes, sizeof *next);
     tally_status status =
         x && y && next

@@ -14,6 +14,10 @@ typedef struct tally_hops {
     tally_real *middle_rows;  /* owned: nodes × columns; NULL when all are kept */
 } tally_hops;
 
+/* y <- S x, both nodes × width; false when a sum is not finite. */
+bool tally_hop(const tally_csr *s, size_t width, const tally_real *restrict x,
+               tally_real *restrict y);
+
 /* What h and its graph hold, and what propagating takes besides, in bytes; UINT64_MAX
  * when that is more than can be counted.  Set graph, node, count, hops and kept before.
  */

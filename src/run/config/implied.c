@@ -22,10 +22,10 @@ static const char *const sources[] = {"data",  "codec", "aggregate", "exchange",
                                       "game",  "task",  "trainer",   "early_stop"};
 
 /* A member implies only options after its own; the others follow these. */
-static const char *const first[] = {"trainer",   "adapter",     "task",      "game",
-                                    "aggregate", "consistency", "mix",       "attack",
-                                    "estimator", "data",        "codec",     "exchange",
-                                    "model",     "rule",        "early_stop"};
+static const char *const first[] = {"trainer",   "adapter",     "task", "game",
+                                    "aggregate", "consistency", "mix",  "attack",
+                                    "estimator", "pipeline",    "data", "codec",
+                                    "exchange",  "model",       "rule", "early_stop"};
 
 enum {
     SOURCES = sizeof sources / sizeof *sources,

@@ -168,15 +168,20 @@ static bool augments_images(const settings *s)
     return false;
 }
 
-/* Arrays are a table, unless a table would be refused or the stored run read images. */
-static bool wants_image_arrays(const settings *s)
+static bool stored_data_provides(const settings *s, const char *capability)
 {
     for (const setting *x = s->at; x < s->at + s->count; x++)
         if (x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, "data") == 0 &&
-            tally_spec_provides(&tally_source_family, x->value, "shaped_arrays"))
+            tally_spec_provides(&tally_source_family, x->value, capability))
             return true;
-    return is_convolutional(s) || augments_images(s) ||
-           tally_settings_winner(s, "data.labels") ||
+    return false;
+}
+
+/* Arrays are a table, unless a table would be refused or the stored run read images. */
+static bool wants_image_arrays(const settings *s)
+{
+    return stored_data_provides(s, "shaped_arrays") || is_convolutional(s) ||
+           augments_images(s) || tally_settings_winner(s, "data.labels") ||
            tally_settings_winner(s, "data.channels");
 }
 
@@ -185,12 +190,16 @@ static tally_data_hint find_hint(const settings *s, const char *path)
     const setting *tokens = tally_settings_winner(s, "data.tokens"),
                   *model = tally_settings_winner(s, "model");
 
+    if (tally_settings_winner(s, "data.edges") ||
+        stored_data_provides(s, "graph_nodes"))
+        return TALLY_HINT_NODES;
     if (model && tally_spec_provides(&tally_model_family, model->value, "text_encoder"))
         return TALLY_HINT_LABELED_TEXTS;
     if (tally_name_is_of(path, ".npy .npz") && wants_image_arrays(s))
         return TALLY_HINT_IMAGE_ARRAYS;
     if (tally_settings_winner(s, "data.label") ||
-        tally_settings_winner(s, "data.target"))
+        tally_settings_winner(s, "data.target") ||
+        (tally_name_is_of(path, ".npz") && stored_data_provides(s, "csv_columns")))
         return TALLY_HINT_TABLE;
     if (!tokens) tokens = tally_settings_winner(s, "data.tokenizer");
     if (tokens && strcmp(tokens->value, "bytes") == 0) return TALLY_HINT_BYTES;

@@ -2,7 +2,7 @@
  *
  *     description -> options -> the network      schema -> features and classes
  *
- * Data without a schema, such as a graph, is opened to find its sizes. */
+ * Data without a schema, such as synthetic data, is opened to find its sizes. */
 
 #include "tools/inference/inference.h"
 

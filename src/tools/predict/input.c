@@ -3,10 +3,12 @@
  *     a table         table.c: rows or arrays
  *     image files     images.c: files and folders of them
  *     labeled texts   texts.c: rows of a table or of JSON Lines
+ *     a graph         nodes.c: its nodes
  *     anything else   source.c: the samples of a data source */
 
 #include "tools/predict/input.h"
 
+#include "base/declaration.h"
 #include "data/files/record.h"
 #include "data/image/decode/decode.h"
 #include "data/image/shards/probe.h"
@@ -18,6 +20,9 @@ static const predict_reader *choose_reader(const predict_request *a)
 {
     if (json_object_get(a->schema, "columns")) return &predict_table;
     if (json_object_get(a->schema, "texts")) return &predict_texts;
+    if (tally_spec_provides(&tally_source_family, a->data ? a->data : a->training_data,
+                            "graph_nodes"))
+        return &predict_nodes;
     if (!json_object_get(a->schema, "picture") || !a->count) return &predict_source;
     if (tally_name_is_of(a->files[0], ".npy .npz")) return &predict_source;
     return json_object_get(a->schema, "fit") || tally_image_is_file(a->files[0]) ||

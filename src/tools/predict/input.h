@@ -38,8 +38,8 @@ typedef struct predict_request {
 
 typedef struct predict_input predict_input;
 
-/* One for tables (table.c), one for image files (images.c), one for texts (texts.c), and one
- * for any other source (source.c). */
+/* One for tables (table.c), one for image files (images.c), one for texts (texts.c), one for
+ * graphs (nodes.c), and one for any other source (source.c). */
 typedef struct predict_reader {
     size_t size; /* of r->inner, which is zeroed */
     tally_status (*open)(predict_input *r, const predict_request *a); /* at part 0 */
@@ -50,7 +50,7 @@ typedef struct predict_reader {
 } predict_reader;
 
 extern const predict_reader predict_table, predict_source, predict_images,
-    predict_texts;
+    predict_texts, predict_nodes;
 
 struct predict_input {
     tally_schema schema;       /* owned; its target has the classes */
@@ -61,6 +61,7 @@ struct predict_input {
     const tally_records *cells;  /* of the last sample */
     const tally_row_reader *row; /* that has read them, or NULL */
     const size_t *text_columns;  /* two, which never hold numbers; or NULL */
+    const char *last_column;     /* as in predict_writer */
     tally_file_list files;       /* owned */
     size_t parts; /* that ranks can read separately: files, or groups of images */
     predict_counts counts;

@@ -80,6 +80,7 @@ static char *text_of(const tally_cell *c)
 
 static const char *name_of(const predict_writer *w, size_t k, char text[32])
 {
+    if (k == w->form->columns) return w->last_column;
     if (w->form->name && *w->form->name[k]) return w->form->name[k];
     snprintf(text, 32, "column%zu", k + 1);
     return text;
@@ -124,6 +125,7 @@ static tally_status write_header(predict_writer *w)
         name_added(w, "p_", class, name);
         TALLY_TRY(add_field(w, name, false));
     }
+    if (w->last_column) TALLY_TRY(add_field(w, w->last_column, false));
     w->line[w->used - 1] = '\n';
     TALLY_TRY(predict_writer_write(w, w->line, w->used));
     w->used = 0;
@@ -182,7 +184,8 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
     json_auto_t *row = json_object();
     char name[32];
 
-    for (size_t k = 0; k < w->form->columns && k < cells->count; k++) {
+    for (size_t k = 0;
+         k < w->form->columns + (w->last_column != NULL) && k < cells->count; k++) {
         char *text = text_of(&cells->cell[k]);
 
         json_object_set_new(row, name_of(w, k, name),
@@ -215,22 +218,27 @@ static tally_status keep_original(predict_writer *w, const tally_row_reader *row
     return add(w, "", 1);
 }
 
+static tally_status keep_cell(predict_writer *w, const tally_records *cells, size_t k)
+{
+    const tally_cell empty = {""}, *c = k < cells->count ? &cells->cell[k] : &empty;
+    TALLY_SCOPED char *text = text_of(c);
+
+    return text ? add_field(w, text, is_literal(w, c, k, text))
+                : TALLY_FAIL(MEMORY, "no memory for a cell");
+}
+
 tally_status predict_writer_keep(predict_writer *w, const tally_records *cells,
                                  const tally_row_reader *row, size_t *from)
 {
     *from = w->used;
     if (w->json)
         return row && row->has_objects ? keep_original(w, row) : keep_object(w, cells);
-    for (size_t i = 0; i < w->columns; i++) {
-        const size_t k = w->cell[i];
-        const tally_cell empty = {""}, *c = k < cells->count ? &cells->cell[k] : &empty;
-        char *text = text_of(c);
-        tally_status status = text ? add_field(w, text, is_literal(w, c, k, text))
-                                   : TALLY_FAIL(MEMORY, "no memory for a cell");
-
-        free(text);
-        TALLY_TRY(status);
-    }
+    for (size_t i = 0; i < w->columns; i++)
+        TALLY_TRY(keep_cell(w, cells, w->cell[i]));
+    TALLY_TRY(add(w, "", 1));
+    if (!w->last_column) return TALLY_OK;
+    TALLY_TRY(keep_cell(w, cells, w->columns));
+    w->line[w->used - 1] = '\n';
     return add(w, "", 1);
 }
 
@@ -301,10 +309,13 @@ tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
     TALLY_TRY(add_number(w, p[best]));
     for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++)
         TALLY_TRY(add_number(w, p[i]));
-    w->line[w->used - 1] = '\n';
-    tally_status status = put(w, w->line + end, w->used - end);
+    if (!w->last_column) w->line[w->used - 1] = '\n';
+    TALLY_TRY(put(w, w->line + end, w->used - end));
     w->used = end;
-    return status;
+    if (!w->last_column) return TALLY_OK;
+    const char *last = w->line + from + strlen(w->line + from) + 1;
+
+    return put(w, last, strlen(last));
 }
 
 void predict_writer_clear(predict_writer *w)

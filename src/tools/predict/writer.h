@@ -15,7 +15,9 @@ typedef struct predict_writer {
     const tally_schema *schema;
     const tally_dialect *form;  /* of the current part; the output is like the first */
     const size_t *text_columns; /* as in predict_input */
-    char separator, point;      /* set by open, as are the next */
+    /* Unless NULL, the name of a further cell of each row, which follows the prediction. */
+    const char *last_column;
+    char separator, point; /* set by open, as are the next */
     size_t columns;
     json_t *names;       /* of the columns, or NULL */
     size_t *cell;        /* owned; of each column in the current part; SIZE_MAX: none */

@@ -201,7 +201,7 @@ Test(graph, features_that_overflow_are_refused)
         "attr_indptr", "<i4", 5, (const double[]){0, 1, 2, 3, 4}
     };
     archive_write("graph.npz", arrays, SMALL_GRAPH_ARRAYS, 1);
-    expect_fail(tally_source_open(&s, small_spec("")), FORMAT,
+    expect_fail(tally_source_open(&s, small_spec(",scale=none")), FORMAT,
                 "overflow after 1 hop; use --data.features row");
 }
 
@@ -397,6 +397,30 @@ Test(graph, a_random_split_draws_of_each_class)
                 "10 too few for per_class, validate and test");
 }
 
+Test(graph, a_stratified_split_uses_every_label)
+{
+    enum { NODES = 1000 };
+
+    int32_t label[NODES];
+    tally_edges g = {.nodes = NODES, .classes = 3, .label = label};
+    tally_graph_split p;
+    size_t count[TALLY_GRAPH_SPLITS][3] = {0}, row = 0;
+
+    for (size_t i = 0; i < NODES; i++)
+        label[i] = i < 401 ? 0 : i < 502 ? 1 : i == 502 ? 2 : TALLY_NO_LABEL;
+    expect_ok(tally_graph_split_stratified(&p, &g, 1, 50, 100));
+    cr_assert(eq(sz, p.total, 503));
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
+        for (size_t i = 0; i < p.count[split]; i++)
+            count[split][label[p.node[row++]]]++;
+    cr_assert(count[TALLY_VALIDATE][0] == 40 && count[TALLY_VALIDATE][1] == 10);
+    cr_assert(count[TALLY_TEST][0] == 80 && count[TALLY_TEST][1] == 20);
+    cr_assert(eq(sz, count[TALLY_TRAIN][2], 1));
+    tally_graph_split_close(&p);
+    expect_fail(tally_graph_split_stratified(&p, &g, 1, 500, 1), OPTION,
+                "at most 500 labeled nodes");
+}
+
 Test(graph, a_random_split_needs_no_file)
 {
     char spec[2048];
@@ -409,6 +433,11 @@ Test(graph, a_random_split_needs_no_file)
     cr_assert(s.train_count == 2 && s.validate_count == 1 && s.test_count == 1);
     tally_source_close(&s);
     snprintf(spec, sizeof spec, "graph:file=%s", scratch_path("graph.npz"));
+    expect_ok(tally_source_open(&s, spec));
+    cr_assert(s.train_count == 4 && s.validate_count == 0 && s.test_count == 0);
+    tally_source_close(&s);
+    snprintf(spec, sizeof spec, "graph:file=%s,per_class=20",
+             scratch_path("graph.npz"));
     expect_fail(tally_source_open(&s, spec), OPTION, "lacks 18 nodes of per_class");
     expect_fail(tally_source_open(&s, "graph"), OPTION, "file is required");
 }
@@ -424,15 +453,13 @@ static const struct malformed {
     {{"attr_data", "<f4", 3, NULL},                             "has no attr_data"              },
     {{"labels", "<i8", 4, NULL},                                "holds no labels"               },
     {{"train_idx", "<i8", 2, NULL},                             "holds no train_idx"            },
-    {{"adj_data", "<f4", 4, (const double[]){1, 1, 2, 1}},      "value 2 of adj_data is 2"      },
-    {{"adj_data", "<f4", 4, (const double[]){1, 0, 1, 1}},      "value 1 of adj_data is 0"      },
+    {{"adj_data", "<f4", 4, (const double[]){1, 1, -2, 1}},
+     "from node 1 to 2 has the weight -2"                                                       },
     {{"adj_data", "<f4", 3, (const double[]){1, 1, 1}},         "expected 3 as the data"        },
     {{"adj_indices", "<i4", 4, (const double[]){1, 0, 4, 1}},
      "value 2, in row 1, is 4; expected from 0 and below 4"                                     },
     {{"adj_indices", "<i4", 4, (const double[]){1, -1, 2, 1}},
      "is -1; expected from 0 and"                                                               },
-    {{"adj_indices", "<i4", 4, (const double[]){1, 2, 2, 1}},
-     "row 1 has column 2 twice"                                                                 },
     {{"adj_indices", "<f4", 4, (const double[]){1, 0, 2, 1}},   "expected integers"             },
     {{"adj_indptr", "<i4", 4, (const double[]){0, 1, 3, 4}},    "expected 5, one more"          },
     {{"adj_indptr", "<i4", 5, (const double[]){1, 1, 3, 4, 4}}, "value 0 is 1"                  },
@@ -448,10 +475,10 @@ static const struct malformed {
     {{"attr_data", "<f4", 3, (const double[]){1, INFINITY, 3}}, "value 1 is inf"                },
     {{"attr_shape", "<i8", 2, (const double[]){3, 2}},          "one more than rows"            },
     {{"labels", "<i8", 3, (const double[]){0, 1, 0}},           "3 labels"                      },
-    {{"labels", "<i8", 4, (const double[]){0, 1, -1, 0}},       "value 2 is -1"                 },
+    {{"labels", "<i8", 4, (const double[]){-1, 1, 0, -1}},      "has no node with a label"      },
     {{"labels", "<i8", 4, (const double[]){0, 1, 4, 0}},        "value 2 is 4"                  },
     {{"labels", "<i8", 4, (const double[]){0, 0, 0, 0}},        "the same label"                },
-    {{"labels", "<f4", 4, (const double[]){0, 1, 0, 1}},        "expected integers"             },
+    {{"labels", "<f4", 4, (const double[]){0, 1, 0.5, 1}},      "value 2 is 0.5"                },
     {{"train_idx", "<i8", 2, (const double[]){0, 4}},           "value 1 is 4"                  },
     {{"train_idx", "<i8", 2, (const double[]){-1, 0}},          "value 0 is -1"                 },
     {{"train_idx", "<i8", 2, (const double[]){0, 0}},           "node 0 is in train_idx already"},

@@ -6,6 +6,7 @@
 
 #include "base/declaration.h"
 #include "cli/sync/contents/contents.h"
+#include "data/graph/graph.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "run/checkpoint/description.h"
@@ -29,11 +30,11 @@
 /* Other options, such as the name of a column, may equal a file name by chance. */
 static const char
     input_options[] =
-        "batch_shares bpe dir file init labels path pretrained replay split start "
+        "batch_shares bpe dir edges file init labels path pretrained replay split start "
         "template templates test test_labels tokenizer train validation validation_labels",
     output_options[] = "record trace",
     sample_options[] =
-        "dir file labels path split test test_labels train validation validation_labels";
+        "dir edges file labels path split test test_labels train validation validation_labels";
 
 static bool has_type(const char *path, mode_t type)
 {
@@ -252,6 +253,8 @@ static tally_status add_option(sync_inputs *in, const tally_option *o,
     if (strcmp(o->name, "cache") == 0)
         return file_set_add_parents(&in->files, value, path);
     if (!tally_config_field_is_of(o->name, input_options)) return TALLY_OK;
+    if (tally_path_is_ogb(value) && tally_ogb_find_splits(value, path))
+        TALLY_TRY(add_input(in, path));
     if (!tally_hub_model_of(value, &(tally_hub_model){0}))
         return add_matches(in, value);
     TALLY_TRY(tally_hub_find(value, path));

@@ -73,7 +73,8 @@ static tally_status examine(const tally_table_job *j, tally_csv_reader *r,
         return TALLY_FAIL(MEMORY, "no memory for %zu columns", schema->count);
     for (bool found = true; found && v->rows < TALLY_PREVIEW_RECORDS;)
         TALLY_TRY(tally_csv_reader_next(r, &found));
-    if (v->rows && v->frame->width == 1) return tally_settle_check_trainable(v);
+    if (v->rows && v->frame->width == 1 && !o->has_nodes)
+        return tally_settle_check_trainable(v);
     plan->count = schema->count;
     plan->lacks_header = !v->file.dialect.name && v->file.dialect.bytes;
     for (size_t k = 0; k <= schema->count; k++) {

@@ -48,7 +48,7 @@ tally_status tally_settle_check_trainable(const tally_csv_values *v)
             FORMAT,
             "%s has no row without missing values; --data.fill true imputes them%s",
             file, losses);
-    if (tally_schema_features(schema) == 0)
+    if (tally_schema_features(schema) == 0 && !v->options->has_nodes)
         return TALLY_FAIL(FORMAT, "%s: no column is left as a feature%s%s", file,
                           losses, tally_csv_text_advice(&v->file.dialect, 0));
     if (classifies && classes < 2)

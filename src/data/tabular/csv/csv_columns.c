@@ -70,6 +70,12 @@ static tally_status find_column(const tally_dialect *f, const char *name,
     return TALLY_OK;
 }
 
+tally_status tally_csv_find_column(const tally_dialect *f, const char *name,
+                                   size_t *found)
+{
+    return find_column(f, name, true, found);
+}
+
 /* ---- the training file ---- */
 
 enum { MAX_LEVELS = 30 };

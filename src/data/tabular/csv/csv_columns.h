@@ -26,6 +26,10 @@ bool tally_csv_is_text(size_t values, size_t words, size_t distinct);
 /* Whether columns with more than words_most categories are kept. */
 bool tally_csv_embeds(const tally_csv *o);
 
+/* *found <- the column that an option names, or numbers from 1.  An error lists the columns. */
+tally_status tally_csv_find_column(const tally_dialect *f, const char *name,
+                                   size_t *found);
+
 /* Infers schema from the start of a training file; set schema->exact first.  Returns
  * TALLY_OPTION if an option names an unknown column, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,

@@ -100,8 +100,7 @@ static bool is_row_of_totals(tally_csv_reader *r)
 
     if (c->n < 3 || *c->at <= '9' || r->saw_total || !r->values.schema->separator)
         return false;
-    r->saw_total =
-        tally_cell_is_one_of(c, "Total+TOTAL+total+Totals+Total:+Grand Total+Sum+SUM");
+    r->saw_total = tally_cell_is_one_of(c, TALLY_TOTAL_WORDS);
     return r->saw_total && r->values.rows > 1 && s->ended &&
            r->values.file.at + strspn(s->at + r->values.file.at, "\r\n\t ,;|") ==
                s->used;

@@ -6,6 +6,9 @@
 #include "data/tabular/csv/values.h"
 #include "data/tabular/matrix.h"
 
+/* A spreadsheet's row of totals starts with one of these. */
+#define TALLY_TOTAL_WORDS "Total+TOTAL+total+Totals+Total:+Grand Total+Sum+SUM"
+
 /* The caller sets the first five fields, and may set the shards and values.file.unusable. */
 typedef struct tally_csv_reader {
     const tally_csv *options; /* borrowed until close, as is the path */

@@ -75,8 +75,8 @@ static void add_rows(text *t, const tally_csv_values *v)
 {
     const size_t kept = v->frame->count, label = v->schema->count;
 
-    if (kept == v->rows) {
-        ADD(t, "%zu row%s", kept, tally_text_plural(kept));
+    if (kept == v->rows || v->options->has_nodes) {
+        ADD(t, "%zu row%s", v->rows, tally_text_plural(v->rows));
         return;
     }
     ADD(t, "%zu of %zu row%s (%zu dropped: missing ", kept, v->rows,
@@ -113,7 +113,7 @@ static void add_features(text *t, const tally_schema *schema)
 
     for (size_t k = 0; k < schema->count; k++)
         count += is_used(schema, k);
-    ADD(t, ", %zu feature%s:", count, tally_text_plural(count));
+    ADD(t, ", %zu feature%s%s", count, tally_text_plural(count), count ? ":" : "");
     for (size_t k = 0; k < schema->count; k++) {
         const tally_column *c = &schema->column[k];
 
@@ -268,7 +268,8 @@ void tally_csv_describe_table(char *to, size_t most, const tally_csv_values *v)
     add_skipped(&t, v);
     add_remarks(&t, v->schema, true,
                 "; spellings merged (--data.alike apart keeps them): ");
-    ADD(&t, "%s", tally_csv_text_advice(&v->file.dialect, 4));
+    if (!v->options->has_nodes)
+        ADD(&t, "%s", tally_csv_text_advice(&v->file.dialect, 4));
     if (v->file.dialect.transcoded)
         ADD(&t, "; some text is not UTF-8 and was read as windows-1252; name "
                 "another encoding as in --data.encoding windows-1251");

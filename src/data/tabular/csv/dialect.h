@@ -15,6 +15,7 @@ typedef struct tally_csv {
     int header, separator, point, alike, scale, fill, embed, regression;
     uint64_t classes_most, words_most, min_frequency, buckets;
     bool default_missing, dates;
+    bool has_nodes; /* no option: rows are nodes, which need no label or feature */
 } tally_csv;
 
 typedef struct tally_dialect {

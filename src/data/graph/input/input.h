@@ -1,0 +1,60 @@
+/* input.h — reads a graph from a user's files.
+ *
+ * The schema of a graph has "features" (of a sample), "classes", and an object "graph" with the optional keys
+ * "scaling" and "embedding".  A table of nodes adds "label", and the keys that node_table.c describes. */
+
+#ifndef TALLY_DATA_GRAPH_INPUT_INPUT_H
+#define TALLY_DATA_GRAPH_INPUT_INPUT_H
+
+#include "data/graph/adjacency.h"
+#include "data/rows/rows.h"
+
+/* The options of the source graph. */
+typedef struct graph_options {
+    tally_csv table; /* first: see column_options.h */
+    char *file, *edges, *split, *cache, *id, *endpoints, *weight;
+    uint64_t hops, memory, seed;
+    double per_class, validate, test; /* NAN: not given */
+    int features, scale, edge_header;
+    bool directed;
+    bool has_all_nodes; /* no option: see tally_graph_select_all_nodes */
+} graph_options;
+
+/* Set the three borrowed pointers in a zeroed struct. */
+typedef struct graph_input {
+    const graph_options *options;
+    tally_source
+        *source; /* gives the stored schema, and takes the summary of a table */
+    tally_edges *graph;
+    json_t *schema;
+    bool is_new;           /* no earlier run has decided the schema */
+    bool has_split_column; /* the option split names a column */
+    uint64_t hash;
+    char remarks[512]; /* for the summary, each after "; " */
+} graph_input;
+
+/* Fills the graph and the schema.  Close both structs also after a failure. */
+tally_status graph_input_read(graph_input *in);
+void graph_input_close(graph_input *in);
+
+/* p <- the split of the options, or else that of the data, or else a random one. */
+tally_status graph_input_split(graph_input *in, tally_graph_split *p);
+
+void graph_remark(graph_input *in, const char *format, ...) TALLY_PRINTF(2, 3);
+
+/* ---- the readers ---- */
+
+tally_status graph_read_nodes(graph_input *in);
+
+/* Reads the edges in a file, a pattern or a folder, once the nodes are known. */
+tally_status graph_read_edges(graph_input *in, const char *path);
+
+tally_status graph_read_ogb(graph_input *in);
+
+/* Reads the files train.csv, valid.csv and test.csv of a folder into the graph's split. */
+tally_status graph_read_ogb_split(graph_input *in, const char *folder);
+
+/* Whether a name, in any letter case, is in a list such as "id+node". */
+bool graph_name_is_one_of(const char *name, const char *list);
+
+#endif

@@ -1,0 +1,400 @@
+/* node_table.c — the nodes of a graph from a table.
+ *
+ * For a new run the source csv infers the columns, without scaling them.  Then all rows are read with that
+ * schema, those without a label too.  The object "graph" of the run's schema gets these keys:
+ *
+ *     "table"              the table's schema, whose label is the "label" beside "graph"
+ *     "id", "id_at"        the name and the position of the column of IDs, if there is one
+ *     "split", "split_at"  the same of the column that names a node's split
+ *     "minus_one"          the label -1 means none */
+
+#include "base/text.h"
+#include "data/blocks/group.h"
+#include "data/files/record.h"
+#include "data/graph/input/input.h"
+#include "data/graph/node_ids.h"
+#include "data/json.h"
+#include "data/note.h"
+#include "data/rows/files.h"
+#include "data/source.h"
+#include "data/tabular/csv/csv_parse.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#define NO_COLUMN SIZE_MAX
+
+static int8_t split_named(const tally_cell *cell)
+{
+    static const char *const names[] = {
+        "train+training", "val+valid+validate+validation+dev", "test+testing"};
+    char text[TALLY_WORD_MOST];
+
+    if (!cell->n || !tally_cell_text(cell, text)) return TALLY_IN_NO_SPLIT;
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
+        if (graph_name_is_one_of(text, names[split])) return (int8_t)split;
+    return TALLY_IN_NO_SPLIT;
+}
+
+/* ---- the columns of a new run ---- */
+
+/* The higher the score, the likelier column k holds the IDs; 0: it does not. */
+static int score_as_id(const tally_dialect *d, size_t k)
+{
+    const tally_profile *p = &d->profile[k];
+    const char *name = d->name ? d->name[k] : "";
+    const bool is_text = !tally_profile_is_numeric(p);
+    const bool is_index = d->name && (!*name || strncmp(name, "Unnamed: ", 9) == 0 ||
+                                      strncmp(name, "__index_level_", 14) == 0);
+
+    if (graph_name_is_one_of(name, "id+node+node_id+nodeid+node id+vertex+vertex_id"))
+        return 6;
+    if (2 * p->distinct <= p->values || (!is_text && p->whole < p->numbers)) return 0;
+    if (k == 0 && (is_text || !is_index)) return 5;
+    if (strlen(name) > 2 && strcasecmp(name + strlen(name) - 2, "id") == 0) return 4;
+    if (is_text && k == 1) return 3;
+    return is_index || p->is_index ? 2 : is_text;
+}
+
+static tally_status find_id(const graph_options *o, const tally_dialect *d, size_t *id)
+{
+    size_t label;
+    int best = 0;
+
+    TALLY_TRY(tally_csv_find_column(d, o->table.label, &label));
+    if (o->id)
+        return strcmp(o->id, "none") == 0 ? TALLY_OK
+                                          : tally_csv_find_column(d, o->id, id);
+    for (size_t k = 0; k < d->columns; k++)
+        if (k != label && score_as_id(d, k) > best) {
+            best = score_as_id(d, k);
+            *id = k;
+        }
+    return TALLY_OK;
+}
+
+static size_t find_split(const graph_options *o, const tally_dialect *d)
+{
+    size_t k;
+
+    if (tally_column_names_find(&d->index, o->split ? o->split : "split", false, &k) !=
+        1)
+        return NO_COLUMN;
+    if (o->split) return k;
+    return strcasecmp(d->name[k], o->table.label) != 0 &&
+                   split_named(&d->profile[k].first) != TALLY_IN_NO_SPLIT
+               ? k
+               : NO_COLUMN;
+}
+
+/* Records a column that is no feature, and adds it to the list of ignored ones. */
+static void reserve_column(json_t *graph, const char *role, const tally_dialect *d,
+                           size_t k, tally_strbuf *ignored)
+{
+    char text[32];
+
+    if (k == NO_COLUMN) return;
+    json_object_set_new(graph, role, json_string(d->name ? d->name[k] : ""));
+    snprintf(text, sizeof text, "%s_at", role);
+    json_object_set_new(graph, text, json_integer((json_int_t)k));
+    snprintf(text, sizeof text, "%s%zu", ignored->n ? "+" : "", k + 1);
+    tally_strbuf_add_text(ignored, text);
+}
+
+static tally_status reserve_columns(const graph_input *in, const char *path,
+                                    tally_strbuf *ignored)
+{
+    const graph_options *o = in->options;
+    TALLY_SCOPED_ROW_READER file = {tally_csv_request(&o->table, &(tally_schema){0})};
+    json_t *graph = json_object_get(in->schema, "graph");
+    size_t id = NO_COLUMN;
+
+    tally_strbuf_add_text(ignored, o->table.ignore);
+    TALLY_TRY(tally_row_reader_open(&file, path));
+    if (file.stream.binary)
+        return o->id && strcmp(o->id, "none") != 0
+                   ? TALLY_FAIL(
+                         OPTION,
+                         "data graph: the rows of the array %s are numbered from 0, and have no column id",
+                         path)
+                   : TALLY_OK;
+    if (!o->table.label)
+        return TALLY_FAIL(
+            OPTION,
+            "data graph: name the column of %s with the classes, as in --label topic",
+            path);
+    TALLY_TRY(find_id(o, &file.dialect, &id));
+    reserve_column(graph, "id", &file.dialect, id, ignored);
+    reserve_column(graph, "split", &file.dialect, find_split(o, &file.dialect),
+                   ignored);
+    return tally_strbuf_status(ignored);
+}
+
+/* Beside classes that are numbered from 0, -1 is the usual mark of an unlabeled node. */
+static void find_minus_one(const graph_input *in, json_t *label)
+{
+    json_t *words = json_object_get(label, "words");
+    const char *name = in->options->table.label ? in->options->table.label : "y",
+               *listed = in->options->table.words;
+
+    if (json_array_size(words) < 3 ||
+        islessgreater(json_number_value(json_array_get(words, 0)), -1) ||
+        (listed &&
+         tally_cell_is_one_of(&(tally_cell){name, (uint32_t)strlen(name)}, listed)))
+        return;
+    json_array_remove(words, 0);
+    json_object_set_new(json_object_get(in->schema, "graph"), "minus_one", json_true());
+    tally_note_warn(
+        in->source,
+        "nodes with the label -1 count as unlabeled; --data.words %s makes -1 a class",
+        name);
+}
+
+/* Makes the table's summary give the real reason why a reserved column is no feature. */
+static void explain_column(const graph_input *in, const char *role)
+{
+    const char *name =
+        json_string_value(json_object_get(json_object_get(in->schema, "graph"), role));
+    char *note = in->source->note, from[TALLY_WORD_MOST + 32], to[sizeof from];
+    TALLY_SCOPED_STRBUF text = {0};
+
+    if (!name) return;
+    snprintf(from, sizeof from, " %s (listed in ignore)", *name ? name : "column 1");
+    snprintf(to, sizeof to, " %s (node %s)", *name ? name : "column 1", role);
+    tally_strbuf_add_replacing(&text, tally_passage_of(note), from, to);
+    tally_string_cut(tally_strbuf_text(&text).at, note, sizeof in->source->note);
+}
+
+static tally_status infer_schema(graph_input *in, const char *first_file)
+{
+    TALLY_SCOPED_STRBUF ignored = {0};
+    tally_csv options = in->options->table;
+    tally_source table = {&tally_source_csv, &options};
+
+    TALLY_TRY(reserve_columns(in, first_file, &ignored));
+    options.train = in->options->file;
+    options.ignore = ignored.n ? ignored.at : NULL;
+    options.regression = TALLY_REGRESSION_FALSE;
+    options.scale = TALLY_TABLE_NONE;
+    options.has_nodes = true;
+    tally_file_record *record = tally_file_record_set(NULL); /* it has these files */
+    const tally_status status = table.ops->open(&table);
+    json_auto_t *schema = status ? NULL : json_loads(table.schema, 0, NULL);
+
+    table.ops->close(&table);
+    free(table.schema);
+    tally_file_record_set(record);
+    TALLY_TRY(status);
+    tally_string_cut(table.note, in->source->note, 2 * sizeof table.note / 3);
+    explain_column(in, "id");
+    explain_column(in, "split");
+    find_minus_one(in, json_object_get(schema, "label"));
+    json_object_set(in->schema, "label", json_object_get(schema, "label"));
+    json_object_del(schema, "label");
+    json_object_set(json_object_get(in->schema, "graph"), "table", schema);
+    return TALLY_OK;
+}
+
+/* ---- the rows ---- */
+
+typedef struct node_reader {
+    graph_input *in;
+    const json_t *graph; /* that object of the schema */
+    tally_schema schema;
+    bool has_minus_one; /* as the first class of that schema */
+    tally_sparse_batch features;
+    size_t entries; /* the most that a row has */
+    tally_strbuf labels, splits;
+} node_reader;
+
+static void close_reader(node_reader *r)
+{
+    tally_schema_close(&r->schema);
+    tally_sparse_batch_close(&r->features);
+    tally_strbuf_close(&r->labels);
+    tally_strbuf_close(&r->splits);
+}
+
+static tally_status open_reader(node_reader *r)
+{
+    json_auto_t *table = json_copy(json_object_get(r->graph, "table"));
+    json_auto_t *label = json_deep_copy(json_object_get(r->in->schema, "label"));
+
+    r->has_minus_one = json_object_get(r->graph, "minus_one") != NULL;
+    if (r->has_minus_one)
+        json_array_insert_new(json_object_get(label, "words"), 0, json_real(-1));
+    json_object_set(table, "label", label);
+    TALLY_SCOPED char *text = json_dumps(table, JSON_COMPACT);
+
+    if (!text) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    TALLY_TRY(tally_schema_parse_columns(&r->schema, text));
+    if (r->schema.target.kind != TALLY_CATEGORY)
+        return TALLY_FAIL(FORMAT, "schema: the graph has no classes");
+    r->entries = tally_schema_entries(&r->schema);
+    return tally_sparse_batch_begin(&r->features, 1);
+}
+
+/* *k <- the column of this file that reserve_column has recorded. */
+static tally_status match_column(const node_reader *r, const tally_dialect *d,
+                                 const char *role, size_t *k)
+{
+    const char *name = json_string_value(json_object_get(r->graph, role));
+    char text[32];
+
+    if (!name) return TALLY_OK;
+    snprintf(text, sizeof text, "%s_at", role);
+    size_t at = (size_t)json_integer_value(json_object_get(r->graph, text));
+
+    at -= d->columns < r->schema.count && at > r->schema.label;
+    snprintf(text, sizeof text, "%zu", at + 1);
+    return tally_csv_find_column(d, d->name && *name ? name : text, k);
+}
+
+static tally_status add_id(tally_edges *g, const tally_row_reader *file, size_t k)
+{
+    const tally_place place = {file->dialect.file, "field", file->record.line, k + 1};
+    const size_t count = g->ids.hashes.count;
+    char id[TALLY_NODE_ID_MAX];
+
+    tally_node_id_read(&file->record.cell[k], id);
+    if (!*id)
+        return tally_refuse(
+            place,
+            "the node has no ID of 1 to %d bytes; --data.id names the column of IDs",
+            TALLY_NODE_ID_MAX - 1);
+    TALLY_TRY(tally_lexicon_set(&g->ids, tally_passage_of(id), (uint32_t)count));
+    if (g->ids.hashes.count > count) return TALLY_OK;
+    return tally_refuse(
+        place,
+        "duplicate node \"%.80s\"; give each node one row, or name the column of IDs with --data.id",
+        id);
+}
+
+/* An unlabeled node is in no split, whatever its cell says. */
+static tally_status add_split(node_reader *r, const tally_row_reader *file, size_t k,
+                              bool has_label)
+{
+    const tally_cell *cell = &file->record.cell[k];
+    const int8_t split = split_named(cell);
+
+    if (has_label && split == TALLY_IN_NO_SPLIT &&
+        !tally_cell_is_missing(cell, &file->dialect.notation) &&
+        !tally_cell_is_one_of(cell, "none+unused"))
+        return tally_refuse(
+            (tally_place){file->dialect.file, "field", file->record.line, k + 1},
+            "the split is not train, valid, test or empty");
+    tally_strbuf_add(&r->splits, &split, sizeof split);
+    return tally_strbuf_status(&r->splits);
+}
+
+/* Moves the one row of the frame to the features, without its zeros. */
+static tally_status add_row(node_reader *r, tally_frame *frame, int32_t *label)
+{
+    tally_sparse_batch *x = &r->features;
+    const size_t first = x->entries;
+
+    TALLY_TRY(tally_array_reserve(&x->start, &x->start_capacity, x->count + 2,
+                                  sizeof *x->start));
+    TALLY_TRY(tally_frame_append(frame, &r->schema, frame->cell, r->entries, x, label));
+    x->entries = first;
+    for (size_t k = first; k < x->start[x->count]; k++)
+        if (islessgreater(x->value[k], (tally_real)0))
+            tally_sparse_batch_add(x, x->index[k], x->value[k]);
+    x->start[x->count] = x->entries;
+    *label = isnan(frame->cell[frame->width - 1]) ? TALLY_NO_LABEL
+                                                  : *label - r->has_minus_one;
+    frame->count = 0;
+    tally_strbuf_add(&r->labels, label, sizeof *label);
+    return tally_strbuf_status(&r->labels);
+}
+
+static tally_status read_file(node_reader *r, const char *path, bool has_parts)
+{
+    tally_edges *g = r->in->graph;
+    const graph_options *o = r->in->options;
+    __attribute__((cleanup(tally_frame_close))) tally_frame frame = {0};
+    __attribute__((cleanup(tally_csv_reader_close))) tally_csv_reader csv = {
+        &o->table, path, !g->skips_labels, TALLY_PART_TRAIN, .has_parts = has_parts};
+    const tally_row_reader *file = &csv.values.file;
+    size_t id = NO_COLUMN, split = NO_COLUMN;
+
+    TALLY_TRY(tally_csv_reader_open(&csv, &r->schema, &frame));
+    /* Without offsets, a prediction gets the same values as training. */
+    memset(frame.base, 0, frame.width * sizeof *frame.base);
+    if (!o->id)
+        TALLY_TRY(match_column(r, &file->dialect, "id", &id));
+    else if (strcmp(o->id, "none") != 0)
+        TALLY_TRY(tally_csv_find_column(&file->dialect, o->id, &id));
+    if (file->stream.binary && id != NO_COLUMN)
+        return TALLY_FAIL(
+            FORMAT, "%s is an array, expected a table with the IDs of the nodes", path);
+    r->in->has_split_column =
+        o->split &&
+        tally_column_names_find(&file->dialect.index, o->split, false, &(size_t){0});
+    if (csv.labelled && !file->stream.binary)
+        TALLY_TRY(r->in->has_split_column
+                      ? tally_csv_find_column(&file->dialect, o->split, &split)
+                      : match_column(r, &file->dialect, "split", &split));
+    for (bool found;;) {
+        int32_t label;
+
+        TALLY_TRY(tally_csv_reader_next(&csv, &found));
+        if (!found) return TALLY_OK;
+        TALLY_TRY(add_row(r, &frame, &label));
+        if (id != NO_COLUMN) TALLY_TRY(add_id(g, file, id));
+        if (split != NO_COLUMN)
+            TALLY_TRY(add_split(r, file, split, label != TALLY_NO_LABEL));
+    }
+}
+
+static tally_status finish(node_reader *r)
+{
+    tally_edges *g = r->in->graph;
+    json_t *classes = json_object_get(json_object_get(r->in->schema, "label"), "words");
+
+    TALLY_TRY(tally_graph_open_nodes(g, r->in->options->file, r->features.count));
+    memcpy(g->label, tally_strbuf_text(&r->labels).at, r->labels.n);
+    tally_csr_adopt(&g->features, &r->features, tally_schema_features(&r->schema));
+    g->classes = json_array_size(classes);
+    json_object_set(r->in->schema, "classes", classes);
+    if (!g->ids.hashes.count)
+        graph_remark(r->in, "no column of IDs: the nodes are numbered from 0");
+    if (!r->splits.n) return TALLY_OK;
+    if (r->splits.n != g->nodes)
+        return TALLY_FAIL(FORMAT, "%s: some files lack the column of the split",
+                          r->in->options->file);
+    g->split = r->splits.at;
+    r->splits = (tally_strbuf){0};
+    return TALLY_OK;
+}
+
+tally_status graph_read_nodes(graph_input *in)
+{
+    const graph_options *o = in->options;
+    __attribute__((cleanup(tally_example_files_close))) tally_example_files files = {0};
+    __attribute__((cleanup(close_reader)))
+    node_reader r = {in, json_object_get(in->schema, "graph")};
+
+    if (o->table.fill == TALLY_FILL_FALSE)
+        return TALLY_FAIL(
+            OPTION,
+            "data graph: fill=false would drop nodes that edges refer to; use auto or true");
+    if (tally_group_get()->local || strcmp(o->file, "-") == 0 ||
+        strcmp(o->edges, "-") == 0)
+        return TALLY_FAIL(
+            OPTION,
+            "data graph: every rank reads the whole graph from files, so standard input and --shards local are not supported");
+    TALLY_TRY(tally_example_files_find(&files, (const char *[3]){o->file}, false));
+    if (!json_object_get(r.graph, "table")) {
+        if (in->source->unlabelled && json_object_get(in->schema, "features"))
+            return TALLY_FAIL(
+                OPTION,
+                "the model was trained on arrays, not on tables of nodes and edges");
+        TALLY_TRY(infer_schema(in, *files.of[TALLY_TRAIN].path));
+    }
+    TALLY_TRY(open_reader(&r));
+    for (const tally_file_list *l = files.of; l < files.of + 3; l++)
+        for (size_t i = 0; i < l->count; i++)
+            TALLY_TRY(read_file(&r, l->path[i], files.has_parts));
+    return finish(&r);
+}

@@ -1,0 +1,202 @@
+"""graph-input.py TALLY — from the files of a graph to a prediction for each node.
+
+Works in the current folder.  The reference propagates features with SciPy in double precision and gives them to the
+trained network.  `tally predict` computes in single precision and prints six digits, so both agree within 1e-4.
+"""
+
+import io
+import json
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pandas as pd
+import scipy.sparse as sp
+
+import tally
+
+TALLY = sys.argv.pop(1)
+RANDOM = np.random.default_rng(0)
+N = 600
+TRUTH = np.arange(N) % 3
+Y = np.where(np.arange(N) < 300, TRUTH, -1)
+X = (RANDOM.normal(size=(N, 4)) + np.eye(4)[TRUTH]).round(3)
+# The last six nodes are isolated.  Some edges are repeated, reversed or loops.
+SOURCE = RANDOM.integers(N - 6, size=2400)
+TARGET = 3 * RANDOM.integers(N // 3 - 2, size=2400) + (SOURCE + (RANDOM.random(2400) < 0.05)) % 3
+SOURCE, TARGET = np.r_[SOURCE, SOURCE[:50], TARGET[:90], 1, 2], np.r_[TARGET, TARGET[:50], SOURCE[:90], 1, 2]
+WEIGHT = RANDOM.integers(400, size=len(SOURCE)) / 4
+NAMES = np.array([f"n{i}" for i in range(N)])
+CLASSES = np.array(["ant", "bee", "cat", None])
+TABLES = "--data nodes.csv --edges edges.csv --label kind"
+
+
+def run(words: str) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run([TALLY, *words.split()], capture_output=True, text=True, check=False, timeout=300)
+
+
+def output(words: str) -> str:
+    done = run(words)
+    assert done.returncode == 0, f"{words}: {done.stderr}"
+    return done.stdout
+
+
+def train(words: str) -> Any:
+    return json.loads(output(f"train --threads 1 --quiet --json {words}"))
+
+
+def weights(words: str) -> str:
+    return str(train(f"{words} --steps 9 --model softmax")["final_weights_xxh3"])
+
+
+def predict(words: str) -> pd.DataFrame:
+    return pd.read_csv(io.StringIO(output(f"predict {words}")), dtype=str, keep_default_na=False)
+
+
+def nodes(ids: Any = NAMES) -> pd.DataFrame:
+    return pd.DataFrame({"name": ids, **dict(zip("abcd", X.T)), "kind": CLASSES[Y]})
+
+
+def edges(ids: Any = NAMES) -> pd.DataFrame:
+    return pd.DataFrame({"citing": ids[SOURCE], "cited": ids[TARGET]})
+
+
+def propagate(x: Any, weighted: bool = False, directed: bool = False) -> Any:
+    a = sp.csr_array(((WEIGHT if weighted else 1.0) * (SOURCE != TARGET), (TARGET, SOURCE)), (N, N))
+    a = a if weighted else a.sign()
+    a = a if directed else a.maximum(a.T)
+    a = a / a.data[a.data > 0].mean() + sp.eye_array(N)
+    d = sp.diags_array(a.sum(1) ** -0.5)
+    hops = [x]
+    for _ in range(4):
+        hops.append(d @ a @ d @ hops[-1])
+    return np.hstack(hops)
+
+
+class Graphs(unittest.TestCase):
+    def setUp(self) -> None:
+        nodes().to_csv("nodes.csv", index=False)
+        edges().to_csv("edges.csv", index=False)
+
+    def expect_features(self, folder: str, words: str, features: Any) -> None:
+        train(f"{words} --steps 5 --output {folder}")
+        found = predict(f"{folder} --probabilities").filter(regex="^p_").to_numpy(float)
+        np.testing.assert_allclose(found, tally.load(folder).predict(features), atol=1e-4)
+
+    def expect_error(self, words: str, message: str) -> None:
+        done = run(f"train {words}")
+        self.assertIn(done.returncode, (2, 4))
+        self.assertIn(message, " ".join(done.stderr.split()))
+
+    def test_features_are_those_of_scipy(self) -> None:
+        edges().assign(weight=WEIGHT).to_csv("edges.csv", index=False)
+        self.expect_features("plain", f"{TABLES} --data.weight none", propagate(X))
+        self.expect_features("weighted", TABLES, propagate(X, True))
+        self.expect_features("directed", f"{TABLES} --data.directed true", propagate(X, True, True))
+        np.savez("pyg.npz", x=X, y=Y, edge_index=[SOURCE, TARGET], edge_weight=WEIGHT)
+        self.expect_features("pyg", "--data pyg.npz --data.directed true", propagate(X, True, True))
+
+    def test_badly_scaled_columns(self) -> None:
+        year, fee, color = 1990.5 + np.arange(N) % 31, 500.0 * (np.arange(N) % 7 == 0), np.arange(N) % 2
+        dense = np.c_[X, year]
+        scaled = propagate(np.c_[(dense - dense.mean(0)) / dense.std(0), fee / 500, np.eye(2)[color]])
+        nodes().assign(year=year, fee=fee, color=np.array(["blue", "red"])[color]).to_csv("nodes.csv", index=False)
+        self.expect_features("years", TABLES, scaled)
+        np.savez("years.npz", x=np.c_[dense, fee, np.eye(2)[color]], y=Y, edge_index=[SOURCE, TARGET])
+        self.expect_features("year-arrays", "--data years.npz", scaled)
+
+    def test_any_ids(self) -> None:
+        expected = weights(TABLES)
+        for k, ids in enumerate([2**62 + RANDOM.permutation(N), [f"{i // 2:0{4 + i % 2}}" for i in range(N)],
+                                 [f'#é, "{i}"' for i in range(N)], [f"{'u' * 300}{i}" for i in range(N)],
+                                 ["NA", "source", "citing", *NAMES[3:]]]):
+            nodes(ids).to_csv("nodes.csv", index=False)
+            edges(np.array(ids)).to_csv("edges.csv", index=False, header=k < 2)
+            self.assertEqual(weights(f"{TABLES} --output ids{k}"), expected)
+            self.assertEqual(list(predict(f"ids{k}")["name"]), list(map(str, ids)))
+
+    def test_formats_give_the_same_model(self) -> None:
+        expected, large, numbers = weights(TABLES), 2**62 + np.arange(N), np.arange(N)
+        for name, table in ("n", nodes(large)), ("e", edges(large)):
+            table.to_parquet(f"{name}.parquet")
+            table.to_json(f"{name}.jsonl", orient="records", lines=True)
+        for name, table in ("n", nodes()), ("e", edges()):
+            table.to_csv(f"{name}.csv.gz", sep=";", decimal=",")
+            Path(f"{name}.parts").mkdir()
+            table[:200].to_csv(f"{name}.parts/0.csv", index=False)
+            table[200:].to_csv(f"{name}.parts/1.csv", index=False)
+        for suffix in "parquet", "jsonl", "csv.gz", "parts":
+            self.assertEqual(weights(f"--data n.{suffix} --edges e.{suffix} --label kind"), expected, suffix)
+        nodes().drop(columns="name").assign(kind=Y).to_csv("nodes.csv", index=False)
+        np.savetxt("e.txt", edges(numbers), header="Nodes: 600\nFrom To")
+        np.save("e.npy", edges(numbers))
+        edges(numbers).astype(float).to_csv("e.tsv", sep="\t", index=False)
+        Path("e.csv").write_text(f"Report\nPapers,,Other\n{edges(numbers).assign(day=7).to_csv(index=False)}Total,,9\n")
+        for name in "e.txt", "e.npy", "e.tsv", "e.csv":
+            self.assertEqual(weights(f"--data nodes.csv --edges {name} --label kind"), expected, name)
+
+    def test_given_splits(self) -> None:
+        split = np.array(["train", "valid", "test", "test"])[np.arange(N) % 4]
+        nodes().assign(split=split).to_csv("nodes.csv", index=False)
+        np.savez("masks.npz", x=X, y=Y[:, None], edge_index=np.c_[SOURCE, TARGET], train_mask=split == "train",
+                 val_mask=split == "valid", test_mask=split == "test")
+        for name, values in {"raw/edge": np.c_[SOURCE, TARGET], "raw/node-feat": X, "raw/node-label": np.where(Y < 0, np.nan, Y),
+                             **{f"split/time/{s}": np.flatnonzero(split == s) for s in set(split)}}.items():
+            Path("ogb", name).parent.mkdir(parents=True, exist_ok=True)
+            pd.DataFrame(values).to_csv(f"ogb/{name}.csv.gz", index=False, header=False)
+        expected = weights(f"{TABLES} --output given")
+        for data in "masks.npz", "ogb", "ogb/raw":
+            self.assertEqual(weights(f"--data {data}"), expected, data)
+        rows = predict("given --data graph:file=nodes.csv,edges=edges.csv")
+        self.assertEqual(list(rows), ["row", "predicted_kind", "probability", "node"])
+        self.assertEqual(list(rows["node"]), list(NAMES[(split == "test") & (Y >= 0)]))
+
+    def test_every_strategy_labels_the_unlabeled_nodes(self) -> None:
+        for name in "allreduce", "vote", "async", "diloco", "pdadmm", "layerwise":
+            train(f"{TABLES} --strategy {name} --comm sim:ranks=3 --output {name}")
+            self.assertGreater(np.mean((predict(name)["predicted_kind"] == CLASSES[TRUTH])[Y < 0]), 0.9, name)
+
+    def test_no_features_and_a_new_node(self) -> None:
+        nodes()[["name", "kind"]].to_csv("nodes.csv", index=False)
+        train(f"{TABLES} --output bare")
+        Path("later.csv").write_text("\n".join(["name", "new", *NAMES]))
+        Path("more.csv").write_text(Path("edges.csv").read_text() + "new,n1\nnew,n4\nnew,n7\n")
+        found = predict("bare later.csv --edges more.csv")["predicted_kind"]
+        self.assertEqual(found[0], "bee")
+        self.assertGreater(np.mean(found[1:] == CLASSES[TRUTH]), 0.9)
+
+    def test_resume(self) -> None:
+        nodes().assign(a=1000 * X[:, 0]).to_csv("nodes.csv", index=False)
+        weights(f"{TABLES} --recipe fixed --output half")
+        self.assertEqual(train("--resume half --steps 18")["final_weights_xxh3"],
+                         train(f"{TABLES} --recipe fixed --model softmax --steps 18")["final_weights_xxh3"])
+        edges()[:-200].to_csv("edges.csv", index=False)
+        self.assertIn("data", run("train --resume half --steps 20 --quiet").stderr)
+
+    def test_arrays_that_a_run_read_as_a_table_stay_one(self) -> None:
+        np.savez("old.npz", x=X, y=TRUTH, edge_index=[SOURCE, TARGET])
+        weights("--data csv:train=old.npz --output old")
+        self.assertRegex(train("--resume old --data old.npz --steps 12")["options"]["data"], "^csv:")
+
+    def test_python_takes_the_same_files(self) -> None:
+        tally.train(data="nodes.csv", edges="edges.csv", label="kind", output="python", threads=1, quiet=True)
+        self.assertGreater(np.mean(predict("python")["predicted_kind"] == CLASSES[TRUTH]), 0.9)
+
+    def test_errors(self) -> None:
+        for text, message in [("a,b\nn1,n2\nn3,x9\n", 'edges.csv: line 3, field 2: unknown node "x9"'),
+                              ("n1,x9\nn1,n2\n", 'line 1, field 2: unknown node "x9"'),
+                              ("n1,n2,1\nn1,n3,-2\n", 'line 2, field 3: the weight "-2"'),
+                              ("n1,n2\nn1,n4\nn3\n", "line 3 has 1 field"), ("n1\nn2\n", "too few columns")]:
+            Path("edges.csv").write_text(text)
+            self.expect_error(TABLES, message)
+        nodes([*NAMES[:-1], "n5"]).to_csv("nodes.csv", index=False)
+        self.expect_error(TABLES, 'line 601, field 1: duplicate node "n5"')
+        np.savez("bad.npz", x=X, y=Y, edge_index=[[0, 1, 2], [1, N, 0]])
+        self.expect_error("--data bad.npz", "edge 1 has the unknown node 600")
+        self.expect_error("--data bad.npz --data.ignore 1", "ignore is for a table of nodes")
+
+
+unittest.main()
