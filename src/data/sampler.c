@@ -23,6 +23,7 @@
 
 #include "tally/source.h"
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/order/order.h"
@@ -42,8 +43,11 @@ tally_status tally_sampler_open(tally_sampler *p, const tally_source *s, uint64_
         return TALLY_FAIL(
             OPTION,
             "validate=%llu, but the data has its own validation set of %zu "
-            "sample%s, expected 0",
-            held, s->validate_count, tally_text_plural(s->validate_count));
+            "sample%s, expected 0%s",
+            held, s->validate_count, tally_text_plural(s->validate_count),
+            s->ops && tally_provides(&s->ops->about, NULL, "graph_nodes")
+                ? "; --data.validate sets the size for a graph"
+                : "");
     if (validate > 0 && s->overlaps)
         return TALLY_FAIL(OPTION,
                           "validate=%llu: the samples of this text overlap, so "
