@@ -49,9 +49,8 @@ static const struct {
     const char *after, *flag, *value, *help;
 } extras[] = {
     {"data", "data.KEY", "VALUE", "an option of the data source, as in --data.length 256; see `tally info data`"},
-    {"data", "label", "COLUMN", "the column of a table with the class to predict"},
+    {"data", "label", "COLUMN", "the column of a table with the class to predict; with --edges PATH, its rows are the nodes of a graph"},
     {"data", "target", "COLUMN", "the column of a table with the number to predict"},
-    {"data", "edges", "PATH", "the edges of a graph whose nodes are the rows of --data"},
     {"data", "test-data", "PATH", "test data: a table, a text or a folder of images"},
     {"data", "validation-data", "PATH", "validation data: a table, examples or a folder of images"},
     {"rate", "weight-decay", "X", "an L2 term as in PyTorch; decoupled for adamw; not on biases"},
