@@ -37,6 +37,8 @@ typedef struct cost_job {
     double
         serve; /* of a parameter server: decoding a whole push and encoding its reply */
     double update; /* of the optimizer, which is part of `compute`; 0: not known */
+    /* Only for the trainer server: rank 0's speed over the mean speed; 0: the speeds are equal. */
+    double first_rank_speed;
     /* Only for the trainers admm and layerwise. */
     tally_objective *net;
     size_t samples;

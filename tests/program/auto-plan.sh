@@ -56,6 +56,9 @@ assert auto(4, SLOW)["ranks"] == 1
 assert auto(4, f"{SLOW},node=2")["ranks"] == 2
 assert auto(4, f"{FAST},site=2,beta_site=8e-6")["auto"]["hosts"] == 2
 
+# A slow host beside the server cannot replace the fast ones, although these wait for the link.
+assert auto(4, "speeds=1x30x30x30,alpha=1e-4", "--model.hidden 64 --batch-size 1 --epochs 2", 1e7)["ranks"] == 4
+
 # Given values stay, and so do the samples of given steps.
 options = auto(4, FAST, "--optimizer adamw --batch-size 5 --epochs 3")["options"]
 assert (options["rule"][:6], options["batch"], options["epochs"], options["steps"]) == ("adamw:", "5", "3", "0")

@@ -170,6 +170,7 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     job.work = c->timings.work[plan->method];
     job.serve = c->timings.serve[plan->method];
     job.update = time * c->timings.update;
+    if (has_servers && c->times && c->comm) job.first_rank_speed = time / c->times[0];
     /* A compressed exchange has two messages for each peer, too short for the link to hide that. */
     if (job.work > 0 && net.nodes > 1 && !has_servers)
         job.work += 2 * (net.ranks - 1) * COST_MESSAGE_SECONDS;

@@ -30,6 +30,7 @@ typedef struct traffic {
     int servers, workers;
     double gradients;   /* between two pushes */
     double compute;     /* seconds for them, with encoding */
+    double own_compute; /* those seconds on the rank of a single server */
     double push, reply; /* bytes between a worker and one server */
     double service;     /* seconds of a server's processor for a push and its reply */
     double updates;     /* of the server's optimizer, for each push */
@@ -130,8 +131,8 @@ static double own_pushes(const traffic *t, double period)
     if (t->is_bounded || !(t->compute > 0)) return 1;
     const double idle = fmax(period - (t->workers - 1) * t->service, 0);
 
-    return fmax(fmin(idle / t->compute, 1),
-                idle / (t->compute + t->service) / (t->adapts_turns ? t->workers : 1));
+    return fmax(fmin(idle / t->own_compute, 1), idle / (t->own_compute + t->service) /
+                                                    (t->adapts_turns ? t->workers : 1));
 }
 
 /* *remote <- the pushes that leave their rank, relative to one of each worker. */
@@ -142,7 +143,7 @@ static double mean_period(const traffic *t, double *remote)
 
     if (isinf(own)) { /* no other worker ever pushes */
         *remote = 0;
-        return t->compute * t->workers;
+        return t->own_compute * t->workers;
     }
     if (t->adapts_turns && t->server_computes) {
         const double turns = fmax(t->workers, own * t->workers + others / t->gradients);
@@ -152,6 +153,18 @@ static double mean_period(const traffic *t, double *remote)
     }
     *remote = others / (others + own);
     return period * t->workers / (others + own);
+}
+
+/* The worker beside a single server is the only one that waits for no link, so its speed counts apart from
+ * the mean speed of the others.  Adapted turns take the same time on every worker. */
+static void divide_compute(traffic *t, double mean, double first_rank_speed)
+{
+    t->compute = t->own_compute = mean;
+    if (!t->server_computes || t->is_bounded || t->adapts_turns ||
+        !(first_rank_speed > 0))
+        return;
+    t->own_compute /= first_rank_speed;
+    t->compute *= (t->workers - 1) / (t->workers - first_rank_speed);
 }
 
 /* ---- the options ---- */
@@ -297,13 +310,15 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     cost->work =
         (job->work + t.servers * tcp + (colocated ? t.workers * t.service : 0)) /
         t.gradients;
-    t.compute = t.gradients * (cost->compute + cost->work);
+    const double compute = t.gradients * (cost->compute + cost->work);
+
+    divide_compute(&t, compute, job->first_rank_speed);
     const double period = mean_period(&t, &remote);
     const double pushes =
         remote * t.workers / t.gradients / t.net->ranks; /* per rank and step */
     const double messages = pushes * (t.servers - colocated);
 
-    cost->exchange = (tally_transfer){fmax(period - t.compute, 0) / t.gradients,
+    cost->exchange = (tally_transfer){fmax(period - compute, 0) / t.gradients,
                                       messages * (t.push + t.reply)};
     cost->control.bytes = messages * (double)(sizeof(tally_push) + sizeof(tally_reply));
     cost->statistics.bytes =
