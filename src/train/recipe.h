@@ -9,11 +9,9 @@
 #include "tally/run.h"
 
 #include "base/declaration.h"
+#include "train/recipe_constants.h"
 
-enum { RECIPE_SMALL_BATCH = 8, RECIPE_REASON_MAX = 256 };
-
-/* A ridge regression that needs less finds its signal in small differences between columns. */
-#define RECIPE_LOW_PENALTY 0.01
+enum { RECIPE_REASON_MAX = 256 };
 
 typedef struct recipe recipe;
 

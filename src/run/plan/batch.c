@@ -21,10 +21,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Where scaling.c does not apply, the batch grows with the ranks while a run keeps AMPLE_STEPS, and
- * falls below RECIPE_SMALL_BATCH per rank rather than leave fewer than NEEDED_STEPS. */
-enum { AMPLE_STEPS = 2000, MAX_EPOCHS = 100 };
-
 typedef struct quantity {
     double value;
     bool is_open;
@@ -71,20 +67,17 @@ static double count_steps(const sizes *z)
 
 /* ---- one rank ---- */
 
-/* A small data set needs MIN_STEPS also because the running statistics of batch normalization keep
+/* A small data set needs MIN_RUN_STEPS also because the running statistics of batch normalization keep
  * 0.9^steps of their initial values. */
 static void set_epochs(sizes *z, double batch)
 {
-    enum { TABLE_STEPS = 3000, MIN_TABLE_EPOCHS = 10, MAX_TABLE_SAMPLES = 30000000 };
-
-    enum { TUNING_STEPS = 150, MAX_TUNING_EPOCHS = 30 };
-
     const plan_job *j = z->job;
     const bool tunes = j->kind == RECIPE_CLASSIFIER;
-    const double min = z->epochs.value, max = tunes ? MAX_TUNING_EPOCHS : MAX_EPOCHS;
-    const double steps = tunes                            ? TUNING_STEPS
+    const double min = z->epochs.value,
+                 max = tunes ? CLASSIFIER_MAX_EPOCHS : MAX_EPOCHS;
+    const double steps = tunes                            ? CLASSIFIER_STEPS
                          : plan_has(j, "proximal_layers") ? NEEDED_STEPS
-                                                          : MIN_STEPS;
+                                                          : MIN_RUN_STEPS;
     const double budgeted =
         j->settings->mode.derives ? scaling_budget_epochs(j, min) : min;
 
@@ -99,9 +92,9 @@ static void set_epochs(sizes *z, double batch)
         set(&z->epochs, sparse_epochs(j, batch), "few, since rare features overfit");
     else if (plan_is_tabular(j))
         set(&z->epochs,
-            fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, MIN_TABLE_EPOCHS, max),
-                 ceil(MAX_TABLE_SAMPLES / z->rows)),
-            "for about %d steps on %.0f rows", TABLE_STEPS, z->rows);
+            fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, TABLE_MIN_EPOCHS, max),
+                 ceil(TABLE_MAX_SAMPLES / z->rows)),
+            "for about %.0f steps on %.0f rows", TABLE_STEPS, z->rows);
     else
         set(&z->epochs, recipe_clamp(ceil(steps / ceil(z->rows / batch)), min, max),
             "%.0f, or enough for %.0f steps", min, steps);
@@ -130,6 +123,7 @@ static double count_batches(const sizes *z)
     return z->workers * (can_resize_batch(z) ? fmax(z->accumulate.value, 1) : 1);
 }
 
+/* Where scaling.c does not apply, the batch grows with the ranks while a run keeps AMPLE_STEPS. */
 static void set_batch(sizes *z)
 {
     const plan_job *j = z->job;
@@ -147,14 +141,14 @@ static void set_batch(sizes *z)
         plan_base_batch(j), batch);
 }
 
-/* Any job tolerates four times the batch of one rank.  Below a quarter of the usual batch, a rank
- * spends its time on the update and the exchange. */
+/* Reduces the batch size so that the run keeps so many steps. */
 static void limit_batch(sizes *z, double steps)
 {
     const plan_job *j = z->job;
-    const double max = fmax(fmax(4 * plan_default_batch(j), plan_base_batch(j)),
-                            count_samples(z) / steps);
-    const double useful = floor(4 * max / plan_default_batch(j));
+    const double max =
+        fmax(fmax(SAFE_GROWTH * plan_default_batch(j), plan_base_batch(j)),
+             count_samples(z) / steps);
+    const double useful = floor(max / (MIN_BATCH_SHARE * plan_default_batch(j)));
 
     if (z->given_steps > 0 || global_batch(z) <= max) return;
     if (z->workers > useful) z->warnings.useful_workers = (uint64_t)useful;
@@ -180,14 +174,11 @@ static void add_epochs(sizes *z)
 
 /* ---- large batches ---- */
 
-/* The update and the exchange cost time per weight, which is negligible beside USES multiplications
- * with it.  A larger batch would only take more memory, of which a published model has none to spare. */
+/* A published model has no memory to spare for a batch above the base size. */
 static double max_local_batch(const plan_job *j)
 {
-    enum { USES = 8192, MAX_BATCH = 512, MAX_ACTIVATIONS = 1 << 25 };
-
-    const double useful = fmin(fmin(USES / j->facts->model.uses, MAX_BATCH),
-                               MAX_ACTIVATIONS / j->facts->model.activations);
+    const double useful = fmin(fmin(AMPLE_USES / j->facts->model.uses, MAX_LOCAL_BATCH),
+                               MAX_LOCAL_ACTIVATIONS / j->facts->model.activations);
 
     return fmax(plan_base_batch(j),
                 plan_has(j, "pretrained") || j->kind == RECIPE_CLASSIFIER ? 0 : useful);
@@ -205,15 +196,14 @@ static double round_batch(double batch)
  * the base batch, and any job stays well below the critical one. */
 static double one_rank_batch(const sizes *z, double critical)
 {
-    enum { USES = 512, EPOCH_STEPS = 200 };
-
     const plan_job *j = z->job;
 
     if (j->kind != RECIPE_GENERAL || plan_has(j, "tabular") || sparse_applies(j) ||
         !plan_is_new_command(j->settings))
         return 0;
-    return round_batch(fmin(fmin(USES / j->facts->model.uses, max_local_batch(j)),
-                            fmin(z->rows / EPOCH_STEPS, critical / 2)));
+    return round_batch(
+        fmin(fmin(ONE_RANK_USES / j->facts->model.uses, max_local_batch(j)),
+             fmin(z->rows / ONE_RANK_EPOCH_STEPS, critical / 2)));
 }
 
 static void set_large_batch(sizes *z)
@@ -225,8 +215,9 @@ static void set_large_batch(sizes *z)
     const double samples = saving * count_samples(z);
     const double critical = scaling_critical_batch(j, samples);
     const double limit = z->epochs.is_open ? scaling_max_batch(j, samples) : critical;
-    const double max = fmax(limit, 4 * plan_default_batch(j));
-    const double batches = count_batches(z), small = plan_default_batch(j) / 4;
+    const double max = fmax(limit, SAFE_GROWTH * plan_default_batch(j));
+    const double batches = count_batches(z),
+                 small = MIN_BATCH_SHARE * plan_default_batch(j);
     const double min = j->facts->model.needs_batches
                            ? RECIPE_SMALL_BATCH
                            : fmax(fmin(small / 2, floor(max / batches)), 1);
@@ -241,7 +232,8 @@ static void set_large_batch(sizes *z)
             "a smaller batch would spend its time on updating the weights");
     else
         set_batch(z);
-    const double useful = fmax(1.5 * critical, 4 * plan_default_batch(j));
+    const double useful =
+        fmax(MAX_USEFUL_GROWTH * critical, SAFE_GROWTH * plan_default_batch(j));
 
     if (z->workers * small > useful && (z->batch.is_open || global_batch(z) > useful))
         z->warnings.useful_workers = (uint64_t)(useful / small);
@@ -252,7 +244,7 @@ static void scale_epochs(sizes *z)
     const double epochs = z->epochs.value;
     const double factor =
         scaling_sample_factor(z->job, count_samples(z), global_batch(z));
-    const double scaled = fmin(rint(factor * epochs - 0.25), MAX_EPOCHS);
+    const double scaled = fmin(rint(factor * epochs - EPOCH_ROUNDING), MAX_EPOCHS);
 
     if (scaled > epochs)
         set(&z->epochs, scaled, "x %.2g for the larger global batch", scaled / epochs);
@@ -370,7 +362,7 @@ static void apply_fixed(sizes *z)
     }
     if (j->kind != RECIPE_GENERAL || plan_has(j, "proximal_layers"))
         set_epochs(z, global_batch(z));
-    if (j->settings->mode.limits_batch) limit_batch(z, MIN_STEPS);
+    if (j->settings->mode.limits_batch) limit_batch(z, MIN_RUN_STEPS);
 }
 
 static tally_status apply_rules(sizes *z)

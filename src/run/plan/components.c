@@ -10,7 +10,6 @@
 #include <stdlib.h>
 
 static const char adamw[] = "adamw";
-static const double min_sgd_rate = 0.01;
 
 /* ---- training with an optimizer ---- */
 
@@ -118,7 +117,7 @@ static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for
     if (!has_rules) return "the recipe has no rules for this optimizer";
     if (!s->request.is_command && (names_optimizer || gives_rate))
         return "the program sets the optimizer or its learning rate";
-    s->mode.depends_on_rate = gives_rate && s->resolved->rate >= min_sgd_rate;
+    s->mode.depends_on_rate = gives_rate && s->resolved->rate >= MIN_SGD_RATE;
     return s->mode.depends_on_rate && rate_is_for_sgd
                ? "this --lr is high enough to be meant for SGD"
                : NULL;

@@ -217,12 +217,10 @@ double plan_default_batch(const plan_job *j)
 
 double plan_base_batch(const plan_job *j)
 {
-    enum { EPOCH_STEPS = 1000, MAX_TABLE_BATCH = 1024 };
-
     double batch = plan_default_batch(j);
 
-    while (plan_is_tabular(j) && batch < MAX_TABLE_BATCH &&
-           j->facts->rows > batch * EPOCH_STEPS)
+    while (plan_is_tabular(j) && batch < TABLE_MAX_BATCH &&
+           j->facts->rows > batch * TABLE_EPOCH_STEPS)
         batch *= 2;
     return batch;
 }

@@ -16,9 +16,6 @@ typedef enum recipe_kind {
     RECIPE_LANGUAGE_MODEL /* a published one */
 } recipe_kind;
 
-/* A run needs MIN_STEPS at all, and NEEDED_STEPS to end well. */
-enum { MIN_STEPS = 100, NEEDED_STEPS = 500 };
-
 typedef struct plan_job {
     recipe recipe; /* first: its functions get this address */
     settings *settings;

@@ -8,8 +8,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum { BASE_BATCH = 32 };
-
 /* Adam's rate follows the square root of the batch size (Malladi et al., arXiv:2205.10287). */
 static double growth_factor(const plan_job *j, double max)
 {
@@ -48,7 +46,7 @@ static double max_table_decay(const plan_job *j)
     const ridge_facts ridge = j->facts->ridge;
 
     return goes_by_layers(j) && ridge.penalty > 0
-               ? fmin(64 * ridge.penalty, 12 * ridge.noise)
+               ? fmin(DECAY_PER_PENALTY * ridge.penalty, DECAY_PER_NOISE * ridge.noise)
                : (double)INFINITY;
 }
 
@@ -60,15 +58,13 @@ static double max_table_decay(const plan_job *j)
  * class falls with their number. */
 static void set_table_decay(plan_job *j)
 {
-    enum { FULL_WIDTH = 128 };
-
-    static const double gradient_size = 0.005;
     recipe *r = &j->recipe;
     const plan_facts *f = j->facts;
-    const double by_size = fmin(400 * sqrt(count_inputs(j)) / f->rows, 5);
+    const double by_size =
+        fmin(TABLE_DECAY * sqrt(count_inputs(j)) / f->rows, TABLE_MAX_DECAY);
     const double full = fmin(by_size, max_table_decay(j));
     const double decay =
-        goes_by_layers(j) ? full * fmin(f->model.width / FULL_WIDTH, 1) : full;
+        goes_by_layers(j) ? full * fmin(f->model.width / TABLE_FULL_WIDTH, 1) : full;
     const bool couples =
         goes_by_layers(j) && plan_is_new_command(j->settings) &&
         tally_options_find(plan_choice(j, "rule")->member, "coupled_decay");
@@ -77,17 +73,17 @@ static void set_table_decay(plan_job *j)
     recipe_set(r, "rule.decay",
                !couples         ? decay
                : f->classes > 1 ? decay / 2
-                                : decay / 10,
+                                : decay * TARGET_DECAY_SHARE,
                "weight decay %s%s%s",
                full < by_size ? "as low as a ridge regression needs it"
-                              : "400 sqrt(columns) / rows",
+                              : "in proportion to sqrt(columns) / rows",
                decay < full ? ", less for a narrow model" : "",
                couples ? ", in part as an L2 penalty" : "");
-    recipe_set(r, "rule.l2", decay * gradient_size,
+    recipe_set(r, "rule.l2", decay * TABLE_GRADIENT_SIZE,
                "an L2 penalty in place of the weight decay %.2g", decay);
     if (couples)
         recipe_set(r, "rule.coupled_decay",
-                   decay * gradient_size * 2 / fmax(f->classes, 2),
+                   decay * TABLE_GRADIENT_SIZE * 2 / fmax(f->classes, 2),
                    "the L2 penalty acts most on rare categories");
 }
 
@@ -97,15 +93,18 @@ static void set_table_rate(plan_job *j)
 {
     const double root = sqrt(count_inputs(j));
 
-    recipe_set_rate(&j->recipe, (is_linear(j) ? 0.1 : 0.01) * fmin(1, 10 / root),
+    recipe_set_rate(&j->recipe,
+                    (is_linear(j) ? TABLE_LINEAR_RATE : TABLE_RATE) *
+                        fmin(1, TABLE_WIDE_RATE / root),
                     "for a table of %.0f columns", count_inputs(j));
     if (goes_by_layers(j) && !is_linear(j) && j->facts->ridge.penalty > 0 &&
         j->facts->ridge.penalty < RECIPE_LOW_PENALTY)
-        recipe_scale_rate(&j->recipe, recipe_clamp(2 / root, 0.2, 1),
+        recipe_scale_rate(&j->recipe, recipe_clamp(2 / root, TABLE_CORRELATED_SHARE, 1),
                           "correlated columns");
     set_table_decay(j);
     if (scaling_applies(j))
-        recipe_scale_rate(&j->recipe, growth_factor(j, 3), "the larger global batch");
+        recipe_scale_rate(&j->recipe, growth_factor(j, TABLE_MAX_FACTOR),
+                          "the larger global batch");
 }
 
 /* Attention is unstable above a rate that falls with the width.  That rate is lower after a warm-up
@@ -114,30 +113,36 @@ static double max_attention_rate(const plan_job *j)
 {
     const double steps = j->recipe.steps, rate = 1 / j->facts->model.fan_in;
 
-    if (!is_annealed(j)) return 0.2 * rate;
-    if (!scaling_applies(j)) return recipe_clamp(steps / 800, 0.2, 1) * rate;
-    return recipe_clamp(steps * fmax(scaling_growth(j), 1) / 800, 0.2, 1) * rate *
-           growth_factor(j, recipe_clamp(steps / 200, 1, 2));
+    if (!is_annealed(j)) return TRANSFORMER_MIN_RATE_SHARE * rate;
+    if (!scaling_applies(j))
+        return recipe_clamp(steps / TRANSFORMER_FULL_RATE_STEPS,
+                            TRANSFORMER_MIN_RATE_SHARE, 1) *
+               rate;
+    return recipe_clamp(steps * fmax(scaling_growth(j), 1) /
+                            TRANSFORMER_FULL_RATE_STEPS,
+                        TRANSFORMER_MIN_RATE_SHARE, 1) *
+           rate *
+           growth_factor(j, recipe_clamp(steps / TRANSFORMER_GROWTH_STEPS, 1, 2));
 }
 
-/* An orthogonal update has the same spectral norm in a layer of any size.  Convolutions generalize as
- * with AdamW only at a higher rate and with weight decay. */
 static void set_muon_rate(plan_job *j)
 {
     recipe *r = &j->recipe;
     const model_facts model = j->facts->model;
-    const double scale = model.has_convolutions ? 1.2 : 0.55;
-    const double max = model.is_transformer     ? 0.025
-                       : model.has_convolutions ? 0.1
-                                                : 0.06;
-    const double steps = is_annealed(j) ? r->steps : 10000;
+    const double scale = model.has_convolutions ? MUON_CONVOLUTION_RATE : MUON_RATE;
+    const double max = model.is_transformer     ? MUON_MAX_GPT
+                       : model.has_convolutions ? MUON_MAX_CNN
+                                                : MUON_MAX;
+    const double steps = is_annealed(j) ? r->steps : ASSUMED_STEPS;
 
     recipe_set_rate(r, fmin(scale / sqrt(steps), max),
                     "%g / sqrt(%.0f steps), at most %.2g", scale, steps, max);
-    recipe_set(r, "rule.adamw_ratio", fmin(2.75 / sqrt(model.width), 0.275) / scale,
+    recipe_set(r, "rule.adamw_ratio",
+               fmin(MUON_ADAMW_RATE / sqrt(model.width), MUON_ADAMW_MAX) / scale,
                "the rate of the other tensors falls with the width");
     if (model.has_convolutions)
-        recipe_set(r, "rule.decay", 0.05, "weight decay for convolutions");
+        recipe_set(r, "rule.decay", MUON_CONVOLUTION_DECAY,
+                   "weight decay for convolutions");
 }
 
 /* A transformer's rate is limited by its stability instead. */
@@ -146,17 +151,18 @@ static bool is_rate_held(const plan_job *j)
     return scaling_is_step_limited(j) && !j->facts->model.is_transformer;
 }
 
-/* Steps of that size in random directions move a weight by 5 times its initial scale.  A late decay
- * doubles the sum of their squares, which dense layers do not tolerate.  A convolution's gradient is
- * a mean over many positions, and has so little noise that few steps must be longer. */
 static void set_network_rate(plan_job *j)
 {
     const model_facts model = j->facts->model;
-    const double scale = !is_rate_held(j) ? 5 : model.has_convolutions ? 7 : 3.5;
+    const double scale = !is_rate_held(j)         ? NETWORK_RATE
+                         : model.has_convolutions ? HELD_CONVOLUTION_RATE
+                                                  : HELD_DENSE_RATE;
     const double steps =
-        recipe_clamp(is_annealed(j) ? j->recipe.steps : 10000,
-                     is_rate_held(j) ? MIN_STEPS : NEEDED_STEPS, 50000);
-    const double max = model.is_transformer ? fmin(max_attention_rate(j), 0.02) : 0.02;
+        recipe_clamp(is_annealed(j) ? j->recipe.steps : ASSUMED_STEPS,
+                     is_rate_held(j) ? MIN_RUN_STEPS : NEEDED_STEPS, MAX_RATE_STEPS);
+    const double max = model.is_transformer
+                           ? fmin(max_attention_rate(j), MAX_NETWORK_RATE)
+                           : MAX_NETWORK_RATE;
 
     recipe_set_rate(&j->recipe, fmin(scale / sqrt(model.fan_in * steps), max),
                     "%g / sqrt(fan-in %.0f x %.0f steps), at most %.2g", scale,
@@ -173,21 +179,25 @@ static void set_tuning_rate(plan_job *j)
     const double width = j->facts->model.width;
 
     if (plan_has(j, "text_encoder") && !plan_has(j, "adapter"))
-        recipe_scale_rate(&j->recipe, recipe_clamp(768 / width, 0.5, 4), "its width");
+        recipe_scale_rate(
+            &j->recipe,
+            recipe_clamp(ENCODER_WIDTH / width, ENCODER_MIN_FACTOR, ENCODER_MAX_FACTOR),
+            "its width");
 }
 
 /* A new head starts from random weights, and needs the rate of training from scratch, also if the
  * other layers get a given one.  base: their derived rate on one rank. */
 static void set_head_rate(plan_job *j, double base)
 {
-    const double head = sqrt(
-        j->facts->classes / (j->facts->model.width * fmax(j->recipe.steps, MIN_STEPS)));
+    const double head =
+        sqrt(j->facts->classes /
+             (j->facts->model.width * fmax(j->recipe.steps, MIN_RUN_STEPS)));
     const double change = plan_is_given(j->settings, "rate")
                               ? j->settings->resolved->rate / j->recipe.rate
                               : 1;
 
     recipe_set(&j->recipe, "rule.output_ratio",
-               recipe_clamp(head / (base * change), 1, 400),
+               recipe_clamp(head / (base * change), 1, MAX_HEAD_RATIO),
                "the new head has the learning rate sqrt(classes / (fan-in x steps))");
 }
 
@@ -199,16 +209,17 @@ static double tuning_factor(const plan_job *j)
 {
     const bool is_language_model = j->kind == RECIPE_LANGUAGE_MODEL;
     const bool keeps_sum = is_language_model && scaling_applies(j);
-    const double safe = keeps_sum ? 4 : 2;
+    const double safe = keeps_sum ? LM_SAFE_FACTOR : 2;
     const double by_steps =
-        safe * j->recipe.steps / (is_language_model ? MIN_STEPS : NEEDED_STEPS);
-    const double stable_rate =
-        0.25 / j->facts->model.fan_in / (plan_has(j, "sign_updates") ? 3 : 1);
+        safe * j->recipe.steps / (is_language_model ? MIN_RUN_STEPS : NEEDED_STEPS);
+    const double stable_rate = TUNING_STABLE_RATE / j->facts->model.fan_in /
+                               (plan_has(j, "sign_updates") ? TUNING_SIGN_RATIO : 1);
     const double max =
         plan_has(j, "pair_loss") ? 0 : fmin(by_steps, stable_rate / j->recipe.rate);
 
-    return recipe_clamp(tally_math_pow(scaling_growth(j), keeps_sum ? 0.75 : 0.5), 1,
-                        fmax(safe, max));
+    return recipe_clamp(
+        tally_math_pow(scaling_growth(j), keeps_sum ? LM_RATE_EXPONENT : 0.5), 1,
+        fmax(safe, max));
 }
 
 static double long_run_weight(const plan_job *j)
@@ -239,27 +250,29 @@ static void adapt_to_few_steps(plan_job *j)
     recipe *r = &j->recipe;
 
     if (long_run_weight(j) < 1) {
-        recipe_set(r, "rule.beta", by_length(j, 0.8, r->get(r, "rule.beta")), reason);
+        recipe_set(r, "rule.beta", by_length(j, SHORT_BETA1, r->get(r, "rule.beta")),
+                   reason);
         if (!plan_has(j, "sign_updates"))
-            recipe_set(r, "rule.beta1", by_length(j, 0.8, r->get(r, "rule.beta1")),
-                       reason);
+            recipe_set(r, "rule.beta1",
+                       by_length(j, SHORT_BETA1, r->get(r, "rule.beta1")), reason);
     }
-    if (!plan_has(j, "sign_updates")) recipe_set(r, "rule.beta2", 0.95, reason);
-    recipe_set(r, "schedule.hold", 0.6, "a late decay for few steps");
+    if (!plan_has(j, "sign_updates")) recipe_set(r, "rule.beta2", SHORT_BETA2, reason);
+    recipe_set(r, "schedule.hold", HOLD_SHARE, "a late decay for few steps");
     if (!plan_has(j, "orthogonal_updates"))
         clip_transformer(j, "a high rate for few steps");
 }
 
 /* llm.c and nanoGPT pretrain with a weight decay of 0.1, beta2 = 0.95 and clipping.  The last two limit
- * the loss spikes of a transformer.  A derived beta2 has two digits, and so is at most 0.99. */
+ * the loss spikes of a transformer. */
 static void adapt_to_long_run(plan_job *j)
 {
     static const char reason[] = "for a long run";
     recipe *r = &j->recipe;
 
-    recipe_set(r, "rule.decay", by_length(j, r->get(r, "rule.decay"), 0.1), reason);
-    if (j->facts->model.is_transformer && r->get(r, "rule.beta2") > 0.99)
-        recipe_set(r, "rule.beta2", by_length(j, 0.99, 0.95), reason);
+    recipe_set(r, "rule.decay", by_length(j, r->get(r, "rule.decay"), LONG_RUN_DECAY),
+               reason);
+    if (j->facts->model.is_transformer && r->get(r, "rule.beta2") > MAX_BETA)
+        recipe_set(r, "rule.beta2", by_length(j, MAX_BETA, SHORT_BETA2), reason);
     clip_transformer(j, reason);
     if (plan_pretrains_on_images(j) && !plan_has(j, "task") &&
         !plan_has(j, "estimator"))
@@ -277,7 +290,7 @@ static void derive_rate(plan_job *j)
         j->recipe.choose(&j->recipe, "rule.signs", "true",
                          "orthogonalizing before the vote learns more than after it");
     if (scaling_is_step_limited(j) ||
-        (plan_has(j, "orthogonal_updates") && j->recipe.steps < 4 * NEEDED_STEPS))
+        (plan_has(j, "orthogonal_updates") && j->recipe.steps < AMPLE_STEPS))
         adapt_to_few_steps(j);
     if (tunes) {
         set_tuning_rate(j);
@@ -288,14 +301,15 @@ static void derive_rate(plan_job *j)
     } else if (sparse_applies(j)) {
         sparse_set_rate(j);
         if (scaling_applies(j))
-            recipe_scale_rate(&j->recipe, growth_factor(j, 3),
+            recipe_scale_rate(&j->recipe, growth_factor(j, TABLE_MAX_FACTOR),
                               "the larger global batch");
     } else if (j->kind == RECIPE_TABLE || (plan_has(j, "tabular") && is_linear(j))) {
         set_table_rate(j);
     } else {
         set_network_rate(j);
         if (j->settings->resolved->start)
-            recipe_scale_rate(&j->recipe, 0.2, "trained initial weights");
+            recipe_scale_rate(&j->recipe, TRAINED_RATE_SHARE,
+                              "trained initial weights");
     }
     if (long_run_weight(j) > 0) adapt_to_long_run(j);
     if (!tunes && !plan_has(j, "orthogonal_updates") &&
@@ -319,26 +333,25 @@ static void limit_momentum_rate(plan_job *j)
         j->kind == RECIPE_GENERAL)
         recipe_scale_rate(
             &j->recipe,
-            recipe_clamp(4 * fmax(batch, BASE_BATCH) / j->facts->features, 0.1, 1),
+            recipe_clamp(SGD_FEATURES_PER_SAMPLE * fmax(batch, SGD_BASE_BATCH) /
+                             j->facts->features,
+                         SGD_MIN_RATE_SHARE, 1),
             "momentum on many input features");
 }
 
 /* Without annealing, only a long run warms up.  An orthogonal update is bounded from the first step. */
 static void set_warmup(plan_job *j)
 {
-    enum { MAX_WARMUP = 1000 };
-
     const bool is_bounded = plan_has(j, "orthogonal_updates") && scaling_applies(j);
     const double implied = strtod(plan_choice(j, "warmup")->value, NULL);
     const double usual = implied > 0 || !is_annealed(j) ? implied : MAX_WARMUP;
-    const double max = rint(by_length(j, usual, MAX_WARMUP)),
-                 percent = implied > 0  ? 10
-                           : is_bounded ? by_length(j, 5, 20)
-                                        : 20;
+    const double max = rint(by_length(j, usual, MAX_WARMUP));
+    const double share = implied > 0  ? TUNING_WARMUP_SHARE
+                         : is_bounded ? by_length(j, MUON_WARMUP_SHARE, WARMUP_SHARE)
+                                      : WARMUP_SHARE;
 
-    recipe_set_count(&j->recipe, "warmup",
-                     fmin(floor(j->recipe.steps * percent / 100), max),
-                     "%.0f %% of the steps, at most %.0f", percent, max);
+    recipe_set_count(&j->recipe, "warmup", fmin(floor(j->recipe.steps * share), max),
+                     "%.0f %% of the steps, at most %.0f", 100 * share, max);
 }
 
 /* At a low rate a short run of a new transformer ends far from converged, and warm-up and cosine would
@@ -351,7 +364,7 @@ static bool needs_full_rate(const plan_job *j)
            !s->resolved->start && plan_is_new_command(s) &&
            s->resolved->recipe == RECIPE_AUTO && plan_is_given(s, "rate") &&
            !(long_run_weight(j) > 0) && !plan_choice(j, "schedule")->given &&
-           s->resolved->rate < j->recipe.rate / 3;
+           s->resolved->rate < j->recipe.rate / VERY_LOW_RATE_RATIO;
 }
 
 void plan_choose_rate(plan_job *j)

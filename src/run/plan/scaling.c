@@ -16,10 +16,6 @@
 
 enum { MAX_SAMPLE_FACTOR = 2 };
 
-/* A long run has so many tokens or images, or a transformer so many steps at one rank's batch size.  A
- * short run has at most a tenth of them. */
-enum { LONG_RUN_TOKENS = 200000000, LONG_RUN_STEPS = 200000 };
-
 /* A server that averages pushes, or predicts the weights, makes about the progress of a synchronous
  * step with the same samples. */
 static bool averages_each_step(const plan_job *j)
@@ -54,35 +50,33 @@ bool scaling_suits_muon(const plan_job *j)
     return averages_each_step(j) && !plan_has(j, "signs_only") && has_muon_rules(j);
 }
 
-/* The fewest steps that do the work of so many smaller ones.  Attention takes long to form.  A short
- * fine-tune needs the sum of its steps, of which a safe rate keeps no more than six in one. */
+/* The fewest steps that do the work of so many smaller ones. */
 static double min_steps(const plan_job *j, double steps)
 {
     if (j->kind == RECIPE_LANGUAGE_MODEL && plan_has(j, "pretrained_weights"))
-        return fmax(3 * sqrt(steps), fmin(steps / 6, NEEDED_STEPS));
+        return fmax(LM_CRITICAL_STEPS * sqrt(steps),
+                    fmin(steps / LM_SHORT_GROWTH, NEEDED_STEPS));
     const bool learns_attention =
         j->facts->model.is_transformer && !plan_has(j, "pretrained_weights");
 
-    return learns_attention ? fmax(13 * sqrt(steps), 4 * MIN_STEPS)
-                            : fmax(7 * sqrt(steps), MIN_STEPS);
+    return learns_attention
+               ? fmax(TRANSFORMER_CRITICAL_STEPS * sqrt(steps), TRANSFORMER_MIN_STEPS)
+               : fmax(CRITICAL_STEPS * sqrt(steps), MIN_RUN_STEPS);
 }
 
-/* A batch that is much of the data set has too little noise to generalize. */
 double scaling_critical_batch(const plan_job *j, double samples)
 {
-    enum { MIN_EPOCH_STEPS = 10 };
-
     const double base = plan_base_batch(j);
 
     return fmax(base, fmin(samples / min_steps(j, samples / base),
                            j->facts->rows / MIN_EPOCH_STEPS));
 }
 
-/* A language model would memorize its examples in more epochs, so only rounding may add to its batch. */
 double scaling_max_batch(const plan_job *j, double samples)
 {
-    return scaling_critical_batch(j, samples) *
-           (j->kind == RECIPE_LANGUAGE_MODEL ? 1.125 : 2 * MAX_SAMPLE_FACTOR - 1);
+    return scaling_critical_batch(j, samples) * (j->kind == RECIPE_LANGUAGE_MODEL
+                                                     ? LM_BATCH_ROUNDING
+                                                     : 2 * MAX_SAMPLE_FACTOR - 1);
 }
 
 /* Muon gains less on a transformer with many tokens per weight, whose size limits its loss.  A run of
@@ -90,19 +84,20 @@ double scaling_max_batch(const plan_job *j, double samples)
  * the measurements. */
 double scaling_optimizer_factor(const plan_job *j, double samples)
 {
-    enum { MIN_MUON_STEPS = 350 };
-
     const model_facts *model = &j->facts->model;
 
     if (!plan_has(j, "orthogonal_updates") || model->matrices < 2 ||
         j->kind == RECIPE_LANGUAGE_MODEL)
         return 1;
-    const double max = model->is_transformer ? 0.8 : 0.7;
+    const double max =
+        model->is_transformer ? MUON_TRANSFORMER_MAX_SHARE : MUON_MAX_SHARE;
     const double tokens_per_weight = samples * j->facts->tokens / model->weights;
-    const double by_model =
-        model->is_transformer ? fmax(0.05 * sqrt(tokens_per_weight), 0.3) : 0.4;
+    const double by_model = model->is_transformer
+                                ? fmax(MUON_TRANSFORMER_SHARE * sqrt(tokens_per_weight),
+                                       MUON_TRANSFORMER_MIN_SHARE)
+                                : MUON_SHARE;
     const double factor =
-        fmin(fmax(by_model, MIN_MUON_STEPS * plan_base_batch(j) / samples), max);
+        fmin(fmax(by_model, MUON_MIN_STEPS * plan_base_batch(j) / samples), max);
 
     return factor + scaling_long_run_weight(j, samples) * (max - factor);
 }
@@ -125,8 +120,8 @@ bool scaling_is_step_limited(const plan_job *j)
 {
     const double growth = scaling_growth(j), steps = j->recipe.steps;
 
-    return scaling_applies(j) && growth >= 1.5 &&
-           steps < 4 * min_steps(j, steps * growth);
+    return scaling_applies(j) && growth >= FEW_STEPS_GROWTH &&
+           steps < FEW_STEPS_MARGIN * min_steps(j, steps * growth);
 }
 
 /* ---- long runs ---- */
@@ -136,8 +131,6 @@ bool scaling_is_step_limited(const plan_job *j)
  * the number of images, so that a job on a small folder stays short. */
 double scaling_budget_epochs(const plan_job *j, double usual)
 {
-    enum { IMAGENET_EPOCHS = 90, FEW_IMAGES = 10000, MANY_IMAGES = 100000 };
-
     const double budget = TOKENS_PER_WEIGHT * j->facts->model.weights;
     const double epoch = j->facts->rows * j->facts->tokens;
 
@@ -163,5 +156,5 @@ double scaling_long_run_weight(const plan_job *j, double samples)
     const double length =
         fmax(samples * j->facts->tokens / LONG_RUN_TOKENS, steps / LONG_RUN_STEPS);
 
-    return recipe_clamp((10 * length - 1) / 9, 0, 1);
+    return recipe_clamp((TRANSITION_RATIO * length - 1) / (TRANSITION_RATIO - 1), 0, 1);
 }

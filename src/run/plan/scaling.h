@@ -6,9 +6,6 @@
 
 #include "run/plan/job.h"
 
-/* The compute-optimal length of pretraining (Hoffmann et al., arXiv:2203.15556). */
-enum { TOKENS_PER_WEIGHT = 20 };
-
 /* Whether these rules hold for the job.  Local steps, sparse updates and uncorrected staleness need
  * many steps instead, and so does a learning rate that cannot follow the batch size. */
 bool scaling_applies(const plan_job *j);

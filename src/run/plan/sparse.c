@@ -5,14 +5,13 @@
 #include "base/option.h"
 
 #include <math.h>
+#include <stdio.h>
 
 /* ---- the model ---- */
 
 /* Initial weights and a whole spec, as a run stores it, describe a model that exists. */
 static bool gets_table(const plan_job *j)
 {
-    enum { MIN_FEATURES = 1000, MIN_FEATURES_PER_ENTRY = 10 };
-
     static const char *const need_dense_layers[] = {"task", "pipeline", "adapter",
                                                     "freeze"};
     const tally_config *o = j->settings->resolved;
@@ -27,14 +26,13 @@ static bool gets_table(const plan_job *j)
     return plan_choice(j, "task")->read &&
            j->recipe.is_open(&j->recipe, "model.sparse") &&
            !j->recipe.given(&j->recipe, "model.init").at &&
-           f->features >= fmax(MIN_FEATURES, MIN_FEATURES_PER_ENTRY * f->entries);
+           f->features >=
+               fmax(SPARSE_MIN_FEATURES, SPARSE_FEATURES_PER_ENTRY * f->entries);
 }
 
 /* NULL if they are given, or the model has none.  Rows fewer than features are linearly separable. */
-static const char *hidden_widths(const plan_job *j)
+static const char *hidden_widths(const plan_job *j, char text[TALLY_NAME_MOST])
 {
-    enum { MAX_WEIGHTS = 1 << 23, MIN_WIDTH = 16 };
-
     const plan_facts *f = j->facts;
     const tally_choice *model = plan_choice(j, "model");
     bool is_default = !plan_is_given(j->settings, "model");
@@ -43,18 +41,22 @@ static const char *hidden_widths(const plan_job *j)
     for (const tally_option *o = model->member->options; o->name; o++)
         is_default &=
             !o->initial || !tally_settings_key(j->settings, model, o->name).at;
-    if (is_default && f->rows < f->features && f->classes <= MIN_WIDTH &&
+    if (is_default && f->rows < f->features && f->classes <= SPARSE_MIN_WIDTH &&
         !plan_has(j, "csv_columns"))
         return "none";
-    return 64 * f->features <= MAX_WEIGHTS   ? "64x64"
-           : 32 * f->features <= MAX_WEIGHTS ? "32x64"
-                                             : "16x64";
+    double width = SPARSE_MAX_WIDTH;
+
+    while (width > SPARSE_MIN_WIDTH && width * f->features > SPARSE_MAX_WEIGHTS)
+        width /= 2;
+    snprintf(text, TALLY_NAME_MOST, "%.0fx%.0f", width, SPARSE_MAX_WIDTH);
+    return text;
 }
 
 static tally_status print_model(const plan_job *j, const tally_about *model, void *keys,
                                 char *text)
 {
-    const char *hidden = hidden_widths(j);
+    char widths[TALLY_NAME_MOST];
+    const char *hidden = hidden_widths(j, widths);
 
     if (hidden) TALLY_TRY(tally_options_set("recipe", model, keys, "hidden", hidden));
     TALLY_TRY(tally_options_set("recipe", model, keys, "sparse", "true"));
@@ -80,7 +82,8 @@ void sparse_choose_model(plan_job *j)
     recipe *r = &j->recipe;
 
     if (gets_table(j)) {
-        const char *hidden = hidden_widths(j);
+        char widths[TALLY_NAME_MOST];
+        const char *hidden = hidden_widths(j, widths);
 
         r->choose(r, "model.sparse", "true", "an embedding bag for sparse features");
         if (hidden)
@@ -102,9 +105,10 @@ bool sparse_applies(const plan_job *j)
 double sparse_epochs(const plan_job *j, double batch)
 {
     const plan_facts *f = j->facts;
-    const double steps = NEEDED_STEPS * (f->rows > 10 * f->features ? 2 : 1);
+    const double steps =
+        NEEDED_STEPS * (f->rows > SPARSE_AMPLE_ROWS * f->features ? 2 : 1);
 
-    return recipe_clamp(ceil(steps * batch / f->rows), 1, 10);
+    return recipe_clamp(ceil(steps * batch / f->rows), 1, SPARSE_MAX_EPOCHS);
 }
 
 /* Adam moves every touched row by the learning rate, and a sample sums its rows. */
@@ -112,16 +116,17 @@ void sparse_set_rate(plan_job *j)
 {
     const plan_facts *f = j->facts;
     const double entries = f->entries > 0 ? fmax(f->entries, 1) : f->features;
-    const double scale = f->model.matrices < 2 ? 0.05 : 0.03;
+    const double scale = f->model.matrices < 2 ? SPARSE_LINEAR_RATE : SPARSE_RATE;
 
     recipe_set_rate(&j->recipe, scale / sqrt(entries),
                     "%g / sqrt(%.0f nonzero features in a row)", scale, entries);
-    recipe_set(&j->recipe, "rule.epsilon", 0.016 / plan_base_batch(j),
+    recipe_set(&j->recipe, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(j),
                "a large epsilon shortens the steps of rare features");
     if (f->model.matrices >= 2 && plan_is_new_command(j->settings))
         recipe_set(
             &j->recipe, "rule.decay",
-            fmin(4000 * sqrt(entries) / f->rows, 0.5) *
-                (f->classes > 1 ? 2 / f->classes : 0.05),
-            "weight decay 4000 sqrt(nonzero features) / rows for two classes, else less");
+            fmin(SPARSE_DECAY * sqrt(entries) / f->rows, SPARSE_MAX_DECAY) *
+                (f->classes > 1 ? 2 / f->classes : SPARSE_TARGET_SHARE),
+            "weight decay %g sqrt(nonzero features) / rows for two classes, else less",
+            SPARSE_DECAY);
 }

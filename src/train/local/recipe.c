@@ -24,16 +24,14 @@ void rounds_choose_last(recipe *r)
  * own, the user or --strategy auto has decided what the link can carry. */
 void rounds_adapt(recipe *r, double preset)
 {
-    enum { MIN_ROUND_STEPS = 15, FEW_ROUNDS = 30 };
-
     const double steps = r->steps;
-    const double every = fmax(floor(steps / FEW_ROUNDS), MIN_ROUND_STEPS);
+    const double every = fmax(floor(steps / NEEDED_ROUNDS), MIN_ROUND_STEPS);
 
     if (every < r->get(r, "mix.every"))
         recipe_set_count(r, "mix.every", every, "shorter rounds for %.0f steps", steps);
     const double rounds = ceil(steps / r->get(r, "mix.every"));
-    const double momentum = fmax(1 - 100 / rounds, 0.5),
-                 density = fmin(8 / rounds, 0.05);
+    const double momentum = fmax(1 - OUTER_ROUNDS / rounds, MIN_OUTER_MOMENTUM),
+                 density = fmin(SENDS_PER_WEIGHT / rounds, MAX_ROUND_DENSITY);
 
     if (momentum < r->get(r, "outer.beta"))
         recipe_set(r, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
@@ -43,7 +41,7 @@ void rounds_adapt(recipe *r, double preset)
                           "small local batches");
     if (density > r->get(r, "codec.k"))
         recipe_set(r, "codec.k", density, "a higher density for %.0f rounds", rounds);
-    if (rounds >= FEW_ROUNDS ||
+    if (rounds >= NEEDED_ROUNDS ||
         !(r->is_open(r, "mix.residual") || r->get(r, "mix.residual") >= 1))
         return;
     recipe_set(r, "mix.residual", 1, "unsent updates stay for %.0f rounds", rounds);

@@ -49,24 +49,26 @@ static void adapt_to_lookahead(recipe *r)
                       (uint64_t)r->get(r, "consistency.pushes"), (uint64_t)batches);
 
     if (updates <= 1) return;
-    recipe_scale_rate(
-        r, tally_math_pow(updates, r->has(r, "pretrained_weights") ? -0.5 : -0.75),
-        "several stale updates per step");
+    recipe_scale_rate(r,
+                      tally_math_pow(updates, r->has(r, "pretrained_weights")
+                                                  ? -0.5
+                                                  : -LOOKAHEAD_EXPONENT),
+                      "several stale updates per step");
     if (r->has(r, "sign_updates")) { /* The workers have Signum's momentum. */
         recipe_set(r, "consistency.lead", 0, "a sign predicts the next steps poorly");
         return;
     }
-    recipe_set_momentum(r, fmin(1 - 0.1 / updates, 0.99),
+    recipe_set_momentum(r, fmin(1 - LOOKAHEAD_MOMENTUM_DECAY / updates, MAX_BETA),
                         "more momentum for several updates per step");
-    recipe_set(r, "rule.beta2", 0.95,
+    recipe_set(r, "rule.beta2", SHORT_BETA2,
                "a short second moment, since gradients are stale");
 }
 
 /* Each reply replaces a worker's weights, which outdates its moments. */
 static void adapt_to_delayed_rounds(recipe *r)
 {
-    recipe_set_momentum(r, 0.8, "less momentum for asynchronous rounds");
-    shorten_second_moment(r, 0.95);
+    recipe_set_momentum(r, SHORT_BETA1, "less momentum for asynchronous rounds");
+    shorten_second_moment(r, SHORT_BETA2);
 }
 
 /* The momentum moves from the workers to the server, where it averages over all of them.  It lengthens
@@ -75,13 +77,15 @@ static void adapt_to_predicted_rounds(recipe *r)
 {
     const double rounds = r->steps / r->get(r, "consistency.every");
 
-    recipe_set(r, "consistency.momentum", recipe_clamp(1 - 20 / rounds, 0, 0.8),
+    recipe_set(r, "consistency.momentum",
+               recipe_clamp(1 - PREDICTED_ROUNDS / rounds, 0, PREDICTED_MAX_MOMENTUM),
                "for %.0f rounds", rounds);
     recipe_scale_rate(r, 1 - r->get(r, "consistency.momentum"),
                       "the server's momentum");
     recipe_set_momentum(r, 0, "the server has the momentum");
-    shorten_second_moment(r, 0.99);
-    recipe_set(r, "schedule.hold", 0.6, "a late decay, since the server averages");
+    shorten_second_moment(r, PREDICTED_BETA2);
+    recipe_set(r, "schedule.hold", HOLD_SHARE,
+               "a late decay, since the server averages");
 }
 
 /* The update of a row server or of a buffered one has the batch size of a synchronous step, and is
@@ -99,7 +103,8 @@ void server_adapt_optimizer(recipe *r)
     else if (r->has(r, "asynchronous_rounds"))
         adapt_to_delayed_rounds(r);
     else if (r->has(r, "buffered_pushes"))
-        recipe_scale_rate(r, 0.4, "stale gradients");
+        recipe_scale_rate(r, BUFFERED_RATE_SHARE, "stale gradients");
     else if (r->has(r, "sharded_table"))
-        recipe_set_momentum(r, 0.5, "less momentum, since gradients are stale");
+        recipe_set_momentum(r, ROW_SERVER_BETA1,
+                            "less momentum, since gradients are stale");
 }

@@ -7,13 +7,12 @@
 #include <math.h>
 #include <stdio.h>
 
-/* A sign moves a weight by the whole learning rate, and Adam by about a third of it; by
- * less in a long run, whose gradients become small. */
 void synchronous_adapt_to_signs(recipe *r, double growth)
 {
     const double factor = r->has(r, "annealing")
-                              ? recipe_clamp(10 / sqrt(r->steps * growth), 0.1, 0.3)
-                              : 0.3;
+                              ? recipe_clamp(SIGN_SHARE_SCALE / sqrt(r->steps * growth),
+                                             SIGN_MIN_SHARE, SIGN_SHARE)
+                              : SIGN_SHARE;
 
     recipe_scale_rate(r, factor, "sign updates");
     if (r->get(r, "rule.decay") > 0)
@@ -45,20 +44,20 @@ bool synchronous_codes_replies(const recipe *r)
     return sends_gradients(r) && averages_halves(r) && !r->has(r, "exchange.form");
 }
 
-/* All buckets but the last travel during the backward pass, and each message costs CPU time.  A
- * compressed bucket is a message to every rank, unless its matrices have owners. */
+/* A compressed bucket is a message to every rank, unless its matrices have owners. */
 static void set_bucket(recipe *r)
 {
-    enum { BUCKETS = 8, MIN_KIB = 64, MIN_KIB_PER_RANK = 24 };
-
-    const double min = fmax(MIN_KIB, averages_halves(r) && !r->has(r, "matrix_owners")
-                                         ? MIN_KIB_PER_RANK * r->workers
-                                         : 0);
-    const double kib = fmax(r->weights * sizeof(tally_real) / 1024 / BUCKETS, min);
+    const double min =
+        fmax(MIN_BUCKET_KIB, averages_halves(r) && !r->has(r, "matrix_owners")
+                                 ? MIN_BUCKET_KIB_PER_RANK * r->workers
+                                 : 0);
+    const double kib =
+        fmax(r->weights * sizeof(tally_real) / 1024 / MODEL_BUCKETS, min);
 
     if (kib < r->get(r, "bucket"))
-        recipe_set_count(r, "bucket", kib, "1 / %d of the model, and at least %.0f KiB",
-                         BUCKETS, min);
+        recipe_set_count(r, "bucket", kib,
+                         "1 / %.0f of the model, and at least %.0f KiB", MODEL_BUCKETS,
+                         min);
 }
 
 static bool has_owner_obstacle(const recipe *r)

@@ -28,24 +28,22 @@ static bool is_length_open(const plan_job *j)
 /* Weight decay suffices for the other tables. */
 static bool may_overfit(const plan_job *j)
 {
-    enum { MIN_ROWS_PER_FEATURE = 30 };
-
     return sparse_applies(j) ||
-           j->facts->rows < MIN_ROWS_PER_FEATURE * j->facts->features;
+           j->facts->rows < AMPLE_ROWS_PER_FEATURE * j->facts->features;
 }
 
 /* Returns the rows that are held out; negative if there is no validation set. */
 static double hold_out(plan_job *j)
 {
-    enum { AMPLE_ROWS = 5000 };
-
     const plan_facts *f = j->facts;
 
     if (f->held_out > 0 || f->has_validation_files) return f->held_out;
     if (!may_overfit(j) || plan_is_given(j->settings, "validate") ||
         f->rows < TALLY_HOLDOUT_ROWS_LEAST)
         return -1;
-    recipe_set(&j->recipe, "validate", recipe_clamp(AMPLE_ROWS / f->rows, 0.01, 0.1),
+    recipe_set(&j->recipe, "validate",
+               recipe_clamp(VALIDATION_ROWS / f->rows, MIN_VALIDATION_SHARE,
+                            MAX_VALIDATION_SHARE),
                "to choose the length of the run");
     return (double)tally_holdout_count(j->recipe.get(&j->recipe, "validate"),
                                        (uint64_t)f->rows);
@@ -54,23 +52,22 @@ static double hold_out(plan_job *j)
 /* Overfitting begins later with more rows for each feature. */
 static double short_share(const plan_facts *f)
 {
-    return recipe_clamp(f->rows / f->features, 8, 16) / 128;
+    return recipe_clamp(f->rows / f->features, CYCLE_MIN_ROWS, CYCLE_MAX_ROWS) /
+           CYCLE_DIVISOR;
 }
 
 void plan_choose_length(plan_job *j)
 {
-    enum { MAX_CYCLES = 20, MAX_SAMPLES = 30000000 };
-
     recipe *r = &j->recipe;
     const double rows = j->facts->rows;
 
-    if (!is_length_open(j) || 2 * rows > MAX_SAMPLES) return;
+    if (!is_length_open(j) || 2 * rows > TABLE_MAX_SAMPLES) return;
     const double held_out = hold_out(j);
 
     if (held_out < 0) return;
     const double expected = r->get(r, "epochs");
     const double epoch = ceil((rows - held_out) / (r->batch * r->workers));
-    const double min = ceil(MIN_STEPS / epoch);
+    const double min = ceil(MIN_RUN_STEPS / epoch);
     const bool is_sparse = sparse_applies(j);
     const double first =
         is_sparse ? expected : fmax(min, rint(expected * short_share(j->facts)));
@@ -79,13 +76,15 @@ void plan_choose_length(plan_job *j)
             ? fmin(fmax(min, ceil(NEEDED_STEPS * plan_base_batch(j) / rows)), first)
             : expected;
     const double limit =
-        first + later * (is_sparse ? fmin(MAX_CYCLES - 1,
-                                          floor((MAX_SAMPLES / rows - first) / later))
-                                   : 1);
+        first + later * (is_sparse
+                             ? fmin(SPARSE_MAX_CYCLES - 1,
+                                    floor((TABLE_MAX_SAMPLES / rows - first) / later))
+                             : 1);
 
     if (is_sparse ? limit <= first : first > later / 2) return;
-    recipe_set_count(r, "warmup", fmin(floor(first * epoch / 5), 1000),
-                     "20 %% of the first cycle, at most 1000");
+    recipe_set_count(r, "warmup", fmin(floor(first * epoch * WARMUP_SHARE), MAX_WARMUP),
+                     "%.0f %% of the first cycle, at most %.0f", 100 * WARMUP_SHARE,
+                     MAX_WARMUP);
     const double decay =
         fmax(first * epoch - r->get(r, "warmup"), floor(first * epoch / 2));
 
