@@ -403,46 +403,6 @@ static sizes sizes_of(const plan_job *j)
     return z;
 }
 
-/* The rules treat a given length or accumulation differently from their own.  So if they arrive at
- * the given value when it is left open, *z becomes that result. */
-static void keep_if_restated(sizes *z, bool opens_length, bool opens_accumulation)
-{
-    sizes other = sizes_of(z->job);
-
-    if (opens_length && z->given_steps > 0)
-        other.given_steps = 0;
-    else if (opens_length)
-        other.epochs = (quantity){
-            tally_settings_implied_number(z->job->settings, "epochs"), .is_open = true};
-    if (opens_accumulation) other.accumulate = (quantity){1, .is_open = true};
-    if (apply_rules(&other)) {
-        tally_error_clear();
-        return;
-    }
-    const double difference = z->given_steps > 0 ? count_steps(&other) - z->given_steps
-                              : z->epochs.is_open
-                                  ? 0
-                                  : other.epochs.value - z->epochs.value;
-
-    if (fabs(difference) > 0 ||
-        (opens_accumulation && fabs(other.accumulate.value - z->accumulate.value) > 0))
-        return;
-    z->batch = other.batch;
-    z->warnings = other.warnings;
-    if (z->accumulate.is_open) z->accumulate = other.accumulate;
-    if (z->epochs.is_open && !(z->given_steps > 0)) z->epochs = other.epochs;
-}
-
-static void keep_restated(sizes *z)
-{
-    const bool gives_length = z->given_steps > 0 || !z->epochs.is_open;
-
-    if (gives_length) keep_if_restated(z, true, false);
-    if (z->accumulate.is_open) return;
-    keep_if_restated(z, false, true);
-    if (gives_length) keep_if_restated(z, true, true);
-}
-
 /* A pipeline divides a given batch too. */
 static tally_status store(settings *s, const char *name, const quantity *q,
                           uint64_t before)
@@ -462,7 +422,6 @@ tally_status plan_choose_batch(plan_job *j)
     sizes z = sizes_of(j);
 
     TALLY_TRY(apply_rules(&z));
-    if (s->mode.derives && plan_is_new_command(s) && z.batch.is_open) keep_restated(&z);
     fit_memory(&z);
     s->warnings = z.warnings;
     j->recipe.steps = count_steps(&z);

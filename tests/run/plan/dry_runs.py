@@ -61,4 +61,4 @@ def scaled_plan(facts, flags):
 def plan(flags):
     if flags.startswith("hosts="):
         return scaled_plan(*flags.split(" ", 1))
-    return options_of(dry_run(flags))
+    return options_of(dry_run(f"{flags} --quiet"))  # without timing a forecast

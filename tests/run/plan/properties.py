@@ -47,7 +47,7 @@ def check(command, done, rng):
     variants = [f"{command} --{name}={shlex.quote(value)}" for name, value in restatements(options, rng)]
     printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
     for variant in [*variants, "run.ini", shlex.join(f"--{name}={value}" for name, value in printed)]:
-        changed = dict(plan(f"{variant} --quiet").items() - options.items())  # without timing a forecast
+        changed = dict(plan(variant).items() - options.items())
         if changed:
             yield f"{variant}\n    changes {command} to {changed}"
 

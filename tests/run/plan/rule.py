@@ -103,8 +103,11 @@ class Rule(unittest.TestCase):
 
     def test_printed_sizes(self):
         job = f"{MLP} --comm sim:ranks=4"
-        for name, value in ("steps", "150"), ("global_batch", "96"):
-            self.assertEqual(plan(f"{job} --{name} {value}"), {**plan(job), name: value})
+        self.assertEqual(plan(f"{job} --global-batch-size 96"), dict(plan(job), global_batch="96"))
+
+    def test_given_steps_have_the_base_batch(self):
+        for steps in 149, 150, 151:  # the derived length is 150
+            self.assertEqual(plan(f"{MLP} --comm sim:ranks=16 --steps {steps}")["batch"], "32")
 
     def test_several_servers_clip_on_the_workers(self):
         for job in LORA, f"{MLP} --clip 1":
