@@ -18,10 +18,10 @@ typedef struct recipe recipe;
 /* A name is that of an option, or of a key such as "rule.beta1". */
 struct recipe {
     bool (*has)(const recipe *r, const char *word); /* of a declaration */
-    double (*get)(const recipe *r,
-                  const char *name); /* 0 if the member has no such key */
-    tally_substring (*given)(const recipe *r,
-                             const char *key); /* .at is NULL if it is not */
+    /* Returns 0 if the member has no such key. */
+    double (*get)(const recipe *r, const char *name);
+    /* Returns the given value of a key; .at is NULL if there is none. */
+    tally_substring (*given)(const recipe *r, const char *key);
     bool (*is_open)(const recipe *r, const char *name);
     /* Has no effect unless the value is open. */
     void (*choose)(recipe *r, const char *name, const char *value, const char *reason);

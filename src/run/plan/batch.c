@@ -24,14 +24,14 @@
 typedef struct quantity {
     double value;
     bool is_open;
-    char reason[RECIPE_REASON_MAX]; /* "": it is not derived */
+    char reason[RECIPE_REASON_MAX]; /* empty if the value is not derived */
 } quantity;
 
 typedef struct sizes {
     const plan_job *job;
     double rows, workers;
     quantity batch, accumulate, epochs;
-    double given_steps, given_global_batch; /* or 0 */
+    double given_steps, given_global_batch; /* 0 if the option is not given */
     plan_warnings warnings;
 } sizes;
 
@@ -117,7 +117,7 @@ static bool can_resize_batch(const sizes *z)
            !(z->given_global_batch > 0) && !(z->given_steps > 0);
 }
 
-/* Of a step.  Accumulation enlarges the global batch as more workers do. */
+/* The batches of all workers in a step.  Accumulation enlarges the global batch as more workers do. */
 static double count_batches(const sizes *z)
 {
     return z->workers * (can_resize_batch(z) ? fmax(z->accumulate.value, 1) : 1);
@@ -160,7 +160,7 @@ static void limit_batch(sizes *z, double steps)
             max);
 }
 
-/* A language model would memorize its examples. */
+/* More epochs make up for a larger batch, except that a language model would memorize its examples. */
 static void add_epochs(sizes *z)
 {
     const double epochs = z->epochs.value;
@@ -184,7 +184,7 @@ static double max_local_batch(const plan_job *j)
                 plan_has(j, "pretrained") || j->kind == RECIPE_CLASSIFIER ? 0 : useful);
 }
 
-/* To 1, 2, ... 8, 10, 12, 14, 16, 20, 24, ...: sizes that fill the tiles of the kernels. */
+/* Rounds to 1, 2, ... 8, 10, 12, 14, 16, 20, 24, ...: sizes that fill the tiles of the kernels. */
 static double round_batch(double batch)
 {
     const double unit = fmax(ldexp(1, ilogb(batch) - 2), 1);
@@ -299,7 +299,7 @@ static void set_micro_batches(sizes *z)
 
 /* ---- the memory ---- */
 
-/* The stored options of a resumed run count as given, so its flags tell. */
+/* The stored options of a resumed run count as given, so only its flags show what the user chose. */
 bool plan_may_divide_batch(const settings *s)
 {
     if (!s->request.is_resumed)
@@ -351,7 +351,7 @@ static void derive(sizes *z)
     add_epochs(z);
 }
 
-/* Libraries and hand-tuned commands depend on these staying as they are. */
+/* Libraries and hand-tuned commands depend on the fixed defaults staying as they are. */
 static void apply_fixed(sizes *z)
 {
     const plan_job *j = z->job;

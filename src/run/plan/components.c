@@ -66,7 +66,7 @@ static bool keys_suit_adamw(const settings *s)
     return true;
 }
 
-/* As a run prints and stores it. */
+/* Whether the option has a whole spec, as a run prints and stores it. */
 static bool gives_all_keys(const plan_job *j, const char *option)
 {
     const tally_choice *c = plan_choice(j, option);
@@ -76,7 +76,7 @@ static bool gives_all_keys(const plan_job *j, const char *option)
     return true;
 }
 
-/* As a key of its own, or of a layer in its lines.  A whole spec only repeats the default. */
+/* Whether `sync` is given as a key of the model or of a layer.  A whole spec only repeats the default. */
 static bool model_says_sync(const plan_job *j)
 {
     const recipe *r = &j->recipe;
@@ -95,7 +95,7 @@ bool plan_compressor_needs_sgd(const plan_job *j)
            tally_implied_default(plan_choice(j, "codec")->member, "rule").at;
 }
 
-/* Any other method keeps its SGD.  An optimizer that has rules keeps them under every method. */
+/* A method that does not suit AdamW keeps its SGD.  An optimizer that has rules keeps them under every method. */
 static bool method_has_rules(const plan_job *j)
 {
     const tally_selection *s = &j->settings->selection;
@@ -105,7 +105,7 @@ static bool method_has_rules(const plan_job *j)
                : suits_adaptive_optimizer(s) && !plan_compressor_needs_sgd(j);
 }
 
-/* Under --recipe auto; NULL if the recipe is derived.  has_rules: for the optimizer. */
+/* Why --recipe auto keeps the fixed defaults, or NULL.  has_rules: the optimizer has rules. */
 static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for_sgd)
 {
     settings *s = j->settings;
@@ -172,7 +172,8 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
 
 /* ---- pdADMM ---- */
 
-/* A run that was stored with them, or a new one that names the trainer but no strategy. */
+/* The trainer's own defaults hold for a run that was stored with them, and for a new one that
+ * names the trainer but no strategy. */
 static bool has_trainer_defaults(const settings *s)
 {
     const char *stored = tally_settings_stored(s, "trainer");
@@ -184,7 +185,7 @@ static bool has_trainer_defaults(const settings *s)
     return !norm || !(strtod(norm, NULL) > 0);
 }
 
-/* NULL if pdADMM has its recipe. */
+/* Why pdADMM keeps the trainer's defaults; NULL if it has its recipe. */
 static const char *why_admm_is_fixed(const plan_job *j)
 {
     const settings *s = j->settings;
@@ -219,8 +220,8 @@ static void choose_for_admm(plan_job *j)
 
 /* ---- all components ---- */
 
-/* They follow from what the fixed defaults select.  Keys are left out of that if they may be meant
- * for a member that the recipe chooses. */
+/* The components follow from what the fixed defaults select.  That selection leaves out the keys
+ * that may be meant for a member that the recipe chooses. */
 tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
 {
     settings *s = request->config;

@@ -74,8 +74,8 @@ static double count_held_out(const tally_run *run)
 {
     double size = 0;
 
-    (void)tally_holdout_parse(run->options->holdout,
-                              &size); /* checked when it was set */
+    /* The option was checked when it was set. */
+    (void)tally_holdout_parse(run->options->holdout, &size);
     if (isnan(size)) size = tally_holdout_default(&run->source);
     return (double)tally_holdout_count(size, run->source.train_count);
 }

@@ -8,8 +8,8 @@
 #include "run/plan/ridge.h"
 
 typedef struct batch_norm_facts {
-    uint64_t
-        values; /* per channel and sample, in the narrowest layer; 0: there is none */
+    /* The values per channel and sample in the narrowest such layer; 0: there is none. */
+    uint64_t values;
     bool may_share; /* a layer may take its statistics over several ranks */
 } batch_norm_facts;
 
@@ -21,22 +21,22 @@ typedef struct model_facts {
     double uses;        /* multiplications with a weight per sample, as a mean */
     double activations; /* of a sample */
     bool is_transformer, has_convolutions, gets_new_head;
-    double
-        table_width; /* of an embedding bag that reads the samples; 0: there is none */
+    /* The width of an embedding bag that reads the samples; 0: there is none. */
+    double table_width;
     bool needs_batches;    /* a layer cannot normalize a single sample */
     uint64_t norm_values;  /* of a pipeline: see run_batch_norm_values */
     batch_norm_facts norm; /* only under --batch-norm auto */
 } model_facts;
 
-/* All zero: the samples get a full shuffle. */
+/* If these facts are all zero, the samples get a full shuffle. */
 typedef struct order_facts {
     uint64_t bytes;              /* of the training samples */
     uint64_t max_shuffled_bytes; /* the smallest limit of any rank */
-    bool is_inherited,
-        had_blocks; /* an earlier run decides the order, and had this one */
+    bool is_inherited;           /* an earlier run decides the order */
+    bool had_blocks;             /* that run had block order */
 } order_facts;
 
-/* It has no pointers, so a caller can copy it and change the machine. */
+/* The facts hold no pointers, so a caller can copy them and change the machine. */
 typedef struct plan_facts {
     double rows, held_out; /* the rows include those held out */
     double features, classes;
@@ -53,7 +53,7 @@ typedef struct plan_facts {
     bool survives; /* the launcher lets the job continue without lost ranks */
 } plan_facts;
 
-/* Of a run whose trainer and data are open, without the limits that the ranks agree on.  Local. */
+/* The facts of a run with an open trainer and data, without the limits that the ranks agree on.  Local. */
 plan_facts plan_facts_of(const tally_run *run);
 
 /* model_facts.activations, also under a fixed recipe, whose facts lack it.  Local. */

@@ -93,7 +93,7 @@ static tally_status inherit_keys(settings *s, const json_t *stored, const char *
     return tally_arena_check(&s->texts, "option %s", option);
 }
 
-/* Below the run file and the command line. */
+/* An inherited setting has a lower precedence than the run file and the command line. */
 static tally_status set_inherited(tally_run *run, const char *option, const char *value)
 {
     if (!*value) return TALLY_OK;

@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-/* Adds them before the request is first resolved: the inherited model decides how a path given to
+/* Adds those options before the request is first resolved: the inherited model decides how a path given to
  * --data is read.  Local. */
 tally_status request_inherit(tally_run *run);
 

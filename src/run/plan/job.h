@@ -19,14 +19,14 @@ typedef enum recipe_kind {
 typedef struct plan_job {
     recipe recipe; /* first: its functions get this address */
     settings *settings;
-    const plan_facts
-        *facts; /* NULL while components are chosen, which are resolved afterwards */
+    /* The facts are NULL while components are chosen, which are resolved afterwards. */
+    const plan_facts *facts;
     recipe_kind kind;
     bool keeps_steps;    /* the given learning rate is too low for a large batch */
     tally_status status; /* of the first value that could not be set */
 } plan_job;
 
-/* Of a resolved run. */
+/* The job of a resolved run. */
 plan_job plan_job_of(const tally_run *run, const plan_facts *facts);
 
 bool plan_has(const plan_job *j, const char *word);
@@ -59,19 +59,19 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 /* components.c: whether gradients go through a compressor whose default optimizer is plain SGD. */
 bool plan_compressor_needs_sgd(const plan_job *j);
 
-/* precision.c */
+/* precision.c: chooses auto or float, if no precision is given. */
 void plan_choose_precision(plan_job *j);
 
-/* order.c: before the numbers.  It resolves the plan again. */
+/* order.c: chooses the order of the samples before any number, and resolves the plan again. */
 tally_status plan_choose_order(tally_run *plan, const plan_facts *facts);
 
-/* batch_norm.c: once the batch size is chosen. */
+/* batch_norm.c: chooses local or shared statistics, once the batch size is known. */
 void plan_choose_batch_norm(plan_job *j);
 
 /* batch.c: whether neither --batch-size nor --accumulate was asked for. */
 bool plan_may_divide_batch(const settings *s);
 
-/* batch.c: also sets the steps and the batch of j->recipe. */
+/* batch.c: chooses batch size, accumulation and epochs, and sets the steps and the batch of j->recipe. */
 tally_status plan_choose_batch(plan_job *j);
 
 /* scaling.c: whether rate.c has rules for the optimizer. */

@@ -9,7 +9,7 @@
 /* The values of --recipe. */
 enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED, RECIPE_MANUAL };
 
-/* All false for a program that links the library. */
+/* The kind of a request is all false for a program that links the library. */
 typedef struct request_kind {
     bool is_command;
     bool derives_precision;
@@ -21,22 +21,22 @@ typedef struct request_kind {
     uint64_t command_hash;      /* see run/checkpoint/rewind/resume_point.h */
 } request_kind;
 
-/* All zero: the fixed defaults. */
+/* A mode that is all zero selects the fixed defaults. */
 typedef struct plan_mode {
     bool derives;      /* every value that is not given */
     bool limits_batch; /* of a run that has the fixed defaults otherwise */
     bool limits_rate;  /* of momentum SGD */
     bool is_table;     /* it has the base recipe of a table, under any strategy */
-    bool
-        depends_on_rate; /* --lr may be meant for SGD, which only the derived rate can tell */
+    /* --lr may be meant for SGD, which only the derived rate can tell. */
+    bool depends_on_rate;
     const char *why_fixed; /* if --recipe auto keeps the fixed defaults; else NULL */
 } plan_mode;
 
 /* What a run warns of; 0: nothing. */
 typedef struct plan_warnings {
     uint64_t useful_workers; /* the job is too small for more */
-    uint64_t wanted_batch,
-        batches; /* a --global-batch-size that so many batches do not divide */
+    /* A --global-batch-size, and the number of batches that does not divide it. */
+    uint64_t wanted_batch, batches;
     uint64_t divided_batch; /* of a rank, if it runs as micro-batches to save memory */
     double higher_rate;     /* the derived one, if a far lower one is given */
 } plan_warnings;

@@ -10,6 +10,7 @@
  *     scaling.c                  the largest batch size that keeps the quality; what a long run is
  *     rate.c                     learning rate, warm-up and weight decay
  *     batch_norm.c               whose statistics batch normalization uses
+ *     train/recipe_constants.h   the tuned constants of all rules
  *     train/recipe.h             what each method changes
  *     describe.c, report.c       a plan as JSON, and its messages
  *     preset.c                   the plan of a strategy, for help

@@ -18,7 +18,7 @@ static const struct {
     {"unscaled_features",  "the features may have very different scales"},
 };
 
-/* NULL if auto suits the run. */
+/* Why the run needs float; NULL if auto suits it. */
 static const char *reason_for_float(const settings *s)
 {
     const tally_selection *chosen = &s->selection;

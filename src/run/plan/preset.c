@@ -27,7 +27,7 @@ static void write_value(const settings *s, const char *preset, preset_value *v)
     }
 }
 
-/* false: the strategy has no say in the option. */
+/* Returns false if the strategy does not set the option. */
 static bool describe(const tally_about *strategy, const tally_run *request,
                      const json_t *options, preset_value *v)
 {

@@ -14,7 +14,7 @@ static double growth_factor(const plan_job *j, double max)
     return recipe_clamp(sqrt(scaling_growth(j)), 1, max);
 }
 
-/* Under any other schedule the learning rate does not depend on the length of the run, which can
+/* Without annealing the learning rate does not depend on the length of the run, which can
  * then be extended as if it had been planned so. */
 static bool is_annealed(const plan_job *j)
 {

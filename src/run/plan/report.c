@@ -31,8 +31,8 @@ static void warn_of_small_model(const tally_run *run, const plan_job *j)
     enum { HEAD_WIDTH = 64, MIN_LAYERS = 4, MAX_LAYERS = 12 };
 
     const double weights = j->facts->model.weights;
-    const double stride =
-        j->recipe.get(&j->recipe, "data.stride"); /* of overlapping samples */
+    /* Overlapping samples have a stride. */
+    const double stride = j->recipe.get(&j->recipe, "data.stride");
     const double tokens = j->facts->rows * (stride > 0 ? stride : j->facts->tokens);
     const double layers = recipe_clamp(
         rint(cbrt(tokens / TOKENS_PER_WEIGHT / (12 * HEAD_WIDTH * HEAD_WIDTH))),

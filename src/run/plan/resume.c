@@ -257,7 +257,7 @@ static bool keeps_key(const settings *s, const json_t *flags, const char *option
     return false;
 }
 
-/* NULL if the spec joins several members, or names none. */
+/* The member of a spec; NULL if it joins several members, or names none. */
 static const tally_about *single_member(const tally_family *family, const char *spec)
 {
     char one[TALLY_SPEC_MOST];

@@ -5,14 +5,13 @@
 
 #include "tally/source.h"
 
-/* Both are powers of 2, so that the rounding errors of a CPU do not reach a plan.  0: unknown. */
+/* Both facts are powers of 2, so that the rounding errors of a CPU do not reach a plan.  0: unknown. */
 typedef struct ridge_facts {
     double penalty; /* the largest one, per row, that costs almost no accuracy */
-    double
-        noise; /* an upper bound of the share of the variance that stays unexplained */
+    double noise;   /* an upper bound of the unexplained share of the variance */
 } ridge_facts;
 
-/* Unknown for a large table, and after any failure.  Local. */
+/* The facts are unknown for a large table, and after any failure.  Local. */
 ridge_facts ridge_facts_of(const tally_source *s, size_t columns);
 
 #endif

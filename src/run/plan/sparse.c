@@ -30,7 +30,8 @@ static bool gets_table(const plan_job *j)
                fmax(SPARSE_MIN_FEATURES, SPARSE_FEATURES_PER_ENTRY * f->entries);
 }
 
-/* NULL if they are given, or the model has none.  Rows fewer than features are linearly separable. */
+/* The widths of the hidden layers; NULL if they are given, or the model has none.  Data with
+ * fewer rows than features is linearly separable. */
 static const char *hidden_widths(const plan_job *j, char text[TALLY_NAME_MOST])
 {
     const plan_facts *f = j->facts;
@@ -100,8 +101,8 @@ bool sparse_applies(const plan_job *j)
     return j->settings->mode.derives && j->facts->model.table_width > 0;
 }
 
-/* The first cycle, or the whole run if nothing validates it.  From the second epoch on, the rows of rare
- * features memorize their samples (Zhang et al., arXiv:2209.06053). */
+/* The epochs of the first cycle, or of the whole run if nothing validates it.  From the second
+ * epoch on, the embeddings of rare features memorize their samples (Zhang et al., arXiv:2209.06053). */
 double sparse_epochs(const plan_job *j, double batch)
 {
     const plan_facts *f = j->facts;

@@ -15,7 +15,7 @@ void sparse_choose_model(plan_job *j);
 /* Whether the recipe is derived, for a model with an embedding bag. */
 bool sparse_applies(const plan_job *j);
 
-/* On one rank. */
+/* The epochs and the learning rate of one rank. */
 double sparse_epochs(const plan_job *j, double batch);
 void sparse_set_rate(plan_job *j);
 

@@ -30,7 +30,7 @@ static bool averages_halves(const recipe *r)
     return r->has(r, "half_precision") && !r->has(r, "aggregate");
 }
 
-/* Only where no result depends on the buckets. */
+/* The recipe sizes the buckets only where no result depends on them. */
 bool synchronous_sizes_buckets(const recipe *r)
 {
     return sends_gradients(r) &&

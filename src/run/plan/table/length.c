@@ -25,7 +25,7 @@ static bool is_length_open(const plan_job *j)
            !s->resolved->early_stop && plan_has(j, "annealing");
 }
 
-/* Weight decay suffices for the other tables. */
+/* Whether a table may overfit in spite of its weight decay. */
 static bool may_overfit(const plan_job *j)
 {
     return sparse_applies(j) ||
