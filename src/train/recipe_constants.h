@@ -2,7 +2,8 @@
  *
  * run/plan and the recipe.c of each method hold the rules, and docs/training/defaults.md states them.
  * pdADMM has its own table in admm/recipe.c.  A name in brackets is the page of bench/results that
- * measures the result.  "Fixed" marks a value that the fixed defaults use too, and that must stay. */
+ * measures the result; its page "defaults" also lists the rules that could not be removed.  "Fixed"
+ * marks a value that the fixed defaults use too, and that must stay. */
 
 #ifndef TALLY_TRAIN_RECIPE_CONSTANTS_H
 #define TALLY_TRAIN_RECIPE_CONSTANTS_H
@@ -60,10 +61,8 @@ static const double MAX_BETA = 0.99;
 static const double MIN_SGD_RATE = 0.01;
 /* A rate that is so many times below the derived one needs the steps of a small batch. */
 static const double LOW_RATE_RATIO = 1.5;
-/* So many times below the derived rate, a transformer gains nothing from a decay. */
+/* So many times below the derived rate, a run says so, and a transformer gains nothing from a decay. */
 static const double VERY_LOW_RATE_RATIO = 3;
-/* So many times below the derived rate, the run prints a note. */
-static const double NOTED_RATE_RATIO = 4;
 
 /* ---- a network from random weights [defaults, speedup] ---- */
 
@@ -81,8 +80,6 @@ static const double MAX_RATE_STEPS = 50000;
 static const double TRAINED_RATE_SHARE = 0.2;
 /* Momentum SGD diverges with more features per sample of a batch; its rate falls to a share.  Fixed. */
 static const double SGD_FEATURES_PER_SAMPLE = 4, SGD_MIN_RATE_SHARE = 0.1;
-/* Smaller batches do not lower that rate further.  Fixed. */
-static const double SGD_BASE_BATCH = 32;
 
 /* ---- a transformer from random weights [speedup] ---- */
 
@@ -90,8 +87,6 @@ static const double SGD_BASE_BATCH = 32;
 static const double TRANSFORMER_CRITICAL_STEPS = 13, TRANSFORMER_MIN_STEPS = 400;
 /* A shorter run has too short a warm-up for the rate 1 / fan-in.  Without one, this share is stable. */
 static const double TRANSFORMER_FULL_RATE_STEPS = 800, TRANSFORMER_MIN_RATE_SHARE = 0.2;
-/* A large batch raises the rate only in a run of more steps. */
-static const double TRANSFORMER_GROWTH_STEPS = 200;
 
 /* ---- long runs from random weights; from published recipes, and not measured ---- */
 
@@ -105,8 +100,6 @@ static const double TRANSITION_RATIO = 10;
 static const double LONG_RUN_DECAY = 0.1;
 /* torchvision has so many epochs on ImageNet.  Fewer images get fewer, so that small jobs stay short. */
 static const double IMAGENET_EPOCHS = 90, MANY_IMAGES = 1e5;
-/* So few images keep the usual epochs. */
-static const double FEW_IMAGES = 1e4;
 
 /* ---- any published model [fine-tuning] ---- */
 
@@ -114,8 +107,6 @@ static const double FEW_IMAGES = 1e4;
 static const double TUNING_WARMUP_SHARE = 0.1;
 /* Trained weights are lost above a rate of TUNING_STABLE_RATE / fan-in. */
 static const double TUNING_STABLE_RATE = 0.25;
-/* A sign moves a weight so many times as far as Adam. */
-static const double TUNING_SIGN_RATIO = 3;
 
 /* ---- a published classifier ---- */
 
@@ -123,8 +114,6 @@ static const double TUNING_SIGN_RATIO = 3;
 static const double CLASSIFIER_STEPS = 150, CLASSIFIER_MAX_EPOCHS = 30;
 /* A text encoder's declared rate is for BERT's width.  A narrower one needs up to this multiple. */
 static const double ENCODER_WIDTH = 768, ENCODER_MAX_FACTOR = 4;
-/* A wider encoder keeps this share of the rate. */
-static const double ENCODER_MIN_FACTOR = 0.5;
 /* The head's rate is at most this multiple of the other layers', however many classes it has. */
 static const double MAX_HEAD_RATIO = 400;
 
@@ -147,17 +136,13 @@ static const double TABLE_STEPS = 3000, TABLE_MIN_EPOCHS = 10, TABLE_MAX_SAMPLES
 static const double TABLE_EPOCH_STEPS = 1000, TABLE_MAX_BATCH = 1024;
 /* These rates suit standardized columns; the weights of a linear model have further to move.  Fixed. */
 static const double TABLE_RATE = 0.01, TABLE_LINEAR_RATE = 0.1;
-/* Adam moves each input weight by the rate, which so falls as TABLE_WIDE_RATE / sqrt(columns).  Fixed. */
+/* Adam moves each input weight by the rate, so it falls as TABLE_WIDE_RATE / sqrt(columns).  Fixed. */
 static const double TABLE_WIDE_RATE = 10;
-/* Correlated columns keep this share of the rate. */
-static const double TABLE_CORRELATED_SHARE = 0.2;
 /* A large batch raises the rate by at most this factor, which keeps it stable. */
 static const double TABLE_MAX_FACTOR = 3;
 /* Like a prior's weight, the decay is TABLE_DECAY sqrt(columns) / rows, up to a limit.  Fixed. */
 static const double TABLE_DECAY = 400, TABLE_MAX_DECAY = 5;
-/* A narrower model would underfit with all of that decay. */
-static const double TABLE_FULL_WIDTH = 128;
-/* A regression underfits with more than this share of it. */
+/* A regression underfits with more than this share of the decay. */
 static const double TARGET_DECAY_SHARE = 0.1;
 /* Adam divides an L2 penalty by the size of the gradient, which is typically this. */
 static const double TABLE_GRADIENT_SIZE = 0.005;
@@ -182,22 +167,14 @@ static const double SPARSE_MIN_FEATURES = 1000, SPARSE_FEATURES_PER_ENTRY = 10;
 /* To save memory, the embeddings are narrower if they would have more weights. */
 static const double SPARSE_MAX_WEIGHTS = 1 << 23;
 static const double SPARSE_MAX_WIDTH = 64, SPARSE_MIN_WIDTH = 16;
-/* With more rows per feature, overfitting begins later, and the first cycle is twice as long. */
-static const double SPARSE_AMPLE_ROWS = 10;
-/* Rare features overfit in a first cycle of more epochs. */
-static const double SPARSE_MAX_EPOCHS = 10;
 /* The cycles limit the time of a run whose validation score keeps improving. */
 static const double SPARSE_MAX_CYCLES = 20;
 /* A sample sums its embeddings, so the rate is SPARSE_RATE / sqrt(nonzero features). */
 static const double SPARSE_RATE = 0.03;
-/* The weights of a linear model have further to move. */
-static const double SPARSE_LINEAR_RATE = 0.05;
 /* An epsilon of SPARSE_EPSILON / batch size shortens Adam's steps on rare features. */
 static const double SPARSE_EPSILON = 0.016;
-/* The decay has a table's formula, but acts only in the steps that touch an embedding. */
-static const double SPARSE_DECAY = 4000, SPARSE_MAX_DECAY = 0.5;
-/* A sparse regression underfits with more than this share of it. */
-static const double SPARSE_TARGET_SHARE = 0.05;
+/* The decay has a table's formula and limit, but acts only in the steps that touch an embedding. */
+static const double SPARSE_DECAY = 4000;
 
 /* ---- Muon [muon] ---- */
 
@@ -207,8 +184,8 @@ static const double MUON_RATE = 0.55;
 static const double MUON_CONVOLUTION_RATE = 1.2;
 /* Convolutions need weight decay for that too. */
 static const double MUON_CONVOLUTION_DECAY = 0.05;
-/* Short runs of dense layers, transformers and convolutions are unstable above these rates. */
-static const double MUON_MAX = 0.06, MUON_MAX_GPT = 0.025, MUON_MAX_CNN = 0.1;
+/* A short run is unstable above this rate. */
+static const double MUON_MAX_RATE = 0.1;
 /* The tensors that AdamW updates have the rate MUON_ADAMW_RATE / sqrt(width x steps). */
 static const double MUON_ADAMW_RATE = 2.75;
 /* Narrow models have at most this rate / sqrt(steps) for them. */
@@ -246,12 +223,8 @@ static const double LOOKAHEAD_MOMENTUM_DECAY = 0.1;
 static const double PREDICTED_ROUNDS = 20;
 /* More momentum on the server overshoots in any run. */
 static const double PREDICTED_MAX_MOMENTUM = 0.8;
-/* On text, the workers of predicted rounds are more stable with this second moment. */
-static const double PREDICTED_BETA2 = 0.99;
 /* A buffered update is a step or two late, and stable at this share of the rate. */
 static const double BUFFERED_RATE_SHARE = 0.4;
-/* The row server's delay acts as momentum, and replaces a part of the optimizer's. */
-static const double ROW_SERVER_BETA1 = 0.5;
 
 /* ---- DiLoCo and SparseLoCo [local-sgd] ---- */
 

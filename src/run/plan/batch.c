@@ -89,7 +89,8 @@ static void set_epochs(sizes *z, double batch)
     }
     if (j->kind == RECIPE_LANGUAGE_MODEL) return;
     if (sparse_applies(j))
-        set(&z->epochs, sparse_epochs(j, batch), "few, since rare features overfit");
+        set(&z->epochs, sparse_epochs(j, batch, min),
+            "few, since rare features overfit");
     else if (plan_is_tabular(j))
         set(&z->epochs,
             fmin(recipe_clamp(TABLE_STEPS * batch / z->rows, TABLE_MIN_EPOCHS, max),

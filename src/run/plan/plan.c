@@ -58,7 +58,7 @@ static tally_status choose_numbers(plan_job *j)
         rounds_adapt(r, plan_preset_round(j));
     if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);
     if (r->rate_reason[0] && j->settings->mode.derives &&
-        j->settings->resolved->rate < r->rate / NOTED_RATE_RATIO)
+        j->settings->resolved->rate < r->rate / VERY_LOW_RATE_RATIO)
         j->settings->warnings.higher_rate = r->rate;
     if (j->settings->mode.derives && plan_is_new_command(j->settings))
         synchronous_choose_owners(r, j->facts->model.matrices);

@@ -9,9 +9,12 @@
 #include <stdlib.h>
 
 /* Adam's rate follows the square root of the batch size (Malladi et al., arXiv:2205.10287). */
-static double growth_factor(const plan_job *j, double max)
+static void scale_table_rate(plan_job *j)
 {
-    return recipe_clamp(sqrt(scaling_growth(j)), 1, max);
+    if (scaling_applies(j))
+        recipe_scale_rate(&j->recipe,
+                          recipe_clamp(sqrt(scaling_growth(j)), 1, TABLE_MAX_FACTOR),
+                          "the larger global batch");
 }
 
 /* Without annealing the learning rate does not depend on the length of the run, which can
@@ -51,7 +54,7 @@ static double max_table_decay(const plan_job *j)
 }
 
 /* The decay falls with the rows as the weight of a prior does.  It keeps the final weights from
- * overfitting a small, noisy table, but would cripple a model with few weights.
+ * overfitting a small, noisy table.
  *
  * Adam divides an L2 penalty by the size of a weight's gradient, so it shrinks a rare category far more
  * than a column that every row has.  Decoupled decay cannot tell them apart.  The gradient of each
@@ -62,9 +65,7 @@ static void set_table_decay(plan_job *j)
     const plan_facts *f = j->facts;
     const double by_size =
         fmin(TABLE_DECAY * sqrt(count_inputs(j)) / f->rows, TABLE_MAX_DECAY);
-    const double full = fmin(by_size, max_table_decay(j));
-    const double decay =
-        goes_by_layers(j) ? full * fmin(f->model.width / TABLE_FULL_WIDTH, 1) : full;
+    const double decay = fmin(by_size, max_table_decay(j));
     const bool couples =
         goes_by_layers(j) && plan_is_new_command(j->settings) &&
         tally_options_find(plan_choice(j, "rule")->member, "coupled_decay");
@@ -74,10 +75,9 @@ static void set_table_decay(plan_job *j)
                !couples         ? decay
                : f->classes > 1 ? decay / 2
                                 : decay * TARGET_DECAY_SHARE,
-               "weight decay %s%s%s",
-               full < by_size ? "as low as a ridge regression needs it"
-                              : "in proportion to sqrt(columns) / rows",
-               decay < full ? ", less for a narrow model" : "",
+               "weight decay %s%s",
+               decay < by_size ? "as low as a ridge regression needs it"
+                               : "in proportion to sqrt(columns) / rows",
                couples ? ", in part as an L2 penalty" : "");
     recipe_set(r, "rule.l2", decay * TABLE_GRADIENT_SIZE,
                "an L2 penalty in place of the weight decay %.2g", decay);
@@ -99,30 +99,23 @@ static void set_table_rate(plan_job *j)
                     "for a table of %.0f columns", count_inputs(j));
     if (goes_by_layers(j) && !is_linear(j) && j->facts->ridge.penalty > 0 &&
         j->facts->ridge.penalty < RECIPE_LOW_PENALTY)
-        recipe_scale_rate(&j->recipe, recipe_clamp(2 / root, TABLE_CORRELATED_SHARE, 1),
+        recipe_scale_rate(&j->recipe, fmin(2 / fmin(root, TABLE_WIDE_RATE), 1),
                           "correlated columns");
     set_table_decay(j);
-    if (scaling_applies(j))
-        recipe_scale_rate(&j->recipe, growth_factor(j, TABLE_MAX_FACTOR),
-                          "the larger global batch");
+    scale_table_rate(j);
 }
 
 /* Attention is unstable above a rate that falls with the width.  That rate is lower after a warm-up
- * of few samples, and higher with a large batch. */
+ * of few samples, and up to twice as high with a large batch that leaves enough steps. */
 static double max_attention_rate(const plan_job *j)
 {
-    const double steps = j->recipe.steps, rate = 1 / j->facts->model.fan_in;
+    const double steps = is_annealed(j) ? j->recipe.steps : 0;
+    const double growth = scaling_applies(j) ? fmax(scaling_growth(j), 1) : 1;
+    const double share = recipe_clamp(steps * growth / TRANSFORMER_FULL_RATE_STEPS,
+                                      TRANSFORMER_MIN_RATE_SHARE, 1);
+    const double max_factor = recipe_clamp(2 * steps / TRANSFORMER_MIN_STEPS, 1, 2);
 
-    if (!is_annealed(j)) return TRANSFORMER_MIN_RATE_SHARE * rate;
-    if (!scaling_applies(j))
-        return recipe_clamp(steps / TRANSFORMER_FULL_RATE_STEPS,
-                            TRANSFORMER_MIN_RATE_SHARE, 1) *
-               rate;
-    return recipe_clamp(steps * fmax(scaling_growth(j), 1) /
-                            TRANSFORMER_FULL_RATE_STEPS,
-                        TRANSFORMER_MIN_RATE_SHARE, 1) *
-           rate *
-           growth_factor(j, recipe_clamp(steps / TRANSFORMER_GROWTH_STEPS, 1, 2));
+    return share / j->facts->model.fan_in * fmin(sqrt(growth), max_factor);
 }
 
 static void set_muon_rate(plan_job *j)
@@ -130,13 +123,11 @@ static void set_muon_rate(plan_job *j)
     recipe *r = &j->recipe;
     const model_facts model = j->facts->model;
     const double scale = model.has_convolutions ? MUON_CONVOLUTION_RATE : MUON_RATE;
-    const double max = model.is_transformer     ? MUON_MAX_GPT
-                       : model.has_convolutions ? MUON_MAX_CNN
-                                                : MUON_MAX;
-    const double steps = is_annealed(j) ? r->steps : ASSUMED_STEPS;
+    const double steps = fmax(is_annealed(j) ? r->steps : ASSUMED_STEPS,
+                              model.is_transformer ? NEEDED_STEPS : MIN_RUN_STEPS);
 
-    recipe_set_rate(r, fmin(scale / sqrt(steps), max),
-                    "%g / sqrt(%.0f steps), at most %.2g", scale, steps, max);
+    recipe_set_rate(r, fmin(scale / sqrt(steps), MUON_MAX_RATE),
+                    "%g / sqrt(%.0f steps), at most %.2g", scale, steps, MUON_MAX_RATE);
     recipe_set(r, "rule.adamw_ratio",
                fmin(MUON_ADAMW_RATE / sqrt(model.width), MUON_ADAMW_MAX) / scale,
                "the rate of the other tensors falls with the width");
@@ -179,10 +170,8 @@ static void set_tuning_rate(plan_job *j)
     const double width = j->facts->model.width;
 
     if (plan_has(j, "text_encoder") && !plan_has(j, "adapter"))
-        recipe_scale_rate(
-            &j->recipe,
-            recipe_clamp(ENCODER_WIDTH / width, ENCODER_MIN_FACTOR, ENCODER_MAX_FACTOR),
-            "its width");
+        recipe_scale_rate(&j->recipe, fmin(ENCODER_WIDTH / width, ENCODER_MAX_FACTOR),
+                          "its width");
 }
 
 /* A new head starts from random weights, and needs the rate of training from scratch, also if the
@@ -203,8 +192,7 @@ static void set_head_rate(plan_job *j, double base)
 
 /* A language model ends far from converged, so the sum of its steps must stay.  Holding the rate
  * provides the rest of that.  A factor above the safe one needs more steps, whose warm-up is longer,
- * and stays below a rate that falls with the width.  A sign moves a weight three times as far as Adam,
- * and a preference loss is unstable at higher rates. */
+ * and stays below a rate that falls with the width.  A preference loss is unstable at higher rates. */
 static double tuning_factor(const plan_job *j)
 {
     const bool is_language_model = j->kind == RECIPE_LANGUAGE_MODEL;
@@ -212,8 +200,8 @@ static double tuning_factor(const plan_job *j)
     const double safe = keeps_sum ? LM_SAFE_FACTOR : 2;
     const double by_steps =
         safe * j->recipe.steps / (is_language_model ? MIN_RUN_STEPS : NEEDED_STEPS);
-    const double stable_rate = TUNING_STABLE_RATE / j->facts->model.fan_in /
-                               (plan_has(j, "sign_updates") ? TUNING_SIGN_RATIO : 1);
+    const double stable_rate = TUNING_STABLE_RATE / j->facts->model.fan_in *
+                               (plan_has(j, "sign_updates") ? SIGN_SHARE : 1);
     const double max =
         plan_has(j, "pair_loss") ? 0 : fmin(by_steps, stable_rate / j->recipe.rate);
 
@@ -300,9 +288,7 @@ static void derive_rate(plan_job *j)
         set_muon_rate(j);
     } else if (sparse_applies(j)) {
         sparse_set_rate(j);
-        if (scaling_applies(j))
-            recipe_scale_rate(&j->recipe, growth_factor(j, TABLE_MAX_FACTOR),
-                              "the larger global batch");
+        scale_table_rate(j);
     } else if (j->kind == RECIPE_TABLE || (plan_has(j, "tabular") && is_linear(j))) {
         set_table_rate(j);
     } else {
@@ -333,7 +319,7 @@ static void limit_momentum_rate(plan_job *j)
         j->kind == RECIPE_GENERAL)
         recipe_scale_rate(
             &j->recipe,
-            recipe_clamp(SGD_FEATURES_PER_SAMPLE * fmax(batch, SGD_BASE_BATCH) /
+            recipe_clamp(SGD_FEATURES_PER_SAMPLE * fmax(batch, plan_default_batch(j)) /
                              j->facts->features,
                          SGD_MIN_RATE_SHARE, 1),
             "momentum on many input features");

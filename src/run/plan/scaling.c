@@ -126,6 +126,13 @@ bool scaling_is_step_limited(const plan_job *j)
 
 /* ---- long runs ---- */
 
+/* Rises linearly from 0 for a small job to 1 at the full size. */
+static double transition(double share_of_size)
+{
+    return recipe_clamp((TRANSITION_RATIO * share_of_size - 1) / (TRANSITION_RATIO - 1),
+                        0, 1);
+}
+
 /* A corpus is repeated only until the budget is reached.  A published image classifier without its
  * weights takes as many images, up to the 90 epochs that are usual on ImageNet.  That limit falls with
  * the number of images, so that a job on a small folder stays short. */
@@ -137,9 +144,8 @@ double scaling_budget_epochs(const plan_job *j, double usual)
     if (plan_predicts_tokens(j))
         return recipe_clamp(rint(fmax(budget, LONG_RUN_TOKENS) / epoch), 1, usual);
     if (!plan_pretrains_on_images(j)) return usual;
-    const double size =
-        recipe_clamp((epoch - FEW_IMAGES) / (MANY_IMAGES - FEW_IMAGES), 0, 1);
-    const double max = usual + size * (IMAGENET_EPOCHS - usual);
+    const double max =
+        usual + transition(epoch / MANY_IMAGES) * (IMAGENET_EPOCHS - usual);
 
     return fmax(usual, rint(fmin(budget / epoch, max)));
 }
@@ -156,5 +162,5 @@ double scaling_long_run_weight(const plan_job *j, double samples)
     const double length =
         fmax(samples * j->facts->tokens / LONG_RUN_TOKENS, steps / LONG_RUN_STEPS);
 
-    return recipe_clamp((TRANSITION_RATIO * length - 1) / (TRANSITION_RATIO - 1), 0, 1);
+    return transition(length);
 }

@@ -103,13 +103,9 @@ bool sparse_applies(const plan_job *j)
 
 /* The epochs of the first cycle, or of the whole run if nothing validates it.  From the second
  * epoch on, the embeddings of rare features memorize their samples (Zhang et al., arXiv:2209.06053). */
-double sparse_epochs(const plan_job *j, double batch)
+double sparse_epochs(const plan_job *j, double batch, double usual)
 {
-    const plan_facts *f = j->facts;
-    const double steps =
-        NEEDED_STEPS * (f->rows > SPARSE_AMPLE_ROWS * f->features ? 2 : 1);
-
-    return recipe_clamp(ceil(steps * batch / f->rows), 1, SPARSE_MAX_EPOCHS);
+    return recipe_clamp(ceil(NEEDED_STEPS * batch / j->facts->rows), 1, usual);
 }
 
 /* Adam moves every touched row by the learning rate, and a sample sums its rows. */
@@ -117,17 +113,16 @@ void sparse_set_rate(plan_job *j)
 {
     const plan_facts *f = j->facts;
     const double entries = f->entries > 0 ? fmax(f->entries, 1) : f->features;
-    const double scale = f->model.matrices < 2 ? SPARSE_LINEAR_RATE : SPARSE_RATE;
 
-    recipe_set_rate(&j->recipe, scale / sqrt(entries),
-                    "%g / sqrt(%.0f nonzero features in a row)", scale, entries);
+    recipe_set_rate(&j->recipe, SPARSE_RATE / sqrt(entries),
+                    "%g / sqrt(%.0f nonzero features in a row)", SPARSE_RATE, entries);
     recipe_set(&j->recipe, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(j),
                "a large epsilon shortens the steps of rare features");
     if (f->model.matrices >= 2 && plan_is_new_command(j->settings))
         recipe_set(
             &j->recipe, "rule.decay",
-            fmin(SPARSE_DECAY * sqrt(entries) / f->rows, SPARSE_MAX_DECAY) *
-                (f->classes > 1 ? 2 / f->classes : SPARSE_TARGET_SHARE),
+            fmin(SPARSE_DECAY * sqrt(entries) / f->rows, TABLE_MAX_DECAY) *
+                (f->classes > 1 ? 2 / f->classes : TARGET_DECAY_SHARE),
             "weight decay %g sqrt(nonzero features) / rows for two classes, else less",
             SPARSE_DECAY);
 }

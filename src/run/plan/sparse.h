@@ -15,8 +15,8 @@ void sparse_choose_model(plan_job *j);
 /* Whether the recipe is derived, for a model with an embedding bag. */
 bool sparse_applies(const plan_job *j);
 
-/* The epochs and the learning rate of one rank. */
-double sparse_epochs(const plan_job *j, double batch);
+/* The epochs, at most the usual ones, and the learning rate of one rank. */
+double sparse_epochs(const plan_job *j, double batch, double usual);
 void sparse_set_rate(plan_job *j);
 
 #endif

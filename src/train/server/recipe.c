@@ -18,10 +18,11 @@ void server_choose_consistency(recipe *r)
 /* With a short second moment, Adam's steps do not shrink with the gradients.  Once a worker fits its
  * samples, the weights of a classifier then keep growing, and so does its test loss.  A language model
  * stays far from that point, and is more stable with it. */
-static void shorten_second_moment(recipe *r, double beta2)
+static void shorten_second_moment(recipe *r)
 {
     if (r->has(r, "tokens") && !r->has(r, "sign_updates"))
-        recipe_set(r, "rule.beta2", beta2, "a short second moment for local steps");
+        recipe_set(r, "rule.beta2", SHORT_BETA2,
+                   "a short second moment for local steps");
 }
 
 /* Staleness acts as momentum (Mitliagkas et al., arXiv:1605.09774), and the stable rate falls in
@@ -68,7 +69,7 @@ static void adapt_to_lookahead(recipe *r)
 static void adapt_to_delayed_rounds(recipe *r)
 {
     recipe_set_momentum(r, SHORT_BETA1, "less momentum for asynchronous rounds");
-    shorten_second_moment(r, SHORT_BETA2);
+    shorten_second_moment(r);
 }
 
 /* The momentum moves from the workers to the server, where it averages over all of them.  It lengthens
@@ -83,7 +84,7 @@ static void adapt_to_predicted_rounds(recipe *r)
     recipe_scale_rate(r, 1 - r->get(r, "consistency.momentum"),
                       "the server's momentum");
     recipe_set_momentum(r, 0, "the server has the momentum");
-    shorten_second_moment(r, PREDICTED_BETA2);
+    shorten_second_moment(r);
     recipe_set(r, "schedule.hold", HOLD_SHARE,
                "a late decay, since the server averages");
 }
@@ -105,6 +106,5 @@ void server_adapt_optimizer(recipe *r)
     else if (r->has(r, "buffered_pushes"))
         recipe_scale_rate(r, BUFFERED_RATE_SHARE, "stale gradients");
     else if (r->has(r, "sharded_table"))
-        recipe_set_momentum(r, ROW_SERVER_BETA1,
-                            "less momentum, since gradients are stale");
+        recipe_set_momentum(r, SHORT_BETA1, "less momentum, since gradients are stale");
 }

@@ -62,10 +62,10 @@ class Methods(unittest.TestCase):
         self.assertIn("each worker clips", done.stderr)
 
     def test_local_steps_keep_the_second_moment_of_a_classifier(self):
-        for form, beta2 in ("delayed", "0.95,"), ("predicted", "0.99,"):
+        for form in "delayed", "predicted":
             flags = f"--trainer server --consistency local_sgd:form={form} --comm sim:ranks=4"
             self.assertIn("beta2=0.999,", plan(f"{MLP} {flags}")["rule"])
-            self.assertIn(f"beta2={beta2}", plan(f"{GPT} {flags}")["rule"])
+            self.assertIn("beta2=0.95,", plan(f"{GPT} {flags}")["rule"])
 
     def test_a_run_trains_with_the_derived_keys_of_its_consistency_model(self):
         job = f"{MLP} --trainer server --comm sim:ranks=2 --epochs 10 --consistency"
