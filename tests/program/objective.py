@@ -27,10 +27,13 @@ def train(flags, ranks=4):
 def saved(flags, ranks=4):
     shutil.rmtree("run", ignore_errors=True)
     train(flags + " --output run", ranks)
-    raw = max(Path("run/checkpoints").glob("step-*/weights.safetensors")).read_bytes()
-    end = 8 + int.from_bytes(raw[:8], "little")
-    return {name: struct.unpack_from(f"{math.prod(t['shape'])}f", raw, end + t["data_offsets"][0])
-            for name, t in json.loads(raw[8:end]).items() if "shape" in t}
+    tensors = {}
+    for file in max(Path("run/checkpoints").glob("step-*")).glob("weights*.safetensors"):
+        raw = file.read_bytes()
+        end = 8 + int.from_bytes(raw[:8], "little")
+        tensors |= {name: struct.unpack_from(f"{math.prod(t['shape'])}f", raw, end + t["data_offsets"][0])
+                    for name, t in json.loads(raw[8:end]).items() if "shape" in t}
+    return tensors
 
 
 def table(name, rows):
@@ -82,6 +85,19 @@ def batch_statistics():
             assert abs(m - (w * mean + b)) < 1e-3 and math.isclose(v, w * w * variance, rel_tol=0.1), method
 
 
+def batch_statistics_of_stages():
+    """The last stage has no statistics, and with --freeze the weights of the first never change."""
+    Path("stages.txt").write_text("dense out=8\nbatch_norm\nrelu\ndropout\ndense out=8\nbatch_norm\nrelu\ndense out=64\nrelu\ndense\n")
+    rows = table("stages.csv", [(round(rng.gauss(i // 300, 1), 3), round(rng.random(), 3), i // 300) for i in range(1200)])
+    common = "--model file:path=stages.txt --batch-size 8 --accumulate 1 --steps 7 --validate 20 --validate-every 3"
+    for method in ("--mix federated:every=2,clients=5 --shards sizes", "--mix gossip --augment crop", "--shards labels:k=5 --batch-norm local",
+                   "--mix outer:every=2 --freeze dense1+batch_norm1", f"--mix outer:every=2 --shards blocks {rows}", "--schedule.restart 2"):
+        flags = f"{common} {SGD} {method}"
+        whole, split = saved(flags, 2), saved(f"{flags} --pipeline 4", 8)
+        for name, values in whole.items():
+            assert math.dist(values, split[name]) < 1e-4, (method, name, values, split[name])
+
+
 def warnings():
     norm = "--model file:lines=dense;batch_norm;dense --shards labels:k=4"
     for words, flags in [("cannot keep up", f"{SERVER} --consistency local_sgd --compression topk"),
@@ -125,5 +141,5 @@ def resuming():
     assert train("--resume copy --steps 12")["final_model_xxh3"] == expected
 
 
-for check in class_weights, unequal_shards, tokens, batch_statistics, warnings, resuming:
+for check in class_weights, unequal_shards, tokens, batch_statistics, batch_statistics_of_stages, warnings, resuming:
     check()

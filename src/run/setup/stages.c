@@ -87,6 +87,13 @@ const tally_layout *run_model_layout(const tally_run *run)
     return run_pipeline_of(run) ? run_pipeline_of(run)->model : &run->f->layout;
 }
 
+bool run_has_buffers(const tally_run *run)
+{
+    const pipeline *p = run_pipeline_of(run);
+
+    return run->f->kept.length || (p && p->graphs->net.all_buffers.count);
+}
+
 tally_status run_open_stage(tally_run *run)
 {
     const tally_config *o = run->options;

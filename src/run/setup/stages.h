@@ -21,6 +21,9 @@ tally_comm *run_replicas_of(const tally_run *run, tally_comm *all);
 /* The weights of the whole model, of which run->f may have only a stage. */
 const tally_layout *run_model_layout(const tally_run *run);
 
+/* Whether any stage of the model has buffers, such as running statistics. */
+bool run_has_buffers(const tally_run *run);
+
 /* All of the following do nothing in a run without a pipeline. */
 
 /* Once run->net is open: makes run->f its stage of the pipeline.  Local. */

@@ -14,6 +14,7 @@
 #include "optim/schedule/schedule.h"
 #include "run/checkpoint/policy.h"
 #include "run/rows/sharded_table.h"
+#include "run/setup/stages.h"
 #include "run/training/cycles_state.h"
 #include "run/training/score.h"
 #include "train/observer.h"
@@ -124,7 +125,7 @@ static tally_status after_step(void *context, const step_event *event)
 static bool chooses(const tally_run *run)
 {
     return schedule_has_cycles(run->options->schedule) && run->sampler.validate_count &&
-           !run->like && !run->f->kept.length &&
+           !run->like && !run_has_buffers(run) &&
            tally_trainer_has(run->trainer, TALLY_STEPS_BY_RULE);
 }
 

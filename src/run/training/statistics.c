@@ -7,7 +7,7 @@
  *
  *     the batch's statistic = b + (b' - b) / momentum
  *
- * which leaves a frozen layer as it is. */
+ * which leaves a frozen layer as it is.  In a pipeline, the stages of the first replica do this together. */
 
 #include "run/training/statistics.h"
 
@@ -25,6 +25,7 @@
 #include "run/internals.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/batch_norm.h"
+#include "run/setup/stages.h"
 #include "run/training/subset.h"
 
 #include <stdlib.h>
@@ -37,13 +38,19 @@ enum {
     TRAINED_PER_SAMPLE = 32 /* so that the forward passes cost about 1 % of an epoch */
 };
 
+/* A stage without statistics still computes the inputs of those that have some. */
+static bool has_statistics(const tally_run *run)
+{
+    return run_pipeline_of(run) ? run_has_buffers(run)
+                                : tally_buffers_statistics(&run->net) > 0;
+}
+
 static bool needs_fitting(const tally_run *run)
 {
     const tally_selection *s = &((const settings *)run->config)->selection;
 
     if (run->workers < 2 || run->step == 0 || run->like || run->objective ||
-        run->trainer->objective || !tally_is_net(&run->net) ||
-        !tally_buffers_statistics(&run->net) || run_pipeline_of(run) ||
+        run->trainer->objective || !tally_is_net(&run->net) || !has_statistics(run) ||
         run_has_sharded_table(run) || tally_selection_has(s, "task"))
         return false;
     /* One host's samples are not those of all, so the mean over the ranks is kept. */
@@ -67,6 +74,17 @@ static uint64_t count_samples(const tally_run *run)
     return tally_min(tally_min(wanted, MAX_SAMPLES), p->train_count);
 }
 
+/* In block order, all stages of a pipeline draw from the share of their replica. */
+static sample_subset choose_samples(const tally_run *run)
+{
+    const tally_comm *replicas = run_replicas_of(run, run->comm);
+
+    if (!tally_sampler_order(&run->sampler))
+        return run_subset(run, TALLY_TRAIN, UINT64_MAX);
+    return run_subset_part(run, TALLY_TRAIN,
+                           count_samples(run) * (uint64_t)replicas->size, replicas);
+}
+
 /* 0 if the layer has no running statistics. */
 static double momentum_of(const tally_layer *l)
 {
@@ -80,7 +98,8 @@ static double momentum_of(const tally_layer *l)
     return strtod(text, NULL);
 }
 
-/* change: the mean of b' - b.  A layer's first buffer is its mean, and the second its spread. */
+/* change: the mean of b' - b.  A layer's first buffer is its mean, and the second its spread.
+ * The buffers of other stages are empty. */
 static void apply_change(const tally_objective *net, const double *change,
                          tally_real *b)
 {
@@ -91,7 +110,7 @@ static void apply_change(const tally_objective *net, const double *change,
         const double momentum = momentum_of(l);
 
         for (size_t k = 0; momentum > 0 && k < 2; k++) {
-            const tally_span s = net->kept.tensors[l->first_buffer + k].span;
+            const tally_span s = l->kept->tensors[l->first_buffer + k].span;
 
             for (size_t i = s.first; i < s.first + s.count; i++) {
                 b[i] = (tally_real)((double)b[i] + change[i] / momentum);
@@ -106,9 +125,8 @@ static void apply_change(const tally_objective *net, const double *change,
 static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b)
 {
     tally_objective *net = &run->net;
-    const sample_subset all = run_subset(
-        run, TALLY_TRAIN,
-        tally_sampler_order(&run->sampler) ? count_samples(run) : UINT64_MAX);
+    pipeline *stage = run_pipeline_of(run);
+    const sample_subset all = choose_samples(run);
     const size_t samples = tally_min(count_samples(run), all.count),
                  size = tally_min(run->options->batch, samples);
     const size_t batches = samples / size, length = net->kept.length;
@@ -132,7 +150,8 @@ static tally_status recompute(tally_run *run, const tally_real *w, tally_real *b
         tally_buffers_save(net, own);
         tally_buffers_restore(net, b);
         const tally_status status =
-            tally_net_batch_loss(net, w, s, true, &(tally_score){0});
+            stage ? pipeline_forward(stage, NET_UPDATING_LOSS, w, s, &(tally_score){0})
+                  : tally_net_batch_loss(net, w, s, true, &(tally_score){0});
 
         for (size_t i = 0; i < length; i++)
             change[i] += ((double)net->buffers[i] - (double)b[i]) / (double)batches;
@@ -150,9 +169,14 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
     const uint64_t key =
         XXH3_64bits_withSeed(w, run->net.layout.length * sizeof *w, run->step);
     const uint64_t start = XXH3_64bits(b, bytes);
+    const pipeline *stage = run_pipeline_of(run);
+    int32_t is_stale = !last->buffers || last->key != key ||
+                       (last->start != start && memcmp(b, last->buffers, bytes) != 0);
 
-    if (last->buffers && last->key == key &&
-        (last->start == start || memcmp(b, last->buffers, bytes) == 0)) {
+    if (stage)
+        TALLY_TRY(tally_all_reduce(stage->stage_comm, &is_stale, 1, TALLY_INT32,
+                                   TALLY_LARGEST));
+    if (!is_stale) {
         memcpy(b, last->buffers, bytes);
         return TALLY_OK;
     }
@@ -167,10 +191,11 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
 tally_status run_fit_statistics(tally_run *run, const tally_real *w)
 {
     if (!needs_fitting(run)) return TALLY_OK;
+    tally_comm *replicas = run_replicas_of(run, run->crew);
     tally_real *b = run->learner->buffers.mean;
     const size_t bytes = tally_buffers_statistics(&run->net) * sizeof *b;
 
-    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0 ? fit_once(run, w, b, bytes)
-                                                          : TALLY_OK));
-    return tally_broadcast(run->crew, 0, b, bytes);
+    TALLY_TRY(tally_agree(run->crew,
+                          replicas->rank == 0 ? fit_once(run, w, b, bytes) : TALLY_OK));
+    return tally_broadcast(replicas, 0, b, bytes);
 }

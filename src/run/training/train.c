@@ -92,7 +92,7 @@ static tally_status adopt_final_weights(tally_run *run)
 {
     tally_real *w;
 
-    if (!tally_mix_differs(&run->mix, run->step) && !run->f->kept.length &&
+    if (!tally_mix_differs(&run->mix, run->step) && !run_has_buffers(run) &&
         !cycles_chosen_weights(run))
         return TALLY_OK;
     TALLY_TRY(tally_policy_weights(run, &w));

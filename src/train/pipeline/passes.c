@@ -116,7 +116,8 @@ static tally_status receive_input(request *r, size_t i, tally_batch *batch,
     if (p->previous.depth && p->next.depth)
         tally_loader_describe(p->loader, r->s, i, batch);
     else
-        TALLY_TRY(tally_loader_load(p->loader, r->s, i, is_training(r), batch));
+        TALLY_TRY(
+            tally_loader_load(p->loader, r->s, i, r->call.quantity != NET_LOSS, batch));
     b->x = pipeline_link_input(&p->previous, i);
     return pipeline_link_receive(&p->previous, i, batch->samples.count);
 }
@@ -242,14 +243,14 @@ static tally_status evaluate(request *r, size_t i)
     return run(r, &batch, &b, r->p->net->buffers, 0);
 }
 
-tally_status pipeline_value(tally_objective *f, const tally_real *w, tally_samples s,
-                            tally_score *score)
+tally_status pipeline_forward(pipeline *p, net_quantity quantity, const tally_real *w,
+                              tally_samples s, tally_score *score)
 {
     tally_real loss;
     request r = {
-        .p = f->inner,
+        .p = p,
         .s = s,
-        .call = {.quantity = NET_LOSS, .w = w, .result = &loss, .score = score}
+        .call = {.quantity = quantity, .w = w, .result = &loss, .score = score}
     };
 
     if (s.count == 0) return TALLY_OK;

@@ -27,13 +27,19 @@ static tally_status fetch(tally_objective *f, tally_samples s)
     return tally_loader_prefetch(p->loader, s);
 }
 
+static tally_status value(tally_objective *f, const tally_real *w, tally_samples s,
+                          tally_score *score)
+{
+    return pipeline_forward(f->inner, NET_LOSS, w, s, score);
+}
+
 /* There is no `cost`: each pass charges a simulated rank itself. */
 static const tally_objective_ops ops = {
     .name = "pipeline stage",
     .init = init,
     .gradient = pipeline_gradient,
     .fetch = fetch,
-    .value = pipeline_value,
+    .value = value,
 };
 
 /* ---- opening ---- */

@@ -69,7 +69,9 @@ tally_status pipeline_extend_ledger(const pipeline *p, tally_ledger *ledger);
 
 tally_status pipeline_gradient(tally_objective *f, const tally_real *w, tally_samples s,
                                tally_real *g, tally_listener l, tally_score *score);
-tally_status pipeline_value(tally_objective *f, const tally_real *w, tally_samples s,
-                            tally_score *score);
+
+/* quantity: NET_LOSS or NET_UPDATING_LOSS.  Activations are sent uncompressed. */
+tally_status pipeline_forward(pipeline *p, net_quantity quantity, const tally_real *w,
+                              tally_samples s, tally_score *score);
 
 #endif
