@@ -14,7 +14,7 @@ same() {
         i=$((i + 1))
         # shellcheck disable=SC2086
         "$TALLY" train $options --dry-run >"resolved-$i" 2>err || fail "$options: $(cat err)"
-        ! grep -v 'expected speedup' err | grep -q '^tally: warning' || fail "$options: $(cat err)"
+        ! grep -q '^tally: warning' err || fail "$options: $(cat err)"
     done
     cmp -s resolved-1 resolved-2 || fail "$1 differs from $2: $(diff resolved-1 resolved-2)"
 }
