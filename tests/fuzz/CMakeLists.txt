@@ -42,7 +42,7 @@ tally_fuzz(safetensors safetensors.c 300000)
 tally_fuzz(peft peft.c 300000)
 tally_fuzz(foreign foreign.c 70000)
 tally_fuzz(config config.c 10000)
-tally_fuzz(libsvm libsvm.c 5000)
+tally_fuzz(libsvm libsvm.c 60000) # longer, since each input opens several block stores
 tally_fuzz(token_file token_file.c 20000)
 tally_fuzz(file_names file_names.c 50000)
 tally_fuzz(csv csv.c 2000)

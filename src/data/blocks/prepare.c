@@ -351,7 +351,7 @@ static tally_status prepare(preparation *p)
 
     /* A folder or a limit that the user has set is not ignored. */
     s->fits_memory = s->cache.is_default && s->cache.limit == UINT64_MAX &&
-                     !s->input.persistent &&
+                     !s->input.persistent && !s->input.transient &&
                      s->input.bytes < tally_memory_limit() / 2 / (uint64_t)host_ranks;
     s->is_private = tally_hosts_are_private();
     TALLY_TRY(exchange_states(p));
