@@ -417,7 +417,7 @@ def test_violations_name_their_cause() -> None:
     refuses("b is trained, but its gradient is not", lambda: train(DDP(module).requires_grad_(), 3))
     module.b.data.zero_()
     model = ddp()
-    refuses("a differs between the groups", lambda: train(model, 100, torch.optim.SGD(model.parameters(), 0.01 + GROUP).step))
+    refuses("a differs between the groups", lambda: train(model, 9, torch.optim.SGD(model.parameters(), 0.1 + GROUP).step))
     use(STRATEGIES[0])
     with mock.patch.object(_invariants, "is_capturing", lambda: True):
         refuses("CUDA graph", lambda: train(ddp(), 1))

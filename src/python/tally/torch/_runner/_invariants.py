@@ -24,6 +24,8 @@ _SAMPLED_TENSORS, _SAMPLED_VALUES = 8, 64
 _COMPARED_VALUES = 16  # of every tensor
 _MAX_RELATIVE_GAP = 0.01  # different processors round differently
 _MAX_UNEXCHANGED_GAP = 1e-5
+_EARLY_COMPARISONS = 8, 32  # exchanges of the job, and of each later model
+_ANNOUNCEMENT_DELAY = 2  # exchanges until all ranks know that one wants a comparison
 _SUSPICIONS = 3  # before an observation counts
 
 
@@ -75,6 +77,7 @@ class WeightCheck:
         self._groups, self._checks = groups, checks
         self._keys: list[int] = []  # of the replicas that some peer may still have
         self._next_key = self._exchanges = 0
+        self._newest_key = self._exchanges_of_newest = 0  # of the model that was wrapped last
         self._unexchanged: weakref.WeakSet[Replica] = weakref.WeakSet()
         self._wants_comparison = False
         self._announcements: list[Work] = []
@@ -89,8 +92,12 @@ class WeightCheck:
     def after_exchange(self) -> None:
         """Reads the announcement of the exchange before, which has arrived by now.  Collective."""
         self._exchanges += 1
+        self._exchanges_of_newest = self._exchanges_of_newest + 1 if self._newest_key == _replicas.next_key else 1
+        self._newest_key = _replicas.next_key
+        if self._exchanges_of_newest + _ANNOUNCEMENT_DELAY in _EARLY_COMPARISONS:
+            self._wants_comparison = True
         is_wanted = len(self._announcements) > 1 and bool(self._announcements.pop(0).result()[0][1])
-        if self._checks.enabled and (is_wanted or self._exchanges in (8, 32) or self._exchanges % 100 == 0):
+        if self._checks.enabled and (is_wanted or self._exchanges in _EARLY_COMPARISONS or self._exchanges % 100 == 0):
             self._compare()
 
     def after_step(self, replicas: Sequence[Replica]) -> None:
