@@ -3,6 +3,7 @@
 restating any one resolved value or key changes nothing, and what a run prints gives the same plan.
 """
 
+import os
 import random
 import re
 import shlex
@@ -21,6 +22,7 @@ JOBS = [
     "--data reviews.csv --label kind --model bert",
     "--data synthetic:train=10000 --model mlp:hidden=8",
 ]
+SPARSE_AND_LARGE_JOBS = ["--data rows.svm --model mlp:hidden=8", "--data large.csv --label kind"]
 STRATEGIES = ["allreduce", "vote", "powersgd", "diloco", "sparseloco", "async", "async --consistency local_sgd",
               "async --trainer.servers all", "pdadmm"]
 METHODS = [*(f"--strategy {name}" for name in STRATEGIES), "--compression bf16", "--pipeline 2"]
@@ -54,7 +56,8 @@ def flags_of(name, value, done):
 def check(command, done, rng):
     options = options_of(done)
     Path("run.ini").write_text(done.stdout, encoding="utf-8")
-    variants = [f"{command} {flags_of(name, value, done)}" for name, value in restatements(options, rng)]
+    variants = [f"{command} {flags_of(name, value, done)}" for name, value in restatements(options, rng)
+                if not ("async" in command and name.startswith("codec."))]  # its search chooses the compressor that has the key
     printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
     for variant in [*variants, "run.ini", shlex.join(f"--{name}={value}" for name, value in printed)]:
         changed = dict(plan(variant).items() - options.items())
@@ -62,10 +65,19 @@ def check(command, done, rng):
             yield f"{variant}\n    changes {command} to {changed}"
 
 
-def main(seed, count):
+def write_sparse_and_large_inputs():
+    """Only large.csv is above the lowered threshold of block order."""
+    Path("rows.svm").write_text("".join(f"{i % 2} {1 + i % 20}:1 {21 + 31 * i}:1\n" for i in range(600)), encoding="utf-8")
+    Path("large.csv").write_text("a,b,kind\n" + "".join(f"{i % 97}.5,{i % 89}.5,{'ab'[i % 2]}\n" for i in range(51000)), encoding="utf-8")
+    os.environ["TALLY_LARGE_DATA_BYTES"] = "200000"
+    assert "sparse=true" in plan("--data rows.svm --model mlp:hidden=8")["model"]
+    assert plan("--data large.csv --label kind")["shards"].startswith("blocks")
+
+
+def main(jobs, seed, count):
     rng, failures, checked = random.Random(seed), [], 0
     for _ in range(50 * count):
-        command = (f"{rng.choice(JOBS)} {METHODS[checked % len(METHODS)]} {rng.choice(GIVEN)} "
+        command = (f"{rng.choice(jobs)} {METHODS[checked % len(METHODS)]} {rng.choice(GIVEN)} "
                    f"--comm sim:ranks={rng.choice([1, 2, 3, 4, 6, 12])}")
         done = dry_run(command)
         if done.returncode in (2, 10):  # the method does not suit the model or the ranks
@@ -79,4 +91,6 @@ def main(seed, count):
 
 
 with inputs():
-    sys.exit(main(*map(int, sys.argv[1:])))
+    write_sparse_and_large_inputs()
+    SEED, COUNT = map(int, sys.argv[1:])
+    sys.exit(main(SPARSE_AND_LARGE_JOBS, SEED, COUNT // 4 + 1) or main(JOBS, SEED, COUNT))

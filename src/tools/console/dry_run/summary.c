@@ -112,6 +112,16 @@ static bool is_shown(const tally_run *given, const tally_choice *c)
     return tally_config_field_is_of(name, always_shown);
 }
 
+/* The plan completes the model for sparse features, so the requested spec is another network. */
+static const char *value_of(const settings *plan, const json_t *options,
+                            const char *name)
+{
+    if (strcmp(name, "model") == 0 &&
+        tally_selection_has(&plan->selection, "sparse_table"))
+        return plan->resolved->model;
+    return json_string_value(json_object_get(options, name));
+}
+
 static void print_totals(FILE *to, const tally_run *run)
 {
     const size_t parameters = cli_stages_parameters(run);
@@ -140,7 +150,7 @@ void cli_summary_print(FILE *to, const tally_run *given, const json_t *options,
                 tally_config_field_is_of(*names, PLANNED_OPTIONS) ? &plan->selection
                                                                   : &request->selection,
                 *names);
-            const char *value = json_string_value(json_object_get(options, *names));
+            const char *value = value_of(plan, options, *names);
             const char *reason = early_reason(given, c);
 
             if (!(is_shown(given, c) ||
@@ -188,7 +198,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
             TALLY_SCOPED_STRBUF quoted = {0};
 
             fprintf(to, "%s = %s\n", name,
-                    tally_file_value_print(json_string_value(value), &quoted));
+                    tally_file_value_print(value_of(plan, options, name), &quoted));
         } else if (!tally_option_print(c->option, (has_data ? opened : given)->options,
                                        text, sizeof text)) {
             const char *origin = has_data ? origin_of(c, opened, buffer) : NULL;
