@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ROWS = 8000, FEATURES_MAX = 32 };
+enum { ROWS = 8000, FEATURES_MAX = 512 };
 
 static void set_up(void)
 {
@@ -198,6 +198,26 @@ Test(parallel_table, reads_a_test_file_with_the_final_schema)
     write_table("test", few_gaps);
     snprintf(more, sizeof more, "label=kind,fill=false,test=%s", scratch_path("test"));
     expect_same(NULL, more, "test file: 8000 rows; 160 missing", 1e-5);
+}
+
+static const char *random_clerks(int i)
+{
+    static char text[16];
+
+    snprintf(text, sizeof text, "c%d", (int)(400 * noise(-i)));
+    return text;
+}
+
+static const char *clerks_by_class(int i)
+{
+    return random_clerks(i / 40);
+}
+
+Test(parallel_table, treats_many_categories_alike)
+{
+    expect_same(random_clerks, "label=kind", "x (no effect on the label", 1e-5);
+    expect_same(clerks_by_class, "label=kind", "x (158 frequent values)", 1e-5);
+    expect_same(clerks_by_class, "label=kind,words_most=400", "x (158 values)", 1e-5);
 }
 
 Test(parallel_table, finds_heavy_tails)
