@@ -37,11 +37,13 @@ static bool is_too_short_for_compressor(const tally_run *run)
 {
     const plan_job j = plan_job_of(run, NULL);
     const double density = j.recipe.get(&j.recipe, "codec.k");
+    /* A table's learning rate is low, and stale gradients lower it further. */
+    const bool is_slow = has(run, "csv_columns") && has(run, "update_per_push");
 
     if (!j.settings->mode.derives) return false;
     if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
     return !has(run, "mix") && density > 0 && density < 1 &&
-           density * (double)run->steps < MIN_SENDS_PER_WEIGHT;
+           density * (double)run->steps < MIN_SENDS_PER_WEIGHT * (is_slow ? 2 : 1);
 }
 
 static void check_compressor(const tally_run *run)
