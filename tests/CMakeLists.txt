@@ -567,8 +567,12 @@ tally_check(bench_traffic TIER all USES hosts NEEDS tally_cli ENVIRONMENT ${prog
   COMMAND ${tests_dir}/bench/traffic.sh ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 tally_check(bench_quality TIER ci NEEDS tally_cli SECONDS 15
   COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli> --sample 20)
+tally_check(bench_quality_failures TIER ci NEEDS tally_cli SECONDS 10
+  COMMAND ${tests_dir}/bench/quality-failures $<TARGET_FILE:tally_cli>)
+tally_check(bench_quality_all TIER all NEEDS tally_cli SECONDS 300
+  COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli>)
 tally_check(bench_quality_sorted TIER ci NEEDS tally_cli SECONDS 15
-  COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli> --sorted --sample 8)
+  COMMAND ${PROJECT_SOURCE_DIR}/bench/quality --tally $<TARGET_FILE:tally_cli> --sorted --sample 8 --sample-seed 1)
 tally_check(bench_listed TIER quick COMMAND ${tests_dir}/bench/smallest)
 function(tally_bench_test group)
   tally_check(bench_${group} TIER all PINNED COMMAND ${tests_dir}/bench/smallest $<TARGET_FILE:tally_cli> ${group}

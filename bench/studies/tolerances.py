@@ -4,9 +4,15 @@
 TOLERANCES = {"test_accuracy": (0.015, 0.03), "test_r2": (0.02, 0.05), "test_loss": (0.03, 0.1)}
 
 
+def limit(key: str, strategy: str, ranks: int, reference: float) -> float:
+    """The worst score within the tolerance."""
+    tolerance = TOLERANCES[key][strategy != "allreduce"] * (2 if ranks > 16 else 1)
+    return reference * (1 + tolerance) if key == "test_loss" else reference - tolerance
+
+
 def misses(key: str, strategy: str, ranks: int, score: float, reference: float) -> bool:
-    gap = score / reference - 1 if key == "test_loss" else reference - score
-    return gap > TOLERANCES[key][strategy != "allreduce"] * (2 if ranks > 16 else 1)
+    worst = limit(key, strategy, ranks, reference)
+    return score > worst if key == "test_loss" else score < worst
 
 
 def show(key: str, score: float) -> str:
