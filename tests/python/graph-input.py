@@ -185,6 +185,17 @@ class Graphs(unittest.TestCase):
         tally.train(data="nodes.csv", edges="edges.csv", label="kind", output="python", threads=1, quiet=True)
         self.assertGreater(np.mean(predict("python")["predicted_kind"] == CLASSES[TRUTH]), 0.9)
 
+    def test_the_edges_decide_which_column_has_the_ids(self) -> None:
+        expected, rows = weights(TABLES), np.arange(N)
+        shuffled, gaps = RANDOM.permutation(N), 7 * rows + 5
+        for k, (table, ids) in enumerate([(nodes(shuffled), shuffled), (nodes(gaps), gaps), (nodes(), rows),
+                                          (nodes(gaps).reset_index(), gaps), (nodes().assign(id=gaps), NAMES),
+                                          (nodes(shuffled)[[*"abcd", "kind", "name"]], shuffled)]):
+            for index in False, True:
+                table.to_csv("nodes.csv", index=index)
+                edges(ids).to_csv("edges.csv", index=False)
+                self.assertEqual(weights(TABLES), expected, (k, index))
+
     def test_errors(self) -> None:
         for text, message in [("a,b\nn1,n2\nn3,x9\n", 'edges.csv: line 3, field 2: unknown node "x9"'),
                               ("n1,x9\nn1,n2\n", 'line 1, field 2: unknown node "x9"'),

@@ -46,6 +46,10 @@ void graph_remark(graph_input *in, const char *format, ...) TALLY_PRINTF(2, 3);
 
 tally_status graph_read_nodes(graph_input *in);
 
+/* Sets *id if a column holds the IDs.  It consumes rows of `nodes` if that is the whole table. */
+tally_status graph_find_id_column(const graph_options *o, tally_row_reader *nodes,
+                                  bool is_whole, size_t label, size_t *id);
+
 /* Reads the edges in a file, a pattern or a folder, once the nodes are known. */
 tally_status graph_read_edges(graph_input *in, const char *path);
 

@@ -38,41 +38,6 @@ static int8_t split_named(const tally_cell *cell)
 
 /* ---- the columns of a new run ---- */
 
-/* The higher the score, the likelier column k holds the IDs; 0: it does not. */
-static int score_as_id(const tally_dialect *d, size_t k)
-{
-    const tally_profile *p = &d->profile[k];
-    const char *name = d->name ? d->name[k] : "";
-    const bool is_text = !tally_profile_is_numeric(p);
-    const bool is_index = d->name && (!*name || strncmp(name, "Unnamed: ", 9) == 0 ||
-                                      strncmp(name, "__index_level_", 14) == 0);
-
-    if (graph_name_is_one_of(name, "id+node+node_id+nodeid+node id+vertex+vertex_id"))
-        return 6;
-    if (2 * p->distinct <= p->values || (!is_text && p->whole < p->numbers)) return 0;
-    if (k == 0 && (is_text || !is_index)) return 5;
-    if (strlen(name) > 2 && strcasecmp(name + strlen(name) - 2, "id") == 0) return 4;
-    if (is_text && k == 1) return 3;
-    return is_index || p->is_index ? 2 : is_text;
-}
-
-static tally_status find_id(const graph_options *o, const tally_dialect *d, size_t *id)
-{
-    size_t label;
-    int best = 0;
-
-    TALLY_TRY(tally_csv_find_column(d, o->table.label, &label));
-    if (o->id)
-        return strcmp(o->id, "none") == 0 ? TALLY_OK
-                                          : tally_csv_find_column(d, o->id, id);
-    for (size_t k = 0; k < d->columns; k++)
-        if (k != label && score_as_id(d, k) > best) {
-            best = score_as_id(d, k);
-            *id = k;
-        }
-    return TALLY_OK;
-}
-
 static size_t find_split(const graph_options *o, const tally_dialect *d)
 {
     size_t k;
@@ -101,13 +66,15 @@ static void reserve_column(json_t *graph, const char *role, const tally_dialect 
     tally_strbuf_add_text(ignored, text);
 }
 
-static tally_status reserve_columns(const graph_input *in, const char *path,
+static tally_status reserve_columns(const graph_input *in,
+                                    const tally_example_files *files,
                                     tally_strbuf *ignored)
 {
+    const char *path = *files->of[TALLY_TRAIN].path;
     const graph_options *o = in->options;
     TALLY_SCOPED_ROW_READER file = {tally_csv_request(&o->table, &(tally_schema){0})};
     json_t *graph = json_object_get(in->schema, "graph");
-    size_t id = NO_COLUMN;
+    size_t id = NO_COLUMN, label;
 
     tally_strbuf_add_text(ignored, o->table.ignore);
     TALLY_TRY(tally_row_reader_open(&file, path));
@@ -123,10 +90,14 @@ static tally_status reserve_columns(const graph_input *in, const char *path,
             OPTION,
             "data graph: name the column of %s with the classes, as in --label topic",
             path);
-    TALLY_TRY(find_id(o, &file.dialect, &id));
-    reserve_column(graph, "id", &file.dialect, id, ignored);
+    TALLY_TRY(tally_csv_find_column(&file.dialect, o->table.label, &label));
     reserve_column(graph, "split", &file.dialect, find_split(o, &file.dialect),
                    ignored);
+    if (!o->id)
+        TALLY_TRY(graph_find_id_column(o, &file, !files->has_parts, label, &id));
+    else if (strcmp(o->id, "none") != 0)
+        TALLY_TRY(tally_csv_find_column(&file.dialect, o->id, &id));
+    reserve_column(graph, "id", &file.dialect, id, ignored);
     return tally_strbuf_status(ignored);
 }
 
@@ -165,13 +136,13 @@ static void explain_column(const graph_input *in, const char *role)
     tally_string_cut(tally_strbuf_text(&text).at, note, sizeof in->source->note);
 }
 
-static tally_status infer_schema(graph_input *in, const char *first_file)
+static tally_status infer_schema(graph_input *in, const tally_example_files *files)
 {
     TALLY_SCOPED_STRBUF ignored = {0};
     tally_csv options = in->options->table;
     tally_source table = {&tally_source_csv, &options};
 
-    TALLY_TRY(reserve_columns(in, first_file, &ignored));
+    TALLY_TRY(reserve_columns(in, files, &ignored));
     options.train = in->options->file;
     options.ignore = ignored.n ? ignored.at : NULL;
     options.regression = TALLY_REGRESSION_FALSE;
@@ -390,7 +361,7 @@ tally_status graph_read_nodes(graph_input *in)
             return TALLY_FAIL(
                 OPTION,
                 "the model was trained on arrays, not on tables of nodes and edges");
-        TALLY_TRY(infer_schema(in, *files.of[TALLY_TRAIN].path));
+        TALLY_TRY(infer_schema(in, &files));
     }
     TALLY_TRY(open_reader(&r));
     for (const tally_file_list *l = files.of; l < files.of + 3; l++)
