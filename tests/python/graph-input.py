@@ -196,6 +196,19 @@ class Graphs(unittest.TestCase):
                 edges(ids).to_csv("edges.csv", index=False)
                 self.assertEqual(weights(TABLES), expected, (k, index))
 
+    def test_training_nodes_are_not_tested_unnoticed(self) -> None:
+        split = np.where(Y < 0, "unlabeled", np.array(["train", "val", "test", "test"])[np.arange(N) % 4])
+        nodes().assign(split=split)[::-1].to_csv("nodes.csv", index=False)
+        expected = weights(f"{TABLES} --data.split split")
+        self.assertEqual(weights(TABLES), expected)
+        nodes().assign(**{f"{s}_mask": split == s for s in ("train", "val", "test")})[::-1].to_csv("nodes.csv")
+        self.assertEqual(weights(TABLES), expected)
+        nodes().to_csv("nodes.csv", index=False)
+        weights(f"{TABLES} --output drawn")
+        self.assertNotIn("differs", run("eval drawn").stderr)
+        nodes().assign(kind=CLASSES[TRUTH]).to_csv("nodes.csv", index=False)
+        self.assertIn("the random split differs", run("eval drawn").stderr)
+
     def test_errors(self) -> None:
         for text, message in [("a,b\nn1,n2\nn3,x9\n", 'edges.csv: line 3, field 2: unknown node "x9"'),
                               ("n1,x9\nn1,n2\n", 'line 1, field 2: unknown node "x9"'),

@@ -140,6 +140,21 @@ static tally_status draw_split(const graph_input *in, size_t labeled,
                : tally_graph_split_stratified(p, g, o->seed, validate, test);
 }
 
+/* A random split changes with the labels and with the order of the nodes. */
+static void compare_split(const graph_input *in, const tally_graph_split *p)
+{
+    json_t *own = json_object_get(in->schema, "graph");
+    const json_t *stored = json_object_get(own, "training_nodes");
+    const json_int_t hash =
+        (uint32_t)XXH3_64bits(p->node, p->count[TALLY_TRAIN] * sizeof *p->node);
+
+    if (in->is_new) json_object_set_new(own, "training_nodes", json_integer(hash));
+    if (stored && json_integer_value(stored) != hash)
+        tally_note_warn(
+            in->source,
+            "the random split differs from that of the model's first run, so validation and test nodes may have been trained on; --data.split gives a fixed one");
+}
+
 static tally_status read_split(graph_input *in, const char *path)
 {
     __attribute__((cleanup(tally_npz_close))) tally_npz z = {0};
@@ -179,6 +194,7 @@ tally_status graph_input_split(graph_input *in, tally_graph_split *p)
     if (!p->count[TALLY_TRAIN])
         return TALLY_FAIL(FORMAT, "%s: the training split has no node with a label",
                           o->file);
+    if (!is_given) compare_split(in, p);
     graph_remark(
         in,
         "%zu labeled nodes, split %s into %zu training, %zu validation and %zu test nodes",

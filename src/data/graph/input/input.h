@@ -1,7 +1,8 @@
 /* input.h — reads a graph from a user's files.
  *
  * The schema of a graph has "features" (of a sample), "classes", and an object "graph" with the optional keys
- * "scaling" and "embedding".  A table of nodes adds "label", and the keys that node_table.c describes. */
+ * "scaling", "embedding" and "training_nodes" (the hash of a random split).
+ * A table of nodes adds "label", and the keys that node_table.c describes. */
 
 #ifndef TALLY_DATA_GRAPH_INPUT_INPUT_H
 #define TALLY_DATA_GRAPH_INPUT_INPUT_H

@@ -6,6 +6,7 @@
  *     "table"              the table's schema, whose label is the "label" beside "graph"
  *     "id", "id_at"        the name and the position of the column of IDs, if there is one
  *     "split", "split_at"  the same of the column that names a node's split
+ *     "train_mask", ...    the same of each mask of a split
  *     "minus_one"          the label -1 means none */
 
 #include "base/text.h"
@@ -36,6 +37,10 @@ static int8_t split_named(const tally_cell *cell)
     return TALLY_IN_NO_SPLIT;
 }
 
+static const char *const masks[TALLY_GRAPH_SPLITS] = {"train_mask", "val_mask",
+                                                      "test_mask"};
+static const char no_split[] = "none+unused+unlabeled+unlabelled+predict";
+
 /* ---- the columns of a new run ---- */
 
 static size_t find_split(const graph_options *o, const tally_dialect *d)
@@ -47,7 +52,8 @@ static size_t find_split(const graph_options *o, const tally_dialect *d)
         return NO_COLUMN;
     if (o->split) return k;
     return strcasecmp(d->name[k], o->table.label) != 0 &&
-                   split_named(&d->profile[k].first) != TALLY_IN_NO_SPLIT
+                   (split_named(&d->profile[k].first) != TALLY_IN_NO_SPLIT ||
+                    tally_cell_is_one_of(&d->profile[k].first, no_split))
                ? k
                : NO_COLUMN;
 }
@@ -93,6 +99,9 @@ static tally_status reserve_columns(const graph_input *in,
     TALLY_TRY(tally_csv_find_column(&file.dialect, o->table.label, &label));
     reserve_column(graph, "split", &file.dialect, find_split(o, &file.dialect),
                    ignored);
+    for (size_t split = 0, k; split < TALLY_GRAPH_SPLITS; split++)
+        if (tally_column_names_find(&file.dialect.index, masks[split], false, &k) == 1)
+            reserve_column(graph, masks[split], &file.dialect, k, ignored);
     if (!o->id)
         TALLY_TRY(graph_find_id_column(o, &file, !files->has_parts, label, &id));
     else if (strcmp(o->id, "none") != 0)
@@ -159,6 +168,8 @@ static tally_status infer_schema(graph_input *in, const tally_example_files *fil
     tally_string_cut(table.note, in->source->note, 2 * sizeof table.note / 3);
     explain_column(in, "id");
     explain_column(in, "split");
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
+        explain_column(in, masks[split]);
     find_minus_one(in, json_object_get(schema, "label"));
     json_object_set(in->schema, "label", json_object_get(schema, "label"));
     json_object_del(schema, "label");
@@ -250,10 +261,32 @@ static tally_status add_split(node_reader *r, const tally_row_reader *file, size
 
     if (has_label && split == TALLY_IN_NO_SPLIT &&
         !tally_cell_is_missing(cell, &file->dialect.notation) &&
-        !tally_cell_is_one_of(cell, "none+unused"))
+        !tally_cell_is_one_of(cell, no_split))
         return tally_refuse(
             (tally_place){file->dialect.file, "field", file->record.line, k + 1},
             "the split is not train, valid, test or empty");
+    tally_strbuf_add(&r->splits, &split, sizeof split);
+    return tally_strbuf_status(&r->splits);
+}
+
+static tally_status add_masks(node_reader *r, const tally_row_reader *file,
+                              const size_t column[TALLY_GRAPH_SPLITS])
+{
+    int8_t split = TALLY_IN_NO_SPLIT;
+
+    for (int i = 0; i < TALLY_GRAPH_SPLITS; i++) {
+        if (column[i] == NO_COLUMN) continue;
+        const tally_cell *cell = &file->record.cell[column[i]];
+
+        if (!cell->n || tally_cell_is_one_of(cell, "0+0.0+false+False+FALSE")) continue;
+        if (split != TALLY_IN_NO_SPLIT ||
+            !tally_cell_is_one_of(cell, "1+1.0+true+True+TRUE"))
+            return tally_refuse(
+                (tally_place){file->dialect.file, "field", file->record.line,
+                              column[i] + 1},
+                "expected true in at most one mask, and false in the others");
+        split = (int8_t)i;
+    }
     tally_strbuf_add(&r->splits, &split, sizeof split);
     return tally_strbuf_status(&r->splits);
 }
@@ -288,6 +321,7 @@ static tally_status read_file(node_reader *r, const char *path, bool has_parts)
         &o->table, path, !g->skips_labels, TALLY_PART_TRAIN, .has_parts = has_parts};
     const tally_row_reader *file = &csv.values.file;
     size_t id = NO_COLUMN, split = NO_COLUMN;
+    size_t mask[TALLY_GRAPH_SPLITS] = {NO_COLUMN, NO_COLUMN, NO_COLUMN};
 
     TALLY_TRY(tally_csv_reader_open(&csv, &r->schema, &frame));
     /* Without offsets, a prediction gets the same values as training. */
@@ -306,6 +340,8 @@ static tally_status read_file(node_reader *r, const char *path, bool has_parts)
         TALLY_TRY(r->in->has_split_column
                       ? tally_csv_find_column(&file->dialect, o->split, &split)
                       : match_column(r, &file->dialect, "split", &split));
+    for (int i = 0; csv.labelled && !file->stream.binary && i < TALLY_GRAPH_SPLITS; i++)
+        TALLY_TRY(match_column(r, &file->dialect, masks[i], &mask[i]));
     for (bool found;;) {
         int32_t label;
 
@@ -315,6 +351,8 @@ static tally_status read_file(node_reader *r, const char *path, bool has_parts)
         if (id != NO_COLUMN) TALLY_TRY(add_id(g, file, id));
         if (split != NO_COLUMN)
             TALLY_TRY(add_split(r, file, split, label != TALLY_NO_LABEL));
+        else if (mask[TALLY_TRAIN] != NO_COLUMN)
+            TALLY_TRY(add_masks(r, file, mask));
     }
 }
 
