@@ -135,7 +135,12 @@ class Graphs(unittest.TestCase):
         np.save("e.npy", edges(numbers))
         edges(numbers).astype(float).to_csv("e.tsv", sep="\t", index=False)
         Path("e.csv").write_text(f"Report\nPapers,,Other\n{edges(numbers).assign(day=7).to_csv(index=False)}Total,,9\n")
-        for name in "e.txt", "e.npy", "e.tsv", "e.csv":
+        pd.DataFrame(np.c_[SOURCE, TARGET]).to_csv("unnamed.csv")
+        np.savetxt("printf.txt", edges(numbers), "%f")
+        for matrix in np.eye(N), np.array([SOURCE, TARGET]):
+            np.savetxt("matrix.csv", matrix, "%d", ",")
+            self.expect_error("--data nodes.csv --edges matrix.csv --label kind", "rather than a matrix")
+        for name in "unnamed.csv", "printf.txt", "e.txt", "e.npy", "e.tsv", "e.csv":
             self.assertEqual(weights(f"--data nodes.csv --edges {name} --label kind"), expected, name)
 
     def test_given_splits(self) -> None:

@@ -1,7 +1,7 @@
 /* node_ids.c — the IDs of a graph's nodes.
  *
  * IDs are compared as text, so 007 is not 7 and a 64-bit integer keeps its digits.  The exception is an
- * integer that was saved as a float: pandas writes 7.0, and numpy.savetxt 7.000000000000000000e+00. */
+ * integer that was saved as a float: pandas writes 7.0, printf 7.000000, and numpy.savetxt 7.000000000000000000e+00. */
 
 #include "data/graph/node_ids.h"
 
@@ -21,7 +21,7 @@ static void restore_integer(char id[TALLY_NODE_ID_MAX])
     double x;
 
     if (point == first || *point != '.') return;
-    if (strcmp(point, ".0") == 0)
+    if (strcmp(point, ".0") == 0 || strcmp(point, ".000000") == 0)
         *point = '\0';
     else if (strspn(point + 1, digits) == SAVETXT_DECIMALS && !tally_decimal(id, &x) &&
              fabs(x) < 0x1p53 && !(floor(x) < x))

@@ -120,9 +120,13 @@ static tally_status read_preamble(edge_reader *r, bool *is_edge)
                           (filled < 2 || c->count != columns);
     const bool is_usual = has_usual_name(c, SOURCE) && has_usual_name(c, TARGET) &&
                           (!r->header.name || !nodes);
+    const bool has_index = c->count > 2 && !c->cell->n && !r->header.name &&
+                           tally_cell_is_one_of(c->cell + 1, "0") &&
+                           tally_cell_is_one_of(c->cell + 2, "1");
     const bool is_header =
         asked == TALLY_HEADER_AUTO
-            ? is_usual || (awaits_names(r) && !is_title && !nodes && !numbers)
+            ? is_usual || has_index ||
+                  (awaits_names(r) && !is_title && !nodes && !numbers)
             : asked == TALLY_HEADER_TRUE && !r->header.name && !is_title;
 
     *is_edge = !is_header && (!is_title || c->line > TALLY_PREVIEW_TOP);
@@ -215,6 +219,17 @@ static void describe_columns(const edge_reader *r, const tally_dialect *d)
                      : "");
 }
 
+/* The first two columns of an adjacency matrix, or of PyG's two rows, would pass for edges. */
+static bool is_matrix(const edge_reader *r, const tally_dialect *d)
+{
+    enum { MIN_NODES = 5, MAX_COLUMNS = 32 };
+
+    return (d->columns > MAX_COLUMNS ||
+            (d->columns >= MIN_NODES && d->columns >= r->in->graph->nodes)) &&
+           !(d->name &&
+             graph_name_is_one_of(d->name[r->column[SOURCE]], usual_names[SOURCE]));
+}
+
 static tally_status choose_columns(edge_reader *r)
 {
     const tally_dialect *d = r->header.name ? &r->header : &r->file->dialect;
@@ -229,6 +244,11 @@ static tally_status choose_columns(edge_reader *r)
             FORMAT,
             "%s has too few columns, expected the source and the target of each edge",
             d->file);
+    if (!r->in->options->endpoints && is_matrix(r, d))
+        return TALLY_FAIL(
+            FORMAT,
+            "%s has %zu columns, expected a row for each edge rather than a matrix; if it has such rows, use --data.endpoints 1+2",
+            d->file, d->columns);
     describe_columns(r, d);
     r->list->is_weighted |= r->column[WEIGHT] != NO_COLUMN;
     /* R's write.table has no name for its first column, the row index. */
