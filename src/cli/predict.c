@@ -35,7 +35,7 @@ typedef struct job {
     predict_option *options; /* the same */
     size_t option_count;
     const char *run, *data, *out, *format, *read, *like, *model, *edges;
-    bool help, all_classes, quiet;
+    bool help, all_classes, omits_node, quiet;
     cli_failure *failure;
     tally_status parsed; /* the status of the arguments */
 } job;
@@ -125,6 +125,8 @@ static tally_status parse_arguments(job *j, int count, char *const *arguments)
          "delimited text, or a JSON object per line (jsonl for FILE.jsonl, otherwise csv)"          },
         {"probabilities", NULL,       &j->all_classes, NULL,
          "write the probabilities of all classes"                                                   },
+        {"omit-node",     NULL,       &j->omits_node,  NULL,
+         "with --data graph:..., do not append the column node"                                     },
         {"read",          &j->read,   NULL,            "OPTIONS",
          "options of FILE's data source as a list: header=false,point=comma"                        },
         {"like",          &j->like,   NULL,            "RUN",
@@ -392,6 +394,9 @@ static tally_status finish(const job *j, predictor *k)
 static tally_status open_predictor(const job *j, predictor *k)
 {
     TALLY_TRY(open_input(j, k));
+    if (j->omits_node && !k->input.last_column)
+        return TALLY_FAIL(OPTION,
+                          "tally predict: --omit-node needs --data graph:file=...");
     TALLY_TRY(load_model(k));
     k->writer = (predict_writer){
         .path = j->out,
@@ -399,7 +404,7 @@ static tally_status open_predictor(const job *j, predictor *k)
         .all_classes = j->all_classes && k->input.schema.target.kind == TALLY_CATEGORY,
         .schema = &k->input.schema,
         .text_columns = k->input.text_columns,
-        .last_column = k->input.last_column,
+        .last_column = j->omits_node ? NULL : k->input.last_column,
         .form = k->input.form};
     return predict_writer_open(&k->writer);
 }

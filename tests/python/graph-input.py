@@ -214,6 +214,16 @@ class Graphs(unittest.TestCase):
         nodes().assign(kind=CLASSES[TRUTH]).to_csv("nodes.csv", index=False)
         self.assertIn("the random split differs", run("eval drawn").stderr)
 
+    def test_output_of_predict(self) -> None:
+        weights(f"{TABLES} --output written")
+        words, columns = "written --data graph:file=nodes.csv,edges=edges.csv", ["row", "predicted_kind", "probability"]
+        self.assertTrue(predict(f"{words} --omit-node").equals(predict(words)[columns]))
+        self.assertEqual(list(json.loads(output(f"predict {words} --omit-node --format jsonl").split()[0])), columns)
+        for name in "nodes.csv", "./edges.csv":
+            self.assertIn("is a file of the graph", run(f"predict written -o {name}").stderr)
+        Path("none.csv").write_text("source,target\n")
+        self.assertIn("has no edge", run("predict written --edges none.csv --quiet").stderr)
+
     def test_errors(self) -> None:
         for text, message in [("a,b\nn1,n2\nn3,x9\n", 'edges.csv: line 3, field 2: unknown node "x9"'),
                               ("n1,x9\nn1,n2\n", 'line 1, field 2: unknown node "x9"'),

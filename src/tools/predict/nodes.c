@@ -3,13 +3,17 @@
  *     no file, or FILE    every node, read with the options of training
  *     --data SPEC         the test nodes, numbered as the samples of any source; the ID comes last */
 
+#include "base/option.h"
+#include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
+#include "data/note.h"
 #include "data/source.h"
 #include "tools/predict/input.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 typedef struct node_reader {
     size_t next, count;
@@ -46,6 +50,21 @@ static void close(predict_input *r)
     tally_source_close(&r->source);
 }
 
+/* Unlike that of a table, the output does not repeat the input. */
+static tally_status check_output(const char *output, const tally_about *about,
+                                 const void *options, const char *key)
+{
+    char text[TALLY_OPTION_TEXT_MOST];
+    struct stat in, out;
+
+    if (output && stat(output, &out) == 0 &&
+        stat(tally_options_get(about, options, key, text), &in) == 0 &&
+        in.st_dev == out.st_dev && in.st_ino == out.st_ino)
+        return TALLY_FAIL(OPTION, "%s is a file of the graph; choose another --output",
+                          output);
+    return TALLY_OK;
+}
+
 static tally_status open_source(tally_source *s, const predict_request *a)
 {
     const tally_about *about;
@@ -64,6 +83,8 @@ static tally_status open_source(tally_source *s, const predict_request *a)
 
     if (!a->data) tally_graph_select_all_nodes(options);
     if (!status) status = predict_read_options(a, about, options);
+    if (!status) status = check_output(a->output, about, options, "file");
+    if (!status) status = check_output(a->output, about, options, "edges");
     if (!status)
         return tally_source_answer(s, about, options, a->schema ? a->schema_text : "");
     tally_options_close(about, options);
@@ -78,6 +99,10 @@ static tally_status open(predict_input *r, const predict_request *a)
     const bool is_named = *column != '\0';
 
     TALLY_TRY(open_source(&r->source, a));
+    const char *note = s->note;
+
+    for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
+        tally_warnings_add(&tally_file_record_get()->warnings, "%s", text);
     TALLY_TRY(predict_id_column_open(&p->first, r, a->schema,
                                      a->data    ? "row"
                                      : is_named ? column
