@@ -185,6 +185,10 @@ class Graphs(unittest.TestCase):
         np.savez("old.npz", x=X, y=TRUTH, edge_index=[SOURCE, TARGET])
         weights("--data csv:train=old.npz --output old")
         self.assertRegex(train("--resume old --data old.npz --steps 12")["options"]["data"], "^csv:")
+        for words in "--test-data old.npz", "--data.ignore 1":
+            self.assertRegex(train(f"--data old.npz {words} --steps 1")["options"]["data"], "^csv:")
+        self.assertEqual(weights("--data old.npz --validate 30% --output sized"), weights("--data old.npz --data.validate 0.3"))
+        self.assertEqual(train("--resume sized --data old.npz --validate 30% --steps 12")["steps"], 12)
 
     def test_python_takes_the_same_files(self) -> None:
         tally.train(data="nodes.csv", edges="edges.csv", label="kind", output="python", threads=1, quiet=True)
@@ -235,7 +239,7 @@ class Graphs(unittest.TestCase):
         self.expect_error(TABLES, 'line 601, field 1: duplicate node "n5"')
         np.savez("bad.npz", x=X, y=Y, edge_index=[[0, 1, 2], [1, N, 0]])
         self.expect_error("--data bad.npz", "edge 1 has the unknown node 600")
-        self.expect_error("--data bad.npz --data.ignore 1", "ignore is for a table of nodes")
+        self.expect_error("--data graph:file=bad.npz --data.ignore 1", "ignore is for a table of nodes")
 
 
 unittest.main()

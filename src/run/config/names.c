@@ -20,6 +20,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -185,6 +186,20 @@ static bool wants_image_arrays(const settings *s)
            tally_settings_winner(s, "data.channels");
 }
 
+/* Arrays with edges are a graph, unless a graph would be refused or the stored run read a table. */
+static bool wants_table_arrays(const settings *s)
+{
+    static const char *const keys[] = {
+        "data.validation", "data.ignore", "data.words", "data.numbers",
+        "data.missing",    "data.fill",   NULL};
+    const setting *test = tally_settings_winner(s, "data.test");
+
+    for (const char *const *key = keys; *key; key++)
+        if (tally_settings_winner(s, *key)) return true;
+    return (test && access(test->value, F_OK) == 0) ||
+           stored_data_provides(s, "csv_columns");
+}
+
 static tally_data_hint find_hint(const settings *s, const char *path)
 {
     const setting *tokens = tally_settings_winner(s, "data.tokens"),
@@ -199,7 +214,7 @@ static tally_data_hint find_hint(const settings *s, const char *path)
         return TALLY_HINT_IMAGE_ARRAYS;
     if (tally_settings_winner(s, "data.label") ||
         tally_settings_winner(s, "data.target") ||
-        (tally_name_is_of(path, ".npz") && stored_data_provides(s, "csv_columns")))
+        (tally_name_is_of(path, ".npz") && wants_table_arrays(s)))
         return TALLY_HINT_TABLE;
     if (!tokens) tokens = tally_settings_winner(s, "data.tokenizer");
     if (tokens && strcmp(tokens->value, "bytes") == 0) return TALLY_HINT_BYTES;
@@ -248,6 +263,25 @@ static bool names_path(const settings *s, const setting *data)
     return needs_path;
 }
 
+/* A graph draws its own validation set, unless a split is named. */
+static void move_validate_to_data(settings *s)
+{
+    const setting *size = tally_settings_winner(s, "validate");
+    char *unit = NULL, fraction[32];
+    const double number = size ? strtod(size->value, &unit) : 0;
+
+    if (!size || !(number > 0) || tally_settings_winner(s, "data.validate") ||
+        tally_settings_winner(s, "data.split"))
+        return;
+    snprintf(fraction, sizeof fraction, "%g", number / 100);
+    const char *value = strcmp(unit, "%") == 0 && number < 100
+                            ? tally_settings_keep(s, fraction)
+                            : size->value;
+
+    s->at[size - s->at].name = "data.validate";
+    if (value) s->at[size - s->at].value = value;
+}
+
 static tally_status detect_source(settings *s)
 {
     const setting *data = tally_settings_winner(s, "data");
@@ -264,6 +298,8 @@ static tally_status detect_source(settings *s)
     const char *copy = tally_settings_keep(s, spec);
 
     if (copy) s->at[data - s->at].value = copy;
+    if (tally_spec_provides(&tally_source_family, spec, "graph_nodes"))
+        move_validate_to_data(s);
     return tally_arena_check(&s->texts, "option data");
 }
 
