@@ -6,5 +6,5 @@ use_pytorch_2
 use_package
 cd "$work" || exit 1
 
-"$python" "$root/tests/python/graph-input.py" "$TALLY" || fail "graph-input.py"
+TALLY_PYTHON=$python "$python" "$root/tests/python/graph-input.py" "$TALLY" || fail "graph-input.py"
 finish
