@@ -142,6 +142,8 @@ static const double TABLE_WIDE_RATE = 10;
 static const double TABLE_MAX_FACTOR = 3;
 /* Like a prior's weight, the decay is TABLE_DECAY sqrt(columns) / rows, up to a limit.  Fixed. */
 static const double TABLE_DECAY = 400, TABLE_MAX_DECAY = 5;
+/* A narrower model underfits with all of that decay, most of all with compressed local steps. */
+static const double TABLE_FULL_WIDTH = 128;
 /* A regression underfits with more than this share of the decay. */
 static const double TARGET_DECAY_SHARE = 0.1;
 /* Adam divides an L2 penalty by the size of the gradient, which is typically this. */

@@ -54,7 +54,7 @@ static double max_table_decay(const plan_job *j)
 }
 
 /* The decay falls with the rows as the weight of a prior does.  It keeps the final weights from
- * overfitting a small, noisy table.
+ * overfitting a small, noisy table, but a model with few weights would underfit.
  *
  * Adam divides an L2 penalty by the size of a weight's gradient, so it shrinks a rare category far more
  * than a column that every row has.  Decoupled decay cannot tell them apart.  The gradient of each
@@ -65,7 +65,9 @@ static void set_table_decay(plan_job *j)
     const plan_facts *f = j->facts;
     const double by_size =
         fmin(TABLE_DECAY * sqrt(count_inputs(j)) / f->rows, TABLE_MAX_DECAY);
-    const double decay = fmin(by_size, max_table_decay(j));
+    const double full = fmin(by_size, max_table_decay(j));
+    const double decay =
+        goes_by_layers(j) ? full * fmin(f->model.width / TABLE_FULL_WIDTH, 1) : full;
     const bool couples =
         goes_by_layers(j) && plan_is_new_command(j->settings) &&
         tally_options_find(plan_choice(j, "rule")->member, "coupled_decay");
@@ -75,9 +77,10 @@ static void set_table_decay(plan_job *j)
                !couples         ? decay
                : f->classes > 1 ? decay / 2
                                 : decay * TARGET_DECAY_SHARE,
-               "weight decay %s%s",
-               decay < by_size ? "as low as a ridge regression needs it"
-                               : "in proportion to sqrt(columns) / rows",
+               "weight decay %s%s%s",
+               full < by_size ? "as low as a ridge regression needs it"
+                              : "in proportion to sqrt(columns) / rows",
+               decay < full ? ", less for a narrow model" : "",
                couples ? ", in part as an L2 penalty" : "");
     recipe_set(r, "rule.l2", decay * TABLE_GRADIENT_SIZE,
                "an L2 penalty in place of the weight decay %.2g", decay);
