@@ -19,20 +19,12 @@
 
 #include "base/declaration.h"
 #include "base/status.h"
-#include "base/stop.h"
-#include "comm/collective/blocking.h"
-#include "comm/monitor/trace.h"
 #include "model/net.h"
-#include "train/learner/learner.h"
-#include "train/observer.h"
-#include "train/pace.h"
+#include "train/admm/driver.h"
 #include "train/trainer.h"
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
-
-enum { TIMES_NUMBER = 24 };
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, admm_options, method, "pdadmm", "pdadmm|dladmm|mdlam|altmin",
@@ -103,22 +95,6 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* All of a rank's run; run->held. */
-typedef struct loop {
-    admm a;
-    admm_options options; /* the run's, and what the method has where it says none */
-    admm_growth plan;
-    size_t stage; /* of the plan */
-    admm_reports reports;
-    trainer_pace pace;
-    tally_gather times; /* of all ranks at a barrier, which must not allocate */
-    /* The run's own, before a program may have replaced it. */
-    tally_status (*after_step)(tally_run *, const tally_score *, double, bool);
-    bool may_lag;      /* an iteration may be reported after the next */
-    double loss;       /* of the network, when it was last measured; NAN: not yet */
-    uint64_t max_rows; /* of an evaluation */
-} loop;
-
 static const admm_method *const methods[] = {&admm_pdadmm, &admm_dladmm, &admm_mdlam,
                                              &admm_altmin};
 
@@ -172,19 +148,9 @@ static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
     return TALLY_OK;
 }
 
-/* ---- weights ---- */
-
-/* run->w whole on every rank: each layer from its owner. */
-static tally_status snapshot(tally_run *run)
-{
-    const loop *l = run->held;
-
-    return admm_share_weights(&l->a);
-}
-
 /* ---- open and close ---- */
 
-static tally_status open_solver(loop *l, tally_run *run)
+static tally_status open_solver(admm_driver *l, tally_run *run)
 {
     admm_shape shapes[ADMM_LAYERS_MOST];
     size_t count;
@@ -216,16 +182,8 @@ static tally_status open_solver(loop *l, tally_run *run)
     return admm_fetch_samples(a, share, label);
 }
 
-/* run->score */
-static tally_status score(tally_run *run, tally_split split, tally_score *to)
-{
-    loop *l = run->held;
-
-    return admm_evaluate(&l->a, split, l->max_rows, to);
-}
-
 /* Weights that are drawn, or grow layer by layer, are not those of --start. */
-static tally_status check_start(const loop *l, const tally_run *run)
+static tally_status check_start(const admm_driver *l, const tally_run *run)
 {
     const char *start = run->options->start;
 
@@ -250,7 +208,7 @@ static tally_status check_method(const admm_options *o)
 
 static tally_status open(tally_run *run)
 {
-    loop *l = calloc(1, sizeof *l);
+    admm_driver *l = calloc(1, sizeof *l);
 
     run->held = l;
     if (!l) return TALLY_FAIL(MEMORY, "no memory for trainer admm");
@@ -262,8 +220,8 @@ static tally_status open(tally_run *run)
     TALLY_TRY(check_start(l, run));
     TALLY_TRY(trainer_pace_open(&l->pace));
     l->after_step = run->after_step;
-    run->snapshot = snapshot;
-    run->score = score;
+    run->snapshot = admm_snapshot;
+    run->score = admm_score;
     run->steps_per_epoch = l->options.every;
     run->sampler.batch = run->sampler.train_count; /* a step takes all rows */
     if (run->options->steps == 0) run->steps = l->plan.begins[l->plan.stages];
@@ -272,7 +230,7 @@ static tally_status open(tally_run *run)
 
 static void close(tally_run *run)
 {
-    loop *l = run->held;
+    admm_driver *l = run->held;
 
     if (!l) return;
     tally_gather_close(&l->times);
@@ -282,263 +240,6 @@ static void close(tally_run *run)
     trainer_pace_close(&l->pace);
     free(l);
     run->held = NULL;
-}
-
-/* ---- an iteration ---- */
-
-static void reset_scalars(admm *a)
-{
-    a->scalars->nu = a->o->nu;
-    a->scalars->rho = a->o->rho;
-    a->scalars->lagrangian = (double)INFINITY;
-    a->scalars->cost[0] = a->scalars->cost[1] = (double)INFINITY;
-}
-
-/* The loss of a rank's file zeroes all state.  Otherwise nu is positive. */
-static bool has_lost_variables(const admm *a)
-{
-    return a->scalars->nu <= 0;
-}
-
-/* A forward pass gives variables that satisfy all constraints. */
-static tally_status recompute_variables(admm *a, uint64_t iteration)
-{
-    reset_scalars(a);
-    a->scalars->eps =
-        fmax(a->o->eps / exp2((double)iteration), fmin(a->o->eps_least, a->o->eps));
-    return admm_begin(a, 0, ADMM_FORWARD);
-}
-
-static tally_status begin_stage(loop *l, const tally_run *run)
-{
-    admm *a = &l->a;
-    const admm_growth *plan = &l->plan;
-    bool last = l->stage + 1 == plan->stages;
-    size_t kept = l->stage ? plan->depth[l->stage - 1] - 1 : 0;
-
-    if (a->method->settle) TALLY_TRY(a->method->settle(a));
-    reset_scalars(a);
-    admm_link(a, plan->depth[l->stage]);
-    TALLY_TRY(admm_start_weights(a, run->options->seed, l->stage, last));
-    return admm_begin(a, kept, last ? ADMM_SIGNS : ADMM_ZERO);
-}
-
-/* The released code's schedule, which the paper does not tell: when the cost of the net
- * itself fell by less than 0.001 in each of the last two iterations, ten times as much
- * weight, up to 1.  What is under way belongs to the iteration before: both sides of a
- * cut move u by the same rho. */
-static tally_status raise_weights(admm *a, tally_run *run, uint64_t iteration)
-{
-    admm_scalars *k = a->scalars;
-    tally_score sum;
-
-    TALLY_TRY(tally_run_score(run, TALLY_TRAIN, &sum));
-    double cost = sum.loss_sum / (double)sum.count;
-    bool stalls = cost > k->cost[1] - 1e-3 && k->cost[1] > k->cost[0] - 1e-3;
-
-    if (iteration > 2 && stalls) {
-        TALLY_TRY(a->method->settle(a));
-        k->nu = k->rho = fmin(10 * k->rho, 1);
-    }
-    k->cost[0] = k->cost[1];
-    k->cost[1] = cost;
-    return TALLY_OK;
-}
-
-static tally_status tell(tally_run *run, const admm *a, const admm_verdict *v)
-{
-    TALLY_TRY(run->metric(run, "admm/rho", a->scalars->rho));
-    TALLY_TRY(run->metric(run, "admm/lagrangian", v->lagrangian));
-    TALLY_TRY(run->metric(run, "admm/objective", v->objective));
-    TALLY_TRY(run->metric(run, "admm/auxiliary_loss", v->risk / (double)a->total));
-    return run->metric(run, "admm/residual", v->residual);
-}
-
-/* What is neither a message's nor a wait for one is the solver's.  A wait for who is
- * late looks like one for bytes. */
-static void account(const loop *l, tally_run *run)
-{
-    run->spent = l->a.spent;
-    trainer_pace_account(&l->pace, &run->spent);
-}
-
-static tally_status wait_for_all(void *context)
-{
-    tally_run *run = context;
-    loop *l = run->held;
-    const double began = tally_now(run->comm);
-
-    if (l->a.method->settle) TALLY_TRY(l->a.method->settle(&l->a));
-    const double own = l->pace.seconds + (tally_now(run->comm) - began);
-
-    TALLY_TRY(tally_gather_start(&l->times, &own));
-    TALLY_TRY(tally_gather_wait(&l->times));
-    const double *all = (const void *)l->times.all;
-
-    for (int r = 0; r < run->comm->size; r++)
-        l->pace.seconds = fmax(l->pace.seconds, all[r]);
-    l->a.spent.wait += l->pace.seconds - own;
-    account(l, run);
-    return TALLY_OK;
-}
-
-/* A forward pass sends unquantized activations, so only the last one takes all rows. */
-static tally_status measure_loss(loop *l, tally_run *run)
-{
-    enum { PROGRESS_ROWS = 256 };
-
-    tally_score sum;
-
-    if (run->step < run->steps) l->max_rows = PROGRESS_ROWS;
-    const tally_status status = tally_run_score(run, TALLY_TRAIN, &sum);
-
-    l->max_rows = UINT64_MAX;
-    if (!status) l->loss = sum.loss_sum / (double)sum.count;
-    return status;
-}
-
-static bool needs_loss(const loop *l, const tally_run *run, uint64_t step)
-{
-    return isnan(l->loss) || tally_trainer_shows(run, step);
-}
-
-/* The run takes its next step. */
-static tally_status report(loop *l, tally_run *run, const admm_verdict *v, bool stop)
-{
-    admm *a = &l->a;
-
-    run->step++;
-    TALLY_TRY(tell(run, a, v));
-    if (a->o->variant == ADMM_RELEASED && a->method == &admm_pdadmm)
-        TALLY_TRY(raise_weights(a, run, run->step - l->plan.begins[l->stage]));
-    if (stop || needs_loss(l, run, run->step)) TALLY_TRY(measure_loss(l, run));
-    tally_score sum = {.loss_sum = l->loss * (double)a->total, .count = a->total};
-
-    return run->after_step(run, &sum, (double)NAN, stop);
-}
-
-/* The run sees the time of the step so far.  *begin moves by the time that the run takes. */
-static tally_status report_within_step(loop *l, tally_run *run, const admm_verdict *v,
-                                       double *begin)
-{
-    const double elapsed = tally_now(run->comm) - *begin;
-
-    l->pace.seconds += elapsed;
-    account(l, run);
-    const tally_status status = report(l, run, v, false);
-
-    l->pace.seconds -= elapsed;
-    *begin = tally_now(run->comm) - elapsed;
-    return status;
-}
-
-/* Whether the variables may move on before `step`, from 1, is reported. */
-static bool lags(const loop *l, const tally_run *run, uint64_t step)
-{
-    const uint64_t snapshot_every = run->options->guard;
-
-    return l->may_lag && !needs_loss(l, run, step) &&
-           step != run->learner->check_step && step != l->plan.begins[l->stage + 1] &&
-           !(snapshot_every && step % snapshot_every == 0);
-}
-
-/* A request to stop that comes with a late verdict holds for the present iteration. */
-static tally_status take_step(loop *l, tally_run *run, uint64_t iteration)
-{
-    admm *a = &l->a;
-    double begin = trainer_pace_begin(run->comm, iteration + 1);
-    admm_verdict late = {0}, v = {0};
-
-    l->stage = admm_stage_at(&l->plan, iteration);
-    if (iteration == l->plan.begins[l->stage]) TALLY_TRY(begin_stage(l, run));
-    a->iteration = iteration;
-    TALLY_TRY(a->method->iterate(a, iteration));
-    if (a->method->sequential) admm_charge_sweeps(a);
-    admm_solve_for(a, "judge", NULL);
-    if (run->step < iteration) {
-        TALLY_TRY(admm_judge(&l->reports, a, &late));
-        TALLY_TRY(report_within_step(l, run, &late, &begin));
-    }
-    const bool waits = late.stop || !lags(l, run, iteration + 1);
-
-    TALLY_TRY(admm_send_report(&l->reports, a, tally_stop_requested() || run->enough));
-    if (waits) TALLY_TRY(admm_judge(&l->reports, a, &v));
-    trainer_pace_end(&l->pace, run->comm, begin);
-    account(l, run);
-    return waits ? report(l, run, &v, v.stop || late.stop) : TALLY_OK;
-}
-
-/* ---- the loop ---- */
-
-/* Ranks of one block are a team; ranks of one place in their teams are a pipeline. */
-static tally_status connect(loop *l, tally_run *run)
-{
-    admm *a = &l->a;
-
-    if (a->team_size > 1) {
-        TALLY_TRY(tally_comm_split(run->comm, a->group, run->comm->rank, &a->team));
-        TALLY_TRY(admm_open_team(a));
-        if (a->team->cramped)
-            run_warn(run, "ranks that share a layer sum by messages: there is no "
-                          "room in shared memory (/dev/shm)");
-    }
-    if (a->groups == 1 && a->team && strcmp(run->options->pipeline_shares, "none") != 0)
-        run_warn(
-            run,
-            "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer",
-            a->team_size, a->count);
-    TALLY_TRY(tally_gather_open(&l->times, run->comm, TALLY_CONTROL, TIMES_NUMBER,
-                                sizeof(double)));
-    TALLY_TRY(admm_open_reports(&l->reports, a));
-    l->stage = admm_stage_at(&l->plan, run->step);
-    admm_link(a, l->plan.depth[l->stage]);
-    return TALLY_OK;
-}
-
-/* Checks, the released schedule and a program's own after_step read the variables of each
- * iteration. */
-static tally_status choose_lag(loop *l, const tally_run *run)
-{
-    const int is_replaced = run->after_step != l->after_step;
-    TALLY_SCOPED int *all = NULL;
-
-    l->may_lag =
-        l->a.between_hosts && !l->options.check && l->options.variant == ADMM_SPEC;
-    if (!l->may_lag) return TALLY_OK;
-    TALLY_TRY(tally_gather_new(run->comm, &is_replaced, sizeof is_replaced, &all));
-    for (int r = 0; r < run->comm->size; r++)
-        if (all[r]) l->may_lag = false;
-    return TALLY_OK;
-}
-
-static tally_status train(tally_run *run)
-{
-    loop *l = run->held;
-    admm *a = &l->a;
-    tally_status status = tally_agree(run->comm, connect(l, run));
-    bool resumed = run->step != l->plan.begins[l->stage];
-
-    run->learner->barrier = (trainer_barrier){wait_for_all, run};
-    if (!status) status = choose_lag(l, run);
-    if (!status && has_lost_variables(a) && run->step < run->steps)
-        status = recompute_variables(a, run->step);
-    else if (!status && resumed && run->step < run->steps && !a->method->sequential)
-        status = admm_meet(a);
-    for (uint64_t k = run->step; status == TALLY_OK && k < run->steps; k++)
-        status = take_step(l, run, k);
-    if (status != TALLY_OK && status != TALLY_STOPPED) return status;
-    tally_trace_do(run->comm, "finish");
-    trainer_pace_tell(&l->pace, &run->result);
-    if (a->hidden > 0) run->result.overlap = a->hidden / (a->hidden + a->exposed);
-    if (status == TALLY_OK) TALLY_TRY(snapshot(run));
-    if (a->method->settle) {
-        tally_error error;
-
-        tally_error_save(&error);
-        TALLY_TRY(a->method->settle(a));
-        tally_error_restore(&error);
-    }
-    return status;
 }
 
 static const char declaration[] =
@@ -568,6 +269,6 @@ const tally_trainer_ops tally_trainer_admm = {
               .brings = declaration},
     .no_exchange = true,
     .open = open,
-    .train = train,
+    .train = admm_train,
     .close = close,
 };

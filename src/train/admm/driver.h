@@ -1,0 +1,30 @@
+/* driver.h — the state of trainer admm in a run, and its training loop. */
+
+#ifndef TALLY_TRAIN_ADMM_DRIVER_H
+#define TALLY_TRAIN_ADMM_DRIVER_H
+
+#include "train/admm/admm.h"
+#include "train/pace.h"
+
+/* All of a rank's run; run->held. */
+typedef struct admm_driver {
+    admm a;
+    admm_options options; /* the run's, and what the method has where it says none */
+    admm_growth plan;
+    size_t stage; /* of the plan */
+    admm_reports reports;
+    trainer_pace pace;
+    tally_gather times; /* of all ranks at a barrier, which must not allocate */
+    /* The run's own, before a program may have replaced it. */
+    tally_status (*after_step)(tally_run *, const tally_score *, double, bool);
+    bool may_lag;      /* an iteration may be reported after the next */
+    double loss;       /* of the network, when it was last measured; NAN: not yet */
+    uint64_t max_rows; /* of an evaluation */
+} admm_driver;
+
+/* The trainer's train, and the run's snapshot and score.  Collective. */
+tally_status admm_train(tally_run *run);
+tally_status admm_snapshot(tally_run *run);
+tally_status admm_score(tally_run *run, tally_split split, tally_score *score);
+
+#endif
