@@ -14,7 +14,7 @@ set(isa_sources ${packed_sources} src/kernels/conv/direct.c src/kernels/conv/dir
   src/kernels/bits/bits_kernels.c src/kernels/gemm/bf16_loops.c src/kernels/gemm/streaming.c src/kernels/vector/finite.c
   src/kernels/vector/activation.c src/kernels/linalg/orthogonalize.c
   src/optim/optimizer/two_moments.c src/optim/optimizer/bounds.c src/optim/optimizer/signs.c src/optim/optimizer/multiplicative.c
-  src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c
+  src/optim/optimizer/quasi_newton.c src/optim/optimizer/dense.c src/train/admm/loops.c src/train/stages/quantizer_kernels.c
   src/kernels/random/random_run.c src/parallel/codec/coins.c src/parallel/codec/pack.c)
 set(isa_names tally_activation_forward tally_activation_backward
   tally_pack_table tally_dots tally_float_kernel tally_int16_kernel
@@ -24,7 +24,7 @@ set(isa_names tally_activation_forward tally_activation_backward
   tally_bounds_apply tally_bounds_options tally_signs_apply
   tally_quasi_newton_open tally_quasi_newton_close tally_quasi_newton_apply tally_dense_slots
   tally_dense_open tally_dense_scale tally_dense_times tally_dense_row tally_dense_direction
-  tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table
+  tally_multiplicative_start tally_multiplicative_walk tally_multiplicative_scale admm_loops_table stage_quantizer_kernels
   tally_random_run tally_codec_coins tally_pack_codes tally_unpack_codes tally_code_beyond)
 set(families op precision rule layer loss codec quantized)
 set(folders graph/op model/precision optim/optimizer model/layer model/loss parallel/codec kernels/quantized)

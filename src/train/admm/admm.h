@@ -271,6 +271,14 @@ static inline stage_quantizer admm_quantizer(const admm_options *o, size_t rows,
     return (stage_quantizer){.rows = rows, .width = width, .bits = (unsigned)o->bits};
 }
 
+/* The rows of a block that stays in the cache during several elementwise passes. */
+static inline size_t admm_cached_rows(size_t width)
+{
+    enum { VALUES = 1 << 14 };
+
+    return width < VALUES ? VALUES / width : 1;
+}
+
 /* f(z) of a layer, one by one. */
 static inline tally_real admm_apply(const admm_layer *l, tally_real z)
 {
@@ -430,9 +438,10 @@ void admm_solve_rows(admm_layer *l, const tally_real *q, admm_prox prox,
 /* v <- the nearest levels of the grid. */
 tally_status admm_round(admm *a, tally_real *v, size_t count);
 
-/* v <- v + Q(next - v), of n × width.  The codes stay in the wire, if one is given. */
-void admm_round_change(admm *a, const admm_wire *wire, size_t width,
-                       const tally_real *next, tally_real *v);
+/* v <- v + Q(a->trial - v); both point to the first of these rows.  The codes stay in the wire,
+ * if one is given. */
+void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
+                       tally_real *v);
 
 /* |W p + b - z|^2, whose terms stay in a->r;  |v - f(z)|^2;  |W|^2, or 0 where mu is. */
 double admm_fit(admm *a, const admm_layer *l);

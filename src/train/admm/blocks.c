@@ -18,6 +18,7 @@
  * Scalars are double sums of eight lanes: the same bits for the same rows, whatever the
  * layers' ranks.  With a team the lanes' sums are added in the order of its ranks. */
 
+#include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
 #include "train/admm/admm.h"
 
@@ -48,13 +49,15 @@ tally_status admm_round(admm *a, tally_real *v, size_t count)
     return tally_codec_round(&a->grid, (tally_piece){.count = count}, v, a->codes);
 }
 
-void admm_round_change(admm *a, const admm_wire *wire, size_t width,
-                       const tally_real *next, tally_real *v)
+void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
+                       tally_real *v)
 {
-    const stage_quantizer q = admm_quantizer(a->o, a->n, width);
-    void *codes = wire ? wire->codes : a->codes;
+    const stage_quantizer q = admm_quantizer(a->o, rows.count, width),
+                          before = admm_quantizer(a->o, rows.first, width);
+    void *codes =
+        wire ? (char *)wire->codes + stage_quantizer_bytes(&before) : a->codes;
 
-    stage_quantize(&q, a->iteration, next, v, codes);
+    stage_quantize(&q, a->iteration, a->trial, v, codes);
     stage_dequantize(&q, codes, v, v);
 }
 
@@ -101,10 +104,17 @@ static tally_status measure_move(admm *a, const admm_layer *l, const admm_bound 
 /* p <- p + Q(-g / tau).  A step of length 0 has codes too. */
 static void take_quantized_step(admm *a, admm_layer *l)
 {
-    memcpy(l->trial, l->p, a->n * l->in * sizeof *l->p);
-    add(a->n * l->in, -1 / l->tau, l->g, l->trial);
-    admm_round_change(a, l == a->chain[a->first] ? &a->p_down : NULL, l->in, l->trial,
-                      l->p);
+    const admm_wire *wire = a->first > 0 && l == a->chain[a->first] ? &a->p_down : NULL;
+    const size_t each = admm_cached_rows(l->in);
+
+    for (size_t i = 0; i < a->n; i += each) {
+        const tally_span rows = {i, tally_min(a->n - i, each)};
+        tally_real *p = l->p + i * l->in;
+
+        memcpy(a->trial, p, rows.count * l->in * sizeof *p);
+        add(rows.count * l->in, -1 / l->tau, l->g + i * l->in, a->trial);
+        admm_round_change(a, wire, l->in, rows, p);
+    }
     admm_product(a, l);
 }
 

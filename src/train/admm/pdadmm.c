@@ -34,8 +34,6 @@
 
 enum { P_TAG = TALLY_TAG(TALLY_EXCHANGE, 1), Q_TAG = TALLY_TAG(TALLY_EXCHANGE, 2) };
 
-enum { VALUES_AT_A_TIME = 1 << 14 };
-
 static void open(admm *a)
 {
     if (a->o->precondition) admm_open_preconditioners(a);
@@ -176,7 +174,7 @@ static tally_status update_rows(admm *a, admm_layer *l, tally_span rows)
     loops->activate(n, l->f, l->z + at, f);
     loops->agree(n, w, (admm_sides){p, u, f}, sends_change ? a->trial : q);
     if (sends_change)
-        admm_round_change(a, is_cut(a, l) ? &a->q_up : NULL, l->out, a->trial, q);
+        admm_round_change(a, is_cut(a, l) ? &a->q_up : NULL, l->out, rows, q);
     if (a->o->quantize == ADMM_Q || a->o->quantize == ADMM_PQ)
         TALLY_TRY(admm_round(a, q, n));
     loops->climb(n, w.rho, p, q, u); /* as the rank above does, with the same p and q */
@@ -185,12 +183,10 @@ static tally_status update_rows(admm *a, admm_layer *l, tally_span rows)
 }
 
 /* So many rows at a time that a cache holds the six matrices' share; all of them when
- * each step is checked by itself, or their codes form a message. */
+ * each step is checked by itself. */
 static tally_status update_z_q_u(admm *a, admm_layer *l)
 {
-    size_t some = l->out < VALUES_AT_A_TIME ? VALUES_AT_A_TIME / l->out : 1;
-    size_t each =
-        a->o->check || a->o->quantize == ADMM_CHANGE || some > a->n ? a->n : some;
+    size_t each = a->o->check ? a->n : admm_cached_rows(l->out);
 
     admm_solve_for(a, "z, q, u", l);
     l->terms = (admm_terms){0};

@@ -92,6 +92,8 @@ static void open_layer(admm *a, admm_layer *l)
 /* Layers that step together need a workspace each; one of them takes the common one. */
 static void open_layer_workspaces(admm *a)
 {
+    const bool has_trials =
+        a->o->quantize != ADMM_NONE && a->o->quantize != ADMM_CHANGE;
     bool is_taken = false;
 
     for (admm_layer *l = a->layers; l < a->layers + a->count; l++) {
@@ -101,8 +103,7 @@ static void open_layer_workspaces(admm *a)
         l->g = is_taken ? admm_room(a, in) : a->g;
         l->gw = is_taken ? admm_room(a, a->n * l->out) : a->gw;
         l->gradient = is_taken ? admm_room(a, l->in * l->out) : a->gradient;
-        l->trial =
-            is_taken && a->o->quantize != ADMM_NONE ? admm_room(a, in) : a->trial;
+        l->trial = is_taken && has_trials ? admm_room(a, in) : a->trial;
         is_taken = a->together;
     }
 }

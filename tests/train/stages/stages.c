@@ -1,5 +1,6 @@
 /* stages.c — the cut, the quantizer and the messages of layer-parallel trainers. */
 
+#include "kernels/machine/isa.h"
 #include "support/expect.h"
 #include "train/stages/boundary.h"
 #include "train/stages/cut.h"
@@ -57,6 +58,50 @@ Test(stage_quantizer, the_error_is_half_a_level_of_the_row)
             cr_assert_leq(fabs((double)(x[i] - y[i])),
                           amplitude(i) / ((1 << bits) - 1));
     }
+}
+
+/* The scalar formula for a row of changes. */
+static void add_rounded_changes(const stage_quantizer *q, const tally_real *x,
+                                tally_real *base)
+{
+    float low = HUGE_VALF, high = -HUGE_VALF;
+
+    for (size_t i = 0; i < q->width; i++) {
+        low = fminf(low, (float)(x[i] - base[i]));
+        high = fmaxf(high, (float)(x[i] - base[i]));
+    }
+    const float spacing = (high - low) / (float)((1 << q->bits) - 1);
+
+    for (size_t i = 0; i < q->width; i++) {
+        const float code =
+            spacing > 0 ? floorf(((float)(x[i] - base[i]) - low) / spacing + 0.5F) : 0;
+        const volatile float product = spacing * code; /* not fused with the sum */
+
+        base[i] += (tally_real)(low + product);
+    }
+}
+
+Test(stage_quantizer, any_instruction_set_decodes_any_other_to_the_scalar_result)
+{
+    tally_real x[COUNT], y[COUNT], expected[COUNT];
+    char codes[COUNT * sizeof *x];
+    const unsigned sets = (unsigned)tally_isa_best() + 1;
+
+    fill(x);
+    for (unsigned k = 0; k < 3 * sets; k++)
+        for (size_t width = 1; width <= WIDTH; width++) {
+            const stage_quantizer q = {1, width, 2U << (k / sets)};
+
+            for (size_t i = 0; i < COUNT; i++)
+                y[i] = expected[i] = (tally_real)(3 + cos(3.0 * (double)i));
+            add_rounded_changes(&q, x, expected);
+            tally_isa_use((tally_isa)(k % sets));
+            stage_quantize(&q, 0, x, y, codes);
+            tally_isa_use((tally_isa)((k + 1) % sets));
+            stage_dequantize(&q, codes, y, y);
+            cr_assert_arr_eq(y, expected, sizeof y, "width %zu, %u bits", width,
+                             q.bits);
+        }
 }
 
 /* One draw deviates by at most 1/3, and the mean of 2500 by 1/150; five times that. */
