@@ -18,6 +18,7 @@
 #include "comm/collective/butterfly/merge.h"
 #include "comm/network.h"
 #include "comm/transport/sim/sim.h"
+#include "run/balance/balance.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/config.h"
@@ -134,7 +135,11 @@ static bool skips_epoch(const run_intervals *s, const tally_run *run)
     const uint64_t epochs_left =
         tally_divide_up(run->steps - run->step, run->steps_per_epoch);
 
-    return run->step < s->skips_until &&
+    /* Without a folder, a checkpoint would send all layers to all ranks only to check them. */
+    const bool is_needless =
+        !run->folder && run_trainer_cuts_layers(run) && may_skip_epochs(run);
+
+    return (is_needless || run->step < s->skips_until) &&
            epochs_left >= (run->folder ? run->options->keep : 1);
 }
 

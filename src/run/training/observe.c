@@ -17,6 +17,7 @@
 #include "comm/recovery/snapshots.h"
 #include "data/holdout.h"
 #include "run/accounting.h"
+#include "run/balance/balance.h"
 #include "run/balance/global_batch.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/checkpoint.h"
@@ -149,11 +150,12 @@ static tally_status log_sampled_rewards(tally_run *run)
     return run_rewards_log_evaluation(run, TALLY_TRAIN);
 }
 
-/* Even a small evaluation then takes long: it waits for several hops, or averages the weights. */
+/* Even a small evaluation then takes long: it waits for several hops, or for the weights. */
 static bool evaluation_waits_for_links(const tally_run *run)
 {
     return tally_network_has_latency(run->crew) ||
-           (run->crew->nodes > 1 && tally_mix_differs(&run->mix, run->step));
+           (run->crew->nodes > 1 &&
+            (tally_mix_differs(&run->mix, run->step) || run_trainer_cuts_layers(run)));
 }
 
 static bool trains_during_validation(const tally_run *run)

@@ -182,6 +182,17 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
     return admm_fetch_samples(a, share, label);
 }
 
+static void open_evaluator(admm_driver *l)
+{
+    const admm *a = &l->a;
+
+    for (size_t i = 0; i < a->count; i++)
+        l->first_layer[a->layers[i].owner + 1] = i + 1;
+    l->evaluator = (stage_evaluator){
+        .comm = a->comm, .net = a->net, .sampler = a->sampler, .w = a->w};
+    l->evaluator.layout = (stage_layout){a->groups, a->team_size, l->first_layer};
+}
+
 /* Weights that are drawn, or grow layer by layer, are not those of --start. */
 static tally_status check_start(const admm_driver *l, const tally_run *run)
 {
@@ -218,6 +229,7 @@ static tally_status open(tally_run *run)
     TALLY_TRY(check_method(&l->options));
     TALLY_TRY(open_solver(l, run));
     TALLY_TRY(check_start(l, run));
+    open_evaluator(l);
     TALLY_TRY(trainer_pace_open(&l->pace));
     l->after_step = run->after_step;
     run->snapshot = admm_snapshot;
@@ -235,6 +247,7 @@ static void close(tally_run *run)
     if (!l) return;
     tally_gather_close(&l->times);
     admm_close_reports(&l->reports);
+    stage_evaluator_close(&l->evaluator);
     admm_close_team(&l->a);
     admm_close(&l->a);
     trainer_pace_close(&l->pace);

@@ -197,8 +197,6 @@ struct admm {
     double *column;         /* room of the last z, and of sums over the team */
     tally_real *centered;   /* workspaces of preconditioner.c */
     double *factor;
-    struct admm_pass *pass; /* of evaluate.c */
-    tally_gather scores;
     uint64_t iteration;
     /* check: the layer before its step, and how large the terms of the sum were. */
     double before, size;
@@ -508,13 +506,6 @@ tally_status admm_judge(admm_reports *r, admm *a, admm_verdict *v);
 
 /* Each layer's W and b on all ranks <- those of its owner.  Collective. */
 tally_status admm_share_weights(const admm *a);
-
-/* ---- evaluate.c ---- */
-
-/* The score of a split by the weights of each layer's owner; of evenly spaced rows if it has
- * more than max_rows.  Collective. */
-tally_status admm_evaluate(admm *a, tally_split split, uint64_t max_rows,
-                           tally_score *score);
 
 /* ---- cost.c: who has which layer ---- */
 

@@ -19,8 +19,10 @@ enum { TIMES_NUMBER = 24 };
 
 tally_status admm_snapshot(tally_run *run)
 {
-    const admm_driver *l = run->held;
+    admm_driver *l = run->held;
 
+    if (!l->has_unshared_updates) return TALLY_OK;
+    l->has_unshared_updates = false;
     return admm_share_weights(&l->a);
 }
 
@@ -28,7 +30,9 @@ tally_status admm_score(tally_run *run, tally_split split, tally_score *score)
 {
     admm_driver *l = run->held;
 
-    return admm_evaluate(&l->a, split, l->max_rows, score);
+    if (stage_evaluation_needs_weights(&l->evaluator, split, l->max_rows))
+        TALLY_TRY(admm_snapshot(run));
+    return stage_evaluate(&l->evaluator, split, l->max_rows, score);
 }
 
 /* ---- an iteration ---- */
@@ -200,6 +204,7 @@ static tally_status take_step(admm_driver *l, tally_run *run, uint64_t iteration
     l->stage = admm_stage_at(&l->plan, iteration);
     if (iteration == l->plan.begins[l->stage]) TALLY_TRY(begin_stage(l, run));
     a->iteration = iteration;
+    l->has_unshared_updates = true;
     TALLY_TRY(a->method->iterate(a, iteration));
     if (a->method->sequential) admm_charge_sweeps(a);
     admm_solve_for(a, "judge", NULL);

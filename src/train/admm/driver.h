@@ -5,6 +5,7 @@
 
 #include "train/admm/admm.h"
 #include "train/pace.h"
+#include "train/stages/evaluate.h"
 
 /* All of a rank's run; run->held. */
 typedef struct admm_driver {
@@ -20,6 +21,9 @@ typedef struct admm_driver {
     bool may_lag;      /* an iteration may be reported after the next */
     double loss;       /* of the network, when it was last measured; NAN: not yet */
     uint64_t max_rows; /* of an evaluation */
+    stage_evaluator evaluator;
+    size_t first_layer[ADMM_LAYERS_MOST + 1]; /* of each group */
+    bool has_unshared_updates;
 } admm_driver;
 
 /* The trainer's train, and the run's snapshot and score.  Collective. */

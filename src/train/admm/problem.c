@@ -237,7 +237,6 @@ void admm_close(admm *a)
     pipeline_message_close(&a->p_up.message);
     pipeline_message_close(&a->q_up.message);
     pipeline_message_close(&a->q_down.message);
-    tally_gather_close(&a->scores);
     tally_codec_close(&a->grid);
     tally_arena_free(&a->arena);
     *a = (admm){0};

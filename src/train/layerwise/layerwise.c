@@ -12,6 +12,7 @@
 #include "train/learner/learner.h"
 #include "train/observer.h"
 #include "train/pace.h"
+#include "train/stages/evaluate.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
@@ -22,6 +23,7 @@ typedef struct trainer {
     tally_arena arena;
     layerwise_plan plan;
     layerwise_stage stage; /* open during training */
+    stage_evaluator evaluator;
     trainer_pace pace;
     bool has_unshared_updates;
 } trainer;
@@ -73,6 +75,15 @@ static tally_status snapshot(tally_run *run)
     }
     t->has_unshared_updates = false;
     return TALLY_OK;
+}
+
+static tally_status score(tally_run *run, tally_split split, tally_score *sum)
+{
+    trainer *t = run->held;
+
+    if (stage_evaluation_needs_weights(&t->evaluator, split, UINT64_MAX))
+        TALLY_TRY(snapshot(run));
+    return stage_evaluate(&t->evaluator, split, UINT64_MAX, sum);
 }
 
 static tally_status wait_for_all(void *context)
@@ -162,6 +173,17 @@ static tally_status roles(tally_run *run)
     return TALLY_OK;
 }
 
+/* The run's own evaluation, which can also take a subset, needs all weights on every rank. */
+static void choose_evaluation(trainer *t, tally_run *run)
+{
+    t->evaluator = (stage_evaluator){
+        .comm = run->comm, .net = &run->net, .sampler = &run->sampler, .w = run->w};
+    t->evaluator.layout = (stage_layout){(int)t->plan.stages, 1, t->plan.first};
+    if (run->comm->nodes > 1 && run->sampler.validate_count && !run->like &&
+        !stage_evaluation_needs_weights(&t->evaluator, TALLY_VALIDATE, UINT64_MAX))
+        run->score = score;
+}
+
 static tally_status open(tally_run *run)
 {
     trainer *t = run->held = calloc(1, sizeof *t);
@@ -176,6 +198,7 @@ static tally_status open(tally_run *run)
                  "trainer layerwise uses only %zu of the %d ranks: one per dense layer",
                  t->plan.stages, run->comm->size);
     run->snapshot = snapshot;
+    choose_evaluation(t, run);
     TALLY_TRY(tally_state_open(&run->trainer_state, slots, &run->f->layout));
     TALLY_TRY(tally_state_resize(&run->trainer_state, 0, t->plan.state_length));
     return trainer_pace_open(&t->pace);
@@ -186,6 +209,7 @@ static void close(tally_run *run)
     trainer *t = run->held;
 
     if (!t) return;
+    stage_evaluator_close(&t->evaluator);
     trainer_pace_close(&t->pace);
     tally_arena_free(&t->arena);
     free(t);
