@@ -427,6 +427,8 @@ tally_program_test(learns TIER all SECONDS 300)
 tally_program_test(layerwise TIER quick IN sanitize:all SECONDS 10)
 tally_program_test(admm TIER ci SECONDS 50)
 tally_program_test(admm-recipe TIER ci SECONDS 50)
+tally_program_test(admm-graphs TIER ci)
+tally_program_test(layer-traffic TIER ci)
 tally_program_test(tune TIER ci SECONDS 50)
 tally_program_test(report-page TIER all USES browser torch SECONDS 50) # that Python downloads axe-core
 tally_program_test(bench TIER all ALONE)

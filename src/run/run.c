@@ -191,7 +191,8 @@ static const tally_about *planned_trainer(const tally_run *run)
 static tally_status follow_plan(tally_run *run)
 {
     if (!auto_choice_of(run)->flags[0] && !run_internals_of(run)->job_comm &&
-        !tally_derived_find(run->config, "trainer.input_norm") &&
+        !tally_spec_provides(&tally_trainer_family, run->options->trainer,
+                             "parallel_admm") &&
         &run->trainer->about == planned_trainer(run) &&
         run->consistency ==
             tally_spec_member(&tally_consistency_family, run->options->consistency) &&

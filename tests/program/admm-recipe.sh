@@ -27,7 +27,7 @@ near "the scale of the inputs" 0.01 "$loss" "$(on 1 "${small[@]}" --steps 12 --d
 
 # ---- the same bits on any cut, also after resuming on another ----
 
-for keys in iterations=14 iterations=14,quantize=change,bits=4 grow=3,iterations=7,quantize=change,bits=2; do
+for keys in iterations=14,quantize=none iterations=14,quantize=change,bits=4 grow=3,iterations=7,quantize=change,bits=2; do
     rm -rf run
     on 4 "${small[@]}" --recipe derived --trainer "admm:$keys" --steps 3 --output run >/dev/null
     on 2 --resume run --steps 7 --strategy pdadmm >/dev/null
@@ -39,7 +39,7 @@ done
 # Ranks that divide the samples add them in another order.
 for method in pdadmm dladmm mdlam; do
     rm -rf run
-    on 6 "${small[@]}" --strategy $method --steps 3 --output run >/dev/null
+    on 6 "${small[@]}" --strategy $method --trainer.quantize none --steps 3 --output run >/dev/null
     near "$method on 6 and then 5 ranks" 0.002 "$(on 5 --resume run --steps 6 | field train_loss)" \
         "$(on 1 "${small[@]}" --strategy $method --steps 6 | field train_loss)"
 done

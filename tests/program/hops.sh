@@ -22,7 +22,7 @@ expect_hops() {
 
 # ---- pdADMM: p down and q up; with teams, the four sums of one layer, of which the gradient's may take two hops ----
 
-options=(--strategy pdadmm --model mlp:hidden=4x4x4x4 --trainer "admm:grow=none,iterations=12,every=12")
+options=(--strategy pdadmm --model mlp:hidden=4x4x4x4 --trainer "admm:grow=none,iterations=12,every=12,quantize=none")
 expect_hops 2 2
 expect_hops 2 5 --trainer.grow 3 --trainer.iterations 5x12
 expect_hops 5 6

@@ -204,16 +204,25 @@ static const char *why_admm_is_fixed(const plan_job *j)
 }
 
 /* A resolved spec of any release names its method and its variant, and stays as it is. */
+static bool has_open_admm_keys(const plan_job *j)
+{
+    const recipe *r = &j->recipe;
+
+    return j->settings->resolved->recipe != RECIPE_FIXED &&
+           plan_has(j, "parallel_admm") && !plan_has(j, "trainer.variant") &&
+           !(r->given(r, "trainer.variant").at && r->given(r, "trainer.method").at);
+}
+
+bool plan_has_admm_recipe(const plan_job *j)
+{
+    return has_open_admm_keys(j) && !why_admm_is_fixed(j);
+}
+
 static void choose_for_admm(plan_job *j)
 {
-    recipe *r = &j->recipe;
-
-    if (plan_has(j, "trainer.variant") ||
-        (r->given(r, "trainer.variant").at && r->given(r, "trainer.method").at))
-        return;
     const char *reason = why_admm_is_fixed(j);
 
-    if (!reason) admm_choose_keys(r);
+    if (!reason) admm_choose_keys(&j->recipe);
     if (j->settings->resolved->recipe == RECIPE_AUTO)
         j->settings->mode.why_fixed = reason;
 }
@@ -239,7 +248,7 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
     plan_job j = plan_job_of(request, NULL);
 
     if (s->resolved->recipe != RECIPE_FIXED) {
-        if (plan_has(&j, "parallel_admm")) choose_for_admm(&j);
+        if (has_open_admm_keys(&j)) choose_for_admm(&j);
         if (trains_model_on_data(&s->selection))
             choose_for_optimizer(&j, rate_is_for_sgd);
     }

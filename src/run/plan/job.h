@@ -59,6 +59,9 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 /* components.c: whether gradients go through a compressor whose default optimizer is plain SGD. */
 bool plan_compressor_needs_sgd(const plan_job *j);
 
+/* components.c: whether the trainer is pdADMM, with derived keys. */
+bool plan_has_admm_recipe(const plan_job *j);
+
 /* precision.c: chooses auto or float, if no precision is given. */
 void plan_choose_precision(plan_job *j);
 

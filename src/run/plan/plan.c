@@ -8,6 +8,7 @@
 #include "run/plan/scaling.h"
 #include "run/plan/sparse.h"
 #include "run/plan/table/length.h"
+#include "train/admm/layout.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -43,6 +44,26 @@ static bool has_preset_rounds(const plan_job *j)
            (plan_choice(j, "mix")->strategy || plan_is_new_command(j->settings));
 }
 
+/* Each virtual rank counts as a host, so that their placement changes no bit. */
+static void adapt_admm(plan_job *j)
+{
+    const plan_facts *f = j->facts;
+    const admm_layout_job job = {
+        .keys = plan_choice(j, "trainer")->keys,
+        .model = j->settings->resolved->model,
+        .samples = (size_t)(f->rows - f->held_out),
+        .features = (size_t)f->features,
+        .classes = (size_t)f->classes,
+        .ranks = f->ranks,
+        .hosts = j->settings->resolved->ranks ? f->ranks : f->hosts,
+    };
+
+    if (f->ridge.penalty > 0 && tally_derived_find(j->settings, "trainer.input_norm"))
+        admm_adapt_to_table(&j->recipe, f->features, f->ridge.penalty);
+    if (plan_is_new_command(j->settings) && plan_has_admm_recipe(j))
+        admm_choose_layout(&j->recipe, &job);
+}
+
 static tally_status choose_numbers(plan_job *j)
 {
     recipe *r = &j->recipe;
@@ -51,9 +72,7 @@ static tally_status choose_numbers(plan_job *j)
     TALLY_TRY(plan_choose_batch(j));
     if (!(j->facts->rows > 0)) return TALLY_OK;
     plan_choose_rate(j);
-    if (j->facts->ridge.penalty > 0 &&
-        tally_derived_find(j->settings, "trainer.input_norm"))
-        admm_adapt_to_table(r, j->facts->features, j->facts->ridge.penalty);
+    adapt_admm(j);
     if (j->settings->mode.derives && has_preset_rounds(j))
         rounds_adapt(r, plan_preset_round(j));
     if (r->rate_reason[0]) recipe_set(r, "rate", r->rate, "%s", r->rate_reason);

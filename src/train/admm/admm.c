@@ -9,7 +9,7 @@
  *
  * One step of the run is one iteration over all training rows; an epoch, after which
  * the run evaluates and saves, is `every` of them.  The ranks form a pipeline of
- * contiguous blocks of layers.  A sequential method, or more ranks than layers, makes
+ * contiguous blocks of layers.  A sequential method, or more ranks than groups, makes
  * teams: ranks that share a block and deal the rows among themselves.
  *
  * Wang et al. 2021, arXiv:2105.09837; 2019, arXiv:1905.13611; 2018, arXiv:1811.04187.
@@ -18,6 +18,7 @@
 #include "train/admm/admm.h"
 
 #include "base/declaration.h"
+#include "base/scalar.h"
 #include "base/status.h"
 #include "model/net.h"
 #include "train/admm/driver.h"
@@ -92,6 +93,9 @@ static const tally_option options[] = {
                  "and step"),
     TALLY_OPTION(REAL, admm_options, flops, "1e11", "(0, inf)",
                  "speed of a rank in FLOP/s; used only with simulated ranks"),
+    TALLY_OPTION(
+        COUNT, admm_options, groups, "0", "[0, 1024]",
+        "pdadmm: at most so many groups of ranks divide the layers, and a group's ranks the samples; 0: no limit"),
     TALLY_END,
 };
 
@@ -123,9 +127,11 @@ static admm_options options_of(const tally_run *run)
 
 /* ---- ranks ---- */
 
-int admm_count_groups(const admm_method *method, int ranks, size_t layers)
+int admm_count_groups(const admm_options *o, int ranks, size_t layers)
 {
-    int groups = method->sequential ? 1 : ranks < (int)layers ? ranks : (int)layers;
+    if (methods[o->method]->sequential) return 1;
+    int groups = (int)tally_min(tally_min((size_t)ranks, layers),
+                                o->groups ? o->groups : layers);
 
     while (ranks % groups)
         groups--;
@@ -137,7 +143,7 @@ static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
 {
     int size = run->comm->size;
 
-    a->groups = admm_count_groups(a->method, size, layers);
+    a->groups = admm_count_groups(a->o, size, layers);
     a->team_size = size / a->groups;
     a->group = run->comm->rank / a->team_size;
     if ((uint64_t)a->team_size > run->sampler.train_count)
@@ -268,6 +274,7 @@ static const char declaration[] =
     "if quantize=p|pq|q|change uses bits\n"
     "if quantize=p|pq|q uses levels low high\n"
     "if method=pdadmm|dladmm|mdlam uses rho\n"
+    "if method=pdadmm uses groups\n"
     "if method=mdlam uses eps eps_least\n"
     "rejects sequences: ADMM needs samples of one size\n"
     "rejects own_objective: ADMM solves for the layers of --model\n"

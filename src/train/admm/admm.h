@@ -15,6 +15,7 @@
 
 #include "base/allocation.h"
 #include "train/admm/loops.h"
+#include "train/cost.h"
 #include "train/pipeline/message.h"
 #include "train/stages/quantizer.h"
 
@@ -46,7 +47,7 @@ typedef struct admm_options {
     uint64_t bits, levels;
     double low, high;
     double eps, eps_least;
-    uint64_t refresh, every;
+    uint64_t refresh, every, groups;
     bool check, precondition;
     double flops;
 } admm_options;
@@ -218,8 +219,8 @@ struct admm {
 
 const admm_method *admm_method_of(const admm_options *o);
 
-/* As many groups of ranks as there are layers at most; a group has a block of layers. */
-int admm_count_groups(const admm_method *method, int ranks, size_t layers);
+/* The most equal groups of ranks that the layers and o->groups allow; a group has a block of layers. */
+int admm_count_groups(const admm_options *o, int ranks, size_t layers);
 
 /* ---- problem.c: memory ---- */
 
@@ -289,6 +290,9 @@ static inline tally_real admm_apply(const admm_layer *l, tally_real z)
 /* shapes[0..*count) <- the run's dense layers; at most ADMM_LAYERS_MOST.  Refuses a
  * net, a loss or a penalty that has no closed form.  Local. */
 tally_status admm_read_net(const admm *a, admm_shape *shapes, size_t *count);
+
+/* Reads only the sizes of the dense layers, and returns their number.  It refuses nothing. */
+size_t admm_read_sizes(const tally_layer *l, size_t layers, admm_shape *shapes);
 
 /* ---- samples.c ---- */
 
@@ -520,6 +524,12 @@ void admm_charge_sweeps(const admm *a);
  * shares: the speed of each rank, as in --pipeline-shares, or "none". */
 tally_status admm_partition(const admm *a, const char *shares, admm_shape *shapes,
                             size_t count, size_t n);
+
+/* ---- iteration_cost.c ---- */
+
+/* admm_cost without job->net.  Sets the owners of the shapes. */
+tally_status admm_cost_of_layers(const admm_options *o, const cost_job *job,
+                                 admm_shape *shapes, size_t count, step_cost *cost);
 
 /* ---- pipeline.c: what crosses the cuts ---- */
 

@@ -238,8 +238,8 @@ static tally_status connect(admm_driver *l, tally_run *run)
     if (a->groups == 1 && a->team && strcmp(run->options->pipeline_shares, "none") != 0)
         run_warn(
             run,
-            "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer",
-            a->team_size, a->count);
+            "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer%s",
+            a->team_size, a->count, a->o->groups ? ", and --trainer.groups 0" : "");
     TALLY_TRY(tally_gather_open(&l->times, run->comm, TALLY_CONTROL, TIMES_NUMBER,
                                 sizeof(double)));
     TALLY_TRY(admm_open_reports(&l->reports, a));

@@ -15,7 +15,7 @@ typedef struct layout {
     const cost_job *job;
     const admm_options *o;
     const admm_method *method;
-    admm_shape shapes[ADMM_LAYERS_MOST];
+    admm_shape *shapes;
     size_t count, samples; /* layers; samples of a rank */
     int groups;
     admm_growth growth;
@@ -168,15 +168,16 @@ static void add_stage(const layout *l, size_t depth, double share, step_cost *co
 }
 
 /* The reports overlap the next iteration, except at the end of an epoch. */
-tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
+tally_status admm_cost_of_layers(const admm_options *o, const cost_job *job,
+                                 admm_shape *shapes, size_t count, step_cost *cost)
 {
-    layout l = {.job = job, .o = chosen, .method = admm_method_of(chosen)};
+    layout l = {.job = job,
+                .o = o,
+                .method = admm_method_of(o),
+                .shapes = shapes,
+                .count = count};
 
-    if (!job->net)
-        return TALLY_FAIL(UNSUPPORTED,
-                          "trainer admm needs a whole multilayer perceptron");
-    TALLY_TRY(admm_read_net(&(admm){.o = l.o, .net = job->net}, l.shapes, &l.count));
-    l.groups = admm_count_groups(l.method, job->network.ranks, l.count);
+    l.groups = admm_count_groups(o, job->network.ranks, l.count);
     l.team = tally_network_block(&job->network, l.groups);
     if ((size_t)l.team.ranks > job->samples)
         return TALLY_FAIL(OPTION, "trainer admm: %d ranks would share %zu samples",
@@ -193,4 +194,16 @@ tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
     for (size_t s = 0; s < l.growth.stages; s++)
         add_stage(&l, l.growth.depth[s], share_of_stage(&l, s), cost);
     return TALLY_OK;
+}
+
+tally_status admm_cost(const void *chosen, const cost_job *job, step_cost *cost)
+{
+    admm_shape shapes[ADMM_LAYERS_MOST];
+    size_t count;
+
+    if (!job->net)
+        return TALLY_FAIL(UNSUPPORTED,
+                          "trainer admm needs a whole multilayer perceptron");
+    TALLY_TRY(admm_read_net(&(admm){.o = chosen, .net = job->net}, shapes, &count));
+    return admm_cost_of_layers(chosen, job, shapes, count, cost);
 }

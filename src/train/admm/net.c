@@ -77,3 +77,14 @@ tally_status admm_read_net(const admm *a, admm_shape *shapes, size_t *count)
     shapes[*count - 1].last = true;
     return TALLY_OK;
 }
+
+size_t admm_read_sizes(const tally_layer *l, size_t layers, admm_shape *shapes)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < layers && count < ADMM_LAYERS_MOST; i++)
+        if (tally_provides(&l[i].ops->about, NULL, "fully_connected"))
+            shapes[count++] = (admm_shape){.in = l[i].in, .out = l[i].out};
+    if (count) shapes[count - 1].last = true;
+    return count;
+}

@@ -3,22 +3,9 @@
 
 #include "train/memory/admm.h"
 
-#include "base/declaration.h"
 #include "base/scalar.h"
 #include "model/net.h"
 #include "train/admm/admm.h"
-
-/* Layers that ADMM cannot train are refused when the run opens. */
-static size_t read_shapes(const tally_objective *net, admm_shape *shapes)
-{
-    size_t layers, count = 0;
-    const tally_layer *l = tally_net_layers(net, &layers);
-
-    for (size_t i = 0; i < layers && count < ADMM_LAYERS_MOST; i++)
-        if (tally_provides(&l[i].ops->about, NULL, "fully_connected"))
-            shapes[count++] = (admm_shape){.in = l[i].in, .out = l[i].out};
-    return count;
-}
 
 static tally_status count_group(admm a, const admm_shape *shapes, size_t count,
                                 size_t samples, admm_bytes *bytes)
@@ -38,17 +25,18 @@ static tally_status plan(const trainer_memory_job *job, const admm_options *o,
                          trainer_memory *m)
 {
     admm_shape shapes[ADMM_LAYERS_MOST];
-    const size_t count = read_shapes(job->net, shapes);
+    size_t count;
+    const tally_layer *layers = tally_net_layers(job->net, &count);
     admm a = {
         .o = o, .method = admm_method_of(o), .between_hosts = !job->shares_memory};
     double all = 0;
 
+    count = admm_read_sizes(layers, count, shapes);
     if (count == 0) return TALLY_OK;
-    a.groups = admm_count_groups(a.method, job->ranks, count);
+    a.groups = admm_count_groups(o, job->ranks, count);
     a.team_size = job->ranks / a.groups;
     const size_t samples = tally_divide_up((size_t)job->samples, (size_t)a.team_size);
 
-    shapes[count - 1].last = true;
     TALLY_TRY(
         admm_partition(&a, job->options->pipeline_shares, shapes, count, samples));
     for (a.group = 0; a.group < a.groups; a.group++) {

@@ -129,7 +129,8 @@ static tally_config options_of_row(const bench_method *m, const tally_config *pl
     o.exchange = planned->exchange;
     if (tally_spec_provides(&tally_rule_family, planned->rule, "row_updates"))
         o.rule = planned->rule;
-    if (tally_spec_provides(&tally_trainer_family, planned->trainer, "sharded_table"))
+    if (tally_spec_provides(&tally_trainer_family, planned->trainer, "sharded_table") ||
+        tally_spec_provides(&tally_trainer_family, planned->trainer, "parallel_admm"))
         o.trainer = planned->trainer;
     return o;
 }

@@ -1,0 +1,19 @@
+/* layout.h — the part of pdADMM's recipe that depends on the ranks. */
+
+#ifndef TALLY_TRAIN_ADMM_LAYOUT_H
+#define TALLY_TRAIN_ADMM_LAYOUT_H
+
+#include "train/recipe.h"
+
+/* Pointers are borrowed. */
+typedef struct admm_layout_job {
+    const void *keys; /* of the trainer */
+    const char *model;
+    size_t samples, features, classes;
+    int ranks, hosts;
+} admm_layout_job;
+
+/* Chooses trainer.groups, trainer.quantize and trainer.bits.  Local. */
+void admm_choose_layout(recipe *r, const admm_layout_job *job);
+
+#endif

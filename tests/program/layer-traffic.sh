@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# What pdADMM and layerwise send between hosts: the derived layout, quantization, evaluation and weights.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/lib.sh"
+cd "$work" || exit 1
+
+on() { "$TALLY" train --comm "sim:ranks=$1" --threads 1 --quiet "${@:2}"; }
+plans() { on "${@:2}" --strategy pdadmm --dry-run | grep -q "^trainer = .*$1" || fail "not planned: $*"; }
+weights() { on "$@" --json | field final_weights_xxh3; }
+equal() { [[ -n $2 && $2 == "$3" ]] || fail "$1: \"$2\" and \"$3\""; }
+
+wide=(--data "synthetic:features=2500,train=60,test=20" --validate 20 --model mlp:hidden=16x16)
+tall=(--data "synthetic:features=8,classes=10,train=3000,test=600" --model mlp:hidden=16x16)
+
+# ---- many weights divide the layers, and many samples divide the samples ----
+
+plans "quantize=change,bits=2,.*groups=0" 3 "${wide[@]}"
+plans "quantize=change,bits=4,.*groups=0" 3 "${wide[@]}" --trainer.bits 4
+plans "quantize=none,.*groups=1" 3 "${tall[@]}"
+plans "quantize=none,.*groups=1" 3,alpha=1 "${tall[@]}"
+for flag in --trainer.groups=0 --balance --pipeline-shares=1x1x2; do
+    plans "quantize=change,bits=2,.*groups=0" 3 "${tall[@]}" $flag
+done
+for flag in --trainer.quantize=none --recipe=fixed --comm=sim:ranks=3,node=0; do
+    plans "quantize=none,.*groups=0" 3 "${tall[@]}" $flag
+done
+
+# ---- a resumed run keeps both, and virtual ranks count as hosts ----
+
+resumes() { # FIRST_RANKS LATER_RANKS OPTIONS...
+    local options=(--strategy pdadmm "${@:3}")
+    rm -rf run
+    on "$1" "${options[@]}" --steps 3 --output run >/dev/null
+    equal "resuming $*" "$(weights "$1" "${options[@]}" --steps 6)" "$(weights "$2" --resume run --steps 6)"
+}
+resumes 3 1 "${wide[@]}"
+resumes 1 3 "${tall[@]}"
+resumes 3 3 "${tall[@]}"
+equal "virtual ranks" "$(weights 3 "${wide[@]}" --strategy pdadmm --steps 3)" \
+    "$("$TALLY" train --ranks 3 "${wide[@]}" --strategy pdadmm --steps 3 --threads 1 --quiet --json | field final_weights_xxh3)"
+
+# ---- evaluation sends the smaller of activations and weights, and gives the score of one host ----
+
+sends_under() { # BYTES RANKS OPTIONS...
+    local sent
+    on "${@:2}" --json >hosts.json
+    sent=$(($(nested traffic between_hosts evaluation <hosts.json) + $(nested traffic between_hosts checkpoints <hosts.json)))
+    ((sent > 0 && sent < $1)) || fail "$sent bytes: $*"
+    within 1e-5 "$(field test_loss <hosts.json)" "$(on 1 "${@:3}" --json | field test_loss)" || fail "another loss: $*"
+}
+# The wide model has 162 kB, which each other rank receives once.
+sends_under 600000 3 "${wide[@]}" --strategy pdadmm --trainer admm:quantize=none,every=1,iterations=10
+sends_under 800000 4 "${wide[@]}" --strategy layerwise --epochs 10
+# The activations of the tall data have 490 kB.
+sends_under 50000 3 "${tall[@]}" --strategy pdadmm --trainer admm:quantize=none,iterations=3
+finish
