@@ -193,8 +193,6 @@ static const char *why_admm_is_fixed(const plan_job *j)
     if (has_trainer_defaults(s))
         return "--trainer is given instead of --strategy pdadmm";
     if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
-    if (plan_has(j, "graph_nodes"))
-        return "the recipe has no rules for pdADMM on graphs";
     const bool accepts_near =
         s->resolved->recipe == RECIPE_AUTO && s->request.is_command;
 

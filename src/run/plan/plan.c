@@ -60,8 +60,9 @@ static void adapt_admm(plan_job *j)
 
     if (f->ridge.penalty > 0 && tally_derived_find(j->settings, "trainer.input_norm"))
         admm_adapt_to_table(&j->recipe, f->features, f->ridge.penalty);
-    if (plan_is_new_command(j->settings) && plan_has_admm_recipe(j))
-        admm_choose_layout(&j->recipe, &job);
+    if (!plan_is_new_command(j->settings) || !plan_has_admm_recipe(j)) return;
+    if (plan_has(j, "graph_nodes")) admm_adapt_to_graph(&j->recipe, f->features);
+    admm_choose_layout(&j->recipe, &job);
 }
 
 static tally_status choose_numbers(plan_job *j)

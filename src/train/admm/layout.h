@@ -1,4 +1,4 @@
-/* layout.h — the part of pdADMM's recipe that depends on the ranks. */
+/* layout.h — the parts of pdADMM's recipe that depend on the sizes of the job. */
 
 #ifndef TALLY_TRAIN_ADMM_LAYOUT_H
 #define TALLY_TRAIN_ADMM_LAYOUT_H
@@ -15,5 +15,8 @@ typedef struct admm_layout_job {
 
 /* Chooses trainer.groups, trainer.quantize and trainer.bits.  Local. */
 void admm_choose_layout(recipe *r, const admm_layout_job *job);
+
+/* recipe.c: raises the penalty of a very wide first layer.  Local. */
+void admm_adapt_to_graph(recipe *r, double features);
 
 #endif

@@ -1,32 +1,37 @@
 /* recipe.c — the recipe of pdADMM.
  *
- * The trainer's own defaults suit graphs, with their few samples and many features.  Other data
- * gets the values below; with input_norm, the trainer adapts layer 1 to the samples. */
+ * With input_norm, the trainer adapts layer 1 to the samples, so no value depends on their scale.
+ * Graphs have few samples and many features: they keep the paper's growth stages and gradient steps. */
 
 #include "train/recipe.h"
+
+#include "train/admm/layout.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
+/* A value of NULL leaves the trainer's default. */
 static const struct key {
-    const char *name, *for_classes, *for_regression;
+    const char *name, *for_classes, *for_regression, *for_graphs;
     bool is_coupled; /* a value far from these needs other values of the rest */
 } keys[] = {
-    {"trainer.precondition", "true",     "true",     false},
-    {"trainer.init",         "mirrored", "mirrored", false},
-    {"trainer.grow",         "none",     "none",     false},
-    {"trainer.refresh",      "10",       "10",       false},
-    {"trainer.nu",           "0.01",     "0.01",     true },
-    {"trainer.rho",          "0.042",    "0.042",    true },
-    {"trainer.mu",           "0.01",     "0.01",     true },
-    {"trainer.input_norm",   "1.5",      "4",        false},
-    {"trainer.first",        "0.3",      "0.5",      true },
-    {"trainer.iterations",   "40",       "100",      false},
+    {"trainer.precondition", "true",     "true",     NULL,   false},
+    {"trainer.init",         "mirrored", "mirrored", NULL,   false},
+    {"trainer.grow",         "none",     "none",     NULL,   false},
+    {"trainer.refresh",      "10",       "10",       NULL,   false},
+    {"trainer.nu",           "0.01",     "0.01",     "0.03", true },
+    {"trainer.rho",          "0.042",    "0.042",    "0.15", true },
+    {"trainer.mu",           "0.01",     "0.01",     "0.01", true },
+    {"trainer.input_norm",   "1.5",      "4",        "1.7",  false},
+    {"trainer.first",        "0.3",      "0.5",      "0.01", true },
+    {"trainer.iterations",   "40",       "100",      NULL,   false},
+    {"trainer.every",        NULL,       NULL,       "50",   false},
 };
 
 static const char *value_of(const recipe *r, const struct key *key)
 {
+    if (r->has(r, "graph_nodes")) return key->for_graphs;
     return r->has(r, "data.target") ? key->for_regression : key->for_classes;
 }
 
@@ -48,13 +53,26 @@ bool admm_is_hand_tuned(const recipe *r, bool accepts_near)
         if (!accepts_near || ratio < 0.5 || ratio > 2) return true;
     }
     return r->given(r, "trainer.deviation").at || r->has(r, "fixed_grid") ||
-           has_growth_stages(r);
+           (has_growth_stages(r) && !r->has(r, "graph_nodes"));
 }
 
 void admm_choose_keys(recipe *r)
 {
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        r->choose(r, keys[i].name, value_of(r, &keys[i]), "the recipe of pdADMM");
+        if (value_of(r, &keys[i]))
+            r->choose(r, keys[i].name, value_of(r, &keys[i]), "the recipe of pdADMM");
+}
+
+/* More features overfit sooner.  This decides the case of CiteSeer in bench/admm-graphs. */
+void admm_adapt_to_graph(recipe *r, double features)
+{
+    enum { MANY_FEATURES = 8192 };
+
+    if (features <= MANY_FEATURES) return;
+    recipe_set(
+        r, "trainer.input_norm",
+        fmax(r->get(r, "trainer.input_norm") * sqrt(MANY_FEATURES / features), 1),
+        "a higher penalty for many features");
 }
 
 /* Layer 1 is penalized by 1 / input_norm^2, and its random start grows with input_norm and the features.
