@@ -18,7 +18,6 @@
 #include "train/admm/admm.h"
 
 #include "base/declaration.h"
-#include "base/scalar.h"
 #include "base/status.h"
 #include "model/net.h"
 #include "train/admm/driver.h"
@@ -99,14 +98,6 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-static const admm_method *const methods[] = {&admm_pdadmm, &admm_dladmm, &admm_mdlam,
-                                             &admm_altmin};
-
-const admm_method *admm_method_of(const admm_options *o)
-{
-    return methods[o->method];
-}
-
 static void take_default(double *value, double initial)
 {
     if (isnan(*value)) *value = initial;
@@ -115,7 +106,7 @@ static void take_default(double *value, double initial)
 static admm_options options_of(const tally_run *run)
 {
     admm_options o = *(const admm_options *)run->trainer_options;
-    const admm_defaults *d = &methods[o.method]->defaults;
+    const admm_defaults *d = &admm_method_of(&o)->defaults;
 
     take_default(&o.nu, d->nu);
     take_default(&o.rho, d->rho);
@@ -126,17 +117,6 @@ static admm_options options_of(const tally_run *run)
 }
 
 /* ---- ranks ---- */
-
-int admm_count_groups(const admm_options *o, int ranks, size_t layers)
-{
-    if (methods[o->method]->sequential) return 1;
-    int groups = (int)tally_min(tally_min((size_t)ranks, layers),
-                                o->groups ? o->groups : layers);
-
-    while (ranks % groups)
-        groups--;
-    return groups;
-}
 
 /* The ranks of a group share its rows. */
 static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
@@ -163,7 +143,7 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
     admm *a = &l->a;
 
     a->o = &l->options;
-    a->method = methods[a->o->method];
+    a->method = admm_method_of(a->o);
     a->net = &run->net;
     a->w = run->w;
     a->sampler = &run->sampler;
@@ -220,7 +200,7 @@ static tally_status check_method(const admm_options *o)
     return TALLY_FAIL(
         OPTION,
         "trainer admm: precondition, input_norm and quantize=change need method pdadmm, not %s",
-        methods[o->method]->name);
+        admm_method_of(o)->name);
 }
 
 static tally_status open(tally_run *run)

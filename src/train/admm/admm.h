@@ -215,7 +215,7 @@ struct admm {
     admm_bytes *counted; /* borrowed; if set, arrays are counted instead of allocated */
 };
 
-/* ---- admm.c: methods and ranks ---- */
+/* ---- methods.c: methods and ranks ---- */
 
 const admm_method *admm_method_of(const admm_options *o);
 
