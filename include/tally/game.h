@@ -85,7 +85,8 @@ TALLY_API tally_status tally_game_add(tally_game *game, const char *name,
 TALLY_API tally_node *tally_game_samples(const tally_game *game, tally_graph *g);
 TALLY_API tally_node *tally_game_noise(const tally_game *game, tally_graph *g);
 
-/* For define: game->given + offset, such as the matrix of a quadratic game. */
+/* Returns a node for game->given + offset, such as the matrix of a quadratic game; for use in
+ * `define`. */
 TALLY_API tally_node *tally_game_given(tally_graph *g, size_t offset, tally_shape s);
 
 extern TALLY_API const tally_family tally_game_family;

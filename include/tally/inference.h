@@ -117,8 +117,9 @@ TALLY_API const char *tally_inference_schema(tally_inference *model);
 TALLY_API tally_status tally_inference_predict(tally_inference *model, const double *x,
                                                size_t count, tally_real *y);
 
-/* The same for compressed sparse rows: sample i has the entries [start[i], start[i + 1]) of
- * `index` and `value`, and zeros elsewhere.  Entries with the same index add up.
+/* tally_inference_predict for compressed sparse rows: sample i has the entries [start[i],
+ * start[i + 1]) of `index` and `value`, and zeros elsewhere.  Entries with the same index add
+ * up.
  *
  * Also returns TALLY_FORMAT for an index that is not below info->input.size. */
 TALLY_API tally_status tally_inference_predict_csr(tally_inference *model,
@@ -127,7 +128,7 @@ TALLY_API tally_status tally_inference_predict_csr(tally_inference *model,
                                                    const double *value, size_t count,
                                                    tally_real *y);
 
-/* The same for a text classifier, from `count` texts in UTF-8.
+/* tally_inference_predict for a text classifier, from `count` texts in UTF-8.
  *
  * second  the second text of each pair; NULL for single texts
  *

@@ -40,7 +40,7 @@ const char *tally_alias_resolve(tally_alias_kind kind, const char *owner,
 const char *tally_alias_advice(tally_alias_kind kind, const char *owner,
                                const char *typed);
 
-/* As tally_text_nearer, over the aliases. */
+/* Applies tally_text_nearer to each alias. */
 void tally_alias_nearer(tally_alias_kind kind, const char *owner, const char *typed,
                         const char **nearest);
 

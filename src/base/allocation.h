@@ -15,7 +15,8 @@ typedef struct tally_arena {
     bool failed;
 } tally_arena;
 
-/* As tally_allocate: zeroed, aligned to 64 bytes, and NULL on failure. */
+/* Allocates from the arena as tally_allocate does: zeroed, aligned to 64 bytes, and NULL on
+ * failure. */
 void *tally_arena_allocate(tally_arena *arena, size_t count, size_t size);
 
 /* Takes over memory from malloc, such as the result of strdup, and returns it.  NULL

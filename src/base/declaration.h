@@ -64,8 +64,8 @@ bool tally_declaration_has(const char *text, tally_verb verb, tally_substring wo
 bool tally_provides(const tally_about *about, const void *options,
                     const char *capability);
 
-/* The same for the member that a spec ("sgd:l2=0.1") names, with any options; false when
- * the family has no such member. */
+/* Whether the member that a spec ("sgd:l2=0.1") names provides the capability with any options;
+ * false when the family has no such member. */
 bool tally_spec_provides(const tally_family *family, const char *spec,
                          const char *capability);
 

@@ -9,7 +9,7 @@ enum { TALLY_DIGITS_SIZE = 32 };
  * digits before the point: "5310" and not "5.31e+03".  Returns text. */
 const char *tally_digits(char text[TALLY_DIGITS_SIZE], double x, int significant);
 
-/* The same as an argument for %s; valid until the end of the enclosing block. */
+/* tally_digits as an argument for %s; valid until the end of the enclosing block. */
 #define TALLY_DIGITS(x, significant)                                                   \
     tally_digits((char[TALLY_DIGITS_SIZE]){0}, x, significant)
 

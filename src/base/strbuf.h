@@ -13,7 +13,7 @@ typedef struct tally_passage {
     size_t n;
 } tally_passage;
 
-/* Of a string; NULL is empty. */
+/* The passage that covers a string; NULL is empty. */
 tally_passage tally_passage_of(const char *text);
 
 /* A zeroed struct is empty.  After an allocation has failed, appending does nothing, so

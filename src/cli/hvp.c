@@ -34,7 +34,7 @@ typedef struct job {
     tally_split split;
 } job;
 
-/* Of one rank. */
+/* One rank's part of a Hessian-vector product. */
 typedef struct product {
     tally_real *v, *hv;
     tally_samples samples;

@@ -10,8 +10,9 @@
  * as traffic.  Collective. */
 tally_status tally_network_measure(tally_comm *c);
 
-/* The same in a few round trips, for the links whose latency is within a quarter of the
- * expected one: those are taken to have its other costs too.  expected may be NULL. */
+/* Measures the links as tally_network_measure does, but needs only a few round trips for those
+ * whose latency is within a quarter of the expected one: they are taken to have its other costs
+ * too.  expected may be NULL. */
 tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expected);
 
 /* Whether a link is so much slower than the best one that its ends are at two sites. */

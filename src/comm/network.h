@@ -22,7 +22,8 @@ typedef enum tally_tier {
     TALLY_TIERS
 } tally_tier;
 
-/* The same on all ranks.  It may also describe a cluster that does not exist. */
+/* The network of a job, which is the same on all ranks.  It may also describe a cluster that
+ * does not exist. */
 typedef struct tally_network {
     int ranks, nodes, sites;
     tally_link_cost link[TALLY_TIERS];

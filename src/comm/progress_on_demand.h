@@ -9,8 +9,8 @@
  * nothing if it has one, is of another kind, or its MPI allows no second thread.  Local. */
 tally_status tally_progress_ensure(tally_comm *c);
 
-/* The same for any communicator that has the option `progress`, unless that is `poll`.  The
- * caller stops a thread that this has started. */
+/* Starts the progress thread for any communicator that has the option `progress`, unless that
+ * is `poll`.  The caller stops a thread that this has started. */
 tally_status tally_progress_offer(tally_comm *c);
 
 /* MPI moves bytes only inside its calls, and the progress thread runs only for a task.  Until this

@@ -52,7 +52,8 @@ typedef struct comm_usage {
 tally_status comm_usage_open(tally_comm *c);
 void comm_usage_close(tally_comm *c);
 
-/* For communicators that are split and closed. */
+/* A communicator shares the usage counters of the one that it is split from, until it is
+ * closed. */
 void comm_usage_inherit(tally_comm *sub, const tally_comm *c);
 void comm_usage_release(tally_comm *c);
 

@@ -30,7 +30,7 @@ typedef struct tally_batch {
     size_t index;             /* how many micro-batches of the request precede it */
     bool is_last;
 
-    /* Of packed examples; otherwise NULL and 0. */
+    /* These fields describe packed examples; otherwise they are NULL and 0. */
     const tally_real *position; /* of each row in its example; 0 starts an example */
     size_t counted;             /* rows with a label */
     size_t examples;            /* with one label each */
@@ -50,7 +50,7 @@ typedef struct tally_loader {
     bool is_sparse; /* fills `sparse`, and has no x */
     tally_sparse_batch sparse;
 
-    /* For packed examples. */
+    /* The state for packed examples. */
     const tally_sequences *sequences; /* borrowed; NULL: samples have a fixed size */
     tally_packing packing;            /* of the current request */
     tally_real *position;
@@ -106,7 +106,7 @@ tally_status tally_loader_load(tally_loader *l, tally_samples s, size_t index,
 /* How many micro-batches the request that has begun has. */
 size_t tally_loader_parts(const tally_loader *l, tally_samples s);
 
-/* As tally_loader_load, but samples of a fixed size are not fetched. */
+/* Describes a batch as tally_loader_load does, but does not fetch samples of a fixed size. */
 void tally_loader_describe(tally_loader *l, tally_samples s, size_t index,
                            tally_batch *batch);
 

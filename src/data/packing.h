@@ -26,7 +26,8 @@ size_t tally_packing_capacity(const tally_sequences *q, size_t batch);
 tally_status tally_packing_plan(tally_packing *p, const tally_source *source,
                                 tally_samples s, size_t capacity, size_t parts);
 
-/* The same for `count` examples with one label each, which begin at the rows `start`.  Local. */
+/* Plans the micro-batches for `count` examples with one label each, which begin at the rows
+ * `start`.  Local. */
 void tally_packing_plan_texts(tally_packing *p, const size_t *start, size_t count,
                               size_t capacity, size_t parts);
 

@@ -92,7 +92,7 @@ char *tally_schema_print(const tally_schema *schema);
  * TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_schema_parse(tally_schema *schema, const char *text);
 
-/* The same for an unfinished schema, which need not have features yet. */
+/* Parses an unfinished schema, which need not have features yet. */
 tally_status tally_schema_parse_columns(tally_schema *schema, const char *text);
 
 void tally_schema_close(tally_schema *schema);

@@ -39,7 +39,8 @@ typedef struct tally_sequences {
 /* NULL if the samples of s have a fixed size. */
 const tally_sequences *tally_sequences_of(const tally_source *s);
 
-/* Of a large training set; otherwise NULL.  The `inner` of labeled texts starts with them. */
+/* The token counts of a large training set; otherwise NULL.  The `inner` of labeled texts
+ * starts with them. */
 const tally_token_sums *tally_token_sums_of(const tally_source *s);
 
 /* It has at least 2 tokens, and ends with a counted one.  The last token is no input, so it takes

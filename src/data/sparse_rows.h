@@ -49,7 +49,8 @@ void tally_sparse_batch_close(tally_sparse_batch *b);
 
 /* The first member of the `inner` of a source that provides `sparse_rows`. */
 typedef struct tally_sparse_source {
-    /* As the source's fetch, but appends to a batch that has begun.  NULL: this data is dense. */
+    /* Fetches samples as the source's fetch does, but appends to a batch that has begun.  NULL:
+     * this data is dense. */
     tally_status (*fetch)(const tally_source *s, tally_split split,
                           const uint64_t *rows, size_t n, tally_sparse_batch *x,
                           int32_t *label);

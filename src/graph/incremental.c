@@ -130,7 +130,8 @@ static tally_node *last_axis(tally_incremental *d, const tally_node *y, tally_no
     return from_axis(d, y, x, x[0]->shape.count - 1);
 }
 
-/* The same where other operands may have the positions of y, such as a term to add. */
+/* The rule for an operation whose other operands may have the positions of y, such as a term to
+ * add. */
 static tally_node *each_position(tally_incremental *d, const tally_node *y,
                                  tally_node **x)
 {

@@ -22,12 +22,12 @@
 enum { LEAST_SAVING = 4 };
 
 typedef struct node_facts {
-    /* Of a first result, for all results of its operation. */
+    /* The first result of an operation holds these fields for all its results. */
     bool runs;
     bool is_backward; /* it runs, but neither for a cut nor for a buffer update */
     size_t block;     /* from 1; 0: not of the forward pass */
     tally_node *copy;
-    /* Of each result. */
+    /* Each result has the following fields for itself. */
     bool is_read;  /* by the backward pass */
     bool is_saved; /* likewise, or through a view; and it is an activation */
     bool is_kept;

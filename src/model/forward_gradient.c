@@ -255,7 +255,7 @@ static size_t begin_of(const work *k, size_t end)
     return 0; /* layers before the first weight matrix join its block */
 }
 
-/* Those of local_loss, if only elementwise layers follow the block's one perturbation. */
+/* The parts of local_loss, if only elementwise layers follow the block's one perturbation. */
 static parts local_parts(const work *k, block b)
 {
     const tally_shape *h = &k->w->y[b.end]->shape;

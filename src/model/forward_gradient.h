@@ -33,7 +33,7 @@ tally_status tally_net_blockwise_gradient(tally_objective *f, const tally_real *
                                           tally_samples s, tally_real *g,
                                           tally_listener l, tally_score *score);
 
-/* Only releases that memory. */
+/* Releases only the memory of the gradient's graph. */
 void tally_net_release_gradient(tally_objective *f);
 
 /* ---- for net.c and graphs.c ---- */

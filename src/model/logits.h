@@ -24,7 +24,7 @@ void tally_logits_close(tally_logits *l);
 tally_status tally_logits_compute(tally_logits *l, const tally_real *w,
                                   const tally_real *x, size_t count, tally_real *z);
 
-/* The same for a network of which tally_net_takes_sparse holds. */
+/* z <- the output of the last layer, for a network of which tally_net_takes_sparse holds. */
 tally_status tally_logits_compute_sparse(tally_logits *l, const tally_real *w,
                                          const tally_sparse_batch *x, tally_real *z);
 

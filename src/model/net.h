@@ -47,7 +47,7 @@ struct tally_net {
     struct tally_decoder *decoder; /* owned: of a transformer language model, or NULL */
     struct tally_tuning *tuning;   /* owned; NULL: all tensors are trained */
 
-    /* Of a pipeline stage (stage/cuts.h); otherwise 0. */
+    /* These fields describe a pipeline stage (stage/cuts.h); otherwise they are 0. */
     size_t before, after;                  /* layers of earlier and of later stages */
     tally_layout all_weights, all_buffers; /* owned: the tensors of all stages */
     size_t tied_length;                    /* values in the input NET_TIED */

@@ -43,7 +43,7 @@ typedef struct chunk {
     size_t classes, width;
     size_t count; /* tokens in it */
     bool differentiates;
-    /* In the workspace, for each token. */
+    /* Arrays in the workspace, with an entry for each token. */
     size_t *row;
     int32_t *label;
     tally_score *score;

@@ -7,8 +7,9 @@
 
 struct net_pairs;
 
-/* The same value as tally_loss_apply, or with `pairs` as net_pairs_apply, without computing `logits`.  NULL unless they are
- * the product of activations and a matrix, without a bias. */
+/* Returns the same value as tally_loss_apply, or with `pairs` as net_pairs_apply, without
+ * computing `logits`.  NULL unless they are the product of activations and a matrix, without a
+ * bias. */
 tally_node *tally_output_loss(tally_graph *g, const tally_loss *l,
                               struct net_pairs *pairs, tally_node *logits,
                               tally_node *labels);

@@ -11,7 +11,8 @@
 /* Only the checks that read no file: the options, and the roles of the ranks. */
 tally_status tally_dry_run_check(tally_run *run, tally_comm *comm);
 
-/* Those checks; then opens the data, and sets the defaults that depend on it. */
+/* Checks the options and the roles; then opens the data, and sets the defaults that depend on
+ * it. */
 tally_status tally_dry_run_open_data(tally_run *run, tally_comm *comm);
 
 /* After that: the model, the optimizer, the exchange, and the checkpoint to resume. */

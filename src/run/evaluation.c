@@ -200,7 +200,7 @@ static double variance_of(moments m)
     return m.squares > 0 ? m.squares / m.count : (double)NAN;
 }
 
-/* Of the targets in the share of one of `size` ranks. */
+/* Computes the moments of the targets in the share of one of `size` ranks. */
 static tally_status measure_targets(const tally_run *run, tally_split split, int rank,
                                     int size, moments *m)
 {

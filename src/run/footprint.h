@@ -10,11 +10,11 @@
  * may have weights in common.  After an option is set, before open. */
 void tally_footprint_allow(tally_run *run);
 
-/* Of a run whose trainer and source are open.  Local. */
+/* The input of the memory plan, for a run whose trainer and source are open.  Local. */
 memory_job tally_footprint_job(const tally_run *run);
 
-/* The same with a process for each rank, as a dry run assumes.  *host <- the run's communicator, or NULL
- * if its ranks are simulated or virtual, and so stand for a host each. */
+/* tally_footprint_job with a process for each rank, as a dry run assumes.  *host <- the run's
+ * communicator, or NULL if its ranks are simulated or virtual, and so stand for a host each. */
 memory_job tally_footprint_job_apart(const tally_run *run, const tally_comm **host);
 
 /* False if another rank of this process has the same memory plan, and computes it. */
@@ -38,7 +38,7 @@ tally_status tally_footprint_check(const tally_run *run);
 /* Once the first weights are there: they become those of the process where they can.  Local. */
 tally_status tally_footprint_share(tally_run *run);
 
-/* The same among the processes of a host, once the weights are final: just before training.
+/* Shares the weights among the processes of a host, once they are final: just before training.
  * Collective. */
 tally_status tally_footprint_share_on_host(tally_run *run);
 

@@ -31,7 +31,7 @@ typedef struct job_outline {
     size_t served_weights;             /* of the model, which are on row servers */
 } job_outline;
 
-/* Of a run whose objective and buckets are open. */
+/* The outline of a run whose objective and buckets are open. */
 static inline job_outline job_outline_of(const tally_run *run)
 {
     return (job_outline){.comm = run->comm,

@@ -17,7 +17,7 @@ typedef struct pipeline_batches {
     double rows;  /* of each: samples, or the tokens of packed examples */
 } pipeline_batches;
 
-/* For the job of run_pipeline_seconds.  Local. */
+/* The number and size of the micro-batches, for the job of run_pipeline_seconds.  Local. */
 tally_status run_pipeline_batches(const cost_job *job, pipeline_batches *batches);
 
 /* *seconds <- a step of the stages of one replica, without the exchange among replicas.  job->net describes

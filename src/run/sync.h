@@ -10,7 +10,7 @@
 #include "run/health/stall.h"
 
 struct tally_sync {
-    /* Before open. */
+    /* What the program sets before open. */
     tally_run settings; /* collects options by tally_run_set; never opened */
     tally_layout layout;
     tally_observer observer;

@@ -18,7 +18,7 @@ typedef struct run_usage {
     double earlier_seconds;   /* of the process, before the run was opened */
     comm_bytes workers_setup; /* of the ranks that hold no weights */
     uint64_t settled_step;
-    /* Once it is complete: */
+    /* The totals, once the run is complete: */
     comm_bytes bytes; /* of all ranks */
     run_seconds seconds;
 } run_usage;
@@ -27,7 +27,8 @@ typedef struct run_usage {
 tally_status run_usage_open(tally_run *run);
 void run_usage_close(tally_run *run);
 
-/* At the end of tally_run_open.  Collective. */
+/* Collects the setup traffic of ranks without weights, at the end of tally_run_open.
+ * Collective. */
 tally_status run_usage_end_setup(tally_run *run);
 
 /* Adds what this rank sent for the run before it was opened.  Local. */

@@ -30,7 +30,7 @@ tally_samples trainer_batch(const tally_sampler *sampler, const batch_weighting 
                             int workers, uint64_t step, int part, bool alone,
                             uint64_t *rows);
 
-/* The same for some positions of the global batch, which no partition divides.  rows has
+/* The samples for some positions of the global batch, which no partition divides.  rows has
  * capacity for all of that batch. */
 tally_samples trainer_batch_span(const tally_sampler *sampler, const batch_weighting *w,
                                  uint64_t step, tally_span positions, bool alone,

@@ -11,7 +11,7 @@
 
 #include <math.h>
 
-/* Of a core, for TCP to send a byte and receive one. */
+/* The time that a core needs to send a byte over TCP and receive one. */
 static const double host_seconds_per_byte = 6e-9;
 
 cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank)

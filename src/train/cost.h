@@ -12,7 +12,7 @@
 #include "parallel/exchange/cost.h"
 #include "train/table_cost.h"
 
-/* Of a core, for TCP to send a message and receive one. */
+/* The time that a core needs to send a message over TCP and receive one. */
 #define COST_MESSAGE_SECONDS 20e-6
 
 /* What communication depends on in a model.  It has no pointers, so ranks can gather it. */
@@ -62,7 +62,7 @@ typedef struct step_cost {
 
 tally_transfer step_cost_communication(const step_cost *cost);
 
-/* Of the whole step, with overlap. */
+/* The time of the whole step, with overlap. */
 double step_cost_seconds(const step_cost *cost);
 
 /* Returns TALLY_UNSUPPORTED if the trainer has no cost model or cannot train this model, and

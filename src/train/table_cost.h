@@ -13,7 +13,7 @@ typedef struct cost_table {
     bool is_timed_by_rows; /* the measured step has updated only the touched rows */
 } cost_table;
 
-/* With the law of typical data. */
+/* The size of a model's embedding table, and the rows that a batch of typical data touches. */
 cost_table cost_table_of(const tally_objective *net);
 
 /* Fits the law to these samples of sparse input. */

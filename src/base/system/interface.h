@@ -21,10 +21,10 @@ typedef struct tally_interface {
  * its addresses ("10.9.0.0/24").  NULL and "" ask for none.  Returns TALLY_OPTION. */
 tally_status tally_interface_find(const char *text, tally_interface *found);
 
-/* The same, for the address alone. */
+/* Finds an interface by its name or subnet, and gives only its address. */
 tally_status tally_interface_address(const char *text, struct in_addr *address);
 
-/* Of an entry of getifaddrs; false unless it is up and has an IPv4 address. */
+/* Reads an entry of getifaddrs; false unless the interface is up and has an IPv4 address. */
 bool tally_interface_read(const struct ifaddrs *from, tally_interface *to);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef TALLY_BASE_SYSTEM_RESIDENT_H
 #define TALLY_BASE_SYSTEM_RESIDENT_H
 
-/* In bytes, shared pages included; 0 if the system does not tell. */
+/* The memory of this process in bytes, shared pages included; 0 if the system does not tell. */
 typedef struct resident_memory {
     double now, peak;
     double data; /* private writable mappings, resident or not */

@@ -40,8 +40,8 @@ typedef struct child {
 tally_status child_start(child *c, const command_line *command, child_streams streams,
                          int death_signal);
 
-/* The same with SIGTERM blocked.  A scheduler sends it to all processes of a job, and this one
- * must stay until the ranks have saved. */
+/* child_start with SIGTERM blocked.  A scheduler sends it to all processes of a job, and this
+ * one must stay until the ranks have saved. */
 tally_status child_start_protected(child *c, const command_line *command,
                                    child_streams streams, int death_signal);
 

@@ -16,7 +16,8 @@ json_t *elastic_environment(const cli_run_file *file, const char *placement);
 /* In a rank: the run file as it was when the job began, if there is one. */
 cli_run_file elastic_run_file(void);
 
-/* In a rank: those options, each after a comma; "" without a supervisor. */
+/* The placement options that the supervisor has given this rank, each after a comma; "" without
+ * a supervisor. */
 const char *elastic_placement(void);
 
 #endif

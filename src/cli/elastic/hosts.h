@@ -70,7 +70,7 @@ void host_disconnect(host *h);
 /* Disconnects a host, reports why, and sets the pause before it is tried again. */
 void host_fail(host_table *t, host *h, const char *reason);
 
-/* The same with a long pause, for a host that is reachable but makes the job fail. */
+/* Disconnects a host that is reachable but makes the job fail, and sets a long pause. */
 void host_exclude(host_table *t, host *h, const char *reason);
 
 /* Sends heartbeats.  Returns why the host has failed, or NULL. */

@@ -22,7 +22,7 @@ typedef struct elastic_job {
     command_line mpirun; /* the options that are passed on */
     command_line program;
 
-    /* Of `tally train`: */
+    /* The fields for a job of `tally train`: */
     bool trains, quiet, resumes;
     const char *folder; /* NULL in a dry run */
     char command_hash[17];

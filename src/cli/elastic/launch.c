@@ -104,7 +104,7 @@ static void begin_training(supervisor *s, int64_t step)
     enter(s, LAUNCH_TRAINING);
 }
 
-/* Those of torchrun that are the same for all ranks of a host. */
+/* The variables of torchrun that are the same for all ranks of a host. */
 static json_t *torchrun_variables(const supervisor *s, const host *h, json_int_t group)
 {
     const json_int_t world = (json_int_t)s->launch.outcome.processes;

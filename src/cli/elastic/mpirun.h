@@ -12,7 +12,7 @@ typedef struct mpirun {
     double deadline; /* of that one */
 } mpirun;
 
-/* On the hosts that have processes. */
+/* Starts the job on the hosts that have processes. */
 tally_status mpirun_start(mpirun *m, const host_table *t);
 
 /* Copies its output to ours, as far as that does not block. */

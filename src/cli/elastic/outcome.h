@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-/* In rising precedence. */
+/* How a launch has ended, in rising precedence. */
 typedef enum outcome_kind {
     OUTCOME_OPEN,
     OUTCOME_FAILED,     /* in a way that may not happen again */

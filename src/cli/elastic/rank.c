@@ -43,7 +43,7 @@ typedef struct rank {
 
 /* ---- joining ---- */
 
-/* For MASTER_PORT.  Nothing listens on it here. */
+/* Finds a free port for MASTER_PORT.  Nothing listens on it here. */
 static int free_port(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
@@ -57,7 +57,8 @@ static int free_port(void)
     return ntohs(address.sin_port);
 }
 
-/* For MASTER_ADDR: where the other hosts reach this one.  text has HOST_NAME_MAX + 1 bytes. */
+/* The address at which the other hosts reach this one, for MASTER_ADDR.  text has HOST_NAME_MAX
+ * + 1 bytes. */
 static const char *own_address(char *text)
 {
     const char *selected = getenv(TALLY_INTERFACE_ADDRESS);

@@ -30,7 +30,7 @@ tally_status elastic_supervise(const struct launch_plan *plan, int *code);
 /* Whether the job's options and command are valid. */
 tally_status elastic_check(const struct launch_plan *plan);
 
-/* For tally train: warns if the supervisor has taken it for another program. */
+/* Warns if the supervisor has taken this `tally train` for another program. */
 void elastic_warn_if_hidden(void);
 
 tally_status elastic_agent(void);

@@ -112,7 +112,7 @@ static const scheduler schedulers[] = {
     {default_file,  "I_MPI_HYDRA_HOST_FILE", HYDRA_FILE,       host_list_read},
 };
 
-/* As it is installed, it lists no host. */
+/* Finds Open MPI's default host file, which lists no host until a site edits it. */
 static const char *find_site_file(const mpi_launcher *l, char *path)
 {
     const char *name = l->kind == LAUNCHER_OPEN_MPI_5 ? "prte" : "openmpi";

@@ -10,7 +10,7 @@
 /* The rest of a line, about the ranks and threads of -n auto. */
 void describe_placement(FILE *out, const launch_plan *p);
 
-/* For --dry-run: a line for each decision, on standard output. */
+/* Prints a line for each decision of the plan on standard output, for --dry-run. */
 void describe_plan(const launch_plan *p);
 
 #endif

@@ -39,7 +39,7 @@ static bool has_own_endpoint(const mpi_launcher *l)
                               NULL);
 }
 
-/* Those that mpirun may offer to its daemons. */
+/* Adds the addresses that mpirun may offer to its daemons. */
 static void add_addresses(command_line *c, const launch_plan *p)
 {
     char text[HOST_NAME_BYTES] = "";

@@ -64,7 +64,8 @@ static void add_open_mpi_binding(const rendering *r)
 
     if (!p->is_placed && p->ranks > p->cores)
         command_add(r->options, "--oversubscribe");
-    /* Also for ranks that the user places: mpirun believes the slots of a host file. */
+    /* Oversubscribed ranks must yield even if the user places them: mpirun believes the slots
+     * of a host file. */
     if (p->ranks > p->cores) default_parameter(r, "mpi_yield_when_idle", "1");
     if (p->binding == BINDING_USER) return;
     add_option(r, "--bind-to", p->binding == BINDING_CORES ? "core" : "none");

@@ -16,7 +16,7 @@
 
 /* ---- options of mpirun ---- */
 
-/* Of Open MPI 4 and 5, and of Hydra. */
+/* The mpirun options of Open MPI 4 and 5, and of Hydra. */
 static const struct {
     size_t values;
     bool places, binds;
@@ -203,7 +203,7 @@ static tally_status read_option(launch_request *r, size_t count, char *const *wo
 
 static tally_status check_options(launch_request *r)
 {
-    /* Without --elastic it is Open MPI's option. */
+    /* Without --elastic, --max-restarts is Open MPI's option. */
     const char *restarts = request_option(r, "max-restarts");
 
     if (restarts && r->elastic && !tally_text_count(restarts, &r->max_restarts))

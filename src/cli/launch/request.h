@@ -28,12 +28,12 @@ typedef struct launch_request {
     const char *interface, *link, *remote_shell;
     double start_timeout;
 
-    /* Of --sync: */
+    /* The options of --sync: */
     command_line sync_included, sync_excluded;
     const char *sync_cache;
     bool sync_list;
 
-    /* Of --elastic: */
+    /* The options of --elastic: */
     const char *discovery_script;
     uint64_t min_hosts, max_restarts;
     double host_timeout, host_wait;

@@ -9,7 +9,7 @@
 /* Whether one of the shell patterns, which blanks separate, matches. */
 bool word_matches(const char *word, const char *patterns);
 
-/* The same for the name of an option: with one dash or two, and perhaps "=VALUE". */
+/* word_matches for the name of an option: with one dash or two, and perhaps "=VALUE". */
 bool word_is_option(const char *word, const char *patterns);
 
 const char *word_basename(const char *path);

@@ -197,7 +197,7 @@ static tally_status run_on_all(sync_job *job, sync_tasks *tasks, sync_work *work
         if (status && failed++ == 0) first = status;
     }
     if (!failed) return TALLY_OK;
-    /* That removes the job's folders. */
+    /* The fetch removes the job's folders. */
     if (sync_fetch(&job->record, &(sync_ending){0})) tally_error_clear();
     return tally_fail(first, __FILE__, __LINE__, __func__,
                       "--sync cannot prepare %zu of the hosts%s", failed,

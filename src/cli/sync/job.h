@@ -71,7 +71,7 @@ tally_status sync_check(sync_job *job, sync_host *host);
 tally_status sync_install(const sync_record *r, const sync_installation *in,
                           sync_host *host, sync_transfer *transfer, int *lock);
 
-/* The same, and fills the folder. */
+/* Installs Tally on a host, and fills the job's folder there. */
 tally_status sync_copy(const sync_job *job, sync_host *host, bool with_run);
 
 /* Makes a filled folder match the job's manifest again. */
@@ -88,12 +88,12 @@ void sync_omit_changed(sync_job *job);
 /* If an input of tally train has changed, makes RECORD/root a mirror for the ranks of this host. */
 tally_status sync_mirror_inputs(const sync_job *job);
 
-/* For the launcher: moves the outputs of those ranks to their paths. */
+/* Moves the outputs of the launching host's ranks from the mirror to their paths. */
 tally_status sync_mirror_finish(const sync_job *job);
 
 /* ---- own_files.c ---- */
 
-/* For a host whose folder has been filled. */
+/* Copies or links the files that only this host has into its folder, once that is filled. */
 tally_status sync_add_own_files(const sync_job *job, const sync_host *host);
 
 /* ---- legacy.c ---- */

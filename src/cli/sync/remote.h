@@ -6,7 +6,7 @@
 #include "cli/launch/shell.h"
 #include "cli/sync/record.h"
 
-/* As an expression of sh; the name of the cache follows. */
+/* The folder of the caches, as an expression of sh; the name of the cache follows. */
 #define SYNC_CACHES "\"${XDG_CACHE_HOME:-$HOME/.cache}\"/tally/sync/"
 
 extern const char sync_requirements_script[];
@@ -31,7 +31,8 @@ __attribute__((sentinel)) void sync_call(tally_strbuf *calls, const char *functi
 tally_status sync_ask(const sync_record *job, const char *host,
                       const tally_strbuf *calls, json_t **replies);
 
-/* The same for any command that replies so.  It has no special characters. */
+/* Runs a command on a host, or here if that is NULL, and collects its replies.  It has no
+ * special characters. */
 tally_status sync_run(const char *host, const char *command, const tally_strbuf *input,
                       json_t **replies);
 

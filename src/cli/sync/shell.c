@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* On the launching host: */
+/* Environment variables on the launching host: */
 #define PROLOGUE       "TALLY_LAUNCH_SYNC_PROLOGUE"
 #define LOCAL_PROLOGUE "TALLY_LAUNCH_SYNC_LOCAL"
 #define REPLACED                                                                       \

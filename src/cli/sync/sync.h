@@ -16,15 +16,15 @@
 
 typedef struct sync_job sync_job;
 
-/* Also fetches what an interrupted launch of the same run has left on its hosts.  Close the job
- * after a failure too. */
+/* Opens a job, and fetches what an interrupted launch of the same run has left on its hosts.
+ * Close the job after a failure too. */
 tally_status sync_open(sync_job **job, const launch_plan *plan);
 void sync_close(sync_job *job);
 
-/* For --dry-run: what would be copied, on standard output. */
+/* Prints what would be copied on standard output, for --dry-run. */
 void sync_describe(const sync_job *job);
 
-/* For --sync-list: all of those files. */
+/* Prints every file that would be copied, for --sync-list. */
 void sync_list(const sync_job *job);
 
 /* `tally launch --sync-cache ACTION` */

@@ -21,7 +21,7 @@ enum { MAX_TASKS = 8, TICK_MS = 10 };
 
 /* ---- one host ---- */
 
-/* In memory that the task shares with its parent. */
+/* The result of a task, in memory that the task shares with its parent. */
 typedef struct sync_result {
     sync_host host;
     tally_status status;

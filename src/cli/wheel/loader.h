@@ -24,7 +24,8 @@ typedef struct tally_loaded {
 /* folder: tally/native of the installed package, absolute.  On failure only `error` is set. */
 tally_status tally_loader_open(const char *folder, bool uses_mpi, tally_loaded *loaded);
 
-/* For Python.  *text <- the path of libtally, or the error message; it is static. */
+/* Loads libtally for the Python package.  *text <- the path of libtally, or the error message;
+ * it is static. */
 TALLY_API tally_status tally_loader_load(const char *folder, const char **text);
 
 #endif

@@ -18,7 +18,7 @@ static inline void tally_add_to(tally_real *restrict sum, const tally_real *rest
 void tally_sum_in_order(const void *const *each, int size, size_t n, tally_real *to,
                         tally_real *also);
 
-/* The same as a combine callback for tally_sharded, with the communicator as its
+/* The sum in rank order, as a combine callback for tally_sharded, with the communicator as its
  * context. */
 tally_status tally_add_in_order(void *comm, const void *const *inputs, size_t first,
                                 size_t units, void *result);

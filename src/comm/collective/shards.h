@@ -38,7 +38,7 @@ void all_gather_tell(const shard_transfer *t, tally_teller tell, void *context);
 /* v stays untouched until tally_task_wait(&t->task).  Collective. */
 tally_status shard_transfer_start(shard_transfer *t, tally_real *v);
 
-/* Also of a zeroed one. */
+/* Closes a transfer, which may also be zeroed. */
 void shard_transfer_close(shard_transfer *t);
 
 #endif

@@ -18,7 +18,7 @@ typedef struct tally_sum_choice {
     const tally_sum *earlier;
 } tally_sum_choice;
 
-/* As tally_sum_open. */
+/* Opens a sum as tally_sum_open does, with the algorithm of `choice`. */
 tally_status tally_sum_open_as(tally_sum *s, tally_comm *c, tally_channel channel,
                                int number, const tally_sum_choice *choice, size_t most);
 
@@ -26,7 +26,7 @@ tally_status tally_sum_open_as(tally_sum *s, tally_comm *c, tally_channel channe
 tally_status tally_sum_open_portable(tally_sum *s, tally_comm *c, tally_channel channel,
                                      int number, size_t most);
 
-/* As tally_sum_tell, of a sum that is open. */
+/* Reports the messages of an open sum, as tally_sum_tell does. */
 void tally_sum_tell_open(const tally_sum *s, size_t n, tally_teller tell,
                          void *context);
 

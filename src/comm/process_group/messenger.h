@@ -18,7 +18,7 @@ typedef struct tally_message_list {
     struct tally_pg_message *first, **end;
 } tally_message_list;
 
-/* Not thread-safe.  All ranks are ranks of the comm. */
+/* A messenger is not thread-safe.  All ranks are ranks of the comm. */
 typedef struct tally_messenger {
     tally_comm *comm;
     tally_message_list sends, receives, arrivals; /* oldest first */

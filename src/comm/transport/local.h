@@ -53,7 +53,7 @@ tally_status tally_rank_failure_raise(const tally_rank_failure *f);
 tally_status tally_local_split(tally_comm *c, int color, int key, int *max_context,
                                tally_comm **sub);
 
-/* For a transport whose nodes lie within one process. */
+/* Allocates a shared window, for a transport whose nodes lie within one process. */
 tally_status tally_local_share(tally_comm *c, size_t bytes, tally_window **w);
 
 #endif

@@ -72,7 +72,8 @@ tally_status tally_cache_open(tally_cache *c, const char *folder)
     return tally_path(c->folder, "%s", folder ? folder : "");
 }
 
-/* In a shared temporary folder, another user might have created it. */
+/* Whether only this user can write the folder.  In a shared temporary folder, another user
+ * might have created it. */
 static bool is_private(const char *folder)
 {
     struct stat info;

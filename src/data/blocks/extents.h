@@ -28,7 +28,7 @@ tally_status tally_source_add_extents(const tally_source *s, tally_split split,
 const tally_block_extent *tally_source_extents(const tally_source *s, tally_split split,
                                                size_t *count);
 
-/* For tally_block_store_close. */
+/* Removes the extents of a store that is being closed. */
 void tally_extents_forget(const tally_block_store *store);
 
 #endif

@@ -46,7 +46,8 @@ tally_data_group tally_group_of_one(size_t threads);
 tally_status tally_group_gather(const char *topic, tally_passage own,
                                 tally_gathered *all);
 
-/* The same call of all ranks, in which nothing leaves a host: other hosts count as absent. */
+/* An all-gather that all ranks call, but in which nothing leaves a host: other hosts count as
+ * absent. */
 tally_status tally_group_gather_host(const char *topic, tally_passage own,
                                      tally_gathered *all);
 

@@ -62,7 +62,7 @@ static size_t size_between(uint64_t wanted, size_t min, size_t max)
     return min;
 }
 
-/* For tests, which need many blocks of little data; 0: not set. */
+/* The block size that a test has set, to get many blocks of little data; 0: not set. */
 static size_t forced_block_bytes(void)
 {
     const char *text = getenv("TALLY_BLOCK_BYTES");

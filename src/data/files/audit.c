@@ -118,7 +118,8 @@ static bool is_counter(const part_number *first, const part_number *last, size_t
     return first->value <= 1 && is_dense && !is_date;
 }
 
-/* As in train-00000-of-00001-1a2b3c4d5e6f7a8b.parquet, which each upload to the Hub names anew. */
+/* Whether a name ends in a hash, as in train-00000-of-00001-1a2b3c4d5e6f7a8b.parquet, which
+ * each upload to the Hub names anew. */
 static bool ends_in_hash(const char *path)
 {
     const char *dash = strrchr(base_name(path), '-');

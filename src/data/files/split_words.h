@@ -14,7 +14,8 @@ typedef enum tally_named_split {
     UNUSED
 } tally_named_split;
 
-/* By the last word that names one.  whole_names: a word is all of a folder's or a file's name. */
+/* The split of a path, by the last word that names one.  whole_names: a word is all of a
+ * folder's or a file's name. */
 tally_named_split tally_split_of_path(const char *path, bool whole_names);
 
 /* Whether only an inner word of the file's name names its split, as in ab_test_orders.csv. */

@@ -53,7 +53,7 @@ typedef struct tally_image_cache {
 tally_status tally_image_cache_open(tally_image_cache *c, uint64_t images,
                                     tally_store_input input);
 
-/* Of a row of the store. */
+/* The pixels of a row of the store. */
 tally_status tally_image_cache_pixels(const tally_image_cache *c, uint64_t row,
                                       const uint8_t **pixels);
 

@@ -29,7 +29,7 @@ tally_status tally_cifar_check(const char *folder);
 tally_status tally_cifar_open(tally_cifar *c, tally_image_splits *s, const char *folder,
                               bool coarse, tally_image_schema *schema);
 
-/* Of a sample's place. */
+/* The pixels at a sample's place. */
 const uint8_t *tally_cifar_pixels(const tally_cifar *c, uint64_t place);
 
 void tally_cifar_close(tally_cifar *c);

@@ -22,8 +22,8 @@ typedef struct tally_image_schema {
     tally_real *mean; /* owned; the scaled mean image; NULL: 0 */
     char **name;      /* owned; class names; NULL: classes are numbers */
     int fit;          /* how image files are resized to that shape: a tally_image_fit */
-    /* Of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value / 257.  0 in
-     * older runs, which read only PNG and JPEG, in folders with exact names. */
+    /* The bit depth of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value /
+     * 257.  0 in older runs, which read only PNG and JPEG, in folders with exact names. */
     int bits;
     bool
         is_legacy; /* its run split by resized pixels, and left label tables unchecked */
@@ -38,7 +38,7 @@ typedef struct tally_image_schema {
 /* The one class of the images that have a regression target. */
 #define TALLY_TARGET_CLASS "target"
 
-/* In the order of the option's choices. */
+/* The ways to fit an image to the output, in the order of the option's choices. */
 #define TALLY_IMAGE_FITS "crop|stretch"
 
 typedef enum tally_image_fit {
@@ -80,7 +80,7 @@ void tally_image_schema_values(const tally_image_schema *schema, tally_real valu
 void tally_image_convert(const tally_real value[256], const tally_real *mean,
                          const uint8_t *pixels, size_t n, tally_real *x);
 
-/* The same for n 16-bit values. */
+/* x <- n 16-bit pixels, normalized as the schema says. */
 void tally_image_convert_deep(const tally_image_schema *schema, const void *pixels,
                               size_t n, tally_real *x);
 

@@ -10,7 +10,7 @@
 /* Whether the name ends in one of these extensions, such as ".htm .html", in any case. */
 bool tally_name_ends_in(const char *path, const char *extensions);
 
-/* The same, but a last extension of compression such as .gz does not count. */
+/* tally_name_ends_in, but a last extension of compression such as .gz does not count. */
 bool tally_name_is_of(const char *path, const char *extensions);
 
 /* Whether the name ends like that of a compressed file or an archive. */

@@ -97,7 +97,7 @@ static const signature signatures[] = {
     {AT(4, "ftyp"),                 true,  {TALLY_FILE_OTHER, "an audio or video file", save_arrays}},
 };
 
-/* Of zip archives: a member whose name has this part. */
+/* Types of zip archives, each recognized by a member whose name has this part. */
 static const struct {
     const char *part;
     tally_file_type type;

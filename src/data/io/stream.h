@@ -38,7 +38,7 @@ tally_status tally_stream_keep_input(void);
  * TALLY_OPTION or TALLY_MEMORY.  Local. */
 tally_status tally_stream_open(tally_stream *s, const char *path, const char *encoding);
 
-/* The same, but the contents may be any bytes. */
+/* Opens a stream as tally_stream_open does, but the contents may be any bytes. */
 tally_status tally_stream_open_raw(tally_stream *s, const char *path,
                                    const char *encoding);
 
@@ -50,7 +50,7 @@ tally_status tally_stream_open_range(tally_stream *s, const char *path, uint64_t
 /* Returns TALLY_FORMAT for a text that is known to be no table, such as JSON. */
 tally_status tally_stream_expect_table(const tally_stream *s);
 
-/* The same as tally_stream_open for borrowed bytes in memory. */
+/* Opens a stream as tally_stream_open does, on borrowed bytes in memory. */
 tally_status tally_stream_over(tally_stream *s, const char *name, const uint8_t *bytes,
                                size_t count, const char *encoding);
 

@@ -277,7 +277,7 @@ static tally_status publish(tally_source *s, bool are_pairs)
     return TALLY_OK;
 }
 
-/* Of the offsets of all examples, and then of their tokens. */
+/* Hashes the offsets of all examples, or with of_tokens their tokens. */
 static tally_status hash_rows(const tally_source *s, bool of_tokens,
                               XXH3_state_t *state)
 {

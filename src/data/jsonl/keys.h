@@ -25,7 +25,8 @@ const char *tally_keys_list(json_t *object, char text[TALLY_KEY_LIST_MAX]);
 /* Returns TALLY_UNSUPPORTED, with the advice `what`, if the key is filled. */
 tally_status tally_refuse_key(const json_t *record, const char *key, const char *what);
 
-/* The same for every key that Tally cannot honor in a text, or in an example with an answer. */
+/* Returns TALLY_UNSUPPORTED for every key that Tally cannot honor in a text, or in an example
+ * with an answer. */
 tally_status tally_keys_check(const json_t *record, bool has_answer);
 
 #endif

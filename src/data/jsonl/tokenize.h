@@ -40,7 +40,8 @@ typedef struct tally_tokenizing {
     size_t records;
     bool are_pairs;
     bool lacks_chat; /* a chat format could not be opened, which is no error of a row */
-    /* By kind, opened by its first example.  With `format` the first serves all kinds. */
+    /* The chat format of each kind of example, opened by its first example.  With `format` the
+     * first serves all kinds. */
     tally_chat chat[TALLY_EXAMPLE_TEXT];
     const tally_chat *first_chat;   /* of the first example with a prompt, or NULL */
     unsigned used_chats, ran_jinja; /* bits, by place in `chat` */

@@ -276,7 +276,7 @@ static void warn(const texts *r)
     tally_example_files_warn(&r->files, r->source);
 }
 
-/* Of all tokens, and then of all labels. */
+/* Hashes all tokens, or with of_labels all labels. */
 static tally_status hash_rows(const tally_source *s, bool of_labels,
                               XXH3_state_t *state)
 {

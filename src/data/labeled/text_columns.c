@@ -65,7 +65,7 @@ static const char *list_columns(const tally_dialect *t, char text[400])
     return text;
 }
 
-/* By its name, or its number from 1. */
+/* Finds a column by its name, or its number from 1. */
 static tally_status find_column(const tally_dialect *t, const char *name, size_t *at)
 {
     char list[400];
@@ -204,7 +204,7 @@ static tally_status check_positions(const tally_dialect *t, const tally_text_sch
         t->file, at[0] + 1);
 }
 
-/* Of two columns with one name, either could be meant. */
+/* Refuses a name that two columns have, since either could be meant. */
 static tally_status check_names(const tally_dialect *t, const size_t at[3],
                                 const tally_labeled_text *o)
 {

@@ -10,7 +10,7 @@
 /* A zeroed struct knows nothing yet. */
 typedef struct tally_text_schema {
     size_t texts; /* 1, or 2 for a pair; 0: the columns are still to be chosen */
-    /* Of the texts and, last, of the label. */
+    /* The columns of the texts and, last, of the label. */
     char name[3][TALLY_WORD_MOST]; /* "": the file has no header */
     size_t at[3];
     size_t columns;      /* of the training file */

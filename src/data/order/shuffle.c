@@ -22,7 +22,7 @@
 
 enum { MIN_LANES = 64, MAX_LANES = 1024, BLOCKS_PER_LANE = 256, MIN_WINDOW_BLOCKS = 4 };
 
-/* Of all windows together.  As much again is read ahead. */
+/* The size of all windows together.  As much again is read ahead. */
 static const double default_window = 0.05, min_window_bytes = 0x1p22,
                     max_window_bytes = 0x1p30;
 

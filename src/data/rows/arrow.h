@@ -17,7 +17,7 @@ typedef enum tally_arrow_type {
     TALLY_ARROW_BYTES, /* with keeps_binary or keeps_types; of an image, its encoded file */
     TALLY_ARROW_JSON, /* any other value as text, such as true or a struct */
 
-    /* These are 64-bit ticks.  Without keeps_types they arrive as TEXT. */
+    /* The following types are 64-bit ticks.  Without keeps_types they arrive as TEXT. */
     TALLY_ARROW_TIMESTAMP, /* since 1970; in UTC, if the column has offsets */
     TALLY_ARROW_DATE,
     TALLY_ARROW_TIME, /* since midnight */
@@ -36,7 +36,7 @@ typedef struct tally_arrow_column {
     int64_t ticks;                /* in a second */
     const char *zone; /* of a timestamp; "" if it has none, or no name for it */
 
-    /* Of the current batch. */
+    /* The values of the current batch. */
     const uint8_t *is_null; /* by row; NULL: no value is missing */
     /* Row i of texts, bytes and lists ends at offset[i + 1].  A timestamp with a time zone is offset[i]
      * seconds east of UTC. */
@@ -127,7 +127,7 @@ static inline double tally_arrow_number(const tally_arrow_column *c, size_t i)
                                             : ((const double *)c->values)[i];
 }
 
-/* Of TEXT, BYTES or JSON.  No NUL follows it. */
+/* One cell of a column of TEXT, BYTES or JSON.  No NUL follows it. */
 static inline tally_passage tally_arrow_bytes(const tally_arrow_column *c, size_t row)
 {
     return (tally_passage){(const char *)c->values + c->offset[row],

@@ -29,12 +29,13 @@ typedef struct tally_example_files {
 tally_status tally_example_files_find(tally_example_files *f, const char *const path[3],
                                       bool is_legacy);
 
-/* The same for parts of another format.  extensions: such as ".npy .npz". */
+/* Finds the files of each split, for parts of another format.  extensions: such as ".npy
+ * .npz". */
 tally_status tally_parts_find(tally_example_files *f, const char *const path[3],
                               const char *extensions);
 
-/* The same for the input of a prediction, in which ab_test_orders.csv beside orders.csv is no test
- * set.  extensions may be NULL. */
+/* Finds the files for the input of a prediction, in which ab_test_orders.csv beside orders.csv
+ * is no test set.  extensions may be NULL. */
 tally_status tally_input_parts_find(tally_example_files *f, const char *path,
                                     const char *extensions);
 

@@ -339,7 +339,7 @@ tally_status tally_row_reader_add_absent(tally_row_reader *r, const json_t *name
     return TALLY_OK;
 }
 
-/* Of the first line, and of the number of partition columns. */
+/* The hash of the first line, and of the number of partition columns. */
 static uint64_t hash_header(const tally_row_reader *r)
 {
     return XXH3_64bits_withSeed(r->stream.at, strcspn(r->stream.at, "\r\n"),

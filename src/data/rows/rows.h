@@ -8,7 +8,7 @@
 #include "data/rows/unusable.h"
 #include "data/tabular/csv/dialect.h"
 
-/* Of all files that a reader has opened. */
+/* The counts of irregular rows, over all files that a reader has opened. */
 typedef struct tally_row_counts {
     size_t around, headers,
         empty;       /* skipped: titles and units; repeated headers; empty rows */

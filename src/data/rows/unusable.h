@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "data/messages/name_list.h"
 
-/* Of one split; it starts zeroed. */
+/* The record of a split's unusable rows; it starts zeroed. */
 typedef struct tally_unusable_rows {
     size_t usable; /* counted by the caller */
     uint64_t
@@ -28,7 +28,8 @@ tally_status tally_unusable_check(const tally_unusable_rows *u);
 /* Names them in a warning of the source (data/note.h), if there are any. */
 void tally_unusable_warn(const tally_unusable_rows *u, tally_source *s);
 
-/* For other hosts (blocks/hosts.h): these keep only the counts. */
+/* These functions reduce a list to its counts, before it goes to other hosts
+ * (blocks/hosts.h). */
 void tally_row_list_withhold(tally_name_list *l);
 void tally_unusable_withhold(tally_unusable_rows *u);
 

@@ -80,7 +80,7 @@ static inline uint32_t tally_frame_hash_of(tally_real stored)
 /* Removes the rows from `first` on that lack a label or, unless the schema fills them, a value. */
 void tally_frame_drop_missing(tally_frame *f, const tally_schema *schema, size_t first);
 
-/* Of the values of a column; squares is the sum of their squared deviations. */
+/* Statistics of the values of a column; squares is the sum of their squared deviations. */
 typedef struct tally_column_range {
     double mean, min, max, squares, count;
 } tally_column_range;
@@ -92,7 +92,7 @@ tally_status tally_column_fit(tally_column *c, const tally_column_range *r, int 
 void tally_frame_sample(const tally_frame *f, const tally_schema *schema, size_t i,
                         tally_real *x, int32_t *label);
 
-/* The same for a row that is stored elsewhere in the layout of f. */
+/* Converts a row that is stored elsewhere, in the layout of f, to a sample. */
 void tally_frame_convert(const tally_frame *f, const tally_schema *schema,
                          const tally_real *row, tally_real *x, int32_t *label);
 

@@ -35,7 +35,8 @@ typedef struct tally_matrix {
 tally_status tally_matrix_open(tally_matrix *a, tally_stream *s,
                                tally_matrix_part part);
 
-/* The same for samples of any size.  labels: NULL, or a stream like s with the array y. */
+/* Reads a whole binary stream with samples of any size.  labels: NULL, or a stream like s with
+ * the array y. */
 tally_status tally_matrix_open_samples(tally_matrix *a, tally_stream *s,
                                        tally_stream *labels, tally_matrix_part part);
 

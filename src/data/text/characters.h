@@ -12,7 +12,7 @@ enum { TALLY_BROKEN = 0x110000, TALLY_CHARACTERS = TALLY_BROKEN + 256 };
 /* Decodes the non-ASCII character at p, before end, and returns its length. */
 size_t tally_character_long(const char *p, const char *end, uint32_t *code);
 
-/* The same for any character. */
+/* Decodes any character at p, before end, and returns its length. */
 static inline size_t tally_character_next(const char *p, const char *end,
                                           uint32_t *code)
 {

@@ -71,7 +71,7 @@ static void encode_bytes(const tally_tokens *t, tally_passage passage,
 
 /* ---- byte pair encoding ---- */
 
-/* Of learned merges without special tokens. */
+/* The tokenizer of learned merges without special tokens. */
 static const tally_tokenizer gpt2 = {
     .steps = {.at = {{.kind = TALLY_STEP_GPT2}}, .count = 1, .byte_level = true}
 };

@@ -18,8 +18,8 @@ typedef struct tally_encoder {
     tally_strbuf spelling;
 } tally_encoder;
 
-/* As tally_tokens_encode.  is_first: the passage starts its text; otherwise it follows an
- * added token. */
+/* Encodes a passage as tally_tokens_encode does.  is_first: the passage starts its text;
+ * otherwise it follows an added token. */
 tally_status tally_encoder_run(tally_encoder *e, const char *name,
                                tally_passage passage, bool is_first,
                                tally_token_sink to);

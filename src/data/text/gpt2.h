@@ -9,7 +9,7 @@
  * Returns TALLY_FILE, TALLY_FORMAT or TALLY_MEMORY. */
 tally_status tally_gpt2_read(tally_tokens *t, const char *folder);
 
-/* The same for files in memory; the names are for error messages. */
+/* Parses vocab.json and merges.txt from memory; the names are for error messages. */
 tally_status tally_gpt2_parse(tally_tokens *t, const char *names[2],
                               const tally_passage files[2]);
 

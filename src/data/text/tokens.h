@@ -101,7 +101,7 @@ tally_status tally_tokens_check(const tally_tokens *t, uint32_t token,
  * TALLY_UNSUPPORTED or TALLY_MEMORY. */
 tally_status tally_tokens_read(tally_tokens *t, const char *path);
 
-/* The same for a model of one's own: the schema holds the tokenizer and not its path,
+/* Reads a tokenizer for a model of one's own: the schema holds the tokenizer and not its path,
  * and the vocabulary size of a model in the folder does not count. */
 tally_status tally_tokens_import(tally_tokens *t, const char *path);
 
@@ -111,7 +111,7 @@ tally_status tally_tokens_read_basic(tally_tokens *t, const char *path);
 /* Appends a token of n bytes.  Returns TALLY_MEMORY. */
 tally_status tally_tokens_add(tally_tokens *t, const char *bytes, size_t n);
 
-/* The same for a token of byte-level BPE, spelled as in alphabet.h. */
+/* Appends a token of byte-level BPE, spelled as in alphabet.h. */
 tally_status tally_tokens_add_spelled(tally_tokens *t, tally_passage spelling);
 
 /* The first byte that has no token; 256 if all have one. */
@@ -128,7 +128,7 @@ tally_status tally_tokens_hash(const tally_tokens *t, uint64_t *hash);
  * or TALLY_MEMORY. */
 tally_status tally_tokens_parse(tally_tokens *t, const char *text);
 
-/* The same where the folder of a pretrained model may have moved.  Also returns
+/* Parses text into t, where the folder of a pretrained model may have moved.  Also returns
  * TALLY_FILE, or TALLY_MISMATCH if the tokenizer there is another one. */
 tally_status tally_tokens_parse_at(tally_tokens *t, const char *text,
                                    const char *folder);

@@ -35,7 +35,7 @@ tally_status tally_input_divide(tally_input *in, const tally_row_request *q);
 /* Replaces in->store by one with the ranges as its units.  Collective. */
 tally_status tally_input_prepare(tally_input *in, tally_store_input how);
 
-/* For tally_store_input.file, with a context that starts with its tally_input. */
+/* The callback for tally_store_input.file, with a context that starts with its tally_input. */
 bool tally_input_file(void *context, size_t unit, size_t i, char *path);
 
 static inline const tally_file_range *tally_input_range(const tally_input *in,

@@ -7,13 +7,13 @@
 
 #include "data/units/input.h"
 
-/* For the summary of a unit. */
+/* The lines of a unit, as its summary stores them. */
 typedef struct tally_unit_lines {
     uint64_t count;
     uint64_t first_byte; /* 0: its line numbers are those of the file */
 } tally_unit_lines;
 
-/* Of a reader that has reached the end of a range. */
+/* The lines of a reader that has reached the end of a range. */
 tally_unit_lines tally_lines_of(const tally_row_reader *r,
                                 const tally_file_range *range);
 

@@ -16,7 +16,7 @@ typedef struct tally_token_file {
 tally_status tally_token_file_parse(tally_token_file *f, const char *name,
                                     tally_passage head, uint64_t size, size_t width);
 
-/* The same for a file on disk; also returns TALLY_FILE. */
+/* Describes a token file on disk.  Returns TALLY_FORMAT or TALLY_FILE. */
 tally_status tally_token_file_read(tally_token_file *f, const char *path, size_t width);
 
 /* Whether a file or a folder has tokens, rather than CIFAR's images or other binary data. */

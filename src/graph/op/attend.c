@@ -73,7 +73,7 @@ typedef struct workspace {
     tally_prefetcher next;
 } workspace;
 
-/* Of one key head, outside a KV cache. */
+/* The workspace, in values, of one key head, outside a KV cache. */
 static size_t key_values(const tally_heads *h)
 {
     return h->o->capacity ? 0 : (h->width + h->padded) * h->keys;

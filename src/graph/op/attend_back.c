@@ -25,7 +25,7 @@ typedef struct workspace {
     tally_prefetcher next;
 } workspace;
 
-/* Of one key head: kt, vt and k. */
+/* The workspace, in values, of one key head: kt, vt and k. */
 static size_t key_values(const tally_heads *h)
 {
     return (2 * h->width + h->padded) * h->keys;

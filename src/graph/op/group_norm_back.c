@@ -28,8 +28,8 @@ static size_t room(const tally_call *c)
            c->x[0]->shape.size[0] * 2 * c->x[1]->count * sizeof(double);
 }
 
-/* For the sample whose sums of dy and dy x are in r.  by: as tally_channels_backward
- * expects. */
+/* Computes the factors of the backward pass for the sample whose sums of dy and dy x are in r.
+ * by: as tally_channels_backward expects. */
 static void find_factors(const tally_call *c, const tally_channels *r, size_t positions,
                          size_t row, double *slope)
 {
@@ -59,7 +59,7 @@ static void find_factors(const tally_call *c, const tally_channels *r, size_t po
     }
 }
 
-/* For each sample, its terms of dgain and then of dbias. */
+/* The part of the workspace that holds each sample's terms of dgain and then of dbias. */
 static double *slopes_of(const tally_call *c)
 {
     return (void *)((char *)c->room + tally_sample_parts(c) * tally_channels_bytes(c));

@@ -171,7 +171,7 @@ static inline bool tally_split_next(tally_split_heads *s, size_t blocks,
     return *block < blocks;
 }
 
-/* Likewise a block of queries, last first: those see the most keys. */
+/* Takes a block of queries, last first, because those see the most keys. */
 static inline bool tally_split_next_queries(tally_split_heads *s, tally_head_task *t,
                                             size_t *first)
 {
@@ -233,7 +233,7 @@ static inline bool tally_head_is_large(const tally_heads *h, const tally_head_ta
     return t->length * h->padded > 1 << 13;
 }
 
-/* Of a task's runs, those of the block of queries from token `first` on. */
+/* The runs of a task that belong to the block of queries from token `first` on. */
 static inline tally_runs tally_block_runs(const tally_heads *h, tally_runs all,
                                           size_t first)
 {

@@ -52,7 +52,7 @@ static tally_status run(const tally_call *c)
             tally_gemm_tn(p, a, b, false, c->y[k]->at);
         stripes += tally_thin_stripes(thin[k].size.columns);
     }
-    /* In whole parts: narrower ones are read more slowly. */
+    /* The stripes are shared in whole parts: narrower ones are read more slowly. */
     tally_share_parts(
         stripes, tally_range_parts(stripes, TALLY_THIN_STRIPE * size_of(c, 0).inner),
         multiply_stripes, thin);

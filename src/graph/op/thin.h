@@ -80,8 +80,8 @@ static inline size_t tally_thin_stripes(size_t count)
     return (count + TALLY_THIN_STRIPE - 1) / TALLY_THIN_STRIPE;
 }
 
-/* For a large b.  A wide part of it is read a few rows at a time, which the hardware can
- * prefetch. */
+/* Computes a range of column stripes of the product, for a large b.  A wide part of it is read
+ * a few rows at a time, which the hardware can prefetch. */
 static inline void tally_thin_columns(tally_thin p, size_t first, size_t end)
 {
     const size_t inner = p.size.inner, column = first * TALLY_THIN_STRIPE;

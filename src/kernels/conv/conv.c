@@ -304,8 +304,8 @@ static void weight_gradient(const tally_conv *c, const tally_conv_view *v,
                                         s->panels + g * panels);
 }
 
-/* The same in bf16, two positions at a time: each value of x is paired with the one
- * that the next position reads, and dy is paired along its rows. */
+/* Adds the weight gradient in bf16, two positions at a time: each value of x is paired with the
+ * one that the next position reads, and dy is paired along its rows. */
 static void weight_gradient_paired(const tally_conv *c, const tally_conv_view *v,
                                    const scratch *s, const tally_real *x)
 {

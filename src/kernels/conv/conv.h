@@ -71,7 +71,7 @@ void tally_conv_data(const tally_conv *c, tally_conv_batch b, const tally_real *
 void tally_conv_weights(const tally_conv *c, tally_conv_batch b, const tally_real *x,
                         const tally_real *dy, tally_real *dw, tally_real *dbias);
 
-/* Those functions by another method than direct convolution. */
+/* The functions of a convolution method other than the direct one. */
 typedef struct tally_conv_method {
     /* Workspace in values, of all threads; 0 if direct convolution suits this shape better. */
     size_t (*workspace)(const tally_conv *c);

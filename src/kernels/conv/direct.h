@@ -39,10 +39,9 @@ typedef struct tally_direct_table {
     size_t lanes; /* values per register */
 } tally_direct_table;
 
-/* The same for words of two bf16 numbers (kernels/gemm/bf16.h), the first in the low
- * half; both products are accumulated.  convolve pairs adjacent channels,
- * weight_gradient adjacent positions, and sum is NULL.  The last table needs
- * AVX512_BF16. */
+/* The loops for words of two bf16 numbers (kernels/gemm/bf16.h), the first in the low half;
+ * both products are accumulated.  convolve pairs adjacent channels, weight_gradient adjacent
+ * positions, and sum is NULL.  The last table needs AVX512_BF16. */
 extern const tally_direct_table tally_direct_bf16, tally_direct_bf16_avx2,
     tally_direct_bf16_avx512, tally_direct_bf16_native;
 

@@ -120,7 +120,7 @@ static void fold_images(const void *context, size_t first, size_t end)
 
 /* ---- the three multiplications ---- */
 
-/* Of equal size, as far as possible. */
+/* The images per block, chosen so that the blocks are as equal as possible. */
 static size_t block_of(const tally_conv *c, size_t count)
 {
     if (is_pointwise(c) || count == 0) return count;

@@ -6,7 +6,7 @@
 
 #include "kernels/conv/conv.h"
 
-/* For up to 128 x 128 channels, and for more. */
+/* The `loops` methods are for up to 128 x 128 channels, and the `wide` ones for more. */
 extern const tally_conv_method tally_winograd_loops, tally_winograd_loops_avx2,
     tally_winograd_loops_avx512;
 extern const tally_conv_method tally_winograd_wide, tally_winograd_wide_avx2,

@@ -18,7 +18,7 @@ size_t tally_bf16_size(void);
 /* to <- n values, each rounded to the nearest, ties to even; NaN stays NaN. */
 void tally_bf16_round(const tally_real *x, size_t n, void *to);
 
-/* The same rounding, stored as tally_real.  Returns to. */
+/* to <- n values rounded to bf16, but stored as tally_real.  Returns to. */
 const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *to);
 
 /* c <- a b (+ c when add), as tally_gemm_nt, _nn and _tn; a and b are bf16;
@@ -26,7 +26,7 @@ const tally_real *tally_bf16_rounded(const tally_real *x, size_t n, tally_real *
 void tally_bf16_gemm(tally_turn turn, tally_product p, const void *a, const void *b,
                      bool add, tally_real *c);
 
-/* The same multiplication, for tally_gemm_share. */
+/* Describes a bf16 multiplication, for tally_gemm_share. */
 tally_gemm tally_bf16_gemm_of(tally_turn turn, tally_product p, const void *a,
                               const void *b, tally_real *c);
 
@@ -50,7 +50,8 @@ void tally_bf16_pack(tally_turn turn, tally_product p, const tally_real *b, void
 /* Calls of tally_bf16_pack in this process so far. */
 size_t tally_bf16_packings(void);
 
-/* As tally_bf16_gemm_of, with a b that was packed for this turn. */
+/* Describes a multiplication as tally_bf16_gemm_of does, with a b that was packed for this
+ * turn. */
 tally_gemm tally_bf16_packed_gemm_of(tally_turn turn, tally_product p, const void *a,
                                      const void *b, tally_real *c);
 

@@ -41,7 +41,7 @@ static size_t divide_up(size_t a, size_t b)
     return (a + b - 1) / b;
 }
 
-/* Per term of the sums. */
+/* The cost of a block, per term of the sums. */
 static size_t block_cost(size_t rows, size_t columns)
 {
     return rows * columns + PACKING * (rows + columns);
@@ -136,7 +136,7 @@ static size_t count_blocks(const tally_gemm *g, tally_way way, size_t threads)
     return work < 8 ? 2 : work < 32 ? 4 : 8;
 }
 
-/* Of one of the threads, per term.  The shared operands come from a slower cache. */
+/* The cost for one of the threads, per term.  The shared operands come from a slower cache. */
 static double cooperative_cost(tally_product p, size_t threads)
 {
     const size_t tiles = divide_up(p.rows, TALLY_PACKED_ROWS) *

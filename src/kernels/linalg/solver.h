@@ -34,7 +34,7 @@ tally_status tally_cg(tally_linear *l, const tally_real *b, tally_real *x,
 
 enum { TALLY_GMRES_MOST = 64 };
 
-/* The same for any invertible A.
+/* x <- the solution for any invertible A.
  *
  * basis      the restart length, 1 to TALLY_GMRES_MOST
  * workspace  (basis + 1) n values */

@@ -9,7 +9,7 @@
  * limit.  Local. */
 double tally_quota(void);
 
-/* The same for a system whose /proc and /sys are under root. */
+/* The CPU quota for a system whose /proc and /sys are under root. */
 double tally_quota_below(const char *root);
 
 /* How many of `all` CPUs the quota can keep busy, rounded up. */

@@ -10,7 +10,7 @@
 
 enum { MAX_VICTIMS = 3 }; /* neighbors, which probably share a cache */
 
-/* Unless only so many tasks are left. */
+/* Claims a task, unless only `reserved` tasks are left. */
 static bool claim(tally_deque *d, size_t reserved)
 {
     size_t left = atomic_load_explicit(&d->unclaimed, memory_order_relaxed);

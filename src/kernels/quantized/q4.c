@@ -36,7 +36,7 @@ static inline int32_t code_of(float level)
     return q < -8 ? -8 : q > 7 ? 7 : q;
 }
 
-/* In a fixed order. */
+/* Sums a block in a fixed order. */
 static inline float sum_of(const float x[BLOCK])
 {
     float s[8];

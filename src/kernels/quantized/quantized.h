@@ -13,8 +13,8 @@ enum { TALLY_QUANTIZED_BLOCK = 32 }; /* values */
 typedef struct tally_quantized_ops {
     tally_about about;
     size_t block_bytes;
-    /* Both convert so many blocks.  A block with a value that is not finite, or is beyond the
-     * range of float16, becomes one of values that are not finite. */
+    /* Both functions convert so many blocks.  A block with a value that is not finite, or is
+     * beyond the range of float16, becomes one of values that are not finite. */
     void (*quantize)(const float *x, size_t blocks, void *to);
     void (*dequantize)(const void *from, size_t blocks, float *x);
 } tally_quantized_ops;

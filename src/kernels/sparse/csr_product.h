@@ -19,7 +19,7 @@ typedef struct tally_csr_product {
     tally_real *y;
 } tally_csr_product;
 
-/* Their context is a tally_csr_product.  The bits do not depend on the ranges. */
+/* The context of these loops is a tally_csr_product.  The bits do not depend on the ranges. */
 typedef struct tally_csr_loops {
     tally_range_work *multiply;       /* y <- X a, for a range of rows */
     tally_range_work *add_transposed; /* y += X^T a, for a range of strips */

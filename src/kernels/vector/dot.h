@@ -42,7 +42,8 @@ static inline void tally_dot_blocks(const void *job, size_t first, size_t end)
     }
 }
 
-/* Of long vectors: on all threads, with the same bits for any number of them. */
+/* The dot product of long vectors: on all threads, with the same bits for any number of
+ * them. */
 static inline double tally_long_dot(const tally_real *a, const tally_real *b, size_t n)
 {
     const size_t blocks = tally_sum_blocks(n, 1);

@@ -28,7 +28,8 @@ static inline void tally_prefetch_next(tally_prefetch a[2], size_t lines)
     }
 }
 
-/* Also takes the line from the caches of other cores.  Every CPU with AVX2 accepts the instruction. */
+/* Prefetches a line and takes it from the caches of other cores.  Every CPU with AVX2 accepts
+ * the instruction. */
 static inline void tally_prefetch_for_write(const void *at)
 {
 #ifdef __AVX2__

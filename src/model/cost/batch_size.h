@@ -15,8 +15,8 @@ typedef struct tally_batch_size {
 
 tally_batch_size tally_batch_size_of(const tally_batch *batch);
 
-/* Of a whole request; without s.rows, of s.count average training samples.  It may overwrite the
- * packed micro-batch that was loaded last. */
+/* The size of a whole request; without s.rows, of s.count average training samples.  It may
+ * overwrite the packed micro-batch that was loaded last. */
 tally_batch_size tally_request_size(const tally_loader *l, tally_samples s);
 
 #endif

@@ -91,7 +91,7 @@ static tally_node *look_up(tally_graph *g, tally_node *index, tally_node *table)
     return tally_apply(g, &tally_op_gather, NULL, 2, (tally_node *[]){index, table});
 }
 
-/* The same y, whose gradient is 0 where the token is `padding`. */
+/* Returns y, but with a gradient of 0 where the token is `padding`. */
 static tally_node *stop_padding(tally_graph *g, tally_node *tokens, tally_node *y,
                                 double padding)
 {

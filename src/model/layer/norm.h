@@ -5,7 +5,8 @@
 
 #include "model/layer/layer.h"
 
-/* Of a layer that normalizes over the batch, and over all ranks with its option `sync`. */
+/* The declaration of a layer that normalizes over the batch, and over all ranks with its option
+ * `sync`. */
 #define BATCH_STATISTICS_DECLARATION                                                   \
     "provides batch_statistics\nif sync=true provides shared_statistics"
 

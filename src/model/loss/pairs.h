@@ -33,7 +33,7 @@ tally_status net_pairs_open(net_pairs **pairs, const tally_loss *l,
                             const tally_source *s, size_t rows);
 void net_pairs_close(net_pairs *p); /* NULL is allowed */
 
-/* Before a pass.  Returns TALLY_UNSUPPORTED if a pair has no reference. */
+/* Sets the batch of the next pass.  Returns TALLY_UNSUPPORTED if a pair has no reference. */
 tally_status net_pairs_begin(net_pairs *p, const tally_batch *batch);
 
 /* Adds the pairs to *score and the rewards, and fills `factor`.  A positive margin is correct. */
@@ -49,7 +49,7 @@ static inline void net_pairs_scale(const net_pairs *p, size_t row, tally_real *d
         d[i] *= factor;
 }
 
-/* As tally_loss_apply, for logits that are computed whole. */
+/* Applies the loss of pairs as tally_loss_apply does, to logits that are computed whole. */
 tally_node *net_pairs_apply(tally_graph *g, net_pairs *p, tally_node *logits,
                             tally_node *labels);
 

@@ -18,7 +18,7 @@ extern tally_members tally_precision_members, tally_precision_members_avx2,
  * tally_real. */
 unsigned tally_precision_faster(void);
 
-/* Those of these bits that no model is slower with, however small. */
+/* A bit, 1 << compute, for each tally_compute that no model is slower with, however small. */
 unsigned tally_precision_never_slower(void);
 
 /* The fastest precision among such bits; float if there is none. */

@@ -44,7 +44,7 @@ typedef struct tally_architecture {
     const char *blocks; /* the list of blocks; it starts with the base model's prefix */
     tally_model_task task;
 
-    /* Of a language model. */
+    /* The fields of a language model. */
     tally_decoder_parts parts; /* the modules of a block are named within it */
     bool transposed;           /* the matrices of blocks are published as in × out */
     bool has_fixed_hash;       /* release 0.4 read it: see hash.c */
@@ -57,7 +57,7 @@ typedef struct tally_architecture {
     /* Optional. */
     tally_gguf_model (*gguf)(const tally_decoder *d);
 
-    /* Of a classifier.  Without a class_name, read_backbone also sets b->classes. */
+    /* The fields of a classifier.  Without a class_name, read_backbone also sets b->classes. */
     void (*read_backbone)(tally_keys *r, tally_backbone *b);
     void (*build)(tally_builder *k);
     double rate_factor; /* of the default learning rate for all weights; 0 is 1 */
@@ -67,7 +67,7 @@ typedef struct tally_architecture {
 #include "model/pretrained/list.def"
 #undef ARCHITECTURE
 
-/* In the order of list.def, and NULL. */
+/* All architectures in the order of list.def, followed by NULL. */
 extern const tally_architecture *const tally_architectures[];
 
 /* The last part, which computes the logits. */

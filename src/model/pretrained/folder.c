@@ -56,7 +56,7 @@ bool tally_pretrained_is_meant(const char *path)
 
 /* ---- advice ---- */
 
-/* Such as HuggingFaceTB/SmolLM2-135M. */
+/* Whether a path has the form OWNER/NAME, such as HuggingFaceTB/SmolLM2-135M. */
 static bool looks_like_hub_id(const char *path)
 {
     const char *slash = strchr(path, '/');

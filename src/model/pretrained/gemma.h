@@ -9,8 +9,8 @@
 void tally_gemma_read(tally_keys *r, tally_decoder *d, size_t vocabulary,
                       size_t context, size_t period);
 
-/* With three keys.  llama.cpp knows the 27B model, whose scores it scales differently, by
- * its number of layers. */
+/* The GGUF description that the Gemma models share, with three keys.  llama.cpp knows the 27B
+ * model, whose scores it scales differently, by its number of layers. */
 tally_gguf_model tally_gemma_gguf(const tally_decoder *d, const char *architecture,
                                   size_t layers_of_27b);
 

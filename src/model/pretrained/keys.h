@@ -37,7 +37,8 @@ size_t tally_key_integer(tally_keys *r, const char *key, size_t absent, size_t l
                          size_t most);
 size_t tally_key_size(tally_keys *r, const char *key, size_t absent);
 double tally_key_positive(tally_keys *r, const char *key, double absent);
-/* The same, but 0 for a key that is null, and for an absent one with absent = 0. */
+/* Reads a positive number, but returns 0 for a key that is null, and for an absent one with
+ * absent = 0. */
 double tally_key_optional(tally_keys *r, const char *key, double absent);
 bool tally_key_flag(tally_keys *r, const char *key, bool absent);
 const char *tally_key_word(tally_keys *r, const char *key, const char *absent);

@@ -36,8 +36,8 @@ enum { TALLY_OUTPUT_TENSORS = 2 }; /* the last of a classifier: its output layer
 typedef struct tally_pretrained {
     char *dir;
     tally_pretrained_config config;
-    /* In the order of the network.  `published` is the name that transformers saves today,
-     * whatever prefix the files use.  A tied output layer has no entry. */
+    /* The tensors, in the order of the network.  `published` is the name that transformers
+     * saves today, whatever prefix the files use.  A tied output layer has no entry. */
     tally_pretrained_tensor *tensors;
     size_t count, capacity;
     bool is_untied; /* the last tensor is a copy of the first, and not in the files */
@@ -45,7 +45,7 @@ typedef struct tally_pretrained {
     tally_weight_files files; /* none without weights */
     /* The type that the frozen matrices of its blocks get; below TALLY_STORED_QUANTIZED: none. */
     tally_stored_type quantized;
-    /* Of a classifier in a network. */
+    /* The fields of a classifier in a network. */
     bool freezes_backbone;
     size_t head; /* its first layer */
 } tally_pretrained;

@@ -26,7 +26,7 @@ static void read_llama3(tally_keys *r, tally_rope *rope)
                          "expected more than low_freq_factor");
 }
 
-/* In these keys 0 means the default. */
+/* Reads a key in which 0 means the default. */
 static double read_if_set(tally_keys *r, const char *key, double absent)
 {
     return tally_key_is_set(r, key) ? tally_key_positive(r, key, 0) : absent;

@@ -15,7 +15,7 @@ typedef struct tally_default_sizes {
     bool tied;
 } tally_default_sizes;
 
-/* Those sizes, by the keys that Llama has for them, and whether there is dropout. */
+/* Reads the sizes, by the keys that Llama has for them, and whether there is dropout. */
 void tally_read_sizes(tally_keys *r, tally_decoder *d, tally_default_sizes absent);
 
 /* sliding_window and layer_types.  d->windowed has the default of the latter. */
@@ -54,7 +54,8 @@ tally_default_rope tally_read_default_rope(tally_keys *r, double theta,
 /* rope_parameters, or rope_scaling as transformers 4 wrote it; after the sizes. */
 void tally_read_rope(tally_keys *r, tally_decoder *d, tally_default_rope absent);
 
-/* The same of an object, which may be NULL, that `key` names in error messages. */
+/* Reads the rotary settings of an object, which may be NULL, that `key` names in error
+ * messages. */
 tally_rope tally_read_rope_of(tally_keys *top, const char *key, json_t *parameters,
                               tally_decoder *d, tally_default_rope absent);
 

@@ -43,12 +43,12 @@ typedef struct tally_working_set {
 tally_status tally_working_set_load(tally_working_set *ws, const tally_objective *f,
                                     tally_samples s, bool sorts);
 
-/* As the objective's gradient; once after each load. */
+/* Computes the objective's gradient on the loaded rows; once after each load. */
 tally_status tally_working_set_gradient(tally_working_set *ws, tally_objective *f,
                                         const tally_real *dense, tally_real *g,
                                         tally_score *score);
 
-/* As the objective's value.  logits: samples × outputs, or NULL. */
+/* Computes the objective's value on the loaded rows.  logits: samples × outputs, or NULL. */
 tally_status tally_working_set_value(tally_working_set *ws, tally_objective *f,
                                      const tally_real *dense, tally_real *logits,
                                      tally_score *score);

@@ -5,7 +5,8 @@
 
 #include "model/net.h"
 
-/* Of one micro-batch.  What a stage does not have is NULL. */
+/* The inputs and outputs of a stage for one micro-batch.  What a stage does not have is
+ * NULL. */
 typedef struct net_boundary {
     const tally_real *x; /* its input; NULL: the samples */
     tally_real *y;       /* its output, unless it is the last stage */

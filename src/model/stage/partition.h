@@ -9,8 +9,8 @@ typedef struct net_stage {
     size_t first, end; /* its layers */
     size_t weights;    /* trainable values */
     size_t frozen;     /* the others */
-    /* Of one micro-batch, in floating-point operations, with those that take as long as
-     * its memory traffic. */
+    /* The cost of one micro-batch, in floating-point operations, with those that take as long
+     * as its memory traffic. */
     double forward, backward;
 } net_stage;
 

@@ -34,11 +34,11 @@ void tally_peft_close(tally_peft *p);
 /* *targets <- patterns that match the adapted matrices; the caller frees them. */
 tally_status tally_peft_targets(const tally_peft *p, char **targets);
 
-/* The same for its modules_to_save; NULL if it has none. */
+/* *modules <- patterns that match the adapter's modules_to_save; NULL if it has none. */
 tally_status tally_peft_saved(const tally_peft *p, char **modules);
 
-/* The same for the tensors i of a model for which selected[i] is set: names such as q_proj if
- * all blocks are alike, and otherwise those of all modules. */
+/* *modules <- patterns for the tensors i of a model for which selected[i] is set: names such as
+ * q_proj if all blocks are alike, and otherwise those of all modules. */
 tally_status tally_peft_name_modules(const tally_pretrained *base, const bool *selected,
                                      char **modules);
 

@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-/* For an options struct with `double output_ratio` and `char *output`. */
+/* The options of the output layer's learning rate, for an options struct with `double
+ * output_ratio` and `char *output`. */
 #define TALLY_OUTPUT_RATE_OPTIONS(type)                                                \
     TALLY_OPTION(                                                                      \
         REAL, type, output_ratio, NULL, "(0, inf)",                                    \

@@ -55,7 +55,8 @@ tally_status gradient_sync_receive(gradient_sync *s, size_t pending,
 tally_status gradient_sync_finish(gradient_sync *s, gradient_sync_consumer *consume,
                                   void *context);
 
-/* The same, with the result as numbers in the whole vector v, which may be s->buffer. */
+/* Finishes all buckets, with the result as numbers in the whole vector v, which may be
+ * s->buffer. */
 tally_status gradient_sync_finish_into(gradient_sync *s, tally_real *v);
 
 #endif

@@ -8,7 +8,7 @@
 
 #include "tally/exchange.h"
 
-/* For tally_exchange_open_with. */
+/* The table of this exchange, for tally_exchange_open_with. */
 extern const tally_exchange_ops tally_sharded_exchange;
 
 /* The memory that it allocates.  Reads only the plan of x and the size of its comm. */

@@ -51,7 +51,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-/* For one chunk; the arrays follow it in k->inner. */
+/* The workspace for one chunk; the arrays follow it in k->inner. */
 typedef struct workspace {
     size_t threads;
     int32_t

@@ -22,7 +22,8 @@ static size_t summed_values(const tally_exchange *x, size_t count)
     return tally_codec_bound(&o->codec, count) / sizeof(tally_real);
 }
 
-/* Of a message that is summed: the values stand for the span in equal shares. */
+/* Counts the bytes of a message that is summed: the values stand for the span in equal
+ * shares. */
 static void bill_sum(void *context, int to, tally_span values, uint64_t bytes)
 {
     const tally_billed *of = context;

@@ -19,7 +19,7 @@ typedef struct plugin_file {
 /* NULL past the last one. */
 const plugin_file *plugins_at(size_t i);
 
-/* Of all, in any order; 0 without any. */
+/* The hash of all plug-ins, whatever their order; 0 without any. */
 uint64_t plugins_hash(void);
 
 /* Adds "plugins" to the record of a run or search, if there are any.  False without memory. */

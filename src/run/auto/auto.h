@@ -19,7 +19,7 @@ tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_
 /* Tells the observer of a new choice. */
 void auto_report(const tally_run *run);
 
-/* Of a run that was opened. */
+/* What the search has chosen for a run that was opened. */
 const auto_choice *auto_choice_of(const tally_run *run);
 
 #endif

@@ -9,7 +9,7 @@
 #include "run/auto/workload.h"
 #include "run/plan/facts.h"
 
-/* In seconds on one rank.  It has no pointers, so ranks can gather it. */
+/* The measured times, in seconds on one rank.  It has no pointers, so ranks can gather it. */
 typedef struct auto_timings {
     workload load;
     double flop;               /* of a matrix product */
@@ -62,10 +62,10 @@ bool auto_has_fixed_length(const auto_conditions *c);
 int auto_count_hosts(const auto_conditions *c);
 const char *auto_host_word(int nodes);
 
-/* The same job on its first hosts. */
+/* The network of the job's first hosts. */
 tally_network auto_network_on(const auto_conditions *c, int hosts);
 
-/* Those that select a method for the request.  Returns their length. */
+/* Writes the flags that select a method for the request.  Returns their length. */
 size_t auto_method_flags(const auto_conditions *c, size_t method,
                          char flags[AUTO_FLAGS_MAX]);
 

@@ -166,7 +166,7 @@ static void compare_with_plans(run_forecast *f, const tally_run *run, double sta
         find_better(f, run, &c, start);
 }
 
-/* Of the steps from `first` on, and of the evaluations. */
+/* The time of the steps from `first` on, and of the evaluations. */
 static double layer_seconds(const run_forecast *f, const tally_run *run,
                             tally_network network, uint64_t first)
 {
@@ -434,7 +434,8 @@ void forecast_begin(run_forecast *f, tally_run *run)
 
 /* ---- from the cost model ---- */
 
-/* Of the remaining steps and their evaluations; 0 if the options have no cost model. */
+/* The time of the remaining steps and their evaluations; 0 if the options have no cost
+ * model. */
 static double predict(const run_forecast *f, const tally_run *run)
 {
     const tally_config *o = run->options;

@@ -29,7 +29,7 @@ typedef struct run_forecast {
 /* Before an open run trains; it borrows the forecast. */
 void forecast_begin(run_forecast *f, tally_run *run);
 
-/* The same messages for a dry run, from a few gradients and the cost model. */
+/* Prints the forecast messages for a dry run, from a few gradients and the cost model. */
 void forecast_without_steps(run_forecast *f, const tally_run *run);
 
 /* Null if there was none; owned by the caller. */

@@ -34,8 +34,8 @@ typedef struct auto_plan {
 /* Completes a plan.  o: its options, with its rounds. */
 void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *plan);
 
-/* The same for options that no search has chosen, on all hosts.  c needs only its load; the rest is
- * timed as in auto_assess_methods. */
+/* Predicts the time for options that no search has chosen, on all hosts.  c needs only its
+ * load; the rest is timed as in auto_assess_methods. */
 auto_plan auto_predict_given(auto_conditions c, const tally_config *o,
                              const tally_comm *clock);
 
@@ -49,7 +49,7 @@ double auto_relative_time(const auto_conditions *c, const auto_plan *plan);
 /* The steps of a run with these options. */
 double auto_count_steps(const auto_conditions *c, const tally_config *o, int replicas);
 
-/* Of the evaluations in so many epochs, and the end of the run. */
+/* The time of the evaluations in so many epochs, and the end of the run. */
 double auto_evaluation_seconds(const workload *w, const tally_network *net,
                                double epochs);
 

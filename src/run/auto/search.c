@@ -26,8 +26,8 @@ static const double change_margin = 1.05; /* another batch size or method */
 static const double hosts_margin = 1.1;   /* more than one host */
 static const double timing_margin = 1.1;  /* a result that depends on timings */
 
-/* Of the steps that a method needs on 4 replicas.  A run of a given length cannot take them, so it
- * accepts few, unless it has to use all hosts. */
+/* Limits on the factor by which a method multiplies the steps on 4 replicas.  A run of a given
+ * length cannot take them, so it accepts few, unless it has to use all hosts. */
 static const double max_factor = 2, max_untaken_factor = 1.2;
 
 enum { MAX_SPEC = 512 };

@@ -19,7 +19,7 @@ auto_plan auto_best_plan(const auto_conditions *c);
 
 void auto_keep_better(auto_plan *best, auto_plan plan);
 
-/* Those that replace the strategy. */
+/* Writes the flags of a plan, which replace the strategy. */
 void auto_write_flags(const auto_conditions *c, const auto_plan *plan,
                       char flags[AUTO_FLAGS_MAX]);
 

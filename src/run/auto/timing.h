@@ -10,16 +10,16 @@
 /* A clock for computation on this thread. */
 double timing_now(const tally_comm *c);
 
-/* Of AdamW. */
+/* Times an update of AdamW. */
 tally_status timing_of_update(const tally_comm *c, size_t weights, double *seconds);
 
-/* Of a FLOP in the product of small matrices. */
+/* Times a FLOP in the product of small matrices. */
 tally_status timing_of_flop(const tally_comm *c, double *seconds);
 
-/* The same for matrices as large as those of a layer.  A process measures it once. */
+/* Times a FLOP for matrices as large as those of a layer.  A process measures it once. */
 tally_status timing_of_layer_flop(const tally_comm *c, double *seconds);
 
-/* Of reading and writing so many weights. */
+/* Times reading and writing so many weights. */
 tally_status timing_of_pass(const tally_comm *c, size_t weights, double *seconds);
 
 /* What a rank with these options computes to exchange so many weights; and a parameter server, for

@@ -101,7 +101,7 @@ static double work_of(const tally_run *run, tally_samples s)
            flops_per_byte * (cost.bytes + 2 * frozen * sizeof(tally_real));
 }
 
-/* At Muon's default of five iterations. */
+/* Counts the weights and FLOPs of the hidden matrices, at Muon's default of five iterations. */
 static void count_matrices(const tally_layout *layout, workload *w)
 {
     bool is_output = true;

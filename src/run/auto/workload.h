@@ -13,7 +13,7 @@ typedef struct workload {
     double per_flop;              /* of a matrix product */
     double per_evaluated;         /* sample */
     double features; /* of all samples, if a frozen backbone's are cached */
-    /* Of the hidden matrices, for Muon: all of them, and the largest. */
+    /* The FLOPs and weights of the hidden matrices, for Muon: all of them, and the largest. */
     double matrix_flops, max_matrix_flops, matrix_weights, max_matrix_weights;
     double first_matrix_weights; /* of the one that the backward pass completes last */
     double bytes_per_sample;     /* of memory traffic */
@@ -26,10 +26,10 @@ typedef struct workload {
 /* The seconds of a step, without Muon's orthogonalization. */
 double workload_step(const workload *w, double batch, double micro_batches);
 
-/* For a rank that needs `factor` times as long. */
+/* Scales the times for a rank that needs `factor` times as long. */
 void workload_scale(workload *w, double factor);
 
-/* Of an open run whose steps take so long, at its own batch size. */
+/* The workload of an open run whose steps take so long, at its own batch size. */
 workload workload_of_steps(const tally_run *run, double gradient, double update);
 
 /* Times gradients of an open run without a pipeline, on about so many samples in all.  Its weights
@@ -48,7 +48,7 @@ step_cost workload_layer_cost(const workload *w, const tally_run *run,
 void workload_count_evaluations(workload *w, const tally_run *run,
                                 const tally_config *o);
 
-/* With the default rank of PowerSGD. */
+/* The sizes of an objective, with the default rank of PowerSGD. */
 cost_sizes workload_sizes_of(const tally_objective *f);
 
 /* Adds the seconds of the optimizer's update, and sets per_flop unless it is known. */

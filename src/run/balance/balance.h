@@ -37,7 +37,7 @@ uint64_t run_min_share(const tally_run *run);
  * would have no effect.  Local. */
 tally_status run_plan_shares(tally_run *run);
 
-/* Once the learner is open.  Collective. */
+/* Sets up the ranks' shares of the batch, once the learner is open.  Collective. */
 tally_status run_open_shares(tally_run *run);
 void run_close_shares(tally_run *run);
 

@@ -10,7 +10,7 @@
 
 #include <jansson.h>
 
-/* Once run->resume is known. */
+/* Reads the batch sizes that a resumed run has stored, once run->resume is known. */
 tally_status run_recall_planned_batch(tally_run *run);
 
 /* Once the sampler is open: the global batch size with which the run began. */

@@ -43,7 +43,7 @@ static size_t count_replicas(const tally_run *run)
     return (size_t)run->comm->size / tally_max(count_stages(run), 1);
 }
 
-/* As whole percentages of the largest. */
+/* Records the stages' shares in the options, as whole percentages of the largest. */
 static tally_status record_shares(tally_run *run, const double *shares)
 {
     char text[TALLY_SPEC_MOST];

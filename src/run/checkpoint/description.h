@@ -30,7 +30,8 @@ tally_status tally_description_parse(json_t **description, const char *path,
  * Returns TALLY_FILE if there is none or it cannot be read.  Local. */
 tally_status tally_description_read(json_t **description, const char *path);
 
-/* The same, but a missing description gives NULL and no error. */
+/* Reads the description of a run, if it has one: a missing description gives NULL and no
+ * error. */
 tally_status tally_description_find(json_t **description, const char *path);
 
 /* A description by which a Hugging Face folder is evaluated like a run, without data.  Its

@@ -17,8 +17,8 @@ enum { TALLY_POLICY_PARTS = 14 };
 tally_checkpoint tally_policy_describe(tally_run *run,
                                        tally_part parts[TALLY_POLICY_PARTS]);
 
-/* The same, after bringing the contents up to date.  Collective over the checkpoint
- * ranks. */
+/* Brings the contents of a checkpoint up to date, and describes them.  Collective over the
+ * checkpoint ranks. */
 tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_PARTS],
                                   tally_checkpoint *what);
 

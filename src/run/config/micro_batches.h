@@ -18,7 +18,7 @@ bool tally_micro_batches_are_default(const settings *s);
 /* For a run with the settings of `given`, to which those of a stored batch may be added. */
 void tally_micro_batches_inherit(tally_run *run, const tally_run *given);
 
-/* Of so many ranks of a stage, those that have a share of the batch. */
+/* How many of the ranks of a stage have a share of the batch. */
 uint64_t tally_count_workers(const char *trainer, const char *consistency,
                              uint64_t ranks);
 

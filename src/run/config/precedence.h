@@ -38,7 +38,7 @@ typedef struct settings {
     bool
         is_provisional; /* keys may be meant for members that the plan has yet to choose */
     bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_config_record */
-    /* Of each option: a message if its implied default was dropped in a conflict, or NULL. */
+    /* For each option, a message if its implied default was dropped in a conflict, or NULL. */
     const char *dropped[TALLY_CHOICES_MOST];
     request_kind request;
     const char *flags; /* of the run's commands, as JSON (run/plan/resume.c); or NULL */

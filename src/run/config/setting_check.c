@@ -19,7 +19,7 @@ enum { NAME_MOST = TALLY_LABEL_MOST };
 
 static const char who[] = "tally train"; /* the prefix of errors in plain options */
 
-/* Of these there may be several at once, joined by +. */
+/* Whether several members of the family may be given at once, joined by +. */
 static bool adds_up(const tally_family *family)
 {
     return family == &tally_augment_family || family == &tally_probe_family;

@@ -16,10 +16,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* Of the memory: compressed files expand, and each layer keeps its values for each sample. */
+/* The fraction of the memory from which files count as large: compressed files expand, and each
+ * layer keeps its values for each sample. */
 static const double large_fraction = 1.0 / 16;
 
-/* Of a file, a folder or a pattern. */
+/* The size of a file, a folder or a pattern. */
 static double count_bytes(const char *pattern)
 {
     __attribute__((cleanup(globfree))) glob_t matches = {0};

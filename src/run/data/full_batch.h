@@ -5,7 +5,8 @@
 
 #include "tally/run.h"
 
-/* Once the trainer is open.  Local. */
+/* Warns if the trainer would hold large data in memory; call it once the trainer is open.
+ * Local. */
 void run_warn_of_full_batch(const tally_run *run);
 
 #endif

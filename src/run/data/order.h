@@ -25,7 +25,7 @@ order_facts run_order_facts(const tally_run *run, const tally_saved_schema *earl
 /* Reports an order that the plan has chosen, or that a resumed run changes. */
 void run_note_order(tally_run *run, const tally_saved_schema *earlier);
 
-/* After the sampler is opened.  Local. */
+/* Sets up the block order of the samples, after the sampler is opened.  Local. */
 tally_status run_open_order(tally_run *run, const tally_saved_schema *earlier);
 void run_close_order(tally_run *run);
 

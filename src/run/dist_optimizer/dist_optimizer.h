@@ -49,12 +49,12 @@ struct tally_dist_optimizer {
     const tally_real *initial, *g; /* g NULL: zeros */
     double lr;
 
-    /* Of the parameter server, while the worker waits for the program's gradient. */
+    /* The state of the parameter server, while the worker waits for the program's gradient. */
     const tally_real *pulled;
     tally_listener listener;
     uint64_t pushes;
 
-    /* If the servers optimize. */
+    /* The state that is used if the servers optimize. */
     server_program program;
     tally_state updates; /* for each server, those of its slice in run.rule.state */
 };

@@ -32,16 +32,17 @@ bool copies_are_pending(const copies *c);
 
 tally_status copies_start(copies *c, uint64_t step, uint64_t best_step);
 
-/* Between steps.  With may_wait, it takes a small part of the time since the last call. */
+/* Advances the copying between steps.  With may_wait, it takes a small part of the time since
+ * the last call. */
 tally_status copies_poll(copies *c, bool may_wait);
 
 /* Completes the copy, which all disks must have started. */
 tally_status copies_wait(copies *c);
 
-/* Of a worker: the step of the last checkpoint that it has received; 0: none. */
+/* The step of the last checkpoint that this worker has received; 0: none. */
 uint64_t copies_received(const copies *c);
 
-/* After the last step, on all ranks. */
+/* Completes the copying after the last step, on all ranks. */
 tally_status copies_finish(copies *c);
 
 #endif

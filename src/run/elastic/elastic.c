@@ -171,7 +171,7 @@ static void report_estimates(const elastic_run *e, const tally_run *run,
     supervision_report_estimates(&e->supervisor, estimates);
 }
 
-/* At the first checkpoint of a launch. */
+/* Decides whether copies travel in the background, at the first checkpoint of a launch. */
 static tally_status plan_copies(elastic_run *e, tally_run *run)
 {
     uint64_t bytes;

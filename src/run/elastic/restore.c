@@ -59,7 +59,8 @@ static tally_status set_aside_from(const char *out, uint64_t step, uint64_t id)
     return TALLY_OK;
 }
 
-/* Those that were set aside, once the run has passed their step. */
+/* Removes the incomplete checkpoints that were set aside, once the run has passed their
+ * step. */
 static void remove_incomplete(const char *out, uint64_t max_step)
 {
     char path[TALLY_PATH_MOST], *end;

@@ -14,8 +14,8 @@
 
 enum { SHORT_RUN_STEPS = 2000, MIN_SENDS_PER_WEIGHT = 4, MAX_LOCAL_WORKERS = 8 };
 
-/* Of the tokens in a global batch, over their squared mean.  It is also about the relative bias of
- * dividing by them. */
+/* The limit on the variance of the tokens in a global batch, over their squared mean.  It is
+ * also about the relative bias of dividing by them. */
 static const double max_token_variance = 0.25;
 
 static bool has(const tally_run *run, const char *word)

@@ -5,7 +5,7 @@
 
 #include "tally/run.h"
 
-/* Once the weighting is chosen.  Local. */
+/* Warns of the limits of the run's method; call it once the weighting is chosen.  Local. */
 void run_warn_of_method_limits(const tally_run *run);
 
 #endif

@@ -22,7 +22,7 @@ typedef struct run_outcome {
     double best_window; /* the lowest mean of an earlier one */
     double lowest;      /* of the recent loss */
     bool has_collapsed, has_warned;
-    /* For checkpoint/rewind/healthy.c; 0: there is no such checkpoint. */
+    /* Steps of checkpoints, for checkpoint/rewind/healthy.c; 0: there is no such checkpoint. */
     uint64_t unjudged_step, advised_step;
     bool has_advised;
     double auc[3];        /* by split, of its last evaluation; NAN: none */
@@ -32,7 +32,7 @@ typedef struct run_outcome {
     bool has_bad_loss[3]; /* by split: its last evaluation was not finite */
 } run_outcome;
 
-/* Before the first step.  Local. */
+/* Records the initial step and weights, before the first step.  Local. */
 void run_outcome_begin(run_outcome *o, const tally_run *run);
 
 /* After each step, with the score of all ranks.  Warns once if training collapses.  Local. */

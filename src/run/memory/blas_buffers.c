@@ -27,7 +27,7 @@ void blas_memory_free(void *buffer);
 /* A buffer has at most 128 MiB and a page.  Every build of OpenBLAS can hold 50. */
 enum { BUFFER_BYTES_MAX = 129 << 20, BUFFERS_MAX = 48 };
 
-/* Of the process, as the buffers are. */
+/* The reserved buffers, which belong to the whole process. */
 static struct {
     pthread_mutex_t lock;
     size_t count;

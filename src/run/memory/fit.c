@@ -19,7 +19,7 @@
 
 enum { TEXT_MOST = 256 };
 
-/* Of what a rank may have; the rest is a margin for the error of the plan. */
+/* The usable part of a rank's memory; the rest is a margin for the error of the plan. */
 static const double usable_share = 0.9;
 
 /* Stacks and OpenBLAS's buffers count for ulimit, but are not in the plan. */

@@ -5,7 +5,8 @@
 
 #include "run/memory/job.h"
 
-/* Of one rank, in bytes.  What the virtual ranks of a process share is divided among them. */
+/* The memory of one rank, in bytes.  What the virtual ranks of a process share is divided among
+ * them. */
 typedef struct rank_memory {
     double weights, gradients, optimizer, activations, frozen;
     double buffers; /* for communication, and other workspace */

@@ -12,8 +12,8 @@
 tally_status tally_probe_output_write(tally_run *run, const char *probe,
                                       const tally_finding *found);
 
-/* The same for a finished run; inserts the metrics at that step.  Returns TALLY_BUSY
- * while a run is using the folder.  Local. */
+/* Writes a probe's results for a finished run; inserts the metrics at that step.  Returns
+ * TALLY_BUSY while a run is using the folder.  Local. */
 tally_status tally_probe_output_append(const char *folder, const char *probe,
                                        uint64_t step, const tally_finding *found);
 

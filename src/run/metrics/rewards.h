@@ -8,7 +8,8 @@
 /* Logs the means over the steps since the last call.  Collective on run->crew. */
 tally_status run_rewards_log_training(tally_run *run);
 
-/* Before and after an evaluation.  The second is collective on run->crew. */
+/* These calls enclose an evaluation, and log its rewards.  The second is collective on
+ * run->crew. */
 void run_rewards_begin_evaluation(tally_run *run);
 tally_status run_rewards_log_evaluation(tally_run *run, tally_split split);
 

@@ -7,7 +7,8 @@
 
 #include "run/plan/facts.h"
 
-/* Of a run whose source is open.  Local. */
+/* What the plan needs to know about batch normalization, for a run whose source is open.
+ * Local. */
 batch_norm_facts run_batch_norm_facts(const tally_run *run);
 
 /* Whether the replicas of a synchronous trainer can share their statistics under these options. */

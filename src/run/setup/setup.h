@@ -55,7 +55,7 @@ tally_status run_optimizer_spec(const tally_run *run, char spec[TALLY_SPEC_MOST]
 tally_status run_open_communication(tally_run *run);
 void run_close_communication(tally_run *run);
 
-/* Of that, only run->crew: the ranks that hold weights.  Collective. */
+/* Opens only run->crew: the ranks that hold weights.  Collective. */
 tally_status run_open_holders(tally_run *run);
 
 /* records.c: points run->resume to what describes the run: its folder or, until run_open_records,

@@ -29,7 +29,7 @@ bool run_has_buffers(const tally_run *run);
 /* Once run->net is open: makes run->f its stage of the pipeline.  Local. */
 tally_status run_open_stage(tally_run *run);
 
-/* Once the learner is open.  Collective. */
+/* Connects this rank's stage to the pipeline, once the learner is open.  Collective. */
 tally_status run_connect_stage(tally_run *run);
 void run_close_stage(tally_run *run);
 

@@ -5,9 +5,9 @@
 
 #include "tally/run.h"
 
-/* For a run whose tensors are not those of --init-from.  If it trains all of those and more, copies
- * them into run->w; the others keep their initial values.  Otherwise returns TALLY_MISMATCH and
- * leaves the current error message.  Local. */
+/* Reads the initial weights of a run whose tensors are not those of --init-from.  If it trains
+ * all of those and more, copies them into run->w; the others keep their initial values.
+ * Otherwise returns TALLY_MISMATCH and leaves the current error message.  Local. */
 tally_status run_read_fewer_tensors(tally_run *run);
 
 #endif

@@ -16,8 +16,8 @@ typedef struct evaluation_poll {
 /* An estimate for the gradient of one sample on this rank.  Local. */
 double run_sample_flops(const tally_run *run);
 
-/* For the ranks of c, each of which scores at least min_count samples.  It polls only in an
- * evaluation that the run has marked as interruptible.  Collective. */
+/* Opens a poll for the ranks of c, each of which scores at least min_count samples.  It polls
+ * only in an evaluation that the run has marked as interruptible.  Collective. */
 tally_status evaluation_poll_open(evaluation_poll *p, const tally_run *run,
                                   tally_comm *c, uint64_t min_count,
                                   uint64_t max_chunk);

@@ -40,7 +40,7 @@ tally_status run_intervals_decide(const step_event *event, step_actions *due);
 /* Saves the checkpoint that is due.  A signal that has arrived by then may set due->stops. */
 tally_status run_intervals_save(tally_run *run, step_actions *due);
 
-/* After a validation that began at `start`.  Local. */
+/* Records the time of a validation that began at `start`.  Local. */
 void run_intervals_validated(tally_run *run, double start, bool is_subset);
 
 /* Whether the epoch that has just ended is evaluated.  It never depends on time.  Local. */

@@ -11,7 +11,7 @@
  * them.  Collective over the holders. */
 tally_status run_evaluate(tally_run *run, tally_split split);
 
-/* The same, but logs nothing if the metrics have that result for this step already. */
+/* Evaluates a split, but logs nothing if the metrics have that result for this step already. */
 tally_status run_evaluate_again(tally_run *run, tally_split split);
 
 /* Scores run_subset; a trainer that does its own scoring takes the whole split.  Collective over
@@ -23,10 +23,11 @@ tally_status run_score_subset(tally_run *run, tally_split split, uint64_t max,
 tally_status run_score_split(tally_run *run, tally_split split, tally_score *score,
                              double *auc);
 
-/* That of the last evaluation during training.  Local. */
+/* The AUC of the last evaluation during training.  Local. */
 double run_auc(const tally_run *run, tally_split split);
 
-/* The same before the first step, when every rank has the weights.  Collective. */
+/* Scores at most `max` samples of a split before the first step, when every rank has the
+ * weights.  Collective. */
 tally_status run_score_initial(tally_run *run, tally_split split, uint64_t max,
                                tally_score *score);
 

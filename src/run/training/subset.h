@@ -16,7 +16,8 @@ typedef struct sample_subset {
     bool is_random;
 } sample_subset;
 
-/* For one rank alone.  In block order it is drawn from that rank's share. */
+/* A subset of a split for one rank alone.  In block order it is drawn from that rank's
+ * share. */
 sample_subset run_subset(const tally_run *run, tally_split split, uint64_t max);
 
 /* This rank's part of a subset that the ranks of c divide. */

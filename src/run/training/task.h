@@ -23,7 +23,8 @@ tally_status run_task_open(run_task *t, tally_run *run);
 tally_status run_task_describe(const tally_config *o, const tally_source *source,
                                net_split split, tally_objective *f);
 
-/* The same network, with its memory unless the split describes it. */
+/* f <- the network of supervised learning for a stage, with its memory unless the split
+ * describes it. */
 tally_status run_task_open_network(const tally_config *o, const tally_source *source,
                                    net_split split, tally_objective *f);
 void run_task_close(run_task *t);

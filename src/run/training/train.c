@@ -28,7 +28,8 @@
 #include <math.h>
 #include <string.h>
 
-/* That validation may stop the run early, which ranks without weights must know too. */
+/* Repeats an interrupted validation.  It may stop the run early, which ranks without weights
+ * must know too. */
 static tally_status complete_validation(tally_run *run)
 {
     if (!run->resume || !run->sampler.validate_count) return TALLY_OK;

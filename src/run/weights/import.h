@@ -13,13 +13,14 @@
 tally_status tally_weights_read(const char *path, const tally_objective *net,
                                 tally_checkpoint *what, char *warning, size_t most);
 
-/* The same from files, not a run folder, for one stage of a pipeline.  Tensors are matched with
- * those of the whole network, which need only be described. */
+/* Reads weights from files, not a run folder, for one stage of a pipeline.  Tensors are matched
+ * with those of the whole network, which need only be described. */
 tally_status tally_weights_read_stage(const char *path, const tally_objective *whole,
                                       tally_checkpoint *stage, char *warning,
                                       size_t most);
 
-/* As tally_weights_read, for a file in memory; `what` is unchanged after a failure. */
+/* Reads weights as tally_weights_read does, from a file in memory; `what` is unchanged after a
+ * failure. */
 tally_status tally_weights_parse(const char *path, const void *bytes, size_t n,
                                  const tally_objective *net, tally_checkpoint *what,
                                  char *warning, size_t most);

@@ -13,8 +13,8 @@ typedef struct tally_matching {
     const char *path; /* for messages; borrowed, as are file and model */
     const tally_state_dict *file;
     const tally_torch_model *model;
-    /* For each tensor of the model that of the file.  After a success NULL is a bias
-     * that is zero, or a counter that keeps its value. */
+    /* The file's tensor for each tensor of the model.  After a success NULL is a bias that is
+     * zero, or a counter that keeps its value. */
     const tally_state_tensor **of;
     bool *used;  /* of each tensor of the file */
     bool *exact; /* of each tensor of the model, whether the file has its very shape */
@@ -61,7 +61,7 @@ tally_status tally_matching_by_order(tally_matching *p);
  * the note. */
 tally_status tally_matching_report(tally_matching *p);
 
-/* For messages: "a [3, 4], b [3] and 2 more".  Zeroed, it is empty. */
+/* A list of tensors for messages: "a [3, 4], b [3] and 2 more".  Zeroed, it is empty. */
 typedef struct tally_tensor_list {
     char text[400];
     size_t used, count;

@@ -35,7 +35,7 @@ typedef struct tally_module_order {
     bool indexed; /* by their indices in one container, as in nn.Sequential */
 } tally_module_order;
 
-/* Of the modules a[0..n) and b[0..m). */
+/* The order of the modules a[0..n) and b[0..m). */
 tally_module_order tally_module_order_of(const char *a, size_t n, const char *b,
                                          size_t m);
 

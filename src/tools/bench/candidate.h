@@ -36,7 +36,7 @@ const char *bench_candidate_outcome(tally_status status);
 tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
                                       uint64_t round, tally_run *run);
 
-/* The same, but long enough to be measured; sets extent->steps. */
+/* Opens the run of a round, but long enough to be measured; sets extent->steps. */
 tally_status bench_candidate_start(const bench_candidate *x, tally_comm *c,
                                    uint64_t round, bench_extent *extent,
                                    tally_run *run);

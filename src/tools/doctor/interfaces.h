@@ -24,7 +24,8 @@ typedef struct doctor_interfaces {
     bool for_all_traffic; /* by TALLY_INTERFACE */
 } doctor_interfaces;
 
-/* Those that are up, without the loopback.  If there are too many, the used ones. */
+/* Lists the interfaces that are up, without the loopback.  If there are too many, the used
+ * ones. */
 void doctor_list_interfaces(doctor_interfaces *list);
 
 /* The used IPv4 interface with the smallest MTU, or NULL. */

@@ -21,7 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* In the order of export_format. */
+/* The names of the formats, in the order of export_format. */
 static const char *const formats[] = {"safetensors", "onnx", "gguf", "hf", "peft"};
 
 enum { FORMATS = sizeof formats / sizeof *formats };

@@ -203,7 +203,7 @@ static tally_status write_network(const tally_inference *m, onnx_graph *g,
 
 /* ---- the output ---- */
 
-/* As tally_probabilities computes them. */
+/* The class probabilities, as tally_probabilities computes them. */
 static onnx_value probabilities(const tally_inference *m, onnx_graph *g, onnx_value x)
 {
     const onnx_attribute last_axis[] = {onnx_int("axis", 1), {0}};
@@ -214,7 +214,7 @@ static onnx_value probabilities(const tally_inference *m, onnx_graph *g, onnx_va
                       (onnx_value[]){x, onnx_scalar(g, 0), onnx_scalar(g, 1)}, NULL);
 }
 
-/* In the unit of the target column. */
+/* The prediction in the unit of the target column. */
 static onnx_value prediction(const tally_inference *m, onnx_graph *g, onnx_value x)
 {
     const tally_column *target = &m->table.target;

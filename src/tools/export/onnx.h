@@ -49,7 +49,7 @@ onnx_value onnx_binary(onnx_graph *g, const char *type, onnx_value a, onnx_value
 /* x w^T + b. */
 onnx_value onnx_affine(onnx_graph *g, onnx_value x, onnx_value w, onnx_value b);
 
-/* For whole numbers: 1 where x is 0, else 0. */
+/* Returns 1 where the whole number x is 0, else 0. */
 onnx_value onnx_is_zero(onnx_graph *g, onnx_value x);
 
 /* Initializers.  name NULL: a new one is made. */

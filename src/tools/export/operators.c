@@ -123,7 +123,7 @@ bool onnx_write_top(onnx_translator *t, tally_node *n)
 
 /* ---- shapes ---- */
 
-/* As a vector of one integer. */
+/* The batch size, as a vector of one integer. */
 static onnx_value batch_size(onnx_translator *t)
 {
     return onnx_slice(t->out, onnx_unary(t->out, "Shape", t->samples), 0, 0, 1);

@@ -134,7 +134,7 @@ static bool broadcasts(onnx_translator *t, tally_node *x, const tally_shape *y,
            memcmp(s->size, y->size, (s->count - 1) * sizeof *s->size) == 0;
 }
 
-/* That of the first operand with samples, if the other one can follow it. */
+/* The layout of the first operand with samples, if the other one can follow it. */
 static onnx_layout choose_layout(onnx_translator *t, const tally_node *n, size_t count,
                                  tally_node *const *x)
 {

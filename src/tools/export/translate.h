@@ -39,7 +39,7 @@ typedef struct onnx_entry {
     onnx_value as[ONNX_LAYOUTS]; /* name "": no reader has asked for that layout */
 } onnx_entry;
 
-/* Of the inputs of a text classifier. */
+/* Values that are derived from the inputs of a text classifier. */
 typedef struct onnx_texts {
     onnx_value shape;     /* batch, tokens */
     onnx_value mask;      /* batch × 1 × 1 × tokens, to add to attention scores */

@@ -243,7 +243,7 @@ tally_status tally_inference_describe(tally_inference **model,
     return describe(model, &o);
 }
 
-/* Those of a published model, and of a PEFT adapter if one is named. */
+/* Reads the weights of a published model, and of a PEFT adapter if one is named. */
 static tally_status read_initial_weights(tally_inference *m)
 {
     tally_objective *f = &m->logits.net;

@@ -105,7 +105,7 @@ tally_status tally_inference_predict_features(tally_inference *m, const tally_re
                                               size_t count, tally_real *y,
                                               size_t *best);
 
-/* The same for a loaded model that takes sparse batches. */
+/* Prediction from encoded features, for a loaded model that takes sparse batches. */
 bool tally_inference_takes_sparse(const tally_inference *m);
 tally_status tally_inference_predict_sparse(tally_inference *m,
                                             const tally_sparse_batch *x, tally_real *y,

@@ -82,7 +82,7 @@ tally_status predict_input_open(predict_input *r, const predict_request *a);
 tally_status predict_input_list(predict_input *r, const char *path,
                                 const char *extensions, const char *output);
 
-/* The same for the files of the request, or else for `path`, with one part for each. */
+/* Lists the files of the request, or else those of `path`, with one part for each. */
 tally_status predict_input_list_rows(predict_input *r, const predict_request *a,
                                      const char *path);
 

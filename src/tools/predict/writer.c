@@ -199,7 +199,8 @@ static tally_status keep_object(predict_writer *w, const tally_records *cells)
     return add(w, "", 1);
 }
 
-/* The same of an object of the input, on one line.  Its own text has the digits of any number. */
+/* Keeps an object of the input without its last brace, on one line.  Its own text has the
+ * digits of any number. */
 static tally_status keep_original(predict_writer *w, const tally_row_reader *row)
 {
     json_auto_t *object = json_incref(row->object);
@@ -255,7 +256,7 @@ static double to_number(const predict_writer *w, tally_real p, int *digits)
     return y;
 }
 
-/* With the decimal separator of the input. */
+/* Appends a number, with the decimal separator of the input. */
 static tally_status add_number(predict_writer *w, tally_real p)
 {
     char text[40];
@@ -325,7 +326,7 @@ void predict_writer_clear(predict_writer *w)
 
 /* ---- the file ---- */
 
-/* That of the input, unless the name of the file promises another. */
+/* The separator of the input, unless the name of the file promises another. */
 static char choose_separator(const predict_writer *w)
 {
     const char *path = w->path ? w->path : "";

@@ -43,7 +43,7 @@ static void take_result(trial *t, const tally_run *run)
     t->report.epochs = run->step / run->steps_per_epoch;
 }
 
-/* On all ranks that hold weights. */
+/* Asks the search whether to stop this trial early; runs on all ranks that hold weights. */
 static tally_status check_pruning(trial *t, tally_run *run)
 {
     tune_reply reply = {0};

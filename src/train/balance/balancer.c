@@ -26,7 +26,7 @@ enum {
     LENGTH_PER_GATHER_STEP = 4
 };
 
-/* Of a window, in seconds.  One that is shorter than the minimum is discarded. */
+/* The lengths of a window, in seconds.  One that is shorter than the minimum is discarded. */
 static const double min_seconds = 0.05, first_seconds = 0.1, usual_seconds = 1;
 
 /* The speedup that new shares must promise. */

@@ -10,7 +10,8 @@
 /* Followed by the replica; its value holds after so many completed steps. */
 #define BATCH_SHARE_METRIC "balance/samples/"
 
-/* The same on all ranks.  run/balance/batch.c creates it, and owns the arrays. */
+/* The division of the global batch, which is the same on all ranks.  run/balance/batch.c
+ * creates it, and owns the arrays. */
 typedef struct batch_shares {
     tally_items samples; /* the global batch, and the bounds of a share */
     uint64_t *counts;    /* of each replica in a full step */

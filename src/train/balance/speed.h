@@ -9,7 +9,7 @@
  * input of base/shares/shares.h.  Takes 0.3 s.  Collective. */
 tally_status balance_measure_speeds(tally_comm *c, double *speeds);
 
-/* The same measurement in this process alone, in a unit that all hosts have in common.  It is
+/* Measures the speed of this process alone, in a unit that all hosts have in common.  It is
  * repeated for up to 1.5 s while the core is shared, so that a brief load does not count. */
 tally_status balance_measure_own_speed(double *speed);
 

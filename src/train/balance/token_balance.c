@@ -125,7 +125,8 @@ static size_t list_texts(token_balance *b, uint64_t step, replica_load *loads)
     return count;
 }
 
-/* Of equal replicas the first from `start` on, so that none always gets the longest text. */
+/* Chooses the replica for a text.  Among equal ones it takes the first from `start` on, so that
+ * none always gets the longest text. */
 static size_t choose_replica(const replica_load *loads, size_t count, size_t start)
 {
     size_t best = start;

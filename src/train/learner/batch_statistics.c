@@ -16,7 +16,8 @@
 
 #include <string.h>
 
-/* Of the control channel, after those in learner.c; oracle.c has those between. */
+/* Message numbers of the control channel, after those in learner.c; oracle.c has those
+ * between. */
 enum { SUM_NUMBER = 5, ADD_NUMBER = 8 };
 
 static tally_status reserve(learner_peers *p, size_t n)

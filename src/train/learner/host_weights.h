@@ -17,7 +17,8 @@ tally_status host_weights_open(host_weights **h, const tally_exchange *x,
 /* Before the rule is closed; the pointers to what was moved become NULL.  h may be NULL. */
 void host_weights_close(host_weights *h);
 
-/* As tally_rule_apply, for this rank's part of s.  No rank may be reading the weights.  Local. */
+/* Updates this rank's part of s, as tally_rule_apply does.  No rank may be reading the
+ * weights.  Local. */
 tally_status host_weights_apply(const host_weights *h, const tally_step *t,
                                 tally_span s, tally_view agreed, tally_real *workspace);
 

@@ -251,8 +251,8 @@ static double collect(tally_mix *m, uint64_t step, uint64_t length, const tally_
     return mix_clients_share(&p->clients, round, length, client);
 }
 
-/* The same of hosted clients: banked <- banked + share v, until the round ends.  The next
- * one begins where this one did. */
+/* Accumulates the updates of hosted clients: banked <- banked + share v, until the round ends.
+ * The next one begins where this one did. */
 static double bank(tally_mix *m, double share, bool ends, tally_real *w)
 {
     parts *p = m->inner;

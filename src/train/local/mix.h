@@ -17,7 +17,8 @@ typedef tally_status mix_recovery(tally_mix *m, bool has_state);
 #include "train/local/list.def"
 #undef MIX
 
-/* That of any mix.  A registered one has none, so its private slots cannot be recovered. */
+/* The recovery of any mix.  A registered one has none, so its private slots cannot be
+ * recovered. */
 mix_recovery tally_mix_recover;
 bool tally_mix_is_recoverable(const tally_mix *m);
 

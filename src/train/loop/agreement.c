@@ -20,7 +20,7 @@
 #include <stdio.h>
 #include <xxhash.h>
 
-/* Of the control channel; the comm's own numbers start at 2000. */
+/* Message numbers of the control channel; the comm's own numbers start at 2000. */
 enum { SUMMARY_NUMBER = 1, REPORT_NUMBER = 41, TIMES_NUMBER = 42 };
 
 tally_status step_agreement_open(step_agreement *a)

@@ -6,10 +6,10 @@
 #include "train/learner/batch_statistics.h"
 #include "train/loop/loop.h"
 
-/* For sums inside a gradient, as in synchronized batch normalization. */
+/* Opens the peers for sums inside a gradient, as in synchronized batch normalization. */
 void train_loop_open_peers(train_loop *l, learner_peers *peers);
 
-/* As train_loop_batch. */
+/* The batch of train_loop_batch, with the peers that share its statistics. */
 tally_samples train_loop_shared_batch(train_loop *l, uint64_t step,
                                       learner_peers *peers);
 

@@ -24,7 +24,7 @@ typedef struct roles {
     bool overlap;     /* servers are also workers */
     bool near, saves; /* ranks use a window; the run writes checkpoints */
     bool shares_inbox;
-    /* Per value, in values; 0 without a compressor. */
+    /* The memory of compression per value, in values; 0 without a compressor. */
     double workspace, push, reply, residual;
 } roles;
 

@@ -14,7 +14,7 @@ typedef struct trainer_memory_job {
     bool shares_memory; /* all ranks can map one window */
 } trainer_memory_job;
 
-/* Of the rank that needs most, in bytes. */
+/* The memory of the rank that needs most, in bytes. */
 typedef struct trainer_memory {
     double gradients, activations, buffers;
     double private_state; /* the part of those that a checkpoint holds */

@@ -77,7 +77,7 @@ static void make_direction(const tally_surface *s, uint64_t number, tally_real *
     }
 }
 
-/* Between -reach and reach. */
+/* The coordinate of point i, between -reach and reach. */
 static double coordinate(const landscape *o, uint64_t i)
 {
     return o->reach * (2.0 * (double)i / (double)(o->points - 1) - 1);

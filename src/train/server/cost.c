@@ -274,8 +274,8 @@ tally_status server_time_push(const char *codec, size_t values, double *worker,
     return time_side(&coding, true, values, v, server);
 }
 
-/* Of one server.  It checks a push, adds it up and predicts the weights, all outside the cache.  A push and a reply have two
- * messages each. */
+/* The service time of one server.  It checks a push, adds it up and predicts the weights, all
+ * outside the cache.  A push and a reply have two messages each. */
 static double service_seconds(const traffic *t, const cost_job *job, double messages)
 {
     enum { PASSES = 10 };

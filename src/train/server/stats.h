@@ -34,7 +34,7 @@ double tally_server_stats_share(const tally_tale *t, const tally_worker_tale *w)
 /* The mean staleness without the pushes of rank 0, which cross no link. */
 double tally_server_stats_remote_staleness(const tally_tale *t);
 
-/* For rank 0.  codec: a spec. */
+/* Reports the server's statistics on rank 0.  codec: a spec. */
 tally_status tally_server_stats_report(const tally_tale *t, const char *codec,
                                        const tally_observer *o);
 

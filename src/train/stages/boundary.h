@@ -31,7 +31,7 @@ tally_status stage_boundary_open(stage_boundary *b, tally_arena *arena);
 /* Abandons what is under way.  b may be all zeros. */
 void stage_boundary_close(stage_boundary *b);
 
-/* Of one message. */
+/* The size of one message. */
 size_t stage_boundary_bytes(const stage_boundary *b);
 
 /* Starts to send x as message i, once message i - depth has left.  base: NULL to send values;

@@ -5,7 +5,7 @@
 
 #include "train/loop/loop.h"
 
-/* For a learner that updates rows.  Collective. */
+/* Runs the synchronous loop for a learner that updates rows.  Collective. */
 tally_status row_step_train(tally_run *run, train_speed speed);
 
 #endif

@@ -16,7 +16,8 @@
 
 enum { MAX_ADDRESSES = 8 };
 
-/* In host timeouts.  The supervisor notices the loss of a host earlier. */
+/* How long a peer may be silent, in host timeouts.  The supervisor notices the loss of a host
+ * earlier. */
 static const double max_silence = 2;
 
 void peers_close(agent_peers *p)

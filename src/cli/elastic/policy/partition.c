@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-/* In host timeouts. */
+/* The time to connect and the time to report, in host timeouts. */
 static const double connect_time = 6, report_time = 0.5;
 
 typedef struct partition_member {

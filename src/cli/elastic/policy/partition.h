@@ -5,7 +5,7 @@
 
 #include "cli/elastic/hosts.h"
 
-/* Of one launch.  Starts as {0}. */
+/* Detects network partitions during one launch.  Starts as {0}. */
 typedef struct partition_detector {
     struct partition_member *members;
     size_t count, answers;

@@ -181,7 +181,7 @@ static double process_speed(const host_table *t, const host *h)
            (double)tally_max(reported(h, "cores") / (h->processes * threads_of(t)), 1);
 }
 
-/* In the order of their ranks. */
+/* Iterates over the hosts of the launch, in the order of their ranks. */
 static const host *next_member(const host_table *t, const host *previous)
 {
     const host *next = NULL;

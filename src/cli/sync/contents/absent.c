@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* By its last component, or by its option. */
+/* Whether a path looks like an output, by its last component, or by its option. */
 static bool is_named_as_output(const sync_inputs *in, const char *path)
 {
     static const char names[] =

@@ -64,7 +64,7 @@ static tally_status add_mpi(sync_installation *in)
 
 tally_status sync_installation_find(sync_installation *in)
 {
-    /* Those for chat templates and dataset cards work without their compiled parts. */
+    /* The packages for chat templates and dataset cards work without their compiled parts. */
     static const char *const packages[] = {"tally", "tally_mpi.libs", "jinja2",
                                            "markupsafe", "yaml"};
     const char *inside = strstr(in->tally, "/tally/native/");

@@ -91,7 +91,8 @@ void merge_deletions(sync_merge *m);
 
 /* ---- run_folder.c ---- */
 
-/* Of a host's list, which has the whole run folder, adds what is to be fetched to s->results. */
+/* Adds the files that are to be fetched to s->results, from a host's list of the whole run
+ * folder. */
 tally_status merge_select(sync_source *s, const sync_manifest *listed,
                           const char *folder);
 

@@ -73,7 +73,7 @@ static tally_status receive_manifest(sync_manifest *m)
     return manifest_parse(m, text.at);
 }
 
-/* Also gives the entry its stamp on this disk. */
+/* Creates the entry in the job's folder, and gives it its stamp on this disk. */
 static tally_status create(const job_folder *f, sync_entry *e, bool *exists)
 {
     char path[TALLY_PATH_MOST], other[TALLY_PATH_MOST];

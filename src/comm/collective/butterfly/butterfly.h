@@ -19,7 +19,8 @@ void butterfly_leader_only(tally_sum *s);
 /* The messages that this rank sends to sum n values. */
 void butterfly_tell(const tally_sum *s, size_t n, tally_teller tell, void *context);
 
-/* Those of any rank, in the shape that a sum of n values would choose by itself. */
+/* The messages that any rank sends, in the shape that a sum of n values would choose by
+ * itself. */
 void butterfly_tell_default(const tally_comm *c, int rank, size_t n, tally_teller tell,
                             void *context);
 

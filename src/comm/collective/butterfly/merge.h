@@ -34,10 +34,10 @@ tally_status tally_merge_wait(tally_merge *m, void *result);
 tally_status tally_merge_record(tally_comm *c, void *value, size_t bytes,
                                 tally_merge_function *function);
 
-/* The same for the maximum of one value. */
+/* Replaces a value with its maximum over the ranks.  Collective and blocking. */
 tally_status tally_merge_max(tally_comm *c, uint64_t *value);
 
-/* The same for the minimum of each of two values. */
+/* Replaces each of two values with its minimum over the ranks.  Collective and blocking. */
 tally_status tally_merge_min_pair(tally_comm *c, uint64_t values[2]);
 
 tally_transfer tally_merge_cost(const tally_network *net, size_t record);

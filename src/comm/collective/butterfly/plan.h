@@ -13,7 +13,7 @@
 #include "comm/collective/butterfly/members.h"
 #include "comm/collective/butterfly/shape.h"
 
-/* Of n values, those from n index / count up to n (index + 1) / count. */
+/* A share of n values: those from n index / count up to n (index + 1) / count. */
 typedef struct butterfly_share {
     int index, count;
 } butterfly_share;

@@ -59,7 +59,7 @@ void butterfly_shapes(const tally_network *net, butterfly_family family, size_t 
 butterfly_shape butterfly_choose(const tally_network *net, butterfly_family family,
                                  size_t bytes, size_t buckets);
 
-/* The same for the members of c, which may have virtual ranks. */
+/* The fastest shape for the members of c, which may have virtual ranks. */
 butterfly_shape butterfly_choose_for(const tally_comm *c, butterfly_family family,
                                      size_t bytes, size_t buckets);
 

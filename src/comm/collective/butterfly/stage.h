@@ -34,7 +34,7 @@ tally_status butterfly_stage_start(const butterfly_plan *p, int stage,
                                    butterfly_segment s, butterfly_post *post,
                                    void *context);
 
-/* Once all its messages are done. */
+/* Completes a stage for one segment, once all its messages are done. */
 void butterfly_stage_finish(const butterfly_plan *p, int stage, butterfly_segment s);
 
 #endif

@@ -258,7 +258,7 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
 
 /* ---- comms that a program opens and closes ---- */
 
-/* Per process. */
+/* The state that all communicators of a process share. */
 static int open_comms;
 static double finalize_timeout;
 

@@ -55,7 +55,7 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
 tally_status mpi_open(const tally_comm_ops *ops, const void *options, const void *from,
                       tally_comm **c);
 
-/* For a communicator from mpi_open; call it before mpi_state_close.  Local. */
+/* Closes what only a communicator from mpi_open has; call it before mpi_state_close.  Local. */
 void mpi_close_root(tally_comm *c);
 
 /* share and unshare of tally_comm_mpi (window.c). */

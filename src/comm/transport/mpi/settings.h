@@ -13,7 +13,7 @@
 /* Reads a parameter.  Returns false, with value "", if it is not set. */
 bool tally_setting_read(const char *name, char *value, size_t capacity);
 
-/* The same from the files "a,b", which may be NULL. */
+/* Reads a parameter from the files "a,b", which may be NULL. */
 bool tally_setting_read_files(const char *files, const char *name, char *value,
                               size_t capacity);
 

@@ -21,7 +21,7 @@ tally_status large_messages_send(large_messages *m, int process,
                                  tally_envelope envelope, const void *data,
                                  tally_letter *letter);
 
-/* As tally_mux_fetch, for a negative ticket. */
+/* Fetches the message of a negative ticket, as tally_mux_fetch does. */
 tally_status large_messages_fetch(large_messages *m, int process, int ticket, void *to,
                                   size_t bytes, tally_letter *letter);
 

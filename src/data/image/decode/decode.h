@@ -22,7 +22,7 @@ typedef struct tally_image_decoder {
 tally_status tally_image_decode(tally_image_decoder *r, const char *path,
                                 uint8_t *pixels, bool *unsupported);
 
-/* The same for an image in memory, which comes from that file. */
+/* Decodes an image in memory, which comes from the file `path`. */
 tally_status tally_image_decode_bytes(tally_image_decoder *r, const char *path,
                                       const void *bytes, size_t n, uint8_t *pixels);
 

@@ -125,7 +125,8 @@ static void map_center(const tally_image_format *format, axis a[2])
     }
 }
 
-/* As torchvision's Resize and CenterCrop.  is_flipped: the upright image runs against that axis. */
+/* Maps output pixels to input pixels as torchvision's Resize and CenterCrop do.  is_flipped:
+ * the upright image runs against that axis. */
 static void map_pixels(const tally_image_format *format, const bool is_flipped[2],
                        axis a[2])
 {
@@ -205,7 +206,7 @@ static void shrink_row(const tally_taps *t, const uint8_t *rgb, float *line)
     }
 }
 
-/* To the scale of bytes. */
+/* Resamples a row of 16-bit pixels, to the scale of bytes. */
 static void shrink_deep_row(const tally_taps *t, const uint16_t *rgba, float *line)
 {
     for (size_t i = 0; i < 3 * t->outputs; i++) {

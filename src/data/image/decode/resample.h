@@ -9,8 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* In the order of the option's choices.  The first maps a central part of any size to the result.
- * The others are Pillow's filters: the image is resized to whole pixels, and then cropped. */
+/* The interpolation filters, in the order of the option's choices.  The first maps a central
+ * part of any size to the result.  The others are Pillow's filters: the image is resized to
+ * whole pixels, and then cropped. */
 #define TALLY_INTERPOLATIONS "triangle|bilinear|bicubic"
 
 enum { TALLY_TRIANGLE, TALLY_BILINEAR, TALLY_BICUBIC };
@@ -71,7 +72,7 @@ tally_status tally_resample_begin(tally_resample *r, size_t height, size_t width
 /* Adds the next row, from the top, as interleaved RGB. */
 void tally_resample_row(tally_resample *r, const uint8_t *rgb);
 
-/* The same from 16-bit RGBA, which is overwritten. */
+/* Adds the next row from 16-bit RGBA, which is overwritten. */
 void tally_resample_deep_row(tally_resample *r, uint16_t *rgba, size_t width);
 
 /* pixels <- the image, upright: tally_image_bytes of the format. */

@@ -26,7 +26,8 @@
 
 enum { IMAGE_COLUMN_MAX = 64, DETECTED_KILOBYTES_MAX = 256 << 10, NO_COLUMN = -1 };
 
-/* In lower case, without separators, and in the order of preference. */
+/* The usual names of a label column: in lower case, without separators, and in the order of
+ * preference. */
 static const char *const label_headers[] = {
     "label", "labels",  "class",   "classname", "labelname",  "category",  "target",
     "breed", "species", "classid", "labelid",   "categoryid", "diagnosis", NULL};

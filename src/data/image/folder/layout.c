@@ -74,7 +74,7 @@ static int split_of(const search *s, const char *name)
     return s->eval_is_test && is_eval(name) ? TALLY_TEST : tally_split_of_name(name);
 }
 
-/* In train, dev and eval the last is the test set. */
+/* Among folders named train, dev and eval, the last is the test set. */
 static void settle_eval(search *s)
 {
     bool has[3] = {false};

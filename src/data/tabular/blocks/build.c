@@ -51,7 +51,7 @@ static tally_status count_categories(builder *b, const tally_real *row)
     return TALLY_OK;
 }
 
-/* For a row that lacks a value. */
+/* Whether a row that lacks a value is kept. */
 static bool keeps(const builder *b, const tally_real *row)
 {
     const tally_csv_reader *r = &b->reader.csv;

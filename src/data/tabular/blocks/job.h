@@ -21,7 +21,8 @@
 
 /* How the units read a column, beyond the schema's JSON. */
 typedef struct tally_column_plan {
-    /* That of the frame.  If it is infinite, the value is private, and each unit chooses its own. */
+    /* The column's base in the frame.  If it is infinite, the value is private, and each unit
+     * chooses its own. */
     double base;
     double words; /* as in tally_profile, like the next two lines */
     uint32_t values;

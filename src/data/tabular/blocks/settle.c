@@ -123,7 +123,8 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
     if (*c->why) c->kind = TALLY_IGNORED;
 }
 
-/* For fill=false.  Returns whether the plan has been revised, because the units must drop other rows. */
+/* Decides in which columns a row needs a value, for fill=false.  Returns whether the plan has
+ * been revised, because the units must drop other rows. */
 static bool require_columns(const tally_table_merger *m)
 {
     bool is_revised = false;

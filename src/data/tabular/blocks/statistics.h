@@ -10,7 +10,8 @@
 
 enum { TALLY_QUANTILES = 15 }; /* at (i + 1/2) / 15, which include 0.1, 0.5 and 0.9 */
 
-/* Of the values that are not missing.  The target is that of a regression, in the same rows. */
+/* The moments of the values that are not missing.  The target is that of a regression, in the
+ * same rows. */
 typedef struct tally_moments {
     double count, mean, min, max;
     double squares; /* of the deviations from the mean */
@@ -36,7 +37,7 @@ tally_status tally_row_statistics_open(tally_row_statistics *s, size_t width,
                                        bool has_target, tally_arena *memory);
 void tally_row_statistics_add(tally_row_statistics *s, const tally_real *row);
 
-/* Of one position.  base: that of the frame. */
+/* The moments of one position in a row.  base: that of the frame. */
 tally_moments tally_row_statistics_of(const tally_row_statistics *s, size_t place,
                                       const double *base);
 

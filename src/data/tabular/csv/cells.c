@@ -175,7 +175,8 @@ void tally_string_cut(const char *string, char *to, size_t most)
 
 /* ---- missing values ---- */
 
-/* As written by R, pandas, spreadsheets, SAS, databases and the UCI repository. */
+/* The markers of missing values, as written by R, pandas, spreadsheets, SAS, databases and the
+ * UCI repository. */
 static const char default_missing[] =
     "NA+N/A+n/a+#N/A+<NA>+NaN+nan+-nan+NULL+null+None+?+-+--+.+#NULL!+#DIV/0!+#VALUE!+"
     "#REF!+#NAME?+#NUM!+#N/A N/A+#NA+na+Nan+NAN+\\N";

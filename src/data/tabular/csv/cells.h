@@ -38,7 +38,7 @@ bool tally_cell_copy(const tally_cell *c, tally_strbuf *to);
 tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exact,
                                char string[TALLY_WORD_MOST], bool *transcoded);
 
-/* The same without a message; false if it fails. */
+/* string <- the trimmed text of a cell.  Returns false, without a message, if that fails. */
 bool tally_cell_text(const tally_cell *c, char string[TALLY_WORD_MOST]);
 
 /* key <- a form that is equal for strings that differ only in case, character width or
@@ -65,7 +65,7 @@ enum { TALLY_UNIT_MOST = 8 }; /* bytes */
 bool tally_cell_quantity(const tally_cell *c, char mark, double *value,
                          char unit[TALLY_UNIT_MOST]);
 
-/* The same, whatever the unit. */
+/* Parses a cell as a finite number, whatever the unit. */
 bool tally_cell_number(const tally_cell *c, char mark, double *value);
 
 /* Parses the text of another type that a numeric column takes: true and false are 1 and 0, and

@@ -8,7 +8,8 @@
 /* Why column k is no feature, whatever its later rows are; NULL if it may be one. */
 const char *tally_index_reason(const tally_dialect *f, size_t k);
 
-/* The same for column k of so many, by the profile of all its numbers.  name is NULL without a header. */
+/* Why column k of so many is no feature, by the profile of all its numbers.  name is NULL
+ * without a header. */
 const char *tally_identifier_reason(const char *name, size_t k, size_t columns,
                                     const tally_profile *p);
 

@@ -67,7 +67,8 @@ static bool read_short(const char *p, const char *end, char point, double *value
     return true;
 }
 
-/* The same for more digits, as long as the result is exact. */
+/* Parses a plain decimal with more digits than the fast path takes, as long as the result is
+ * exact. */
 static bool read_plain(const char *p, const char *end, char point, double *value)
 {
     bool negative = p < end && *p == '-';

@@ -71,7 +71,7 @@ bool tally_preview_is_full(const tally_preview *p);
 /* Whether a cell occurs again in its column. */
 bool tally_preview_recurs(const tally_preview *p, size_t record, size_t column);
 
-/* Of the records from `first` on. */
+/* The profile of a column, over the records from `first` on. */
 tally_profile tally_preview_profile(const tally_preview *p, size_t first, size_t column,
                                     const tally_notation *n);
 

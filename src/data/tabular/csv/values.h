@@ -23,7 +23,7 @@ typedef struct tally_csv_gaps {
     char category[TALLY_EXCERPT_MOST]; /* the first of them */
     size_t unconverted; /* times whose hour on the clock of training is uncertain */
 
-    /* In a training file. */
+    /* What the column has had in a training file. */
     size_t numbers;           /* among categories */
     tally_date_profile dates; /* among categories or numbers */
     size_t undated;           /* among dates; they also count as missing */
@@ -48,7 +48,7 @@ typedef struct tally_csv_values {
     size_t unknown;       /* cells with a category that training did not have */
     tally_csv_gaps *gaps; /* owned; by column of the schema, then of the label */
 
-    /* These serve typed_values.c. */
+    /* The following fields serve typed_values.c. */
     tally_strbuf cell;             /* one value as text */
     double marker_min, marker_max; /* of the numbers that mean missing */
     bool lists_dates;              /* a date means missing */

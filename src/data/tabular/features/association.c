@@ -100,12 +100,12 @@ static double target_of(const tally_targets *t, size_t k, size_t row)
     return t->fit ? y - t->fit[row * t->count + k] : y;
 }
 
-/* Of the deviations of a target from its mean. */
+/* Statistics of the deviations of a target from its mean. */
 typedef struct deviations {
     double squares, between, kurtosis;
 } deviations;
 
-/* Also sets their sum in each group. */
+/* Measures the deviations of target k, and sets their sum in each group. */
 static deviations sum_target(const tally_value_groups *g, const tally_targets *t,
                              size_t k)
 {

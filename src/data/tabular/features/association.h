@@ -26,7 +26,7 @@ typedef struct tally_value_groups {
     tally_value_group *pool; /* a workspace */
 } tally_value_groups;
 
-/* For columns of so many rows.  Returns TALLY_MEMORY. */
+/* Allocates the groups for columns of so many rows.  Returns TALLY_MEMORY. */
 tally_status tally_value_groups_open(tally_value_groups *g, size_t rows,
                                      tally_arena *memory);
 void tally_value_groups_find(tally_value_groups *g, const double *x);

@@ -50,7 +50,7 @@ static inline void tally_utc_offsets_merge(tally_utc_offsets *o, tally_utc_offse
     o->any = true;
 }
 
-/* Of the first values of a column. */
+/* Which date formats fit the first values of a column. */
 typedef struct tally_date_profile {
     uint64_t readable[TALLY_DATE_ORDERS];
     bool has_times;

@@ -29,7 +29,7 @@ static inline tally_real tally_column_scale(const tally_column *c, double value)
     return (tally_real)(c->asinh ? tally_math_asinh(z) : z);
 }
 
-/* Also a date.  NAN: it is missing. */
+/* Writes the features of a number or a date.  NAN: it is missing. */
 static inline void tally_encode_number(tally_feature_writer *w, const tally_column *c,
                                        double value)
 {

@@ -123,7 +123,7 @@ static const char *write_start(const tally_chat_format *f, const tally_tokens *t
                : "{{ bos_token }}";
 }
 
-/* As add_reasoning in render.c. */
+/* The Jinja equivalent of add_reasoning in render.c. */
 static const char reasoning[] =
     "{% if m['role'] == 'assistant' %}{% set thought = m['reasoning_content'] %}"
     "{% if thought is not string and '</think>' in text %}"

@@ -45,7 +45,7 @@ tally_status tally_chat_format_write_jinja(tally_chat_format *f, const tally_tok
 
 /* ---- render.c ---- */
 
-/* As tally_jinja_encode, in c->format. */
+/* Encodes a conversation as tally_jinja_encode does, in the built-in format c->format. */
 tally_status tally_chat_format_encode(tally_chat *c, tally_encoder *e,
                                       tally_conversation talk, bool is_prompt,
                                       tally_strbuf *tokens);

@@ -5,7 +5,8 @@
 
 #include "data/text/chat.h"
 
-/* As tally_chat_encode; is_prompt: with the start of the next answer, and nothing counted. */
+/* Encodes a conversation with its Jinja template, as tally_chat_encode does; is_prompt: with
+ * the start of the next answer, and nothing counted. */
 tally_status tally_jinja_encode(tally_chat *c, tally_encoder *e,
                                 tally_conversation talk, bool is_prompt,
                                 tally_strbuf *tokens);

@@ -26,7 +26,7 @@ tally_status tally_pattern_find_all(const tally_pattern *p, tally_pattern_worksp
                                     tally_passage text, tally_match_sink *take,
                                     void *context);
 
-/* Both accept NULL. */
+/* Both functions accept NULL. */
 void tally_pattern_close(tally_pattern *p);
 void tally_pattern_workspace_close(tally_pattern_workspace *w);
 

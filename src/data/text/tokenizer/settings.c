@@ -345,7 +345,8 @@ static tally_status add_listed(tally_tokens *t, json_t *settings)
     return TALLY_OK;
 }
 
-/* Such as pad_token.  One that the vocabulary lacks has no embedding, and stays plain text. */
+/* Adds the tokens that the settings name, such as pad_token.  One that the vocabulary lacks has
+ * no embedding, and stays plain text. */
 static tally_status add_named(tally_tokens *t, json_t *tokens)
 {
     const char *key;

@@ -24,7 +24,7 @@ typedef struct tally_added {
     bool starts[256], has_length[TALLY_ADDED_BYTES_MOST + 1];
 } tally_added;
 
-/* Of a pair of texts, between the tokens that surround one text. */
+/* How a pair of texts is joined, between the tokens that surround one text. */
 typedef struct tally_pair_template {
     size_t
         separators; /* copies of the end token between them; 0: it has another form */

@@ -14,7 +14,7 @@
 #define WORDS "(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\\r\\n\\p{L}\\p{N}]?\\p{L}+|"
 #define MARKS "| ?[^\\s\\p{L}\\p{N}]+[\\r\\n]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+"
 
-/* Of words that are split where their case changes. */
+/* Parts of the patterns for words that are split where their case changes. */
 #define BEFORE "[^\\r\\n\\p{L}\\p{N}]?"
 #define UPPER  "[\\p{Lu}\\p{Lt}\\p{Lm}\\p{Lo}\\p{M}]"
 #define LOWER  "[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]"

@@ -67,7 +67,7 @@ typedef struct pass {
     tally_packed_tile block;
 } pass;
 
-/* Of a thread, also when it runs the tasks of another's job. */
+/* The state of a thread, also when it runs the tasks of another's job. */
 typedef struct worker {
     buffers *buffers;
     tally_prefetcher next[2]; /* of a and b */

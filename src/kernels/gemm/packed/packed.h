@@ -31,11 +31,11 @@ bool tally_packed_int16_is_fast(void);
  * or an empty sum. */
 bool tally_packed_multiply(const tally_packed_kernel *kernel, const tally_gemm *g);
 
-/* The same as one of several parts of a parallel region, which steal rows from each other. */
+/* Computes g as one of several parts of a parallel region, which steal rows from each other. */
 bool tally_packed_multiply_part(const tally_packed_kernel *kernel, const tally_gemm *g,
                                 tally_deque *deques, size_t parts, size_t part);
 
-/* The same on so many threads, with the same bits. */
+/* Computes g on so many threads, with the same bits as on one. */
 bool tally_packed_cooperate(const tally_packed_kernel *kernel, const tally_gemm *g,
                             size_t threads);
 

@@ -28,9 +28,9 @@ typedef struct tally_backbone {
     /* Transformers. */
     size_t layers, width, heads, hidden;
     double epsilon;
-    /* Of texts. */
+    /* Text models. */
     size_t vocabulary, context, first_position, segments;
-    /* Of images. */
+    /* Image models. */
     size_t channels, patch, image_size;
     tally_preprocessing preprocessing;
     /* Residual networks. */

@@ -40,7 +40,7 @@ enum { TALLY_HEAD_AUTO, TALLY_HEAD_NEW, TALLY_HEAD_KEEP };
     "\n"                                                                                                                \
     "if backbone=frozen rejects adapter: an adapter changes the backbone\n"
 
-/* For the models' tables. */
+/* The callbacks in the tables of image_classifier and text_classifier. */
 tally_status tally_classifier_build(const tally_classifier *o, tally_model_task task,
                                     tally_net *net, size_t classes);
 tally_status tally_classifier_hold(void *options);

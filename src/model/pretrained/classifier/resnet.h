@@ -17,7 +17,7 @@ typedef struct tally_resnet_modules {
     const char *classifier;
 } tally_resnet_modules;
 
-/* For a folder that prescribes none. */
+/* The preprocessing for a folder that prescribes none. */
 extern const tally_preprocessing tally_imagenet_preprocessing;
 
 void tally_build_resnet(tally_builder *k, const tally_resnet_modules *n);

@@ -11,7 +11,7 @@ double tally_key_rate(tally_keys *r, const char *key, double absent);
 /* The blocks, by the keys and with the defaults of BERT. */
 void tally_read_encoder(tally_keys *r, tally_backbone *b, double dropout);
 
-/* The same, and its embeddings and the dropout of its head. */
+/* Reads the blocks by the keys of BERT, and also the embeddings and the dropout of the head. */
 void tally_read_text_encoder(tally_keys *r, tally_backbone *b, size_t vocabulary);
 
 /* num_channels or in_chans: 1 or 3. */
@@ -22,10 +22,11 @@ size_t tally_read_classes(tally_keys *r, const char *class_name);
 
 /* ---- preprocessing.c ---- */
 
-/* From a preprocessor_config.json.  *p has the defaults of the architecture. */
+/* Reads the preprocessing from a preprocessor_config.json.  *p has the defaults of the
+ * architecture. */
 void tally_read_image_processor(tally_keys *r, tally_preprocessing *p);
 
-/* From the object pretrained_cfg of timm. */
+/* Reads the preprocessing from the object pretrained_cfg of timm. */
 void tally_read_timm_preprocessing(tally_keys *r, tally_preprocessing *p);
 
 #endif

@@ -217,7 +217,8 @@ void rank_files_clear_recomputed(const tally_checkpoint *what)
 
 /* ---- the report ---- */
 
-/* For each outcome, a list such as "optimizer state (m, v), local weights". */
+/* What a resume did with private state: for each outcome, a list such as "optimizer state (m,
+ * v), local weights". */
 typedef struct rank_report {
     char list[KEPT + 1][200];
 } rank_report;

@@ -34,7 +34,7 @@ void state_pieces_close(state_pieces *p);
 /* The pieces whose names begin with prefix[0 .. length), as indices. */
 tally_span state_pieces_find(const state_pieces *p, const char *prefix, size_t length);
 
-/* Those that go into that file, as arrays, which borrow from p. */
+/* The pieces that go into that file, as arrays, which borrow from p. */
 tally_status state_pieces_arrays(const state_pieces *p, tally_slot_file file,
                                  tally_arrays *a);
 

@@ -195,8 +195,8 @@ static tally_status read_file(reader *r, tally_checkpoint_file kind)
     return status;
 }
 
-/* Of the files of one kind that this rank sees.  A reader of the weights alone checks
- * those that it uses or cannot make sense of. */
+/* Reads the files of one kind that this rank sees.  A reader of the weights alone checks those
+ * that it uses or cannot make sense of. */
 static tally_status read_files(reader *r, tally_checkpoint_file kind)
 {
     const tally_manifest *m = r->from.manifest;

@@ -17,7 +17,7 @@ typedef struct array_record {
     uint64_t bytes;
 } array_record;
 
-/* Of an array in its vector, in bytes. */
+/* The position of an array in its vector, in bytes. */
 typedef struct position {
     size_t offset, total;
     size_t read; /* of the vector, in the files so far */

@@ -85,7 +85,7 @@ static void consider_removal(alternatives *all, const tally_conflict *conflict,
 
 /* ---- their words ---- */
 
-/* As the user has typed it, where that is known. */
+/* Appends the flag of a setting as the user has typed it, where that is known. */
 static void append_flag(const setting *x, char *text, size_t *used)
 {
     const char *key = strchr(x->name, '.');

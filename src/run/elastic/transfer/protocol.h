@@ -14,7 +14,7 @@
 
 enum { TRANSFER_MAX_WINDOW = 32, TRANSFER_MAX_BLOCK_BYTES = 1 << 20 };
 
-/* The same at both ends, except for the peer. */
+/* The parameters of a transfer, which are the same at both ends, except for the peer. */
 typedef struct transfer_link {
     tally_comm *comm;
     const char *root; /* borrowed: the run folder */

@@ -58,7 +58,8 @@ typedef struct bench_row {
     json_t *record;                   /* owned; on rank 0, keys for the row's JSON */
 } bench_row;
 
-/* Before the row's first run: applies the flags.  c has the row's ranks.  Collective. */
+/* Applies the flags of a fair comparison, before the row's first run.  c has the row's ranks.
+ * Collective. */
 tally_status bench_row_prepare(bench_row *row, const bench_fairness *f,
                                const bench_recipe *r, tally_comm *c);
 void bench_row_close(bench_row *row);

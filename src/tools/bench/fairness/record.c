@@ -95,7 +95,7 @@ static int add_recipe(json_t *record, const tally_run *run)
                                   "options", tally_config_json(run->options), "seeds",
                                   "accuracy_by_seed", "loss_by_seed");
 
-    /* That is the communicator of the whole job, not of this run. */
+    /* The option `comm` is the communicator of the whole job, not of this run. */
     json_object_del(json_object_get(rest, "options"), "comm");
     return json_object_update(record, optimizer) || json_object_update(record, rest);
 }

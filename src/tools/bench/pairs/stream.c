@@ -105,7 +105,7 @@ static tally_status time_burst(endpoint *e, burst b)
     return TALLY_OK;
 }
 
-/* Of the fastest repeat of the last burst. */
+/* The transfer time of the fastest repeat of the last burst. */
 static double transfer_seconds(const endpoint *e)
 {
     return fmax(e->seconds[0] - e->round_trip, 0);

@@ -143,7 +143,7 @@ static void write_rows(bench_predictor *b)
     note_meaning(b);
 }
 
-/* With --failures: the goodput of the fastest exchange. */
+/* Writes the goodput of the fastest exchange, for --failures. */
 static void write_goodput(bench_predictor *b)
 {
     const bench_request *j = b->job;

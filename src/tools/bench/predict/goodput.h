@@ -30,7 +30,7 @@ tally_status bench_failures_read(const bench_failure_flags *words,
  * `stop` seconds. */
 double bench_goodput(double interval, double cost, double stop, double rate);
 
-/* The same with an interval of *steps steps; 0 is replaced by the optimum. */
+/* Goodput with an interval of *steps steps; 0 is replaced by the optimum. */
 double bench_goodput_steps(double step, double cost, double stop, double rate,
                            double *steps);
 

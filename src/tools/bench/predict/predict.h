@@ -24,7 +24,7 @@ typedef struct bench_request {
     tally_run request; /* as tally train would prepare it */
 } bench_request;
 
-/* On one rank. */
+/* The state of `bench predict` on one rank. */
 typedef struct bench_predictor {
     const bench_request *job;
     tally_comm *comm;

@@ -5,7 +5,7 @@
 
 #include "tools/bench/account.h"
 
-/* As rank 0 sees it. */
+/* The measurements of one run, as rank 0 sees them. */
 typedef struct scaling_run {
     int ranks;
     double seconds; /* from opening the run to its last evaluation */

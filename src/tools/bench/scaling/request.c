@@ -89,7 +89,7 @@ static bool is_simulated(const tally_run *run)
     return tally_spec_provides(&tally_comm_family, comm_of(run), "simulated_ranks");
 }
 
-/* As --comm.KEY, or within --comm. */
+/* Whether a key of the communicator is given: as --comm.KEY, or within --comm. */
 static bool gives_key(const tally_run *run, const char *key)
 {
     char name[32];

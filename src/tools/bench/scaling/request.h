@@ -20,7 +20,7 @@ typedef struct scaling_request {
     char comm[TALLY_SPEC_MOST];    /* of the simulator */
 } scaling_request;
 
-/* For the fields of a bench_topic. */
+/* The callbacks for the fields of a bench_topic. */
 bool scaling_takes(const char *option);
 tally_status scaling_request_read(void *request, const tally_run *given);
 

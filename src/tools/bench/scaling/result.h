@@ -6,7 +6,7 @@
 #include "tools/bench/html/html.h"
 #include "tools/bench/scaling/measurement.h"
 
-/* In the order of scaling_divide, and then a NULL key. */
+/* The parts of the time, in the order of scaling_divide, and then a NULL key. */
 extern const html_field scaling_parts[SCALING_PARTS + 1];
 
 /* Adds the figures of these runs, which it sorts, to a row.  Returns TALLY_MEMORY. */

@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* Of the whole model, with or without a pipeline. */
+/* The number of parameters of the whole model, with or without a pipeline. */
 size_t cli_stages_parameters(const tally_run *run);
 
 /* These print nothing without a pipeline. */

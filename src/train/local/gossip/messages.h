@@ -28,7 +28,7 @@ typedef struct gossip_messages {
     tally_request *requests; /* two a rank */
 } gossip_messages;
 
-/* Its arrays come from `a`.  Local. */
+/* Opens the messages of a gossip step, with arrays from `a`.  Local. */
 tally_status gossip_messages_open(gossip_messages *p, tally_arena *a, tally_comm *comm,
                                   const gossip_graph *graph, gossip_weigher weigh,
                                   size_t most);

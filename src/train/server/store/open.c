@@ -15,7 +15,7 @@ bool tally_store_shares_inbox(const tally_consistency_ops *c, const char *codec)
     return tally_coding_wanted(codec) && !c->need && !c->local;
 }
 
-/* Those of a worker on this node are in memory that it sees too. */
+/* The vectors of a worker on this node are in memory that it sees too. */
 static void open_vectors(tally_store *s, tally_client *p)
 {
     tally_real *gradient = tally_near_gradient(s->near, p->rank);

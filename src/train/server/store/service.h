@@ -31,7 +31,8 @@ tally_status tally_store_take(tally_store *s, size_t which, const tally_note *wh
 tally_status tally_store_tick(tally_store *s, bool steps);
 tally_status tally_store_poll(tally_store *s);
 
-/* The same without an entry in the trace, which the progress thread must not write. */
+/* Serves the requests that have arrived, without an entry in the trace, which the progress
+ * thread must not write. */
 tally_status tally_store_drain(tally_store *s);
 
 /* For a simulated rank that computes for *seconds: handles the first message that arrives in that

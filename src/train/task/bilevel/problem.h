@@ -23,7 +23,7 @@ typedef struct bilevel_problem {
     double damping;  /* cg: added to the Hessian */
     size_t products; /* with a Hessian, at most */
     double tolerance;
-    /* Of the step. */
+    /* The samples and variables of the step. */
     tally_samples train, validation;
     const tally_real *w, *u;
     /* As long as w each; path: products + 1 of them for unroll, 4 for others. */
@@ -41,7 +41,8 @@ tally_status bilevel_gradient(bilevel_problem *p, const tally_real *w,
                               const tally_real *u, tally_samples s, tally_real *g,
                               tally_score *score);
 
-/* The same at p->u, but in the precision of the run.  Local. */
+/* g <- the training gradient of these samples at p->u, but in the precision of the run.
+ * Local. */
 tally_status bilevel_training_gradient(bilevel_problem *p, const tally_real *w,
                                        tally_samples s, tally_real *g,
                                        tally_score *score);

@@ -117,7 +117,7 @@ static tally_status value(tally_objective *f, const tally_real *w, tally_samples
     return TALLY_OK;
 }
 
-/* Of maml, the dearest: a product with the Hessian counts as two gradients. */
+/* The cost of a meta-gradient.  In MAML, a product with the Hessian counts as two gradients. */
 static tally_cost cost(const tally_objective *f, tally_samples s)
 {
     const meta_objective *m = f->inner;

@@ -18,7 +18,8 @@
 
 enum { MOVES = 10000 };
 
-/* Those of the tasks with a share: the one of the greatest, of all: of the least <d, g>. */
+/* Two tasks: `best` has the greatest <d, g> among those with a share, and `worst` the least of
+ * all. */
 typedef struct pair {
     size_t best, worst;
 } pair;

@@ -34,8 +34,8 @@ typedef struct multitask_objective {
 tally_status multitask_compare(multitask_objective *m, tally_samples s,
                                tally_span over);
 
-/* For the metrics of this step, after comparing the whole trunk.  scale: the loss scale of
- * mixed precision. */
+/* Records the tasks' losses and conflict for the metrics of this step, after comparing the
+ * whole trunk.  scale: the loss scale of mixed precision. */
 tally_status multitask_record(multitask_objective *m, tally_samples s,
                               const tally_real *loss, double scale);
 

@@ -18,7 +18,8 @@
 
 #include <string.h>
 
-/* Of more values than this, products of two are left out, and what changes with time. */
+/* With more observed values than this, the features leave out products of two, and what changes
+ * with time. */
 enum { FEW = 4 };
 
 static size_t count_features(const policy *p, const policy_net *net)

@@ -39,11 +39,11 @@ typedef struct fisher_kernel {
     tally_real *x;                  /* samples × rank */
 } fisher_kernel;
 
-/* Of one player.  Its arrays are in the policy's arena, except theta. */
+/* The Gaussian process of one player.  Its arrays are in the policy's arena, except theta. */
 typedef struct policy_process {
     state_kernel state;
     fisher_kernel fisher;
-    /* In the run's state: the hyperparameters, Adam's two moments, and its step. */
+    /* theta is in the run's state: the hyperparameters, Adam's two moments, and its step. */
     tally_real *theta;
     tally_real *slope;     /* the gradient of log_likelihood by theta */
     double *sums;          /* workspace of the same length */

@@ -265,7 +265,7 @@ static tally_status sum_up(policy *p, bool *stop)
     return TALLY_OK;
 }
 
-/* Of player 1.  The most certain direction comes first. */
+/* Logs the Gaussian process of player 1.  The most certain direction comes first. */
 static tally_status log_process(tally_run *run, const policy *p)
 {
     const policy_process *gp = p->process;

@@ -80,7 +80,7 @@ struct policy {
     policy_rollout rollout;
     double all_rows, all_episodes; /* of all ranks */
 
-    /* Of the last step, all ranks'. */
+    /* The results of the last step, over all ranks. */
     double earnings[TALLY_PLAYERS_MOST]; /* mean over episodes, without discount */
     double divergence; /* from the policies that played to those now */
 

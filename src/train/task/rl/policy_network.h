@@ -40,9 +40,9 @@ void policy_net_close(policy_net *n);
 tally_status policy_net_init(const policy_net *n, uint64_t seed, double deviation,
                              tally_real *w);
 
-/* For `rows` time steps, with J the Jacobian of z by w.  values: z <- the outputs,
- * rows × outputs, for the observations, rows × sees.  push: dz <- J v.  pull: g <- g
- * + J^T dz, in this network's tensors only. */
+/* These functions take `rows` time steps, with J the Jacobian of z by w.  values: z <- the
+ * outputs, rows × outputs, for the observations, rows × sees.  push: dz <- J v.  pull: g <- g +
+ * J^T dz, in this network's tensors only. */
 tally_status policy_net_values(policy_net *n, const tally_real *w,
                                const tally_real *observation, size_t rows,
                                tally_real *z);

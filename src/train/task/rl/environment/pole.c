@@ -49,7 +49,7 @@ static void begin(const tally_environment *e, tally_chance *chance, double *stat
         state[i] = 0.1 * tally_chance_uniform(chance) - 0.05;
 }
 
-/* In units in which all of them are about 1. */
+/* Writes the observations, in units in which all of them are about 1. */
 static void see(const tally_environment *e, const double *state, size_t player,
                 tally_real *observation)
 {
