@@ -351,7 +351,8 @@ const tally_source_ops tally_source_tokenized = {
     .about =
         {.name = "tokenized",
                 .brief =
-             "token IDs for language modeling, in the .bin files of nanoGPT or llm.c", .paper = "",
+             "token IDs for language modeling, in the .bin files of nanoGPT or llm.c", //
+         .paper = "",
                 .options = options,
                 .options_size = sizeof(tokenized),
                 .brings = TALLY_HOLDS_OUT "model=transformer\n"

@@ -66,7 +66,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 const tally_model_ops tally_model_cnn = {
     .about = {.name = "cnn",
               .brief = "convolutional network: convolution and max pooling stages, "
-                       "then dense layers", .paper = "LeCun et al. 1998",
+                       "then dense layers", //
+              .paper = "LeCun et al. 1998",
               .options = options,
               .options_size = sizeof(cnn),
               .brings = "momentum.rate=0.01 nesterov.rate=0.01\n"

@@ -20,7 +20,8 @@ static tally_status build(const void *chosen, tally_net *net, size_t features,
 const tally_model_ops tally_model_image_classifier = {
     .about = {.name = "image_classifier",
               .brief =
-                  "published ResNet or Vision Transformer, with a head for the data", .paper = "arXiv:1512.03385",
+                  "published ResNet or Vision Transformer, with a head for the data", //
+              .paper = "arXiv:1512.03385",
               .options = options,
               .options_size = sizeof(tally_classifier),
               .brings = TALLY_CLASSIFIER_DECLARATION("5e-5") "provides convolutions"},

@@ -71,7 +71,8 @@ const tally_model_ops tally_model_localmixer = {
     .about = {.name = "localmixer",
               .brief =
                   "LocalMixer: an MLP-Mixer with a classifier after each block, for "
-                  "local losses", .paper = "arXiv:2210.03310",
+                  "local losses", //
+              .paper = "arXiv:2210.03310",
               .options = options,
               .options_size = sizeof(localmixer),
               .brings = declaration},

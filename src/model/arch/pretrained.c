@@ -89,7 +89,8 @@ static const char declaration[] =
 const tally_model_ops tally_model_pretrained = {
     .about = {.name = "pretrained",
               .brief = "published language model from a Hugging Face folder, such as "
-                       "Llama, Qwen, Gemma or Phi", .paper = "arXiv:2302.13971",
+                       "Llama, Qwen, Gemma or Phi", //
+              .paper = "arXiv:2302.13971",
               .options = options,
               .options_size = sizeof(pretrained),
               .brings = declaration},

@@ -28,7 +28,8 @@ const tally_model_ops tally_model_text_classifier = {
     .about =
         {.name = "text_classifier",
                 .brief =
-             "published BERT, MiniLM, DistilBERT or RoBERTa, with a head for the data", .paper = "arXiv:1810.04805",
+             "published BERT, MiniLM, DistilBERT or RoBERTa, with a head for the data", //
+         .paper = "arXiv:1810.04805",
                 .options = options,
                 .options_size = sizeof(tally_classifier),
                 .brings =

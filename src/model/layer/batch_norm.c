@@ -80,7 +80,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_batch_norm = {
     .about = {.name = "batch_norm",
               .brief = "batch normalization: normalizes each channel, then scales "
-                       "and shifts it", .paper = "arXiv:1502.03167",
+                       "and shifts it", //
+              .paper = "arXiv:1502.03167",
               .options = options,
               .options_size = sizeof(batch_norm),
               .brings = BATCH_STATISTICS_DECLARATION},

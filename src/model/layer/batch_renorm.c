@@ -114,7 +114,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_batch_renorm = {
     .about = {.name = "batch_renorm",
               .brief = "batch renormalization: batch norm corrected towards the "
-                       "running statistics", .paper = "arXiv:1702.03275",
+                       "running statistics", //
+              .paper = "arXiv:1702.03275",
               .options = options,
               .options_size = sizeof(batch_renorm),
               .brings = BATCH_STATISTICS_DECLARATION},

@@ -43,7 +43,8 @@ const tally_layer_ops tally_layer_class_token = {
     .about =
         {.name = "class_token",
                 .brief =
-             "puts a learned token before the patches, and adds a position embedding", .paper = "arXiv:2010.11929"},
+             "puts a learned token before the patches, and adds a position embedding", //
+         .paper = "arXiv:2010.11929"},
     .shape = shape,
     .init = init,
     .define = define,

@@ -52,7 +52,8 @@ const tally_layer_ops tally_layer_embedding_bag = {
     .about =
         {.name = "embedding_bag",
                 .brief =
-             "fully connected layer for sparse input: a weighted sum of embeddings", .paper = "arXiv:1607.01759",
+             "fully connected layer for sparse input: a weighted sum of embeddings", //
+         .paper = "arXiv:1607.01759",
                 .options = options,
                 .options_size = sizeof(tally_embedding_bag)},
     .shape = shape,

@@ -51,7 +51,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_group_norm = {
     .about = {.name = "group_norm",
               .brief = "group normalization: normalizes each group of channels of "
-                       "a sample", .paper = "arXiv:1803.08494",
+                       "a sample", //
+              .paper = "arXiv:1803.08494",
               .options = options,
               .options_size = sizeof(group_norm)},
     .shape = shape,

@@ -32,7 +32,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_layer_norm = {
     .about = {.name = "layer_norm",
               .brief = "layer normalization: normalizes the last axis, then scales "
-                       "and shifts it", .paper = "arXiv:1607.06450",
+                       "and shifts it", //
+              .paper = "arXiv:1607.06450",
               .options = options,
               .options_size = sizeof(layer_norm)},
     .shape = tally_norm_shape,

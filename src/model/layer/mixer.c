@@ -135,7 +135,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_mixer = {
     .about = {.name = "mixer",
               .brief = "LocalMixer's normalized linear layer over patches, channels or "
-                       "groups of channels", .paper = "arXiv:2210.03310",
+                       "groups of channels", //
+              .paper = "arXiv:2210.03310",
               .options = options,
               .options_size = sizeof(mixer)},
     .shape = shape,

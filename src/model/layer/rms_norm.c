@@ -51,7 +51,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_rms_norm = {
     .about = {.name = "rms_norm",
               .brief = "RMSNorm: divides the last axis by its root mean square, then "
-                       "scales it", .paper = "arXiv:1910.07467",
+                       "scales it", //
+              .paper = "arXiv:1910.07467",
               .options = options,
               .options_size = sizeof(rms_norm),
               .brings = "provides replaceable"},

@@ -37,7 +37,8 @@ static tally_node *define(const tally_layer *l, tally_graph *g, tally_node *cons
 const tally_layer_ops tally_layer_stochastic_depth = {
     .about = {.name = "stochastic_depth",
               .brief = "stochastic depth: drops a residual branch at random during "
-                       "training", .paper = "arXiv:1603.09382",
+                       "training", //
+              .paper = "arXiv:1603.09382",
               .options = options,
               .options_size = sizeof(stochastic_depth),
               .brings = "provides training_noise"},

@@ -115,7 +115,8 @@ const tally_estimator_ops tally_estimator_directional = {
     .about = {.name = "directional",
               .brief =
                   "directional gradient descent: the exact gradient along learned or "
-                  "fixed directions", .paper = "Silver et al. 2022",
+                  "fixed directions", //
+              .paper = "Silver et al. 2022",
               .options = options,
               .options_size = sizeof(directional),
               .slots = slots,

@@ -63,7 +63,8 @@ static tally_status gradient(tally_estimator *e, const tally_real *at, tally_sam
 const tally_estimator_ops tally_estimator_sarah = {
     .about = {.name = "sarah",
               .brief = "SARAH: a full gradient, updated recursively with mini-batch "
-                       "differences", .paper = "arXiv:1703.00102",
+                       "differences", //
+              .paper = "arXiv:1703.00102",
               .options = options,
               .options_size = sizeof(sarah),
               .slots = slots,

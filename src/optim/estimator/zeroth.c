@@ -115,7 +115,8 @@ static const char declaration[] =
 const tally_estimator_ops tally_estimator_zeroth = {
     .about = {.name = "zeroth",
               .brief = "zeroth-order: finite differences of the loss along random "
-                       "directions", .paper = "Nesterov and Spokoiny 2017",
+                       "directions", //
+              .paper = "Nesterov and Spokoiny 2017",
               .options = options,
               .options_size = sizeof(zeroth),
               .brings = declaration},

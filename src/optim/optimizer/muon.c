@@ -349,7 +349,8 @@ const tally_rule_ops tally_rule_muon = {
     .about =
         {.name = "muon",
                 .brief =
-             "Muon: orthogonalized momentum for hidden matrices, AdamW for the rest", .paper = "arXiv:2502.16982",
+             "Muon: orthogonalized momentum for hidden matrices, AdamW for the rest", //
+         .paper = "arXiv:2502.16982",
                 .options = options,
                 .options_size = sizeof(muon),
                 .slots = slots,

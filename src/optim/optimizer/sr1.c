@@ -70,7 +70,8 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 const tally_rule_ops tally_rule_sr1 = {
     .about = {.name = "sr1",
               .brief = "SR1: dense quasi-Newton that allows negative curvature, for "
-                       "small models", .paper = "Conn, Gould and Toint 1991",
+                       "small models", //
+              .paper = "Conn, Gould and Toint 1991",
               .options = options,
               .options_size = sizeof(tally_quasi_newton),
               .slots = tally_dense_slots,

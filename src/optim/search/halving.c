@@ -63,7 +63,8 @@ static bool goes_on(tally_search *s, size_t i, uint64_t epoch, double loss)
 const tally_search_ops tally_search_halving = {
     .about = {.name = "halving",
               .brief =
-                  "successive halving: random trials, the worst of which stop early", .paper = "Li et al. 2020, arXiv:1810.05934",
+                  "successive halving: random trials, the worst of which stop early", //
+              .paper = "Li et al. 2020, arXiv:1810.05934",
               .options = options,
               .options_size = sizeof(halving)},
     .propose = tally_search_draw,

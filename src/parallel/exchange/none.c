@@ -50,7 +50,8 @@ tally_status exchange_cost_none(const void *chosen, const exchange_job *job,
 const tally_exchange_ops tally_exchange_none = {
     .about = {.name = "none",
               .brief =
-                  "no gradient exchange: for estimators that exchange a few scalars", .paper = ""},
+                  "no gradient exchange: for estimators that exchange a few scalars", //
+              .paper = ""},
     .bytes = "0; the estimator's scalars are not counted",
     .form = TALLY_NUMBERS,
     .open = open,

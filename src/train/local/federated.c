@@ -497,7 +497,8 @@ static const char declaration[] = "rule=sgd\n"
 const tally_mix_ops tally_mix_federated = {
     .about = {.name = "federated",
               .brief = "federated learning: in each round, some clients train on their "
-                       "own data", .paper = "McMahan et al. 2016, arXiv:1602.05629",
+                       "own data", //
+              .paper = "McMahan et al. 2016, arXiv:1602.05629",
               .options = options,
               .options_size = sizeof(federated),
               .slots = slots,

@@ -246,7 +246,8 @@ static const char declaration[] =
 const tally_mix_ops tally_mix_gossip = {
     .about = {.name = "gossip",
               .brief = "decentralized SGD: each step ends with an average over a few "
-                       "neighbors", .paper = "Lian et al. 2017, arXiv:1705.09056",
+                       "neighbors", //
+              .paper = "Lian et al. 2017, arXiv:1705.09056",
               .options = options,
               .options_size = sizeof(gossip),
               .slots = slots,

@@ -312,7 +312,8 @@ const tally_mix_ops tally_mix_outer = {
     .about = {.name = "outer",
               .brief =
                   "local SGD: local steps, then a step of the --outer optimizer on "
-                  "their average", .paper = "Stich 2018, arXiv:1805.09767",
+                  "their average", //
+              .paper = "Stich 2018, arXiv:1805.09767",
               .options = options,
               .options_size = sizeof(outer),
               .slots = slots,

@@ -406,7 +406,8 @@ const tally_mix_ops tally_mix_streaming = {
     .about = {.name = "streaming",
               .brief =
                   "Streaming DiLoCo: local SGD that sends fragments of the weights "
-                  "in turn, while it computes", .paper = "Douillard et al. 2025, arXiv:2501.18512",
+                  "in turn, while it computes", //
+              .paper = "Douillard et al. 2025, arXiv:2501.18512",
               .options = options,
               .options_size = sizeof(streaming),
               .slots = slots,

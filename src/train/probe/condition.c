@@ -111,7 +111,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 const tally_probe_ops tally_probe_condition = {
     .about = {.name = "condition",
               .brief = "condition number of the Hessian, without and with Adam's "
-                       "preconditioner", .paper = "",
+                       "preconditioner", //
+              .paper = "",
               .options = options,
               .options_size = sizeof(condition)},
     .measure = measure,

@@ -129,7 +129,8 @@ static tally_status measure(const void *options_, tally_surface *s,
 const tally_probe_ops tally_probe_icr = {
     .about = {.name = "icr",
               .brief = "implicit competitive regularization: how much a GAN's "
-                       "discriminator improves when trained alone", .paper = "Schaefer et al. 2019, arXiv:1910.05852",
+                       "discriminator improves when trained alone", //
+              .paper = "Schaefer et al. 2019, arXiv:1910.05852",
               .options = options,
               .options_size = sizeof(icr),
               .brings = "provides game_probe compares_samples\n"

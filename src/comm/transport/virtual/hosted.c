@@ -404,7 +404,8 @@ static tally_status launch(const void *options, tally_body body, void *context)
 const tally_comm_ops tally_comm_hosted = {
     .about = {.name = "hosted",
               .brief = "virtual ranks, several per process: the same bits on any "
-                       "process count", .paper = "",
+                       "process count", //
+              .paper = "",
               .options = options_table,
               .options_size = sizeof(tally_hosted_options),
               .brings = "provides virtual_ranks"},

@@ -316,7 +316,8 @@ const tally_consistency_ops tally_consistency_buffered = {
     .about =
         {.name = "buffered",
                 .brief =
-             "BASGD: asynchronous SGD with a robust aggregate of buffered gradients", .paper = "Yang and Li 2021, arXiv:2003.00937",
+             "BASGD: asynchronous SGD with a robust aggregate of buffered gradients", //
+         .paper = "Yang and Li 2021, arXiv:2003.00937",
                 .options = options,
                 .options_size = sizeof(buffered),
                 .brings = declaration},

@@ -30,7 +30,8 @@ const tally_adversary_ops tally_adversary_fgsm = {
     .about = {.name = "fgsm",
               .brief =
                   "fast gradient sign method: one step along the sign of the input "
-                  "gradient", .paper = "Goodfellow et al. 2014, arXiv:1412.6572",
+                  "gradient", //
+              .paper = "Goodfellow et al. 2014, arXiv:1412.6572",
               .options = options,
               .options_size = sizeof(fgsm)},
     .move = move,

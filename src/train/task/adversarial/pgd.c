@@ -59,7 +59,8 @@ const tally_adversary_ops tally_adversary_pgd = {
     .about = {.name = "pgd",
               .brief =
                   "projected gradient descent: several small steps along the sign of "
-                  "the input gradient", .paper = "Madry et al. 2017, arXiv:1706.06083",
+                  "the input gradient", //
+              .paper = "Madry et al. 2017, arXiv:1706.06083",
               .options = options,
               .options_size = sizeof(pgd)},
     .move = move,

@@ -282,7 +282,8 @@ static tally_status log_step(tally_objective *f, const tally_real *w, metric_wri
 const training_task_ops tally_task_bilevel = {
     .about = {.name = "bilevel",
               .brief =
-                  "bilevel optimization: learns class weights on the validation set", .paper = "arXiv:1602.02355",
+                  "bilevel optimization: learns class weights on the validation set", //
+              .paper = "arXiv:1602.02355",
               .options = options,
               .options_size = sizeof(bilevel),
               .brings =

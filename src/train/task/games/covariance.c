@@ -100,7 +100,8 @@ static double distance(const tally_game *game, const tally_real *v)
 const tally_game_ops tally_game_covariance = {
     .about = {.name = "covariance",
               .brief = "a linear generator learns a covariance matrix against a "
-                       "discriminator", .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
+                       "discriminator", //
+              .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
               .options = options,
               .options_size = sizeof(covariance),
               .brings = "rate=0.2"},

@@ -154,7 +154,8 @@ static void define(const tally_game *game, tally_graph *g, tally_node *const *w,
 const tally_game_ops tally_game_gan = {
     .about = {.name = "gan",
               .brief = "generative adversarial network: a generator against a "
-                       "discriminator", .paper = "Goodfellow et al. 2014, arXiv:1406.2661",
+                       "discriminator", //
+              .paper = "Goodfellow et al. 2014, arXiv:1406.2661",
               .options = options,
               .options_size = sizeof(gan),
               .brings = "rate=0.001"},

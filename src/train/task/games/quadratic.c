@@ -116,7 +116,8 @@ static double distance(const tally_game *game, const tally_real *w)
 const tally_game_ops tally_game_quadratic = {
     .about = {.name = "quadratic",
               .brief = "quadratic game: convex losses, coupled linearly to the other "
-                       "players", .paper = "",
+                       "players", //
+              .paper = "",
               .options = options,
               .options_size = sizeof(quadratic),
               .brings = "rate=0.5"},

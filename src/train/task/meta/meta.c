@@ -229,7 +229,8 @@ const training_task_ops tally_task_meta = {
     .about =
         {.name = "meta",
                 .brief =
-             "meta-learning: initial weights that adapt to a new task from few samples", .paper = "arXiv:1703.03400",
+             "meta-learning: initial weights that adapt to a new task from few samples", //
+         .paper = "arXiv:1703.03400",
                 .options = options,
                 .options_size = sizeof(meta),
                 .brings = TASK_WITH_OWN_OBJECTIVE "provides episodes\n"

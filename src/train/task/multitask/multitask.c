@@ -345,7 +345,8 @@ static tally_status log_step(tally_objective *f, const tally_real *w, metric_wri
 const training_task_ops tally_task_multitask = {
     .about = {.name = "multitask",
               .brief =
-                  "multi-task learning: one output head per task on a shared trunk", .paper = "arXiv:2001.06782",
+                  "multi-task learning: one output head per task on a shared trunk", //
+              .paper = "arXiv:2001.06782",
               .options = options,
               .options_size = sizeof(multitask),
               .brings = TASK_WITH_OWN_OBJECTIVE "if combine=gradnorm uses alpha rate\n"

@@ -275,7 +275,8 @@ const tally_trainer_ops tally_trainer_game = {
     .about = {.name = "game",
               .brief =
                   "differentiable games such as GANs: each player minimizes its own "
-                  "loss", .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
+                  "loss", //
+              .paper = "Schaefer, Anandkumar 2019, arXiv:1905.12103",
               .options = options,
               .options_size = sizeof(game_options),
               .brings = declaration},

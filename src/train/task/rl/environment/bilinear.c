@@ -19,7 +19,8 @@ static bool act(const tally_environment *e, tally_chance *chance, const double *
 const tally_environment_ops tally_environment_bilinear = {
     .about = {.name = "bilinear",
               .brief = "bilinear zero-sum game: the reward is the product of two "
-                       "continuous actions", .paper = "Prajapat et al. 2020, arXiv:2006.10611",
+                       "continuous actions", //
+              .paper = "Prajapat et al. 2020, arXiv:2006.10611",
               .brings = "trainer.rate=0.5 trainer.episodes=2000"},
     .players = 2,
     .numbers = 1,

@@ -47,7 +47,8 @@ const tally_environment_ops tally_environment_linear_quadratic = {
     .about = {.name = "linear_quadratic",
               .brief =
                   "zero-sum linear-quadratic game: one player pushes the state from "
-                  "0, the other back", .paper = "Prajapat et al. 2020, arXiv:2006.10611",
+                  "0, the other back", //
+              .paper = "Prajapat et al. 2020, arXiv:2006.10611",
               .brings = "trainer.hidden=none trainer.rate=0.2 trainer.episodes=1000"},
     .players = 2,
     .sees = 1,

@@ -79,7 +79,8 @@ const tally_environment_ops tally_environment_tiger = {
     .about = {.name = "tiger",
               .brief =
                   "the tiger POMDP: noisy growls reveal which of two doors hides the "
-                  "tiger", .paper = "Kaelbling, Littman and Cassandra 1998",
+                  "tiger", //
+              .paper = "Kaelbling, Littman and Cassandra 1998",
               .options = options,
               .options_size = sizeof(tiger),
               .brings = "trainer.hidden=16 trainer.rate=0.01 trainer.episodes=500"},
