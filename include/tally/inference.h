@@ -179,13 +179,13 @@ typedef struct tally_chat_message {
 /* tally_generation with more settings; each is off when it is zero. */
 typedef struct tally_completion {
     tally_generation generation;
-    double
-        top_p; /* sample from the most probable tokens that have this probability in sum */
+    /* top_p: sample from the most probable tokens that have this probability in sum. */
+    double top_p;
     /* A conversation, in the place of the prompt: the model writes its next answer. */
     const tally_chat_message *messages;
     size_t message_count;
-    const char
-        *chat_format; /* such as "chatml"; NULL: the run's, or the model's template */
+    /* chat_format: such as "chatml"; NULL: the run's, or the model's template. */
+    const char *chat_format;
 } tally_completion;
 
 /* tally_inference_generate with those settings.  Also returns TALLY_UNSUPPORTED for a chat

@@ -232,8 +232,8 @@ static tally_status print_bytes(printer *p, const char *text, size_t n)
 
 typedef struct output {
     printer printer;
-    const char
-        *prompt; /* printed before the first token, when it is known to be valid */
+    /* prompt: printed before the first token, when it is known to be valid. */
+    const char *prompt;
     uint64_t tokens;
     tally_status status;
 } output;

@@ -27,9 +27,9 @@ typedef enum tally_tier {
 typedef struct tally_network {
     int ranks, nodes, sites;
     tally_link_cost link[TALLY_TIERS];
-    bool
-        own_links; /* each rank has a link of its own; else those of a node share one */
-    bool known;    /* measured, given or simulated; else the links are a guess */
+    /* own_links: each rank has a link of its own; else those of a node share one. */
+    bool own_links;
+    bool known; /* measured, given or simulated; else the links are a guess */
     /* The longest message that needs no handshake with its receiver; 0: any. */
     size_t eager_bytes;
     /* The default all-reduce adds as in release 0.5, for a run that was started so. */

@@ -36,8 +36,8 @@ typedef struct tally_batch {
     size_t examples;            /* with one label each */
 
     const tally_sparse_batch *sparse; /* in the place of x, from a sparse loader */
-    const uint64_t
-        *example; /* of each row of sequences: its place in tally_stored_splits */
+    /* example: for each row of sequences, its place in tally_stored_splits. */
+    const uint64_t *example;
 } tally_batch;
 
 typedef struct tally_loader {

@@ -12,8 +12,8 @@ typedef struct tally_packing {
     size_t rows;    /* input tokens of this rank */
     size_t counted; /* counted tokens of this rank */
     double weight;  /* of a counted token in the loss */
-    const size_t
-        *start; /* borrowed: the first row of each example; NULL: ask the source */
+    /* start: borrowed: the first row of each example; NULL: ask the source. */
+    const size_t *start;
     size_t next_part,
         next_example; /* where the last call of tally_packing_part ended */
 } tally_packing;

@@ -31,8 +31,8 @@ typedef struct tally_column {
     double from, by;    /* a number x is scaled to (x - from) / by */
     double empty;       /* replaces a missing value, before scaling */
     tally_labels words; /* owned; the categories */
-    size_t
-        buckets; /* further features, which categories share: features/categories.h */
+    /* buckets: further features, which categories share: features/categories.h. */
+    size_t buckets;
     tally_date_column date;
 } tally_column;
 
@@ -60,8 +60,8 @@ typedef struct tally_schema {
     bool exact;     /* cells are literal: no trimming, no NA */
     bool fills;     /* impute missing values; otherwise drop their rows */
     size_t label;   /* index of the label column, which is TALLY_IGNORED in `column` */
-    tally_column
-        target; /* the label; if TALLY_CATEGORY, its categories are the classes */
+    /* target: the label; if TALLY_CATEGORY, its categories are the classes. */
+    tally_column target;
 } tally_schema;
 
 /* One column as JSON; NULL if a category is not UTF-8.  c is closed also after a failure. */

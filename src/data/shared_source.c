@@ -11,8 +11,8 @@
 #include <string.h>
 
 struct tally_shared_source {
-    tally_source_ops
-        ops; /* the users' ops; first, so that s->ops leads to this struct */
+    /* ops: the users' ops; first, so that s->ops leads to this struct. */
+    tally_source_ops ops;
     tally_shared_source *self;
     tally_source source;
     size_t users;

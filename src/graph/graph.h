@@ -31,8 +31,8 @@ struct tally_graph {
     size_t index_size;
     tally_target *targets;
     size_t target_count;
-    unsigned
-        overwritten; /* bit i: output slot i is overwritten even if the pass adds */
+    /* overwritten: bit i: output slot i is overwritten even if the pass adds. */
+    unsigned overwritten;
     /* Of a pass in two parts (plan.h): the outputs of the first part, and how many passes
      * may be between their parts at a time.  0: one part. */
     size_t first_part, in_flight;

@@ -90,8 +90,8 @@ void tally_graph_plan_use_huge_pages(const tally_graph_plan *plan);
 typedef struct plan_bytes {
     size_t total;
     size_t workspace; /* the part that tally_graph_plan_trim gives back */
-    size_t
-        accumulation; /* the part that only a pass that adds to its outputs touches */
+    /* accumulation: the part that only a pass that adds to its outputs touches. */
+    size_t accumulation;
 } plan_bytes;
 
 /* A smaller workspace is neither trimmed nor given huge pages. */

@@ -39,8 +39,8 @@ typedef struct net_graphs {
     bool is_sparse;    /* batches are sparse */
     bool soft_targets; /* training batches have class probabilities, as from mixup */
     bool recompute;    /* activation checkpointing, in first-order gradients */
-    struct net_pairs
-        *pairs; /* owned; NULL unless the loss is one of preference pairs */
+    /* pairs: owned; NULL unless the loss is one of preference pairs. */
+    struct net_pairs *pairs;
     tally_blockwise blockwise;
     net_heads heads;
     net_partition partition; /* of a pipeline stage; otherwise it has no stages */

@@ -10,8 +10,8 @@ typedef struct tally_logits {
     tally_graph *graph;  /* owned, as is the plan; NULL before the first pass */
     tally_graph_plan *plan;
     size_t capacity; /* samples that the plan has memory for */
-    tally_sparse_batch
-        compressed; /* dense samples, for a network that takes sparse ones */
+    /* compressed: dense samples, for a network that takes sparse ones. */
+    tally_sparse_batch compressed;
 } tally_logits;
 
 /* Builds a network; the loss and the batch size of o are not read.  l is zeroed before, does

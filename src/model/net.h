@@ -30,9 +30,9 @@ struct tally_net {
     tally_layer *layers;         /* owned */
     size_t count;
     tally_shape samples; /* as the first layer reads them */
-    tally_shape
-        channels_first; /* a multi-channel image as the source stores it; else count 0 */
-    size_t labels;      /* per sample */
+    /* channels_first: a multi-channel image as the source stores it; else count 0. */
+    tally_shape channels_first;
+    size_t labels;       /* per sample */
     double mean_entries; /* nonzero features of a sample; all of a dense one */
     /* Packed sequences (data/packing.h): a row is one token, whose position in its example
      * is in the input NET_POSITIONS and less than this.  0: rows are whole samples. */

@@ -26,8 +26,8 @@ enum { BATCH = 256, SUMS = 4 };
 
 /* The sums of one rank.  Counts are doubles, which are exact up to 2^53. */
 typedef struct counts {
-    double
-        *at; /* SUMS, the confusion matrix, then `correct` and `total` of each class */
+    /* at: SUMS, the confusion matrix, then `correct` and `total` of each class. */
+    double *at;
     size_t count, cells; /* cells: of the matrix; 0: it is too large */
 } counts;
 

@@ -11,9 +11,9 @@ enum { TALLY_CONFUSION_MOST = 100 }; /* classes; a larger matrix is not computed
 
 typedef struct tally_evaluation {
     size_t classes; /* 1: regression; 0: text or too many classes: no matrix */
-    uint64_t
-        *confusion; /* owned; [c * classes + p]: samples of class c predicted as p */
-    json_t *names;  /* owned; of the classes, as strings */
+    /* confusion: owned; [c * classes + p]: samples of class c predicted as p. */
+    uint64_t *confusion;
+    json_t *names; /* owned; of the classes, as strings */
     uint64_t count;
     double macro_f1; /* for any number of classes; NAN without classes */
     double r2;       /* coefficient of determination */

@@ -31,8 +31,8 @@ typedef struct run_internals {
     struct run_features *features; /* owned; NULL: none are cached */
     struct run_files *files;       /* owned; NULL: this rank has opened no data */
     struct tally_order *order;     /* owned; NULL: it does not follow the blocks */
-    int *
-        data_host; /* owned; under --shards local, whose files each rank has; else NULL */
+    /* data_host: owned; under --shards local, whose files each rank has; else NULL. */
+    int *data_host;
     tally_class_weights class_weights;
     batch_weighting weighting;
     fitted_statistics statistics;

@@ -12,8 +12,8 @@
 /* How much each sample counts.  All zero: the samples of a batch count equally. */
 typedef struct batch_weighting {
     const tally_class_weights *classes; /* borrowed; NULL: none */
-    const tally_source
-        *texts; /* borrowed; NULL unless the loss is a mean over tokens */
+    /* texts: borrowed; NULL unless the loss is a mean over tokens. */
+    const tally_source *texts;
     double mean_tokens,
         token_variance; /* of an example; the variance is over the squared mean */
     /* The objective is that of the whole training set.  Otherwise a synchronous step has the

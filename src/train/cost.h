@@ -34,8 +34,8 @@ typedef struct cost_job {
     double compute; /* of a step */
     double work;    /* of an exchange: encoding and decoding */
     double pass;    /* to read and write all weights */
-    double
-        serve; /* of a parameter server: decoding a whole push and encoding its reply */
+    /* serve: the time of a parameter server for decoding a whole push and encoding its reply. */
+    double serve;
     double update; /* of the optimizer, which is part of `compute`; 0: not known */
     /* Only for the trainer server: rank 0's speed over the mean speed; 0: the speeds are equal. */
     double first_rank_speed;

@@ -11,8 +11,8 @@ typedef struct file_relay {
     uint64_t hosts; /* a hash of the states of the hosts at its start */
     double started, due;
     double fetched; /* when the last successful one started */
-    size_t
-        members; /* other hosts whose results of the current launch are yet to be passed on */
+    /* members: other hosts whose results of the current launch are yet to be passed on. */
+    size_t members;
 } file_relay;
 
 /* Is called while a launch trains, which it has done since that time. */

@@ -22,8 +22,8 @@ typedef struct history {
     json_t *manual_options; /* the same as release 0.6 resolved them, or NULL */
     bool omits_dropout;     /* that release inherited it */
     bool derives_precision; /* that command names none, so a stored run keeps its own */
-    bool
-        derives_clip; /* likewise for a parameter server, whose default was another in 0.7 */
+    /* A stored parameter server likewise keeps its clipping, whose default was another in 0.7. */
+    bool derives_clip;
     char kernels[MAX_KERNELS_BYTES]; /* of the host on which the run began */
     int64_t saved; /* the step of the last checkpoint that had its copies */
     json_t *events;

@@ -20,8 +20,8 @@ typedef struct launch_plan {
     allocation hosts;
     remote_shell shell;
     size_t cores; /* that the job may use on this host */
-    bool
-        has_all_cores; /* mpirun binds to the first cores, whatever taskset or a quota allows */
+    /* has_all_cores: mpirun binds to the first cores, whatever taskset or a quota allows. */
+    bool has_all_cores;
     bool is_supervised; /* it is one launch of an elastic job */
 
     struct sync_job *sync; /* of --sync, or NULL; borrowed */
@@ -40,8 +40,8 @@ typedef struct launch_plan {
     bool is_monitored;  /* this process stays, see monitor.h */
     bool saves_on_stop; /* the ranks write a checkpoint when mpirun gets SIGUSR1 */
     bool reports_start, reports_training, reports_exit;
-    command_line
-        variables;        /* for all ranks: NAME=VALUE, or a NAME of this environment */
+    /* variables: for all ranks: NAME=VALUE, or a NAME of this environment. */
+    command_line variables;
     command_line program; /* with its wrapper */
 } launch_plan;
 

@@ -45,8 +45,8 @@ typedef struct launch_request {
 
     command_line program; /* with its arguments */
     bool is_tally;
-    size_t
-        train_index; /* of "train" in [WRAPPER ...] tally train; 0 for other programs */
+    /* train_index: that of "train" in [WRAPPER ...] tally train; 0 for other programs. */
+    size_t train_index;
 } launch_request;
 
 /* Close the request after a failure too. */

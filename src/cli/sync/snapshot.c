@@ -30,8 +30,8 @@ typedef struct snapshot {
     const char *folder; /* of the job's record; NULL: nothing is copied */
     bool copies_all;
     uint64_t copied_bytes;
-    sync_manifest
-        known; /* the hashes of earlier launches, valid while the stamp is the same */
+    /* known: the hashes of earlier launches, valid while the stamp is the same. */
+    sync_manifest known;
     bool has_new_hashes;
 } snapshot;
 

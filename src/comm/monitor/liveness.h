@@ -20,8 +20,8 @@ typedef struct liveness {
     /* The watchdog sets these.  Uptime leaves out the pauses of this process, in which it cannot
      * have heard anybody. */
     _Atomic double uptime;
-    _Atomic double
-        *heard; /* owned: the uptime at each rank's last heartbeat; 0: none */
+    /* heard: owned: the uptime at each rank's last heartbeat; 0: none. */
+    _Atomic double *heard;
     uint64_t last_received;
     double last_cpu, last_heartbeat;
     double active;     /* when the rank last used the CPU, or waited for a message */

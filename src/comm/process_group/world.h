@@ -34,8 +34,8 @@ struct tally_pg {
     tally_pg *next;
     uint64_t context; /* the same on all members, and different for each group */
     int64_t started;  /* collectives */
-    bool
-        is_recorded; /* the first group of all ranks: the watchdog compares its calls */
+    /* is_recorded: the first group of all ranks: the watchdog compares its calls. */
+    bool is_recorded;
     tally_pg_scratch scratch[TALLY_PG_CONCURRENT]; /* of the running collectives */
     const void **parts;                            /* owned: one per rank */
     int rank, size;
@@ -48,8 +48,8 @@ struct tally_pg_world {
     tally_comm *comm;   /* owned: split from the caller's */
     tally_comm *parent; /* the caller's */
     tally_messenger messenger;
-    pthread_mutex_t
-        mutex; /* used where the comm has no progress thread, and so no lock */
+    /* mutex: used where the comm has no progress thread, and so no lock. */
+    pthread_mutex_t mutex;
     tally_pg *groups;
     tally_pg_work *unfinished, **unfinished_end; /* oldest first */
     tally_pg_work *finished;                     /* but not released */

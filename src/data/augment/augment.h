@@ -55,8 +55,8 @@ enum { TALLY_AUGMENTS_MOST = 8 };
 
 /* The candidates for mixing: all training samples, or this rank's partition. */
 typedef struct tally_partners {
-    const tally_sampler
-        *sampler; /* borrowed; the run's sampler, which supplies the seed */
+    /* sampler: borrowed; the run's sampler, which supplies the seed. */
+    const tally_sampler *sampler;
     int rank;
 } tally_partners;
 

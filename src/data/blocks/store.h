@@ -43,8 +43,8 @@ size_t tally_block_bytes(uint64_t total);
 
 typedef struct tally_store_input {
     const char *kind; /* with the version of its layout, such as "table 1" */
-    uint64_t
-        settings; /* a hash of all else that `build` depends on; no paths or times */
+    /* settings: a hash of all else that `build` depends on; no paths or times. */
+    uint64_t settings;
     const tally_unit *units; /* copied, with their paths */
     size_t count;            /* may be 0 */
     uint64_t bytes;          /* estimated size of all blocks; 0: that of the input */

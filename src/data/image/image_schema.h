@@ -25,14 +25,14 @@ typedef struct tally_image_schema {
     /* The bit depth of image files: 8, or 16 if a pixel x has the fraction of a 16-bit value /
      * 257.  0 in older runs, which read only PNG and JPEG, in folders with exact names. */
     int bits;
-    bool
-        is_legacy; /* its run split by resized pixels, and left label tables unchecked */
+    /* is_legacy: its run split by resized pixels, and left label tables unchecked. */
+    bool is_legacy;
     bool label_files;   /* of image files: TALLY_LAYOUT_LABEL_FILES applies */
     bool channels_last; /* in the training array */
     tally_resizing resizing;
     bool has_aliases; /* of a published model: model/pretrained/classifier/schema.c */
-    tally_column
-        target; /* owned; of a regression, which has one class; else TALLY_IGNORED */
+    /* target: owned; of a regression, which has one class; else TALLY_IGNORED. */
+    tally_column target;
 } tally_image_schema;
 
 /* The one class of the images that have a regression target. */

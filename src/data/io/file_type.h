@@ -27,8 +27,8 @@ typedef enum tally_file_kind {
 typedef struct tally_file_type {
     tally_file_kind kind;
     const char *name; /* "an Excel workbook" */
-    const char
-        *advice; /* how to get a file that Tally reads; FILE stands for its name */
+    /* advice: how to get a file that Tally reads; FILE stands for its name. */
+    const char *advice;
 } tally_file_type;
 
 /* So many bytes of a file hold every signature. */

@@ -18,9 +18,9 @@ typedef struct tally_stream {
     size_t skip;   /* in the first window: length of the byte-order mark */
     bool ended;    /* nothing follows the window */
     uint64_t size; /* bytes of a plain file; 0: unknown */
-    const char
-        *from;   /* the source encoding; NULL: bytes are passed through unchanged */
-    bool binary; /* a NumPy array or archive, not text */
+    /* from: the source encoding; NULL: bytes are passed through unchanged. */
+    const char *from;
+    bool binary;          /* a NumPy array or archive, not text */
     tally_file_type type; /* of the unpacked contents */
     const char *member;   /* their name in an archive, or NULL */
     void *inner;

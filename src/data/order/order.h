@@ -15,8 +15,8 @@ typedef struct tally_order {
     order_shuffle *shuffle; /* NULL if this rank owns no samples */
     int *host;              /* of each rank; NULL unless hosts have their own files */
     int rank, ranks;
-    uint64_t
-        hash; /* changes with the division of the training set into blocks and hosts */
+    /* hash: changes with the division of the training set into blocks and hosts. */
+    uint64_t hash;
     bool is_dealt; /* deal.h */
 } tally_order;
 

@@ -42,8 +42,8 @@ typedef struct lane {
     uint64_t epoch, start, rows;
     size_t window, pieces;
     piece *piece;
-    uint64_t
-        requested; /* 1 + the last window that was read ahead, counted over all epochs */
+    /* requested: 1 + the last window that was read ahead, counted over all epochs. */
+    uint64_t requested;
 } lane;
 
 struct order_shuffle {
@@ -51,8 +51,8 @@ struct order_shuffle {
     uint64_t count;
     size_t lanes;
     lane *lane;
-    pthread_mutex_t
-        lock; /* taken once per batch; Hogwild's threads share the windows */
+    /* lock: taken once per batch; Hogwild's threads share the windows. */
+    pthread_mutex_t lock;
     tally_arena memory;
 };
 

@@ -9,12 +9,12 @@ typedef struct order_shuffle order_shuffle;
 
 typedef struct shuffle_options {
     uint64_t seed;
-    double
-        window; /* the fraction of the blocks that is shuffled together; 0: by their size */
+    /* window: the fraction of the blocks that is shuffled together; 0: by their size. */
+    double window;
     bool reads_ahead; /* this and the next change no order */
     bool releases;    /* the memory of blocks that have been used */
-    bool
-        keeps_units; /* the blocks are not dealt (deal.h), as in the runs of release 0.7 */
+    /* keeps_units: the blocks are not dealt (deal.h), as in the runs of release 0.7. */
+    bool keeps_units;
 } shuffle_options;
 
 /* Positions [first, first + count) of an epoch, sorted by lane, and a part of that list.

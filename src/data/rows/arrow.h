@@ -30,8 +30,8 @@ typedef struct tally_arrow_column {
     bool is_list;  /* of numbers; only with keeps_binary */
     bool is_image; /* by its type and name; the bytes are not examined */
     bool is_index; /* of a DataFrame of pandas */
-    json_t
-        *class_names; /* of a ClassLabel, or NULL.  Tables get TEXT, texts indices. */
+    /* class_names: those of a ClassLabel, or NULL.  Tables get TEXT, texts indices. */
+    json_t *class_names;
     tally_declared_type declared; /* with keeps_types */
     int64_t ticks;                /* in a second */
     const char *zone; /* of a timestamp; "" if it has none, or no name for it */

@@ -11,8 +11,8 @@
 /* The record of a split's unusable rows; it starts zeroed. */
 typedef struct tally_unusable_rows {
     size_t usable; /* counted by the caller */
-    uint64_t
-        is_continued; /* other rows precede these, so they are not judged early; has no padding */
+    /* is_continued: other rows precede these, so they are not judged early; has no padding. */
+    uint64_t is_continued;
     tally_name_list places;
     size_t line[TALLY_NAMES_KEPT];   /* of the first places */
     char first[TALLY_SENTENCE_MOST]; /* error */

@@ -36,8 +36,8 @@ typedef struct tally_frame {
     double *base;     /* owned; per position: the offset subtracted before storing */
     size_t *place;    /* owned; position in a row of each schema column */
     size_t place_count;
-    int32_t **
-        category; /* borrowed; per position, the number of each stored id; NULL: they are equal */
+    /* category: borrowed; per position, the number of each stored id; NULL: they are equal. */
+    int32_t **category;
 } tally_frame;
 
 /* Opens an empty frame for the columns of schema that are not ignored.  Returns

@@ -9,8 +9,8 @@
 /* A zeroed struct has no merges. */
 typedef struct tally_bpe {
     uint32_t byte[256]; /* token of each byte; UINT32_MAX: it has none */
-    tally_hash_map
-        pairs;        /* left << 32 | right, in the order in which they were learned */
+    /* pairs: left << 32 | right, in the order in which they were learned. */
+    tally_hash_map pairs;
     uint32_t *joined; /* owned; the token that merge k produces */
     size_t capacity;
 } tally_bpe;

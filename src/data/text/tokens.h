@@ -41,12 +41,12 @@ typedef struct tally_tokens {
     tally_bpe bpe;
     size_t capacity; /* of end */
 
-    size_t
-        model_vocabulary; /* vocab_size of config.json, which may exceed count; or 0 */
+    /* model_vocabulary: vocab_size of config.json, which may exceed count; or 0. */
+    size_t model_vocabulary;
     uint32_t bos, eos, unknown; /* TALLY_NO_TOKEN: there is none */
     bool adds_bos, adds_eos;    /* around a text; tally_tokens_encode adds neither */
-    bool
-        adds_space; /* before a text: drop one leading space when decoding a whole text */
+    /* adds_space: before a text: drop one leading space when decoding a whole text. */
+    bool adds_space;
     uint32_t stop[TALLY_STOPS_MOST]; /* tokens that end generation, including eos */
     size_t stops;
     char *folder;          /* owned; the folder of tokenizer.json, or NULL */
@@ -54,8 +54,8 @@ typedef struct tally_tokens {
     bool chat_was_named;   /* by an option, so it applies to examples of every kind */
     json_t *chat_settings; /* owned, or NULL; see chat/templates.h */
     bool chat_is_guessed;  /* the run has a chat format and no settings: chat/guess.c */
-    struct tally_tokenizer
-        *tokenizer; /* owned; NULL: no added tokens, GPT-2's pieces */
+    /* tokenizer: owned; NULL: no added tokens, GPT-2's pieces. */
+    struct tally_tokenizer *tokenizer;
 } tally_tokens;
 
 /* A tokenizer without tokens. */

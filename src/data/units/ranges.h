@@ -30,8 +30,8 @@ typedef struct tally_division {
     uint64_t unit_bytes;
     bool groups_files;                /* grouping.h */
     const tally_row_request *request; /* NULL: any line is a row */
-    tally_arrow_reader
-        *arrow; /* borrowed, to list row groups; NULL: they stay together */
+    /* arrow: borrowed, to list row groups; NULL: they stay together. */
+    tally_arrow_reader *arrow;
     bool is_table, keeps_text_whole; /* the second applies to tables */
 } tally_division;
 

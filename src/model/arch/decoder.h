@@ -36,8 +36,8 @@ typedef struct tally_decoder {
     tally_rope window_rope; /* of windowed layers; theta 0: the same */
     size_t rotated;         /* values of a head; 0: all */
     bool unrotated[TALLY_DECODER_LAYERS_MOST]; /* layers without a position encoding */
-    size_t
-        window; /* positions that a token sees in a windowed layer, itself included */
+    /* window: positions that a token sees in a windowed layer, itself included. */
+    size_t window;
     bool windowed[TALLY_DECODER_LAYERS_MOST];
     bool unscaled;          /* scores are not divided by sqrt(head_width) */
     bool scaled_by_layer;   /* the scores of layer i are also divided by i + 1 */

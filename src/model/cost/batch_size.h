@@ -9,8 +9,8 @@
 typedef struct tally_batch_size {
     size_t examples, rows;
     size_t counted; /* rows that the loss reads */
-    size_t
-        length; /* of the example that a token is in, as a mean over tokens; 0: not packed */
+    /* length: that of the example that a token is in, as a mean over tokens; 0: not packed. */
+    size_t length;
 } tally_batch_size;
 
 tally_batch_size tally_batch_size_of(const tally_batch *batch);

@@ -42,8 +42,8 @@ size_t tally_window_period(const tally_decoder *d);
 typedef struct tally_default_rope {
     double theta;
     double fraction; /* of a head that is rotated; 0: only all of it can be */
-    size_t
-        context; /* replaces the parameters' original_max_position_embeddings, unless 0 */
+    /* context: replaces the parameters' original_max_position_embeddings, unless 0. */
+    size_t context;
     bool yarn_is_longrope;
 } tally_default_rope;
 

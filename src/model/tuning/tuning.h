@@ -29,8 +29,8 @@ typedef struct tally_tuning {
     /* Other frozen tensors of a pretrained model stay in its files.  Those of any other model are
      * in memory, and in its checkpoints; otherwise these are empty. */
     bool in_memory;
-    tally_layout
-        whole; /* without freezing; what a stage does not read has an empty span */
+    /* whole: without freezing; what a stage does not read has an empty span. */
+    tally_layout whole;
     tally_real *values;  /* of that layout */
     tally_layout frozen; /* its frozen tensors, with their spans in `values` */
     size_t copies;       /* the last so many of these belong to earlier stages */

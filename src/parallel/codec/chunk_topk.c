@@ -54,8 +54,8 @@ static const tally_option options[] = {
 /* The workspace for one chunk; the arrays follow it in k->inner. */
 typedef struct workspace {
     size_t threads;
-    int32_t
-        *magnitude; /* a chunk for each: the bits of |v| as a float, ordered like |v| */
+    /* magnitude: a chunk for each: the bits of |v| as a float, ordered like |v|. */
+    int32_t *magnitude;
     int32_t *candidate; /* a chunk for each: the indices of values that may be kept */
     uint32_t *index;    /* of the kept values of all chunks, as are the next two */
     float *value;

@@ -38,8 +38,8 @@ typedef struct instance {
     const plugin_class *class;
     uint64_t own_seed, shared_seed;
     tally_plugin_instance *handle;
-    pthread_mutex_t
-        lock; /* of the cache: bytes are counted while another thread decodes */
+    /* The lock of the cache: bytes are counted while another thread decodes. */
+    pthread_mutex_t lock;
     bounds *cache;
     size_t cached, capacity;
 } instance;

@@ -10,8 +10,8 @@
 
 typedef struct plugin_file {
     const char *path; /* as given on the launching host */
-    const json_t *
-        imports; /* the paths of the modules beside it that it has imported; may be NULL */
+    /* imports: the paths of the modules beside it that it has imported; may be NULL. */
+    const json_t *imports;
     uint64_t hash; /* of all these files */
     bool is_python;
 } plugin_file;

@@ -35,8 +35,8 @@ typedef struct resumed_batch {
     uint64_t workers;          /* the replicas that had a share of the batch */
     bool is_requested;         /* by --global-batch-size */
     bool has_idle_ranks;       /* --strategy auto has left them out, and will again */
-    bool
-        has_chosen_servers; /* the strategy chose their number, and no flag overrides it */
+    /* has_chosen_servers: the strategy chose their number, and no flag overrides it. */
+    bool has_chosen_servers;
     bool is_refitted; /* the options may have been fitted to other ranks already */
     bool gives_batch, gives_accumulate;
 } resumed_batch;

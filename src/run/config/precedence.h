@@ -35,8 +35,8 @@ typedef struct settings {
     tally_arena texts;           /* owns the texts of all settings */
     bool shares;                 /* run/footprint.h allows it */
     bool inherits_micro_batches; /* from defaults: see micro_batches.h */
-    bool
-        is_provisional; /* keys may be meant for members that the plan has yet to choose */
+    /* is_provisional: keys may be meant for members that the plan has yet to choose. */
+    bool is_provisional;
     bool is_recorded[TALLY_CHOICES_MOST]; /* of each option: by tally_config_record */
     /* For each option, a message if its implied default was dropped in a conflict, or NULL. */
     const char *dropped[TALLY_CHOICES_MOST];

@@ -24,8 +24,8 @@ typedef struct elastic_run {
     uint64_t last_step; /* of the last checkpoint, or the first of this launch */
     double first_time;
     bool restarts; /* the run has stopped because its hosts change */
-    bool
-        has_final_status; /* of the ranks that train, so an idle one must not wait for it */
+    /* The final status of the training ranks is known, so an idle rank must not wait for it. */
+    bool has_final_status;
 } elastic_run;
 
 /* Fetches what this host lacks of the run folder, and sets run->resume if there is a

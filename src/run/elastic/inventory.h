@@ -15,8 +15,8 @@ typedef struct held_folder {
     uint64_t id; /* the checksum of its manifest; 0: there is no such folder */
     uint64_t step, files;
     uint8_t intact[INVENTORY_MAX_FILES / 8]; /* a bit for each file of the manifest */
-    uint8_t
-        of_rank[INVENTORY_MAX_FILES / 8]; /* the same: it is one rank's private file */
+    /* A bit for each file that is one rank's private file. */
+    uint8_t of_rank[INVENTORY_MAX_FILES / 8];
 } held_folder;
 
 typedef struct inventory {

@@ -82,8 +82,8 @@ typedef struct assessment {
     int ranks;
     double ulimit, allowed, machine, left;
     char flag; /* of ulimit */
-    double
-        spare; /* bytes that each rank could add and keep a margin; may be negative */
+    /* spare: bytes that each rank could add and keep a margin; may be negative. */
+    double spare;
 } assessment;
 
 /* c: NULL if the stage has this host to itself. */

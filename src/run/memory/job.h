@@ -13,8 +13,8 @@ typedef struct memory_job {
     tally_config options;
     const tally_source *source;
     size_t replicas;
-    size_t
-        sharers; /* ranks of a process that share weights (run/footprint.h); else 1 */
+    /* sharers: ranks of a process that share weights (run/footprint.h); else 1. */
+    size_t sharers;
     int hosts;
     int ranks;            /* all of them, servers included */
     size_t virtual_ranks; /* in the process that has most */

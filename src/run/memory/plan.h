@@ -12,8 +12,8 @@ typedef struct rank_memory {
     double buffers; /* for communication, and other workspace */
     double snapshots;
     double program; /* with MPI and the data */
-    double
-        surplus; /* the part of the total that another rank on the host does not add */
+    /* surplus: the part of the total that another rank on the host does not add. */
+    double surplus;
     size_t parameters;     /* trainable */
     size_t largest_stage;  /* by its weights, frozen or not */
     size_t stages_at_most; /* that the model can be split into */

@@ -8,8 +8,8 @@
 #include "train/task/task.h"
 
 typedef struct run_task {
-    const training_task_ops
-        *ops;      /* NULL: the objective is a trainer's or a program's */
+    /* ops: NULL: the objective is a trainer's or a program's. */
+    const training_task_ops *ops;
     void *options; /* owned */
     step_hook hook;
 } run_task;

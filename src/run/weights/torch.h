@@ -23,8 +23,8 @@ typedef struct tally_torch_tensor {
 } tally_torch_tensor;
 
 typedef struct tally_torch_model {
-    tally_torch_tensor
-        *tensors; /* owned; the weights in model order, then the buffers */
+    /* tensors: owned; the weights in model order, then the buffers. */
+    tally_torch_tensor *tensors;
     size_t count, weights;
     const tally_layer *layers; /* borrowed */
     size_t layer_count;

@@ -37,10 +37,10 @@ typedef struct tally_input_encoding {
 struct tally_inference {
     char *path;
     bool is_published; /* path is a Hugging Face folder, not a run */
-    json_t
-        *description; /* of the run, without its schema; NULL: a file of weights only */
-    json_t *schema;   /* NULL: the data has none */
-    json_t *classes;  /* as in the schema; NULL: regression, text, or no schema */
+    /* description: that of the run, without its schema; NULL: a file of weights only. */
+    json_t *description;
+    json_t *schema;  /* NULL: the data has none */
+    json_t *classes; /* as in the schema; NULL: regression, text, or no schema */
     tally_input_kind kind;
     tally_schema table; /* of TALLY_INPUT_TABLE; otherwise only a regression's target */
     tally_tokens tokens;             /* of TALLY_INPUT_TEXT */

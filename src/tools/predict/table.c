@@ -17,8 +17,8 @@ typedef struct table {
     void *options;     /* a tally_csv: how the training file was written */
     tally_frame frame; /* the current batch */
     tally_csv_reader reader;
-    json_t
-        *columns; /* the names in all parts; NULL: the first has all of the model's */
+    /* columns: the names in all parts; NULL: the first has all of the model's. */
+    json_t *columns;
 } table;
 
 static tally_status fetch(const tally_source *s, tally_split split,

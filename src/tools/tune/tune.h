@@ -30,12 +30,12 @@ typedef struct tune_plan {
     uint64_t together;    /* ranks per trial */
     const char *out;      /* the folder; NULL: nothing is saved */
     const json_t *record; /* of a resumed search; NULL: a new one */
-    bool
-        derives_precision; /* for each trial; not in the searches of earlier releases */
-    bool
-        chooses_recipe; /* likewise; those have --recipe manual with an optimizer or a rate */
-    const char
-        *recipe; /* of all trials, once tune_group_prepare has chosen it; or NULL */
+    /* Each trial derives its precision, except in the searches of earlier releases. */
+    bool derives_precision;
+    /* False in earlier releases, whose searches have --recipe manual with an optimizer or a rate. */
+    bool chooses_recipe;
+    /* The recipe of all trials, once tune_group_prepare has chosen it; or NULL. */
+    const char *recipe;
     bool quiet;
     bool starts_at_center; /* the first trial has the middle of each range */
     bool covers_grid;      /* enough trials begin with each combination of the lists */

@@ -70,8 +70,8 @@ struct tally_learner {
     /* The ranks that hold the same weights and answer the optimizer's queries together;
      * NULL: only this one.  Set by the trainer before prepare. */
     tally_comm *comm;
-    tally_comm
-        *sharing_comm; /* its ranks in this process share w; NULL: w is private */
+    /* sharing_comm: its ranks in this process share w; NULL: w is private. */
+    tally_comm *sharing_comm;
     /* With a pipeline, f is one stage of the model, and this has one rank of each stage in
      * their order; else NULL.  Borrowed; set before a checkpoint is read. */
     tally_comm *stage_comm;

@@ -21,8 +21,8 @@ typedef struct work_replication {
     bool is_allowed; /* an item gives the same result wherever it is computed */
     bool is_on;
     int trials;
-    double
-        seconds[2]; /* the shortest so far: of this rank's items, and of the others */
+    /* seconds: the shortest so far: of this rank's items, and of the others. */
+    double seconds[2];
     tally_gather samples; /* during the trials */
 } work_replication;
 

@@ -14,17 +14,17 @@ typedef struct step_timing {
     tally_spent *spent;             /* is brought up to date after each step */
     const tally_observer *observer; /* is warned of stragglers */
     const double *delayed;          /* seconds for which an attack has slept so far */
-    const double
-        *idle;  /* seconds that gradients have waited for other stages; or NULL */
+    /* idle: seconds that gradients have waited for other stages; or NULL. */
+    const double *idle;
     double nap; /* seconds of sleep before each gradient */
 
     struct {
         double time, cpu, exposed, delayed, idle;
     } at_start; /* of the current step */
 
-    double
-        backward;   /* simulated seconds of the backward pass that are still to spend */
-    double starved; /* seconds without a CPU since the last report */
+    /* backward: simulated seconds of the backward pass that are still to spend. */
+    double backward;
+    double starved;                 /* seconds without a CPU since the last report */
     double reported;                /* spent->gradient at the last report */
     double unreported;              /* seconds of the steps since the last agreement */
     double wait_began, wire_before; /* when this rank began to wait for the reports */

@@ -20,8 +20,8 @@ typedef struct task_terms {
     const struct net_split *split; /* NULL: the whole model */
     uint64_t seed;
     const tally_source *source;
-    const tally_sampler
-        *sampler;        /* of the objective's source; open from `prepare` on */
+    /* sampler: that of the objective's source; open from `prepare` on. */
+    const tally_sampler *sampler;
     int worker, workers; /* this rank's index among those that compute gradients */
     /* Whether the metrics are logged after the gradient of that step, from 0. */
     bool (*is_logged)(const void *context, uint64_t step);

@@ -13,8 +13,8 @@ typedef enum sync_moment {
 
 /* What only the process that has run the job knows.  {0} for any other. */
 typedef struct sync_ending {
-    const command_line
-        *required;     /* the hosts without which the fetch fails; NULL: all */
+    /* required: the hosts without which the fetch fails; NULL: all. */
+    const command_line *required;
     const char *first; /* the host of rank 0, or NULL */
     uint64_t keep;     /* --keep, if the last checkpoint is complete; else 0 */
     bool has_failed;

@@ -17,8 +17,8 @@ typedef struct sync_source {
     run_state run;
     uint64_t disk; /* identifies the folder */
     const sync_journal *journal;
-    struct sync_source
-        *leader;  /* the first host that shares the folder; it has the results */
+    /* leader: the first host that shares the folder; it has the results. */
+    struct sync_source *leader;
     bool is_busy; /* processes of the job are still running */
     bool has_run; /* it has changed the run folder */
     bool is_required, has_failed;

@@ -22,8 +22,8 @@ typedef struct run_merge {
     char target[TALLY_PATH_MOST];
     run_state sent, local; /* local: of the target */
     bool is_owned;         /* only this job has written the target since its start */
-    bool
-        is_past_base; /* and it has done so already, by local ranks or an earlier fetch */
+    /* Whether this job has written the target already, by local ranks or an earlier fetch. */
+    bool is_past_base;
     const sync_source *primary; /* NULL: the target is */
 } run_merge;
 

@@ -34,8 +34,8 @@ typedef struct butterfly_level {
     butterfly_share before, after;
     butterfly_additions additions;
     int own_row, own_terms;
-    bool
-        nested; /* after lies within before, so the own terms are read where they are */
+    /* nested: after lies within before, so the own terms are read where they are. */
+    bool nested;
     butterfly_peer *receivers, *senders;
     int receiver_count, sender_count;
 } butterfly_level;

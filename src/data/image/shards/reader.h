@@ -10,8 +10,9 @@
 typedef struct tally_shard_reader {
     const char *label_name; /* a column, extension or JSON key; NULL: the usual ones */
     const char *partitions; /* as in tally_row_request */
-    bool
-        is_legacy; /* samples with one key are merged, and only the first of concatenated archives is read */
+    /* is_legacy: samples with one key are merged, and only the first of concatenated archives is
+     * read. */
+    bool is_legacy;
 
     /* The current sample. */
     char name[512];      /* its key, or "row 7" */

@@ -21,8 +21,8 @@ typedef struct tally_dense_table {
     const char *known;          /* the schema that the source was given, or NULL */
     tally_example_files files;
     tally_unit *file[3]; /* their sizes and stamps */
-    json_t
-        *columns; /* owned: the names in all training files; NULL: those of the first */
+    /* columns: owned: the names in all training files; NULL: those of the first. */
+    json_t *columns;
     json_t *typed_parts;  /* owned, or NULL: column_union.h */
     bool is_local;        /* other hosts have further parts */
     bool groups_files;    /* units/grouping.h */

@@ -27,8 +27,8 @@ typedef struct tally_merged_column {
     tally_column_evidence evidence;
     bool is_noise,
         has_effect; /* on the label, of its many categories; neither: not tested */
-    bool
-        is_full; /* it has reached its limit of categories, which are then incomplete */
+    /* is_full: it has reached its limit of categories, which are then incomplete. */
+    bool is_full;
     double distinct;   /* categories, or words among numbers; may be an estimate */
     tally_strbuf rows; /* uint64_t: by the id of a category */
     tally_category_sketch sketch;
@@ -40,12 +40,12 @@ typedef struct tally_merged_column {
 
 typedef struct tally_table_merger {
     tally_table_job *job;
-    tally_csv_values
-        total;           /* the counts of all units, as if one reader had made them */
+    /* total: the counts of all units, as if one reader had made them. */
+    tally_csv_values total;
     tally_frame frame;   /* without cells */
     tally_frame *layout; /* by unit of this host */
-    tally_merged_column
-        *column; /* those that the units have read; the label comes last */
+    /* column: those that the units have read; the label comes last. */
+    tally_merged_column *column;
     size_t columns;
 
     /* The sample, for evidence.c. */

@@ -34,8 +34,8 @@ typedef struct tally_records {
     int quotes;
     size_t columns;   /* of a row, for TALLY_QUOTES_AUTO; 0: unknown */
     bool is_unquoted; /* it has read the quotes of the record as text */
-    bool
-        is_malformed; /* that fails too; the record is one line, and the error is set */
+    /* The record is malformed even with its quotes as text; it is one line, and the error is set. */
+    bool is_malformed;
 } tally_records;
 
 /* Splits the record at p; *next <- the start of the next one, or NULL if text[p, end)

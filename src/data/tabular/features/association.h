@@ -39,8 +39,8 @@ typedef struct tally_targets {
     bool has_classes;
     size_t count;
     double class[TALLY_TESTED_CLASSES];
-    double *
-        fit; /* rows × count: what other columns explain, which is subtracted; or NULL */
+    /* fit: rows × count: what other columns explain, which is subtracted; or NULL. */
+    double *fit;
 } tally_targets;
 
 /* classes: the groups of y; NULL for a regression. */

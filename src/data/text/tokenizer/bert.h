@@ -21,8 +21,8 @@ tally_passage tally_bert_next_word(tally_passage *text);
 
 typedef struct tally_word_piece {
     char prefix[16]; /* of a piece that continues a word */
-    size_t
-        max_characters; /* of a word that is not unknown; 0: the model is no WordPiece */
+    /* max_characters: the limit for a word that is not unknown; 0: the model is no WordPiece. */
+    size_t max_characters;
 } tally_word_piece;
 
 /* Appends the pieces of a word to `to`, which has space for one per byte.  Returns false, with

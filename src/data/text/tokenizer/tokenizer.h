@@ -26,8 +26,8 @@ typedef struct tally_added {
 
 /* How a pair of texts is joined, between the tokens that surround one text. */
 typedef struct tally_pair_template {
-    size_t
-        separators; /* copies of the end token between them; 0: it has another form */
+    /* separators: copies of the end token between them; 0: it has another form. */
+    size_t separators;
     bool has_segments; /* the second text has the token type 1 */
 } tally_pair_template;
 

@@ -17,8 +17,8 @@ typedef struct tally_preprocessing {
     bool rounds_offset; /* of the crop to even, as timm does; otherwise down */
     double mean[TALLY_MAX_COLORS],
         deviation[TALLY_MAX_COLORS]; /* of pixels in [0, 1] */
-    bool
-        is_assumed; /* the folder prescribes none, so it is the architecture's usual one */
+    /* is_assumed: the folder prescribes none, so it is the architecture's usual one. */
+    bool is_assumed;
 } tally_preprocessing;
 
 typedef struct tally_backbone {

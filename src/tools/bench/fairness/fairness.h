@@ -17,8 +17,8 @@ typedef struct bench_fairness {
     const char *trial_text, *vary[TALLY_RANGES_MOST + 2];
     uint64_t trials; /* for each row; 0: no tuning */
     uint64_t rounds; /* trials have the seed after theirs */
-    const bench_target
-        *target; /* trials are ranked by the time to it; NULL: by their loss */
+    /* target: trials are ranked by the time to it; NULL: by their loss. */
+    const bench_target *target;
     bool quiet;
 } bench_fairness;
 

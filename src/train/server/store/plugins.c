@@ -18,8 +18,8 @@ enum { RESTORE_TAG = TALLY_TAG(TALLY_STATE, 23) };
 
 typedef struct summary {
     uint64_t servers, workers, stale_workers;
-    uint64_t
-        pushes_hash; /* of the number that this server has decoded of each worker */
+    /* pushes_hash: that of the number that this server has decoded of each worker. */
+    uint64_t pushes_hash;
 } summary;
 
 static tally_status find_record(const server_job *job, int m, plugin_result **record)

@@ -30,8 +30,8 @@ extern const tally_family tally_adversary_family;
 typedef struct tally_victim {
     tally_real *x; /* they are moved there */
     size_t count;
-    const uint64_t
-        *rows; /* their numbers, and the step: what chance is a function of */
+    /* rows: their numbers, and the step: what chance is a function of. */
+    const uint64_t *rows;
     uint64_t step;
     /* dx <- the gradient of the loss with respect to x, at its current values. */
     tally_status (*ask)(void *context, tally_real *dx);

@@ -16,8 +16,8 @@ typedef struct multitask_step {
     size_t count;
     const double *given;   /* how much each counts, from the options */
     const double *learned; /* log variances, which are weights of the run */
-    const double *
-        product; /* count × count: <g[i], g[k]> over the trunk; gradnorm: over its last layer */
+    /* product: count × count: <g[i], g[k]> over the trunk; gradnorm: over its last layer. */
+    const double *product;
     uint64_t seed, number; /* of the run, and of the step */
     /* gradnorm */
     const double *loss; /* the mean of each task */
