@@ -404,6 +404,31 @@ static sizes sizes_of(const plan_job *j)
     return z;
 }
 
+/* The batch size follows given epochs and accumulation, but derived ones follow the batch size.  A command
+ * that repeats these values as a run has printed them therefore takes the sizes of that run. */
+static void keep_if_restated(sizes *z, bool opens_epochs, bool opens_accumulation)
+{
+    sizes other = sizes_of(z->job);
+
+    if ((opens_epochs && z->epochs.is_open) ||
+        (opens_accumulation && z->accumulate.is_open))
+        return;
+    if (opens_epochs)
+        other.epochs = (quantity){
+            tally_settings_implied_number(z->job->settings, "epochs"), .is_open = true};
+    if (opens_accumulation) other.accumulate = (quantity){1, .is_open = true};
+    if (apply_rules(&other)) {
+        tally_error_clear();
+        return;
+    }
+    if ((opens_epochs && fabs(other.epochs.value - z->epochs.value) > 0) ||
+        (opens_accumulation && fabs(other.accumulate.value - z->accumulate.value) > 0))
+        return;
+    if (!z->epochs.is_open) other.epochs = z->epochs;
+    if (!z->accumulate.is_open) other.accumulate = z->accumulate;
+    *z = other;
+}
+
 /* A pipeline divides a given batch too. */
 static tally_status store(settings *s, const char *name, const quantity *q,
                           uint64_t before)
@@ -423,6 +448,11 @@ tally_status plan_choose_batch(plan_job *j)
     sizes z = sizes_of(j);
 
     TALLY_TRY(apply_rules(&z));
+    if (s->mode.derives && plan_is_new_command(s) && z.batch.is_open) {
+        keep_if_restated(&z, true, false);
+        keep_if_restated(&z, false, true);
+        keep_if_restated(&z, true, true);
+    }
     fit_memory(&z);
     s->warnings = z.warnings;
     j->recipe.steps = count_steps(&z);

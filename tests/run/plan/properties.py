@@ -5,7 +5,6 @@ restating any one resolved value or key changes nothing, and what a run prints g
 
 import os
 import random
-import re
 import shlex
 import sys
 from pathlib import Path
@@ -46,19 +45,10 @@ def restatements(options, rng):
     yield from rng.sample([key for key in keys if key[0] != "model.sync"], 5)  # which stands for --batch-norm
 
 
-def flags_of(name, value, done):
-    """The batch size follows given epochs and accumulation.  Where these followed it instead, both are restated."""
-    options = options_of(done)
-    follows_batch = (name == "accumulate" and options["pipeline"] != "1"
-                     or name == "epochs" and re.search("# derived: epochs = .*larger global batch", done.stdout))
-    sizes = {size: options[size] for size in ("batch", "accumulate") if follows_batch}
-    return shlex.join(f"--{option}={text}" for option, text in {**sizes, name: value}.items())
-
-
 def check(command, done, rng):
     options = options_of(done)
     Path("run.ini").write_text(done.stdout, encoding="utf-8")
-    variants = [f"{command} {flags_of(name, value, done)}" for name, value in restatements(options, rng)
+    variants = [f"{command} --{name}={shlex.quote(value)}" for name, value in restatements(options, rng)
                 if not ("async" in command and name.startswith("codec."))]  # its search chooses the compressor that has the key
     printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
     for variant in [*variants, "run.ini", shlex.join(f"--{name}={value}" for name, value in printed)]:

@@ -105,6 +105,15 @@ class Rule(unittest.TestCase):
         job = f"{MLP} --comm sim:ranks=4"
         self.assertEqual(plan(f"{job} --global-batch-size 96"), dict(plan(job), global_batch="96"))
 
+    def test_printed_epochs_and_accumulation(self):
+        job = f"{MLP} --comm sim:ranks=64"
+        derived = plan(job)
+        self.assertGreater(int(derived["epochs"]), 10)
+        self.assertEqual(plan(f"{job} --epochs {derived['epochs']}"), derived)
+        job = f"{MLP} --comm sim:ranks=2 --pipeline 2"
+        for flags in "--accumulate 8", "--accumulate 8 --epochs 10":
+            self.assertEqual(plan(f"{job} {flags}"), plan(job))
+
     def test_given_steps_have_the_base_batch(self):
         for steps in 149, 150, 151:  # the derived length is 150
             self.assertEqual(plan(f"{MLP} --comm sim:ranks=16 --steps {steps}")["batch"], "32")
