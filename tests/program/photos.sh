@@ -24,7 +24,7 @@ options="--data pictures:dir=photos,size=16 --model resnet:depth=8 --augment cro
     --batch 32 --optimizer momentum --lr 0.02 --threads 1 --seed 3"
 # shellcheck disable=SC2086
 ranks 2 train $options --steps 60 --out whole --json >json 2>err || fail "train: $(cat err)"
-grep -q "799 images of 10 classes, class 0 class 1" err || fail "$(cat err)"
+grep -q "data images: 799 images of 10 classes, class 0 class 1" err || fail "$(cat err)"
 for words in "skipped: class 3/half.png (corrupt file" "1 file is no image: .DS_Store" "no images in empty"; do
     grep -qF "$words" err || fail "\"$words\" is not in $(cat err)"
 done

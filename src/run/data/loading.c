@@ -7,6 +7,7 @@
 
 #include "run/data/loading.h"
 
+#include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/digits.h"
@@ -87,15 +88,17 @@ static void tell(loading *l, const report *reports, int count)
 
     if (!l->say || now - l->told < MESSAGE_SECONDS) return;
     const char *data = l->run->options->data;
+    char name[TALLY_LABEL_MOST];
 
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(data, ":"), data);
     for (int r = 0; r < count; r++) {
         done += reports[r].done;
         total += reports[r].total;
     }
     if (what && total)
         snprintf(amount, sizeof amount, "%zu of %zu %s", done, total, what);
-    snprintf(message, sizeof message, "data %.*s: %s after %.0f s",
-             (int)strcspn(data, ":"), data, amount, now - l->started);
+    snprintf(message, sizeof message, "data %s: %s after %.0f s",
+             tally_member_label(&tally_source_family, name), amount, now - l->started);
     l->say(l->run->observer.context, message);
     l->told = now;
 }

@@ -2,6 +2,7 @@
 
 #include "run/health/warnings.h"
 
+#include "base/aliases.h"
 #include "base/text.h"
 #include "comm/transport/mpi/library.h"
 #include "data/note.h"
@@ -18,7 +19,10 @@ void tally_report_data_note(const tally_run *run)
 
     for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)
         run_warn(run, "%s", text);
-    if (*note) run_say(run, "data %s: %s", run->source.ops->about.name, note);
+    if (*note)
+        run_say(run, "data %s: %s",
+                tally_member_label(&tally_source_family, run->source.ops->about.name),
+                note);
 }
 
 void tally_warn_checkpoints_without_output(const tally_run *run)

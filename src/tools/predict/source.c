@@ -7,6 +7,7 @@
 
 #include "data/source.h"
 
+#include "base/aliases.h"
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/text.h"
@@ -146,7 +147,8 @@ static tally_status open(predict_input *r, const predict_request *a)
     TALLY_TRY(predict_id_column_open(&p->id, r, a->schema, "row"));
     if (s->classes != tally_schema_classes(&r->schema))
         return TALLY_FAIL(OPTION, "data %s has %zu class%s, but the model has %zu",
-                          s->ops->about.name, s->classes, s->classes == 1 ? "" : "es",
+                          tally_member_label(&tally_source_family, s->ops->about.name),
+                          s->classes, s->classes == 1 ? "" : "es",
                           tally_schema_classes(&r->schema));
     r->split = s->test_count ? TALLY_TEST : TALLY_TRAIN;
     p->count = s->test_count ? s->test_count : s->train_count;

@@ -1,6 +1,7 @@
 /* table.c — the rows of a table, read by the schema of training, a batch at a time, so
  * that memory does not depend on the size of the file. */
 
+#include "base/aliases.h"
 #include "base/declaration.h"
 #include "data/files/record.h"
 #include "data/source.h"
@@ -102,7 +103,7 @@ static tally_status open_options(table *t, const predict_request *a)
         return TALLY_FAIL(OPTION,
                           "the model was trained on a table with columns; expected "
                           "--data csv:train=FILE, not data %s",
-                          t->about->name);
+                          tally_member_label(&tally_source_family, t->about->name));
     for (const char *const *name = own; *name && !a->data; name++)
         TALLY_TRY(tally_options_set("data csv", t->about, t->options, *name, "auto"));
     return predict_read_options(a, t->about, t->options);

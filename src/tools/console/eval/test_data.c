@@ -2,6 +2,7 @@
 
 #include "tools/console/eval/test_data.h"
 
+#include "base/aliases.h"
 #include "base/declaration.h"
 #include "base/file.h"
 #include "base/option.h"
@@ -127,7 +128,8 @@ void cli_test_data_report(const tally_run *run, tally_split split, bool is_other
                                         word[TALLY_ADVICE_MAX];
 
     if (run->comm->rank != 0 || !s->ops) return;
-    snprintf(prefix, sizeof prefix, "tally: data %s: ", s->ops->about.name);
+    snprintf(prefix, sizeof prefix, "tally: data %s: ",
+             tally_member_label(&tally_source_family, s->ops->about.name));
     const char *note = s->note;
 
     for (char text[TALLY_NOTE_WARNING_MAX]; tally_note_take_warning(&note, text);)

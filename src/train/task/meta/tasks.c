@@ -11,6 +11,7 @@
 
 #include "train/task/meta/tasks.h"
 
+#include "base/aliases.h"
 #include "base/allocation.h"
 #include "base/option.h"
 #include "base/scalar.h"
@@ -34,7 +35,7 @@ static uint64_t rows_of_a_task(const tally_source *s)
 
 static tally_status take(meta_tasks *t, uint64_t each)
 {
-    const char *name = t->of->ops->about.name;
+    const char *name = tally_member_label(&tally_source_family, t->of->ops->about.name);
 
     if (t->shots + t->queries > each)
         return TALLY_FAIL(OPTION,
@@ -115,7 +116,7 @@ static tally_status check_rows(const meta_tasks *t, tally_split split)
                 OPTION,
                 "class %zu of data %s has %llu %s samples, expected at least "
                 "shots=%llu + queries=%llu: lower them",
-                c, t->of->ops->about.name,
+                c, tally_member_label(&tally_source_family, t->of->ops->about.name),
                 (unsigned long long)(first[c + 1] - first[c]),
                 split == TALLY_TEST ? "test" : "training", (unsigned long long)t->shots,
                 (unsigned long long)t->queries);
@@ -169,12 +170,14 @@ static tally_status make(meta_tasks *t)
             OPTION,
             "--data %s has neither tasks nor classes to build tasks from; use "
             "sinusoids, or data with one class label per sample",
-            s->ops->about.name);
+            tally_member_label(&tally_source_family, s->ops->about.name));
     if (ways + held > s->classes || (held && held < ways))
         return TALLY_FAIL(OPTION,
                           "ways=%llu,held=%llu: data %s has %zu classes, expected ways "
                           "to train on, and held=0 or as many ways to test on",
-                          ways, held, s->ops->about.name, s->classes);
+                          ways, held,
+                          tally_member_label(&tally_source_family, s->ops->about.name),
+                          s->classes);
     t->support = (size_t)(t->shots * t->ways);
     t->query = (size_t)(t->queries * t->ways);
     t->each = t->support + t->query;
