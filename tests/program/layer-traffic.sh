@@ -21,7 +21,7 @@ plans "quantize=none,.*groups=1" 3,alpha=1 "${tall[@]}"
 for flag in --trainer.groups=0 --balance --pipeline-shares=1x1x2; do
     plans "quantize=change,bits=2,.*groups=0" 3 "${tall[@]}" $flag
 done
-for flag in --trainer.quantize=none --recipe=fixed --comm=sim:ranks=3,node=0; do
+for flag in --trainer.quantize=none --trainer.check=true --recipe=fixed --comm=sim:ranks=3,node=0; do
     plans "quantize=none,.*groups=0" 3 "${tall[@]}" $flag
 done
 
@@ -38,6 +38,17 @@ resumes 1 3 "${tall[@]}"
 resumes 3 3 "${tall[@]}"
 equal "virtual ranks" "$(weights 3 "${wide[@]}" --strategy pdadmm --steps 3)" \
     "$("$TALLY" train --ranks 3 "${wide[@]}" --strategy pdadmm --steps 3 --threads 1 --quiet --json | field final_weights_xxh3)"
+
+# ---- an elastic run has the same bits on any number of ranks ----
+
+elastic() {
+    MPIEXEC='' "$TALLY" launch --elastic -n 1 train --ranks "$1" "${tall[@]}" --strategy pdadmm --steps 3 --threads 1 \
+        --output "elastic$1" --quiet --json | field final_weights_xxh3
+}
+if [[ -n $MPIEXEC ]]; then
+    equal "elastic runs" "$(elastic 1)" "$(elastic 3)"
+    grep -q quantize=change,bits=2 elastic3/manifest.json || fail "an elastic run sends floats"
+fi
 
 # ---- evaluation sends the smaller of activations and weights, and gives the score of one host ----
 

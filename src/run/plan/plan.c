@@ -56,6 +56,7 @@ static void adapt_admm(plan_job *j)
         .classes = (size_t)f->classes,
         .ranks = f->ranks,
         .hosts = j->settings->resolved->ranks ? f->ranks : f->hosts,
+        .is_reproducible = j->settings->resolved->reproducible,
     };
 
     if (f->ridge.penalty > 0 && tally_derived_find(j->settings, "trainer.input_norm"))

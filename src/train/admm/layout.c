@@ -33,10 +33,15 @@ static size_t read_sizes(const admm_layout_job *job, admm_shape *shapes)
     return count;
 }
 
+static bool can_quantize(const admm_options *o)
+{
+    return o->groups != 1 && (o->bits == 2 || o->bits == 4 || o->bits == 8);
+}
+
 static bool quantizes(const admm_layout_job *job, const admm_options *o, size_t layers)
 {
     return job->hosts > 1 && admm_count_groups(o, job->ranks, layers) > 1 &&
-           (o->bits == 2 || o->bits == 4 || o->bits == 8);
+           can_quantize(o);
 }
 
 static double iteration_seconds(const admm_layout_job *job, admm_options o,
@@ -75,26 +80,37 @@ static uint64_t fastest_groups(const admm_layout_job *job, admm_options o,
     return best;
 }
 
-/* Up to one rank per layer, the result does not depend on the ranks if they are on one host, or if
- * `quantize` is given.  Speeds can only move the boundaries between layers. */
+static void choose_quantization(recipe *r, const char *reason)
+{
+    r->choose(r, "trainer.quantize", "change", reason);
+    recipe_set_count(r, "trainer.bits", DEFAULT_BITS, "%s", reason);
+}
+
+/* Up to one rank per layer, the result does not depend on the ranks if they are on one host, if the run
+ * is reproducible, or if `quantize` is given.  `check` verifies descent only for unquantized steps on
+ * all samples.  Speeds can only move the boundaries between layers. */
 void admm_choose_layout(recipe *r, const admm_layout_job *job)
 {
     admm_shape shapes[ADMM_LAYERS_MOST];
     admm_options o = *(const admm_options *)job->keys;
 
-    if (job->ranks == 1 || !r->is_open(r, "trainer.quantize")) return;
+    if (o.check || !r->is_open(r, "trainer.quantize")) return;
+    if (job->ranks == 1 && !job->is_reproducible) return;
     const size_t layers = read_sizes(job, shapes);
 
-    if (layers == 0 || (job->hosts <= 1 && (size_t)job->ranks <= layers)) return;
+    if (layers == 0) return;
     if (r->is_open(r, "trainer.bits")) o.bits = DEFAULT_BITS;
+    if ((size_t)job->ranks <= layers && (job->hosts <= 1 || job->is_reproducible)) {
+        if (job->is_reproducible && can_quantize(&o))
+            choose_quantization(r, "for the same result on one host and on several");
+        return;
+    }
     if (r->is_open(r, "trainer.groups") && !r->has(r, "balance") &&
         !r->has(r, "pipeline_shares"))
         o.groups = fastest_groups(job, o, shapes, layers);
     if (o.groups)
         recipe_set_count(r, "trainer.groups", (double)o.groups,
                          "dividing the samples is predicted to be faster");
-    if (!quantizes(job, &o, layers)) return;
-    r->choose(r, "trainer.quantize", "change", "the layers are on several hosts");
-    recipe_set_count(r, "trainer.bits", DEFAULT_BITS,
-                     "the layers are on several hosts");
+    if (quantizes(job, &o, layers))
+        choose_quantization(r, "the layers are on several hosts");
 }

@@ -11,6 +11,7 @@ typedef struct admm_layout_job {
     const char *model;
     size_t samples, features, classes;
     int ranks, hosts;
+    bool is_reproducible; /* the default of an elastic run */
 } admm_layout_job;
 
 /* Chooses trainer.groups, trainer.quantize and trainer.bits.  Local. */
