@@ -30,6 +30,24 @@ def write_dense(stem: str, new_stem: str) -> None:
     np.savez(f"{new_stem}_split.npz", train_idx=train, val_idx=validation, test_idx=test)
 
 
+def aggregate_symmetrically(model: Any) -> None:
+    """PyTorch would transpose the adjacency matrix in each backward pass, which can take most of an epoch."""
+    import torch
+
+    class Product(torch.autograd.Function):
+        @staticmethod
+        def forward(context: Any, adjacency: Any, x: Any) -> Any:
+            context.adjacency = adjacency
+            return adjacency @ x
+
+        @staticmethod
+        def backward(context: Any, *gradients: Any) -> Any:
+            return None, context.adjacency @ gradients[0]
+
+    for layer in model.convs:
+        layer.message_and_aggregate = lambda adjacency, x: Product.apply(adjacency, x)
+
+
 def train_gcn(stem: str, seed: int) -> tuple[float, float, float]:
     """Two layers, 64 hidden units and 200 epochs; every tenth epoch is validated, and the best one counts."""
     import torch
@@ -47,6 +65,7 @@ def train_gcn(stem: str, seed: int) -> tuple[float, float, float]:
     x, y = torch.tensor(matrix(arrays, "attr").toarray()), torch.tensor(arrays["labels"]).long()
     train, validation, test = (torch.tensor(split[f"{name}_idx"]).long() for name in ("train", "val", "test"))
     model = GCN(x.shape[1], 64, 2, int(y.max()) + 1, dropout=0.5, cached=True)
+    aggregate_symmetrically(model)
     optimizer = torch.optim.Adam(model.parameters(), lr=0.01, weight_decay=5e-4)
     scores = []
     for epoch in range(1, 201):
