@@ -5,7 +5,7 @@
  *     last stage                    its layers, loss
  *
  * The replicas of a stage divide the samples.  A sample and its label cross each boundary
- * unquantized.  If the weights are fewer bytes, all ranks act as replicas of a single stage. */
+ * unquantized.  If the weights are fewer bytes, stage 0 computes all layers, with the same bits. */
 
 #include "train/stages/evaluate.h"
 
@@ -106,22 +106,18 @@ static tally_status await_sent(tally_comm *c, struct stage_rows *m)
     return TALLY_OK;
 }
 
-/* The samples follow from the trainer's layout, so they do not depend on what travels. */
 static tally_status run_pass(stage_evaluator *e, const pass *p, tally_score *score)
 {
     const tally_loss *loss = tally_net_loss(e->net);
-    const int replicas = e->layout.replicas, replica = e->comm->rank % replicas;
+    const int replicas = p->replicas, replica = e->comm->rank % replicas;
     uint64_t rows[BLOCK_ROWS];
     tally_sampler sampler = *e->sampler;
 
     sampler.size = replicas;
     const uint64_t all = tally_sampler_share(&sampler, p->split, replica);
     const uint64_t count = tally_min(all, (p->max_rows - 1) / (uint64_t)replicas + 1);
-    const uint64_t parts = (uint64_t)(p->replicas / replicas),
-                   part = (uint64_t)(e->comm->rank / replicas) % parts;
 
-    for (uint64_t first = part * BLOCK_ROWS; first < count;
-         first += parts * BLOCK_ROWS) {
+    for (uint64_t first = 0; first < count; first += BLOCK_ROWS) {
         struct stage_rows *m = &e->messages[first / BLOCK_ROWS % 2];
         const size_t n = tally_min(count - first, BLOCK_ROWS);
 
@@ -164,7 +160,7 @@ static tally_status score_own_part(stage_evaluator *e, tally_split split,
 {
     static const size_t all_layers[] = {0, SIZE_MAX};
     const stage_layout layout = stage_evaluation_needs_weights(e, split, max_rows)
-                                    ? (stage_layout){1, e->comm->size, all_layers}
+                                    ? (stage_layout){1, e->layout.replicas, all_layers}
                                     : e->layout;
     pass p = {split, max_rows, layout.stages, layout.replicas,
               e->comm->rank / layout.replicas};
