@@ -298,7 +298,9 @@ tally_mpi_test(allocations_pdadmm_mpi RANKS 3 COMMAND allocations mpi ${options}
 tally_allocations_test(layerwise_sim sim:ranks=3 5 ${layers} trainer=layerwise IN tsan)
 tally_allocations_test(dladmm_sim sim:ranks=3 1 ${layers} trainer=admm:method=dladmm IN tsan)
 tally_allocations_test(mdlam_sim sim:ranks=3 1 ${layers} trainer=admm:method=mdlam IN tsan)
-tally_allocations_test(pdadmm_teams sim:ranks=6 5 ${layers} trainer=admm:grow=none)
+# Between hosts, evaluation shares the weights, and the simulator's pool grows for two epochs.
+tally_allocations_test(pdadmm_teams sim:ranks=6 21 ${layers} trainer=admm:grow=none)
+tally_mpi_test(allocations_pdadmm_teams_mpi RANKS 6 COMMAND allocations mpi 5 ${layers} trainer=admm:grow=none)
 tally_mpi_test(allocations_server RANKS 2 COMMAND allocations mpi:progress=thread
   20 trainer=server:servers=all,in_flight=2 consistency=ssp IN tsan)
 
