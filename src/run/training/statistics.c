@@ -176,7 +176,7 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
     if (stage)
         TALLY_TRY(tally_all_reduce(stage->stage_comm, &is_stale, 1, TALLY_INT32,
                                    TALLY_LARGEST));
-    if (!is_stale) {
+    if (!is_stale && last->buffers) {
         memcpy(b, last->buffers, bytes);
         return TALLY_OK;
     }

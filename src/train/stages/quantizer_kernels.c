@@ -153,6 +153,7 @@ static void encode(const stage_quantizer *q, uint64_t step, const tally_real *x,
 /* codes: workspace of BLOCK + TALLY_LANES values. */
 static void unpack(block b, const uint8_t *restrict from, int32_t *restrict codes)
 {
+    const int32_t mask = (1 << b.bits) - 1;
     int32_t bytes[BLOCK + TALLY_LANES];
     int_lanes v;
 
@@ -162,7 +163,7 @@ static void unpack(block b, const uint8_t *restrict from, int32_t *restrict code
     for (unsigned shift = 0; shift < 8; shift += b.bits, codes += b.bytes)
         for (size_t i = 0; i < b.bytes; i += TALLY_LANES) {
             memcpy(&v, bytes + i, sizeof v);
-            v = (v >> (int)shift) & ((1 << b.bits) - 1);
+            v = (v >> (int)shift) & mask;
             memcpy(codes + i, &v, sizeof v);
         }
 }
