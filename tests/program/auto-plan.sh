@@ -102,8 +102,10 @@ for link, flags in ((FAST, ""), (SLOW, ""), (SLOW, "--strategy vote"), (SLOW, "-
     near(float(re.search(r"expected time: (\S+)", tally(command(4, link, f"{flags} --dry-run")).stderr)[1]), run)
 assert expected["better_flags"] in run["said"]
 near(expected["better_seconds"], train(expected["better_ranks"], SLOW, expected["better_flags"]))
-for flags in ("--strategy async", "--pipeline 2", "--strategy pdadmm", "--steps 1"):
+for flags in ("--strategy async", "--pipeline 2", "--strategy pdadmm --trainer.quantize none", "--steps 1"):
     assert train(2, SLOW, flags)["forecast"]["speedup"] < 1.2, flags
+run = train(2, SLOW, "--strategy pdadmm")
+near(run["forecast"]["expected_seconds"], run)
 # A server that also computes reports many steps at once.
 run = train(8, f"{FAST},speeds=0.02x1x1x1x1x1x1x1", "--strategy async --steps 100", 2e7)
 near(run["forecast"]["expected_seconds"], run)
