@@ -119,7 +119,7 @@ static void print_codec(const tally_about *about)
     const tally_codec_ops *ops = (const tally_codec_ops *)about;
 
     printf("\nBytes for n values\n  %s%s\n  %s%s\n", ops->variable ? "at most " : "",
-           ops->bytes, ops->biased ? "biased: needs error feedback" : "unbiased",
+           ops->bytes, cli_describe_bias(ops),
            ops->summable ? "; messages may be summed" : "");
 }
 

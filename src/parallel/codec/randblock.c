@@ -60,6 +60,7 @@ const tally_codec_ops tally_codec_randblock = {
               .brings = "provides high_distortion\n"
                         "rule=sgd"},
     .bytes = "c sizeof(real), c = ceil(k n)",
+    .biased = true,
     .summable = true,
     .open = tally_chosen_open,
     .bound = tally_chosen_bound,

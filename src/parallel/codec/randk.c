@@ -93,6 +93,7 @@ const tally_codec_ops tally_codec_randk = {
               .brings = "provides high_distortion\n"
                         "rule=sgd"},
     .bytes = "c sizeof(real), c = ceil(k n)",
+    .biased = true,
     .summable = true,
     .open = open,
     .bound = tally_chosen_bound,

@@ -10,10 +10,12 @@
 #include "tally/run.h"
 
 #include "base/aliases.h"
+#include "base/declaration.h"
 #include "run/config/precedence.h"
 #include "run/plan/preset.h"
 #include "tools/console/words.h"
 
+#include <ctype.h>
 #include <string.h>
 
 static const char generated[] = "<!-- Made by tests/docs/renew-reference. -->\n\n";
@@ -170,14 +172,23 @@ static void row(FILE *to, const tally_about *about)
     fputc('\n', to);
 }
 
+const char *cli_describe_bias(const tally_codec_ops *ops)
+{
+    if (ops->biased) return "biased: needs error feedback";
+    return tally_provides(&ops->about, NULL, "half_precision")
+               ? "biased only by rounding: needs no error feedback"
+               : "unbiased";
+}
+
 /* What a message of a codec costs, and whether its mean is right. */
 static void codec(FILE *to, const tally_about *about)
 {
     const tally_codec_ops *ops = (const tally_codec_ops *)about;
+    const char *bias = cli_describe_bias(ops);
 
-    fprintf(to, "Bytes for n values: %s%s.  %s%s.\n\n", ops->variable ? "at most " : "",
-            ops->bytes, ops->biased ? "Biased: needs error feedback" : "Unbiased",
-            ops->summable ? "; messages may be summed" : "");
+    fprintf(to, "Bytes for n values: %s%s.  %c%s%s.\n\n",
+            ops->variable ? "at most " : "", ops->bytes, toupper((unsigned char)*bias),
+            bias + 1, ops->summable ? "; messages may be summed" : "");
 }
 
 /* What a rank sends; a formula of several lines keeps them. */

@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_MARKDOWN_H
 #define TALLY_CLI_MARKDOWN_H
 
+#include "tally/codec.h"
 #include "tally/option.h"
 
 #include <stdio.h>
@@ -15,5 +16,8 @@ void cli_markdown_family(FILE *to, const tally_family *family);
 
 /* The options of a run. */
 void cli_markdown_train(FILE *to);
+
+/* The bias of a compressor with its default options, in lower case. */
+const char *cli_describe_bias(const tally_codec_ops *ops);
 
 #endif
