@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/subset.h"
+#include "optim/schedule/schedule.h"
 #include "parallel/partition/shards.h"
 #include "run/auto/hosts.h"
 #include "run/auto/options.h"
@@ -123,14 +124,15 @@ static bool has(const tally_run *plan, const char *word)
     return tally_selection_has(&((const settings *)plan->config)->selection, word);
 }
 
-/* A worker's own Adam needs batches that represent the data.  Local steps learn too little on tables. */
+/* A worker's own Adam needs batches that represent the data.  Local steps learn too little on tables,
+ * and in the short cycles of sparse data. */
 static bool suits_local_steps(const tally_run *base)
 {
     return tally_options_find(
                tally_spec_member(&tally_rule_family, base->options->rule), "beta2") &&
            !has(base, "whole_vector_update") && !has(base, "sign_updates") &&
-           !has(base, "csv_columns") && !has(base, "class_weights") &&
-           !has(base, "pretrained_weights");
+           !has(base, "csv_columns") && !schedule_has_cycles(base->options->schedule) &&
+           !has(base, "class_weights") && !has(base, "pretrained_weights");
 }
 
 /* A learning rate that was given to --strategy auto is meant for synchronous steps. */

@@ -10,6 +10,7 @@
 #include "base/spec/pairs.h"
 #include "base/status.h"
 #include "comm/subset.h"
+#include "optim/schedule/schedule.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "run/auto/timing.h"
 #include "run/config/micro_batches.h"
@@ -42,6 +43,12 @@ double auto_count_steps(const auto_conditions *c, const tally_config *o, int rep
     if (!c->facts) return c->steps;
     return o->steps ? (double)o->steps
                     : (double)o->epochs * steps_per_epoch(c, o, replicas);
+}
+
+/* The epochs of a run with cycles are only a limit.  As a flag, they would all be trained. */
+bool auto_may_extend(const auto_conditions *c, const tally_config *o)
+{
+    return !auto_has_fixed_length(c) && !schedule_has_cycles(o->schedule);
 }
 
 static double latency(const tally_network *net)
@@ -184,10 +191,10 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
                 : orthogonalization_seconds(&w, time * c->timings.flop, &job);
     if (isinf(plan->step_seconds)) return;
     plan->step_factor = auto_step_factor(method, workers, plan->rounds, planned);
-    plan->extends = plan->step_factor > 1 && !auto_has_fixed_length(c) && !has_servers;
+    plan->extends = plan->step_factor > 1 && auto_may_extend(c, o) && !has_servers;
     plan->steps = plan->extends ? ceil(planned * plan->step_factor) : planned;
     /* Local steps on a server take whole epochs more, which a resume can extend. */
-    if (has_servers && method->is_local && !auto_has_fixed_length(c)) {
+    if (has_servers && method->is_local && auto_may_extend(c, o)) {
         plan->epochs = (uint64_t)rint((double)o->epochs * plan->step_factor);
         plan->steps = (double)plan->epochs * per_epoch;
     }

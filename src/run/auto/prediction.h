@@ -49,6 +49,9 @@ double auto_relative_time(const auto_conditions *c, const auto_plan *plan);
 /* The steps of a run with these options. */
 double auto_count_steps(const auto_conditions *c, const tally_config *o, int replicas);
 
+/* Whether a choice may add --steps or --epochs to these options. */
+bool auto_may_extend(const auto_conditions *c, const tally_config *o);
+
 /* The time of the evaluations in so many epochs, and the end of the run. */
 double auto_evaluation_seconds(const workload *w, const tally_network *net,
                                double epochs);

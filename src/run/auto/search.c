@@ -100,7 +100,7 @@ static bool loses_too_much(const auto_conditions *c, const auto_plan *p,
     if (p->method >= AUTO_SERVER && !m->is_local) return false;
     if (p->method >= AUTO_SERVER && o->batch * o->accumulate < RECIPE_SMALL_BATCH)
         return true;
-    if (c->may_drop_hosts && auto_has_fixed_length(c))
+    if (c->may_drop_hosts && !auto_may_extend(c, o))
         return auto_step_factor(m, replicas, p->rounds, steps) > max_untaken_factor;
     return auto_step_factor(m, 4, p->rounds, steps) > max_factor;
 }
