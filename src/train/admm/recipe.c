@@ -63,6 +63,13 @@ void admm_choose_keys(recipe *r)
             r->choose(r, keys[i].name, value_of(r, &keys[i]), "the recipe of pdADMM");
 }
 
+void admm_choose_class_keys(recipe *r)
+{
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (keys[i].for_classes)
+            r->choose(r, keys[i].name, keys[i].for_classes, "as stored");
+}
+
 /* More features overfit sooner.  This decides the case of CiteSeer in bench/admm-graphs. */
 void admm_adapt_to_graph(recipe *r, double features)
 {
