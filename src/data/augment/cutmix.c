@@ -67,11 +67,13 @@ static double mix(const void *opened, const tally_augment_rng *rng,
 }
 
 const tally_augment_ops tally_augment_cutmix = {
-    .about = {.name = "cutmix",
-              .brief =
-                  "CutMix: pastes a rectangle of another image, mixes labels by area", .paper = "arXiv:1905.04899",
-              .options = options,
-              .options_size = sizeof(cutmix)},
+    .about =
+        {.name = "cutmix",
+                .brief =
+             "CutMix: pastes a rectangle of another image, mixes labels by area", //
+         .paper = "arXiv:1905.04899",
+                .options = options,
+                .options_size = sizeof(cutmix)},
     .needs_images = true,
     .mix = mix,
 };

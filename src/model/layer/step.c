@@ -15,10 +15,12 @@ static tally_activation activation_of(const tally_layer *l)
 }
 
 const tally_layer_ops tally_layer_step = {
-    .about = {.name = "step",
-              .brief =
-                  "step function: 1 for positive inputs, else 0; its gradient is zero", .paper = "McCulloch and Pitts 1943",
-              .brings = "provides unit_step"},
+    .about =
+        {.name = "step",
+                .brief =
+             "step function: 1 for positive inputs, else 0; its gradient is zero", //
+         .paper = "McCulloch and Pitts 1943",
+                .brings = "provides unit_step"},
     .shape = tally_layer_keep_shape,
     .forward = activation_forward,
     .backward = activation_backward,

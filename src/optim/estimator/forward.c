@@ -100,12 +100,14 @@ static const char declaration[] =
     "gradient";
 
 const tally_estimator_ops tally_estimator_forward = {
-    .about = {.name = "forward",
-              .brief =
-                  "forward gradient: directional derivatives, without a backward pass", .paper = "arXiv:2210.03310",
-              .options = options,
-              .options_size = sizeof(forward),
-              .brings = declaration},
+    .about =
+        {.name = "forward",
+                .brief =
+             "forward gradient: directional derivatives, without a backward pass", //
+         .paper = "arXiv:2210.03310",
+                .options = options,
+                .options_size = sizeof(forward),
+                .brings = declaration},
     .traits = TALLY_AGREES,
     .open = open,
     .gradient = gradient,

@@ -64,13 +64,15 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 }
 
 const tally_rule_ops tally_rule_bfgs = {
-    .about = {.name = "bfgs",
-              .brief =
-                  "BFGS: quasi-Newton with a dense inverse Hessian, for small models", .paper = "Nocedal and Wright 2006",
-              .options = options,
-              .options_size = sizeof(tally_quasi_newton),
-              .slots = tally_dense_slots,
-              .brings = "rate=1"},
+    .about =
+        {.name = "bfgs",
+                .brief =
+             "BFGS: quasi-Newton with a dense inverse Hessian, for small models", //
+         .paper = "Nocedal and Wright 2006",
+                .options = options,
+                .options_size = sizeof(tally_quasi_newton),
+                .slots = tally_dense_slots,
+                .brings = "rate=1"},
     .whole = true,
     .asks = true,
     .open = tally_dense_open,

@@ -79,14 +79,16 @@ static const tally_slot slots[] = {
 };
 
 const tally_rule_ops tally_rule_lars = {
-    .about = {.name = "lars",
-              .brief =
-                  "LARS: momentum SGD with layer-wise trust ratios, for large batches", .paper = "arXiv:1708.03888",
-              .options = options,
-              .options_size = sizeof(lars),
-              .slots = slots,
-              .brings = "rate=10\n"
-                        "provides layerwise_update"},
+    .about =
+        {.name = "lars",
+                .brief =
+             "LARS: momentum SGD with layer-wise trust ratios, for large batches", //
+         .paper = "arXiv:1708.03888",
+                .options = options,
+                .options_size = sizeof(lars),
+                .slots = slots,
+                .brings = "rate=10\n"
+                   "provides layerwise_update"},
     .whole = true,
     .apply = apply,
 };

@@ -203,12 +203,14 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 }
 
 const tally_rule_ops tally_rule_third_order = {
-    .about = {.name = "third_order",
-              .brief =
-                  "gradient descent that escapes saddle points, also degenerate ones", .paper = "arXiv:1602.05908",
-              .options = options,
-              .options_size = sizeof(third_order),
-              .brings = "provides hessian_steps"},
+    .about =
+        {.name = "third_order",
+                .brief =
+             "gradient descent that escapes saddle points, also degenerate ones", //
+         .paper = "arXiv:1602.05908",
+                .options = options,
+                .options_size = sizeof(third_order),
+                .brings = "provides hessian_steps"},
     .whole = true,
     .asks = true,
     .open = open,

@@ -153,10 +153,12 @@ static tally_status propose(tally_search *s, size_t i)
 }
 
 const tally_search_ops tally_search_gaussian = {
-    .about = {.name = "gaussian",
-              .brief =
-                  "Bayesian optimization: Gaussian process with expected improvement", .paper = "Snoek et al. 2012, arXiv:1206.2944",
-              .options = options,
-              .options_size = sizeof(gaussian)},
+    .about =
+        {.name = "gaussian",
+                .brief =
+             "Bayesian optimization: Gaussian process with expected improvement", //
+         .paper = "Snoek et al. 2012, arXiv:1206.2944",
+                .options = options,
+                .options_size = sizeof(gaussian)},
     .propose = propose,
 };

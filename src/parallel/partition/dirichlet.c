@@ -43,12 +43,14 @@ static tally_status assign(const void *o, const shards_assignment *a)
 }
 
 const tally_shards_ops tally_shards_dirichlet = {
-    .about = {.name = "dirichlet",
-              .brief =
-                  "non-IID: each class is spread over the ranks by a Dirichlet sample", .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
-              .options = options,
-              .options_size = sizeof(dirichlet),
-              .brings = "provides owned_samples label_skew\n"
-                        "rejects sequences: examples of tokens have no class"},
+    .about =
+        {.name = "dirichlet",
+                .brief =
+             "non-IID: each class is spread over the ranks by a Dirichlet sample", //
+         .paper = "Hsu, Qi, Brown 2019, arXiv:1909.06335",
+                .options = options,
+                .options_size = sizeof(dirichlet),
+                .brings = "provides owned_samples label_skew\n"
+                   "rejects sequences: examples of tokens have no class"},
     .assign = assign,
 };

@@ -363,12 +363,14 @@ static const char declaration[] = "reads environment epochs\n"
                                   "provides reinforcement_learning";
 
 const tally_trainer_ops tally_trainer_policy = {
-    .about = {.name = "policy",
-              .brief =
-                  "reinforcement learning by policy gradients, for one or two players", .paper = "Schulman et al. 2015, arXiv:1502.05477",
-              .options = options,
-              .options_size = sizeof(policy_options),
-              .brings = declaration},
+    .about =
+        {.name = "policy",
+                .brief =
+             "reinforcement learning by policy gradients, for one or two players", //
+         .paper = "Schulman et al. 2015, arXiv:1502.05477",
+                .options = options,
+                .options_size = sizeof(policy_options),
+                .brings = declaration},
     .roles = roles,
     .no_exchange = true, /* of its own: by sums inside a solver */
     .open = open,

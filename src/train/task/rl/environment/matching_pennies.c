@@ -17,10 +17,12 @@ static bool act(const tally_environment *e, tally_chance *chance, const double *
 }
 
 const tally_environment_ops tally_environment_matching_pennies = {
-    .about = {.name = "matching_pennies",
-              .brief =
-                  "matching pennies: player 1 wins if two coins match, else player 2", .paper = "",
-              .brings = "trainer.rate=1 trainer.episodes=1000"},
+    .about =
+        {.name = "matching_pennies",
+                .brief =
+             "matching pennies: player 1 wins if two coins match, else player 2", //
+         .paper = "",
+                .brings = "trainer.rate=1 trainer.episodes=1000"},
     .players = 2,
     .words = "heads|tails",
     .begin = environment_begin_stateless,
