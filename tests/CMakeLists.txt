@@ -461,6 +461,7 @@ tally_program_test(launcher TIER ci USES hosts mpich ALONE IN sanitize:all SECON
 tally_program_test(stop TIER ci IN mpich SECONDS 40)
 tally_program_test(elastic-launch TIER ci ALONE IN sanitize:all mpich)
 tally_program_test(elastic TIER ci USES hosts ALONE IN sanitize:all)
+tally_program_test(elastic-absent TIER all USES hosts ALONE)
 tally_program_test(elastic-blocks TIER all USES hosts ALONE)
 tally_program_test(elastic-faults TIER all USES hosts ALONE)
 tally_program_test(elastic-journey TIER all USES hosts ALONE PROPERTIES TIMEOUT 1500)

@@ -204,6 +204,11 @@ static tally_status wait_for_hosts(supervisor *s)
     }
     s->announced = true;
     if (tally_monotonic_seconds() - s->launch.since < s->job.wait) return TALLY_OK;
+    if (available >= s->job.min_hosts && !s->restarts && !s->has_waited) {
+        s->has_waited = true;
+        s->incomplete = false;
+        return TALLY_OK;
+    }
     return TALLY_FAIL(NETWORK, "%s after %g s (--host-wait)%s", lack, s->job.wait,
                       s->history.saved ? "; the same command resumes the run" : "");
 }

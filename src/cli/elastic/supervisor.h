@@ -44,6 +44,7 @@ typedef struct supervisor {
     bool knows_run;   /* the first hosts have been asked what they hold */
     bool redundant;   /* the members have trained together since the last loss */
     bool incomplete;  /* they lack parts of the checkpoint */
+    bool has_waited;  /* all of --host-wait for the hosts with those parts */
     bool announced;   /* that the job waits */
     uint64_t restarts;
     uint64_t exclusions; /* of hosts, since the last progress */
