@@ -102,7 +102,7 @@ def check_data():
         return tally("train", "--model", GOLDEN / "qwen2", "--data", path, "--data.template", "roles", "--dry-run")
 
     def summary(path):
-        text = shown(path)
+        text = "".join(line for line in shown(path).splitlines(True) if not line.startswith("expected time: "))
         return text[text.index("data jsonl: "):].split(";")[0], text[text.index("«»"):]
 
     rows = [{"messages": [{"role": "user", "content": f"Zoë {i}?"}, {"role": "assistant", "content": "Yes.", "weight": 1}],
