@@ -102,8 +102,8 @@ def check_data():
         return tally("train", "--model", GOLDEN / "qwen2", "--data", path, "--data.template", "roles", "--dry-run")
 
     def summary(path):
-        text = "".join(line for line in shown(path).splitlines(True) if not line.startswith("expected time: "))
-        return text[text.index("data jsonl: "):].split(";")[0], text[text.index("«»"):]
+        text = shown(path)
+        return text[text.index("data jsonl: "):].split(";")[0], text[text.index("«»"):text.index("memory per rank")]
 
     rows = [{"messages": [{"role": "user", "content": f"Zoë {i}?"}, {"role": "assistant", "content": "Yes.", "weight": 1}],
              "score": float("nan"), "blob": b"\xff"} for i in range(150)]
