@@ -34,6 +34,7 @@ LOSSLESS = "--strategy sparseloco --compression chunk_topk:k=1,values=fp32"
 
 
 def use(flags, merges_on_use=True):
+    gc.collect()  # a model left in the middle of a round would be compared between the groups
     RUNNER._local.merges_on_use = merges_on_use
     RUNNER._use(Strategy.of_flags(flags))
 
