@@ -69,6 +69,8 @@ for search in "async --trainer server" "auto --trainer.flops 5e7 --comm.beta 1e-
     "$TALLY" train --data digits --model mlp:sparse=true --comm sim:ranks=4 --strategy "${words[@]}" --dry-run >"$work/dry" 2>&1
     grep -q '^schedule = .*cycle=' "$work/dry" || fail "$search trains up to the limit: $(grep chose "$work/dry")"
 done
+expect 0 "auto chose: .*--steps" "$TALLY" train --data digits --model.hidden 64 --schedule cosine:restart=2 \
+    --comm sim:ranks=4 --strategy auto --trainer.flops 5e7 --comm.beta 1e-6 --dry-run
 
 # ---- more hosts ----
 

@@ -13,6 +13,7 @@
 #include "optim/schedule/schedule.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "run/auto/timing.h"
+#include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/step_cost.h"
 #include "train/trainer.h"
@@ -45,10 +46,11 @@ double auto_count_steps(const auto_conditions *c, const tally_config *o, int rep
                     : (double)o->epochs * steps_per_epoch(c, o, replicas);
 }
 
-/* The epochs of a run with cycles are only a limit.  As a flag, they would all be trained. */
+/* With the recipe's cycles the epochs are only a limit.  As a flag, they would all be trained. */
 bool auto_may_extend(const auto_conditions *c, const tally_config *o)
 {
-    return !auto_has_fixed_length(c) && !schedule_has_cycles(o->schedule);
+    return !auto_has_fixed_length(c) && (tally_config_says(c->request, "schedule") ||
+                                         !schedule_has_cycles(o->schedule));
 }
 
 static double latency(const tally_network *net)
