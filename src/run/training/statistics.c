@@ -169,9 +169,9 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
     const uint64_t key =
         XXH3_64bits_withSeed(w, run->net.layout.length * sizeof *w, run->step);
     const uint64_t start = XXH3_64bits(b, bytes);
-    const pipeline *stage = run_pipeline_of(run);
     int32_t is_stale = !last->buffers || last->key != key ||
                        (last->start != start && memcmp(b, last->buffers, bytes) != 0);
+    const pipeline *stage = run_pipeline_of(run);
 
     if (stage)
         TALLY_TRY(tally_all_reduce(stage->stage_comm, &is_stale, 1, TALLY_INT32,
