@@ -10,6 +10,7 @@
 #include "run/plan/table/length.h"
 #include "train/admm/layout.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -51,7 +52,7 @@ static void adapt_admm(plan_job *j)
     const admm_layout_job job = {
         .keys = plan_choice(j, "trainer")->keys,
         .model = j->settings->resolved->model,
-        .samples = (size_t)(f->rows - f->held_out),
+        .samples = (size_t)fmax(f->rows - f->held_out, 0),
         .features = (size_t)f->features,
         .classes = (size_t)f->classes,
         .ranks = f->ranks,
