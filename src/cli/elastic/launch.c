@@ -129,16 +129,15 @@ static json_int_t group_of(const supervisor *s, const host *member)
     return before;
 }
 
-/* After a failure, the ranks accept no checkpoint that lacks private state.  A listed host that
- * is absent when a run resumes counts as one, since it may return with that state. */
-static uint64_t count_failures(const supervisor *s)
+/* A listed host that is absent when a run resumes may return with private state. */
+static bool awaits_host(const supervisor *s)
 {
-    if (s->restarts || s->has_waited || !s->history.saved) return s->restarts;
+    if (s->has_waited || !s->history.saved) return false;
     EACH_HOST(h, &s->hosts)
     {
-        if (h->listed && h->state != HOST_READY) return 1;
+        if (h->listed && h->state != HOST_READY) return true;
     }
-    return 0;
+    return false;
 }
 
 static void take_joined(supervisor *s, host *joined, const json_t *message)
@@ -157,14 +156,16 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
                                             placement_options(&s->hosts, &placement))
                       : NULL;
 
+    if (environment && awaits_host(s))
+        json_object_set_new(environment, TALLY_AWAITS_HOST, json_string("1"));
     EACH_HOST(h, &s->hosts)
     {
         if (!h->processes) continue;
         channel_send(&h->agent, "{s:s, s:I, s:I, s:I, s:s, s:O*, s:o*}", "type",
                      "start", "saved", (json_int_t)s->history.saved, "seconds",
                      (json_int_t)(tally_monotonic_seconds() - s->begun), "failures",
-                     (json_int_t)count_failures(s), "estimates", s->estimates,
-                     "environment", environment, "variables",
+                     (json_int_t)s->restarts, "estimates", s->estimates, "environment",
+                     environment, "variables",
                      s->job.trains ? NULL : torchrun_variables(s, h, group_of(s, h)));
     }
     enter(s, LAUNCH_OPENING);

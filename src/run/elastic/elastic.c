@@ -75,11 +75,11 @@ static tally_status restore(elastic_run *e, tally_run *run, const tally_config *
     TALLY_TRY(disks_open(&e->disks, folder));
     e->disks.may_lose_private = !o->ranks; /* real ranks promise no equal bits */
     if (e->disks.keepers) e->disks.keepers->limit = e->disks.comm->limit;
-    /* Second copies keep a run exact, and a host that has just failed may return. */
-    if (e->supervisor.saved || e->supervisor.failures)
+    /* Second copies keep a run exact, and so does a host that returns with its private state. */
+    if (e->supervisor.saved || e->supervisor.host_may_return)
         TALLY_TRY(restore_disks(&e->disks, &e->restoration, RESTORE_COMPLETE, o->keep,
                                 &step));
-    if (step < 0 && !e->supervisor.failures)
+    if (step < 0 && !e->supervisor.host_may_return)
         TALLY_TRY(
             restore_disks(&e->disks, &e->restoration, RESTORE_PARTIAL, o->keep, &step));
     const bool found = step >= 0;

@@ -26,6 +26,7 @@ supervision supervision_find(void)
     s.previous.link.alpha = (double)strtoull(text, &text, 10) / femtoseconds;
     s.previous.link.beta = (double)strtoull(text, &text, 10) / femtoseconds;
     s.previous.link.gap = (double)strtoull(text, &text, 10) / femtoseconds;
+    s.host_may_return = s.failures || getenv(TALLY_AWAITS_HOST);
     return s;
 }
 

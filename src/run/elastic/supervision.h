@@ -8,8 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The environment variable with the fields of a supervision, in their order. */
+/* The environment variable with the numbers of a supervision, in their order. */
 #define TALLY_SUPERVISION "TALLY_SUPERVISION"
+
+/* The environment variable that is set while the supervisor would wait for an absent host. */
+#define TALLY_AWAITS_HOST "TALLY_AWAITS_HOST"
 
 /* What a launch has measured.  The supervisor passes it on to the next one, as text. */
 typedef struct launch_estimates {
@@ -26,6 +29,7 @@ typedef struct supervision {
     uint64_t seconds;  /* since the supervisor started */
     uint64_t failures; /* in that time */
     launch_estimates previous;
+    bool host_may_return; /* after a failure, or with TALLY_AWAITS_HOST */
 } supervision;
 
 /* What the supervisor may ask for; each is one byte on the socket. */
