@@ -64,7 +64,8 @@ timeout 60 "$TALLY" train "${job[@]}" --model.hidden 4000000x4000000 --trainer.s
 
 # ---- a length that validation chooses ----
 
-for search in "async --trainer server" "auto --trainer.flops 5e7 --comm.beta 1e-6 --model.hidden 64"; do
+for search in "async --trainer server" \
+    "auto --trainer.flops 5e7 --comm.beta 1e-6 --model.hidden 64 "{,--schedule=cosine,--schedule.restart=30}; do
     read -ra words <<<"$search"
     "$TALLY" train --data digits --model mlp:sparse=true --comm sim:ranks=4 --strategy "${words[@]}" --dry-run >"$work/dry" 2>&1
     grep -q '^schedule = .*cycle=' "$work/dry" || fail "$search trains up to the limit: $(grep chose "$work/dry")"

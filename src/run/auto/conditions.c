@@ -7,7 +7,6 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/subset.h"
-#include "optim/schedule/schedule.h"
 #include "parallel/partition/shards.h"
 #include "run/auto/hosts.h"
 #include "run/auto/options.h"
@@ -131,7 +130,8 @@ static bool suits_local_steps(const tally_run *base)
     return tally_options_find(
                tally_spec_member(&tally_rule_family, base->options->rule), "beta2") &&
            !has(base, "whole_vector_update") && !has(base, "sign_updates") &&
-           !has(base, "csv_columns") && !schedule_has_cycles(base->options->schedule) &&
+           !has(base, "csv_columns") &&
+           !((const settings *)base->config)->mode.has_epoch_limit &&
            !has(base, "class_weights") && !has(base, "pretrained_weights");
 }
 

@@ -10,10 +10,8 @@
 #include "base/spec/pairs.h"
 #include "base/status.h"
 #include "comm/subset.h"
-#include "optim/schedule/schedule.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "run/auto/timing.h"
-#include "run/config/config.h"
 #include "run/config/micro_batches.h"
 #include "run/step_cost.h"
 #include "train/trainer.h"
@@ -46,11 +44,10 @@ double auto_count_steps(const auto_conditions *c, const tally_config *o, int rep
                     : (double)o->epochs * steps_per_epoch(c, o, replicas);
 }
 
-/* With the recipe's cycles the epochs are only a limit.  As a flag, they would all be trained. */
-bool auto_may_extend(const auto_conditions *c, const tally_config *o)
+/* A given length would keep validation from choosing one. */
+bool auto_may_extend(const auto_conditions *c, const auto_plan *plan)
 {
-    return !auto_has_fixed_length(c) && (tally_config_says(c->request, "schedule") ||
-                                         !schedule_has_cycles(o->schedule));
+    return !auto_has_fixed_length(c) && !plan->has_epoch_limit;
 }
 
 static double latency(const tally_network *net)
@@ -193,10 +190,10 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
                 : orthogonalization_seconds(&w, time * c->timings.flop, &job);
     if (isinf(plan->step_seconds)) return;
     plan->step_factor = auto_step_factor(method, workers, plan->rounds, planned);
-    plan->extends = plan->step_factor > 1 && auto_may_extend(c, o) && !has_servers;
+    plan->extends = plan->step_factor > 1 && auto_may_extend(c, plan) && !has_servers;
     plan->steps = plan->extends ? ceil(planned * plan->step_factor) : planned;
     /* Local steps on a server take whole epochs more, which a resume can extend. */
-    if (has_servers && method->is_local && auto_may_extend(c, o)) {
+    if (has_servers && method->is_local && auto_may_extend(c, plan)) {
         plan->epochs = (uint64_t)rint((double)o->epochs * plan->step_factor);
         plan->steps = (double)plan->epochs * per_epoch;
     }

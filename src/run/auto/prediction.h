@@ -16,7 +16,8 @@ typedef struct auto_plan {
     uint64_t batch, accumulate; /* as flags; 0: none is added */
     int servers; /* as a flag; 0: none is added; AUTO_ALL_SERVE: every rank */
     auto_rounds rounds;
-    bool balances; /* --balance is added */
+    bool balances;        /* --balance is added */
+    bool has_epoch_limit; /* see plan_mode */
     /* What auto_predict finds: */
     int workers;
     double clients; /* workers for each server, which keeps copies for them; or 0 */
@@ -49,8 +50,8 @@ double auto_relative_time(const auto_conditions *c, const auto_plan *plan);
 /* The steps of a run with these options. */
 double auto_count_steps(const auto_conditions *c, const tally_config *o, int replicas);
 
-/* Whether a choice may add --steps or --epochs to these options. */
-bool auto_may_extend(const auto_conditions *c, const tally_config *o);
+/* Whether a choice may add --steps or --epochs to this plan. */
+bool auto_may_extend(const auto_conditions *c, const auto_plan *plan);
 
 /* The time of the evaluations in so many epochs, and the end of the run. */
 double auto_evaluation_seconds(const workload *w, const tally_network *net,

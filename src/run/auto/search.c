@@ -100,7 +100,7 @@ static bool loses_too_much(const auto_conditions *c, const auto_plan *p,
     if (p->method >= AUTO_SERVER && !m->is_local) return false;
     if (p->method >= AUTO_SERVER && o->batch * o->accumulate < RECIPE_SMALL_BATCH)
         return true;
-    if (c->may_drop_hosts && !auto_may_extend(c, o))
+    if (c->may_drop_hosts && !auto_may_extend(c, p))
         return auto_step_factor(m, replicas, p->rounds, steps) > max_untaken_factor;
     return auto_step_factor(m, 4, p->rounds, steps) > max_factor;
 }
@@ -223,6 +223,7 @@ static auto_plan plan_and_predict(const auto_conditions *c, auto_plan plan,
     if (!auto_options_on(c, plan.hosts, flags, &run) &&
         !(plan.servers && tally_conflict_find(&((settings *)run.config)->selection,
                                               &(tally_conflict){0}))) {
+        plan.has_epoch_limit = ((const settings *)run.config)->mode.has_epoch_limit;
         if (sharded) *sharded = with_best_servers(c, *run.options, plan);
         plan = with_best_rounds(c, *run.options, plan);
     }

@@ -27,6 +27,8 @@ typedef struct plan_mode {
     bool limits_batch; /* of a run that has the fixed defaults otherwise */
     bool limits_rate;  /* of momentum SGD */
     bool is_table;     /* it has the base recipe of a table, under any strategy */
+    /* Validation chooses the length, and the epochs are only its limit. */
+    bool has_epoch_limit;
     /* --lr may be meant for SGD, which only the derived rate can tell. */
     bool depends_on_rate;
     const char *why_fixed; /* if --recipe auto keeps the fixed defaults; else NULL */

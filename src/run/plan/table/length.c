@@ -94,4 +94,5 @@ void plan_choose_length(plan_job *j)
                      later);
     recipe_set_count(r, "epochs", limit,
                      "a limit, within which validation chooses the length");
+    j->settings->mode.has_epoch_limit = true;
 }

@@ -3,10 +3,10 @@
 #include "base/digits.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "optim/schedule/schedule.h"
 #include "run/auto/options.h"
 #include "run/auto/search.h"
 #include "run/config/config.h"
+#include "run/config/precedence.h"
 #include "tools/bench/predict/predict.h"
 #include "train/trainer.h"
 
@@ -67,6 +67,7 @@ static tally_status note_time(bench_predictor *b, int ranks)
     if (!tally_trainer_spec_has(planned.options->trainer, TALLY_STEPS_BY_RULE))
         return TALLY_OK;
     const auto_plan plan = auto_predict_given(c, planned.options, b->plan.clock);
+    const plan_mode *mode = &((const settings *)planned.config)->mode;
 
     if (isfinite(plan.seconds))
         json_array_append_new(
@@ -74,8 +75,8 @@ static tally_status note_time(bench_predictor *b, int ranks)
             json_sprintf(
                 "%d rank%s: with the given options, %s%.0f steps should end in %s s",
                 ranks, tally_text_plural((uint64_t)ranks),
-                schedule_has_cycles(planned.options->schedule) ? "the limit of " : "",
-                plan.steps, TALLY_DIGITS(plan.seconds, 3)));
+                mode->has_epoch_limit ? "the limit of " : "", plan.steps,
+                TALLY_DIGITS(plan.seconds, 3)));
     return TALLY_OK;
 }
 
