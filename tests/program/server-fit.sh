@@ -31,6 +31,12 @@ keeps_options "${job[@]}" --resume "$work/run" --comm sim:ranks=4 --epochs 14
 keeps_options --resume "$work/run" --comm sim:ranks=2 --batch-size 16 --epochs 15
 holds 'samples == 1437'
 
+# A run file from one host leaves the choice to the job.
+for ranks in self sim:ranks=2,node=2; do
+    "$TALLY" train "${job[@]}" --comm $ranks --dry-run --quiet >"$work/run.ini" || fail "a dry run on $ranks"
+    keeps_options "$work/run.ini" "${slow[@]}"
+done
+
 # ---- given values ----
 
 for kept in "--comm.beta 0" "--recipe fixed" "--consistency ssp" "--trainer.record $work/order"; do

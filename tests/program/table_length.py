@@ -59,6 +59,8 @@ def test_lengths(sparse, dense):
     default = run("train", *dense)
     assert default["chosen"] < default["steps"] / 4, default
     assert default["test_loss"] < run("train", *dense, "--epochs", 60)["test_loss"] - 0.02
+    pathlib.Path("run.ini").write_text(call("train", *dense, "--dry-run").stdout)
+    assert run("train", "run.ini")["final_weights_xxh3"] == default["final_weights_xxh3"]
 
 
 def test_strategy(name, table, options, ranks, exact, simulated=False, every=400):

@@ -82,6 +82,13 @@ static bool leave_open(const tally_run *request, const tally_run *plan, json_t *
            json_object_set_new(options, "accumulate", json_null()) == 0;
 }
 
+static bool name_strategy(const settings *s, json_t *options)
+{
+    return json_object_set_new(
+               options, "strategy",
+               json_string(tally_settings_winner(s, "strategy")->value)) == 0;
+}
+
 static bool leave_choice_open(const tally_run *request, json_t *options)
 {
     const settings *s = request->config;
@@ -92,9 +99,7 @@ static bool leave_choice_open(const tally_run *request, json_t *options)
             json_object_del(options, o->name);
     if (!plan_is_given(s, "trainer") && !tally_config_says(request, "consistency"))
         json_object_del(options, "consistency");
-    return json_object_set_new(
-               options, "strategy",
-               json_string(tally_settings_winner(s, "strategy")->value)) == 0;
+    return name_strategy(s, options);
 }
 
 tally_status plan_describe(const tally_run *request, const tally_run *plan,
@@ -112,5 +117,40 @@ tally_status plan_describe(const tally_run *request, const tally_run *plan,
     fits &= leave_open(request, plan, *options);
     if (auto_is_requested(request) && !has_chosen)
         fits &= leave_choice_open(request, *options);
+    return fits ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
+}
+
+/* ---- run files ---- */
+
+static bool leave_holdout_open(const settings *s, json_t *options)
+{
+    return plan_is_given(s, "validate") || strcmp(s->resolved->holdout, "0") != 0 ||
+           set_open(s, "validate", options);
+}
+
+static bool leave_server_open(const settings *s, json_t *options)
+{
+    static const char *const names[] = {"trainer", "consistency", "codec", "patience"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (!plan_is_given(s, names[i]) && !set_open(s, names[i], options))
+            return false;
+    return name_strategy(s, options);
+}
+
+tally_status plan_describe_run_file(const tally_run *request, const tally_run *plan,
+                                    bool has_chosen, json_t **options)
+{
+    const bool derives = auto_derives_recipe(plan);
+
+    TALLY_TRY(plan_describe(request, plan, has_chosen, options));
+    bool fits = !derives || leave_holdout_open(request->config, *options);
+
+    if (derives && auto_is_async(request) && !has_chosen)
+        fits &= leave_server_open(request->config, *options);
+    /* Fewer hosts may need another accumulation. */
+    if (auto_is_requested(request) && !has_chosen && request->options->pipeline == 1 &&
+        !tally_config_says(request, "accumulate"))
+        json_object_del(*options, "accumulate");
     return fits ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the options");
 }

@@ -223,11 +223,8 @@ static tally_status print_options(const tally_run *given, const tally_run *run,
 {
     json_auto_t *options = NULL;
 
-    TALLY_TRY(plan_describe(given, run->options ? run : given, has_chosen, &options));
-    /* Fewer hosts may need another accumulation. */
-    if (auto_is_requested(given) && !has_chosen && given->options->pipeline == 1 &&
-        !tally_config_says(given, "accumulate"))
-        json_object_del(options, "accumulate");
+    TALLY_TRY(plan_describe_run_file(given, run->options ? run : given, has_chosen,
+                                     &options));
     if (isatty(STDOUT_FILENO))
         cli_summary_print(stdout, given, options, run);
     else
@@ -235,18 +232,19 @@ static tally_status print_options(const tally_run *given, const tally_run *run,
     return TALLY_OK;
 }
 
-/* A run file keeps --strategy auto unless the links were measured, since the job may be meant for other
+/* A run file keeps --strategy auto or async unless the links were measured, since the job may be meant for other
  * hosts.  Nor can it leave hosts out. */
 static tally_status print_plan(const tally_run *given, const tally_run *run)
 {
     const auto_choice *choice = auto_choice_of(run);
+    const bool is_final =
+        choice->seconds > 0 && choice->hosts > 1 && !choice->idle_ranks;
     tally_run plan, unchosen = *run;
     tally_status status;
 
-    if (!choice->flags[0] || run->resume)
-        return print_options(given, run, choice->seconds > 0);
-    if (isatty(STDOUT_FILENO) ||
-        (choice->seconds > 0 && choice->hosts > 1 && !choice->idle_ranks)) {
+    if (run->resume) return print_options(given, run, choice->seconds > 0);
+    if (!choice->flags[0]) return print_options(given, run, is_final);
+    if (isatty(STDOUT_FILENO) || is_final) {
         status = plan_compute(given, NULL, choice->flags, &plan);
         if (!status) status = print_options(&plan, run, true);
     } else {
