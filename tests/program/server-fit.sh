@@ -36,6 +36,9 @@ for ranks in self sim:ranks=2,node=2; do
     "$TALLY" train "${job[@]}" --comm $ranks --dry-run --quiet >"$work/run.ini" || fail "a dry run on $ranks"
     keeps_options "$work/run.ini" "${slow[@]}"
 done
+sed -i '/^trainer =/s/flops=[^,]*/flops=1234/' "$work/run.ini"
+"$TALLY" train "$work/run.ini" --dry-run --quiet >"$work/dry"
+grep -q "^trainer = .*flops=1234" "$work/dry" || fail "an edited key is ignored: $(grep ^trainer "$work/dry")"
 
 # ---- given values ----
 

@@ -8,10 +8,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The environment variable with the numbers of a supervision, in their order. */
+/* The environment variable with the numeric fields of a supervision, in their order. */
 #define TALLY_SUPERVISION "TALLY_SUPERVISION"
 
-/* The environment variable that is set while the supervisor would wait for an absent host. */
+/* The environment variable that is set if a listed host is absent, until --host-wait ends. */
 #define TALLY_AWAITS_HOST "TALLY_AWAITS_HOST"
 
 /* What a launch has measured.  The supervisor passes it on to the next one, as text. */

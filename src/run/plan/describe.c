@@ -128,12 +128,13 @@ static bool leave_holdout_open(const settings *s, json_t *options)
            set_open(s, "validate", options);
 }
 
+/* An option with given keys stays one line, so that a key can be edited there. */
 static bool leave_server_open(const settings *s, json_t *options)
 {
     static const char *const names[] = {"trainer", "consistency", "codec", "patience"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (!plan_is_given(s, names[i]) && !set_open(s, names[i], options))
+        if (!tally_settings_given(s, names[i]) && !set_open(s, names[i], options))
             return false;
     return name_strategy(s, options);
 }

@@ -232,8 +232,8 @@ static tally_status print_options(const tally_run *given, const tally_run *run,
     return TALLY_OK;
 }
 
-/* A run file keeps --strategy auto or async unless the links were measured, since the job may be meant for other
- * hosts.  Nor can it leave hosts out. */
+/* A run file keeps --strategy auto or async if no links were measured, since the job may be
+ * meant for other hosts, or if the choice leaves hosts idle, which no option can express. */
 static tally_status print_plan(const tally_run *given, const tally_run *run)
 {
     const auto_choice *choice = auto_choice_of(run);
