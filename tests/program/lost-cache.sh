@@ -12,20 +12,44 @@ job=(train --data parts --label label --model softmax --shards blocks --recipe f
     --batch-size 200 --threads 1 --quiet --json)
 for host in a b; do python3 "$generator" $host/parts 4 1000; done
 
+# Faults in a host's cache.  With a folder `lose`, each new file is lost once; with a file `full`, none can be stored.
+cc -shared -fPIC -o faults.so -x c - <<'END' || skip "needs a C compiler"
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+int rename(const char *from, const char *to)
+{
+    char marker[256];
+    if (strstr(to, ".blocks")) {
+        if (!access("full", F_OK)) return errno = ENOSPC, -1;
+        snprintf(marker, sizeof marker, "lose%s", strrchr(to, '/'));
+        if (!mkdir(marker, S_IRWXU)) return unlink(from);
+    }
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+END
+
 checkpoints() { find run/checkpoints -maxdepth 1 -regex '.*step-[0-9]*' 2>/dev/null | sort | tail -n 1; }
 has_advanced() { [[ $(checkpoints) > $1 ]]; }
 start() {
     mark
-    on_hosts "${job[@]}" --steps 1000000 --checkpoint-every 40 --output "$work/$1" >out 2>err &
+    LD_PRELOAD=$work/faults.so on_hosts "${job[@]}" --steps 1000000 --checkpoint-every 40 --output "$work/$1" >out 2>err &
     await has_advanced ""
 }
-
-start run
-for _ in 1 2; do
+survives_loss() {
     truncate -s 0 {a,b}/cache/*.blocks
     await has_advanced "$(checkpoints)" && await has_advanced "$(checkpoints)"
     for host in a b; do [[ -n $(find $host/cache -name '*.blocks' -size +0) ]] || fail "$host has restored nothing"; done
-done
+}
+
+start run
+mkdir {a,b}/lose
+survives_loss
+rmdir {a,b}/lose/*.blocks {a,b}/lose || fail "no file was lost while another was restored"
+survives_loss
 kill -USR1 "$(rank_process 0)"
 wait $!
 (($? == 75)) || fail "the run has not survived: $(cat err)"
@@ -34,6 +58,15 @@ on_hosts train --resume "$work/run" --steps $steps --quiet >out || fail "resume"
 on_hosts "${job[@]}" --steps $steps --output "$work/whole" >out || fail "the undisturbed run"
 weights=checkpoints/$(printf 'step-%012d' $steps)/weights.safetensors
 cmp {run,whole}/"$weights" || fail "the weights differ"
+
+# The default cache falls back to memory, but exchanged blocks need a file.
+rm -r run
+TALLY_CACHE='' XDG_CACHE_HOME=/proc/self/cwd start run
+touch b/full
+truncate -s 0 b/tally/blocks/*.blocks
+wait $!
+(($? == 3)) && grep -q "No space left on device" err || fail "a full disk: $(cat err)"
+rm b/full
 
 # Without the data files, the blocks are gone.
 rm -r run

@@ -88,8 +88,10 @@ static tally_status build_again(tally_block_store *s, size_t unit)
 
 static tally_status refuse_cache(const tally_block_store *s)
 {
+    if (s->cache_failed) return TALLY_FAIL(FILE, "%s", s->cache_error.sentence);
     return TALLY_FAIL(
-        FILE, "a file in %s differs from what was just written; the disk may be faulty",
+        FILE,
+        "a file in %s differs from what was just written; the disk may be faulty, or another program removes the files",
         s->cache.folder);
 }
 
@@ -112,6 +114,7 @@ static bool has_blocks(int file, const unit_record *record)
     return true;
 }
 
+/* Commits nothing if the unit's file is lost too; `remap` then makes another attempt. */
 static tally_status copy_blocks(excerpt_writer *w, const excerpt_source *from,
                                 const unit_record *kept)
 {
@@ -120,9 +123,9 @@ static tally_status copy_blocks(excerpt_writer *w, const excerpt_source *from,
     for (size_t i = 0; i < kept->blocks; i++) {
         if (!kept->block[i].rows) continue;
         bytes.n = 0;
-        if (!tally_strbuf_extend(&bytes, kept->block[i].bytes) ||
-            !excerpt_source_read(from, &w->whole->block[i], bytes.at))
-            return TALLY_FAIL(FILE, "cannot read a block that was just prepared");
+        tally_strbuf_extend(&bytes, kept->block[i].bytes);
+        TALLY_TRY(tally_strbuf_status(&bytes));
+        if (!excerpt_source_read(from, &w->whole->block[i], bytes.at)) return TALLY_OK;
         TALLY_TRY(excerpt_add(w, i, bytes.at));
     }
     return excerpt_commit(w);
