@@ -173,6 +173,23 @@ static void print_derived(FILE *to, const char *name, const char *value,
             value);
 }
 
+/* The given keys of a derived option have lines of their own, at the end of the file. */
+static void mention_keys(FILE *to, json_t *options, const char *option)
+{
+    const size_t length = strlen(option);
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(options, name, value)
+    {
+        if (strncmp(name, option, length) == 0 && name[length] == '.')
+            fprintf(
+                to,
+                "# to change %s, edit the line %s below, which overrides the line above\n",
+                name + length + 1, name);
+    }
+}
+
 /* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
  * an edited learning rate could select the fixed defaults. */
 void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
@@ -206,6 +223,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
             print_derived(to, name, text,
                           origin ? origin
                                  : "a default that follows the size of the data");
+            mention_keys(to, options, name);
         }
     }
 }
