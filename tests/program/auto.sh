@@ -107,6 +107,12 @@ for again in "" "$what --strategy auto"; do
 done
 grep -qF -- "keeps its choice: $chosen" "$work/again.err" || fail "it does not say so: $(<"$work/again.err")"
 
+job="--data digits --model mlp:hidden=64 --threads 1 --trainer.flops 2e7 --strategy auto --batch-size 8"
+run first $job --comm sim:ranks=4,alpha=0.05,beta=8e-6 --steps 100 --output "$work/accumulated"
+run again $job --comm sim:ranks=2 --accumulate 2 --steps 110 --resume "$work/accumulated"
+grep -qF -- "--accumulate 4 (on these ranks: --batch-size 8 --accumulate 2)" "$work/again.err" ||
+    fail "it does not name the present accumulation: $(<"$work/again.err")"
+
 # ---- a dry run ----
 
 expect 0 "auto chose: $chosen$" "$TALLY" train $what $slow --strategy auto --dry-run --output "$work/dry"

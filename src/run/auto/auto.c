@@ -31,6 +31,7 @@
 #include "run/step_cost.h"
 #include "train/observer.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -386,7 +387,14 @@ static tally_status resume(tally_run *run, tally_status earlier, const trial_ops
     else
         TALLY_TRY(resume_on_same_ranks(run, earlier ? earlier : found, description));
     if (!description || auto_is_idle(run) || !auto_is_requested(run)) return TALLY_OK;
-    if (choice->flags[0])
+    /* Other ranks may divide the global batch differently. */
+    if (strstr(choice->flags, "--batch-size") || strstr(choice->flags, "--accumulate"))
+        run_say(
+            run,
+            "--strategy auto keeps its choice: %s (on these ranks: --batch-size %" PRIu64
+            " --accumulate %" PRIu64 ")",
+            choice->flags, run->options->batch, run->options->accumulate);
+    else if (choice->flags[0])
         run_say(run, "--strategy auto keeps its choice: %s", choice->flags);
     else
         run_warn(run, "--strategy auto has no effect: a resumed run keeps its options");
