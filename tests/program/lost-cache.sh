@@ -12,7 +12,8 @@ job=(train --data parts --label label --model softmax --shards blocks --recipe f
     --batch-size 200 --threads 1 --quiet --json)
 for host in a b; do python3 "$generator" $host/parts 4 1000; done
 
-# Faults in a host's cache.  With a folder `lose`, each new file is lost once; with a file `full`, none can be stored.
+# Faults in a host's cache.  With a folder `lose`, each file is removed once while it is written;
+# with a file `full`, none can be stored.
 cc -shared -fPIC -o faults.so -x c - <<'END' || skip "needs a C compiler"
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +27,7 @@ int rename(const char *from, const char *to)
     if (strstr(to, ".blocks")) {
         if (!access("full", F_OK)) return errno = ENOSPC, -1;
         snprintf(marker, sizeof marker, "lose%s", strrchr(to, '/'));
-        if (!mkdir(marker, S_IRWXU)) return unlink(from);
+        if (!mkdir(marker, S_IRWXU)) unlink(from);
     }
     return renameat(AT_FDCWD, from, AT_FDCWD, to);
 }
@@ -58,6 +59,12 @@ on_hosts train --resume "$work/run" --steps $steps --quiet >out || fail "resume"
 on_hosts "${job[@]}" --steps $steps --output "$work/whole" >out || fail "the undisturbed run"
 weights=checkpoints/$(printf 'step-%012d' $steps)/weights.safetensors
 cmp {run,whole}/"$weights" || fail "the weights differ"
+
+rm -r {a,b}/cache
+mkdir {a,b}/lose
+LD_PRELOAD=$work/faults.so on_hosts "${job[@]}" --steps $steps --output "$work/early" >out || fail "a loss at the start"
+cmp {early,whole}/"$weights" || fail "the weights differ after a loss at the start"
+rmdir {a,b}/lose/*.blocks {a,b}/lose || fail "no file was lost at the start"
 
 # The default cache falls back to memory, but exchanged blocks need a file.
 rm -r run

@@ -265,11 +265,14 @@ tally_status tally_cache_create(tally_cache_file *f, tally_cache *c, uint64_t ke
         return TALLY_FAIL(
             FILE,
             "cannot create a cache in ~/.cache or in the temporary folder; " ADVICE);
-    TALLY_TRY(tally_path(f->temporary, "%s.XXXXXX", path));
-    if (tally_private_is_forbidden() || !tally_file_exists(c->folder))
-        TALLY_TRY(tally_private_folder_make(c->folder));
-    f->descriptor = mkostemp(f->temporary, O_CLOEXEC);
-    return f->descriptor < 0 ? write_error(c) : TALLY_OK;
+    for (int attempt = 1;; attempt++) {
+        TALLY_TRY(tally_path(f->temporary, "%s.XXXXXX", path));
+        if (tally_private_is_forbidden() || !tally_file_exists(c->folder))
+            TALLY_TRY(tally_private_folder_make(c->folder));
+        f->descriptor = mkostemp(f->temporary, O_CLOEXEC);
+        if (f->descriptor >= 0) return TALLY_OK;
+        if (errno != ENOENT || attempt == TALLY_CACHE_ATTEMPTS) return write_error(c);
+    }
 }
 
 tally_status tally_cache_write(tally_cache_file *f, const void *bytes, size_t n)
@@ -298,7 +301,8 @@ void tally_cache_discard(tally_cache_file *f)
     unlink(f->temporary);
 }
 
-/* No fsync: the checksums find what a crash has lost. */
+/* No fsync: the checksums find what a crash has lost.  A file that was removed while it was
+ * written is no error either, since its reader prepares it again. */
 tally_status tally_cache_commit(tally_cache_file *f, tally_passage record)
 {
     trailer end = {.data_bytes = (uint64_t)lseek(f->descriptor, 0, SEEK_CUR),
@@ -310,8 +314,8 @@ tally_status tally_cache_commit(tally_cache_file *f, tally_passage record)
     memcpy(end.magic, magic, sizeof magic);
     if (!status) status = tally_cache_write(f, &end, sizeof end);
     if (close(f->descriptor) != 0 && !status) status = write_error(f->cache);
-    if (!status &&
-        (!path_of(f->cache, f->key, path) || rename(f->temporary, path) != 0))
+    if (!status && (!path_of(f->cache, f->key, path) ||
+                    (rename(f->temporary, path) != 0 && errno != ENOENT)))
         status = write_error(f->cache);
     if (status) unlink(f->temporary);
     return status;

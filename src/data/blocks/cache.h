@@ -12,6 +12,9 @@
 
 #include <stdatomic.h>
 
+/* How often a file is prepared before its repeated loss is an error. */
+enum { TALLY_CACHE_ATTEMPTS = 5 };
+
 typedef struct tally_cache {
     char folder[TALLY_PATH_MOST];
     bool is_default;

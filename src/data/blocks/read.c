@@ -20,7 +20,6 @@
 #include <xxhash.h>
 
 enum {
-    ATTEMPTS = 3,
     MAPPED_UNITS_MAX =
         16384, /* of more, the small ones are copied: a process has 65,530 mappings */
     COPIED_BYTES_MAX = 64 << 10,
@@ -91,7 +90,7 @@ static tally_status refuse_cache(const tally_block_store *s)
     if (s->cache_failed) return TALLY_FAIL(FILE, "%s", s->cache_error.sentence);
     return TALLY_FAIL(
         FILE,
-        "a file in %s differs from what was just written; the disk may be faulty, or another program removes the files",
+        "a file in %s differs from what was just written; the disk may be faulty, or another program may be removing the files",
         s->cache.folder);
 }
 
@@ -162,7 +161,7 @@ static tally_status remap(tally_block_store *s, size_t unit, char *at, size_t by
         if (file >= 0 && has_blocks(file, u->record.at))
             return store_remap_file(at, bytes, file);
         if (file >= 0) close(file);
-        if (attempt == ATTEMPTS) return refuse_cache(s);
+        if (attempt == TALLY_CACHE_ATTEMPTS) return refuse_cache(s);
         TALLY_TRY(unit < s->input.count ? build_again(s, unit)
                                         : write_excerpt_again(s, unit));
     }
@@ -338,7 +337,7 @@ static tally_status load(tally_block_store *s, size_t block)
 
     TALLY_TRY(load_from_excerpt(s, unit, block - info->first_block, &s->block[block]));
     if (s->block[block].ready) return TALLY_OK;
-    for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+    for (int attempt = 0; attempt < TALLY_CACHE_ATTEMPTS; attempt++) {
         pthread_mutex_lock(&s->lock);
         tally_status status = r->bytes ? map_data(s, unit, seen.data) : TALLY_OK;
 
