@@ -98,7 +98,7 @@ same "$(weights one.ini --comm sim:ranks=3)" "$(weights "${mlp[@]}" --strategy s
 sed -i 's/^rate = .*/rate = 0.0007/' one.ini
 resolves 4 "rule=adamw.* rate=0.0007 batch=8" one.ini
 resolves 1 "rule.decay=0.1" "${mlp[@]}" --optimizer.decay 0.1
-grep -A 1 '^rule =' run.ini | grep -q "edit the line rule.decay" || fail "no comment on the overriding key: $(grep rule run.ini)"
+grep -A 1 '^rule =' run.ini | grep -q "rule.decay at the end" || fail "no comment on the overriding key: $(grep rule run.ini)"
 
 # ---- an interrupted run equals an uninterrupted one, also if its command is repeated ----
 

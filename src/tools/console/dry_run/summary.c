@@ -183,10 +183,8 @@ static void mention_keys(FILE *to, json_t *options, const char *option)
     json_object_foreach(options, name, value)
     {
         if (strncmp(name, option, length) == 0 && name[length] == '.')
-            fprintf(
-                to,
-                "# to change %s, edit the line %s below, which overrides the line above\n",
-                name + length + 1, name);
+            fprintf(to, "# %s at the end of this file overrides that key of %s\n", name,
+                    option);
     }
 }
 
