@@ -90,7 +90,7 @@ static tally_status refuse_cache(const tally_block_store *s)
     if (s->cache_failed) return TALLY_FAIL(FILE, "%s", s->cache_error.sentence);
     return TALLY_FAIL(
         FILE,
-        "a file in %s differs from what was just written; the disk may be faulty, or another program may be removing the files",
+        "a file in %s is missing or differs from what was just written; another program may be removing the files, or the disk may be faulty",
         s->cache.folder);
 }
 
