@@ -66,13 +66,17 @@ LD_PRELOAD=$work/faults.so on_hosts "${job[@]}" --steps $steps --output "$work/e
 cmp {early,whole}/"$weights" || fail "the weights differ after a loss at the start"
 rmdir {a,b}/lose/*.blocks {a,b}/lose || fail "no file was lost at the start"
 
-# The default cache falls back to memory, but exchanged blocks need a file.
+# The default cache falls back to memory, but mapped blocks from another host need a file.
 rm -r run
 TALLY_CACHE='' XDG_CACHE_HOME=/proc/self/cwd start run
 touch b/full
 truncate -s 0 b/tally/blocks/*.blocks
 wait $!
 (($? == 3)) && grep -q "No space left on device" err || fail "a full disk: $(cat err)"
+rm -r {a,b}/tally
+TALLY_CACHE='' XDG_CACHE_HOME=/proc/self/cwd LD_PRELOAD=$work/faults.so \
+    on_hosts "${job[@]}" --steps $steps --output "$work/in-memory" >out || fail "a disk that is full at the start"
+cmp {in-memory,whole}/"$weights" || fail "the weights differ with the data in memory"
 rm b/full
 
 # Without the data files, the blocks are gone.

@@ -146,7 +146,7 @@ tally_status store_build_units(tally_block_store *s, const size_t *units, size_t
         tally_error_restore(&j.error);
         return j.status;
     }
-    if (s->cache_failed && !had_failed) {
+    if (s->cache_failed && !had_failed && !s->input.only_summaries) {
         snprintf(warning, sizeof warning, "the data stays in memory: %s",
                  s->cache_error.sentence);
         tally_progress_warn(warning);

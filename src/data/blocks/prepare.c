@@ -76,7 +76,7 @@ static bool needs_disk(const tally_block_store *s)
     const tally_store_input *in = &s->input;
 
     return !in->transient && in->count &&
-           (in->persistent || in->bytes >= s->cache.min_bytes ||
+           (in->persistent || in->only_summaries || in->bytes >= s->cache.min_bytes ||
             in->bytes > tally_memory_limit() / 8);
 }
 

@@ -61,10 +61,11 @@ typedef struct tally_store_input {
     /* For units of several files: path <- file i of a unit; false after the last.  May be NULL. */
     bool (*file)(void *context, size_t unit, size_t i, char *path);
 
-    int max_threads;    /* 0: those of the rank; 1: calls of `build` never overlap */
-    bool transient;     /* the input has no stamp, as a pipe: it stays in memory */
-    bool persistent;    /* costly to build: cached on disk even if it is small */
-    const char *folder; /* NULL: the cache folder of the settings */
+    int max_threads;     /* 0: those of the rank; 1: calls of `build` never overlap */
+    bool transient;      /* the input has no stamp, as a pipe: it stays in memory */
+    bool persistent;     /* costly to build: cached on disk even if it is small */
+    bool only_summaries; /* no blocks: cached even if small, unless the cache fails */
+    const char *folder;  /* NULL: the cache folder of the settings */
 } tally_store_input;
 
 typedef struct tally_block_array {

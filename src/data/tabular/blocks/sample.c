@@ -69,7 +69,7 @@ tally_status tally_table_job_sample(tally_table_job *j, const tally_store_input 
                                  .bytes = CELLS * sizeof(tally_real),
                                  .build = build,
                                  .context = &s,
-                                 .persistent = true};
+                                 .only_summaries = true};
     tally_block_store *store = NULL;
     tally_status status = TALLY_OK;
 
