@@ -115,5 +115,6 @@ test_date()
 test_continuation(*test_strategy("allreduce", SPARSE, [], 2, True))
 test_strategy("vote", SPARSE, ["--strategy", "vote"], 3, True, simulated=True)
 test_strategy("diloco", SPARSE, ["--strategy", "diloco"], 2, True, simulated=True)
-test_continuation(*test_strategy("rows", SPARSE, ["--strategy", "async"], 2, False))
+# The order of the messages decides which cycle is best, so every cycle needs a checkpoint.
+test_continuation(*test_strategy("rows", SPARSE, ["--strategy", "async"], 2, False, every=100))
 test_strategy("server", SPARSE, ["--trainer", "server", "--trainer.servers", 2], 4, False, simulated=True, every=100)
