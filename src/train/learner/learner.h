@@ -90,6 +90,8 @@ struct tally_learner {
     trainer_barrier barrier;
     trainer_interrupt interrupt;
     struct evaluation_team *evaluation_team; /* borrowed; may be NULL */
+    /* The run's after_step stops it when it diverges, so a server may reject any number of pushes. */
+    bool caller_detects_divergence;
     /* The steps after which the run will next save, log and read its clock; 0: none.  They are
      * the same on all ranks that hold weights, which must not have trained past check_step when
      * they report it.  See run/training/intervals.c. */
