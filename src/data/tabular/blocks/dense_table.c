@@ -55,6 +55,9 @@ static tally_status hash_options(tally_dense_table *t, const tally_about *about)
     TALLY_TRY(tally_options_print(about, &o, text, TEXT_MAX));
     t->settings = XXH3_64bits_withSeed(
         text, strlen(text), sizeof(tally_real) + tally_dense_table_is_one_file(t));
+    if (o.reserved_count)
+        t->settings = XXH3_64bits_withSeed(
+            o.reserved, o.reserved_count * sizeof *o.reserved, t->settings);
     return TALLY_OK;
 }
 

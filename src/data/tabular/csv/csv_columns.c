@@ -151,6 +151,8 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
 {
     const char *why = listed == IN_IGNORE ? "listed in ignore" : NULL;
 
+    for (size_t i = 0; i < o->reserved_count; i++)
+        if (o->reserved[i].at == k) why = o->reserved[i].why;
     if (f->notation.exact && !why) listed = IN_NUMBERS;
     if (!listed && f->profile[k].type == TALLY_TYPE_CATEGORY && !f->profile[k].is_index)
         listed = IN_WORDS;

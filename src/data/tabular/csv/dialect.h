@@ -8,6 +8,12 @@
 #include "data/tabular/csv/column_names.h"
 #include "data/tabular/csv/preview.h"
 
+/* A column that is no feature, since the caller reads it for another purpose. */
+typedef struct tally_reserved_column {
+    size_t at; /* from 0 */
+    char why[24];
+} tally_reserved_column;
+
 /* The options of the source csv. */
 typedef struct tally_csv {
     char *train, *test, *validation, *label, *target, *ignore, *words, *numbers,
@@ -16,6 +22,8 @@ typedef struct tally_csv {
     uint64_t classes_most, words_most, min_frequency, buckets;
     bool default_missing, dates;
     bool has_nodes; /* no option: rows are nodes, which need no label or feature */
+    const tally_reserved_column *reserved; /* no option either; borrowed */
+    size_t reserved_count;
 } tally_csv;
 
 typedef struct tally_dialect {
