@@ -123,14 +123,18 @@ def check_missing(rng):
 
 def check_counts(rng):
     x = rng.normal(size=(3000, 2))
-    y = rng.poisson(np.exp(3 + x[:, 0]))
+    y = rng.poisson(np.exp(4 + x[:, 0]))
+    sizes = np.rint(38 + 4 * x[:, 0]).astype(int)
+    for samples in x, pandas.DataFrame(x):
+        assert tally.train(samples, sizes, steps=1, threads=1, quiet=True).labels.tolist() == sorted(set(sizes))
     for samples in x, pandas.DataFrame(x):
         model = tally.train(samples[500:], y[500:], test_data=(samples[:500], y[:500]), steps=300, threads=1,
                             quiet=True)
         assert model.metrics["test_r2"] > 0.8 and model.predict(samples[:5]).shape == (5, 1)
     assert len(tally.train(x, y, regression=False, steps=1, threads=1, quiet=True).classes) == len(set(y))
     pandas.DataFrame({"x": x[:, 0], "y": y}).to_csv("counts.csv", index=False)
-    for flags, found in ("", "regression target"), ("--class-weights balanced", "classes:"), ("--loss mse", "classes:"):
+    for flags, found in (("--quiet", "warning: the labels look like counts"), ("--class-weights balanced", "classes:"),
+                         ("--loss mse", "classes:")):
         assert found in run(f"train --data counts.csv --label y --steps 1 --threads 1 {flags}").stderr
     for data in "counts.csv", pandas.read_csv("counts.csv"):
         for regression, classes in (None, 0), (False, len(set(y))):

@@ -103,7 +103,7 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     y           a label or a one-hot row for each sample, or the name of a column
     ranks       the number of MPI processes, or "auto"; by default one, or all slots of `hosts`
     regression  whether y is a number to predict; by default floats are, except for up to 20 whole values,
-                and so are integers that are evidently counts
+                and so are integers that are evidently counts, with hundreds of values or few repeated
     options     those of `tally train` and `tally launch`, with _ for - and __ for the dot: batch_size=64,
                 optimizer__beta2=0.99, hosts=["a", "b"], sync=True, quiet=True.  test_data and validation_data
                 also take (X, y), and init_from takes a Model.

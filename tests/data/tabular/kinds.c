@@ -328,6 +328,15 @@ static double rentals(FILE *to, int i)
     return floor(exp(5 * uniform(i, 0) + uniform(i, 1)));
 }
 
+static double shoe_sizes(FILE *to, int i)
+{
+    const double size =
+        floor(20 + 12 * (uniform(i, 0) + uniform(i, 1) + uniform(i, 3)));
+
+    fprintf(to, "%.3f", 6.67 * size + uniform(i, 4));
+    return size;
+}
+
 static double prices(FILE *to, int i)
 {
     fprintf(to, "%.3f", i / 1000.0);
@@ -369,8 +378,15 @@ Test(kinds, rare_classes_with_gaps_stay_classes)
     expect_note("id", sorted_classes, "label=y", "classes: 2 4 6");
 }
 
-Test(kinds, counts_are_a_regression_target)
+Test(kinds, a_modest_number_of_counts_are_classes)
 {
+    expect_note("c", shoe_sizes, "label=y", "classes; if they are counts, --target");
+    expect_note("c", shoe_sizes, "target=y", "regression target y");
+}
+
+Test(kinds, hundreds_of_counts_are_a_regression_target)
+{
+    expect_note("c", rentals, "label=y", "warning: the labels look like counts");
     expect_note("c", rentals, "label=y", "regression target y");
     expect_note("c", prices, "label=y", "regression target y");
     expect_note("c", rentals, "label=y,regression=false", "classes: 1 2 3");

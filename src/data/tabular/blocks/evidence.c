@@ -94,6 +94,7 @@ static tally_status find_quantity(const tally_table_merger *m,
 
         order += share < 0 ? 2 * share : share;
     }
+    label->evidence.distinct = (uint64_t)count;
     label->evidence.is_quantity = are_unique || order > 0;
     return TALLY_OK;
 }

@@ -6,10 +6,11 @@
  *         codes: 02134, 64-bit ids, or several such as 140A          categories
  *         integers that explain the label only as categories         categories
  *     otherwise                                                      categories
- *     a label of integers that are counts                            a regression target
+ *     a label of counts, with hundreds of values or few repeated     a regression target
  *
  * An option or a declared type overrides these rules.  If they change the plan, the units are read again. */
 
+#include "data/note.h"
 #include "data/tabular/blocks/merger.h"
 #include "data/tabular/csv/identifiers.h"
 
@@ -79,18 +80,44 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
     }
 }
 
+static bool has_counts(const tally_table_merger *m)
+{
+    const tally_table_plan *plan = m->job->plan;
+
+    return plan->may_regress && m->column[m->columns - 1].evidence.is_quantity &&
+           !m->total.gaps[plan->count].words;
+}
+
+/* Once the label is a number, only the sample shows its distinct values, so they are not counted again. */
 static void revise_label(tally_table_merger *m, const tally_merged_column *c)
 {
-    tally_table_plan *plan = m->job->plan;
-    const bool is_quantity =
-        c->evidence.is_quantity && !m->total.gaps[plan->count].words;
+    enum { MIN_DISTINCT_COUNTS = 200 };
 
-    plan->column[plan->count].kind = is_quantity ? TALLY_NUMBER : TALLY_CATEGORY;
-    if (is_quantity)
-        snprintf(c->slot.to->why, sizeof c->slot.to->why,
-                 "counts; --data.regression false makes them classes");
-    else if (c->slot.to->kind == TALLY_NUMBER)
-        plan->may_regress = false;
+    tally_table_plan *plan = m->job->plan;
+    const tally_column_evidence *e = &c->evidence;
+    const bool was_number = c->slot.to->kind == TALLY_NUMBER;
+    const bool is_number =
+        has_counts(m) && (was_number || e->distinct >= MIN_DISTINCT_COUNTS ||
+                          2 * e->distinct > e->values);
+
+    plan->column[plan->count].kind = is_number ? TALLY_NUMBER : TALLY_CATEGORY;
+    if (was_number && !is_number) plan->may_regress = false;
+}
+
+void tally_table_warn_of_counts(const tally_table_merger *m, tally_source *s)
+{
+    const tally_column *label = &m->total.schema->target;
+
+    if (!has_counts(m)) return;
+    if (label->kind == TALLY_NUMBER)
+        tally_note_warn(
+            s,
+            "the labels look like counts, so the model predicts a number; --target or --data.regression true confirms that, and --data.regression false makes them classes");
+    else
+        tally_note_warn(
+            s,
+            "the labels are read as %zu classes; if they are counts, --target or --data.regression true predicts a number, and --data.regression false keeps the classes",
+            label->words.count);
 }
 
 bool tally_table_revise_kinds(tally_table_merger *m)

@@ -308,6 +308,7 @@ tally_status tally_table_job_merge(tally_table_job *j, tally_source *s,
                                  tally_split_words[j->split]);
     tally_csv_warn_of_empty(s, v, tally_split_words[j->split]);
     tally_csv_warn_of_clocks(s, v);
+    if (j->plan && !j->table->known) tally_table_warn_of_counts(&m.all, s);
     if (j->plan)
         tally_text_append(s->note, sizeof s->note, &(size_t){strlen(s->note)}, "%s",
                           j->note);

@@ -127,6 +127,9 @@ tally_status tally_table_test_period(tally_table_merger *m,
 /* Drops identifiers, and returns whether the plan has been revised. */
 bool tally_table_revise_kinds(tally_table_merger *m);
 
+/* Says how a label that looks like counts is read.  Call it once the note has its summary. */
+void tally_table_warn_of_counts(const tally_table_merger *m, tally_source *s);
+
 /* ---- settle.c ---- */
 
 /* Completes the schema, unless the plan is revised.  Collective among private hosts. */

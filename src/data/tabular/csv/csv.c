@@ -37,7 +37,7 @@ static const tally_option options[] = {
                  "instead of label: column with the regression target"),
     TALLY_OPTION(
         CHOICE, tally_csv, regression, "auto", "auto|true|false",
-        "whether label is a number to predict; auto: if its integers are counts"),
+        "whether label is a number to predict; auto: if it has hundreds of distinct counts"),
     TALLY_CSV_COLUMN_OPTIONS("262144"),
     TALLY_OPTION(CHOICE, tally_csv, scale, "auto", TALLY_TABLE_SCALES "|auto",
                  TALLY_TABLE_SCALE_HELP

@@ -94,7 +94,6 @@ static void add_classes(text *t, const tally_schema *schema)
         ADD(t, "; regression target %s%s, mean %.4g%s, std %.4g", *c->name ? "" : "in ",
             name_of(schema, schema->label, name), c->empty, *c->unit == '%' ? "%" : "",
             c->by);
-        if (*c->why) ADD(t, " (%s)", c->why);
         return;
     }
     ADD(t, ", %zu classes:", c->words.count);
