@@ -126,6 +126,7 @@ tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/set
   comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
   comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
 set_property(SOURCE comm/comm.c PROPERTY COMPILE_DEFINITIONS TEST_HAS_MPI=$<BOOL:${MPI_C_FOUND}>)
+tally_test(stall_detector comm/monitor/stall_detector.c)
 tally_test(process_group comm/process_group/process_group.c IN double nompi)
 tally_test(comm_conformance comm/conformance.c comm/cases.c IN double)
 add_executable(mpi_cases mpi/main.c comm/cases.c)

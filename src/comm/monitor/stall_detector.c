@@ -1,0 +1,581 @@
+/* stall_detector.c — the watchdog's decisions: who holds up a run, and whether the run ends.
+ *
+ *     alarm      a rank has waited too long, or has a request: the lowest of the first three ranks
+ *                that accepts its alarm leads a survey, or else the rank itself
+ *     survey     the leader asks all ranks for their state, until two rounds in a row agree: a
+ *                rank that has moved in between is not late
+ *     result     survey.c names who holds up the run.  The leader warns, prints the table, or
+ *                makes all ranks exit, by default not while some rank makes progress
+ *     abort      a rank that aborts prints the table of a single, short round
+ *
+ * A rank makes progress if it receives a message, or if its CPU clock advances outside a wait, so no
+ * step, evaluation or load has to report it.  A blocked rank, as in a file system, uses no CPU.
+ *
+ * Between surveys nothing is sent, except the heartbeats of trainers that may lose ranks. */
+
+#include "comm/monitor/stall_detector.h"
+
+#include "base/allocation.h"
+#include "base/text.h"
+
+#include <math.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    LEADERS = 3,
+    MAX_ROUNDS = 4,
+    BATCH = 64, /* questions at a time: the answers must fit the socket */
+    EXIT_REPEATS = 3,
+    TEXT_MAX = 16384
+};
+
+static const double tick_seconds = 0.2;
+static const double accept_seconds = 0.4; /* for a leader to accept an alarm */
+static const double round_seconds = 1;    /* for all ranks to answer */
+static const double short_round_seconds =
+    0.2; /* where a launcher is about to kill them */
+static const double retry_seconds = 0.1, batch_seconds = 0.002, exit_seconds = 0.01;
+static const double stop_seconds =
+    0.1; /* that a stopping rank waits without an alarm */
+
+/* Of a survey, in the order of urgency. */
+typedef enum purpose { NONE, WARN, STOP, REPORT, ABORT, TIMEOUT, PURPOSES } purpose;
+
+typedef enum message_kind {
+    ALARM,
+    ACCEPTED,
+    QUESTION,
+    ANSWER,
+    EXIT,
+    HEARTBEAT
+} message_kind;
+
+typedef struct packet {
+    uint32_t kind;
+    uint32_t
+        value;     /* the purpose of an alarm, the number of a round, or an exit code */
+    tally_row row; /* of an answer; other packets end before it */
+} packet;
+
+_Static_assert(sizeof(packet) <= STALL_MESSAGE_MAX, "the header's bound holds");
+
+typedef enum phase {
+    IDLE,
+    ALARMING,  /* waits for a leader to accept */
+    ASKING,    /* a round of a survey */
+    PAUSING,   /* between two rounds */
+    DEFERRING, /* a lower rank aborts too, and needs time to print */
+    EXITING
+} phase;
+
+typedef struct survey_state {
+    tally_arena memory; /* of the arrays, which the first survey allocates */
+    tally_row *rows, *previous;
+    tally_fate *fates;
+    char (*hosts)[TALLY_HOST_NAME];
+    char *text;
+    uint32_t number; /* of the round, counted over all surveys */
+    double started;  /* the round */
+    int rounds;      /* finished in this survey */
+    int next;        /* rank to ask */
+    int missing;     /* answers */
+} survey_state;
+
+struct stall_detector {
+    stall_detector_config config;
+    rank_sample own;   /* the latest, with the requests that are still open */
+    double active;     /* when the rank last used the CPU, or waited */
+    double progressed; /* when it last computed, or received a message */
+
+    /* Uptime leaves out the pauses of this process, in which it cannot have heard anybody. */
+    _Atomic double uptime;
+    _Atomic double
+        *heard; /* owned: the uptime at each rank's last heartbeat; 0: none */
+    double last_heartbeat;
+    bool lacks_heartbeats; /* and has warned of that */
+
+    phase phase;
+    purpose purpose; /* of the alarm or survey */
+    double due;      /* the next action of the phase */
+    int leader;      /* that has this rank's alarm */
+    int exit_code, exits_sent;
+    survey_state survey;
+
+    purpose accepted; /* the most urgent alarm of others that awaits its survey */
+    double reported[PURPOSES]; /* when the last survey of each purpose ended */
+    double next_timeout_alarm, stopping_since;
+    bool has_raised_stop, has_begun_abort;
+    atomic_bool allows_abort;
+};
+
+static void post(const stall_detector *d, int to, message_kind kind, uint32_t value)
+{
+    const uint32_t header[] = {kind, value};
+
+    _Static_assert(sizeof header == offsetof(packet, row), "a packet without its row");
+    if (to != d->config.rank)
+        d->config.ops->send(d->config.context, to, header, sizeof header);
+}
+
+static void enter(stall_detector *d, phase next, double due)
+{
+    d->phase = next;
+    d->due = due;
+}
+
+/* ---- this rank's progress, and heartbeats ---- */
+
+static void take_sample(stall_detector *d, const rank_sample *sample, double now)
+{
+    const rank_sample last = d->own;
+    const bool ran = sample->cpu < 0 || sample->cpu > last.cpu;
+
+    if (ran || sample->waits) d->active = now;
+    if ((ran && !sample->waits) || sample->received != last.received)
+        d->progressed = now;
+    if (!sample->is_stopping || !last.is_stopping) d->stopping_since = now;
+    d->own = *sample;
+    d->own.wants_warning |= last.wants_warning;
+    d->own.wants_report |= last.wants_report;
+}
+
+static void describe(const stall_detector *d, double now, tally_row *row)
+{
+    memset(row, 0, sizeof *row);
+    d->config.ops->describe(d->config.context, row);
+    row->answered = 1;
+    row->stalled = now - d->progressed;
+}
+
+double stall_detector_heartbeat_age(const stall_detector *d, int rank)
+{
+    const double heard = d->heard[rank];
+
+    return heard > 0 ? d->uptime - heard : -1;
+}
+
+double stall_silence(double heartbeat_age, double quiet, double timeout)
+{
+    if (heartbeat_age >= 0) return fmin(quiet, heartbeat_age);
+    return quiet < timeout ? 0 : quiet;
+}
+
+/* Rank 0 gets the heartbeats of all others. */
+static void warn_of_missing_heartbeats(stall_detector *d)
+{
+    char sentence[256];
+
+    if (d->config.rank != 0 ||
+        d->uptime < 2 + HEARTBEATS_PER_STALL_TIMEOUT * d->own.period)
+        return;
+    for (int r = 1; r < d->config.size && !d->lacks_heartbeats; r++) {
+        if (stall_detector_heartbeat_age(d, r) >= 0) continue;
+        d->lacks_heartbeats = true;
+        snprintf(
+            sentence, sizeof sentence,
+            "no heartbeat of rank %d has arrived; if a firewall drops UDP, lost ranks "
+            "are found later, and workers do not help to evaluate",
+            r);
+        d->config.ops->warn(d->config.context, sentence);
+    }
+}
+
+static void send_heartbeats(stall_detector *d, double now)
+{
+    if (!d->own.receivers || now - d->last_heartbeat < d->own.period) return;
+    d->uptime = d->uptime + fmin(now - d->last_heartbeat, 2 * d->own.period);
+    d->last_heartbeat = now;
+    if (now - d->active >= d->config.timeout) return;
+    for (int r = 0; r < d->own.receivers; r++)
+        post(d, r, HEARTBEAT, 0);
+    warn_of_missing_heartbeats(d);
+}
+
+/* ---- the result of a survey ---- */
+
+static tally_survey answers_of(const stall_detector *d)
+{
+    const survey_state *s = &d->survey;
+
+    return (tally_survey){d->config.size, s->rows, s->hosts, s->fates};
+}
+
+/* The option whose limit the ranks have exceeded; NULL: the run continues. */
+static const char *exceeded_limit(const stall_detector *d, tally_status status)
+{
+    const tally_row *rows = d->survey.rows;
+    const double timeout = d->config.timeout;
+    double age = 0, stalled = (double)INFINITY;
+
+    for (int r = 0; r < d->config.size; r++) {
+        if (!rows[r].answered) continue;
+        age = fmax(age, rows[r].age);
+        stalled = fmin(stalled, rows[r].stalled);
+    }
+    if (d->survey.missing && age >= d->own.max_silence)
+        return age < timeout ? "stall-timeout" : "timeout";
+    if (age >= timeout && (!d->config.awaits_progress || status == TALLY_MISMATCH))
+        return "timeout";
+    return stalled >= timeout ? "timeout" : NULL;
+}
+
+static void print(const stall_detector *d, const char *sentence)
+{
+    const tally_survey answers = answers_of(d);
+
+    snprintf(d->survey.text, TEXT_MAX, "tally: %s\n", sentence);
+    if (d->purpose != STOP) tally_survey_print(&answers, d->survey.text, TEXT_MAX);
+    d->config.ops->print(d->config.context, d->survey.text);
+}
+
+static void send_exits(stall_detector *d, double now)
+{
+    if (d->exits_sent++ == EXIT_REPEATS) {
+        d->config.ops->exit(d->config.context, d->exit_code);
+        return;
+    }
+    for (int r = 0; r < d->config.size; r++)
+        post(d, r, EXIT, (uint32_t)d->exit_code);
+    enter(d, EXITING, now + exit_seconds);
+}
+
+/* moves: no two rounds have agreed, so nobody is held up. */
+static void conclude(stall_detector *d, bool moves, double now)
+{
+    const tally_survey answers = answers_of(d);
+    char sentence[1024];
+    const tally_status status = tally_survey_judge(&answers, sentence, sizeof sentence);
+    const char *option = status ? exceeded_limit(d, status) : NULL;
+    size_t used = strlen(sentence);
+
+    d->phase = IDLE;
+    if (moves && (d->purpose == WARN || d->purpose == TIMEOUT)) return;
+    d->reported[d->purpose] = now;
+    if (d->purpose == WARN && status) d->config.ops->warn(d->config.context, sentence);
+    if (d->purpose == STOP && d->survey.missing) print(d, sentence);
+    if (d->purpose == REPORT)
+        print(d, status == TALLY_NETWORK && (moves || tally_survey_moves(&answers))
+                     ? "no rank has been waiting long for another"
+                     : sentence);
+    if (d->purpose != TIMEOUT || !option) return;
+    tally_text_append(sentence, sizeof sentence, &used, "; the run ends (--%s)",
+                      option);
+    print(d, sentence);
+    d->exit_code = (int)status;
+    d->config.ops->report_abort(d->config.context, d->exit_code);
+    send_exits(d, now);
+}
+
+static void allow_abort(stall_detector *d)
+{
+    d->phase = IDLE;
+    d->allows_abort = true;
+}
+
+/* Of ranks that abort at the same time, the lowest prints. */
+static void conclude_abort(stall_detector *d, double now)
+{
+    char sentence[80];
+
+    for (int r = 0; r < d->config.rank; r++) {
+        if (!d->survey.rows[r].answered || !d->survey.rows[r].ends) continue;
+        enter(d, DEFERRING, now + retry_seconds);
+        return;
+    }
+    snprintf(sentence, sizeof sentence,
+             "rank %d ends the run; the state of each rank:", d->config.rank);
+    print(d, sentence);
+    allow_abort(d);
+}
+
+/* ---- a survey ---- */
+
+static bool allocate_survey(stall_detector *d)
+{
+    survey_state *s = &d->survey;
+    const size_t size = (size_t)d->config.size;
+
+    if (s->rows && !s->memory.failed) return true;
+    tally_arena_free(&s->memory); /* of an attempt that failed */
+    s->fates = tally_arena_allocate(&s->memory, size, sizeof *s->fates);
+    s->hosts = tally_arena_allocate(&s->memory, size, sizeof *s->hosts);
+    s->text = tally_arena_allocate(&s->memory, 1, TEXT_MAX);
+    s->previous = tally_arena_allocate(&s->memory, size, sizeof *s->previous);
+    s->rows = tally_arena_allocate(&s->memory, size, sizeof *s->rows);
+    if (s->memory.failed) return false;
+    for (int r = 0; r < d->config.size; r++)
+        snprintf(s->hosts[r], TALLY_HOST_NAME, "%s",
+                 d->config.ops->host(d->config.context, r));
+    return true;
+}
+
+static void ask_batch(stall_detector *d, double now)
+{
+    survey_state *s = &d->survey;
+
+    for (int asked = 0; s->next < d->config.size && asked < BATCH; s->next++) {
+        if (s->rows[s->next].answered) continue;
+        post(d, s->next, QUESTION, s->number);
+        asked++;
+    }
+    enter(d, ASKING, now + (s->next < d->config.size ? batch_seconds : retry_seconds));
+}
+
+static void begin_round(stall_detector *d, double now)
+{
+    survey_state *s = &d->survey;
+
+    s->number++;
+    s->started = now;
+    s->next = 0;
+    s->missing = d->config.size - 1;
+    for (int r = 0; r < d->config.size; r++)
+        s->rows[r].answered = 0;
+    describe(d, now, &s->rows[d->config.rank]);
+    ask_batch(d, now);
+}
+
+static void take_answer(stall_detector *d, int from, const tally_row *answer,
+                        double now)
+{
+    tally_row *row = &d->survey.rows[from];
+
+    if (!row->answered && --d->survey.missing == 0) d->due = now;
+    *row = *answer;
+    row->answered = 1;
+    for (int k = 0; k < TALLY_ROW_ACTS; k++)
+        row->acts[k].text[TALLY_ACT_TEXT - 1] = '\0';
+}
+
+/* Returns whether a rank that has not answered may still do so. */
+static bool query_missing(stall_detector *d)
+{
+    survey_state *s = &d->survey;
+    bool may_answer = false;
+
+    for (int r = 0; r < d->config.size; r++) {
+        s->fates[r] = s->rows[r].answered ? TALLY_UNKNOWN
+                                          : d->config.ops->query(d->config.context, r);
+        may_answer |= !s->rows[r].answered && s->fates[r] == TALLY_UNKNOWN;
+    }
+    return may_answer;
+}
+
+static void end_round(stall_detector *d, double now)
+{
+    survey_state *s = &d->survey;
+    const tally_survey answers = answers_of(d);
+
+    if (d->purpose == ABORT) {
+        conclude_abort(d, now);
+    } else if (++s->rounds > 1 && tally_survey_holds(&answers, s->previous)) {
+        conclude(d, false, now);
+    } else if (s->rounds == MAX_ROUNDS) {
+        conclude(d, true, now);
+    } else {
+        memcpy(s->previous, s->rows, (size_t)d->config.size * sizeof *s->rows);
+        enter(d, PAUSING, now + retry_seconds);
+    }
+}
+
+static void continue_round(stall_detector *d, double now)
+{
+    survey_state *s = &d->survey;
+    const bool is_short = d->purpose == STOP || d->purpose == ABORT;
+
+    if (!s->missing || s->next == d->config.size) {
+        if (!query_missing(d) ||
+            now - s->started >= (is_short ? short_round_seconds : round_seconds)) {
+            end_round(d, now);
+            return;
+        }
+        s->next = 0;
+    }
+    ask_batch(d, now);
+}
+
+static bool begin_survey(stall_detector *d, purpose why, double now)
+{
+    if (!allocate_survey(d)) return false;
+    d->purpose = why;
+    d->survey.rounds = 0;
+    begin_round(d, now);
+    return true;
+}
+
+/* A report says all that a stopping rank would learn. */
+static bool was_reported(const stall_detector *d, purpose why, double now)
+{
+    const double pause = why == WARN ? 0.9 * d->config.stall_timeout : 1;
+
+    return now - d->reported[why] < pause ||
+           (why == STOP && now - d->reported[REPORT] < pause);
+}
+
+static void lead(stall_detector *d, purpose why, double now)
+{
+    d->phase = IDLE;
+    if (d->accepted <= why) d->accepted = NONE;
+    if (why && !was_reported(d, why, now)) begin_survey(d, why, now);
+}
+
+/* ---- alarms ---- */
+
+static void raise_alarm(stall_detector *d, purpose why, int leader, double now)
+{
+    if (leader == LEADERS || leader == d->config.rank) {
+        lead(d, why, now);
+        return;
+    }
+    d->purpose = why;
+    d->leader = leader;
+    post(d, leader, ALARM, why);
+    enter(d, ALARMING, now + accept_seconds);
+}
+
+/* A rank that polls with deadlines has only short waits, but makes no progress. */
+static bool has_waited_too_long(stall_detector *d, double now)
+{
+    const double limit = fmin(d->config.timeout, d->own.max_silence);
+    const bool is_stalled = d->config.awaits_progress && d->own.waits &&
+                            now - d->progressed >= d->config.timeout;
+
+    if (now < d->next_timeout_alarm || (d->own.age < limit && !is_stalled))
+        return false;
+    d->next_timeout_alarm = now + fmin(limit / 20, 5);
+    return true;
+}
+
+static bool take_request(bool *is_open)
+{
+    const bool was_open = *is_open;
+
+    *is_open = false;
+    return was_open;
+}
+
+static purpose next_alarm(stall_detector *d, double now)
+{
+    if (has_waited_too_long(d, now)) return TIMEOUT;
+    if (take_request(&d->own.wants_report)) return REPORT;
+    /* A rank that should stop waits for another, which may be gone. */
+    if (!d->has_raised_stop && now - d->stopping_since > stop_seconds &&
+        d->own.age > stop_seconds) {
+        d->has_raised_stop = true;
+        return STOP;
+    }
+    return take_request(&d->own.wants_warning) ? WARN : NONE;
+}
+
+/* ---- events ---- */
+
+static void continue_phase(stall_detector *d, double now)
+{
+    switch (d->phase) {
+    case IDLE:
+        break;
+    case ALARMING:
+        raise_alarm(d, d->purpose, d->leader + 1, now);
+        break;
+    case ASKING:
+        continue_round(d, now);
+        break;
+    case PAUSING:
+        begin_round(d, now);
+        break;
+    case DEFERRING:
+        allow_abort(d);
+        break;
+    case EXITING:
+        send_exits(d, now);
+        break;
+    }
+}
+
+double stall_detector_tick(stall_detector *d, const rank_sample *sample, double now)
+{
+    take_sample(d, sample, now);
+    send_heartbeats(d, now);
+    if (d->own.is_aborting && !d->has_begun_abort && d->phase != EXITING) {
+        d->has_begun_abort = true;
+        if (!begin_survey(d, ABORT, now)) allow_abort(d);
+    } else if (d->phase == IDLE) {
+        const purpose why = next_alarm(d, now);
+
+        if (why) raise_alarm(d, why, 0, now);
+    } else if (now >= d->due) {
+        continue_phase(d, now);
+    }
+    if (d->phase == IDLE) lead(d, d->accepted, now);
+    const double next =
+        now + (d->own.receivers ? fmin(tick_seconds, d->own.period / 2) : tick_seconds);
+
+    return d->phase == IDLE ? next : fmin(next, d->due);
+}
+
+void stall_detector_receive(stall_detector *d, int from, const void *message,
+                            size_t bytes, double now)
+{
+    packet p;
+
+    if (bytes != offsetof(packet, row) && bytes != sizeof p) return;
+    memcpy(&p, message, bytes);
+    if (p.kind == EXIT) d->config.ops->exit(d->config.context, (int)p.value);
+    if (p.kind == HEARTBEAT) d->heard[from] = d->uptime;
+    if (p.kind == ALARM && p.value < PURPOSES) {
+        if (p.value > d->accepted) d->accepted = (purpose)p.value;
+        post(d, from, ACCEPTED, p.value);
+    }
+    if (p.kind == ACCEPTED && d->phase == ALARMING && from == d->leader)
+        lead(d, d->accepted, now);
+    if (p.kind == ANSWER && bytes == sizeof p && d->phase == ASKING &&
+        p.value == d->survey.number)
+        take_answer(d, from, &p.row, now);
+    if (p.kind == QUESTION) {
+        p.kind = ANSWER;
+        describe(d, now, &p.row);
+        d->config.ops->send(d->config.context, from, &p, sizeof p);
+    }
+}
+
+bool stall_detector_allows_abort(const stall_detector *d)
+{
+    return d->allows_abort;
+}
+
+/* ---- start and end ---- */
+
+tally_status stall_detector_open(stall_detector **d,
+                                 const stall_detector_config *config, double now)
+{
+    stall_detector *made = calloc(1, sizeof *made);
+    _Atomic double *heard = calloc((size_t)config->size, sizeof *heard);
+
+    *d = NULL;
+    if (!made || !heard) {
+        free(made);
+        free((void *)(uintptr_t)heard);
+        return TALLY_FAIL(MEMORY, "no memory for the heartbeats of %d ranks",
+                          config->size);
+    }
+    made->config = *config;
+    made->active = made->progressed = now;
+    made->uptime = 1;
+    made->heard = heard;
+    made->last_heartbeat = made->next_timeout_alarm = -(double)INFINITY;
+    for (int why = 0; why < PURPOSES; why++)
+        made->reported[why] = -(double)INFINITY;
+    *d = made;
+    return TALLY_OK;
+}
+
+void stall_detector_close(stall_detector *d)
+{
+    if (!d) return;
+    tally_arena_free(&d->survey.memory);
+    free((void *)(uintptr_t)d->heard);
+    free(d);
+}
