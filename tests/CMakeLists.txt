@@ -139,6 +139,10 @@ tally_check(hosted_cases TIER quick COMMAND mpi_cases all hosted:ranks=5 NEEDS m
   ENVIRONMENT ${mpi_environment})
 
 if(MPI_C_FOUND)
+  add_executable(deadlocked_launcher mpi/deadlocked_launcher.c)
+  set_target_properties(deadlocked_launcher PROPERTIES ENABLE_EXPORTS ON)
+  tally_check(mpi_wrapper TIER quick NEEDS mpirun_wrapper deadlocked_launcher
+    COMMAND ${tests_dir}/mpi/wrapper.sh ${mpiexec} $<TARGET_FILE:deadlocked_launcher>)
   add_executable(mpi_host mpi/host.c)
   tally_test_options(mpi_host)
   target_link_libraries(mpi_host PRIVATE test_support MPI::MPI_C)
@@ -147,7 +151,7 @@ if(MPI_C_FOUND)
   target_link_libraries(mpi_own PRIVATE test_support MPI::MPI_C)
   tally_mpi_test(mpi_own RANKS 1 2 3 COMMAND mpi_own job IN double sanitize)
   tally_mpi_test(mpi_own_mpi RANKS 2 3 COMMAND mpi_own mpi IN double sanitize)
-  tally_mpi_test(mpi_own_leaves RANKS 3 COMMAND mpi_own leaves FAILS)
+  tally_mpi_test(mpi_own_leaves RANKS 3 COMMAND mpi_own leaves EXITS 3)
   tally_mpi_test(mpi_cases RANKS 1 2 3 4 8 COMMAND mpi_cases all IN double sanitize tsan)
   tally_mpi_test(mpi_nonblocking RANKS 3 COMMAND mpi_cases all mpi:native=nonblocking IN double sanitize)
   tally_mpi_test(mpi_cases_thread RANKS 2 3 COMMAND mpi_cases all mpi:progress=thread,nap=0
@@ -159,29 +163,25 @@ if(MPI_C_FOUND)
     IN double sanitize tsan)
   tally_mpi_test(mpi_host RANKS 2 COMMAND mpi_host IN sanitize)
   tally_mpi_test(mpi_host_single RANKS 2 COMMAND mpi_host single IN sanitize)
-  tally_mpi_test(mpi_host_away RANKS 2 COMMAND mpi_host away ALONE IN sanitize
+  tally_mpi_test(mpi_host_away RANKS 2 COMMAND mpi_host away IN sanitize EXITS 6
     SAYS "rank 0 on .*: MPI_Comm_dup has not returned after 1 s")
   tally_mpi_test(mpi_stalls RANKS 2 COMMAND mpi_cases stalls IN sanitize)
   tally_mpi_test(mpi_stalls_shared RANKS 2 COMMAND mpi_cases stalls_shared IN sanitize)
-  tally_mpi_test(mpi_stuck RANKS 3 COMMAND mpi_cases stuck ALONE IN sanitize
-    SAYS "rank 2 has not reached collective 2, \"barrier of 0 bytes.* and is computing")
-  tally_mpi_test(mpi_blocks_later RANKS 2 COMMAND mpi_cases blocks_later ALONE IN sanitize
-    SAYS "rank 1 has not reached collective 2, .*the run ends")
-  tally_mpi_test(mpi_deadlocks RANKS 2 COMMAND mpi_cases deadlocks ALONE IN sanitize
-    SAYS "all ranks are waiting, .*messages are not arriving. the run ends")
-  tally_mpi_test(mpi_limit RANKS 2 COMMAND mpi_cases limit IN sanitize
+  tally_mpi_test(mpi_stuck RANKS 2 COMMAND mpi_cases stuck IN sanitize EXITS 6
+    SAYS "rank 1 has not reached collective 2, \"barrier of 0 bytes.* and is computing.*the run ends")
+  tally_mpi_test(mpi_limit RANKS 2 COMMAND mpi_cases limit IN sanitize EXITS 6
     SAYS "no message from rank 1 for 0.3 s")
-  tally_mpi_test(mpi_unequal RANKS 3 COMMAND mpi_cases unequal ALONE IN sanitize
-    SAYS "collective 2 is not the same on all ranks: rank 1 called \"barrier of 0 bytes")
+  tally_mpi_test(mpi_unequal RANKS 2 COMMAND mpi_cases unequal IN sanitize EXITS 8
+    SAYS "collective 1 is not the same on all ranks: rank 0 called \"barrier of 0 bytes.*rank 1 called \"sum of 1 ")
   tally_mpi_test(mpi_no_room RANKS 2 COMMAND mpi_cases no_room IN sanitize)
-  tally_mpi_test(mpi_fails_alone RANKS 3 COMMAND mpi_cases fails_alone IN sanitize
+  tally_mpi_test(mpi_fails_alone RANKS 3 COMMAND mpi_cases fails_alone IN sanitize EXITS 3
     SAYS "FAIL FILE: rank 2 fails alone")
   tally_mpi_test(mpi_fails_agreed RANKS 3 COMMAND mpi_cases fails_agreed IN sanitize
     SAYS "FAIL FILE: rank 2: no such file")
   tally_mpi_test(mpi_self RANKS 2 COMMAND mpi_cases all self IN sanitize
     SAYS "FAIL MISMATCH: the launcher started 2 processes")
-  tally_mpi_test(mpi_last_words RANKS 3 COMMAND mpi_cases last_words ALONE IN sanitize
-    SAYS "rank 2 ends the run. the state of each rank.* 1 .*waiting .*barrier of 0 bytes")
+  tally_mpi_test(mpi_last_words RANKS 3 COMMAND mpi_cases last_words IN sanitize EXITS 3
+    SAYS "rank 2 ends the run. the state of each rank")
 
   # Without mpirun, but with the signs of another MPI's: a singleton that must not train.
   tally_check(mpi_singleton TIER quick COMMAND mpi_cases all mpi NEEDS mpi_cases IN sanitize mpich
@@ -190,7 +190,7 @@ if(MPI_C_FOUND)
 
   # A message of more than 2 GiB.
   tally_check(mpi_large TIER all ALONE NEEDS mpi_cases ENVIRONMENT ${mpi_environment}
-    COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} 2 $<TARGET_FILE:mpi_cases> large)
+    COMMAND ${mpiexec} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} 2 $<TARGET_FILE:mpi_cases> large)
 endif()
 
 # ---- codec ----

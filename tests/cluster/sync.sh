@@ -93,7 +93,7 @@ alice tally train --resume d --steps 3 --quiet || fail "a run that was fetched i
 # Open MPI with a prefix writes for the login shell of desk, and Tally's path has special characters.
 install -D "$TALLY" "$home/my venv/tally"
 mkdir -p /mnt/mpi/bin "$work/a/mpi/bin"
-for disk in /mnt "$work/a"; do ln -s "$(command -v mpirun)" "$(command -v orted || command -v prted)" "$disk/mpi/bin"; done
+for disk in /mnt "$work/a"; do ln -s "$(command -pv mpirun)" "$(command -v orted || command -v prted)" "$disk/mpi/bin"; done
 sed '/^alice/s|/bin/bash|/bin/tcsh|' /etc/passwd >"$work/passwd-tcsh"
 mount --bind "$work/passwd-tcsh" /etc/passwd
 alice env MPIEXEC=/mnt/mpi/bin/mpirun "$home/my venv/tally" launch --sync --host a touch tcsh 2>"$work/err"

@@ -9,9 +9,24 @@
 
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* Tally limits the start only if it initializes MPI itself, and the short limit must not expire in
+ * MPI_Init.  So MPI runs already, which its profiling interface hides. */
+static bool hides_mpi;
+
+int MPI_Initialized(int *started)
+{
+    *started = 0;
+    return hides_mpi ? MPI_SUCCESS : PMPI_Initialized(started);
+}
+
+int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
+{
+    return hides_mpi ? PMPI_Query_thread(provided)
+                     : PMPI_Init_thread(argc, argv, required, provided);
+}
 
 static tally_status body(tally_comm *c, void *context)
 {
@@ -25,24 +40,18 @@ static int report(const char *what)
     return 1;
 }
 
-static bool is_first(void)
-{
-    const char *rank = getenv("OMPI_COMM_WORLD_RANK");
-
-    if (!rank) rank = getenv("PMI_RANK");
-    return rank && strcmp(rank, "0") == 0;
-}
-
 int main(int argc, char **argv)
 {
     int single = argc > 1 && strcmp(argv[1], "single") == 0;
     int away = argc > 1 && strcmp(argv[1], "away") == 0;
-    int provided, size;
+    int provided, rank, size;
 
-    if (away && is_first()) return (int)tally_launch("mpi:start=1", body, NULL);
     MPI_Init_thread(&argc, &argv, single ? MPI_THREAD_SINGLE : MPI_THREAD_SERIALIZED,
                     &provided);
-    if (away) sleep(60);
+    MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    hides_mpi = away;
+    if (away && rank == 0) return (int)tally_launch("mpi:start=1", body, NULL);
+    if (away) pause();
     if (provided < MPI_THREAD_SERIALIZED) {
         if (tally_launch("mpi", body, NULL) != TALLY_UNSUPPORTED)
             return report("single");

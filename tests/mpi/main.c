@@ -5,9 +5,9 @@
  *     fails_agreed   the last rank fails, and all know of it
  *     stalls         rank 0 waits for a message that comes late
  *     stalls_shared  rank 0 waits for a sum in shared memory that rank 1 starts late
- *     stuck          the last rank does not come to a barrier; a watch ends all
- *     limit          the same without a watch; the wait itself ends
- *     unequal        rank 1 calls another collective than the others; so it does here
+ *     stuck          the last rank works for long, then blocks; the watchdog ends all
+ *     limit          the last rank blocks, without a watchdog; the wait itself ends
+ *     unequal        ranks 0 and 1 call different collectives; the watchdog ends both
  *     last_words     the last rank ends all others, which wait for it
  *     no_room        memory is shared that the machine does not have
  *     moves_alone    sums end while their rank never calls the comm: with a thread
@@ -146,44 +146,26 @@ static tally_status stalls_shared(tally_comm *c, void *context)
     return TALLY_OK;
 }
 
-/* Collective 1 is met by all; at 2 somebody does something else. */
-static tally_status watch_two(tally_comm *c, bool comes, bool sums)
+static _Noreturn void stay_blocked(void)
 {
-    tally_watch_terms terms = {.timeout = 0.5};
-    tally_sum s = {.n = 0};
-    tally_real one = 1;
-
-    TALLY_TRY(tally_sum_open(&s, c, TALLY_USER, 3, TALLY_SUM_TREE, 1));
-    TALLY_TRY(tally_watch_open(c, &terms));
-    TALLY_TRY(tally_barrier(c));
-    if (!comes) sleep(60);
-    if (sums)
-        TALLY_TRY(tally_sum_start(&s, &one, 1));
-    else
-        TALLY_TRY(tally_barrier(c));
-    if (sums) TALLY_TRY(tally_sum_wait(&s));
-    return TALLY_FAIL(CORRUPT, "a collective ended that some ranks did not call");
+    for (;;)
+        pause();
 }
 
+/* tests/comm/monitor/stall_detector.c has the watchdog's decisions.  The cases here check that
+ * its thread gets their inputs from real ranks, and carries them out. */
 static tally_status stuck(tally_comm *c, void *context)
 {
+    const tally_watch_terms terms = {.timeout = 3, .awaits_progress = true};
+
     (void)context;
-    return watch_two(c, c->rank < c->size - 1, false);
-}
-
-/* With the default timeout the last rank may compute for longer, but not be blocked. */
-static tally_status blocks_later(tally_comm *c, void *context)
-{
-    const tally_watch_terms terms = {.timeout = 0.5, .awaits_progress = true};
-    const double end = tally_now(c) + 4 * terms.timeout;
-
     TALLY_TRY(tally_watch_open(c, &terms));
-    while (c->rank == c->size - 1 && tally_now(c) < end) {
-    }
+    const double end = tally_now(c) + terms.timeout + 1;
+
+    while (c->rank == c->size - 1 && tally_now(c) < end)
+        usleep(10000); /* each time it uses the CPU */
     TALLY_TRY(tally_barrier(c));
-    if (strcmp(context, "deadlocks") == 0)
-        return tally_receive(c, (c->rank + 1) % c->size, 5, &(char){0}, 1);
-    if (c->rank == c->size - 1) sleep(60);
+    if (c->rank == c->size - 1) stay_blocked();
     return tally_barrier(c);
 }
 
@@ -191,14 +173,34 @@ static tally_status limit(tally_comm *c, void *context)
 {
     (void)context;
     c->limit = 0.3;
-    if (c->rank == c->size - 1) sleep(60);
+    if (c->rank == c->size - 1) stay_blocked();
     return tally_barrier(c);
 }
 
+/* Only rank 0 has a timeout, and it starts to wait when rank 1 is in its collective. */
 static tally_status unequal(tally_comm *c, void *context)
 {
+    const tally_watch_terms terms = {.timeout = c->rank == 0 ? 0.1 : 0};
+    tally_window *w;
+    tally_sum s = {.n = 0};
+    tally_real one = 1;
+
     (void)context;
-    return watch_two(c, true, c->rank != 1);
+    TALLY_TRY(tally_share(c, sizeof(int), &w));
+    volatile int *has_started = w->base;
+
+    TALLY_TRY(tally_sum_open(&s, c, TALLY_USER, 3, TALLY_SUM_TREE, 1));
+    TALLY_TRY(tally_watch_open(c, &terms));
+    if (c->rank == 0) {
+        while (!*has_started)
+            usleep(1000);
+        TALLY_TRY(tally_barrier(c));
+    } else {
+        TALLY_TRY(tally_sum_start(&s, &one, 1));
+        *has_started = 1;
+        TALLY_TRY(tally_sum_wait(&s));
+    }
+    return TALLY_FAIL(CORRUPT, "a collective ended that some ranks did not call");
 }
 
 static tally_status last_words(tally_comm *c, void *context)
@@ -209,7 +211,6 @@ static tally_status last_words(tally_comm *c, void *context)
     TALLY_TRY(tally_watch_open(c, &terms));
     TALLY_TRY(tally_barrier(c));
     if (c->rank < c->size - 1) return tally_barrier(c);
-    usleep(300000); /* the others have come to wait by then */
     tally_abort(c, TALLY_FILE);
     return TALLY_FAIL(CORRUPT, "an abort has come back");
 }
@@ -283,8 +284,6 @@ static tally_body body_of(const char *name)
         {"stalls",        stalls       },
         {"stalls_shared", stalls_shared},
         {"stuck",         stuck        },
-        {"blocks_later",  blocks_later },
-        {"deadlocks",     blocks_later },
         {"limit",         limit        },
         {"unequal",       unequal      },
         {"last_words",    last_words   },

@@ -40,11 +40,12 @@ stop 2 admm:method=mdlam,iterations=20
 long="train $few --trainer admm:iterations=50x400,every=10 --out $work/killed"
 rm -rf "$work/run"
 whole=$(hash_of 2 train $few --trainer admm:iterations=50x400,every=10)
+mark
 ranks 2 $long >"$work/out" 2>"$work/err" &
 job=$!
 await compgen -G "$work/killed/checkpoints/step-*0" >/dev/null
-kill -9 "$(pgrep -f "^[^ ]*tally train.*$work/killed" | tail -n 1)" 2>/dev/null
-reap $job "train.*$work/killed"
+kill -9 "$(rank_process 1)" 2>/dev/null
+wait $job
 grep -q final_weights "$work/out" && fail "the run was over before it was killed"
 same "whole and killed" "$whole" "$(hash_of 3 train --resume "$work/killed" --quiet --json)"
 

@@ -14,12 +14,6 @@ options="--data digits --model mlp:hidden=64 --steps $steps --seed 3 --threads 1
 whole=$(ranks 2 train $options | field final_weights_xxh3)
 [ -n "$whole" ] || fail "the undisturbed run printed no hash"
 
-# A rank of the run, not its launcher.
-pick_rank() {
-    pgrep -f "^[^ ]*tally train.*$work/run" | sort -R --random-source=<(yes "$RANDOM") |
-        head -n 1
-}
-
 # The step of the newest checkpoint; 0: there is none.
 newest() {
     local path
@@ -27,7 +21,7 @@ newest() {
     basename "${path:-step-0}" | sed 's/step-0*\(.\)/\1/'
 }
 
-has_rank() { [ -n "$(pick_rank)" ]; }
+has_rank() { rank_process "$rank" >/dev/null; }
 has_advanced() { [ "$(newest)" -gt "$before" ]; }
 
 # mpirun ends the other rank at once, perhaps inside a checkpoint too.
@@ -38,14 +32,16 @@ start=(train $options --checkpoint-every 2 --out "$work/run")
 before=0 landed=0 inside=0
 for _ in $(seq $((2 * times))); do
     [ "$landed" -lt "$times" ] || break
+    rank=$((RANDOM % 2))
+    mark
     ranks 2 "${start[@]}" >"$work/out" 2>"$work/err" &
     job=$!
     # Every fourth kill falls at the start of the program, the others while it trains.
     if ((landed % 4 == 1)); then await has_rank; else await has_advanced; fi
     sleep "0.$((RANDOM % 2))$((RANDOM % 10))"
-    victim=$(pick_rank)
+    victim=$(rank_process "$rank")
     [ -n "$victim" ] && kill -9 "$victim" 2>/dev/null && landed=$((landed + 1))
-    reap $job "train.*$work/run"
+    wait $job
     now=$(newest)
     [ "$now" -ge "$before" ] || fail "kill $landed: fell back from step $before to $now"
     [ "$now" -lt "$steps" ] || fail "the run was over after $landed of $times kills"

@@ -26,7 +26,21 @@ skip_part() {
 # is_full: launch/test --all asks for the long form of each check.
 is_full() { [ -n "${TALLY_TEST_FULL:-}" ]; }
 
+# in_parallel COMMAND...: runs a part that mainly waits beside the rest, in a $work of its own.  finish waits for it.
+parallel_parts=()
+in_parallel() {
+    (
+        parallel_parts=() failures=0 work=$(mktemp -d -p "$work")
+        cd "$work" || exit 1
+        "$@"
+        finish
+    ) &
+    parallel_parts+=($!)
+}
+
 finish() {
+    local part
+    for part in "${parallel_parts[@]}"; do wait "$part" || failures=$((failures + 1)); done
     [ "$failures" -eq 0 ] || exit 1
 }
 
@@ -88,31 +102,29 @@ await() {
     done
 }
 
-# reap JOB PATTERN: ends a job of `ranks` of which one rank was killed; PATTERN matches the arguments of
-# tally.  The mpirun of Open MPI 4.1 may deadlock in PMIx_server_finalize then, and ignore SIGTERM.
-reap() {
-    await no_process "^[^ ]*tally $2"
-    no_process "tally $2" || sleep 0.2
-    pkill -KILL -f "tally $2"
-    wait "$1" 2>/dev/null
-}
-
 no_process() { ! pgrep -f "$1" >/dev/null; }
 
 # mark: what starts from here on is told from what started before: a launcher that was ended
 # may leave ranks that take a moment longer.
 marks=0
-mark() { export STARTED_BY="$$.$((++marks))"; }
+mark() { export STARTED_BY="$BASHPID.$((++marks))"; }
 
 # rank_process R: the process of rank R of what was started since the last mark, if it is there.
 rank_process() {
-    local pid
-    for pid in $(pgrep -x tally); do
-        { tr '\0' '\n' <"/proc/$pid/environ" >"$work/environ"; } 2>/dev/null || continue
-        grep -qxF "STARTED_BY=$STARTED_BY" "$work/environ" || continue
-        grep -qxE "(OMPI_COMM_WORLD_RANK|PMI_RANK)=$1" "$work/environ" && echo "$pid" && return
+    local file
+    # shellcheck disable=SC2046
+    for file in $(grep -lszxF "STARTED_BY=$STARTED_BY" /dev/null $(pgrep -x tally | sed 's|.*|/proc/&/environ|')); do
+        grep -qszxE "(OMPI_COMM_WORLD_RANK|PMI_RANK)=$1" "$file" && echo "${file//[^0-9]/}" && return
     done
     return 1
+}
+
+# hold_rank RANK NAPS SECONDS: from now on, the first process of that rank that has napped so often (--trainer.nap
+# SECONDS, at most 0.1) creates $work/held and blocks.  A kill then cannot come too late.
+hold_rank() {
+    cc -shared -fPIC -o "$work/hold.so" "$golden/../support/hold_rank.c" || skip "needs a C compiler"
+    export LD_PRELOAD=$work/hold.so HOLD
+    HOLD="$1 $2 $(awk "BEGIN { printf \"%d\", 1e9 * $3 }") $work/held"
 }
 
 # catches PID SIGNAL: that process has a handler for the signal of that number.

@@ -208,7 +208,7 @@ for signal in USR1 KILL; do
     await test -d "$signal/checkpoints"
     await grep -qs train/loss "$signal/metrics.jsonl"
     kill "-$signal" "$(rank_process 1)"
-    if [ "$signal" = KILL ]; then reap $! "train .*--output $work/KILL"; else wait $!; fi
+    wait $!
     [ "$signal" = KILL ] || grep -q "stopped by a signal" err || fail "$signal: $(cat err)"
 done
 [ -z "$MPIEXEC" ] || "$TALLY" eval USR1 >/dev/null || fail "no checkpoint after a signal"

@@ -123,8 +123,7 @@ if [[ -n $MPIEXEC ]] && ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenR
         --trainer.nap 0.05 --stall-timeout 2 --json >"$work/json" 2>"$work/err" &
     await grep -q "^epoch" "$work/err"
     kill -9 "$(rank_process 7)"
-    await no_process "^[^ ]*tally train --resume $work/real"
-    reap $! "train --resume $work/real"
+    wait $!
     holds 'ranks == 8 and lost_workers == 1 and samples == 4 * 1437 and test_accuracy > 0.85'
 fi
 finish

@@ -135,6 +135,9 @@ function(tally_check name)
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 SKIP_RETURN_CODE 77 RUN_SERIAL ${arg_ALONE}
     FAIL_REGULAR_EXPRESSION "LeakSanitizer: detected memory leaks;the test does not declare USES"
     ENVIRONMENT "${environment};${arg_ENVIRONMENT}" ${arg_PROPERTIES})
+  if(launcher_path)
+    set_tests_properties(${name} PROPERTIES ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${launcher_path})
+  endif()
   if(arg_SLOTS)
     set_tests_properties(${name} PROPERTIES PROCESSORS ${arg_SLOTS})
   endif()
@@ -203,8 +206,22 @@ set(TALLY_MPIEXEC_FLAGS --oversubscribe --bind-to none --timeout 300 CACHE STRIN
   "flags of mpiexec in tests")
 set(TALLY_MPI_RANKS_MOST 8 CACHE STRING "tests of more ranks are left out")
 
+# Tests start the launcher through support/mpirun.c: as ${mpiexec}, and as the mpirun in their PATH.
+if(MPI_C_FOUND)
+  cmake_path(GET MPIEXEC_EXECUTABLE FILENAME launcher_name)
+  set(mpiexec ${PROJECT_BINARY_DIR}/launcher/${launcher_name})
+  set(launcher_path ${PROJECT_BINARY_DIR}/launcher/path)
+  add_executable(mpirun_wrapper ${tests_dir}/support/mpirun.c)
+  target_compile_definitions(mpirun_wrapper PRIVATE _GNU_SOURCE LAUNCHER="${MPIEXEC_EXECUTABLE}")
+  set_target_properties(mpirun_wrapper PROPERTIES OUTPUT_NAME ${launcher_name}
+    RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/launcher)
+  file(MAKE_DIRECTORY ${launcher_path})
+  file(CREATE_LINK ${mpiexec} ${launcher_path}/mpirun SYMBOLIC)
+endif()
+
 # Under sanitizers the plugins of MPI must stay mapped: see support/stay.c.
 function(tally_mpi_program target)
+  add_dependencies(${target} mpirun_wrapper)
   get_target_property(stays ${target} TALLY_STAYS)
   if(TALLY_SANITIZE AND NOT stays)
     target_sources(${target} PRIVATE ${tests_dir}/support/stay.c)
@@ -212,17 +229,27 @@ function(tally_mpi_program target)
   endif()
 endfunction()
 
-# tally_mpi_test(name RANKS 1 2 4 COMMAND target arguments... [IN steps...] [SAYS pattern] [FAILS] [ALONE]):
+# tally_mpi_test(name RANKS 1 2 4 COMMAND target arguments... [IN steps...] [EXITS code] [SAYS pattern]):
 # the program under mpirun, run by ctest as name_1, name_2, ...; nothing without MPI.  MPICH runs
-# every number of ranks that it can, the steps of IN only the largest up to 4.  With SAYS, the output
-# decides instead of the exit code.  Its tier is quick.
+# every number of ranks that it can, the steps of IN only the largest up to 4.  EXITS: the job fails with
+# this code, and SAYS matches exactly one line.  With SAYS alone, the output decides.  Its tier is quick.
 function(tally_mpi_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "FAILS;ALONE" "SAYS" "RANKS;COMMAND;IN")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "EXITS;SAYS" "RANKS;COMMAND;IN")
   if(NOT MPI_C_FOUND)
     return()
   endif()
   list(POP_FRONT arg_COMMAND target)
   tally_mpi_program(${target})
+  set(expectation)
+  if(arg_EXITS)
+    if(mpiexec MATCHES "mpich$") # its code includes the signal with which it kills the other ranks
+      set(arg_EXITS any)
+    endif()
+    if(NOT arg_SAYS)
+      set(arg_SAYS -)
+    endif()
+    set(expectation ${tests_dir}/support/expect-failure ${arg_EXITS} ${arg_SAYS})
+  endif()
   set(few ${arg_RANKS})
   list(FILTER few INCLUDE REGEX "^[1-4]$")
   list(POP_BACK few chosen)
@@ -235,10 +262,9 @@ function(tally_mpi_test name)
       list(APPEND steps ${arg_IN})
     endif()
     tally_check(${name}_${ranks} TIER quick NEEDS ${target} IN ${steps} ENVIRONMENT ${mpi_environment}
-      COMMAND ${MPIEXEC_EXECUTABLE} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} ${ranks}
-        $<TARGET_FILE:${target}> ${arg_COMMAND}
-      PROPERTIES WILL_FAIL ${arg_FAILS} RUN_SERIAL ${arg_ALONE})
-    if(arg_SAYS)
+      COMMAND ${expectation} ${mpiexec} ${TALLY_MPIEXEC_FLAGS} ${MPIEXEC_NUMPROC_FLAG} ${ranks}
+        $<TARGET_FILE:${target}> ${arg_COMMAND})
+    if(arg_SAYS AND NOT arg_EXITS)
       set_tests_properties(${name}_${ranks} PROPERTIES PASS_REGULAR_EXPRESSION "${arg_SAYS}")
     endif()
   endforeach()
@@ -249,7 +275,7 @@ endfunction()
 set(program_environment ${mpi_environment} TALLY=$<TARGET_FILE:tally_cli>)
 if(MPI_C_FOUND)
   list(JOIN TALLY_MPIEXEC_FLAGS " " flags)
-  list(APPEND program_environment "MPIEXEC=${MPIEXEC_EXECUTABLE} ${flags}")
+  list(APPEND program_environment "MPIEXEC=${mpiexec} ${flags}")
   tally_mpi_program(tally_cli)
 else()
   list(APPEND program_environment "MPIEXEC=")
