@@ -9,7 +9,7 @@ cp "$hosts" "$work/hosts"
 hosts=$work/hosts
 # Each rank has its own shard of Adam's state.
 training=(--data digits --model mlp:hidden=16 --batch-size 8 --optimizer adam --zero --schedule constant)
-endless=(train "${training[@]}" --trainer.nap 0.02 --steps 1000000 --log-every 1 --output "$run")
+endless=(--host-timeout 10 train "${training[@]}" --trainer.nap 0.02 --steps 1000000 --log-every 1 --output "$run")
 has_saved() { (($(newest_checkpoint "$1") + 0 > $2)); }
 
 supervise 1 "${endless[@]}"

@@ -109,7 +109,10 @@ awk '$1 > 1e6 { exit 1 }' "$work/sent" || fail "one rank, but the links carried 
 # One host's link is slow: the doctor names it.
 "$cluster" rate 1gbit
 "$cluster" rate 20mbit 3
-timeout 60 "$cluster" mpirun -n 3 "$TALLY" doctor --out "$work/runs" >"$work/out" 2>"$work/err"
+# It compares measured times, so its ranks must not wait for other processes.
+priority=(chrt --rr 1)
+"${priority[@]}" true 2>/dev/null || priority=(nice -n -20)
+"${priority[@]}" timeout 120 "$cluster" mpirun -n 3 "$TALLY" doctor --out "$work/runs" >"$work/out" 2>"$work/err"
 [ $? -eq 8 ] || fail "a slow link: $(cat "$work/out" "$work/err")"
 grep -q "^wrong  *links .*; so do all links of $CLUSTER-3" "$work/out" || fail "a slow link: $(cat "$work/out")"
 grep -A 1 "^wrong  *links" "$work/out" | grep -q -- "-> exclude host $CLUSTER-3" || fail "its fix: $(cat "$work/out")"

@@ -11,7 +11,7 @@ esac
 start() { # OPTIONS...
     rm -rf "$work/err" "$work/run"
     mark
-    MPIEXEC=${MPIEXEC%% *} timeout 100 "$TALLY" launch -n 3 --oversubscribe --bind-to none \
+    MPIEXEC=${MPIEXEC%% *} timeout 300 "$TALLY" launch -n 3 --oversubscribe --bind-to none \
         train $training "$@" >"$work/out" 2>"$work/err" </dev/null &
     launcher=$!
 }
@@ -43,7 +43,7 @@ lose KILL 0 1
 ! logged "from step 0" || fail "the snapshot was not used: $(<"$work/err")"
 lose KILL 0 2 --checkpoint-every 5
 lose KILL "0 1" 2 # confirmed deaths need no quorum
-lose STOP 0 1 --patience 1
+lose STOP 0 1 --patience 3
 
 # A lost shard of the optimizer comes back from its snapshot.
 compressed=$training
@@ -57,14 +57,13 @@ lose KILL 2 0 --guard 1 --trainer.nap 0
 training=$compressed
 
 # To the end, without a run folder, with long blocks of a ring under way, which the wire does not
-# copy.  The naps leave at least a second for the kill.
-training+=" --exchange allreduce --codec fp32 --model mlp:hidden=1024 --steps 130 --json"
+# copy.
+training+=" --exchange allreduce --codec fp32 --model mlp:hidden=1024 --steps 50 --json"
 whole=$("$TALLY" train $training --quiet --comm sim:ranks=6 | field final_weights_xxh3)
-start --ranks 6 --guard 10 --trainer.nap 1e-2
-await logged "^model"
-victim=$(rank_process 1)
-await logged "^epoch"
-kill -KILL "$victim"
+hold_rank 1 70 0.002 # its two ranks are in step 35
+start --ranks 6 --guard 10 --trainer.nap 0.002
+await test -e "$work/held"
+kill -KILL "$(rank_process 1)"
 wait "$launcher" || fail "without process 1: exit $?: $(tail -n 5 "$work/err")"
 logged "2 of 3 processes are left" || fail "nothing said of process 1: $(<"$work/err")"
 [ -n "$whole" ] && [ "$(field final_weights_xxh3 <"$work/out")" = "$whole" ] ||

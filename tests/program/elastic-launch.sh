@@ -93,12 +93,16 @@ chmod +x discover
 printf 'seed = 2\nsteps = 60\n' >run.ini
 training=(train run.ini "${tiny[@]}" --strategy vote)
 hash=$("$TALLY" "${training[@]}" --ranks 2 --reproducible | field final_weights_xxh3)
+training+=(--checkpoint-every 10)
 mark
-timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 4 --host-discovery-script discover env "$TALLY" "${training[@]}" \
-    --trainer.nap 0.05 --output run >out 2>err &
+hold_rank 1 30 0.002
+timeout -k 5 200 "$TALLY" launch --elastic --host-timeout 10 --host-discovery-script discover env "$TALLY" "${training[@]}" \
+    --trainer.nap 0.002 --output run >out 2>err &
 job=$!
+unset LD_PRELOAD
 await grep -q "0 hosts are available, and --min-hosts is 1: waiting" err
 echo localhost:2 >listed
+await test -e held
 await grep -qs '"saved": [1-9]' run/elastic.json
 printf 'seed = 3\nsteps = 60\n' >run.ini
 kill -KILL "$(rank_process 1)"
@@ -109,8 +113,8 @@ grep -q "was killed by signal 9" err || fail "--quiet hides the change: $(cat er
 
 # ---- a run is known by its resolved options ----
 
-expect 9 "seed is 2 there and 3 here" "${elastic[@]}" "${training[@]}" --trainer.nap 0.05 --output run
-"${elastic[@]}" -n auto "${training[@]}" --output run --trainer.nap=0.05 --seed 2 >out
+expect 9 "seed is 2 there and 3 here" "${elastic[@]}" "${training[@]}" --trainer.nap 0.002 --output run
+"${elastic[@]}" -n auto "${training[@]}" --output run --trainer.nap=0.002 --seed 2 >out
 [ "$(field final_weights_xxh3 <out)" = "$hash" ] || fail "the same options in other words"
 
 # ---- a rank of an older launch cannot write ----

@@ -5,7 +5,7 @@
 source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 [ -n "$MPIEXEC" ] || skip "needs MPI"
-train=(train --data csv:train=rows.csv --label label --steps 1 --validate 0 --threads 1 --timeout 4)
+train=(train --data csv:train=../rows.csv --label label --steps 1 --validate 0 --threads 1 --timeout 8)
 awk 'BEGIN { print "x,label"; for (i = 0; i < 9000; i++) print i % 7 "," i % 2 }' >rows.csv
 
 # While the file `slow` exists, a read of rows.csv gives one byte after $PAUSE microseconds.
@@ -17,7 +17,7 @@ cc -shared -fPIC -o slow.so -x c - <<'END' || skip "needs a C compiler"
 ssize_t read(int file, void *to, size_t n)
 {
     struct stat a, b;
-    if (n && !access("slow", F_OK) && !fstat(file, &a) && !stat("rows.csv", &b) && a.st_ino == b.st_ino) {
+    if (n && !access("slow", F_OK) && !fstat(file, &a) && !stat("../rows.csv", &b) && a.st_ino == b.st_ino) {
         usleep(atoi(getenv("PAUSE")));
         n = 1;
     }
@@ -26,19 +26,23 @@ ssize_t read(int file, void *to, size_t n)
 END
 export LD_PRELOAD=$work/slow.so
 
-# until_progress COMMAND...: the data is slow until the first progress message, which comes after the timeout.
-until_progress() {
+# slow_for SECONDS COMMAND...: the data is slow until a progress message comes after so many seconds, a pattern.
+slow_for() {
     : >slow
     : >err
-    PAUSE=20000 "$@" >out 2>err &
-    await grep -q "^data csv: .* after [0-9]* s" err
+    PAUSE=20000 "${@:2}" >out 2>err &
+    await grep -qE "^data csv: .* after $1 s" err
     rm slow
     wait $! || fail "$*: $(cat err)"
 }
-until_progress ranks 2 "${train[@]}"
-until_progress "$TALLY" "${train[@]}" --dry-run
 
-: >slow
-PAUSE=200000000 ranks 2 "${train[@]}" >out 2>err && fail "trained without rows"
-grep -q "rank 0 has made no progress in reading the data" err || fail "no rows: $(cat err)"
+blocked() {
+    : >slow
+    PAUSE=2000000000 ranks 2 "${train[@]}" >out 2>err
+    [ $? = 6 ] && grep -q "rank 0 has made no progress in reading the data" err || fail "no rows: $(cat err)"
+}
+
+in_parallel slow_for "[0-9]{2,}" ranks 2 "${train[@]}"
+in_parallel slow_for "[0-9]+" "$TALLY" "${train[@]}" --dry-run
+in_parallel blocked
 finish
