@@ -6,7 +6,8 @@
 
 #include <stdbool.h>
 
-void tally_stop_request(void); /* may be called by a signal handler */
+void tally_stop_request(void);           /* may be called by a signal handler */
+void tally_stop_request_in_thread(void); /* of one simulated rank */
 bool tally_stop_requested(void);
 
 void tally_report_request(void);   /* may be called by a signal handler */

@@ -115,6 +115,18 @@ static void end_for_lost_data(tally_status status)
     _exit((int)status);
 }
 
+static void print_replay_command(int count, char *const *words)
+{
+    SCOPED_COMMAND command = {0};
+    TALLY_SCOPED_STRBUF text = {0};
+
+    command_add_all(&command, words, (size_t)count);
+    fprintf(stderr,
+            "tally: this command repeats the failure, from the same state of the run "
+            "folder:\n    %s\n",
+            command_quote(&command, &text));
+}
+
 int main(int count, char **words)
 {
     const char *backtrace = getenv("TALLY_BACKTRACE");
@@ -134,6 +146,8 @@ int main(int count, char **words)
     if (!status && (fflush(stdout) != 0 || ferror(stdout)))
         status = TALLY_FAIL(FILE, "cannot write to standard output");
     if (status) cli_failure_print(&failure);
+    if (failure.is_seeded && status != TALLY_OPTION && status != TALLY_STOPPED)
+        print_replay_command(count, words);
     if (tally_rank_reports_exit()) tally_rank_report(RANK_EXITED, (int)status);
     return (int)status;
 }

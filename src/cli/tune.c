@@ -4,6 +4,7 @@
 #include "tools/tune/tune.h"
 
 #include "base/file.h"
+#include "base/spec/pairs.h"
 #include "base/text.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
@@ -127,7 +128,12 @@ static tally_status read_plan(arguments *a)
         if (!plan->search) plan->search = "gaussian";
     }
     TALLY_TRY(check_search(plan->search));
-    return a->resume ? plan_resolve(&plan->asked) : request_prepare(&plan->asked);
+    TALLY_TRY(a->resume ? plan_resolve(&plan->asked) : request_prepare(&plan->asked));
+    /* A search stores its --comm, so every resume would repeat the fault. */
+    if (tally_spec_has_key(plan->asked.options->comm, "fault"))
+        return TALLY_FAIL(
+            OPTION, "tally tune takes no simulated fault; use it with tally train");
+    return TALLY_OK;
 }
 
 /* Rejects the options that make no sense for many short runs. */

@@ -225,8 +225,8 @@ tally_status tally_wait_while_alive(tally_comm *c, tally_request *r,
     int which;
 
     while (r->active) {
-        TALLY_TRY(
-            tally_wait_some(c, &r, 1, tally_now(c) + stall_timeout / 4, &which, NULL));
+        TALLY_TRY(sim_wait_or_check(c, &r, 1, stall_timeout / 4, (double)INFINITY,
+                                    &which, NULL));
         if (tally_watch_silence(c, r->peer, stall_timeout + tally_now(c) - begin) >=
             stall_timeout)
             break;

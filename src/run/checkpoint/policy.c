@@ -12,6 +12,7 @@
 #include "comm/collective/butterfly/merge.h"
 #include "comm/monitor/trace.h"
 #include "comm/recovery/snapshots.h"
+#include "comm/transport/sim/sim.h"
 #include "data/holdout.h"
 #include "data/json.h"
 #include "model/tuning/tuning.h"
@@ -218,6 +219,7 @@ static tally_status write_checkpoint(tally_run *run)
     if (!run->folder) return TALLY_OK;
     TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
     TALLY_TRY(healthy_describe(run));
+    sim_charge_checkpoint(run->comm);
     tally_status status = tally_best_flush(run);
 
     if (!status) status = tally_folder_save(run->folder, &what, run->options->keep);

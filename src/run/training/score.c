@@ -9,6 +9,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
+#include "comm/transport/sim/sim.h"
 #include "data/holdout.h"
 #include "model/forward_gradient.h"
 #include "model/graphs.h"
@@ -68,6 +69,7 @@ static tally_status score_by_trainer(tally_run *run, tally_split split,
     const tally_status status = run->score(run, split, score);
 
     auc_stop(recorder);
+    sim_charge_evaluation(run->comm, score->count / (uint64_t)run->comm->size);
     return status;
 }
 

@@ -17,6 +17,7 @@
 #include "comm/monitor/watch.h"
 #include "comm/network.h"
 #include "comm/progress_on_demand.h"
+#include "comm/transport/sim/sim.h"
 #include "model/buffers.h"
 #include "model/graphs.h"
 #include "model/loss/pairs.h"
@@ -92,6 +93,7 @@ tally_status scoring_add(const scoring *s, tally_span span, tally_score *score)
         run->f, s->w, (tally_samples){s->samples.split, rows, span.count, 1}, score);
 
     tally_attack_pause_labels(&run->attack, false);
+    sim_charge_evaluation(run->comm, span.count);
     return status;
 }
 

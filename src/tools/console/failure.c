@@ -13,6 +13,7 @@
 #include "tally/collective.h"
 
 #include "comm/transport/mpi/launcher.h"
+#include "comm/transport/sim/sim.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,6 +56,7 @@ tally_status cli_failure_on_rank(cli_failure *f, tally_comm *c, tally_status sta
     char rank[32] = "";
 
     if (status == TALLY_OK) return status;
+    if (sim_is_seeded(c)) f->is_seeded = true;
     if (tally_error_agreed() || status == TALLY_STOPPED) {
         if (c->rank == 0) print(f, "");
         f->handled = true;

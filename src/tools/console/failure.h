@@ -8,6 +8,7 @@
 typedef struct cli_failure {
     bool backtrace; /* also print the places a failure went through */
     bool handled;   /* this process's part is done: printed here, or by another rank */
+    bool is_seeded; /* a simulated run, which the same command repeats */
 } cli_failure;
 
 /* "tally: rate=0 is not in (0, inf)", unless it is handled already. */

@@ -5,9 +5,12 @@
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
+#include "comm/transport/sim/sim.h"
 #include "model/score.h"
 #include "train/hogwild/worker.h"
 #include "train/server/stats.h"
+
+#include <math.h>
 
 enum {
     WORKER_TIMEOUT_FACTOR = 4, /* times --stall-timeout */
@@ -116,8 +119,8 @@ static tally_status wait_for_summaries(worker *h)
         uint64_t done = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
         int which;
 
-        TALLY_TRY(tally_wait_some(c, h->receive_list, (size_t)c->size - 1,
-                                  tally_now(c) + limit / 16, &which, NULL));
+        TALLY_TRY(sim_wait_or_check(c, h->receive_list, (size_t)c->size - 1, limit / 16,
+                                    (double)INFINITY, &which, NULL));
         left -= which >= 0;
         TALLY_TRY(hogwild_report(h));
         if (which >= 0 || done != seen) since = tally_now(c);

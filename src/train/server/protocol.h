@@ -10,6 +10,7 @@
 #define TALLY_TRAIN_SERVER_PROTOCOL_H
 
 #include "comm/monitor/watch.h"
+#include "comm/transport/sim/sim.h"
 #include "train/server/job.h"
 #include "train/server/tickets.h"
 
@@ -70,6 +71,16 @@ bool tally_server_deals_parts(const server_job *job);
 static inline double tally_server_check_interval(const server_job *job)
 {
     return job->patience / 4;
+}
+
+/* tally_wait_some, which also returns when such a check is due. */
+static inline tally_status tally_server_wait(const server_job *job,
+                                             tally_request *const *r, size_t n,
+                                             double deadline, int *which,
+                                             tally_note *note)
+{
+    return sim_wait_or_check(job->comm, r, n, tally_server_check_interval(job),
+                             deadline, which, note);
 }
 
 /* Whether a rank whose last message came at time `heard` counts as lost. */

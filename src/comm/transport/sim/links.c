@@ -106,6 +106,11 @@ tally_network sim_network_of(const sim *o)
     };
 }
 
+void sim_links_stall(sim_links *l, int rank, double now, double seconds)
+{
+    l->ranks[rank].out_free = fmax(now, l->ranks[rank].out_free) + seconds;
+}
+
 sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double now)
 {
     if (from == to) return (sim_transfer){now, now};

@@ -25,6 +25,9 @@ int sim_site_of(const sim *options, int rank);
 tally_status sim_links_open(sim_links *l, const sim *options);
 void sim_links_close(sim_links *l);
 
+/* Nothing leaves that rank for so many seconds, after what it has sent so far. */
+void sim_links_stall(sim_links *l, int rank, double now, double seconds);
+
 /* Sends a message at the time `now`, which never decreases. */
 sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double now);
 

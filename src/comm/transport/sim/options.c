@@ -42,6 +42,21 @@ const tally_option sim_options[] = {
                  "with clock=cpu: CPU seconds per byte between nodes, at each end"),
     TALLY_OPTION(REAL, sim, tcp_headers, "0.065", "[0, 1]",
                  "with clock=cpu: bytes of headers and ACKs per byte between nodes"),
+    TALLY_OPTION(
+        REAL, sim, eval_seconds, NULL, "[0, 1e9]",
+        "seconds charged for each evaluated sample, divided by the rank's speed"),
+    TALLY_OPTION(REAL, sim, save_seconds, NULL, "[0, 1e9]",
+                 "seconds charged for writing a checkpoint"),
+    TALLY_OPTION(
+        COUNT, sim, seed, "0", NULL,
+        "seed of random delays, which change the order of arrival; 0: no delays"),
+    TALLY_OPTION(
+        TEXT, sim, fault, NULL, NULL,
+        "stop@K, freeze@K or kill@K: what happens to a rank before it sends its K-th message"),
+    TALLY_OPTION(COUNT, sim, fault_rank, "0", "[0, 4095]",
+                 "the rank that has the fault"),
+    TALLY_OPTION(REAL, sim, fault_seconds, NULL, "(0, 1e9]",
+                 "duration of a freeze; 30 if not given"),
     TALLY_END,
 };
 

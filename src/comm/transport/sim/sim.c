@@ -15,11 +15,15 @@
  * so that a loop of them does not stop the time.
  *
  * With clock=cpu, work costs the CPU time between two operations instead (cpu_clock.c), and
- * runs differ in their times. */
+ * runs differ in their times.
+ *
+ * A seed delays messages, and a fault stops, freezes or kills a rank (faults.c).  The thread of a
+ * killed rank sleeps until the others have ended, and then only frees its memory. */
 
 #include "comm/transport/sim/sim.h"
 
 #include "base/allocation.h"
+#include "base/stop.h"
 #include "base/text.h"
 #include "comm/nodes.h"
 #include "comm/transport/local.h"
@@ -27,8 +31,10 @@
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/baton.h"
 #include "comm/transport/sim/cpu_clock.h"
+#include "comm/transport/sim/faults.h"
 #include "comm/transport/sim/links.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,6 +51,9 @@ typedef struct citizen { /* what a rank has besides its clock */
     double first_time;
     int max_context;
     double silent_from, silent_until; /* it sends no heartbeats in between */
+    uint64_t sent;                    /* messages */
+    int checks;                       /* of heartbeats, since its last message */
+    double check_interval;            /* of a wait that skips its checks; else 0 */
 } citizen;
 
 typedef struct world {
@@ -54,6 +63,8 @@ typedef struct world {
     citizen *citizens;
     const double *speeds; /* of each rank */
     double read_cost;     /* of the CPU clock */
+    sim_fault fault;
+    bool has_killed; /* the rank of the fault */
     tally_desk desk;
     tally_rank_failure failure; /* of the bodies */
     bool failed;                /* one rank failed alone: all others end too */
@@ -64,6 +75,10 @@ typedef struct world {
 } world;
 
 enum { FREE_TESTS = 1000 };
+
+/* The first checks after a message may find work that it has left.  By the last, every timeout has
+ * expired, so that a rank that still waits is in a deadlock. */
+enum { MIN_CHECKS = 2, MAX_CHECKS = 64 };
 
 static const double test_seconds = 1e-6;
 
@@ -92,10 +107,24 @@ static void charge_cpu_time(const seat *s)
     if (uses_cpu_clock(s)) charge(s, sim_cpu_lap(world_of(s)->read_cost));
 }
 
+static bool is_killed(const world *w, int rank)
+{
+    return w->has_killed && rank == w->fault.rank;
+}
+
+static tally_status fail_for_kill(const world *w, tally_status status)
+{
+    return tally_fail(status, __FILE__, __LINE__, __func__,
+                      "rank %d was killed at its message %" PRIu64
+                      ", and the run cannot continue without it",
+                      w->fault.rank, w->fault.message);
+}
+
 /* Before each operation: those with lower clocks first.  CPU clocks overtake each other all the
  * time, so they switch threads only if the order matters to the operation. */
 static tally_status enter(const seat *s, bool needs_order)
 {
+    if (is_killed(world_of(s), s->me)) return fail_for_kill(world_of(s), TALLY_ABORTED);
     charge_cpu_time(s);
     if (needs_order || !uses_cpu_clock(s))
         tally_baton_yield(&world_of(s)->baton, s->me);
@@ -107,6 +136,119 @@ static tally_status enter(const seat *s, bool needs_order)
 static tally_status leave(const seat *s)
 {
     if (uses_cpu_clock(s)) sim_cpu_lap(0);
+    return TALLY_OK;
+}
+
+/* ---- heartbeats ---- */
+
+static double now(tally_comm *c)
+{
+    charge_cpu_time(c->inner);
+    return clock_of(c->inner);
+}
+
+void sim_pause_heartbeats(tally_comm *c, double seconds)
+{
+    if (c->ops != &tally_comm_sim) return;
+    const seat *s = c->inner;
+    world *w = world_of(s);
+    citizen *me = &w->citizens[s->me];
+
+    me->silent_from = now(c);
+    me->silent_until = me->silent_from + seconds;
+    for (int r = 0; seconds > 0 && r < w->baton.count; r++) {
+        const double interval = w->citizens[r].check_interval,
+                     began = w->baton.runners[r].clock;
+
+        w->citizens[r].checks = 0;
+        if (!w->citizens[r].waiting || interval <= 0) continue;
+        const double checks = fmax(ceil((me->silent_from - began) / interval), 1);
+
+        tally_baton_hasten(&w->baton, r, began + checks * interval);
+    }
+}
+
+double sim_silence(tally_comm *c, int rank)
+{
+    const seat *s = c->inner;
+    const citizen *other = &world_of(s)->citizens[s->members[rank]];
+    const double time = clock_of(s);
+
+    return time <= other->silent_until ? fmax(0, time - other->silent_from) : 0;
+}
+
+static bool has_silent_rank(const world *w, double time)
+{
+    for (const citizen *c = w->citizens; c < w->citizens + w->baton.count; c++)
+        if (c->silent_until > fmax(time, c->silent_from)) return true;
+    return false;
+}
+
+tally_status sim_wait_or_check(tally_comm *c, tally_request *const *r, size_t n,
+                               double interval, double deadline, int *which,
+                               tally_note *note)
+{
+    const double check = deadline > 0 ? tally_now(c) + interval : deadline;
+
+    if (c->ops != &tally_comm_sim || deadline <= check)
+        return tally_wait_some(c, r, n, fmin(check, deadline), which, note);
+    const seat *s = c->inner;
+    citizen *me = &world_of(s)->citizens[s->me];
+
+    if (me->checks < MIN_CHECKS ||
+        (me->checks < MAX_CHECKS && has_silent_rank(world_of(s), clock_of(s)))) {
+        me->checks++;
+        return tally_wait_some(c, r, n, check, which, note);
+    }
+    me->check_interval = interval;
+    const tally_status status = tally_wait_some(c, r, n, deadline, which, note);
+
+    me->check_interval = 0;
+    return status;
+}
+
+/* ---- faults ---- */
+
+static bool others_have_ended(const world *w, int me)
+{
+    for (int r = 0; r < w->baton.count; r++)
+        if (r != me && !w->baton.runners[r].ended) return false;
+    return true;
+}
+
+static void inject_fault(tally_comm *c)
+{
+    const seat *s = c->inner;
+    world *w = world_of(s);
+    const bool has_heartbeats = !isinf(w->citizens[s->me].silent_until);
+
+    sim_fault_announce(&w->fault);
+    if (w->fault.kind == SIM_STOP) {
+        tally_stop_request_in_thread();
+    } else if (w->fault.kind == SIM_FREEZE) {
+        if (has_heartbeats) sim_pause_heartbeats(c, w->fault.seconds);
+        w->baton.runners[s->me].clock += w->fault.seconds;
+    } else {
+        if (has_heartbeats) sim_pause_heartbeats(c, (double)INFINITY);
+        w->has_killed = true;
+        while (!others_have_ended(w, s->me))
+            tally_baton_block(&w->baton, s->me, (double)INFINITY);
+    }
+}
+
+/* Before each message: the delays of the seed, and the fault if it is due. */
+static tally_status disturb(tally_comm *c)
+{
+    const seat *s = c->inner;
+    world *w = world_of(s);
+    const uint64_t message = ++w->citizens[s->me].sent;
+    const sim_jitter jitter = sim_draw_jitter(w->options->seed, s->me, message);
+
+    w->baton.runners[s->me].clock += jitter.rank;
+    if (jitter.link > 0) sim_links_stall(&w->links, s->me, clock_of(s), jitter.link);
+    if (s->me != w->fault.rank || message != w->fault.message) return TALLY_OK;
+    TALLY_TRY(enter(s, true));
+    inject_fault(c);
     return TALLY_OK;
 }
 
@@ -166,8 +308,10 @@ static tally_status isend(tally_comm *c, int to, int tag, const void *p, size_t 
     const sim_message_cost cost = sim_cpu_message_cost(w->options, s->me, there, n);
     tally_letter *send;
 
+    TALLY_TRY(disturb(c));
     charge(s, cost.fixed);
     TALLY_TRY(enter(s, true));
+    w->citizens[s->me].checks = 0;
     TALLY_TRY(tally_letter_open(&w->desk, r, s, c->rank, tag, &send));
     send->data = p;
     send->bytes = n;
@@ -207,6 +351,7 @@ static tally_status finish(const seat *s, tally_request *r, double waited,
     world *w = world_of(s);
     const tally_letter *letter = tally_letter_of(r);
 
+    w->citizens[s->me].checks = 0;
     if (letter && r->is_receive) {
         const sim_message_cost cost =
             sim_cpu_message_cost(w->options, letter->sender, s->me, letter->bytes);
@@ -261,6 +406,9 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
 
     *which = -1;
     TALLY_TRY(enter(s, false)); /* blocking lets the others go first */
+    /* A rank may have fallen silent while this one let the others go first. */
+    if (me->check_interval > 0 && me->checks == 0)
+        deadline = fmin(deadline, clock_of(s) + me->check_interval);
     begin_wait(me, r, n);
     if (me->first < 0) return leave(s);
     const double began = clock_of(s);
@@ -273,6 +421,7 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
         blocks && !tally_baton_block(&w->baton, s->me, fmin(me->first_time, deadline));
     me->waiting = NULL;
     const int first = me->first;
+    if (stuck && w->has_killed) return fail_for_kill(w, TALLY_NETWORK);
     if (stuck) return TALLY_FAIL(DEADLOCK, "%s", w->deadlock);
     if (w->failed) return TALLY_FAIL(ABORTED, "%s", w->reason);
     if (me->first_time > clock_of(s)) {
@@ -355,6 +504,29 @@ bool sim_counts_flops(const tally_comm *c)
     return c->ops->spend && !sim_uses_cpu_clock(c);
 }
 
+bool sim_is_seeded(const tally_comm *c)
+{
+    const sim *o = c->options;
+
+    return c->ops == &tally_comm_sim && (o->seed || o->fault) && sim_counts_flops(c);
+}
+
+void sim_charge_evaluation(tally_comm *c, uint64_t samples)
+{
+    const sim *o = c->options;
+
+    if (c->ops == &tally_comm_sim && !isnan(o->eval_seconds))
+        charge(c->inner, (double)samples * o->eval_seconds);
+}
+
+void sim_charge_checkpoint(tally_comm *c)
+{
+    const sim *o = c->options;
+
+    if (c->ops == &tally_comm_sim && !isnan(o->save_seconds))
+        charge(c->inner, o->save_seconds * sim_speed_of(c));
+}
+
 void sim_delay(tally_comm *c, double seconds)
 {
     if (c->ops == &tally_comm_sim)
@@ -366,31 +538,6 @@ void sim_delay(tally_comm *c, double seconds)
 static void spend(tally_comm *c, double seconds)
 {
     if (!uses_cpu_clock(c->inner)) charge(c->inner, seconds);
-}
-
-static double now(tally_comm *c)
-{
-    charge_cpu_time(c->inner);
-    return clock_of(c->inner);
-}
-
-void sim_pause_heartbeats(tally_comm *c, double seconds)
-{
-    if (c->ops != &tally_comm_sim) return;
-    const seat *s = c->inner;
-    citizen *me = &world_of(s)->citizens[s->me];
-
-    me->silent_from = now(c);
-    me->silent_until = me->silent_from + seconds;
-}
-
-double sim_silence(tally_comm *c, int rank)
-{
-    const seat *s = c->inner;
-    const citizen *other = &world_of(s)->citizens[s->members[rank]];
-    const double time = clock_of(s);
-
-    return time <= other->silent_until ? fmax(0, time - other->silent_from) : 0;
 }
 
 static int host_of(const tally_comm *c, int rank)
@@ -466,6 +613,7 @@ static void live(void *context, int me)
                             .size = w->baton.count};
     tally_status status = tally_local_run(&job, w, run_rank, w);
 
+    if (is_killed(w, me)) return;
     tally_rank_failure_add(&w->failure, me, status);
     if (status && !tally_error_agreed())
         end_all(w, me, "failed first", tally_error_sentence());
@@ -481,6 +629,7 @@ static tally_status launch(const void *options, tally_body body, void *context)
     TALLY_TRY(sim_parse_speeds(o, speeds));
     TALLY_TRY(tally_launcher_check(getenv, "sim", 1));
     TALLY_TRY(sim_check_options(o));
+    TALLY_TRY(sim_fault_parse(o, &w.fault));
     if (o->clock == SIM_CLOCK_CPU) w.read_cost = sim_cpu_read_cost();
     TALLY_TRY(tally_network_override(&w.links.network, &(bool){false}));
     w.citizens = calloc(o->ranks, sizeof *w.citizens);
@@ -493,6 +642,10 @@ static tally_status launch(const void *options, tally_body body, void *context)
     if (!status) status = tally_baton_run(&w.baton);
     if (!status) status = tally_rank_failure_raise(&w.failure);
     if (!status && w.failed) status = TALLY_FAIL(ABORTED, "%s", w.reason);
+    if (!status && is_killed(&w, 0)) /* it has the result */
+        status = fail_for_kill(&w, TALLY_NETWORK);
+    if (!status && w.citizens[w.fault.rank].sent < w.fault.message)
+        sim_fault_warn_unreached(&w.fault, w.citizens[w.fault.rank].sent);
     tally_desk_close(&w.desk);
     tally_baton_close(&w.baton);
     sim_links_close(&w.links);

@@ -14,6 +14,10 @@ typedef struct sim {
     char *speeds;
     int clock;
     double tcp_message, tcp_byte, tcp_headers;
+    double eval_seconds, save_seconds;
+    uint64_t seed, fault_rank;
+    char *fault;
+    double fault_seconds;
 } sim;
 
 extern const tally_option sim_options[];
@@ -33,12 +37,26 @@ bool sim_uses_cpu_clock(const tally_comm *c);
 /* Whether ranks are simulated, and charged only what they declare with tally_spend. */
 bool sim_counts_flops(const tally_comm *c);
 
+/* Whether a seed or a fault disturbs the ranks, in the same way in every run. */
+bool sim_is_seeded(const tally_comm *c);
+
+/* Charge a simulated rank eval_seconds for each sample, and save_seconds. */
+void sim_charge_evaluation(tally_comm *c, uint64_t samples);
+void sim_charge_checkpoint(tally_comm *c);
+
 /* The model of heartbeats: a simulated rank is alive whatever it computes, except for so many
  * seconds after this call, and after its end.  Other ranks ignore the call. */
 void sim_pause_heartbeats(tally_comm *c, double seconds);
 
 /* Seconds for which that simulated rank has sent none. */
 double sim_silence(tally_comm *c, int rank);
+
+/* tally_wait_some for a loop that checks heartbeats, and gives up on a rank after at most 16 checks:
+ * it also returns after `interval` seconds.  A simulated rank sleeps through the checks that can
+ * find nothing, until the first one after a rank has fallen silent. */
+tally_status sim_wait_or_check(tally_comm *c, tally_request *const *r, size_t n,
+                               double interval, double deadline, int *which,
+                               tally_note *note);
 
 /* In place of a sleep: charges a simulated rank under either clock, divided by its speed. */
 void sim_delay(tally_comm *c, double seconds);

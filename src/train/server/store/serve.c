@@ -97,7 +97,7 @@ tally_status tally_store_take(tally_store *s, size_t which, const tally_note *wh
     return tally_store_answer(s);
 }
 
-/* Takes what comes first before the deadline; *any: something did. */
+/* Takes what comes first before the deadline or the next check; *any: something did. */
 static tally_status wait_once(tally_store *s, double deadline, bool *any)
 {
     tally_request **list = s->wire->watched;
@@ -106,7 +106,7 @@ static tally_status wait_once(tally_store *s, double deadline, bool *any)
     double begin = tally_store_now(s);
     int which;
 
-    TALLY_TRY(tally_wait_some(s->job->comm, list, n, deadline, &which, &note));
+    TALLY_TRY(tally_server_wait(s->job, list, n, deadline, &which, &note));
     double end = tally_store_now(s);
     if (deadline > 0) tally_trace_interrupt(s->job->comm->trace, "wait", begin, end);
     s->idle += end - begin;
@@ -140,15 +140,19 @@ tally_status tally_store_serve_next(tally_store *s, double *seconds)
     tally_note note;
     int which;
 
-    TALLY_TRY(tally_wait_some(s->job->comm, list, count, deadline, &which, &note));
+    if (count == 0) {
+        const double pause = fmin(*seconds, tally_server_check_interval(s->job));
+
+        sim_delay(s->job->comm, pause * sim_speed_of(s->job->comm));
+        *seconds -= pause;
+        return tally_store_tick(s, false);
+    }
+    TALLY_TRY(tally_server_wait(s->job, list, count, deadline, &which, &note));
     const double left = fmax(0, deadline - tally_store_now(s));
 
     s->idle += *seconds - left;
-    *seconds = which < 0 ? 0 : left;
-    if (which < 0)
-        sim_delay(s->job->comm, left * sim_speed_of(s->job->comm));
-    else
-        TALLY_TRY(tally_store_take(s, (size_t)which, &note));
+    *seconds = left;
+    if (which >= 0) TALLY_TRY(tally_store_take(s, (size_t)which, &note));
     return tally_store_tick(s, false);
 }
 
@@ -170,8 +174,7 @@ tally_status tally_store_serve(tally_store *s)
         bool any;
 
         tally_trace_step(s->job->comm->trace, tally_store_step(s) + 1);
-        TALLY_TRY(wait_once(s, tally_store_now(s) + tally_server_check_interval(s->job),
-                            &any));
+        TALLY_TRY(wait_once(s, (double)INFINITY, &any));
         TALLY_TRY(tally_store_tick(s, true));
     }
     tally_trace_do(s->job->comm, "finish");

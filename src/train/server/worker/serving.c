@@ -116,11 +116,7 @@ static tally_status serve_in_simulation(worker *w, double seconds, bool reports)
     double left = seconds / sim_speed_of(w->job->comm);
 
     while (left > 0) {
-        double interval = fmin(left, tally_server_check_interval(w->job));
-
-        left -= interval;
-        TALLY_TRY(tally_store_serve_next(w->own, &interval));
-        left += interval;
+        TALLY_TRY(tally_store_serve_next(w->own, &left));
         if (reports) TALLY_TRY(report_steps(w));
     }
     return TALLY_OK;

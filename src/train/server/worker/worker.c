@@ -19,6 +19,7 @@
 #include "comm/monitor/trace.h"
 #include "model/buffers.h"
 
+#include <math.h>
 #include <string.h>
 
 enum { SERVER_TIMEOUT_FACTOR = 4 }; /* times --stall-timeout */
@@ -164,14 +165,13 @@ static tally_status take_interrupt(worker *w)
 static tally_status wait_once(worker *w)
 {
     tally_comm *comm = w->job->comm;
-    double deadline = now(w) + tally_server_check_interval(w->job);
     size_t mine = 1 + (size_t)tally_worker_watched_per_server(w) * (size_t)w->servers,
            n = mine;
     tally_note note;
     int which;
 
     if (w->own) n += tally_store_watch(w->own, w->list + mine);
-    TALLY_TRY(tally_wait_some(comm, w->list, n, deadline, &which, &note));
+    TALLY_TRY(tally_server_wait(w->job, w->list, n, (double)INFINITY, &which, &note));
     if (which >= (int)mine) tally_trace_do(comm, "serve");
     if (which >= (int)mine)
         TALLY_TRY(tally_store_take(w->own, (size_t)which - mine, &note));

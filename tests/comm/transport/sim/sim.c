@@ -4,10 +4,12 @@
 
 #include "tally/collective.h"
 
+#include "base/stop.h"
 #include "base/system/clock.h"
 #include "support/expect.h"
 
 #include <math.h>
+#include <string.h>
 
 enum { TAG = 5 };
 
@@ -541,4 +543,146 @@ Test(sim, the_cpu_clock_charges_tcp_at_both_ends)
     expect_ok(tally_launch("sim:clock=cpu,node=0,tcp_message=1000",
                            receive_early_and_late, times));
     cr_assert(epsilon_eq(dbl, times[2], 0, 100));
+}
+
+/* ---- waits by events ---- */
+
+typedef struct watcher {
+    double falls_silent; /* when rank 1 does */
+    bool gives_up;
+    int wakes;
+    double end;
+} watcher;
+
+/* Rank 0 checks every second whether rank 1, which sends nothing, has been silent for 4 s. */
+static tally_status watch_rank_1(tally_comm *c, void *context)
+{
+    watcher *w = context;
+    tally_request r = {0}, *list = &r;
+    int which;
+
+    if (c->rank == 1) {
+        TALLY_TRY(receive(c, 2, NULL));
+        return TALLY_OK;
+    }
+    if (c->rank == 2) {
+        tally_spend(c, w->falls_silent);
+        TALLY_TRY(send(c, 1, 0));
+        return TALLY_OK;
+    }
+    TALLY_TRY(tally_irecv(c, 1, TAG, NULL, 0, &r));
+    for (; !w->gives_up || sim_silence(c, 1) < 4; w->wakes++)
+        TALLY_TRY(sim_wait_or_check(c, &list, 1, 1, (double)INFINITY, &which, NULL));
+    tally_abandon(c, &r);
+    w->end = tally_now(c);
+    return TALLY_OK;
+}
+
+Test(sim, a_wait_skips_the_checks_until_a_rank_falls_silent)
+{
+    watcher w = {.falls_silent = 1e6 + 0.5, .gives_up = true};
+
+    expect_ok(tally_launch("sim:ranks=3", watch_rank_1, &w));
+    cr_assert(eq(dbl, w.end, 1e6 + 5));
+    cr_assert(le(int, w.wakes, 8));
+}
+
+Test(sim, checks_that_never_give_up_are_a_deadlock)
+{
+    expect_fail(tally_launch("sim:ranks=3", watch_rank_1, &(watcher){0}), DEADLOCK,
+                "rank 0 waits to receive from rank 1");
+}
+
+/* ---- seeds and faults ---- */
+
+enum { MESSAGES = 40 };
+
+typedef struct arrivals {
+    int senders[2 * MESSAGES];
+    int stops_after[3]; /* messages of each rank; 0: never */
+    double end;
+} arrivals;
+
+static tally_status send_to_rank_0(tally_comm *c, void *context)
+{
+    arrivals *a = context;
+
+    for (int i = 0; c->rank == 0 && i < 2 * MESSAGES; i++)
+        TALLY_TRY(receive(c, TALLY_ANY, &a->senders[i]));
+    for (int i = 1; c->rank > 0 && i <= MESSAGES; i++) {
+        tally_spend(c, 1e-3);
+        TALLY_TRY(send(c, 0, 1));
+        if (tally_stop_requested() && !a->stops_after[c->rank])
+            a->stops_after[c->rank] = i;
+    }
+    if (c->rank == 0) a->end = tally_now(c);
+    return TALLY_OK;
+}
+
+Test(sim, a_seed_decides_the_order_of_arrival)
+{
+    static const char *const specs[] = {"sim:ranks=3", "sim:ranks=3,seed=5",
+                                        "sim:ranks=3,seed=5", "sim:ranks=3,seed=10"};
+    arrivals a[4] = {0};
+
+    for (int i = 0; i < 4; i++)
+        expect_ok(tally_launch(specs[i], send_to_rank_0, &a[i]));
+    for (int i = 0; i < 2 * MESSAGES; i++)
+        cr_assert(eq(int, a[0].senders[i], 1 + i % 2));
+    for (int i = 1; i < 4; i++)
+        cr_assert(eq(int, !memcmp(a[i].senders, a[i - 1].senders, sizeof a->senders),
+                     i == 2));
+    cr_assert(eq(dbl, a[1].end, a[2].end));
+}
+
+Test(sim, a_stop_reaches_one_rank_at_its_message)
+{
+    arrivals a = {0};
+
+    expect_ok(
+        tally_launch("sim:ranks=3,fault=stop@7,fault_rank=2", send_to_rank_0, &a));
+    cr_assert(eq(int, a.stops_after[1], 0));
+    cr_assert(eq(int, a.stops_after[2], 7));
+    cr_assert(not(tally_stop_requested()));
+}
+
+Test(sim, a_freeze_lasts_as_long_at_any_speed)
+{
+    arrivals a = {0};
+
+    expect_ok(tally_launch(
+        "sim:ranks=3,alpha=0,beta=0,speeds=2,fault=freeze@7,fault_rank=2,fault_seconds=100",
+        send_to_rank_0, &a));
+    cr_assert(epsilon_eq(dbl, a.end, 100 + MESSAGES * 1e-3 / 2, 1e-9));
+}
+
+Test(sim, a_killed_rank_sends_no_more)
+{
+    arrivals a = {0};
+    int count = 0;
+
+    expect_fail(
+        tally_launch("sim:ranks=3,fault=kill@7,fault_rank=2", send_to_rank_0, &a),
+        NETWORK, "rank 2 was killed at its message 7");
+    for (int i = 0; i < 2 * MESSAGES; i++)
+        count += a.senders[i] == 2;
+    cr_assert(eq(int, count, 6));
+}
+
+Test(sim, a_malformed_fault_is_refused)
+{
+    static const char *const cases[][2] = {
+        {"sim:fault=kill",                   "expected stop@K, freeze@K or kill@K"},
+        {"sim:fault=kill@0",                 "fault=kill@0: expected"             },
+        {"sim:fault=stop@-1",                "fault=stop@-1: expected"            },
+        {"sim:fault=stop@3x",                "fault=stop@3x: expected"            },
+        {"sim:fault=crash@3",                "fault=crash@3: expected"            },
+        {"sim:fault=kill@3,fault_rank=4",    "the ranks are 0 to 3"               },
+        {"sim:fault_rank=1",                 "fault_rank needs a fault"           },
+        {"sim:fault=kill@3,fault_seconds=1", "fault_seconds needs fault=freeze@K" }
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        expect_fail(tally_launch(cases[i][0], send_to_rank_0, NULL), OPTION,
+                    cases[i][1]);
 }
