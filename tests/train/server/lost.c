@@ -43,6 +43,13 @@ Test(lost, the_others_do_its_rows)
     expect_lost("bsp", "sim:ranks=5");
 }
 
+/* The end was never delivered, since the worker had posted no receive for it. */
+Test(lost, who_returns_after_the_end_does_not_fail_the_run)
+{
+    expect_lost("async", "sim:ranks=5,rendezvous=true");
+    expect_lost("bsp", "sim:ranks=5,rendezvous=true");
+}
+
 static double one_leaves_later(int rank, uint64_t call)
 {
     return rank == 3 && call > 12 ? 1000 : 0.1 + 0.01 * rank;

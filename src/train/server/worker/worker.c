@@ -135,8 +135,17 @@ static void take(worker *w, int which)
     if (s == 0 && entry % KINDS == NOTE && slot->with[0].reply.end) take_end(w, slot);
 }
 
-/* The loss of a server ends the run, so it gets more time than a worker. */
-static tally_status look_for_silence(const worker *w)
+/* A server's last order, after the run, is followed by no other. */
+static bool is_released(const worker *w)
+{
+    const tally_request *next = w->job->learner->interrupt.request;
+
+    return next && !next->active;
+}
+
+/* The loss of a server ends the run, so it gets more time than a worker.  A server that has
+ * finished is silent too, and has not waited until a lost worker received the end. */
+static tally_status look_for_silence(worker *w)
 {
     if (w->end) return TALLY_OK;
     for (int s = 0; s < w->servers; s++) {
@@ -145,6 +154,13 @@ static tally_status look_for_silence(const worker *w)
 
         if (silent < SERVER_TIMEOUT_FACTOR * w->job->patience || !is_awaited(w, s))
             continue;
+        if (is_released(w)) {
+            static const tally_reply missed_end = {.end = 1, .lost = 1};
+
+            take_end(w, w->slot);
+            w->end = &missed_end;
+            return TALLY_OK;
+        }
         return TALLY_FAIL(NETWORK,
                           "server rank %d has been silent for %s s: it counts as "
                           "lost, and the run ends; continue from the last checkpoint "
