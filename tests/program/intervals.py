@@ -1,5 +1,9 @@
-"""Every trainer logs, saves and validates by time.  Simulated steps take a minute, and validations an hour."""
+"""Every trainer logs, saves and validates by time, and loses no rank that is merely slow.
+
+Simulated steps take a minute, and validations an hour.
+"""
 import filecmp
+import functools
 import json
 import os
 import random
@@ -12,6 +16,7 @@ import time
 import unittest
 
 TALLY = os.path.abspath(os.environ["TALLY"])
+GOLDEN = os.path.abspath(f"{os.path.dirname(__file__)}/../golden")
 MPIEXEC = shlex.split(os.environ.get("MPIEXEC", ""))
 TRAIN = [TALLY, "train", "--threads", "1", "--json"]
 STEPS = 36
@@ -43,10 +48,20 @@ TRAINERS = {
 }
 
 
-def train(flags, code=0):
+def train(flags):
     done = subprocess.run([*TRAIN, *flags.split()], text=True, capture_output=True, timeout=300)
-    assert done.returncode == code, (flags, done.stderr)
+    assert done.returncode == 0 and "silent" not in done.stderr, (flags, done.stderr)
+    assert not re.search(r'"(dropped|lost_workers|returned_workers)":[1-9]', done.stdout), (flags, done.stdout)
     return json.loads(done.stdout), done.stderr
+
+
+train_once = functools.cache(train)
+
+
+def minute_steps(fast):
+    """What to append to the network of that run.  A game declares no FLOPs, so it gets a latency."""
+    flops = 1e11 * fast["seconds"] / STEPS / 65
+    return f" --trainer.flops {flops}" if flops else ",alpha=65"
 
 
 def series(folder, name):
@@ -89,13 +104,10 @@ class Intervals(InFolder):
         for name, (ranks, flags, is_exact) in TRAINERS.items():
             with self.subTest(name):
                 job = f"{flags} --steps {STEPS} {network(ranks, name)}"
-                fast, said = train(job)
+                fast, said = train_once(job)
                 self.assertNotIn("nothing will be saved", said)
-                flops = 1e11 * fast["seconds"] / STEPS / 65
-                # A game declares no FLOPs.  By the CPU clock, its checkpoints are slow too, and therefore rare.
-                slowly = f" --trainer.flops {flops}" if flops else ",clock=cpu,speeds=1e-6"
-                slow, _ = train(f"{job}{slowly} --output {name}")
-                if flops:
+                slow, _ = train(f"{job}{minute_steps(fast)} --output {name}")
+                if fast["seconds"]:  # with a latency, checkpoints are slow too, and therefore rare
                     seconds = [series(name, "train/seconds")[step] for step in series(name, "checkpoint/seconds")]
                     self.assertLess(longest_gap(seconds), 12 * 60)
                     self.assertLessEqual(len(seconds), 5)
@@ -155,13 +167,13 @@ class Intervals(InFolder):
         self.assertLess(result["time"]["checkpoints"] + result["time"]["evaluation"], 0.05 * result["time"]["total"])
 
     def test_short_epochs_are_not_all_saved_but_the_best_is(self):
-        """By the CPU clock, a checkpoint takes about an epoch.  The high rate makes an early epoch the best."""
+        """A checkpoint takes an epoch or more.  The high rate makes an early epoch the best."""
         for name in "bsp", "async", "servers", "hogwild", "admm", "layerwise":
             with self.subTest(name):
                 ranks, flags, is_exact = TRAINERS[name]
                 flags = flags.replace("size 4", "size 300 --lr 2 --epochs 40")
                 flags = flags.replace("every=100", "every=1 --steps 40")
-                job = f"{flags} {network(ranks, name)},clock=cpu"
+                job = f"{flags} {network(ranks, name)},save_seconds=1e-3"
                 train(f"{job} --output {name}")
                 losses = series(name, "validate/loss")
                 self.assertEqual(len(losses), 40)
@@ -185,21 +197,75 @@ class Intervals(InFolder):
         self.assertEqual(list(series("long", "validate/loss").items()), [*list(each.items())[3::4], max(each.items())])
         self.assertEqual(long["final_model_xxh3"], short["final_model_xxh3"])
 
+
+class SlowHosts(InFolder):
+    JOB = "--data digits --model mlp:hidden=16x16 --validate 1200 --epochs 2 --batch-size 32"
+
     def test_validations_of_an_hour(self):
-        """The simulator charges the CPU time of an evaluation, here a million times."""
+        """The run has at least one epoch before its last."""
         for name, (ranks, flags, is_exact) in TRAINERS.items():
-            if DIGITS not in flags:
-                continue
             with self.subTest(name):
-                larger = flags.replace("hidden=8 --validate 200", "hidden=512 --validate 1300")
-                job = f"{larger} --steps {STEPS} {network(ranks, name)}"
-                fast, _ = train(job)
-                slow, _ = train(f"{job},clock=cpu,speeds=1e-6 --output {name}")
-                self.assertEqual(slow["steps"], STEPS)
-                self.assertIsNotNone(slow["validate_loss"])
-                if is_exact:
-                    self.assertEqual(slow["final_model_xxh3"], fast["final_model_xxh3"])
-                    self.assertAlmostEqual(slow["validate_loss"], fast["validate_loss"], 6)
+                job = f"{flags.replace('--validate 200', '--validate 1300')} --steps {STEPS} {network(ranks, name)}"
+                fast, _ = train_once(job)
+                naps = [" --trainer.nap 60"] * (name in ("allreduce", "bsp", "row_server", "hogwild"))
+                for i, slowly in enumerate([minute_steps(fast), *naps]):
+                    slow, _ = train(f"{job},eval_seconds=6{slowly} --output {name}{i}")
+                    self.assertEqual((slow["steps"], slow["samples"]), (STEPS, fast["samples"]))
+                    if DIGITS in flags:
+                        self.assertIsNotNone(slow["validate_loss"])
+                        self.assertGreater(slow["time"]["total"], 3600)
+                    if is_exact:
+                        self.assertEqual(slow["final_model_xxh3"], fast["final_model_xxh3"])
+                        self.assertAlmostEqual(slow["validate_loss"], fast["validate_loss"], 6)
+                        self.assertAlmostEqual(slow["test_loss"], fast["test_loss"], 6)
+
+    def test_no_strategy_loses_a_rank(self):
+        for flags in ("--strategy auto", "--strategy diloco", "--strategy async", "--pipeline 3",
+                      *(f"--strategy async --trainer.servers {servers}" for servers in (2, "all")),
+                      *(f"--trainer server --consistency {model}"
+                        for model in ("ssp", "local_sgd:every=2", "easgd:every=2", "buffered"))):
+            with self.subTest(flags):
+                slow, _ = train(f"{self.JOB} {flags} --trainer.flops 1e3 --comm sim:ranks=3,eval_seconds=3")
+                self.assertGreater(slow["seconds"] / slow["steps"], 60)
+
+    def assert_workers_evaluate(self, flags, keys=""):
+        """They get the weights only if the evaluation is long, and the scores stay."""
+        job = f"{flags} --trainer server --consistency bsp --comm sim:ranks=5"
+        fast, _ = train_once(job)
+        slow, _ = train(f"{job},eval_seconds=3{keys} --trainer.flops 1e3")
+        for key in "validate_loss", "test_loss":
+            self.assertAlmostEqual(slow[key] / fast[key], 1, delta=1e-6, msg=key)
+        self.assertGreater(slow["traffic"]["sent"]["evaluation"], fast["traffic"]["sent"]["evaluation"] + 10000)
+        return fast, slow
+
+    def test_workers_help_with_a_long_evaluation(self):
+        for flags, keys in (("--trainer.servers 2", ""), ("--trainer.computes true", ",rendezvous=true"),
+                            ("--shards blocks", ""), ("", ",speeds=1x1x0.1x1x1")):  # the server takes over a part
+            with self.subTest(flags + keys):
+                self.assert_workers_evaluate(f"{self.JOB} {flags}", keys)
+        self.assert_workers_evaluate("--data digits --model resnet:depth=8 --validate 100 --steps 2 --batch-size 8")
+
+    def test_workers_help_with_the_auc(self):
+        with open("rows.csv", "w") as file:
+            file.writelines(["x,y,label\n", *(f"{i % 17},{i % 29},{int(i % 17 + i % 5 > 10)}\n" for i in range(3000))])
+        for keys in "", ",speeds=1x1x0.1x1x1":
+            fast, slow = self.assert_workers_evaluate(
+                "--data csv:train=rows.csv,test=rows.csv --label label --model mlp:hidden=64x64 --validate 1000 --steps 4",
+                keys)
+            # Rounding may break the tie of a pair of equal rows.
+            self.assertAlmostEqual(slow["validate_auc"] / fast["validate_auc"], 1, delta=1e-4)
+
+    def test_workers_help_with_rewards(self):
+        with open("pairs.jsonl", "w") as file:
+            for i in range(1, 41):
+                print(json.dumps({"prompt": f"Tom has {i}", "chosen": " a ball.", "rejected": f" no {i} cats"}), file=file)
+        os.symlink(f"{GOLDEN}/lm/llama-config4", "model")
+        job = ("--model ./model --loss dpo --data jsonl:train=pairs.jsonl,test=pairs.jsonl --validate 0 --batch-size 2 "
+               "--steps 2 --lr 0.001 --trainer server --consistency bsp --comm sim:ranks=3")
+        train(f"{job} --output fast")
+        train(f"{job},eval_seconds=60 --output slow")
+        self.assertAlmostEqual(series("slow", "test/rewards/margins")[2] / series("fast", "test/rewards/margins")[2], 1,
+                               delta=1e-4)
 
 
 class Signals(InFolder):
