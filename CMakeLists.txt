@@ -40,10 +40,9 @@ set(modules openblas hwloc sleef jansson libxxhash zlib
   libzip libarchive icu-uc icu-i18n oniguruma libsodium)
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # who links a static Tally::tally links them too
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(TALLY_LAPACKE QUIET lapacke) # else it is part of OpenBLAS
-if(TALLY_LAPACKE_FOUND)
-  list(INSERT modules 1 lapacke)
-endif()
+pkg_check_modules(TALLY_LAPACKE QUIET lapacke) # only for lapack.h, which is otherwise part of OpenBLAS
+list(TRANSFORM TALLY_LAPACKE_INCLUDE_DIRS PREPEND -isystem OUTPUT_VARIABLE includes)
+set_property(SOURCE src/kernels/linalg/symmetric.c PROPERTY COMPILE_OPTIONS ${includes})
 pkg_check_modules(TALLY_NEEDS REQUIRED IMPORTED_TARGET GLOBAL ${modules})
 find_package(Threads REQUIRED)
 # libc precedes Oniguruma, whose Debian build exports an incompatible regcomp.

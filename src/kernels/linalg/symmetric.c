@@ -1,20 +1,36 @@
 /* symmetric.c — eigenvalues and factors of small symmetric matrices, by LAPACK.
  *
  * LAPACK is column-major: its upper triangle is our lower one, and its eigenvector
- * columns are our rows.  Nothing needs to be transposed. */
+ * columns are our rows.  Nothing needs to be transposed.
+ *
+ * The routines are those in OpenBLAS.  LAPACKE's wrappers would make every process load
+ * four more libraries. */
 
 #include "kernels/linalg/symmetric.h"
 
-#include <lapacke.h>
+#include <lapack.h>
 
 #include <assert.h>
 #include <limits.h>
+#include <math.h>
+#include <stdlib.h>
 
-/* A negative LAPACKE status means that an argument holds NaN or that memory ran out. */
-static tally_status explain(lapack_int answer, const char *what)
+static bool has_nan(const double *values, size_t count)
 {
-    if (answer == LAPACK_WORK_MEMORY_ERROR)
-        return TALLY_FAIL(MEMORY, "no memory to compute the %s", what);
+    for (size_t i = 0; i < count; i++)
+        if (isnan(values[i])) return true;
+    return false;
+}
+
+static bool lower_triangle_has_nan(const double *a, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (has_nan(a + i * n, i + 1)) return true;
+    return false;
+}
+
+static tally_status not_finite(const char *what)
+{
     return TALLY_FAIL(DIVERGED, "a matrix has non-finite values: cannot compute its %s",
                       what);
 }
@@ -23,44 +39,66 @@ tally_status tally_tridiagonal(size_t n, double *diagonal, double *off_diagonal,
                                double *vectors)
 {
     assert(n > 0 && n <= INT_MAX);
-    lapack_int size = (lapack_int)n;
-    lapack_int answer = LAPACKE_dstevd(LAPACK_COL_MAJOR, 'V', size, diagonal,
-                                       off_diagonal, vectors, size);
+    if (has_nan(diagonal, n) || has_nan(off_diagonal, n - 1))
+        return not_finite("eigenvalues");
+    lapack_int size = (lapack_int)n, query = -1, integers, info;
+    double optimal;
 
-    return answer == 0 ? TALLY_OK : explain(answer, "eigenvalues");
+    LAPACK_dstevd("V", &size, diagonal, off_diagonal, vectors, &size, &optimal, &query,
+                  &integers, &query, &info);
+    lapack_int reals = (lapack_int)optimal;
+    double *work =
+        malloc((size_t)reals * sizeof *work + (size_t)integers * sizeof integers);
+
+    if (!work) return TALLY_FAIL(MEMORY, "no memory to compute the eigenvalues");
+    LAPACK_dstevd("V", &size, diagonal, off_diagonal, vectors, &size, work, &reals,
+                  (lapack_int *)(void *)(work + reals), &integers, &info);
+    free(work);
+    return info == 0 ? TALLY_OK : not_finite("eigenvalues");
 }
 
 tally_status tally_eigenpairs(size_t n, double *a, double *values)
 {
     assert(n > 0 && n <= INT_MAX);
-    lapack_int size = (lapack_int)n;
-    lapack_int answer =
-        LAPACKE_dsyev(LAPACK_COL_MAJOR, 'V', 'U', size, a, size, values);
+    if (lower_triangle_has_nan(a, n)) return not_finite("eigenvalues");
+    lapack_int size = (lapack_int)n, query = -1, info;
+    double optimal;
 
-    return answer == 0 ? TALLY_OK : explain(answer, "eigenvalues");
+    LAPACK_dsyev("V", "U", &size, a, &size, values, &optimal, &query, &info);
+    lapack_int reals = (lapack_int)optimal;
+    double *work = malloc((size_t)reals * sizeof *work);
+
+    if (!work) return TALLY_FAIL(MEMORY, "no memory to compute the eigenvalues");
+    LAPACK_dsyev("V", "U", &size, a, &size, values, work, &reals, &info);
+    free(work);
+    return info == 0 ? TALLY_OK : not_finite("eigenvalues");
 }
 
 tally_status tally_cholesky(size_t n, double *a, bool *definite)
 {
     assert(n > 0 && n <= INT_MAX);
-    lapack_int size = (lapack_int)n;
-    lapack_int answer = LAPACKE_dpotrf(LAPACK_COL_MAJOR, 'U', size, a, size);
+    lapack_int size = (lapack_int)n, info;
 
-    *definite = answer == 0;
-    return answer >= 0 ? TALLY_OK : explain(answer, "Cholesky factor");
+    *definite = false;
+    if (lower_triangle_has_nan(a, n)) return not_finite("Cholesky factor");
+    LAPACK_dpotrf("U", &size, a, &size, &info);
+    *definite = info == 0;
+    return TALLY_OK;
 }
 
 void tally_solve_lower(size_t n, const double *l, bool transposed, double *b)
 {
-    lapack_int size = (lapack_int)n;
+    lapack_int size = (lapack_int)n, one = 1, info;
 
-    LAPACKE_dtrtrs_work(LAPACK_COL_MAJOR, 'U', transposed ? 'N' : 'T', 'N', size, 1, l,
-                        size, b, size);
+    LAPACK_dtrtrs("U", transposed ? "N" : "T", "N", &size, &one, l, &size, b, &size,
+                  &info);
 }
 
 void tally_invert_factored(size_t n, double *l)
 {
-    LAPACKE_dpotri_work(LAPACK_COL_MAJOR, 'U', (lapack_int)n, l, (lapack_int)n);
+    lapack_int size = (lapack_int)n, info;
+
+    LAPACK_dpotri("U", &size, l, &size, &info);
     for (size_t i = 0; i < n; i++)
         for (size_t k = 0; k < i; k++)
             l[k * n + i] = l[i * n + k];
