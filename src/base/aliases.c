@@ -166,23 +166,29 @@ static const tally_alias aliases[] = {
 
 /* clang-format on */
 
+static const tally_alias *const aliases_end =
+    aliases + sizeof aliases / sizeof *aliases;
+
+static bool is_of(const tally_alias *a, tally_alias_kind kind, const char *owner)
+{
+    return a->kind == kind && (!a->owner || (owner && *a->owner == *owner &&
+                                             strcmp(a->owner, owner) == 0));
+}
+
 const tally_alias *tally_alias_next(tally_alias_kind kind, const char *owner,
                                     const tally_alias *after)
 {
-    const tally_alias *end = aliases + sizeof aliases / sizeof *aliases;
-
-    for (const tally_alias *a = after ? after + 1 : aliases; a < end; a++)
-        if (a->kind == kind && (!a->owner || (owner && strcmp(a->owner, owner) == 0)))
-            return a;
+    for (const tally_alias *a = after ? after + 1 : aliases; a < aliases_end; a++)
+        if (is_of(a, kind, owner)) return a;
     return NULL;
 }
 
 bool tally_alias_matches(const char *name, const char *typed, size_t length)
 {
-    if (strlen(name) != length) return false;
     for (size_t i = 0; i < length; i++)
-        if (typed[i] != name[i] && !(typed[i] == '-' && name[i] == '_')) return false;
-    return true;
+        if (!name[i] || (typed[i] != name[i] && !(typed[i] == '-' && name[i] == '_')))
+            return false;
+    return name[length] == '\0';
 }
 
 const char *tally_alias_resolve(tally_alias_kind kind, const char *owner,
@@ -214,8 +220,10 @@ void tally_alias_nearer(tally_alias_kind kind, const char *owner, const char *ty
 static const char *find_preferred(tally_alias_kind kind, const char *owner,
                                   const char *name, size_t length)
 {
-    for (const tally_alias *a = NULL; (a = tally_alias_next(kind, owner, a));)
-        if (a->preferred && tally_alias_matches(a->name, name, length)) return a->alias;
+    for (const tally_alias *a = aliases; a < aliases_end; a++)
+        if (a->preferred && is_of(a, kind, owner) &&
+            tally_alias_matches(a->name, name, length))
+            return a->alias;
     return NULL;
 }
 

@@ -20,16 +20,32 @@ static void *field(const tally_option *o, void *options)
     return (char *)options + o->offset;
 }
 
+/* The number at *at, which moves on to the punctuation behind it. */
+static bool read_bound(const char **at, double *bound)
+{
+    char text[32] = "";
+
+    *at += strspn(*at, " ");
+    const size_t length = strcspn(*at, " ,)]");
+
+    if (length >= sizeof text) return false;
+    memcpy(text, *at, length);
+    *at += length + strspn(*at + length, " ");
+    return tally_text_real(text, bound);
+}
+
 /* Whether x lies in an interval written as in mathematics: "[0, 1)", "(0, inf)". */
 static bool contains(const char *range, double x)
 {
     double least, most;
-    char close;
 
     if (!range) return true;
-    if (sscanf(range + 1, "%lf , %lf %c", &least, &most, &close) != 3) return false;
+    const char *at = range + 1;
+
+    if (!read_bound(&at, &least) || *at++ != ',' || !read_bound(&at, &most) || !*at)
+        return false;
     if (range[0] == '[' ? x < least : x <= least) return false;
-    return close == ']' ? x <= most : x < most;
+    return *at == ']' ? x <= most : x < most;
 }
 
 static tally_status set_real(const char *who, const tally_option *o, double *to,
@@ -179,8 +195,10 @@ static tally_status set(const char *who, const tally_option *o, void *options,
 
 static const tally_option *find_exact(const tally_about *about, const char *name)
 {
+    const size_t length = strlen(name);
+
     for (const tally_option *o = about->options; o && o->name; o++)
-        if (tally_alias_matches(o->name, name, strlen(name))) return o;
+        if (tally_alias_matches(o->name, name, length)) return o;
     return NULL;
 }
 
@@ -353,7 +371,8 @@ const char *tally_options_get(const tally_about *about, const void *options,
 
     text[0] = '\0';
     for (const tally_option *o = about->options; o && o->name; o++) {
-        if (strcmp(o->name, name) != 0 || is_unset(o, options)) continue;
+        if (*o->name != *name || strcmp(o->name, name) != 0 || is_unset(o, options))
+            continue;
         if (o->kind == TALLY_TEXT)
             snprintf(text, TALLY_OPTION_TEXT_MOST, "%s",
                      *(char *const *)(const void *)((const char *)options + o->offset));

@@ -65,13 +65,18 @@ static const char *name_for(const tally_selection *s, const char *source,
     return strcmp(c->option->name, "exchange") == 0 ? c->option->name : NULL;
 }
 
+static bool mentions(const tally_choice *c, const char *name)
+{
+    return c && c->declaration && *c->declaration && strstr(c->declaration, name);
+}
+
 static bool implies(const tally_selection *s, const tally_choice *source,
                     const char *name, char buffer[TALLY_IMPLIED_MOST])
 {
     tally_clause clause;
 
-    if (!source || !name || !(source->read || source->changed)) return false;
-    if (!source->declaration || !strstr(source->declaration, name)) return false;
+    if (!name || !mentions(source, name) || !(source->read || source->changed))
+        return false;
     for (const char *text = source->declaration;
          tally_selection_next(s, source, &text, TALLY_IMPLIES, &clause);) {
         tally_substring value = tally_clause_value(&clause, name);
@@ -91,8 +96,9 @@ static bool implies_for_optimizer(const tally_selection *s, const char *source,
     char name[TALLY_IMPLIED_MOST];
 
     if (!optimizer->member || !optimizer->read) return false;
-    snprintf(name, sizeof name, "%s.%s", optimizer->member->name, c->option->name);
     c->implied_by = tally_selection_option(s, source);
+    if (!mentions(c->implied_by, c->option->name)) return false;
+    snprintf(name, sizeof name, "%s.%s", optimizer->member->name, c->option->name);
     return implies(s, c->implied_by, name, buffer);
 }
 
@@ -113,8 +119,7 @@ static bool implies_last(const tally_selection *s, const tally_dropped *dropped,
 static bool may_be_implied(const tally_selection *s, const char *name)
 {
     for (const tally_choice *c = s->at; c < s->at + s->count; c++)
-        if (c->declaration && *c->declaration && strstr(c->declaration, name))
-            return true;
+        if (mentions(c, name)) return true;
     return strcmp(name, "outer") == 0;
 }
 

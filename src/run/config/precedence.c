@@ -20,10 +20,16 @@ const char *tally_settings_keep(settings *s, const char *text)
     return tally_arena_adopt(&s->texts, strdup(text));
 }
 
+/* Planning a run compares names a million times, and most differ at once. */
+static bool is_equal(const char *a, const char *b)
+{
+    return *a == *b && strcmp(a, b) == 0;
+}
+
 const tally_option *tally_settings_option(const char *name)
 {
     for (const tally_option *o = tally_config_about.options; o->name; o++)
-        if (strcmp(o->name, name) == 0) return o;
+        if (is_equal(o->name, name)) return o;
     return NULL;
 }
 
@@ -36,12 +42,12 @@ tally_status tally_settings_record(settings *s, const char *name, const char *va
 
 const tally_family *tally_settings_family(const char *name)
 {
-    if (!tally_settings_option(name)) return NULL;
-    if (strcmp(name, "outer") == 0) return &tally_rule_family;
-    if (strcmp(name, "pipeline_compression") == 0) return &tally_codec_family;
-    if (strcmp(name, "batch_schedule") == 0) return &tally_schedule_family;
+    if (is_equal(name, "outer")) return &tally_rule_family;
+    if (is_equal(name, "pipeline_compression")) return &tally_codec_family;
+    if (is_equal(name, "batch_schedule")) return &tally_schedule_family;
     for (const tally_family *const *f = tally_families; *f; f++)
-        if (strcmp((*f)->option ? (*f)->option : (*f)->name, name) == 0) return *f;
+        if (is_equal((*f)->option ? (*f)->option : (*f)->name, name))
+            return tally_settings_option(name) ? *f : NULL;
     return NULL;
 }
 

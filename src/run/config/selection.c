@@ -46,7 +46,9 @@ void tally_selection_close(tally_selection *s)
 static tally_choice *find_option(const tally_selection *s, tally_substring name)
 {
     for (size_t i = 0; i < s->count; i++)
-        if (tally_substring_is(name, s->at[i].option->name)) return &s->at[i];
+        if (name.length && *name.at == *s->at[i].option->name &&
+            tally_substring_is(name, s->at[i].option->name))
+            return &s->at[i];
     return NULL;
 }
 
