@@ -6,6 +6,9 @@ option(TALLY_QUICK_BUILD "optimize only the code in which tests spend time, and 
 if(TALLY_QUICK_BUILD AND TALLY_SANITIZE MATCHES address) # relocating the sanitizers' data slows each start
   add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
+if(TALLY_QUICK_BUILD) # so do unused libraries, which Clang keeps by default
+  add_link_options(LINKER:--as-needed)
+endif()
 
 # Moves the files that need no optimization from `sources` to `unoptimized_sources`.
 function(tally_split_unoptimized)
@@ -13,7 +16,10 @@ function(tally_split_unoptimized)
     data/labeled model/arch model/pretrained model/stage model/tuning optim/estimator optim/prox optim/search
     parallel/attack parallel/partition train/local train/pipeline train/probe train/server train/task)
   list(FILTER files EXCLUDE REGEX "^src/run/(config|checkpoint)/") # fuzzed
-  if(host_has_avx2) # the portable copies then run only in the tests of the kernels and the compressors
+  if(TALLY_SANITIZE MATCHES thread) # its tests spend their time in communication and kernels
+    set(files ${sources})
+    list(FILTER files EXCLUDE REGEX "^src/(kernels|graph/op|model/layer|optim/optimizer|parallel/codec|comm/collective)/")
+  elseif(host_has_avx2) # the portable copies then run only in the tests of the kernels and the compressors
     list(APPEND files ${isa_sources})
     list(FILTER files EXCLUDE REGEX "^src/(kernels|parallel/codec)/")
   endif()
