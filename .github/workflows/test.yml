@@ -24,8 +24,8 @@ jobs:
         # Each job has some steps of launch/test: those of the tier ci, and those that the tier all adds.
         include:
           - { ci: release, all: mpich nompi latest }
-          - { ci: sanitize fuzz, all: tsan }
-          - { ci: style, all: double wheel aarch64 }
+          - { ci: sanitize fuzz, all: "" }
+          - { ci: style tsan, all: double wheel aarch64 }
     runs-on: ubuntu-latest
     timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 150 || 360 }}
     container:

@@ -25,6 +25,8 @@ tally_check(second TIER ci USES browser FOLDER good COMMAND true)
 tally_check(flaky TIER all FOLDER bad COMMAND sh -c "echo the reason && ! mkdir $work/tried")
 tally_check(torch TIER all USES torch FOLDER python COMMAND $source/tests/python/environment python)
 tally_check(undeclared TIER all COMMAND sh -c "$source/tests/python/environment python || true")
+tally_check(busy TIER all COMMAND sh -c "(ulimit -t 2 && exec md5sum /dev/zero) || true")
+tally_check(idle TIER all COMMAND sleep 1)
 tally_check(full TIER all COMMAND printenv TALLY_TEST_FULL)
 tally_check(format STEP style TIER quick COMMAND true)
 include(extra.cmake OPTIONAL)
@@ -53,6 +55,9 @@ prints() {
 }
 
 prints 0 tests/good/ "^== good: building" "^good: 1/2 .* passed" "^good: 2/2 .* passed" "^2 passed, 0 failed, 0 skipped$"
+prints 0 busy "busy passed (.* s, [1-9][0-9]*\.[0-9] s of CPU)$"
+prints 0 idle "idle passed (.* s, 0\.[0-4] s of CPU)$"
+grep -qx "0.. idle idle" build/logs/cpu-times || fail "the CPU times are $(cat build/logs/cpu-times)"
 prints 0 second "^1 passed, 0 failed, 0 skipped$"
 prints 1 "bad good" "^the reason$" "^2 passed, 1 failed, 0 skipped$" # it would pass a second time
 prints 1 "absent good" "^a compiler error$" "^2 passed, 1 failed, 0 skipped$"

@@ -5,6 +5,8 @@
 # need; needs_NAME does so for one test.
 
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
+set(cpu_times ${PROJECT_BINARY_DIR}/cpu-times) # a file for each test, which launch/test prints
+file(MAKE_DIRECTORY ${cpu_times})
 execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/../../launch/setup --requirements
   OUTPUT_VARIABLE requirements COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX MATCHALL "[^\n]+" requirements "${requirements}")
@@ -28,7 +30,7 @@ endfunction()
 function(tally_step_labels out tier)
   set(labels)
   foreach(step ${ARGN})
-    if(step STREQUAL "sanitize" AND NOT tier STREQUAL all)
+    if(step MATCHES "^(sanitize|tsan)$" AND NOT tier STREQUAL all)
       list(APPEND labels ${step} ci-${step})
     elseif(step MATCHES "^(sanitize|tsan|double|nompi|mpich)(:all)?$")
       list(APPEND labels ${CMAKE_MATCH_1} all-${CMAKE_MATCH_1})
@@ -73,8 +75,8 @@ cmake_language(DEFER DIRECTORY ${CMAKE_SOURCE_DIR} CALL tally_check_declared ${C
 #             [PROPERTIES of ctest...])
 #
 # TIER: the first tier that runs it.  USES: what launch/setup must install for it; nothing in the tier quick.
-# IN: the steps besides release in which its result can differ.  sanitize begins with the tier ci,
-# unless written as sanitize:all; tsan, double, nompi and mpich are in the tier all.  STEP: its only step.
+# IN: the steps besides release in which its result can differ.  sanitize and tsan begin with the tier ci,
+# unless written as sanitize:all; double, nompi and mpich are in the tier all.  STEP: its only step.
 # ALONE: it depends on a timeout, so no other test runs beside it.
 # PINNED: it uses torch, but the step latest does not repeat it.
 # SLOTS: ctest has two for each core, since most tests of processes mainly wait; the default is one.
@@ -110,17 +112,20 @@ function(tally_check name)
     endif()
   endforeach()
 
-  if(TALLY_SANITIZE MATCHES address)
-    list(POP_FRONT arg_COMMAND program)
-    if(TARGET ${program})
-      set(program $<TARGET_FILE:${program}>)
-    endif()
-    list(PREPEND arg_COMMAND ${tests_dir}/support/check-leaks ${program})
+  list(GET arg_COMMAND 0 program)
+  if(TARGET ${program})
+    list(TRANSFORM arg_COMMAND REPLACE ".+" $<TARGET_FILE:${program}> AT 0)
   endif()
+  if(TALLY_SANITIZE MATCHES address)
+    list(PREPEND arg_COMMAND ${tests_dir}/support/check-leaks)
+  endif()
+  list(PREPEND arg_COMMAND ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/cpu-time ${cpu_times}/${name})
 
   # A test gets only the references that it declares, whatever is installed.
   list(JOIN arg_USES "," declared)
-  set(environment OPENBLAS_NUM_THREADS=1 TALLY_TEST_QUICK_PYTHON=1 TALLY_TEST_USES=${declared})
+  # hwloc's plug-ins look for GPUs and displays, which takes a fifth of a short job's time under mpirun.
+  set(environment OPENBLAS_NUM_THREADS=1 HWLOC_PLUGINS_PATH=${PROJECT_BINARY_DIR}/no-plugins
+    TALLY_TEST_QUICK_PYTHON=1 TALLY_TEST_USES=${declared})
   if(NOT arg_USES)
     list(APPEND environment PYTHONPATH=${tests_dir}/support/no-references)
   endif()
