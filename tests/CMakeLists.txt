@@ -88,7 +88,7 @@ tally_test(penalty optim/penalty/penalty.c optim/penalty/conformance.c IN double
 tally_test(prox optim/prox/conformance.c optim/prox/golden.c optim/prox/registered.c IN double)
 tally_test(estimator optim/estimator/conformance.c optim/estimator/finite_sum.c optim/estimator/gradient_free.c
   optim/estimator/activity.c optim/estimator/local.c optim/estimator/registered.c optim/estimator/directional.c
-  IN double)
+  TIER ci IN double)
 tally_test(rule optim/optimizer/rule.c optim/optimizer/decay.c optim/optimizer/signum.c optim/optimizer/onebit_adam.c optim/optimizer/golden.c
   optim/optimizer/conformance.c optim/optimizer/rmsprop.c optim/optimizer/one_weight.c optim/optimizer/amsgrad.c optim/optimizer/bounds.c
   optim/optimizer/rprop.c optim/optimizer/int_madam.c optim/optimizer/moments.c optim/optimizer/trust_ratio.c optim/optimizer/lion.c optim/optimizer/function_oracle.c
@@ -232,17 +232,17 @@ tally_test(learner train/learner/learner.c train/learner/shared_weights.c train/
 
 # ---- trainer ----
 tally_test(meta train/task/conformance.c train/task/meta/meta.c train/task/meta/golden.c train/task/meta/tasks.c train/task/meta/trial.c
-  train/task/multitask/multitask.c train/task/bilevel/bilevel.c IN double)
+  train/task/multitask/multitask.c train/task/bilevel/bilevel.c TIER ci IN double)
 tally_test(trainer train/batch.c parallel/buckets/plan.c parallel/buckets/gradient_sync.c run/training/hooks.c
   train/balance/token_balance.c train/learner/replication.c
   train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
-tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c IN double)
+tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c TIER ci IN double)
 tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
   train/admm/loops.c train/admm/small.c IN double)
 tally_test(stages train/stages/stages.c train/layerwise/layerwise.c IN double)
 tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c train/task/rl/trial.c train/task/rl/action.c
   train/task/rl/games.c train/task/rl/mixed_derivatives.c train/task/rl/quadrature.c
-  train/task/rl/gaussian_process.c IN double)
+  train/task/rl/gaussian_process.c TIER ci IN double)
 tally_test(row_server train/row_server/row_server.c parallel/rows/reduce.c IN double)
 tally_test(server train/server/server.c train/nap.c train/server/consistency/conformance.c train/server/consistency/async.c
   train/server/consistency/ssp.c train/server/consistency/bsp.c train/server/consistency/backup.c
@@ -318,7 +318,7 @@ tally_test(run_config run/config/config.c run/config/strategy.c run/config/valid
 tally_test(families run/families.c IN nompi)
 
 # ---- probe ----
-tally_test(probe train/probe/golden.c train/probe/quadratics.c train/probe/samples.c train/probe/regret.c train/probe/conformance.c IN double)
+tally_test(probe train/probe/golden.c train/probe/quadratics.c train/probe/samples.c train/probe/regret.c train/probe/conformance.c TIER ci IN double)
 
 # ---- cli ----
 tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json.c tools/console/progress.c tools/console/sizes.c tools/console/table.c
@@ -336,8 +336,11 @@ tally_check(cli_program TIER quick COMMAND ${tests_dir}/cli/program $<TARGET_FIL
 foreach(name model-file metrics tables jsonl)
   tally_program_test(${name} TIER quick IN sanitize)
 endforeach()
-foreach(name aliases graph players policy tasks text)
+foreach(name graph text)
   tally_program_test(${name} TIER quick IN sanitize:all)
+endforeach()
+foreach(name aliases players policy tasks)
+  tally_program_test(${name} TIER ci IN sanitize:all)
 endforeach()
 tally_program_test(basics TIER quick SECONDS 20)
 tally_program_test(trace TIER ci IN sanitize)
@@ -345,7 +348,7 @@ tally_program_test(report TIER ci IN sanitize:all)
 tally_program_test(running-job TIER ci IN sanitize:all SECONDS 5)
 tally_program_test(lost TIER ci IN sanitize:all)
 tally_program_test(validation TIER quick IN sanitize:all nompi)
-tally_program_test(chat TIER quick IN sanitize:all SECONDS 15)
+tally_program_test(chat TIER ci IN sanitize:all SECONDS 15)
 tally_program_test(init-from TIER quick IN sanitize SECONDS 5)
 tally_program_test(hub-cache TIER quick IN sanitize SECONDS 5)
 tally_program_test(tokenizer-settings TIER quick IN sanitize SECONDS 5)
@@ -355,7 +358,7 @@ tally_program_test(data-sets TIER quick IN sanitize)
 tally_program_test(slow-data TIER ci SECONDS 20)
 tally_program_test(slow-ranks TIER ci SECONDS 20)
 tally_program_test(no-heartbeats TIER ci SECONDS 25)
-tally_program_test(preferences TIER quick IN sanitize:all SECONDS 15)
+tally_program_test(preferences TIER ci IN sanitize:all SECONDS 15)
 tally_program_test(transformer TIER ci)
 tally_program_test(pictures TIER quick)
 tally_program_test(recompute TIER quick IN sanitize:all)
@@ -367,7 +370,7 @@ tally_program_test(predict-parts TIER quick IN sanitize:all SECONDS 10)
 tally_program_test(kept TIER quick IN sanitize nompi)
 tally_program_test(overhead TIER ci IN sanitize:all)
 tally_program_test(muon TIER ci IN sanitize)
-tally_program_test(intervals TIER quick IN sanitize:all SECONDS 60)
+tally_program_test(intervals TIER ci IN sanitize:all SECONDS 60)
 tally_program_test(accounting TIER ci IN sanitize:all nompi SECONDS 10)
 tally_program_test(traffic TIER ci SECONDS 30)
 tally_program_test(outcome TIER quick IN sanitize:all nompi)
@@ -394,7 +397,7 @@ tally_program_test(server TIER ci ALONE IN nompi SECONDS 30)
 tally_program_test(kill-derived TIER ci SECONDS 15)
 tally_program_test(kill TIER ci IN sanitize:all SECONDS 30)
 tally_program_test(readers TIER ci IN sanitize:all)
-tally_program_test(options TIER quick IN sanitize:all)
+tally_program_test(options TIER ci IN sanitize:all)
 tally_program_test(dry-run TIER quick IN sanitize:all nompi)
 set(combinations 100)
 if(TALLY_SANITIZE) # each takes four times as long
@@ -518,7 +521,7 @@ tally_program_test(unit-boundaries TIER ci USES torch FOLDER python NEEDS print_
 tally_program_test(image-shards TIER ci USES torch FOLDER python IN sanitize:all SECONDS 30)
 
 # ---- inference and export ----
-tally_program_test(pretrained TIER quick IN sanitize:all SECONDS 10)
+tally_program_test(pretrained TIER ci IN sanitize:all SECONDS 10)
 tally_program_test(quantize TIER quick IN sanitize:all SECONDS 10)
 tally_test(inference tools/inference/inference.c tools/inference/sampling.c IN double nompi)
 add_executable(custom_layers tools/export/custom_layers.c)
@@ -611,7 +614,7 @@ tally_check(docs_site TIER all USES browser mkdocs SECONDS 10 COMMAND ${tests_di
 tally_check(docs_papers TIER ci NEEDS tally_cli SECONDS 10
   COMMAND ${tests_dir}/docs/papers ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 if(MPI_C_FOUND) # the pages describe every member, mpi among them
-  tally_check(docs_reference TIER quick NEEDS tally_cli
+  tally_check(docs_reference TIER ci NEEDS tally_cli
     COMMAND ${tests_dir}/docs/renew-reference --check $<TARGET_FILE:tally_cli>)
   tally_check(docs_readme TIER quick NEEDS tally_cli SECONDS 30
     COMMAND ${tests_dir}/docs/readme ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
