@@ -61,9 +61,9 @@ typedef struct scenario {
     double seconds, delay;
     int code;
     int prints, warnings;
-    const char *says; /* a pattern for all that is printed, and all warnings */
-    int lost;         /* the only rank that is ever silent for `stall`; 0: none */
+    int lost; /* the only rank that is ever silent for `stall`; 0: none */
     double lost_at;
+    const char *says; /* a pattern for all that is printed, and all warnings */
 } scenario;
 
 typedef struct node {
@@ -121,6 +121,7 @@ static rank_sample sample_of(node *n)
     const scenario *s = sim.s;
     const episode e = episode_of(n);
     const double age = fmax(waited(e), 0);
+    const bool is_fed = e.does == IS_FED || e.does == STEPS;
     const bool asks = s->stall > 0 && (e.does == BARRIER || e.does == SUM) &&
                       age >= fmax(s->stall, 2 * n->warned_after);
     const bool reports =
@@ -132,8 +133,7 @@ static rank_sample sample_of(node *n)
     return (rank_sample){.waits = waited(e) >= 0,
                          .age = age,
                          .cpu = n->cpu,
-                         .received =
-                             e.does == IS_FED || e.does == STEPS ? sim.now : e.from,
+                         .received = (uint64_t)(is_fed ? sim.now : e.from),
                          .is_stopping = s->stop_at > 0 && sim.now >= s->stop_at,
                          .is_aborting = e.does == ABORTS,
                          .wants_warning = asks,
@@ -162,7 +162,7 @@ static void describe(void *context, tally_row *row)
 
         row->acts[k].number = row->number - k;
         row->acts[k].signature = sums;
-        strcpy(row->acts[k].text, sums ? "sum" : "barrier");
+        snprintf(row->acts[k].text, TALLY_ACT_TEXT, "%s", sums ? "sum" : "barrier");
     }
 }
 
