@@ -57,6 +57,8 @@ static void become_launcher(char **words)
     char *name = basename(words[0]);
 
     remove_from_path(name);
+    /* As it finalizes, mpirun has no handler, and may still write to a dead rank. */
+    signal(SIGPIPE, SIG_IGN);
     /* Open MPI behaves differently when it is called by a path. */
     words[0] =
         name != words[0] && strcmp(name, basename(configured)) == 0 ? configured : name;
