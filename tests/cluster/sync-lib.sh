@@ -16,8 +16,8 @@ home=/mnt/alice
 declare -A keeper number=([a]=2 [b]=3 [c]=4)
 
 alice() {
-    setpriv --reuid 4001 --regid 4001 --clear-groups env -i HOME=$home USER=alice PATH=$home/venv/bin:/usr/bin:/bin \
-        timeout -k 5 400 "$@"
+    setpriv --reuid 4001 --regid 4001 --clear-groups env -i HOME=$home USER=alice \
+        PATH=$home/venv/bin:/mnt/launcher:/usr/bin:/bin timeout -k 5 400 "$@"
 }
 
 # on HOST COMMAND...: as root.
@@ -37,6 +37,8 @@ add_docker='ip link set lo up; ip link add docker0 type bridge; ip address add 1
 
 create_desk() {
     mkdir -p "$work"/desk/alice/{.ssh,project} /run/sshd
+    # alice may be unable to read the build folder, which has the wrapper of mpirun.
+    [[ $(command -v mpirun) != */launcher/path/mpirun ]] || install -D "$(command -v mpirun)" "$work/desk/launcher/mpirun"
     mount --bind "$work/desk" /mnt
     hostname desk
     { grep -E '^(root|sshd):' /etc/passwd && echo "alice:*:4001:4001::$home:/bin/bash"; } >"$work/passwd"
