@@ -212,7 +212,11 @@ static tally_status make_one(const char *path)
         return TALLY_OK;
     }
     int why = errno;
-    if (stat(path, &facts) == 0 && S_ISDIR(facts.st_mode)) return TALLY_OK;
+    if (stat(path, &facts) != 0) {
+        if (why == EEXIST && errno != ENOENT) why = errno;
+    } else if (S_ISDIR(facts.st_mode)) {
+        return TALLY_OK;
+    }
     return TALLY_FAIL(FILE, "cannot make the directory %s: %s", path, strerror(why));
 }
 
@@ -235,13 +239,17 @@ bool tally_directory_remove(const char *path)
 {
     DIR *directory = opendir(path);
     struct dirent *entry;
+    int why = 0;
 
     if (!directory) return errno == ENOENT;
     while ((entry = readdir(directory)))
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-            unlinkat(dirfd(directory), entry->d_name, 0);
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            unlinkat(dirfd(directory), entry->d_name, 0) != 0)
+            why = errno;
     closedir(directory);
-    return rmdir(path) == 0;
+    if (rmdir(path) == 0) return true;
+    if (why) errno = why;
+    return false;
 }
 
 /* ---- replacing ---- */

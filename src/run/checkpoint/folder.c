@@ -32,9 +32,11 @@ static tally_status prepare(const char *path, bool resume,
                             tally_status (*make)(const char *directory))
 {
     char inside[TALLY_PATH_MOST];
+    bool exists = true;
 
     TALLY_TRY(tally_path(inside, "%s/checkpoints", path));
-    if (resume && !tally_file_exists(path))
+    if (resume) TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists)
         return TALLY_FAIL(FILE, "cannot resume %s: there is no such folder", path);
     TALLY_TRY(location_check_folder(path));
     return make(inside);
@@ -69,10 +71,12 @@ static void hide(const tally_folder *f, uint64_t nonce)
 static tally_status look(tally_folder *f, uint64_t nonce)
 {
     char path[TALLY_PATH_MOST];
+    bool exists;
 
     for (f->keeper = 0; f->keeper < f->comm->rank; f->keeper++) {
         TALLY_TRY(seen_path(path, f, nonce, f->keeper));
-        if (tally_file_exists(path)) break;
+        TALLY_TRY(tally_file_look(path, &exists, NULL));
+        if (exists) break;
     }
     return TALLY_OK;
 }
@@ -154,7 +158,8 @@ static tally_status remove_partial(const tally_folder *f)
         status = tally_path(path, "%s/%s", above, entry->d_name);
         if (!status && !tally_directory_remove(path))
             status =
-                TALLY_FAIL(FILE, "cannot remove %s, left by an interrupted save", path);
+                TALLY_FAIL(FILE, "cannot remove %s, left by an interrupted save: %s",
+                           path, strerror(errno));
     }
     closedir(directory);
     return status;

@@ -132,10 +132,23 @@ static uint64_t new_token(uint64_t run)
 static tally_status detach_metrics(const char *folder)
 {
     char path[TALLY_PATH_MOST];
+    bool exists;
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    return tally_file_exists(path) ? tally_file_copy(path, path, SIZE_MAX / 2)
-                                   : TALLY_OK;
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    return exists ? tally_file_copy(path, path, SIZE_MAX / 2) : TALLY_OK;
+}
+
+static bool write_all(int file, const void *content, size_t bytes)
+{
+    for (size_t done = 0; done < bytes;) {
+        const ssize_t n =
+            pwrite(file, (const char *)content + done, bytes - done, (off_t)done);
+
+        if (n <= 0) return false;
+        done += (size_t)n;
+    }
+    return true;
 }
 
 /* Each access opens the file anew: NFS shows a machine what another has written only
@@ -152,14 +165,14 @@ tally_status tally_lock_claim(tally_lock *l, const char *folder, uint64_t run)
     int file = open(path, O_RDWR | O_CLOEXEC);
     if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
     bool was_owned = read_token(file) != 0;
-    bool written = fstat(file, &s) == 0 &&
-                   pwrite(file, content, bytes, 0) == (ssize_t)bytes &&
+    bool written = fstat(file, &s) == 0 && write_all(file, content, bytes) &&
                    (s.st_size <= (off_t)bytes || ftruncate(file, (off_t)bytes) == 0);
     written &= close(file) == 0;
     /* On a full disk the run can still be loaded; the empty file then serves as token 0. */
     if (!written &&
         (was_owned || (errno != ENOSPC && errno != EDQUOT && errno != EFBIG)))
         return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
+    if (!written) (void)!truncate(path, 0);
     l->token = written ? token : 0;
     l->device = s.st_dev;
     l->inode = s.st_ino;
@@ -173,7 +186,11 @@ tally_status tally_lock_check(const tally_lock *l, const char *folder)
 
     TALLY_TRY(tally_path(path, "%s/lock", folder));
     TALLY_TRY(tally_lock_check_launch(folder));
-    if (stat(path, &s) != 0 || s.st_dev != l->device || s.st_ino != l->inode)
+    const bool found = stat(path, &s) == 0;
+
+    if (!found && errno != ENOENT && errno != ENOTDIR && errno != ESTALE)
+        return TALLY_FAIL(FILE, "cannot stat %s: %s", path, strerror(errno));
+    if (!found || s.st_dev != l->device || s.st_ino != l->inode)
         return TALLY_FAIL(
             FILE,
             "%s was deleted, moved or replaced: its lock file is not the one that this "

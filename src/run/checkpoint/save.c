@@ -288,7 +288,7 @@ static tally_status publish(saving *s)
 
     TALLY_TRY(tally_folder_check_lock(s->folder));
     TALLY_TRY(tally_path(above, "%s/checkpoints", s->folder->path));
-    s->replaced = tally_file_exists(s->final);
+    TALLY_TRY(tally_file_look(s->final, &s->replaced, NULL));
     s->renamed = s->replaced ? exchange(s->partial, s->final)
                              : rename(s->partial, s->final) == 0;
     if (!s->renamed)
