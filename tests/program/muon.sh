@@ -6,11 +6,12 @@
 cd "$work" || exit 1
 python3 - "$TALLY" <<'PYTHON' || fail "on simulated hosts"
 import json, subprocess, sys
+from statistics import mean
 
 # Buckets cut these matrices, and none begins on a multiple of 64.
-JOB = "--data digits --model mlp:hidden=47x41x33x29x70 --optimizer muon --bucket 4 --precision float"
+JOB = "--data digits --model mlp:hidden=47x41x33x29x70 --optimizer muon --bucket 4 --precision float --reproducible"
 FOUR_BITS = f"{JOB} --compression qsgd:norm=inf"
-MIN_ACCURACY = 0.86  # seeds give 90 to 95 %
+SEEDS = 1, 2, 3  # one run's accuracy varies by two points
 
 
 def train(ranks, flags):
@@ -24,19 +25,22 @@ for ranks in 1, 2, 7:
     assert exact["test_loss"] < 2
     assert abs(owned["test_loss"] / exact["test_loss"] - 1) < 2e-3, (ranks, owned["test_loss"], exact["test_loss"])
 
-exact, coded = train(3, JOB), train(3, f"{FOUR_BITS} --output run --checkpoint-every 40 --keep 9")
+SAVES = "--checkpoint-every 40 --keep 9 --output"
+exact_runs = [train(3, f"{JOB} --seed {seed}") for seed in SEEDS]
+coded_runs = [train(3, f"{FOUR_BITS} --seed {seed} {SAVES} run{seed}") for seed in SEEDS]
+voted_runs = [train(3, f"{JOB} --strategy vote --seed {seed} {SAVES} vote{seed}") for seed in SEEDS]
+exact, coded, voted = exact_runs[0], coded_runs[0], voted_runs[0]
 assert "form=owner,back=coded" in coded["options"]["exchange"]
-assert coded["test_accuracy"] > MIN_ACCURACY
 assert coded["bytes_sent_per_rank_per_step"] < exact["bytes_sent_per_rank_per_step"] / 5
-
-voted = train(3, f"{JOB} --strategy vote --output vote --checkpoint-every 40 --keep 9")
-assert "signs=true" in voted["options"]["rule"] and voted["test_accuracy"] > MIN_ACCURACY
+assert "signs=true" in voted["options"]["rule"]
 assert voted["bytes_sent_per_rank_per_step"] < exact["bytes_sent_per_rank_per_step"] / 25
 
-for folder, run in ("run", coded), ("vote", voted):
-    middle = f"--resume {folder}/checkpoints/step-000000000040 --output {folder}"
-    assert train(3, f"{middle}-same")["final_model_xxh3"] == run["final_model_xxh3"], folder
-    assert train(2, f"{middle}-fewer")["test_accuracy"] > MIN_ACCURACY, folder
+for folder, runs in ("run", coded_runs), ("vote", voted_runs):
+    middles = [f"--resume {folder}{seed}/checkpoints/step-000000000040 --output {folder}{seed}" for seed in SEEDS]
+    assert train(3, f"{middles[0]}-same")["final_model_xxh3"] == runs[0]["final_model_xxh3"], folder
+    for results in runs, [train(2, f"{middle}-fewer") for middle in middles]:
+        accuracies, of_exact = ([run["test_accuracy"] for run in each] for each in (results, exact_runs))
+        assert mean(accuracies) > mean(of_exact) - 0.03 and min(accuracies) > 0.86, (folder, accuracies, of_exact)
 
 for flags in "--clip 1", "--aggregate median", "--exchange.form sharded", "--lr 0.02":
     assert "owner" not in train(3, f"{FOUR_BITS} --steps 2 {flags}")["options"]["exchange"], flags
@@ -50,5 +54,5 @@ expect 2 "takes bf16" "${owners[@]}" --optimizer muon --compression topk
 expect 2 "majority vote" "${owners[@]}" --optimizer muon:signs=true
 expect 7 "finite" "${owners[@]}" --optimizer muon --compression qsgd:norm=inf --lr 1e30
 expect 0 "no effect with signs=true" "$TALLY" train --data digits --model mlp:hidden=16 --steps 2 --strategy vote --optimizer muon:beta2=0.9
-expect 0 "Muon's matrices" "$TALLY" train --resume run/checkpoints/step-000000000040 --output clipped --comm sim:ranks=2 --steps 42 --clip norm:scope=local
+expect 0 "Muon's matrices" "$TALLY" train --resume run1/checkpoints/step-000000000040 --output clipped --comm sim:ranks=2 --steps 42 --clip norm:scope=local
 finish
