@@ -224,7 +224,6 @@ tally_program_test(block-exchange TIER ci IN sanitize:all SECONDS 15)
 tally_program_test(block-async TIER ci IN sanitize:all SECONDS 15)
 tally_program_test(host-files TIER ci IN sanitize:all SECONDS 15)
 tally_program_test(private-rows TIER ci USES strace SECONDS 30)
-tally_program_test(lost-cache TIER ci SECONDS 15)
 tally_program_test(memory-limit TIER ci)
 tally_test(mix train/local/mix.c train/local/conformance.c train/local/outer.c train/local/gossip.c
   train/local/bowls.c train/local/federated.c train/local/streaming.c train/local/golden.c IN double)
@@ -317,6 +316,22 @@ tally_test(plan_continuity run/plan/continuity.c)
 tally_test(run_config run/config/config.c run/config/strategy.c run/config/validation.c IN nompi)
 tally_test(families run/families.c IN nompi)
 
+# ---- faults of file operations ----
+# Programs without sanitizers load it too.  GCC's AddressSanitizer works after it, but would refuse to start.
+add_library(file_faults MODULE support/file_faults.c)
+tally_test_options(file_faults)
+target_compile_options(file_faults PRIVATE -fno-sanitize=all -U_FORTIFY_SOURCE)
+target_link_options(file_faults PRIVATE -fno-sanitize=all)
+target_link_libraries(file_faults PRIVATE ${CMAKE_DL_LIBS})
+set_target_properties(file_faults PROPERTIES C_VISIBILITY_PRESET default)
+set(with_file_faults NEEDS tally_cli file_faults ENVIRONMENT FILE_FAULTS=$<TARGET_FILE:file_faults>
+  ASAN_OPTIONS=quarantine_size_mb=32:verify_asan_link_order=0)
+set(sweep ENVIRONMENT ${program_environment} ${with_file_faults} COMMAND ${tests_dir}/program/file_faults.py)
+tally_check(file_faults_saves TIER quick ${sweep} saves IN sanitize:all)
+tally_check(file_faults_sample TIER ci ${sweep} sample SECONDS 15 PROPERTIES TIMEOUT 7200)
+tally_program_test(kill TIER ci IN sanitize:all SECONDS 10 ${with_file_faults})
+tally_program_test(lost-cache TIER ci IN sanitize SECONDS 10 ${with_file_faults})
+
 # ---- probe ----
 tally_test(probe train/probe/golden.c train/probe/quadratics.c train/probe/samples.c train/probe/regret.c train/probe/conformance.c TIER ci IN double)
 
@@ -394,8 +409,6 @@ tally_program_test(server-resume TIER ci ALONE SECONDS 15)
 tally_program_test(sparse-ranks TIER ci IN sanitize:all SECONDS 30)
 tally_program_test(table-length TIER ci IN sanitize:all SECONDS 30)
 tally_program_test(server TIER ci ALONE IN nompi SECONDS 30)
-tally_program_test(kill-derived TIER ci SECONDS 15)
-tally_program_test(kill TIER ci IN sanitize:all SECONDS 30)
 tally_program_test(readers TIER ci IN sanitize:all)
 tally_program_test(options TIER ci IN sanitize:all)
 tally_program_test(dry-run TIER quick IN sanitize:all nompi)
