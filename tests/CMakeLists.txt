@@ -29,7 +29,7 @@ target_precompile_headers(test_hooks PRIVATE <criterion/criterion.h> <criterion/
   <stdlib.h> <string.h>)
 
 # Reference loops that take minutes without optimization.
-set_source_files_properties(comm/cases.c parallel/exchange/cases.c kernels/gemm/gemm.c kernels/conv/conv.c
+set_source_files_properties(comm/cases.c parallel/exchange/cases.c parallel/exchange/vote.c kernels/gemm/gemm.c kernels/conv/conv.c
   kernels/conv/direct.c support/arrays.c support/errand.c
   PROPERTIES COMPILE_OPTIONS "-O2;-ffp-contract=off;-Wno-null-dereference" SKIP_PRECOMPILE_HEADERS ON)
 
@@ -122,7 +122,7 @@ endif()
 
 # ---- comm ----
 tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c comm/collective/reduce.c
-  comm/collective/butterfly.c comm/collective/merge.c comm/measurement.c comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c
+  comm/collective/butterfly.c comm/collective/merge.c comm/measurement.c comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c comm/usage.c
   comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
   comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
 set_property(SOURCE comm/comm.c PROPERTY COMPILE_DEFINITIONS TEST_HAS_MPI=$<BOOL:${MPI_C_FOUND}>)
@@ -207,7 +207,7 @@ tally_test(attack parallel/attack/attack.c parallel/attack/conformance.c IN doub
 
 # ---- exchange ----
 tally_test(exchange parallel/exchange/conformance.c parallel/exchange/exchange.c parallel/exchange/vote.c
-  parallel/exchange/gather.c parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c TIER ci IN double SECONDS 60)
+  parallel/exchange/gather.c parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c SLOW many_ranks IN double SECONDS 10)
 if(MPI_C_FOUND)
   add_executable(mpi_exchange mpi/exchange.c parallel/exchange/cases.c)
   tally_test_options(mpi_exchange)
@@ -237,7 +237,7 @@ tally_test(trainer train/batch.c parallel/buckets/plan.c parallel/buckets/gradie
   train/synchronous/report.c train/synchronous/census.c train/synchronous/straggler.c train/synchronous/lockstep.c train/trainer.c IN double)
 tally_test(game train/task/games/solver/game.c train/task/adversarial/conformance.c train/task/games/conformance.c train/task/games/gan.c TIER ci IN double)
 tally_test(admm train/admm/admm.c train/admm/golden.c train/admm/blocks.c
-  train/admm/loops.c train/admm/small.c IN double)
+  train/admm/loops.c train/admm/preconditioner.c train/admm/small.c IN double)
 tally_test(stages train/stages/stages.c train/layerwise/layerwise.c IN double)
 tally_test(policy train/task/rl/environment/conformance.c train/task/rl/policy.c train/task/rl/trial.c train/task/rl/action.c
   train/task/rl/games.c train/task/rl/mixed_derivatives.c train/task/rl/quadrature.c
@@ -250,7 +250,7 @@ tally_test(server train/server/server.c train/nap.c train/server/consistency/con
   train/server/tickets.c train/server/slices.c train/server/arrivals.c train/server/lost.c
   train/server/coding.c train/server/consistency/easgd.c train/hogwild/hogwild.c train/pipeline/cost.c train/server/hostile.c
   train/server/models.c train/server/buffers.c train/server/endings.c train/server/session.c data/io/archive.c data/scratch.c
-  TIER ci SECONDS 50)
+  SLOW models SECONDS 20)
 target_link_libraries(test_server PRIVATE PkgConfig::TALLY_NEEDS)
 
 # Calls from objects of the program and libtally.a go to the functions that count them.
@@ -309,12 +309,19 @@ tally_test(tune optim/search/range.c optim/search/conformance.c)
 
 # ---- run ----
 tally_test(run base/file.c model/weights/safetensors.c run/checkpoint/description.c run/checkpoint/checkpoint.c run/checkpoint/folder.c
-  run/checkpoint/save.c run/checkpoint/load.c run/checkpoint/kill.c run/checkpoint/split.c run/apart.c run/metrics/metrics.c run/run.c run/build.c
+  run/checkpoint/save.c run/checkpoint/load.c run/checkpoint/kill.c run/checkpoint/ranks.c run/checkpoint/split.c run/apart.c run/metrics/metrics.c run/run.c run/build.c
   run/accumulate.c run/signals.c run/health/binding.c run/checkpoint/policy.c run/sync.c run/dist_optimizer/dist_optimizer.c run/weights/import.c run/weights/match_tensors.c IN double)
 tally_test(memory_plan run/memory/components.c)
 tally_test(plan_continuity run/plan/continuity.c)
 tally_test(run_config run/config/config.c run/config/strategy.c run/config/validation.c IN nompi)
 tally_test(families run/families.c IN nompi)
+
+add_executable(strategies run/strategies.c)
+tally_test_options(strategies)
+target_link_libraries(strategies PRIVATE test_support)
+tally_program_test(strategy-hashes TIER quick FOLDER run NEEDS strategies IN sanitize:all
+  ENVIRONMENT STRATEGIES=$<TARGET_FILE:strategies>)
+tally_mpi_test(strategies RANKS 3 COMMAND strategies IN sanitize)
 
 # ---- faults of file operations ----
 # Programs without sanitizers load it too.  GCC's AddressSanitizer works after it, but would refuse to start.

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { LENGTH = 200064, SPAN = 150016 };
 
@@ -48,6 +49,68 @@ static tally_status same_bits(tally_comm *c)
     return status;
 }
 
+/* ---- a rank that is late ---- */
+
+enum { SHORT = 1000, CUT = 448, PHASES = 3 };
+
+/* In each step another rank is late in another phase.  That can only reveal a missing wait. */
+static void delay(const tally_comm *c, int step, int phase)
+{
+    if (step % PHASES == phase && step / PHASES % c->size == c->rank) usleep(10000);
+}
+
+static tally_status sum_with_delays(tally_exchange *x, int step)
+{
+    const int n = x->comm->size;
+    tally_real own[SHORT], sum[SHORT], *v;
+
+    TALLY_TRY(tally_exchange_room(x, &v));
+    if (!v) v = own;
+    delay(x->comm, step, 0);
+    for (int i = 0; i < SHORT; i++)
+        v[i] = (tally_real)((step + i) * (x->comm->rank + 1));
+    for (size_t k = x->plan_count; k-- > 0; delay(x->comm, step, 1))
+        TALLY_TRY(x->ops->start(x, k, (uint64_t)step, (tally_view){.values = v}));
+    for (size_t k = x->plan_count; k-- > 0;) {
+        tally_view agreed = {0};
+
+        TALLY_TRY(x->ops->finish(x, k, &agreed));
+        delay(x->comm, step, 2);
+        for (tally_span left = x->plan[k], s; left.count > 0;
+             left.first += s.count, left.count -= s.count) {
+            s = tally_exchange_part(x, k, left, &agreed);
+            tally_view_numbers(agreed, s, sum);
+        }
+    }
+    for (int i = 0; i < SHORT; i++)
+        if ((int)sum[i] != (step + i) * n * (n + 1) / 2)
+            return TALLY_FAIL(MISMATCH, "step %d with a late rank: value %d is %g",
+                              step, i, (double)sum[i]);
+    return TALLY_OK;
+}
+
+/* Steps follow each other without another collective, which would hide a race. */
+static tally_status waits_for_late_ranks(tally_comm *c, bool in_place)
+{
+    static const size_t length = SHORT;
+    static const tally_span plan[] = {
+        {0,   CUT        },
+        {CUT, SHORT - CUT}
+    };
+    tally_layout layout = {0};
+    tally_exchange x = {.in_place = in_place};
+
+    TALLY_TRY(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &length));
+    tally_status status =
+        tally_exchange_open(&x, "allreduce:algorithm=shm", c, &layout, plan, 2, 1);
+
+    for (int step = 0; !status && step <= 2 * PHASES; step++)
+        status = sum_with_delays(&x, step);
+    tally_exchange_close(&x);
+    tally_layout_close(&layout);
+    return status;
+}
+
 static tally_status run_all(tally_comm *c, void *context)
 {
     static const size_t shapes[][2] = {
@@ -64,6 +127,8 @@ static tally_status run_all(tally_comm *c, void *context)
             TALLY_TRY(tally_agree(c, exchange_case_run(c, &one)));
         }
     }
+    TALLY_TRY(waits_for_late_ranks(c, false));
+    TALLY_TRY(waits_for_late_ranks(c, true));
     return tally_agree(c, same_bits(c));
 }
 

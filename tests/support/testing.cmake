@@ -190,9 +190,10 @@ function(tally_unit_run name target)
 endfunction()
 
 # tally_test(rule optim/optimizer/sgd.c ... [TIER ci] [IN steps...] [SECONDS s]): the Criterion program test_rule,
-# run by ctest as `rule`, by default in the tier quick, and under the sanitizers.
+# run by ctest as `rule`, by default in the tier quick, and under the sanitizers.  SLOW SUITE: that suite runs as
+# rule_SUITE in the tier ci instead.
 function(tally_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIER;SECONDS" "IN")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIER;SECONDS;SLOW" "IN")
   if(NOT arg_TIER)
     set(arg_TIER quick)
   endif()
@@ -201,7 +202,12 @@ function(tally_test name)
   target_link_libraries(test_${name} PRIVATE test_support)
   target_precompile_headers(test_${name} REUSE_FROM test_hooks)
   target_link_options(test_${name} PRIVATE LINKER:--export-dynamic-symbol=mbedtls_x509_crt_parse_file) # hooks.c
-  tally_unit_run(${name} test_${name} TIER ${arg_TIER} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
+  set(rest)
+  if(arg_SLOW)
+    set(rest FILTER "!(${arg_SLOW}/*)")
+    tally_unit_run(${name}_${arg_SLOW} test_${name} FILTER "${arg_SLOW}/*" TIER ci IN sanitize ${arg_IN} SECONDS 30)
+  endif()
+  tally_unit_run(${name} test_${name} ${rest} TIER ${arg_TIER} IN sanitize ${arg_IN} SECONDS ${arg_SECONDS})
 endfunction()
 
 # ---- programs under mpirun ----

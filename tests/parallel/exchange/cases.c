@@ -2,8 +2,6 @@
 
 #include "parallel/exchange/cases.h"
 
-#include "kernels/random/random.h"
-
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,12 +107,15 @@ const char *exchange_spec_at(size_t i)
 
 enum { SEED = 11, ROUNDS = 3 };
 
-/* Rank r's value i in a round: one in four is zero, some are -0.0. */
+/* SplitMix64: the references compute each value many times, for which Philox is too slow. */
 tally_real exchange_case_value(int r, uint64_t round, size_t i)
 {
     uint64_t random =
-        tally_random(SEED, TALLY_FOR_TESTS, round * 1000 + (uint64_t)r, i);
+        (((round * 1000 + (uint64_t)r) << 32) + i + 1) * 0x9e3779b97f4a7c15U;
 
+    random = (random ^ random >> 30) * 0xbf58476d1ce4e5b9U;
+    random = (random ^ random >> 27) * 0x94d049bb133111ebU;
+    random ^= random >> 31;
     if (random % 4 == 0) return random & 16 ? (tally_real)0 : -(tally_real)0;
     return (tally_real)((double)(random >> 11) * 0x1p-53 - 0.5);
 }
@@ -164,30 +165,39 @@ static bool has(const char *spec, const char *words)
     return strstr(spec, words) != NULL;
 }
 
-/* -1, 0 or 1: what rank r's ballot says; coins are not known here. */
-static int ballot_of(const char *spec, tally_real v)
+/* What a spec says about a vote.  NAN: a coin decides, or for a tie the verdict before. */
+typedef struct policy {
+    bool votes;
+    double zero, tie;
+} policy;
+
+static policy policy_of(const char *spec)
 {
-    if (v < 0) return -1;
-    if (v > 0) return 1;
-    return has(spec, "zero=minus") ? -1 : has(spec, "zero=skip") ? 0 : 1;
+    return (policy){has(spec, "vote"),
+                    has(spec, "zero=coin")    ? (double)NAN
+                    : has(spec, "zero=minus") ? -1
+                                              : !has(spec, "zero=skip"),
+                    has(spec, "tie=plus")   ? 1
+                    : has(spec, "tie=zero") ? 0
+                                            : (double)NAN};
 }
 
 /* What the exchange should make of coordinate i, or NAN when a coin decides; previous:
  * the verdict of the round before. */
-static double expected(const exchange_case *k, int size, uint64_t round, size_t i,
-                       double previous)
+static double expected(policy p, int size, uint64_t round, size_t i, double previous)
 {
-    double sum = 0;
-    int votes = 0;
+    double sum = 0, votes = 0;
 
     for (int r = 0; r < size; r++) {
-        sum += (double)exchange_case_value(r, round, i);
-        votes += ballot_of(k->spec, exchange_case_value(r, round, i));
+        const double v = (double)exchange_case_value(r, round, i);
+
+        sum += v;
+        votes += v < 0 ? -1 : v > 0 ? 1 : p.zero;
     }
-    if (!has(k->spec, "vote")) return sum;
-    if (has(k->spec, "zero=coin")) return (double)NAN;
+    if (!p.votes) return sum;
+    if (isnan(p.zero)) return (double)NAN;
     if (votes != 0) return votes < 0 ? -1 : 1;
-    return has(k->spec, "tie=plus") ? 1 : has(k->spec, "tie=zero") ? 0 : previous;
+    return isnan(p.tie) ? previous : p.tie;
 }
 
 /* A sum of n terms below 1/2 in tally_real, in any order, is off by at most n - 1
@@ -219,14 +229,16 @@ static tally_status check_values(const exchange_case *k, tally_comm *c, uint64_t
                                  const tally_real *v, double *previous)
 {
     if (!is_known(k->spec)) return TALLY_OK;
+    const policy p = policy_of(k->spec);
+    const double allowed = p.votes                  ? 0
+                           : has(k->spec, "gather") ? gather_tolerance(c->size)
+                                                    : tolerance(c->size);
+
     for (size_t i = 0; i < k->length; i++) {
-        double want = expected(k, c->size, round, i, previous[i]);
+        double want = expected(p, c->size, round, i, previous[i]);
 
         if (isnan(want) && (v[i] == 1 || v[i] == -1)) continue;
-        if (!(fabs((double)v[i] - want) <= (has(k->spec, "vote") ? 0
-                                            : has(k->spec, "gather")
-                                                ? gather_tolerance(c->size)
-                                                : tolerance(c->size))))
+        if (!(fabs((double)v[i] - want) <= allowed))
             return TALLY_FAIL(
                 MISMATCH,
                 "%s, round %d, length %zu, span %zu: value %zu is %g, expected %g",
@@ -236,19 +248,24 @@ static tally_status check_values(const exchange_case *k, tally_comm *c, uint64_t
     return TALLY_OK;
 }
 
+/* Each rank compares with the next, so all are equal. */
 static tally_status check_agreement(const exchange_case *k, tally_comm *c,
                                     const tally_real *v)
 {
-    size_t bytes = k->length * sizeof *v;
-    tally_real *all = malloc(bytes * (size_t)c->size);
-    tally_status status = tally_gather_all(c, v, bytes, all);
+    const int next = (c->rank + 1) % c->size, tag = TALLY_TAG(TALLY_USER, 0);
+    const size_t bytes = k->length * sizeof *v;
+    tally_real *theirs = malloc(bytes);
+    tally_request in = {0}, out = {0};
+    tally_status status = tally_irecv(c, next, tag, theirs, bytes, &in);
 
-    for (int r = 0; !status && r < c->size; r++)
-        if (memcmp(all + (size_t)r * k->length, v, bytes) != 0)
-            status =
-                TALLY_FAIL(MISMATCH, "%s: ranks %d and %d do not hold the same bits",
-                           k->spec, r, c->rank);
-    free(all);
+    if (!status)
+        status = tally_isend(c, (c->rank + c->size - 1) % c->size, tag, v, bytes, &out);
+    if (!status) status = tally_wait(c, &in, NULL);
+    if (!status) status = tally_wait(c, &out, NULL);
+    if (!status && memcmp(theirs, v, bytes) != 0)
+        status = TALLY_FAIL(MISMATCH, "%s: ranks %d and %d do not hold the same bits",
+                            k->spec, next, c->rank);
+    free(theirs);
     return status;
 }
 

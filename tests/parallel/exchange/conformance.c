@@ -5,8 +5,6 @@
 #include "support/expect.h"
 #include "support/full.h"
 
-#include <criterion/parameterized.h>
-
 #include <stdio.h>
 
 typedef struct shape {
@@ -37,11 +35,12 @@ static void run_each(shapes *k, const int *sizes, size_t size_count,
         char comm[64];
 
         snprintf(comm, sizeof comm, "sim:ranks=%d,rendezvous=%s", sizes[s], rendezvous);
-        expect_ok(tally_launch(comm, run_shapes, k));
+        cr_assert(tally_launch(comm, run_shapes, k) == TALLY_OK, "%s on %s: %s",
+                  k->spec, comm, tally_error_sentence());
     }
 }
 
-static void run_all(const char *spec)
+static void run_all(const char *spec, bool has_many_ranks)
 {
     static const int few[] = {1, 2, 3, 5}, many[] = {8, 13};
     static const shape at[] = {
@@ -57,22 +56,23 @@ static void run_all(const char *spec)
     size_t count = sizeof at / sizeof *at;
 
     /* The reference costs ranks^2 x length, so many ranks do without the longest. */
-    run_each(&(shapes){spec, at, count}, few, sizeof few / sizeof *few, "false");
-    run_each(&(shapes){spec, at, count - !is_full_test()}, many,
-             sizeof many / sizeof *many, "false");
+    if (has_many_ranks)
+        run_each(&(shapes){spec, at, count - !is_full_test()}, many,
+                 sizeof many / sizeof *many, "false");
+    else
+        run_each(&(shapes){spec, at, count}, few, sizeof few / sizeof *few, "false");
 }
 
-/* Who waits for whom depends on ranks and spans, not on lengths. */
-static void run_in_step(const char *spec)
+/* A send that completes only when it is matched shows reliance on MPI's buffers.  Who waits
+ * for whom depends on ranks and spans, not on lengths. */
+static void run_in_step(const char *spec, const int *sizes, size_t count)
 {
-    static const int sizes[] = {2, 3, 5, 8};
     static const shape at[] = {
         {7,    0  },
         {1000, 128}
     };
 
-    run_each(&(shapes){spec, at, sizeof at / sizeof *at}, sizes,
-             sizeof sizes / sizeof *sizes, "true");
+    run_each(&(shapes){spec, at, sizeof at / sizeof *at}, sizes, count, "true");
 }
 
 /* Ranks that share nodes: other ways to go, and two links to keep apart. */
@@ -82,44 +82,26 @@ static void run_on_nodes(const char *spec)
                                         "sim:ranks=4,node=0"};
 
     for (size_t i = 0; i < sizeof comms / sizeof *comms; i++)
-        expect_ok(
-            tally_launch(comms[i], exchange_case_run,
-                         &(exchange_case){.spec = spec, .length = 1000, .span = 384}));
+        cr_assert(tally_launch(comms[i], exchange_case_run,
+                               &(exchange_case){spec, 1000, 384}) == TALLY_OK,
+                  "%s on %s: %s", spec, comms[i], tally_error_sentence());
 }
 
-/* A parameter crosses into another process: an index does, a pointer would not. */
-static struct criterion_test_params all_specs(void)
+Test(exchange, conforms_on_simulated_ranks)
 {
-    static size_t indices[72];
-    size_t n = 0;
-
-    for (; exchange_spec_at(n); n++) {
-        cr_assert(lt(sz, n, sizeof indices / sizeof *indices));
-        indices[n] = n;
+    for (size_t i = 0; exchange_spec_at(i); i++) {
+        run_all(exchange_spec_at(i), false);
+        run_on_nodes(exchange_spec_at(i));
+        run_in_step(exchange_spec_at(i), (int[]){2, 3, 5}, 3);
     }
-    return cr_make_param_array(size_t, indices, n);
 }
 
-ParameterizedTestParameters(exchange, conforms_on_simulated_ranks)
+Test(many_ranks, every_exchange_conforms)
 {
-    return all_specs();
-}
-
-ParameterizedTest(size_t *spec, exchange, conforms_on_simulated_ranks)
-{
-    run_all(exchange_spec_at(*spec));
-    run_on_nodes(exchange_spec_at(*spec));
-}
-
-ParameterizedTestParameters(exchange, needs_no_buffering)
-{
-    return all_specs();
-}
-
-/* A send that completes only when it is matched shows reliance on MPI's buffers. */
-ParameterizedTest(size_t *spec, exchange, needs_no_buffering)
-{
-    run_in_step(exchange_spec_at(*spec));
+    for (size_t i = 0; exchange_spec_at(i); i++) {
+        run_all(exchange_spec_at(i), true);
+        run_in_step(exchange_spec_at(i), (int[]){8}, 1);
+    }
 }
 
 /* A member that nobody wrote a spec for is run as it is by default. */

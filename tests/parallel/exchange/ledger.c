@@ -205,6 +205,19 @@ Test(ledger, a_vote_by_hand)
     expect_ok(tally_launch("sim:ranks=2", check_account, &a));
 }
 
+/* The same with a mask both ways.  The ballot: 68 bits are 9 bytes, as 7 and 2; 16 sent, as 12 and
+ * 4.  The verdict, 32 bytes both: up to byte 3, 8, 32. */
+Test(ledger, a_vote_with_two_planes_by_hand)
+{
+    account a = {
+        .exchange = "vote:form=sharded,zero=skip,tie=zero",
+        .rank0 = {
+                  {15, 3, 0, 3}, {20, 5, 0, 5}, {93 + 27, 24 + 7, 0, 24 + 12}, {7, 2, 0, 4}}
+    };
+
+    expect_ok(tally_launch("sim:ranks=2", check_account, &a));
+}
+
 /* All of bf16's letters to the other: 2 bytes a value. */
 Test(ledger, a_codec_by_hand)
 {

@@ -161,6 +161,84 @@ Test(vote, coins_of_ties_are_fair)
     cr_assert(lt(dbl, fabs(sum), 6 * sqrt(COINS)));
 }
 
+enum { COIN_STEPS = 3, TOSSES = 64 * 100 };
+
+typedef struct tosses {
+    const char *spec;
+    uint64_t seed;
+    bool has_zeros; /* otherwise the ranks disagree everywhere */
+    tally_real verdict[COIN_STEPS][TOSSES];
+} tosses;
+
+static tally_status toss(tally_comm *c, void *context)
+{
+    static const size_t length = TOSSES;
+    static const tally_span plan[] = {
+        {0,          TOSSES / 2},
+        {TOSSES / 2, TOSSES / 2}
+    };
+    tosses *t = context;
+    tally_layout layout = {0};
+    tally_exchange x = {0};
+    tally_real v[TOSSES];
+
+    TALLY_TRY(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &length));
+    TALLY_TRY(tally_exchange_open(&x, t->spec, c, &layout, plan, 2, t->seed));
+    for (uint64_t step = 0; step < COIN_STEPS; step++) {
+        for (size_t i = 0; i < TOSSES; i++)
+            v[i] = t->has_zeros ? 0 : c->rank % 2 ? 1 : -1;
+        TALLY_TRY(tally_exchange_all(&x, step, v));
+        if (c->rank == 0) memcpy(t->verdict[step], v, sizeof v);
+    }
+    tally_exchange_close(&x);
+    tally_layout_close(&layout);
+    return TALLY_OK;
+}
+
+/* The products of independent signs add up to less than six deviations. */
+static void expect_uncorrelated(const tally_real *a, const tally_real *b, size_t n,
+                                const char *what)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += a[i] * b[i];
+    cr_assert(lt(dbl, fabs(sum), 6 * sqrt(n)), "the coins of two %s agree", what);
+}
+
+Test(vote, coins_are_independent_between_steps_words_and_seeds)
+{
+    for (int k = 0; k < 4; k++) {
+        tosses t = {k / 2 ? "vote:form=hier" : "vote:form=sharded", 5, k % 2};
+        tosses other = {t.spec, 6, t.has_zeros};
+
+        expect_ok(tally_launch("sim:ranks=4,node=2", toss, &t));
+        expect_ok(tally_launch("sim:ranks=4,node=2", toss, &other));
+        expect_uncorrelated(t.verdict[0], other.verdict[0], TOSSES, "seeds");
+        for (size_t step = 0; step < COIN_STEPS; step++)
+            expect_uncorrelated(t.verdict[step], t.verdict[(step + 1) % COIN_STEPS],
+                                TOSSES, "steps");
+        for (size_t shift = 64; shift <= TOSSES / 2; shift += 64)
+            expect_uncorrelated(t.verdict[1], t.verdict[1] + shift, TOSSES / 2,
+                                "words");
+    }
+}
+
+/* Four fair coins tie in 6 of 16 cases; if two ranks shared theirs, in at least 8 or in 4. */
+Test(vote, each_rank_has_its_own_fair_coins_for_zeros)
+{
+    static const double chance[] = {5.0 / 16, 6.0 / 16, 5.0 / 16};
+    tosses t = {"vote:tie=zero", 5, true};
+    double share[3] = {0};
+
+    expect_ok(tally_launch("sim:ranks=4,node=2", toss, &t));
+    for (size_t step = 0; step < COIN_STEPS; step++)
+        for (size_t i = 0; i < TOSSES; i++)
+            share[1 + (int)t.verdict[step][i]] += 1.0 / (COIN_STEPS * TOSSES);
+    for (int k = 0; k < 3; k++)
+        cr_assert(epsilon_eq(dbl, share[k], chance[k], 3 / sqrt(COIN_STEPS * TOSSES)));
+}
+
 /* ---- forms and weights ---- */
 
 enum { LENGTH_MOST = 1000, SPAN = 128 };
@@ -174,22 +252,21 @@ typedef struct poll {
     const char *form, *policy;
     size_t length;
     bool weighted;
+    bool skips, tosses; /* the policy for zeros */
 } poll;
 
 /* What the dullest count says: minus, zero or plus one for what a vote's policy fixes,
  * 2 where a coin falls. */
 static int counted(const poll *q, int size, uint64_t round, size_t i)
 {
-    bool skip = strstr(q->policy, "zero=skip") != NULL,
-         coin = strstr(q->policy, "zero=coin") != NULL;
     long sum = 0;
 
     for (int r = 0; r < size; r++) {
         tally_real v = exchange_case_value(r, round, i);
         long weight = q->weighted ? (long)weight_of(r) : 1;
 
-        if (coin && v == 0) return 2;
-        sum += v < 0 ? -weight : v > 0 || !skip ? weight : 0;
+        if (q->tosses && v == 0) return 2;
+        sum += v < 0 ? -weight : v > 0 || !q->skips ? weight : 0;
     }
     if (sum != 0) return sum < 0 ? -1 : 1;
     return strstr(q->policy, "tie=zero") ? 0 : strstr(q->policy, "tie=plus") ? 1 : 2;
@@ -247,7 +324,7 @@ static tally_status hold(tally_comm *c, const poll *q, tally_real *v)
 /* Where coins fall, and from one round to the next, the forms must agree too. */
 static tally_status forms_body(tally_comm *c, void *context)
 {
-    static const char *const forms[] = {"sharded", "server", "hier"};
+    static const char *const forms[] = {"sharded", "server", "hier", "all"};
     static const char *const policies[] = {"zero=coin,tie=coin", "zero=plus,tie=coin",
                                            "zero=skip,tie=zero",
                                            "zero=skip,tie=previous"};
@@ -260,7 +337,10 @@ static tally_status forms_body(tally_comm *c, void *context)
                   .length = lengths[k / 4 % 6],
                   .weighted = k >= 4 * 6};
 
-        for (size_t f = 0; f < 3; f++) {
+        q.skips = strstr(q.policy, "zero=skip") != NULL;
+        q.tosses = strstr(q.policy, "zero=coin") != NULL;
+        /* The last form takes ranks^2 ballots. */
+        for (size_t f = 0; f < (c->size < 8 ? 4 : 3); f++) {
             q.form = forms[f];
             tally_status status = hold(c, &q, f ? v : first);
             if (!status && f && memcmp(v, first, q.length * sizeof *v) != 0)
@@ -276,17 +356,29 @@ static tally_status forms_body(tally_comm *c, void *context)
 }
 
 /* On nodes of one size, of several, and on one node. */
-Test(vote, forms_and_weights_count_alike)
+static void expect_forms_alike(int ranks)
 {
-    static const int sizes[] = {1, 2, 3, 5, 8, 13}, nodes[] = {0, 2, 3};
+    static const int nodes[] = {0, 2, 3};
     char comm[64];
 
-    for (size_t s = 0; s < sizeof sizes / sizeof *sizes; s++)
-        for (size_t k = 0; k < sizeof nodes / sizeof *nodes; k++) {
-            snprintf(comm, sizeof comm, "sim:ranks=%d,node=%d,rendezvous=%s", sizes[s],
-                     nodes[k], k % 2 ? "true" : "false");
-            expect_ok(tally_launch(comm, forms_body, NULL));
-        }
+    for (size_t k = 0; k < sizeof nodes / sizeof *nodes; k++) {
+        snprintf(comm, sizeof comm, "sim:ranks=%d,node=%d,rendezvous=%s", ranks,
+                 nodes[k], k % 2 ? "true" : "false");
+        expect_ok(tally_launch(comm, forms_body, NULL));
+    }
+}
+
+Test(vote, forms_and_weights_count_alike)
+{
+    for (int ranks = 1; ranks <= 3; ranks++)
+        expect_forms_alike(ranks);
+    expect_forms_alike(5);
+}
+
+Test(many_ranks, forms_and_weights_of_the_vote_count_alike)
+{
+    expect_forms_alike(8);
+    expect_forms_alike(13);
 }
 
 static tally_status open_with(tally_comm *c, void *context)

@@ -8,7 +8,9 @@
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"
+#include "train/learner/learner.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,6 +82,58 @@ Test(policy, a_program_goes_back_to_a_checkpoint_once)
     expect_ok(tally_path(path, "%s/abandoned-2", out));
     cr_assert(not(tally_file_exists(path)));
     cr_assert(tally_file_exists(second));
+}
+
+Test(policy, a_resume_keeps_the_position_in_the_data)
+{
+    static const char *const changes[][2] = {
+        {"batch=1",    "global batch size of 4, this run 2"},
+        {"batch=3",    "global batch size of 4, this run 6"},
+        {"validate=2", "--validate 4, this run has 2"      },
+        {"validate=6", "--validate 4, this run has 6"      },
+    };
+    char settings[512];
+
+    open_folders();
+    errand e = errand_in(out, 4, settings);
+    char *rest = settings + strlen(settings);
+
+    snprintf(rest, 64, " validate=4");
+    expect_ok(errand_run(&e, "sim:ranks=2"));
+    e.resume = out;
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        snprintf(rest, 64, " validate=4 steps=6 %s", changes[i][0]);
+        expect_fail(errand_run(&e, "sim:ranks=2"), MISMATCH, changes[i][1]);
+    }
+    errand_close(&e);
+    example_remove(top);
+}
+
+static tally_status save_bad_value(errand *e, tally_run *r)
+{
+    if (e->keeps)
+        r->learner->buffers.mean[0] = r->f->buffers[0] = (tally_real)INFINITY;
+    else
+        r->w[ERRAND_LENGTH - 1] = (tally_real)NAN;
+    r->step = 1;
+    return tally_policy_save(r);
+}
+
+Test(policy, values_that_are_not_finite_are_never_saved)
+{
+    for (int is_buffer = 0; is_buffer < 2; is_buffer++) {
+        char settings[512];
+
+        open_folders();
+        errand e = errand_in(out, 4, settings);
+
+        e.keeps = is_buffer;
+        e.use = save_bad_value;
+        expect_fail(errand_run(&e, "sim:ranks=2"), DIVERGED, "that is not finite");
+        expect_steps(out, 0, NULL);
+        errand_close(&e);
+        example_remove(top);
+    }
 }
 
 /* ---- folders that are moved, deleted or replaced ---- */

@@ -1,11 +1,14 @@
 #include "base/file.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/example.h"
 #include "support/expect.h"
 
 #include <errno.h>
 #include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 Test(save, what_is_saved_is_loaded_at_any_number_of_ranks)
@@ -29,6 +32,43 @@ Test(save, the_newest_are_kept)
 
     save("sim:ranks=2", top, 1, 5);
     expect_steps(top, 2, (uint64_t[]){5, 4});
+    example_remove(top);
+}
+
+static tally_status save_and_prune(tally_comm *c, void *out)
+{
+    tally_folder *folder = NULL;
+    example e;
+
+    expect_ok(example_open(&e, true));
+    expect_ok(tally_folder_open(&folder, c, out, false));
+    expect_ok(tally_folder_describe(folder, "{\"" TALLY_KEPT_STEPS_KEY "\": [1, 3]}"));
+    folder->pinned[0] = 4;
+    folder->pinned[TALLY_PINNED_HEALTHY] = 6;
+    for (e.what.step = 1; e.what.step <= 10; e.what.step++)
+        expect_ok(tally_folder_save(folder, &e.what, 3));
+    expect_steps(out, 7, (uint64_t[]){10, 9, 8, 6, 4, 3, 1});
+    for (uint64_t step = 3; step <= 8; step++)
+        tally_folder_remove(folder, step);
+    expect_steps(out, 6, (uint64_t[]){10, 9, 6, 4, 3, 1});
+    tally_folder_prune(folder, 10, 0);
+    expect_steps(out, 5, (uint64_t[]){10, 6, 4, 3, 1});
+    tally_folder_close(folder);
+    example_close(&e);
+    return TALLY_OK;
+}
+
+Test(save, pruning_spares_what_is_pinned_kept_or_unreadable)
+{
+    const char *top = example_directory();
+
+    expect_ok(tally_launch("self", save_and_prune, (void *)top));
+    cr_assert(eq(int,
+                 truncate(below(top, "checkpoints/step-000000000004/manifest.json"), 9),
+                 0));
+    tally_checkpoint_prune(top, 10, 1); /* the pins were those of the open folder */
+    expect_steps(top, 4, (uint64_t[]){10, 4, 3, 1});
+    expect_no_partial(top);
     example_remove(top);
 }
 
@@ -66,14 +106,28 @@ static tally_status save_twice(tally_comm *c, void *out)
     return status;
 }
 
+static bool lacks_exchange; /* as NFS does */
+
+int renameat2(int a, const char *from, int b, const char *to, unsigned flags)
+{
+    if (!lacks_exchange) return syscall(SYS_renameat2, a, from, b, to, flags);
+    errno = EINVAL;
+    return -1;
+}
+
 Test(save, the_second_save_of_a_step_counts)
 {
-    const char *top = example_directory();
+    for (int i = 0; i < 2; i++) {
+        const char *top = example_directory();
 
-    expect_ok(tally_launch("sim:ranks=2", save_twice, (void *)top));
-    expect_steps(top, 1, (uint64_t[]){1});
-    expect_no_partial(top);
-    example_remove(top);
+        lacks_exchange = i;
+        expect_ok(tally_launch("sim:ranks=2", save_twice, (void *)top));
+        expect_steps(top, 1, (uint64_t[]){1});
+        expect_no_partial(top);
+        cr_assert(
+            not(tally_file_exists(below(top, "checkpoints/step-000000000001.unread"))));
+        example_remove(top);
+    }
 }
 
 /* ---- disks that fill up ---- */

@@ -120,6 +120,12 @@ Test(admm, any_number_of_ranks_gives_the_same_bits_on_a_grid)
     expect_the_same_on_any_ranks("admm:quantize=pq,bits=5," SHORT);
 }
 
+Test(admm, any_number_of_ranks_gives_the_same_bits_with_quantized_changes)
+{
+    expect_the_same_on_any_ranks(
+        "admm:quantize=change,bits=4,precondition=true,refresh=7," SHORT);
+}
+
 /* Its weights of the constraint rise as it goes. */
 Test(admm, any_number_of_ranks_gives_the_same_bits_as_released)
 {

@@ -98,3 +98,27 @@ Test(tickets, a_restore_deals_all_that_remain)
         tally_tickets_close(&after);
     }
 }
+
+/* Steps 1, 2 and 5 of three workers lack a ticket, and so do all from step 7 on. */
+Test(tickets, other_workers_repeat_every_step_that_was_not_complete)
+{
+    static const uint64_t expected[] = {2, 3, 4, 5, 10, 11, 14, 15, 16, 17};
+    ticket_set remaining, other;
+    tally_tickets t;
+    tally_turn turn;
+
+    ticket_set_reset(&remaining, 25);
+    ticket_set_add(&remaining, (tally_turn){5, 2});
+    ticket_set_reset(&other, 22);
+    ticket_set_add(&other, one(17));
+    ticket_set_merge(&remaining, &other);
+    ticket_set_repartition(&remaining, 3, 2);
+    expect_ok(tally_tickets_open(&t, 12, 18, 1));
+    expect_ok(tally_tickets_restore(&t, &remaining));
+    for (size_t i = 0; i < sizeof expected / sizeof *expected; i++) {
+        cr_assert(tally_tickets_deal(&t, 1, &turn));
+        cr_assert(eq(u64, turn.first, expected[i]));
+    }
+    cr_assert(not(tally_tickets_deal(&t, 1, &turn)));
+    tally_tickets_close(&t);
+}

@@ -121,6 +121,20 @@ Test(stage_quantizer, stochastic_rounding_is_unbiased)
         cr_assert_leq(fabs(mean[i] - (double)x[i]), amplitude(i) / 30);
 }
 
+/* The highest value plus an offset just below 1 rounds to 2^bits in float, about once in 2^16 draws. */
+Test(stage_quantizer, the_highest_value_keeps_the_highest_code)
+{
+    const stage_quantizer q = {1, COUNT, 8, true, 7};
+    tally_real x[COUNT], y[COUNT];
+
+    for (size_t i = 0; i < COUNT; i++)
+        x[i] = i ? 255 : 0;
+    for (uint64_t step = 0; step < 3000; step++) {
+        round_trip(&q, step, x, y);
+        cr_assert(memcmp(x, y, sizeof x) == 0, "step %d", (int)step);
+    }
+}
+
 Test(stage_quantizer, a_constant_row_is_exact_and_divergence_is_not_hidden)
 {
     const tally_real x[] = {3, 3, 1, (tally_real)NAN, 1, (tally_real)INFINITY};

@@ -1,0 +1,173 @@
+/* strategies.c — tiny runs of the four strategies, with validation and own shards.
+ *
+ *     strategies FOLDER    prints the table of tests/program/strategy-hashes.txt, on two simulated hosts
+ *     strategies           under mpirun: shared memory gives the bits of messages
+ *
+ * --reproducible refuses pdADMM and the server, so this turns the kernels' mode on itself.  The simulator fixes
+ * the order of arrival, and what comes from LAPACK or the C library is rounded from double to float. */
+
+#include "base/file.h"
+#include "kernels/machine/reproducible.h"
+#include "run/usage.h"
+#include "support/errand.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define COMMON                                                                         \
+    "data=synthetic:features=12,classes=4,train=232,test=40,noise=1.5 validate=32 "    \
+    "model=mlp:hidden=24x24x24 bucket=1 threads=1 seed=3 keep=9 "
+#define SGD    "global_batch=24 steps=24 checkpoint_every=11 schedule=cosine warmup=2 "
+#define OWN    SGD "shards=dirichlet:alpha=2 "
+#define VOTE   OWN "strategy=vote rate=0.01 "
+#define PDADMM "strategy=pdadmm checkpoint_every=11 trainer.iterations=16 "
+#define RECIPE PDADMM "recipe=derived trainer.refresh=3 "
+#define SERVER "trainer=server:nap=0.01,in_flight=1 rule=sgd rate=0.05 "
+#define ASYNC  OWN SERVER
+
+typedef struct job {
+    const char *name, *settings;
+    bool is_exact; /* a resume gives the bits of the whole run */
+} job;
+
+// clang-format off
+static const job jobs[] = {
+    {"allreduce", OWN "rule=adamw rate=0.01 clip=norm:max=1", true},
+    {"allreduce-ring", SGD "exchange=allreduce:algorithm=ring rate=0.05 accumulate=2", true},
+    {"allreduce-hier", SGD "exchange=allreduce:algorithm=hier rate=0.05 shards=labels:k=2 sampling=uniform", true},
+    {"allreduce-zero", SGD "zero=true rule=adam rate=0.01 shards=sizes", true},
+    {"topk", OWN "exchange=gather codec=topk:k=0.1 rate=0.05", true},
+    {"centered_clip", OWN "exchange=gather aggregate=centered_clip codec=qsgd rate=0.05", true},
+    {"powersgd", OWN "strategy=powersgd rate=0.05", true},
+    {"vote", VOTE, true},
+    {"vote-hier", VOTE "exchange=vote:form=hier,zero=skip,tie=previous", true},
+    {"vote-all", VOTE "exchange=vote:form=all,zero=minus,tie=zero", true},
+    {"pdadmm", RECIPE, true},
+    {"pdadmm-teams", RECIPE "trainer.groups=2", true},
+    {"pdadmm-changes", RECIPE "trainer.quantize=change trainer.bits=4 trainer.groups=2", true},
+    {"pdadmm-stages", RECIPE "trainer.quantize=change trainer.grow=2x3 trainer.iterations=5", true},
+    {"pdadmm-grid", PDADMM "trainer.quantize=pq trainer.grow=2x3 trainer.iterations=5 trainer.groups=2", true},
+    {"bsp", ASYNC "trainer.servers=all consistency=bsp rule=adam rate=0.01 codec=sign", true},
+    {"async", ASYNC "trainer.damp=inverse trainer.compensate=adaptive trainer.servers=2 rule=adam rate=0.01"},
+    {"ssp", ASYNC "consistency=ssp:bound=1 trainer.in_flight=2 trainer.damp=hinge trainer.after=1 codec=topk:k=0.2"},
+    {"lookahead", ASYNC "consistency=lookahead:pushes=2 rule=momentum codec=qsgd:norm=inf"},
+    {"local_sgd", SGD SERVER "consistency=local_sgd:every=2 rule=adam rate=0.01"},
+    {"downpour", ASYNC "consistency=downpour:push=2,pull=4"},
+    {"easgd", ASYNC "consistency=easgd:every=2"},
+    {"backup", SGD SERVER "consistency=backup:need=2"},
+    {"buffered", ASYNC "consistency=buffered aggregate=median"},
+};
+
+/* Settings with shared memory, and with messages. */
+static const char *const pairs[][2] = {
+    {OWN "rule=adam rate=0.01", OWN "rule=adam rate=0.01 exchange=ordered"},
+    {OWN "clip=norm:max=1 rate=0.05", OWN "clip=norm:max=1 rate=0.05 exchange=ordered"},
+    {OWN "trainer=server consistency=bsp", OWN "trainer=server:near=messages consistency=bsp"},
+    {OWN "trainer=server:servers=all consistency=bsp", OWN "trainer=server:servers=all,near=messages consistency=bsp"},
+    {OWN "trainer=server:servers=2", OWN "trainer=server:servers=2,near=messages"},
+};
+
+// clang-format on
+
+typedef struct trial {
+    const char *settings, *out, *resume;
+    /* The results of rank 0. */
+    uint64_t hash;
+    char figures[256];
+} trial;
+
+static void describe(trial *t, const tally_run *r)
+{
+    const comm_bytes *bytes = &run_usage_of(r)->bytes;
+    const tally_result *result = &r->result;
+    const tally_tale *server = result->tale;
+
+    t->hash = XXH3_64bits(r->w, r->f->layout.length * sizeof *r->w);
+    snprintf(t->figures, sizeof t->figures,
+             "%7" PRIu64 " %8.5f %8.5f %8" PRIu64 " %8" PRIu64 " %6" PRIu64 " %9.0f",
+             result->samples, result->train_loss, result->validate_loss,
+             bytes->sent[COMM_GRADIENTS], bytes->away[COMM_GRADIENTS],
+             server ? server->pushes : 0, server ? server->staleness_sum : 0);
+}
+
+static tally_status train(tally_comm *c, void *context)
+{
+    trial *t = context;
+    tally_run r = {.resume = t->resume};
+    tally_status status = errand_set(&r, COMMON);
+
+    if (!status) status = errand_set(&r, t->settings);
+    if (!status && t->out) status = tally_run_set(&r, "out", t->out);
+    if (!status) status = tally_run_open(&r, c);
+    if (!status) status = tally_run_train(&r);
+    if (!status && c->rank == 0) describe(t, &r);
+    tally_run_close(&r);
+    return status;
+}
+
+static tally_status print_row(const job *j, const char *folder)
+{
+    static const char hosts[] = "sim:ranks=4,node=2,speeds=1x1.37x0.41x0.83";
+    char out[3][TALLY_PATH_MOST], middle[TALLY_PATH_MOST];
+
+    for (int i = 0; i < 3; i++)
+        TALLY_TRY(tally_path(out[i], "%s/%s-%d", folder, j->name, i));
+    TALLY_TRY(tally_path(middle, "%s/checkpoints/step-000000000011", out[0]));
+    trial whole = {j->settings, out[0]}, resumed = {j->settings, out[1], middle},
+          fewer = {j->settings, out[2], middle};
+
+    TALLY_TRY(tally_launch(hosts, train, &whole));
+    TALLY_TRY(tally_launch(hosts, train, &resumed));
+    TALLY_TRY(tally_launch("sim:ranks=3,node=2,speeds=1x1.37x0.41", train, &fewer));
+    if (j->is_exact && resumed.hash != whole.hash)
+        return TALLY_FAIL(MISMATCH, "a resume changes the weights");
+    printf("%-15s %016" PRIx64 " %016" PRIx64 " %016" PRIx64 " %s\n", j->name,
+           whole.hash, resumed.hash, fewer.hash, whole.figures);
+    return TALLY_OK;
+}
+
+static int print_table(const char *folder)
+{
+    int failures = 0;
+
+    if (!tally_reproducible_is_supported()) {
+        fputs("SKIPPED: needs AVX2 or NEON, and float weights\n", stderr);
+        return 77;
+    }
+    printf("%-15s %-16s %-16s %-16s %7s %8s %8s %8s %8s %6s %9s\n", "job", "weights",
+           "resumed", "on 3 ranks", "samples", "train", "validate", "bytes", "remote",
+           "pushes", "staleness");
+    tally_reproducible_begin();
+    for (const job *j = jobs; j < jobs + sizeof jobs / sizeof *jobs; j++) {
+        if (print_row(j, folder) == TALLY_OK) continue;
+        fprintf(stderr, "FAIL: %s: %s\n", j->name, tally_error_sentence());
+        failures++;
+    }
+    tally_reproducible_end();
+    return failures > 0;
+}
+
+static tally_status compare_pairs(tally_comm *c, void *context)
+{
+    (void)context;
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        trial shared = {pairs[i][0]}, sent = {pairs[i][1]};
+
+        TALLY_TRY(train(c, &shared));
+        TALLY_TRY(train(c, &sent));
+        if (shared.hash != sent.hash)
+            return TALLY_FAIL(MISMATCH, "other weights than with %s", sent.settings);
+    }
+    return TALLY_OK;
+}
+
+int main(int count, char **words)
+{
+    if (count > 1) return print_table(words[1]);
+    const tally_status status = tally_launch("mpi", compare_pairs, NULL);
+
+    if (status) fprintf(stderr, "FAIL: %s\n", tally_error_sentence());
+    return (int)status;
+}
