@@ -309,16 +309,13 @@ static double tick_nodes(void)
 
             n->due = stall_detector_tick(n->detector, &sample, sim.now);
             if (n->rank == 0 && sim.s->heartbeats) look_for_silence(n->detector);
-            if (stall_detector_allows_abort(n->detector)) {
-                sim.code = TALLY_ABORTED;
-                return (double)INFINITY;
-            }
+            if (stall_detector_allows_abort(n->detector)) sim.code = TALLY_ABORTED;
         } else if (n->due <= sim.now) {
             n->due = n->has_exited || sim.aborts ? (double)INFINITY : sim.now + 0.1;
         }
         next = fmin(next, n->due);
     }
-    return next;
+    return sim.code == TALLY_ABORTED ? (double)INFINITY : next;
 }
 
 static void simulate(const scenario *s, unsigned seed)
