@@ -5,11 +5,12 @@
  *
  * A cell that is not a number and begins with = + - @ is prefixed with an apostrophe, so
  * that a spreadsheet does not run it as a formula.  A class name stays as it was typed,
- * unless it could call a function or a program. */
+ * unless a spreadsheet could compute something from it. */
 
 #include "tools/predict/writer.h"
 
 #include "base/allocation.h"
+#include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/rows/arrow_rows.h"
 
@@ -49,12 +50,24 @@ tally_status predict_writer_write(predict_writer *w, const char *text, size_t n)
 
 /* ---- delimited text ---- */
 
-/* One field, followed by the separator.  literal: it is a number or a class. */
+/* Programs compare classes with their labels, so signs before a number or a word remain: -1, ++, -5%, +ve. */
+static bool is_literal_class(const char *text)
+{
+    const char *rest = text + strspn(text, "+-@ ");
+    bool is_word = true;
+
+    for (const unsigned char *c = (const unsigned char *)rest; *c; c++)
+        is_word &= isalpha(*c) || *c == '_' || *c == ' ' || *c >= 0x80;
+    return is_word || tally_text_real(text, &(double){0}) ||
+           (rest == text + 1 && !rest[strspn(rest, "0123456789.,%")]);
+}
+
+/* One field, followed by the separator.  literal: it needs no apostrophe. */
 static tally_status add_field(predict_writer *w, const char *text, bool literal)
 {
     const char separator = w->separator;
     const char first = text[strspn(text, " \t\r\n")];
-    bool formula = first && strchr("=+-@", first) && (!literal || strpbrk(text, "(|!"));
+    bool formula = first && strchr("=+-@", first) && !literal;
     bool quoted = strpbrk(text, "\"\r\n") || strchr(text, separator);
 
     if (quoted) TALLY_TRY(add(w, "\"", 1));
@@ -159,8 +172,10 @@ static bool is_literal(const predict_writer *w, const tally_cell *c, size_t k,
 
     text += strspn(text, " \t\r\n");
     if (!*text || !strchr("=+-@", *text)) return true;
-    return !text[strspn(text, "+-")] || read_number(w, c, k, &x) ||
-           tally_labels_find(&w->schema->target.words, text) >= 0;
+    return !text[strspn(text, "+-")] ||
+           (read_number(w, c, k, &x) && !strchr(text, '(')) ||
+           (is_literal_class(text) &&
+            tally_labels_find(&w->schema->target.words, text) >= 0);
 }
 
 static json_t *value_of(const predict_writer *w, const tally_cell *c, size_t k,
@@ -306,7 +321,7 @@ tally_status predict_writer_row(predict_writer *w, size_t from, size_t best,
     if (classifies(w)) tally_labels_name(&w->schema->target.words, best, class);
     if (w->json) return put_object(w, from, class, best, p);
     TALLY_TRY(put(w, w->line + from, strlen(w->line + from)));
-    if (classifies(w)) TALLY_TRY(add_field(w, class, true));
+    if (classifies(w)) TALLY_TRY(add_field(w, class, is_literal_class(class)));
     TALLY_TRY(add_number(w, p[best]));
     for (size_t i = 0; w->all_classes && i < w->schema->target.words.count; i++)
         TALLY_TRY(add_number(w, p[i]));

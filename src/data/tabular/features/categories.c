@@ -60,5 +60,8 @@ int32_t tally_category_find(const tally_column *c, const char *text)
     if (c->buckets) return tally_labels_find_exact(&c->words, text);
     const int32_t found = tally_labels_find(&c->words, text);
 
+    /* `tally predict` writes =1 as '=1. */
+    if (found < 0 && *text == '\'' && text[1] && strchr("=+-@", text[1]))
+        return tally_labels_find(&c->words, text + 1);
     return found >= 0 ? found : find_boolean(&c->words, text);
 }
