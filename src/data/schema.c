@@ -10,7 +10,11 @@
  *
  * A label without "words" (categories) is a regression target.  Integer categories in their
  * usual spelling are JSON numbers.  "point", "unit", "asinh", "buckets", "indicator", "separator" and the
- * "date" of a number are optional.  Categories with an indicator have its index as "empty". */
+ * "date" of a number are optional.  Categories with an indicator have its index as "empty".
+ *
+ * Version 3 adds these optional keys:
+ *
+ *     "takes_words": true                           see tally_column */
 
 #include "data/schema.h"
 
@@ -111,6 +115,8 @@ json_t *tally_column_to_json(const tally_column *c)
 {
     json_t *json = kind_to_json(c);
 
+    if (c->kind == TALLY_NUMBER && c->takes_words && !c->date.order)
+        json_object_set_new(json, "takes_words", json_true());
     if (c->kind == TALLY_IGNORED || !c->has_indicator) return json;
     json_object_set_new(json, "indicator", json_true());
     if (c->kind == TALLY_CATEGORY)
@@ -187,6 +193,7 @@ tally_status tally_column_parse(tally_column *c, const json_t *json)
             FORMAT, "schema: column %s has an invalid date or an unknown time zone",
             name);
     c->mark = *tally_json_text_at(json, "point");
+    c->takes_words = json_is_true(json_object_get(json, "takes_words"));
     c->asinh = json_is_true(json_object_get(json, "asinh"));
     tally_string_cut(tally_json_text_at(json, "unit"), c->unit, sizeof c->unit);
     if (!read_number(json, "from", &c->from) || !read_number(json, "by", &c->by) ||

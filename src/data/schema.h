@@ -27,7 +27,9 @@ typedef struct tally_column {
     char mark;               /* the decimal mark of training; 0: it showed none */
     char unit[TALLY_UNIT_MOST]; /* a currency, "%" or "" */
     bool has_indicator;         /* a last feature is 1 if the value is missing */
-    bool asinh;         /* a scaled number becomes its inverse hyperbolic sine */
+    bool
+        takes_words; /* numbers that may be codes: a word among them counts as missing */
+    bool asinh;      /* a scaled number becomes its inverse hyperbolic sine */
     double from, by;    /* a number x is scaled to (x - from) / by */
     double empty;       /* replaces a missing value, before scaling */
     tally_labels words; /* owned; the categories */
@@ -48,8 +50,9 @@ static inline bool tally_column_is_required(const tally_column *c)
     return c->kind != TALLY_IGNORED && !c->buckets && !c->date.order;
 }
 
-/* Version 2 reads declared types and time zones.  Earlier schemas have version 0. */
-enum { TALLY_SCHEMA_VERSION = 2 };
+/* Version 2 reads declared types and time zones; earlier schemas have version 0.  Version 3 adds the
+ * keys that schema.c lists, and reads the dates of each training file in its own order. */
+enum { TALLY_SCHEMA_VERSION = 3 };
 
 typedef struct tally_schema {
     int version;

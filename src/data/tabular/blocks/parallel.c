@@ -255,7 +255,7 @@ static tally_status read_training_set(tally_dense_table *t, tally_source *s,
     json_auto_t *known = json_loads(t->known, 0, NULL);
 
     json_object_del(known, "reader"); /* rows/version.h */
-    if (json_object_get(known, "version") &&
+    if (json_integer_value(json_object_get(known, "version")) == TALLY_SCHEMA_VERSION &&
         json_integer_value(json_object_get(known, "input_bytes")) == input_bytes) {
         const tally_status status = read_split(t, s, TALLY_TRAIN);
 

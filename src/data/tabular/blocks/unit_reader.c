@@ -33,7 +33,10 @@ static tally_status open_groups(tally_unit_reader *u)
     header.cell = names->cell;
     header.first[++header.count] = names->count;
     u->row = u->arrow->rows;
-    return tally_dialect_describe(&file->dialect, &header, true);
+    TALLY_TRY(tally_dialect_describe(&file->dialect, &header, true));
+    for (size_t k = 0; k < names->count; k++)
+        file->dialect.profile[k].type = u->arrow->column[k].declared;
+    return TALLY_OK;
 }
 
 /* A sum over the cells, so that it does not depend on the size of the batches. */

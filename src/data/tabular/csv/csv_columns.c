@@ -100,12 +100,11 @@ static tally_status read_list(const tally_dialect *f, const char *list, listing 
     return TALLY_OK;
 }
 
-/* Strings such as "$5" and "3.1415" are measurements that a file has failed to declare.  Strings such as
- * "250" and "1.10" are codes. */
-static bool has_quantities(const tally_profile *p)
+/* Writers without a schema store numbers as strings.  A word or a leading zero shows that strings are codes. */
+static bool has_only_numbers(const tally_profile *p)
 {
-    return p->values && p->numbers == p->values &&
-           (*p->unit || (p->whole < p->numbers && 2 * p->distinct > p->values));
+    return p->numbers == p->values && !(p->points && p->commas) &&
+           !(p->has_leading_zero && p->whole == p->numbers);
 }
 
 bool tally_csv_is_text(size_t values, size_t words, size_t distinct)
@@ -118,7 +117,7 @@ static tally_column_kind infer_kind(const tally_dialect *f, size_t k)
 {
     const tally_profile *p = &f->profile[k];
 
-    if (p->type == TALLY_TYPE_STRING && has_quantities(p)) return TALLY_NUMBER;
+    if (p->type == TALLY_TYPE_STRING && has_only_numbers(p)) return TALLY_NUMBER;
     if (p->type >= TALLY_TYPE_STRING) return TALLY_CATEGORY;
     if (p->values == 0 || (p->type && !p->numbers)) return TALLY_NUMBER;
     return tally_csv_is_text(p->values, p->values - p->numbers, p->distinct) ||
@@ -165,6 +164,10 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
     if (o->dates && c->kind == TALLY_CATEGORY && !c->declared)
         c->date = tally_date_detect(&f->profile[k].dates, f->profile[k].values);
     if (c->date.order) c->kind = TALLY_NUMBER;
+    if (f->profile[k].type == TALLY_TYPE_STRING && c->kind == TALLY_NUMBER) {
+        c->takes_words = !c->declared && !*f->profile[k].unit;
+        if (f->profile[k].commas > f->profile[k].points) c->mark = ',';
+    }
     c->by = 1;
     c->words = tally_csv_categories(o, false);
     memcpy(c->unit, f->profile[k].unit, sizeof c->unit);

@@ -101,6 +101,12 @@ tally_status tally_decimal_marks_settle(tally_dialect *f, size_t k, const tally_
     return TALLY_OK;
 }
 
+/* A typed file has decimal points, but its strings may come from a text with commas. */
+static bool has_comma_strings(const tally_profile *p, const tally_column *c)
+{
+    return p->type == TALLY_TYPE_STRING && !p->points && (p->commas || c->mark == ',');
+}
+
 tally_status tally_decimal_marks_choose(tally_dialect *f, const tally_csv_slot *slot,
                                         size_t count, tally_schema *schema, int point,
                                         bool learns)
@@ -113,13 +119,15 @@ tally_status tally_decimal_marks_choose(tally_dialect *f, const tally_csv_slot *
         const tally_profile *p = &f->profile[s->cell];
 
         if (s->to->kind != TALLY_NUMBER) continue;
-        const char mark = (char)(given ? given : choose(f, s, schema, e));
+        const char mark = (char)(has_comma_strings(p, s->to) ? ','
+                                 : given                     ? given
+                                                             : choose(f, s, schema, e));
         if (!mark && p->ambiguous) return refuse(f, s->cell, &p->example, p->line);
         f->profile[s->cell].awaits_mark =
             !mark && schema->separator && f->separator != ',';
         f->mark[s->cell] = (char)(mark ? mark : '.');
         points += mark == '.';
-        commas += mark == ',';
+        commas += mark == ',' && !has_comma_strings(p, s->to);
         if (learns) s->to->mark = mark;
     }
     f->point = commas > points && (e.mark || f->separator != ',') ? ',' : '.';

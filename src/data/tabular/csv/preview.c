@@ -192,6 +192,7 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line)
     p->whole += !*p->unit && !(floor(x) < x);
     p->bare += bare;
     p->padded += bare && c->n >= 4 && *c->at == '0';
+    p->has_leading_zero |= bare && c->n >= 2 && *c->at == '0';
     p->rising = p->numbers == 0 || (p->rising && x > p->most);
     p->least = p->numbers ? fmin(p->least, x) : x;
     p->most = p->numbers ? fmax(p->most, x) : x;

@@ -31,6 +31,7 @@ typedef struct tally_profile {
     size_t points, commas; /* numbers that only this mark can read */
     size_t whole;          /* integers without a unit */
     size_t bare, padded;   /* digits only; these with a leading zero and four digits */
+    bool has_leading_zero; /* in digits of any length, such as 07 */
     double least, most;
     bool rising,
         counts;   /* each is above the one before; 0, 1, 2, ... or 1, 2, 3, ... */

@@ -133,15 +133,16 @@ static tally_status refuse_class(const tally_csv_values *v, const tally_csv_slot
 
 /* ---- other kinds ---- */
 
-static bool is_padded(const tally_cell *c)
+static bool is_padded(const tally_cell *c, bool is_string)
 {
-    return *c->at == '0' && c->n >= 4 && strspn(c->at, "0123456789") >= c->n;
+    return *c->at == '0' && c->n >= (is_string ? 2 : 4) &&
+           strspn(c->at, "0123456789") >= c->n;
 }
 
 static uint16_t find_likeness(const tally_cell *c)
 {
     size_t letters = 0, capitals = 0;
-    unsigned likeness = is_padded(c) ? LIKE_CODE : 0;
+    unsigned likeness = is_padded(c, false) ? LIKE_CODE : 0;
     double x;
 
     for (const char *p = c->at; p < c->at + c->n; p++) {
@@ -292,11 +293,17 @@ static tally_status read_word(tally_csv_values *v, const tally_csv_slot *s,
     double value;
     int32_t id;
 
-    if (tally_cell_number(c, v->file.dialect.mark[s->cell] == '.' ? ',' : '.', &value))
+    if (!(v->learns && s->to->takes_words) &&
+        tally_cell_number(c, v->file.dialect.mark[s->cell] == '.' ? ',' : '.', &value))
         return refuse_mark(v, s, c);
     if ((!v->learns || s->to->declared) && !v->schema->exact &&
         tally_cell_converted(c, &value)) {
         *to = tally_frame_encode(v->frame, s->place, value);
+        return TALLY_OK;
+    }
+    *to = (tally_real)NAN;
+    if (!v->learns && s->to->takes_words) {
+        count_unknown(v, s, c);
         return TALLY_OK;
     }
     if (!v->learns || s->to->declared)
@@ -306,7 +313,6 @@ static tally_status read_word(tally_csv_values *v, const tally_csv_slot *s,
         excerpt(c, gaps->word);
         gaps->place = place_of(v, s);
     }
-    *to = (tally_real)NAN;
     return s->to->words.count < TALLY_CODE_WORDS ? look_up(v, s, c, &id) : TALLY_OK;
 }
 
@@ -326,7 +332,8 @@ static tally_status read_number(tally_csv_values *v, const tally_csv_slot *s,
     if ((!n->missing || !tally_cell_is_listed(c, n)) &&
         tally_cell_quantity(c, v->file.dialect.mark[s->cell], &value, unit)) {
         if (*unit || *s->to->unit) TALLY_TRY(check_unit(v, s, c, unit, value));
-        if (is_padded(c)) v->gaps[s->column].padded = true;
+        if (is_padded(c, p->type == TALLY_TYPE_STRING))
+            v->gaps[s->column].padded = true;
         *to = tally_frame_encode(v->frame, s->place, value);
         return TALLY_OK;
     }
