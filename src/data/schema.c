@@ -14,7 +14,8 @@
  *
  * Version 3 adds these optional keys:
  *
- *     "takes_words": true                           see tally_column */
+ *     "takes_words": true                           see tally_column
+ *     "levels": {"values": [3, 8], "buckets": 1}    the categories of a number */
 
 #include "data/schema.h"
 
@@ -36,6 +37,7 @@ static size_t count_features(const tally_column *c)
     if (c->kind == TALLY_IGNORED) return 0;
     if (c->kind == TALLY_CATEGORY)
         return c->words.count + c->buckets + c->has_indicator;
+    if (c->has_levels) return 1 + c->words.count + c->buckets + c->has_indicator;
     if (!c->date.order) return 1 + (size_t)c->has_indicator;
     for (size_t i = tally_date_terms(&c->date, term); i-- > 0;)
         features += term[i].width;
@@ -117,6 +119,11 @@ json_t *tally_column_to_json(const tally_column *c)
 
     if (c->kind == TALLY_NUMBER && c->takes_words && !c->date.order)
         json_object_set_new(json, "takes_words", json_true());
+    if (c->kind == TALLY_NUMBER && c->has_levels)
+        json_object_set_new(json, "levels",
+                            json_pack("{s:o, s:I}", "values",
+                                      categories_to_json(&c->words), "buckets",
+                                      (json_int_t)c->buckets));
     if (c->kind == TALLY_IGNORED || !c->has_indicator) return json;
     json_object_set_new(json, "indicator", json_true());
     if (c->kind == TALLY_CATEGORY)
@@ -171,7 +178,9 @@ tally_status tally_column_parse(tally_column *c, const json_t *json)
 {
     const char *name = json_string_value(json_object_get(json, "name"));
     const char *why = json_string_value(json_object_get(json, "ignored"));
-    const json_t *words = json_object_get(json, "words");
+    const json_t *levels = json_object_get(json, "levels");
+    const json_t *words =
+        levels ? json_object_get(levels, "values") : json_object_get(json, "words");
     json_t *date = json_object_get(json, "date");
 
     if (!name || strlen(name) >= TALLY_WORD_MOST)
@@ -181,13 +190,18 @@ tally_status tally_column_parse(tally_column *c, const json_t *json)
         snprintf(c->why, sizeof c->why, "%s", why);
         return TALLY_OK;
     }
-    c->kind = words ? TALLY_CATEGORY : TALLY_NUMBER;
+    c->kind = words && !levels ? TALLY_CATEGORY : TALLY_NUMBER;
+    c->has_levels = levels != NULL;
     c->has_indicator = !date && json_is_true(json_object_get(json, "indicator"));
-    c->buckets =
-        words ? (size_t)json_integer_value(json_object_get(json, "buckets")) : 0;
+    c->buckets = words ? (size_t)json_integer_value(
+                             json_object_get(levels ? levels : json, "buckets"))
+                       : 0;
     if (c->buckets > (json_array_size(words) ? 1 : 1 << 24))
         return TALLY_FAIL(FORMAT, "schema: column %s has too many buckets", name);
-    if (words) return read_categories(&c->words, words);
+    if (levels && (date || !(json_array_size(words) + c->buckets)))
+        return TALLY_FAIL(FORMAT, "schema: column %s has invalid levels", name);
+    if (words) TALLY_TRY(read_categories(&c->words, words));
+    if (c->kind == TALLY_CATEGORY) return TALLY_OK;
     if (date && !tally_date_from_json(&c->date, date))
         return TALLY_FAIL(
             FORMAT, "schema: column %s has an invalid date or an unknown time zone",

@@ -12,7 +12,7 @@
 
 typedef enum tally_column_kind {
     TALLY_IGNORED,
-    TALLY_NUMBER,  /* one feature, or those of a date */
+    TALLY_NUMBER,  /* one feature and those of its levels, or those of a date */
     TALLY_CATEGORY /* one-hot: a feature per category */
 } tally_column_kind;
 
@@ -29,7 +29,8 @@ typedef struct tally_column {
     bool has_indicator;         /* a last feature is 1 if the value is missing */
     bool
         takes_words; /* numbers that may be codes: a word among them counts as missing */
-    bool asinh;      /* a scaled number becomes its inverse hyperbolic sine */
+    bool has_levels;    /* the nearest integer of a number is also a category */
+    bool asinh;         /* a scaled number becomes its inverse hyperbolic sine */
     double from, by;    /* a number x is scaled to (x - from) / by */
     double empty;       /* replaces a missing value, before scaling */
     tally_labels words; /* owned; the categories */
@@ -37,6 +38,11 @@ typedef struct tally_column {
     size_t buckets;
     tally_date_column date;
 } tally_column;
+
+static inline bool tally_column_has_categories(const tally_column *c)
+{
+    return c->kind == TALLY_CATEGORY || (c->kind == TALLY_NUMBER && c->has_levels);
+}
 
 /* The index that stands for a missing category. */
 static inline int32_t tally_category_of_missing(const tally_column *c)

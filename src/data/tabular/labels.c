@@ -133,6 +133,17 @@ tally_status tally_labels_take(tally_labels *l, tally_place place, const char *t
     return TALLY_OK;
 }
 
+tally_status tally_labels_take_integer(tally_labels *l, double number, int32_t *id)
+{
+    const tally_label label = {.number = number + 0.0}; /* -0 becomes 0 */
+    bool found;
+    const size_t i = find(l, &label, &found);
+
+    if (!found) TALLY_TRY(insert(l, i, label));
+    *id = l->at[i].id;
+    return TALLY_OK;
+}
+
 tally_status tally_labels_end(tally_labels *l, int32_t *label, size_t n)
 {
     int32_t *class_of = malloc((l->count + 1) * sizeof *class_of);

@@ -32,6 +32,9 @@ typedef struct tally_labels {
 tally_status tally_labels_take(tally_labels *l, tally_place place, const char *text,
                                int32_t *id);
 
+/* The same for an integer up to 2^53, in a set that is neither closed nor full. */
+tally_status tally_labels_take_integer(tally_labels *l, double number, int32_t *id);
+
 /* Ends the training set: ids become classes, their places in the sorted order, in
  * label[0..n) as well.  Returns TALLY_MEMORY. */
 tally_status tally_labels_end(tally_labels *l, int32_t *label, size_t n);

@@ -181,7 +181,7 @@ class Model:
             raise TypeError("the model was not trained on a table")
         with self._use():
             x, used = self._encode_table(table), [c for c in self._schema["columns"] if "ignored" not in c]
-        empty = [np.nan if c.get("indicator") else c.get("empty", -1) for c in used]
+        empty = [np.nan if "indicator" in c or "levels" in c else c.get("empty", -1) for c in used]
         return np.where(np.isnan(x), empty, x).astype(np.float32)
 
     def _predict_sparse(self, x: Any) -> np.ndarray:

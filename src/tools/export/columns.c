@@ -5,7 +5,10 @@
 #include "tools/export/columns.h"
 
 #include "base/allocation.h"
+#include "data/tabular/features/categories.h"
 #include "data/tabular/features/encoding.h"
+
+#include <float.h>
 
 typedef struct encoder {
     onnx_graph *g;
@@ -54,12 +57,22 @@ static void add_one_hot(encoder *e, size_t width, onnx_value index)
     add(e, width, inside, onnx_is_zero(e->g, onnx_binary(e->g, "Sub", index, inside)));
 }
 
+static onnx_value choose(onnx_graph *g, onnx_value condition, onnx_value a,
+                         onnx_value b)
+{
+    return onnx_apply(g, "Where", 3, (onnx_value[]){condition, a, b}, NULL);
+}
+
+/* Whether the features of a missing value are those of no other. */
+static bool takes_missing(const tally_column *c)
+{
+    return c->kind != TALLY_IGNORED && (c->has_indicator || c->has_levels);
+}
+
 /* A missing value is NaN, and `missing` replaces it. */
 static onnx_value impute(onnx_graph *g, onnx_value x, double missing)
 {
-    return onnx_apply(
-        g, "Where", 3,
-        (onnx_value[]){onnx_unary(g, "IsNaN", x), onnx_scalar(g, missing), x}, NULL);
+    return choose(g, onnx_unary(g, "IsNaN", x), onnx_scalar(g, missing), x);
 }
 
 static void add_category(encoder *e, const tally_column *c, onnx_value x)
@@ -74,13 +87,66 @@ static void add_category(encoder *e, const tally_column *c, onnx_value x)
     add_one_hot(e, c->words.count + c->buckets + c->has_indicator, x);
 }
 
-static void add_number(encoder *e, const tally_column *c, onnx_value x)
+/* *index <- the place of an integer among the levels, by a binary search; if it is none, their count. */
+static tally_status find_level(onnx_graph *g, const tally_labels *l, onnx_value level,
+                               onnx_value zero, onnx_value *index)
+{
+    size_t size = 1;
+
+    while (size < l->count)
+        size *= 2;
+    TALLY_SCOPED float *sorted = tally_allocate(size, sizeof *sorted);
+
+    if (!sorted) return TALLY_FAIL(MEMORY, "no memory for %zu levels", size);
+    for (size_t i = 0; i < size; i++)
+        sorted[i] = i < l->count ? (float)l->at[i].number : FLT_MAX;
+    const onnx_value levels = onnx_constant(g, NULL, 1, &size, sorted);
+    onnx_value at = zero;
+
+    for (size_t step = size / 2; step; step /= 2) {
+        const onnx_value next = with(g, "Add", at, (double)step);
+        const onnx_value there =
+            onnx_binary(g, "Gather", levels, cast(g, next, ONNX_INT64));
+
+        at = choose(g, onnx_binary(g, "Greater", there, level), at, next);
+    }
+    const onnx_value found = onnx_binary(g, "Gather", levels, cast(g, at, ONNX_INT64));
+
+    *index = choose(g, onnx_binary(g, "Equal", found, level), at,
+                    onnx_scalar(g, (double)l->count));
+    return TALLY_OK;
+}
+
+/* As tally_encode_level.  x: the number before its scaling. */
+static tally_status add_level(encoder *e, const tally_column *c, onnx_value x)
+{
+    onnx_graph *g = e->g;
+    const onnx_value level = onnx_unary(g, "Round", impute(g, x, TALLY_LEVEL_LIMIT));
+    const onnx_value none = onnx_scalar(g, -1), size = onnx_unary(g, "Abs", level);
+    onnx_value index;
+
+    if (tally_column_is_hashed(c)) {
+        index = onnx_apply(g, "Mod", 2,
+                           (onnx_value[]){size, onnx_scalar(g, (double)c->buckets)},
+                           (onnx_attribute[]){onnx_int("fmod", 1), {0}});
+        index = choose(g, with(g, "Less", size, TALLY_LEVEL_LIMIT), index, none);
+    } else
+        TALLY_TRY(find_level(g, &c->words, level, e->zero, &index));
+    if (c->has_indicator) index = choose(g, onnx_unary(g, "IsNaN", x), none, index);
+    add_one_hot(e, c->words.count + c->buckets, index);
+    return TALLY_OK;
+}
+
+static tally_status add_number(encoder *e, const tally_column *c, onnx_value raw,
+                               onnx_value x)
 {
     add(e, 1, e->zero,
-        c->has_indicator ? impute(e->g, x, (double)tally_column_scale(c, c->empty))
+        takes_missing(c) ? impute(e->g, x, (double)tally_column_scale(c, c->empty))
                          : x);
+    if (c->has_levels) TALLY_TRY(add_level(e, c, raw));
     if (c->has_indicator)
         add(e, 1, e->zero, cast(e->g, onnx_unary(e->g, "IsNaN", x), ONNX_FLOAT));
+    return TALLY_OK;
 }
 
 static void add_term(encoder *e, const tally_date_term *t, onnx_value hours,
@@ -177,8 +243,15 @@ tally_status onnx_merge_repeated_words(onnx_graph *g, const tally_schema *schema
     return TALLY_OK;
 }
 
+bool onnx_needs_entries(const tally_schema *schema)
+{
+    for (size_t k = 0; k < schema->count; k++)
+        if (takes_missing(&schema->column[k])) return true;
+    return tally_schema_has_embedded(schema);
+}
+
 tally_status onnx_encode_columns(onnx_graph *g, const tally_schema *schema,
-                                 onnx_value x, onnx_sparse *entries)
+                                 onnx_value raw, onnx_value x, onnx_sparse *entries)
 {
     const onnx_attribute axis[] = {onnx_int("axis", 1), {0}};
     const size_t count = tally_schema_entries(schema);
@@ -200,7 +273,9 @@ tally_status onnx_encode_columns(onnx_graph *g, const tally_schema *schema,
         else if (c->date.order)
             add_date(&e, c, column);
         else
-            add_number(&e, c, column);
+            TALLY_TRY(add_number(
+                &e, c, c->has_levels ? onnx_slice(g, raw, 1, used - 1, 1) : column,
+                column));
     }
     const onnx_value index =
         cast(g, onnx_apply(g, "Concat", count, e.index, axis), ONNX_INT64);

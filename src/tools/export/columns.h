@@ -16,9 +16,12 @@ char *onnx_print_schema(const tally_schema *schema, const json_t *json);
 tally_status onnx_merge_repeated_words(onnx_graph *g, const tally_schema *schema,
                                        onnx_value *x);
 
-/* x: batch × the columns in use, with numbers scaled.  Returns TALLY_MEMORY. */
+/* Whether the features need onnx_encode_columns. */
+bool onnx_needs_entries(const tally_schema *schema);
+
+/* raw, x: batch × the columns in use, before and after numbers are scaled.  Returns TALLY_MEMORY. */
 tally_status onnx_encode_columns(onnx_graph *g, const tally_schema *schema,
-                                 onnx_value x, onnx_sparse *entries);
+                                 onnx_value raw, onnx_value x, onnx_sparse *entries);
 
 /* batch × features. */
 onnx_value onnx_scatter_entries(onnx_graph *g, const onnx_sparse *entries,

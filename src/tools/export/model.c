@@ -121,16 +121,14 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g,
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
     if (!m->encoding) return TALLY_OK;
     TALLY_TRY(onnx_merge_repeated_words(g, &m->table, x));
+    const onnx_value raw = *x;
+
     TALLY_TRY(normalize(g, m->encoding, in->size, x));
     TALLY_TRY(apply_asinh(g, m->encoding, in->size, x));
-    bool has_indicator = false;
-
-    for (size_t i = 0; i < m->table.count; i++)
-        has_indicator |= m->table.column[i].has_indicator;
-    if (has_indicator || tally_schema_has_embedded(&m->table)) {
+    if (onnx_needs_entries(&m->table)) {
         onnx_sparse entries;
 
-        TALLY_TRY(onnx_encode_columns(g, &m->table, *x, &entries));
+        TALLY_TRY(onnx_encode_columns(g, &m->table, raw, *x, &entries));
         if (tally_net_takes_sparse(tally_net_of(&m->logits.net)))
             *sparse = entries;
         else

@@ -198,8 +198,14 @@ const tally_inference_info *tally_inference_get_info(const tally_inference *mode
 int32_t tally_inference_category(const tally_inference *model, size_t column,
                                  const char *text)
 {
-    if (column >= model->info.column_count || !model->encoding[column].categories)
-        return -1;
+    double level;
+
+    if (column >= model->info.column_count) return -1;
+    /* The input of a number with levels is the number, also for a program that takes it for a category. */
+    if (model->encoding[column].column->has_levels &&
+        tally_inference_number(model, column, text, &level) && fabs(level) < INT32_MAX)
+        return (int32_t)lrint(level);
+    if (!model->encoding[column].categories) return -1;
     const tally_cell cell = {text, (uint32_t)strnlen(text, TALLY_WORD_MOST)};
     char word[TALLY_WORD_MOST];
 

@@ -5,6 +5,7 @@
 #include "data/tabular/blocks/summary.h"
 #include "data/tabular/blocks/unit_reader.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +29,24 @@ static void close_builder(builder *b)
 
 /* ---- rows ---- */
 
+/* The hash is that of the text, which the levels of other units may have. */
+static tally_status count_level(tally_labels *l, category_counts *c, double value)
+{
+    char name[32];
+    int32_t id;
+
+    if (fabs(value) >= TALLY_LEVEL_LIMIT) return TALLY_OK;
+    if (l->count == l->most) {
+        const int n = snprintf(name, sizeof name, "%d", (int)value);
+
+        tally_category_sketch_add(&c->sketch, tally_category_hash(name, (size_t)n), 1);
+        return TALLY_OK;
+    }
+    TALLY_TRY(tally_labels_take_integer(l, rint(value), &id));
+    c->rows[id]++;
+    return TALLY_OK;
+}
+
 static tally_status count_categories(builder *b, const tally_real *row)
 {
     const tally_csv_reader *r = &b->reader.csv;
@@ -36,14 +55,17 @@ static tally_status count_categories(builder *b, const tally_real *row)
         const tally_real stored = row[s->place];
         category_counts **c = &b->counts[s->place];
 
-        if (s->to->kind != TALLY_CATEGORY || isnan(stored)) continue;
+        if (!tally_column_has_categories(s->to) || isnan(stored)) continue;
         if (!*c)
             *c = tally_arena_allocate(
                 &b->memory, 1, sizeof **c + s->to->words.most * sizeof(uint64_t));
         if (!*c)
             return TALLY_FAIL(MEMORY, "no memory for the categories of %s",
                               s->to->name);
-        if (stored >= 0)
+        if (s->to->has_levels)
+            TALLY_TRY(count_level(&s->to->words, *c,
+                                  (double)stored + r->values.frame->base[s->place]));
+        else if (stored >= 0)
             (*c)->rows[(size_t)stored]++;
         else
             tally_category_sketch_add(&(*c)->sketch, tally_frame_hash_of(stored), 1);

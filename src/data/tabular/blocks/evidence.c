@@ -140,6 +140,15 @@ static bool can_be_embedded(const tally_table_merger *m, const tally_merged_colu
     return tally_csv_embeds(o) && 4 * frequent >= (double)g->values;
 }
 
+static bool is_large(const tally_value_groups *g)
+{
+    double rows = 0;
+
+    for (const tally_value_group *a = g->group; a < g->group + g->count; a++)
+        if (fabs(a->value) >= TALLY_LEVEL_LIMIT) rows += a->rows;
+    return 100 * rows > (double)g->values;
+}
+
 static void examine_numbers(tally_table_merger *m, tally_merged_column *c)
 {
     const tally_value_groups *g = &m->groups;
@@ -163,6 +172,7 @@ static void examine_numbers(tally_table_merger *m, tally_merged_column *c)
         c->moments.max - c->moments.min >= (1 + 0x1p-20) * (double)m->total.rows - 0.5;
     e->loses_digits = fabs(c->moments.max) >= 0x1p53 &&
                       c->moments.max - c->moments.min < 0x1p-24 * fabs(c->moments.max);
+    e->is_large = is_large(g);
     e->starts_low = c->moments.min >= 0 && c->moments.min <= 1;
     e->is_categorical = !e->has_fractions && can_be_embedded(m, c) &&
                         tally_association_is_categorical(g, &m->targets, m->columns);
@@ -206,10 +216,11 @@ static tally_status examine(tally_table_merger *m, tally_merged_column *c)
     }
     for (size_t i = 0; to->date.order && i < m->groups.rows; i++)
         c->evidence.has_times |= fabs(fmod(m->x[i], 24)) > 0;
-    if (!to->date.order && !is_label) examine_numbers(m, c);
+    if (!to->date.order && !is_label && !to->has_levels) examine_numbers(m, c);
     const tally_number_summary s = tally_number_summary_of(
         &c->moments, m->x, m->targets.has_classes ? NULL : m->y, m->groups.rows);
 
+    if (to->has_levels) examine_categories(m, c);
     tally_strbuf_add(&c->numbers, &s, sizeof s);
     return tally_strbuf_status(&c->numbers);
 }
@@ -229,7 +240,7 @@ static tally_status confirm_categories(tally_table_merger *m, tally_arena *memor
                                          sizeof *residuals.fit);
     TALLY_TRY(tally_arena_check(memory, "a sample of %zu rows", m->groups.rows));
     for (const tally_merged_column *c = m->column; c < label; c++) {
-        if (c->slot.to->kind != TALLY_CATEGORY) continue;
+        if (!tally_column_has_categories(c->slot.to)) continue;
         TALLY_TRY(read_column(m, c, m->x));
         tally_value_groups_find(&m->groups, m->x);
         tally_association_fit(&m->groups, &residuals);

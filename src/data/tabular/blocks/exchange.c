@@ -91,6 +91,7 @@ static void merge_evidence(tally_column_evidence *all, const tally_column_eviden
     all->has_fractions |= e->has_fractions;
     all->is_unordered |= e->is_unordered;
     all->loses_digits |= e->loses_digits;
+    all->is_large |= e->is_large;
     all->skips |= e->skips;
     all->starts_low |= e->starts_low;
     all->is_categorical |= e->is_categorical;
@@ -159,7 +160,7 @@ tally_status tally_table_exchange_counts(tally_table_merger *m, tally_status ear
 
 static bool has_names(const tally_column *c)
 {
-    return c->kind == TALLY_CATEGORY && !tally_column_is_hashed(c);
+    return tally_column_has_categories(c) && !tally_column_is_hashed(c);
 }
 
 /* With a stored schema, the columns are inferred again only to find the blocks of the first start. */

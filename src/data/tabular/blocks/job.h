@@ -31,6 +31,7 @@ typedef struct tally_column_plan {
     uint8_t kind, order;  /* a tally_column_kind and a tally_date_order */
     bool is_typed;        /* the file declares categories or dates */
     bool is_final;        /* its categories do not become numbers */
+    bool has_levels;      /* as in tally_column */
     bool is_required;     /* a row without it is dropped */
 } tally_column_plan;
 

@@ -4,7 +4,8 @@
  *     half are numbers                                               a number, except for:
  *         a few levels with a word among them: 2, 3, 4, "5 or more"  categories
  *         codes: 02134, 64-bit ids, or several such as 140A          categories
- *         integers that explain the label only as categories         categories
+ *         integers whose values have effects of their own            a number with levels
+ *         those that are named like an id, or are very large         categories
  *     otherwise                                                      categories
  *     a label of counts, with hundreds of values or few repeated     a regression target
  *
@@ -45,6 +46,13 @@ static bool has_codes(const tally_merged_column *c, const tally_csv_gaps *g,
            (c->distinct >= TALLY_CODE_WORDS && g->words * one_in >= values);
 }
 
+/* Whether the size of an integer with effects of its own may tell something too. */
+static bool may_be_quantity(const tally_merged_column *c, const tally_csv_gaps *g)
+{
+    return !g->words && !c->evidence.is_large &&
+           !tally_name_is_of_codes(c->slot.to->name);
+}
+
 static void revise_feature(const tally_table_merger *m, const tally_merged_column *c,
                            tally_column_plan *planned)
 {
@@ -75,7 +83,9 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
         snprintf(to->why, sizeof to->why, "%s", identifier_reason(m, c));
         to->kind = TALLY_IGNORED;
     } else if (is_text || has_codes(c, g, values) || c->evidence.is_categorical) {
-        planned->kind = TALLY_CATEGORY;
+        planned->has_levels =
+            !is_text && !has_codes(c, g, values) && may_be_quantity(c, g);
+        planned->kind = planned->has_levels ? TALLY_NUMBER : TALLY_CATEGORY;
         planned->is_final = true;
     }
 }
@@ -133,10 +143,12 @@ bool tally_table_revise_kinds(tally_table_merger *m)
         const tally_column_plan before = *planned;
         const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
 
-        if (c < label && !planned->declared && !planned->is_typed)
+        if (c < label && !planned->declared && !planned->is_typed &&
+            !planned->has_levels)
             revise_feature(m, c, planned);
         planned->abbreviations |= g->abbreviations && g->has_na;
         is_revised |= planned->kind != before.kind || planned->order != before.order ||
+                      planned->has_levels != before.has_levels ||
                       planned->abbreviations != before.abbreviations;
     }
     return is_revised;

@@ -14,6 +14,7 @@ typedef struct tally_column_evidence {
     uint64_t values, distinct; /* of integers, or of the label */
     bool has_fractions;
     bool loses_digits; /* integers differ only in digits that a double lacks */
+    bool is_large;     /* over 1 % of the integers are too large to be levels */
     bool is_unordered, skips, starts_low; /* compared with 0, 1, 2, ... */
     bool is_categorical;                  /* features/association.h */
     bool is_quantity;                     /* of the label */

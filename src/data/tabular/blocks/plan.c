@@ -200,7 +200,7 @@ tally_status tally_table_job_plan(tally_table_job *j)
 
     j->is_private = tally_hosts_are_private();
     const tally_status status =
-        tally_group_once("table plan 4", TALLY_PER_JOB,
+        tally_group_once("table plan 5", TALLY_PER_JOB,
                          tally_table_job_key(j, j->is_private), compute, j, &result);
 
     j->plan = tally_arena_adopt(&j->memory, result.at);
@@ -221,6 +221,8 @@ tally_status tally_table_job_schema(const tally_table_job *j, tally_schema *sche
         tally_column *c = tally_table_column(schema, k);
 
         c->kind = (tally_column_kind)planned->kind;
+        c->has_levels = planned->has_levels;
+        c->takes_words |= planned->has_levels;
         c->date.order = (tally_date_order)planned->order;
         c->declared = planned->declared && (k < schema->count || !j->plan->may_regress);
         c->words = tally_csv_categories(j->table->options, k == schema->count);

@@ -91,15 +91,16 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
     tally_column *c = merged->slot.to;
     const size_t missing = v->gaps[merged->slot.column].missing,
                  values = v->rows - missing;
-    const bool is_category = c->kind == TALLY_CATEGORY && !*c->why;
+    const bool is_category = tally_column_has_categories(c) && !*c->why;
     const size_t words =
         (size_t)fmax(merged->distinct, merged->is_full ? (double)c->words.most : 0);
     const bool has_many = is_category && words > o->words_most;
     const bool are_unique =
         (words > OWN_WORDS || missing > values) && 2 * words > values;
-    const bool were_numbers = m->job->plan->column[merged->slot.column].is_final &&
-                              !c->declared &&
-                              2 * v->gaps[merged->slot.column].numbers > values;
+    const bool were_numbers =
+        c->has_levels ||
+        (m->job->plan->column[merged->slot.column].is_final && !c->declared &&
+         2 * v->gaps[merged->slot.column].numbers > values);
     const bool is_withheld = is_category && tally_hosts_are_private() &&
                              (are_unique || were_numbers || missing > values);
 
@@ -108,11 +109,12 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
         c->buckets = merged->is_full || is_withheld
                          ? tally_category_buckets((double)words, o->buckets)
                          : 1;
-    if (is_category && are_unique && !c->declared)
+    if (c->has_levels) c->buckets = tally_level_buckets(c->buckets);
+    if (is_category && are_unique && !c->declared && !c->has_levels)
         snprintf(c->why, sizeof c->why, "most rows have a unique value");
     if (!values)
         snprintf(c->why, sizeof c->why, "no values");
-    else if (has_many && !tally_csv_embeds(o))
+    else if (has_many && !tally_csv_embeds(o) && !c->has_levels)
         snprintf(c->why, sizeof c->why, "more than %zu distinct value%s",
                  (size_t)o->words_most, tally_text_plural(o->words_most));
     else if (o->fill == TALLY_FILL_FALSE && missing > values && !c->declared)
@@ -166,7 +168,7 @@ static tally_status number_categories(const tally_table_merger *m,
             kept));
     for (int32_t *id = merged->id; merged->ids && id < merged->id + merged->ids; id++)
         *id = *id < 0 ? tally_category_bucket(c, (uint32_t) ~*id) : kept[sorted[*id]];
-    if (c->buckets != 1 || c->words.count ||
+    if (c->buckets != 1 || c->words.count || c->has_levels ||
         (c->has_indicator && merged->evidence.absence_matters))
         return TALLY_OK;
     c->kind = TALLY_IGNORED;
@@ -202,7 +204,7 @@ tally_status tally_table_settle(tally_table_merger *m, bool *is_revised)
     if (*is_revised) return TALLY_OK;
     if (tally_hosts_are_private()) TALLY_TRY(tally_table_exchange_values(m));
     for (const tally_merged_column *c = m->column; c < end; c++)
-        if (c->slot.to->kind == TALLY_CATEGORY) TALLY_TRY(number_categories(m, c));
+        if (tally_column_has_categories(c->slot.to)) TALLY_TRY(number_categories(m, c));
     TALLY_TRY(tally_settle_check_trainable(v));
     for (const tally_merged_column *c = m->column; c < end; c++)
         if (c->slot.to->kind == TALLY_NUMBER) TALLY_TRY(scale(m, c));

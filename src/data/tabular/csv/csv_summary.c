@@ -117,18 +117,20 @@ static void add_features(text *t, const tally_schema *schema)
         const tally_column *c = &schema->column[k];
 
         if (!is_used(schema, k) || !is_listed(t, i++, count)) continue;
-        ADD(t, " %s%s", name_of(schema, k, name), c->asinh ? " (asinh)" : "");
+        ADD(t, " %s", name_of(schema, k, name));
         if (c->date.order)
             ADD(t, " (date)");
         else if (tally_column_is_hashed(c))
             ADD(t, " (hashed to %zu)", c->buckets);
-        else if (c->buckets && !c->words.count)
+        else if (c->buckets && !c->words.count && !c->has_levels)
             ADD(t, " (missing or not)");
         else if (c->buckets)
             ADD(t, " (%zu frequent value%s)", c->words.count,
                 tally_text_plural(c->words.count));
-        else if (c->kind == TALLY_CATEGORY)
+        else if (tally_column_has_categories(c))
             ADD(t, " (%zu value%s)", c->words.count, tally_text_plural(c->words.count));
+        ADD(t, "%s%s", c->has_levels ? " (and its size)" : "",
+            c->asinh ? " (asinh)" : "");
     }
 }
 

@@ -46,6 +46,14 @@ static bool is_id_name(const char *name)
            is_one_of(name, strcspn(name, "_ .-"), "id");
 }
 
+bool tally_name_is_of_codes(const char *name)
+{
+    return is_id_name(name) ||
+           is_one_of(
+               name, strlen(name),
+               "zip+zipcode+zip code+zip_code+postcode+postalcode+postal code+postal_code");
+}
+
 static bool is_unnamed(const char *name)
 {
     return !*name || strncmp(name, "Unnamed: ", 9) == 0 || strcmp(name, "...1") == 0;

@@ -13,4 +13,7 @@ const char *tally_index_reason(const tally_dialect *f, size_t k);
 const char *tally_identifier_reason(const char *name, size_t k, size_t columns,
                                     const tally_profile *p);
 
+/* Whether a name such as store_id or zip says that its integers are no quantities. */
+bool tally_name_is_of_codes(const char *name);
+
 #endif

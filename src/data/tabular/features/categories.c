@@ -65,3 +65,29 @@ int32_t tally_category_find(const tally_column *c, const char *text)
         return tally_labels_find(&c->words, text + 1);
     return found >= 0 ? found : find_boolean(&c->words, text);
 }
+
+size_t tally_level_buckets(size_t buckets)
+{
+    size_t divisor = 2;
+
+    while (divisor * divisor <= buckets)
+        if (buckets % divisor++ == 0) {
+            buckets--;
+            divisor = 2;
+        }
+    return buckets;
+}
+
+/* The value is rounded as the input of an ONNX graph is. */
+int32_t tally_level_find(const tally_column *c, double value)
+{
+    if (!(fabs(value) < TALLY_LEVEL_LIMIT - 0.5)) return -1;
+    const double level = (double)rintf((float)value);
+    const tally_label *at = c->words.at;
+
+    if (tally_column_is_hashed(c))
+        return tally_category_bucket(c, (uint32_t)fabs(level));
+    for (size_t n = c->words.count; n > 1; n -= n / 2)
+        if (at[n / 2].number <= level) at += n / 2;
+    return at && !islessgreater(at->number, level) ? (int32_t)(at - c->words.at) : -1;
+}

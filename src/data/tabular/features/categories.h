@@ -3,6 +3,9 @@
  *     a vocabulary     one for each frequent category, and one bucket for all other values
  *     hashed           no vocabulary: a category has the bucket hash mod buckets
  *
+ * The categories of a number, its levels, are integers.  Each is its own hash, so that an ONNX graph can
+ * find the bucket.
+ *
  * Weinberger et al., Feature Hashing for Large Scale Multitask Learning, 2009, arXiv:0902.2206. */
 
 #ifndef TALLY_DATA_TABULAR_FEATURES_CATEGORIES_H
@@ -36,5 +39,14 @@ void tally_categories_prune(tally_column *c, size_t min_rows, int32_t *order);
 
 /* The feature of a value in any categorical column; -1 if it is not in the vocabulary. */
 int32_t tally_category_find(const tally_column *c, const char *text);
+
+/* A float holds all smaller integers.  Larger ones get no feature of their own. */
+#define TALLY_LEVEL_LIMIT 0x1p24
+
+/* The largest prime up to `buckets`, since multiples of a divisor would share a few of them. */
+size_t tally_level_buckets(size_t buckets);
+
+/* The feature of the integer nearest to a value; -1 if it has none, or is NAN. */
+int32_t tally_level_find(const tally_column *c, double value);
 
 #endif

@@ -2,6 +2,8 @@
 
 #include "data/tabular/features/encoding.h"
 
+#include "data/tabular/features/categories.h"
+
 #include <string.h>
 
 /* The next `width` features are 0, except at index. */
@@ -22,6 +24,15 @@ void tally_encode_category(tally_feature_writer *w, const tally_column *c,
 {
     put(w, c->words.count + c->buckets + c->has_indicator,
         index < 0 ? c->words.count : (size_t)index, index >= 0 || c->buckets);
+}
+
+/* A missing value has its indicator instead of a level. */
+void tally_encode_level(tally_feature_writer *w, const tally_column *c, double value)
+{
+    const int32_t index = tally_level_find(c, value);
+
+    put(w, c->words.count + c->buckets, index < 0 ? c->words.count : (size_t)index,
+        index >= 0 || (c->buckets == 1 && !(isnan(value) && c->has_indicator)));
 }
 
 void tally_encode_indicator(tally_feature_writer *w, bool is_missing)
@@ -50,8 +61,9 @@ size_t tally_schema_entries(const tally_schema *schema)
          c++)
         if (c->kind != TALLY_IGNORED)
             entries += c->date.order ? tally_date_terms(&c->date, term)
-                       : c->kind == TALLY_NUMBER && c->has_indicator ? 2
-                                                                     : 1;
+                       : c->kind == TALLY_NUMBER
+                           ? 1 + (size_t)c->has_levels + c->has_indicator
+                           : 1;
     return entries;
 }
 

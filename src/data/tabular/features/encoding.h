@@ -19,6 +19,7 @@ typedef struct tally_feature_writer {
 /* index: -1 if the category is unknown, and tally_category_of_missing if it is missing. */
 void tally_encode_category(tally_feature_writer *w, const tally_column *c,
                            int32_t index);
+void tally_encode_level(tally_feature_writer *w, const tally_column *c, double value);
 void tally_encode_date(tally_feature_writer *w, const tally_column *c, double hours);
 void tally_encode_indicator(tally_feature_writer *w, bool is_missing);
 
@@ -39,6 +40,7 @@ static inline void tally_encode_number(tally_feature_writer *w, const tally_colu
         w->dense[w->next++] = tally_column_scale(c, value);
     else if (w->sparse)
         tally_sparse_batch_add(w->sparse, w->next++, tally_column_scale(c, value));
+    if (c->has_levels) tally_encode_level(w, c, value);
     if (c->has_indicator) tally_encode_indicator(w, isnan(value));
 }
 
