@@ -14,7 +14,8 @@
  *
  * Version 3 adds these optional keys:
  *
- *     "takes_words": true                           see tally_column
+ *     "takes_words": true, "optional": true         see tally_column
+ *     "empty": -1                                   an unknown category counts as missing
  *     "levels": {"values": [3, 8], "buckets": 1}    the categories of a number */
 
 #include "data/schema.h"
@@ -124,10 +125,14 @@ json_t *tally_column_to_json(const tally_column *c)
                             json_pack("{s:o, s:I}", "values",
                                       categories_to_json(&c->words), "buckets",
                                       (json_int_t)c->buckets));
+    if (c->kind != TALLY_IGNORED && c->is_optional)
+        json_object_set_new(json, "optional", json_true());
     if (c->kind == TALLY_IGNORED || !c->has_indicator) return json;
     json_object_set_new(json, "indicator", json_true());
     if (c->kind == TALLY_CATEGORY)
-        json_object_set_new(json, "empty", json_integer(tally_category_of_missing(c)));
+        json_object_set_new(
+            json, "empty",
+            json_integer(c->is_unknown_missing ? -1 : tally_category_of_missing(c)));
     return json;
 }
 
@@ -193,6 +198,9 @@ tally_status tally_column_parse(tally_column *c, const json_t *json)
     c->kind = words && !levels ? TALLY_CATEGORY : TALLY_NUMBER;
     c->has_levels = levels != NULL;
     c->has_indicator = !date && json_is_true(json_object_get(json, "indicator"));
+    c->is_unknown_missing = c->has_indicator && c->kind == TALLY_CATEGORY &&
+                            json_number_value(json_object_get(json, "empty")) < 0;
+    c->is_optional = json_is_true(json_object_get(json, "optional"));
     c->buckets = words ? (size_t)json_integer_value(
                              json_object_get(levels ? levels : json, "buckets"))
                        : 0;

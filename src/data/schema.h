@@ -26,7 +26,9 @@ typedef struct tally_column {
         [TALLY_REMARK_MOST]; /* the reason for ignoring it, or a remark for the summary */
     char mark;               /* the decimal mark of training; 0: it showed none */
     char unit[TALLY_UNIT_MOST]; /* a currency, "%" or "" */
-    bool has_indicator;         /* a last feature is 1 if the value is missing */
+    bool is_unknown_missing;    /* an unknown category sets the indicator too */
+    bool is_optional; /* it is mostly empty, or tells only whether a row has a value */
+    bool has_indicator; /* a last feature is 1 if the value is missing */
     bool
         takes_words; /* numbers that may be codes: a word among them counts as missing */
     bool has_levels;    /* the nearest integer of a number is also a category */

@@ -350,11 +350,17 @@ class Model:
 
     def _split_columns(self, samples: Any) -> list[Any]:
         if _tables.keys(samples) is not None and all(self.columns):
-            optional = {c["name"] for c in self._schema["columns"] if c.get("indicator")}
+            optional = {c["name"] for c in self._schema["columns"] if "indicator" in c or "optional" in c}
             return self._named_columns(samples, self.columns, optional)
         x = np.asarray(samples, None if isinstance(samples, np.ndarray) else object)
         if x.shape[1:] == self.input_shape:
             return list(x.T)
+        is_optional = ["optional" in c for c in self._schema["columns"] if "ignored" not in c]
+        if x.shape[1:] == (is_optional.count(False),) and x.shape[1]:  # the inputs of release 0.7
+            absent = [name or k for k, name in enumerate(self.columns) if is_optional[k]]
+            warnings.warn(f"the samples lack the columns {absent}; their values count as missing", stacklevel=4)
+            given = iter(x.T)
+            return [np.full(len(x), np.nan) if optional else next(given) for optional in is_optional]
         # The shape of the training data, before it was flattened and columns were dropped.
         is_used = ["ignored" not in c for k, c in enumerate(self._schema["columns"]) if k != self._schema.get("at")]
         if x.ndim == 0 or math.prod(x.shape[1:]) != len(is_used):

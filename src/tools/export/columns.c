@@ -5,10 +5,15 @@
 #include "tools/export/columns.h"
 
 #include "base/allocation.h"
+#include "data/messages/name_list.h"
 #include "data/tabular/features/categories.h"
 #include "data/tabular/features/encoding.h"
 
 #include <float.h>
+#include <stdio.h>
+
+/* The "empty" of a number that takes_missing.  The mean would also be the value of a row that has it. */
+#define MISSING_NUMBER (-0x1p127)
 
 typedef struct encoder {
     onnx_graph *g;
@@ -75,11 +80,24 @@ static onnx_value impute(onnx_graph *g, onnx_value x, double missing)
     return choose(g, onnx_unary(g, "IsNaN", x), onnx_scalar(g, missing), x);
 }
 
+/* Programs that look up every cell among the words find an empty one after them. */
+static bool has_empty_word(const tally_column *c)
+{
+    return c->kind == TALLY_CATEGORY && c->is_optional && c->has_indicator &&
+           c->words.count;
+}
+
 static void add_category(encoder *e, const tally_column *c, onnx_value x)
 {
     onnx_graph *g = e->g;
+    const double missing = tally_category_of_missing(c);
 
-    if (c->has_indicator) x = impute(g, x, tally_category_of_missing(c));
+    if (c->has_indicator) x = impute(g, x, missing);
+    if (c->is_unknown_missing)
+        x = choose(g, with(g, "Less", x, 0), onnx_scalar(g, missing), x);
+    if (has_empty_word(c))
+        x = choose(g, with(g, "Less", x, (double)c->words.count), x,
+                   onnx_scalar(g, missing));
     if (c->buckets)
         x = onnx_binary(
             g, "Add", x,
@@ -211,12 +229,17 @@ char *onnx_print_schema(const tally_schema *schema, const json_t *json)
         json_t *column = json_array_get(json_object_get(copy, "columns"), k);
 
         if (c->kind == TALLY_CATEGORY) json_object_del(column, "empty"); /* it is NaN */
+        if (c->kind == TALLY_NUMBER && takes_missing(c))
+            json_object_set_new(column, "empty", json_real(MISSING_NUMBER));
         for (size_t i = 0, n = repeated_words(c); i < n; i++) {
             tally_labels_name(&c->words, i, name);
             if (json_array_append_new(json_object_get(column, "words"),
                                       json_string(name)))
                 return NULL;
         }
+        if (has_empty_word(c) &&
+            json_array_append_new(json_object_get(column, "words"), json_string("")))
+            return NULL;
     }
     return json_dumps(copy, JSON_COMPACT);
 }
@@ -241,6 +264,32 @@ tally_status onnx_merge_repeated_words(onnx_graph *g, const tally_schema *schema
 
     *x = onnx_binary(g, "Sub", *x, onnx_binary(g, "Mul", is_repeated, n));
     return TALLY_OK;
+}
+
+onnx_value onnx_mark_missing(onnx_graph *g, const tally_schema *schema, onnx_value x)
+{
+    for (size_t k = 0; k < schema->count; k++)
+        if (schema->column[k].kind == TALLY_NUMBER && takes_missing(&schema->column[k]))
+            return choose(g, with(g, "Less", x, MISSING_NUMBER * 0.99),
+                          onnx_scalar(g, (double)NAN), x);
+    return x;
+}
+
+void onnx_warn_of_missing(const tally_schema *schema, char *text, size_t capacity)
+{
+    tally_name_list apart = {0};
+    char names[TALLY_NAME_LIST_TEXT_MAX];
+
+    for (const tally_column *c = schema->column; c < schema->column + schema->count;
+         c++)
+        if (c->kind == TALLY_CATEGORY && c->has_indicator && !c->is_unknown_missing)
+            tally_name_list_add(&apart, *c->name ? c->name : "without a name", NULL);
+    if (apart.count)
+        snprintf(
+            text, capacity,
+            "in column %s, a missing value must be NaN, since -1 stands for any value that is not among its words; "
+            "for a client that passes -1 for both, train with --data.fill true",
+            tally_name_list_print(&apart, 3, names));
 }
 
 bool onnx_needs_entries(const tally_schema *schema)

@@ -16,6 +16,12 @@ char *onnx_print_schema(const tally_schema *schema, const json_t *json);
 tally_status onnx_merge_repeated_words(onnx_graph *g, const tally_schema *schema,
                                        onnx_value *x);
 
+/* x, with NaN where it has the "empty" of that schema for a number with an indicator or levels. */
+onnx_value onnx_mark_missing(onnx_graph *g, const tally_schema *schema, onnx_value x);
+
+/* Sets the text if -1 does not mean a missing category in some column. */
+void onnx_warn_of_missing(const tally_schema *schema, char *text, size_t capacity);
+
 /* Whether the features need onnx_encode_columns. */
 bool onnx_needs_entries(const tally_schema *schema);
 

@@ -161,6 +161,8 @@ static tally_status export_file(tally_inference *model, const export_request *r)
     TALLY_TRY(describe(model, &description));
     const export_metadata metadata = {description, classes ? classes : "[]", schema};
 
+    if (r->format == EXPORT_ONNX)
+        onnx_warn_of_missing(&model->table, model->warning, sizeof model->warning);
     return r->format == EXPORT_ONNX
                ? export_onnx(model, &metadata, r->path)
                : export_safetensors(model, &metadata, r->path, r->torch_names);

@@ -121,7 +121,7 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g,
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
     if (!m->encoding) return TALLY_OK;
     TALLY_TRY(onnx_merge_repeated_words(g, &m->table, x));
-    const onnx_value raw = *x;
+    const onnx_value raw = *x = onnx_mark_missing(g, &m->table, *x);
 
     TALLY_TRY(normalize(g, m->encoding, in->size, x));
     TALLY_TRY(apply_asinh(g, m->encoding, in->size, x));

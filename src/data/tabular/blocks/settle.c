@@ -105,6 +105,7 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
                              (are_unique || were_numbers || missing > values);
 
     c->has_indicator = missing && o->fill == TALLY_FILL_AUTO && !c->date.order;
+    c->is_optional = missing > values;
     if (has_many || is_withheld)
         c->buckets = merged->is_full || is_withheld
                          ? tally_category_buckets((double)words, o->buckets)
@@ -142,6 +143,22 @@ static bool require_columns(const tally_table_merger *m)
     return is_revised;
 }
 
+/* The clients of an export may pass -1 for a missing category as for an unknown one.  The two stay apart only if
+ * training has both, and the label tells them apart. */
+static void settle_unknown(const tally_table_merger *m,
+                           const tally_merged_column *merged)
+{
+    tally_column *c = merged->slot.to;
+    size_t known = m->total.gaps[merged->slot.column].missing;
+
+    for (size_t i = 0; i < c->words.count; i++)
+        known += c->words.at[i].rows;
+    c->is_optional |= c->buckets == 1 && !c->words.count;
+    c->is_unknown_missing =
+        c->has_indicator && (c->buckets != 1 || !merged->evidence.absence_matters ||
+                             known >= m->total.rows);
+}
+
 /* Sorts the categories, merges their spellings or removes the rare ones, and renumbers those of the units. */
 static tally_status number_categories(const tally_table_merger *m,
                                       const tally_merged_column *merged)
@@ -168,7 +185,9 @@ static tally_status number_categories(const tally_table_merger *m,
             kept));
     for (int32_t *id = merged->id; merged->ids && id < merged->id + merged->ids; id++)
         *id = *id < 0 ? tally_category_bucket(c, (uint32_t) ~*id) : kept[sorted[*id]];
-    if (c->buckets != 1 || c->words.count || c->has_levels ||
+    if (c->has_levels) return TALLY_OK;
+    settle_unknown(m, merged);
+    if (c->buckets != 1 || c->words.count ||
         (c->has_indicator && merged->evidence.absence_matters))
         return TALLY_OK;
     c->kind = TALLY_IGNORED;

@@ -306,7 +306,7 @@ tally_status tally_csv_add_absent(tally_row_reader *file, const tally_schema *sc
         /* The keys of JSON are those of its first objects, and writers omit nulls. */
         if (k == schema->label
                 ? !is_json || (!has_parts && f->seen < TALLY_PREVIEW_RECORDS - 1)
-                : !is_json && !has_parts && !c->has_indicator)
+                : !is_json && !has_parts && !c->has_indicator && !c->is_optional)
             return refuse_absent(f, c->name);
         json_array_append_new(absent, json_string(c->name));
     }

@@ -22,6 +22,7 @@ static void put(tally_feature_writer *w, size_t width, size_t index, double valu
 void tally_encode_category(tally_feature_writer *w, const tally_column *c,
                            int32_t index)
 {
+    if (index < 0 && c->is_unknown_missing) index = tally_category_of_missing(c);
     put(w, c->words.count + c->buckets + c->has_indicator,
         index < 0 ? c->words.count : (size_t)index, index >= 0 || c->buckets);
 }
