@@ -390,7 +390,7 @@ class Model:
                 LIBRARY.tally_inference_read_table(self._handle, path.encode(), x.ctypes.data, ctypes.c_size_t(rows))
             except TallyError as error:
                 message, field = _tables.in_memory(str(error), path, "samples"), re.search(r"field (\d+)", str(error))
-                if field and "words" not in (c := stored[int(field[1]) - 1]):
+                if field and not {"words", "date"} & (c := stored[int(field[1]) - 1]).keys():
                     raise TypeError(f"column {c['name'] or int(field[1]) - 1} is numeric; {message}") from None
                 raise TallyError(message, error.status) from None
         self._warn(stacklevel=4)

@@ -59,18 +59,12 @@ static void warn(tally_inference *m, const tally_csv_values *v)
     for (size_t k = 0; k < m->table.count; k++) {
         const tally_column *c = &m->table.column[k];
         const tally_csv_gaps *g = &v->gaps[k];
-        const tally_cell marker = {g->marker, (uint32_t)strlen(g->marker)};
 
         if (g->unknown)
             tally_text_append(
                 m->warning, sizeof m->warning, &used,
                 "column %s has categories that training did not see, such as \"%s\"\n",
                 *c->name ? c->name : "without a name", g->category);
-        if (c->date.order && !tally_cell_is_missing(&marker, &v->file.dialect.notation))
-            tally_text_append(
-                m->warning, sizeof m->warning, &used,
-                "column %s has values that are no dates and count as missing, such as \"%s\"\n",
-                c->name, g->marker);
     }
     tally_csv_describe_clocks(text, v);
     if (*text)

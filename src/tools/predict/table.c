@@ -94,7 +94,8 @@ static void close(predict_input *r)
 /* The missing-value markers are those of training; the schema has its dialect. */
 static tally_status open_options(table *t, const predict_request *a)
 {
-    static const char *const own[] = {"header", "separator", "point", NULL};
+    static const char *const own[] = {"header", "separator", "point", "date_order",
+                                      NULL};
 
     TALLY_TRY(tally_family_open(&tally_source_family,
                                 a->data ? a->data : a->training_data, &t->about,

@@ -61,6 +61,15 @@ bool tally_dense_table_is_large(const tally_dense_table *t);
 /* Whether the test set is the training set, which is then read once. */
 bool tally_dense_table_is_one_file(const tally_dense_table *t);
 
+/* The split that the rows read for `split` serve: `tally eval` gives its test files for both. */
+static inline tally_split tally_dense_table_role(const tally_dense_table *t,
+                                                 tally_split split)
+{
+    return split == TALLY_TRAIN && t->known && tally_dense_table_is_one_file(t)
+               ? TALLY_TEST
+               : split;
+}
+
 /* The files to read for a split. */
 const tally_file_list *tally_dense_table_files(const tally_dense_table *t,
                                                tally_split split);

@@ -72,7 +72,9 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
             planned->order = TALLY_NO_DATE;
         }
     } else if (m->total.options->dates &&
-               (planned->order = (uint8_t)tally_date_detect(&g->dates, values).order)) {
+               (planned->order = (uint8_t)tally_date_detect(
+                                     &g->dates, values, m->total.options->date_order)
+                                     .order)) {
         planned->kind = TALLY_NUMBER;
     } else if (!is_number) {
         if (!planned->is_final && !is_text && !g->padded && values) {

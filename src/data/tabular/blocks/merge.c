@@ -306,7 +306,11 @@ tally_status tally_table_job_merge(tally_table_job *j, tally_source *s,
     else
         tally_csv_describe_split(s->note, sizeof s->note, v,
                                  tally_split_words[j->split]);
-    tally_csv_warn_of_empty(s, v, tally_split_words[j->split]);
+    const tally_split role = tally_dense_table_role(j->table, j->split);
+
+    if (!j->plan && role != TALLY_TRAIN)
+        m.all.total.unclear_dates = TALLY_DATES_MISSING;
+    tally_csv_warn_of_empty(s, v, tally_split_words[role]);
     tally_csv_warn_of_clocks(s, v);
     if (j->plan && !j->table->known) tally_table_warn_of_counts(&m.all, s);
     if (j->plan)

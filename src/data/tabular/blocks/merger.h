@@ -75,7 +75,8 @@ static inline void tally_table_merge_gaps(tally_table_merger *m, size_t column,
     tally_csv_gaps *all = &m->total.gaps[column];
 
     if (!*all->marker) memcpy(all->marker, g->marker, sizeof g->marker);
-    if (!all->unknown) memcpy(all->category, g->category, sizeof g->category);
+    if (!all->unknown && !all->undated)
+        memcpy(all->category, g->category, sizeof g->category);
     if (!all->words) {
         memcpy(all->word, g->word, sizeof g->word);
         all->place = g->place;

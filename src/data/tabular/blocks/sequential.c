@@ -82,6 +82,8 @@ static tally_status read_rows(pass *p, tally_csv_reader *r, tally_split split)
     const tally_csv_values *v = &r->values;
     tally_frame *f = &p->frame[split];
 
+    r->is_held_out =
+        p->schema.count && tally_dense_table_role(p->table, split) != TALLY_TRAIN;
     TALLY_TRY(tally_csv_reader_open(r, &p->schema, f));
     const size_t block_rows =
         tally_table_block_rows(tally_block_bytes(p->table->bytes), &p->schema);
@@ -130,7 +132,9 @@ static tally_status read_split(pass *p, tally_csv_reader *r, tally_split split)
 
     if (!status) describe(p, r, split);
     if (!status)
-        tally_csv_warn_of_empty(&p->source, &r->values, tally_split_words[split]);
+        tally_csv_warn_of_empty(
+            &p->source, &r->values,
+            tally_split_words[tally_dense_table_role(p->table, split)]);
     if (!status) tally_csv_warn_of_clocks(&p->source, &r->values);
     if (has_test_rows) {
         other.values.file.stream = file->stream;

@@ -136,6 +136,8 @@ static tally_status begin_file(tally_unit_reader *u)
         .has_parts = tally_dense_table_has_parts(
                          j->table, tally_dense_table_files(j->table, j->split)) ||
                      u->range->kind == TALLY_BYTE_RANGE};
+    u->csv.is_held_out =
+        !j->plan && tally_dense_table_role(j->table, j->split) != TALLY_TRAIN;
     if (u->range->kind == TALLY_TEST_ARRAYS) u->csv.part = TALLY_PART_OTHER;
     file->request = tally_csv_request(u->csv.options, schema);
     file->unusable = &u->unusable;

@@ -50,6 +50,9 @@
         TALLY_OPTION(COUNT, tally_csv, buckets, default_buckets, "[2, 16777216]",                                               \
                      "maximum number of features of a hashed column"),                                                          \
         TALLY_OPTION(FLAG, tally_csv, dates, "true", NULL,                                                                      \
-                     "turn dates into features, instead of reading them as text")
+                     "turn dates into features, instead of reading them as text"),                                              \
+        TALLY_OPTION(                                                                                                           \
+            CHOICE, tally_csv, date_order, "auto", TALLY_DATE_ORDER_CHOICES,                                                    \
+            "how to read 3/4/2024 in a file whose first rows do not show it; auto: as in training")
 
 #endif

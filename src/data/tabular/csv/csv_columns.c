@@ -162,7 +162,8 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
                                      : infer_kind(f, k);
     c->declared = listed != UNLISTED;
     if (o->dates && c->kind == TALLY_CATEGORY && !c->declared)
-        c->date = tally_date_detect(&f->profile[k].dates, f->profile[k].values);
+        c->date = tally_date_detect(&f->profile[k].dates, f->profile[k].values,
+                                    o->date_order);
     if (c->date.order) c->kind = TALLY_NUMBER;
     if (f->profile[k].type == TALLY_TYPE_STRING && c->kind == TALLY_NUMBER) {
         c->takes_words = !c->declared && !*f->profile[k].unit;

@@ -249,6 +249,10 @@ tally_status tally_csv_reader_begin(tally_csv_reader *r, tally_schema *schema,
     tally_dialect *d = &file->dialect;
 
     r->values = (tally_csv_values){r->options, *file, schema, f, learns};
+    if (!r->labelled || r->is_held_out)
+        r->values.unclear_dates = r->labelled && schema->version < 3
+                                      ? TALLY_DATES_MISSING
+                                      : TALLY_DATES_REFUSED;
     if (file->stream.binary) TALLY_TRY(open_matrix(r));
     r->values.path = r->shards ? r->path : d->file;
     if (d->name) TALLY_TRY(tally_row_reader_add_absent(file, r->columns));

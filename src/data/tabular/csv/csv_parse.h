@@ -22,6 +22,7 @@ typedef struct tally_csv_reader {
     bool has_parts; /* the file is one of several, and may lack columns */
     const json_t *
         columns; /* borrowed: the names of all parts, which the file gets too; or NULL */
+    bool is_held_out;     /* its labeled rows are not trained on */
     bool saw_total;       /* a row has started with the word Total */
     tally_matrix matrix;  /* instead of a text */
     tally_csv_slot *slot; /* owned */

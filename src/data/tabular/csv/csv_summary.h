@@ -24,7 +24,7 @@ void tally_csv_describe_split(char *to, size_t most, const tally_csv_values *v,
 void tally_csv_warn_of_empty(tally_source *s, const tally_csv_values *v,
                              const char *split);
 
-enum { TALLY_CLOCK_WARNING_MAX = 200 };
+enum { TALLY_CLOCK_WARNING_MAX = 256 };
 
 /* to <- a warning about the first column whose times cannot be converted to the time zone of training,
  * or "". */

@@ -18,7 +18,7 @@ typedef struct tally_reserved_column {
 typedef struct tally_csv {
     char *train, *test, *validation, *label, *target, *ignore, *words, *numbers,
         *missing, *encoding;
-    int header, separator, point, alike, scale, fill, embed, regression;
+    int header, separator, point, alike, scale, fill, embed, regression, date_order;
     uint64_t classes_most, words_most, min_frequency, buckets;
     bool default_missing, dates;
     bool has_nodes; /* no option: rows are nodes, which need no label or feature */

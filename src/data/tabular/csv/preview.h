@@ -47,6 +47,7 @@ typedef struct tally_profile {
     bool awaits_mark;   /* no record so far has shown the decimal mark */
     char unit[TALLY_UNIT_MOST];
     tally_date_profile dates;
+    tally_date_reader date_reader; /* has no order until the first cell is read */
 } tally_profile;
 
 static inline size_t tally_preview_width(const tally_preview *p, size_t record)

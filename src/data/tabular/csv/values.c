@@ -357,20 +357,71 @@ tally_real tally_csv_values_time(tally_csv_values *v, const tally_csv_slot *s,
     return tally_frame_encode(v->frame, s->place, hours);
 }
 
-/* Anything but a date is a missing value, such as 0000-00-00 or "pending". */
+/* ---- dates ---- */
+
+/* The first rows of a file decide its order, or else the option, or else training. */
+static void open_date_reader(const tally_csv_values *v, const tally_csv_slot *s,
+                             tally_profile *p)
+{
+    const bool is_training = v->unclear_dates == TALLY_DATES_AS_PLANNED;
+    const tally_date_order shown =
+        is_training && v->schema->version < 3
+            ? TALLY_NO_DATE
+            : tally_date_shown_order(&p->dates, TALLY_NO_DATE);
+    const int given = is_training ? 0 : v->options->date_order;
+
+    p->date_reader = (tally_date_reader){
+        shown   ? shown
+        : given ? tally_date_given_order(given)
+                : s->to->date.order,
+        .is_certain = is_training || shown || given,
+        .has_dates = is_training || p->dates.readable[TALLY_DAY_FIRST] ||
+                     p->dates.readable[TALLY_MONTH_FIRST]};
+}
+
+static tally_status refuse_date(const tally_csv_values *v, const tally_csv_slot *s,
+                                const tally_cell *c, tally_date_result result)
+{
+    char text[TALLY_EXCERPT_MOST], number[24];
+
+    if (result == TALLY_DATE_AMBIGUOUS)
+        return tally_refuse(
+            place_of(v, s),
+            "the dates of column %s up to \"%s\" may have the day or the month first; use "
+            "--data.date_order dmy or --data.date_order mdy, or write them like 2024-03-31",
+            key_of(s, number), excerpt(c, text));
+    return tally_refuse(
+        place_of(v, s),
+        "column %s had dates in training, but \"%s\" is in no known format; write them like "
+        "2024-03-31, 31.03.2024 or 3/31/2024, or train with --data.dates false",
+        key_of(s, number), excerpt(c, text));
+}
+
+/* Anything but a date is a missing value, such as 0000-00-00 or "pending".  So is a stray 3/4/2024
+ * among dates that start with their year. */
 static tally_status read_date(tally_csv_values *v, const tally_csv_slot *s,
                               const tally_cell *c, tally_real *to)
 {
-    const tally_notation *n = &v->file.dialect.notation;
+    tally_profile *p = &v->file.dialect.profile[s->cell];
+    tally_csv_gaps *gaps = &v->gaps[s->column];
     tally_time t;
 
-    if ((!n->missing || !tally_cell_is_listed(c, n)) &&
-        tally_date_read(c, s->to->date.order, &t))
-        *to = tally_csv_values_time(v, s, t);
-    else {
-        v->gaps[s->column].undated += !tally_cell_is_missing(c, n);
+    if (tally_cell_is_missing(c, &v->file.dialect.notation)) {
         *to = count_missing(v, s, c);
+        return TALLY_OK;
     }
+    if (!p->date_reader.order) open_date_reader(v, s, p);
+    const tally_date_result result = tally_date_reader_next(&p->date_reader, c, &t);
+
+    if (result == TALLY_DATE_VALID) {
+        *to = tally_csv_values_time(v, s, t);
+        return TALLY_OK;
+    }
+    if (result != TALLY_DATE_INVALID && v->unclear_dates == TALLY_DATES_REFUSED &&
+        2 * p->dates.readable[TALLY_YEAR_FIRST] <= p->dates.readable[TALLY_DAY_FIRST])
+        return refuse_date(v, s, c, result);
+    if (gaps->undated++ == 0) excerpt(c, gaps->category);
+    *to = count_missing(v, s, c);
     return TALLY_OK;
 }
 

@@ -20,7 +20,7 @@ typedef struct tally_csv_gaps {
     char word[TALLY_EXCERPT_MOST];     /* the first of them */
     tally_place place;                 /* where it is */
     size_t unknown;                    /* categories that training did not have */
-    char category[TALLY_EXCERPT_MOST]; /* the first of them */
+    char category[TALLY_EXCERPT_MOST]; /* the first of them, or of the undated */
     size_t unconverted; /* times whose hour on the clock of training is uncertain */
 
     /* What the column has had in a training file. */
@@ -32,6 +32,13 @@ typedef struct tally_csv_gaps {
     bool has_na;              /* or an NA that was read as missing */
 } tally_csv_gaps;
 
+/* What becomes of the dates of a file if their order or their format is unknown. */
+typedef enum tally_unclear_dates {
+    TALLY_DATES_AS_PLANNED, /* in a training file: they have the order of the schema */
+    TALLY_DATES_MISSING, /* with a warning, since a run of an earlier release must resume */
+    TALLY_DATES_REFUSED
+} tally_unclear_dates;
+
 /* A file that is being read, and the counts for its summary. */
 typedef struct tally_csv_values {
     const tally_csv *options; /* borrowed */
@@ -40,6 +47,7 @@ typedef struct tally_csv_values {
     tally_frame *frame;       /* borrowed */
     bool learns;              /* the schema is inferred, and its categories grow */
     bool drops_rows;          /* that lack a value, although the schema fills them */
+    tally_unclear_dates unclear_dates;
     struct tally_csv_cached *cache; /* owned */
     const char *path;               /* borrowed until close: the current file */
     size_t rows;

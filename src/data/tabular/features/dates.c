@@ -12,6 +12,7 @@
 
 #include <math.h>
 #include <string.h>
+#include <xxhash.h>
 
 enum { HOUR_SECONDS = 3600, DAY = 24, MAX_PERIODS = 4096, MAX_HOURS = 1 << 22 };
 
@@ -149,17 +150,78 @@ void tally_date_profile_add(tally_date_profile *p, const tally_cell *c)
     }
 }
 
-tally_date_column tally_date_detect(const tally_date_profile *p, size_t values)
+tally_date_order tally_date_shown_order(const tally_date_profile *p,
+                                        tally_date_order otherwise)
 {
     const uint64_t by_day = p->readable[TALLY_DAY_FIRST],
                    by_month = p->readable[TALLY_MONTH_FIRST];
-    const tally_date_order order = by_day == by_month  ? TALLY_YEAR_FIRST
-                                   : by_day > by_month ? TALLY_DAY_FIRST
-                                                       : TALLY_MONTH_FIRST;
+
+    return by_day == by_month  ? otherwise
+           : by_day > by_month ? TALLY_DAY_FIRST
+                               : TALLY_MONTH_FIRST;
+}
+
+/* Unlike "pending", 0000-00-00 or 9999-12-31, which stand for no date. */
+static bool may_be_other_format(const tally_cell *c)
+{
+    scanner s = {c->at, c->at + c->n};
+
+    if (take_number(&s) >= 0 && s.at == c->at + 4 && take(&s, "-")) return false;
+    for (uint32_t i = 0; i < c->n; i++)
+        if (c->at[i] >= '1' && c->at[i] <= '9') return true;
+    return false;
+}
+
+static tally_date_result count_other(tally_date_reader *r, const tally_cell *c)
+{
+    enum { OTHERS_MAX = 2 };
+
+    if (r->has_dates || !may_be_other_format(c)) return TALLY_DATE_INVALID;
+    const uint64_t hash = XXH3_64bits(c->at, c->n);
+
+    r->others += hash != r->other && r->others <= OTHERS_MAX;
+    r->other = hash;
+    return r->others > OTHERS_MAX ? TALLY_DATE_UNKNOWN_FORMAT : TALLY_DATE_INVALID;
+}
+
+tally_date_result tally_date_reader_next(tally_date_reader *r, const tally_cell *c,
+                                         tally_time *t)
+{
+    tally_time by_month;
+
+    if (tally_date_read(c, r->is_certain ? r->order : TALLY_YEAR_FIRST, t)) {
+        r->has_dates = true;
+        return TALLY_DATE_VALID;
+    }
+    const bool is_day = !r->is_certain && tally_date_read(c, TALLY_DAY_FIRST, t),
+               is_month =
+                   !r->is_certain && tally_date_read(c, TALLY_MONTH_FIRST, &by_month);
+
+    if (!is_day && !is_month) return count_other(r, c);
+    r->has_dates = true;
+    if (is_day != is_month) {
+        const tally_date_order shown = is_day ? TALLY_DAY_FIRST : TALLY_MONTH_FIRST;
+
+        if (r->has_guessed && shown != r->order) return TALLY_DATE_AMBIGUOUS;
+        r->order = shown;
+        r->is_certain = true;
+    } else if (t->seconds != by_month.seconds) {
+        if (r->order == TALLY_YEAR_FIRST) return TALLY_DATE_AMBIGUOUS;
+        r->has_guessed = true;
+    }
+    if (r->order == TALLY_MONTH_FIRST) *t = by_month;
+    return TALLY_DATE_VALID;
+}
+
+tally_date_column tally_date_detect(const tally_date_profile *p, size_t values,
+                                    int given)
+{
+    const tally_date_order order =
+        tally_date_shown_order(p, tally_date_given_order(given));
 
     if (p->is_declared)
-        return (tally_date_column){TALLY_YEAR_FIRST, .hour = p->has_times || !values,
-                                   .zone = p->zone};
+        return (tally_date_column){tally_date_given_order(given),
+                                   .hour = p->has_times || !values, .zone = p->zone};
     if (5 * (size_t)p->readable[order] <= 4 * values) return (tally_date_column){0};
     return (tally_date_column){order, .hour = p->has_times};
 }

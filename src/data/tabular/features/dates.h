@@ -19,6 +19,15 @@ typedef enum tally_date_order {
     TALLY_DATE_ORDERS
 } tally_date_order;
 
+/* The choices of the option date_order. */
+#define TALLY_DATE_ORDER_CHOICES "auto|dmy|mdy"
+
+/* TALLY_YEAR_FIRST for auto. */
+static inline tally_date_order tally_date_given_order(int choice)
+{
+    return (tally_date_order)(TALLY_YEAR_FIRST + choice);
+}
+
 #define TALLY_DATE_MISSING (-1e7) /* earlier than any date */
 
 /* A point in time as its source shows it. */
@@ -60,6 +69,26 @@ typedef struct tally_date_profile {
 
 void tally_date_profile_add(tally_date_profile *p, const tally_cell *c);
 
+/* Reads one column of one file, whose first values may not show its order. */
+typedef struct tally_date_reader {
+    tally_date_order order; /* if it is not certain, that of training */
+    bool is_certain;
+    bool has_guessed; /* a date with two readings was read in that order */
+    bool has_dates;
+    int others;     /* changes among the values with digits before the first date */
+    uint64_t other; /* the hash of the last of them */
+} tally_date_reader;
+
+typedef enum tally_date_result {
+    TALLY_DATE_VALID,
+    TALLY_DATE_INVALID,
+    TALLY_DATE_AMBIGUOUS, /* it has two readings, or shows that earlier ones were misread */
+    TALLY_DATE_UNKNOWN_FORMAT /* several values look like dates, and none is one */
+} tally_date_result;
+
+tally_date_result tally_date_reader_next(tally_date_reader *r, const tally_cell *c,
+                                         tally_time *t);
+
 typedef struct tally_date_column {
     tally_date_order order;
     int first, last;             /* the range of training */
@@ -73,8 +102,14 @@ typedef struct tally_date_column {
  * time zone, or training had several offsets and t has another. */
 bool tally_date_hours(const tally_date_column *d, tally_time t, double *hours);
 
-/* TALLY_NO_DATE unless most of so many values are dates, and their order is certain. */
-tally_date_column tally_date_detect(const tally_date_profile *p, size_t values);
+/* The order that the values show; `otherwise` if they leave it open. */
+tally_date_order tally_date_shown_order(const tally_date_profile *p,
+                                        tally_date_order otherwise);
+
+/* TALLY_NO_DATE unless most of so many values are dates, and their order is shown or given.  given:
+ * the option date_order. */
+tally_date_column tally_date_detect(const tally_date_profile *p, size_t values,
+                                    int given);
 
 /* Chooses the features that so many rows can train. */
 void tally_date_fit(tally_date_column *d, double first, double last, double rows);
