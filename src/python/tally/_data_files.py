@@ -24,6 +24,7 @@ import numpy as np
 from tally import _columns, _labels, _tables
 
 _CHUNK_CELLS = 1 << 18
+_COLUMN_LISTS = "ignore", "words", "numbers"
 _LITERAL = {"data.default_missing": False, "data.alike": "apart"}  # "NA" is text, and "a" is not "A"
 
 
@@ -95,13 +96,28 @@ def _has_csv(run: Any) -> bool:
     return manifest.is_file() and re.search(r"/train-[0-9a-f]{16}\.csv", manifest.read_text()) is not None
 
 
+def _listed(options: dict[str, Any], key: str) -> list[str]:
+    return "+".join(map(str, np.array(options.get(f"data.{key}", ()), object).flat)).split("+")
+
+
+def _warn_of_numbered(x: Samples, label: str, options: dict[str, Any]) -> None:
+    """Release 0.7 counted the label first, wherever the frame had it."""
+    before, now = [label, *x.data], list(x.data)
+    now.insert(len(now) if x.label_place is None else x.label_place, label)
+    for key in _COLUMN_LISTS:
+        for word in _listed(options, key):
+            k = int(word) - 1 if word.isdecimal() and word not in now else -1
+            if 0 <= k < len(now) and now[k] != before[k]:
+                warnings.warn(f"data__{key}: column {word} is {now[k]!r}, but up to Tally 0.7 it was {before[k]!r}; "
+                              "give its name instead", stacklevel=4)
+
+
 def _splittable(x: Samples, options: dict[str, Any]) -> list[str]:
     """Options keep their meaning: a column that they name stays one, as do those before one that they number."""
     if "resume" in options and (manifest := Path(options["resume"], "manifest.json")).is_file():
         stored = {c["name"] for c in (json.loads(manifest.read_text()).get("schema") or {}).get("columns", [])}
         return [name for name in x.data if f"{name}[0]" in stored]
-    given = (np.array(options.get(f"data.{key}", ()), object) for key in ("ignore", "words", "numbers"))
-    listed = "+".join(str(word) for words in given for word in words.flat).lower().split("+")
+    listed = [word.lower() for key in _COLUMN_LISTS for word in _listed(options, key)]
     last = max((int(word) for word in listed if word.isdecimal()), default=0)
     last -= x.label_place is not None and x.label_place < last
     return [name for name in list(x.data)[last:] if name.lower() not in listed and f"{name}[0]" not in x.data]
@@ -162,6 +178,8 @@ class DataFiles:
         encoder = _labels.Encoder(y, regression, is_label, allows_words=train.format != "sparse")
         self._has_classes = not encoder.regression and not encoder.may_be_counts
         label = self._label_name(train, y, column)
+        if train.format == "table" and "resume" not in options:
+            _warn_of_numbered(train, label, options)
         files = self._write_split("train", train, encoder.encode(y), label)
         for split in ("test", "validation"):
             data = options.get(f"{split}_data")
