@@ -140,17 +140,20 @@ static tally_status add_level(encoder *e, const tally_column *c, onnx_value x)
 {
     onnx_graph *g = e->g;
     const onnx_value level = onnx_unary(g, "Round", impute(g, x, TALLY_LEVEL_LIMIT));
-    const onnx_value none = onnx_scalar(g, -1), size = onnx_unary(g, "Abs", level);
     onnx_value index;
 
     if (tally_column_is_hashed(c)) {
+        const onnx_value size = onnx_unary(g, "Abs", level);
+
         index = onnx_apply(g, "Mod", 2,
                            (onnx_value[]){size, onnx_scalar(g, (double)c->buckets)},
                            (onnx_attribute[]){onnx_int("fmod", 1), {0}});
-        index = choose(g, with(g, "Less", size, TALLY_LEVEL_LIMIT), index, none);
+        index = choose(g, with(g, "Less", size, TALLY_LEVEL_LIMIT), index,
+                       onnx_scalar(g, -1));
     } else
         TALLY_TRY(find_level(g, &c->words, level, e->zero, &index));
-    if (c->has_indicator) index = choose(g, onnx_unary(g, "IsNaN", x), none, index);
+    if (c->has_indicator)
+        index = choose(g, onnx_unary(g, "IsNaN", x), onnx_scalar(g, -1), index);
     add_one_hot(e, c->words.count + c->buckets, index);
     return TALLY_OK;
 }
