@@ -142,6 +142,10 @@ def check_numbers():
 def check_names():
     write("named/train/fr.csv.gzip", gzip.compress(rows()))
     assert samples(folder("named", "train/de.csv", "train/license_plates.csv", "LICENSE.txt"), TABLE) == 120
+    for name, content in ("licenses.csv", b"file,license\na.csv,CC-BY\n"), ("license/all.jsonl", b'{"id": "MIT"}\n'):
+        write(f"licensed/{name}", content)
+    assert samples(folder("licensed", "a.csv"), TABLE) == 40
+    assert samples(folder("permits", "permits.csv", "licenses.csv"), TABLE) == 80
     for name in "county", "state":
         write(f"levels/{name}.jsonl", texts())
     assert "2 training files" in run("train", "--data", "levels", *TOKENS, "--steps", 1).stderr

@@ -122,6 +122,16 @@ array 2 2 '\2\6\1\6' | "$TALLY" predict "$work/numbers" --quiet | cut -d, -f 1-3
 last_prediction() { printf "size,colour\n$1" | "$TALLY" predict "$work/run" --quiet | tail -1; }
 [[ $(last_prediction '9999999999,red\n2.3,red\n') == "$(last_prediction '2.3,red\n')" ]] || fail "rows depend on the first"
 
+# A class that a spreadsheet would compute stays text, and is found again in the output.
+classes=('=1+1' -A1 -2+3 -1 + -ve)
+for i in {0..59}; do echo "c$((i % 6)),${classes[i % 6]}"; done | sed '1i x,kind' >"$work/signs.csv"
+"$TALLY" train --data "$work/signs.csv" --label kind --data.default_missing false --data.alike apart --model softmax \
+    --steps 60 --threads 1 --quiet --out "$work/signs" || fail "train on classes with signs"
+"$TALLY" predict "$work/signs" "$work/signs.csv" --quiet -o "$work/answers.csv" || fail "predict classes with signs"
+[[ $(sed -n 2,7p "$work/answers.csv" | cut -d, -f2,3 | paste -sd' ') == "'=1+1,'=1+1 '-A1,'-A1 '-2+3,'-2+3 -1,-1 +,+ -ve,-ve" ]] ||
+    fail "$(head -n 7 "$work/answers.csv")"
+"$TALLY" eval "$work/signs" --test-data "$work/answers.csv" --json | grep -q '"accuracy":1.0,' || fail "eval on the output"
+
 # Data without a meaning of its own.
 "$TALLY" train --data synthetic --model softmax --steps 1 --quiet --out "$work/made" || fail "train on made-up rows"
 expect 2 "has no schema that describes its columns" "$TALLY" predict "$work/made" "$work/later.csv"

@@ -31,10 +31,10 @@ def train(table, flags, environment=(), data="train.csv"):
     return json.loads(done.stdout), done.stderr
 
 
-def encode(column, cell):
-    """As the manual describes the input of an ONNX file."""
+def encode(column, cell, takes_nan):
+    """As the manual describes the input of an ONNX file; in release 0.7, without NaN."""
     if pandas.isna(cell):
-        return np.nan if "indicator" in column else column.get("empty", -1)
+        return np.nan if takes_nan and "indicator" in column else column.get("empty", -1)
     if "date" in column:
         return (cell - pandas.Timestamp(0)) // pandas.Timedelta(hours=1)
     if column.get("buckets", 0) > 1:
@@ -45,7 +45,7 @@ def encode(column, cell):
     return cell
 
 
-def compare_predictions(folder, table, result):
+def compare_predictions(folder, table, result, needing_nan=()):
     """Returns the columns in use."""
     test = table[:300]
     expected = pandas.read_csv(io.StringIO(run(f"predict {folder} test.csv").stdout)).predicted_y
@@ -55,13 +55,15 @@ def compare_predictions(folder, table, result):
         warnings.filterwarnings("ignore", ".*did not see")
         for samples in test, {name: test[name].to_numpy() for name in test}:
             np.testing.assert_allclose(tally.load(folder).predict(samples)[:, 0], expected, atol=1e-4)
-    tally.load(folder).export("model.onnx")
+    said = run(f"export {folder} -o model.onnx").stderr
+    assert (f"in column {', '.join(needing_nan)}," in said) if needing_nan else "warning" not in said, said
     onnx.checker.check_model("model.onnx", full_check=True)
     session = onnxruntime.InferenceSession("model.onnx")
     schema = json.loads(session.get_modelmeta().custom_metadata_map["schema"])
     used = {c["name"]: c for c in schema["columns"] if "ignored" not in c}
-    x = np.array([[encode(c, cell) for cell in test[name]] for name, c in used.items()], "float32").T
-    np.testing.assert_allclose(session.run(None, {"columns": x})[0][:, 0], expected, atol=1e-3)
+    for with_nan in used, needing_nan:
+        x = np.array([[encode(c, cell, name in with_nan) for cell in test[name]] for name, c in used.items()], "float32")
+        np.testing.assert_allclose(session.run(None, {"columns": x.T})[0][:, 0], expected, atol=1e-3)
     return used
 
 
@@ -118,7 +120,73 @@ def check_missing(rng):
                               "remark": [f"r{i}" for i in range(4000)]}).mask(lacks.T).assign(y=lacks.sum(0))
     result, said = train(table, "--epochs 8 --output missing")
     assert result["test_r2"] > 0.97 and "3700 rows" in said, said
-    assert all(column["indicator"] for column in compare_predictions("missing", table, result).values())
+    assert all(column["indicator"] for column in compare_predictions("missing", table, result, ["shop", "remark"]).values())
+
+
+def check_sizes(rng):
+    """Integers with effects of their own and a trend.  New values follow the trend, also in ONNX."""
+    for rows, end, is_hashed in (4000, 20000, False), (60000, 32000, True):
+        lots, effects = rng.integers(2000, end, 150), rng.normal(0, 1.5, 150)
+        pick, is_common, floor = rng.integers(0, 150, rows), rng.random(rows) < 0.55, rng.integers(-3, 9, rows)
+        lot = np.where(is_common, lots[pick], rng.integers(2000, end, rows))
+        table = pandas.DataFrame({"lot": lot, "floor": floor, "y": 2 * lot / end + effects[pick] * is_common + floor % 2})
+        table.loc[::50, "lot"] = np.nan
+        table.loc[1, "floor"] = 12
+        result, said = train(table, f"--steps 700 --output sizes{rows}", IN_UNITS if is_hashed else {})
+        levels = compare_predictions(f"sizes{rows}", table, result)["lot"]["levels"]
+        assert result["test_r2"] > 0.85 and (levels["buckets"] > 1) == is_hashed, said
+        model, new = tally.load(f"sizes{rows}"), np.setdiff1d(np.arange(2000, end), lot)
+        small, large = (model.predict({"lot": x, "floor": [4] * 500}).mean() for x in (new[:500], new[-500:]))
+        assert abs(large - small - 2 * (new[-250] - new[250]) / end) < 0.5, (small, large)
+        assert np.ptp(model.predict(np.array([[5000, 3], [5000, 3.001]]))) < 0.01
+
+
+def check_date_orders(rng):
+    day = pandas.Series(pandas.Timestamp("2023-01-01") + pandas.to_timedelta(rng.integers(0, 700, 1500), "D"))
+    table = pandas.DataFrame({"day": day, "y": np.sin(day.dt.day_of_year / 58.1)})
+    unclear = table[day.dt.day <= 12]
+    iso, dmy, mdy = "%Y-%m-%d", "%d.%m.%Y", "%m/%d/%Y"
+
+    def spell(rows, form, path="new.csv"):
+        rows = rows.assign(day=rows.day.dt.strftime(form))
+        rows.to_csv(path, index=False)
+        return rows
+
+    def predict(words):
+        return pandas.read_csv(io.StringIO(run(f"predict {words} --quiet").stdout)).predicted_y
+
+    def refuses(words, advice):
+        done = subprocess.run([sys.argv[1], *words.split()], capture_output=True, text=True)
+        assert done.returncode == 4 and "column day" in done.stderr and advice in done.stderr, done.stderr
+
+    for name, form in ("iso", iso), ("dmy", dmy):
+        result = train(spell(table, form), f"--steps 100 --output {name}")[0]
+        model = tally.load(name)
+        wanted = model.predict(table)[:, 0]
+        other = spell(table[:300], mdy)
+        other.to_json("new.jsonl", orient="records", lines=True)
+        for found in predict(f"{name} new.csv"), predict(f"{name} new.jsonl"), model.predict(other)[:, 0]:
+            np.testing.assert_allclose(found, wanted[:300], atol=1e-5)
+        score = json.loads(run(f"eval {name} --test-data new.csv --json").stdout)["rmse"]
+        np.testing.assert_allclose(score, result["test_rmse"], rtol=1e-5)
+        spell(unclear, mdy)
+        np.testing.assert_allclose(predict(f"{name} new.csv --data.date_order mdy"), wanted[unclear.index], atol=1e-5)
+    refuses("predict iso new.csv", "--data.date_order")
+    refuses("eval iso --test-data new.csv", "--data.date_order")
+    spell(unclear, dmy)
+    np.testing.assert_allclose(predict("dmy new.csv"), wanted[unclear.index], atol=1e-5)
+    spell(pandas.concat([unclear] * 2 + [table]), mdy)  # the order shows after 1,000 rows
+    refuses("predict dmy new.csv", "--data.date_order")
+    spell(table, "%d %b %Y")
+    refuses("predict dmy new.csv", "no known format")
+    spell(table[:1], "%d %b %Y")
+    assert "column day has values that are no dates" in run("predict dmy new.csv --quiet").stderr
+
+    os.mkdir("parts")
+    spell(table[300:900], dmy, "parts/0.csv")
+    spell(table[900:], mdy, "parts/1.csv")
+    run("train --data parts --test-data test.csv --target y --threads 1 --steps 100 --output both")
+    np.testing.assert_allclose(tally.load("both").predict(table)[:, 0], wanted, atol=1e-5)
 
 
 def check_counts(rng):

@@ -156,7 +156,8 @@ def check_time_zones(rng):
 def check_frames(rng):
     frame = pd.DataFrame({"a": rng.normal(size=300).round(), "on": rng.random(300) < 0.5, "b": rng.normal(size=300)})
     y = frame.on.to_numpy() * 1
-    model = tally.train(frame, y, data__words=[1], data__missing="-999.0", **QUICK)
+    model, said = warning_of(lambda: tally.train(frame, y, data__words=[1], data__missing="-999.0", **QUICK))
+    assert "data__words: column 1 is 'a', but up to Tally 0.7 it was 'y'" in said, said
     assert [bool(c) for c in model.categories] == [True, True, False]
     for numbers in frame.on * 1, frame.on * 1.0:
         np.testing.assert_array_equal(model.predict(frame.assign(on=numbers)), model.predict(frame))
@@ -178,7 +179,7 @@ def check_other_types(rng):
     pick = rng.integers(0, 3, 300)
     table = pa.table({"uuid": pa.array([bytes([i] * 16) for i in pick.tolist()], pa.uuid()),
                       "tags": [["a", str(i)] for i in pick], "point": [{"x": i} for i in pick.tolist()],
-                      "view": pa.array(pick.astype(str), pa.string_view()), "y": pick % 2})
+                      "view": pa.array([f"v{i}" for i in pick], pa.string_view()), "y": pick % 2})
     pq.write_table(table, "other.parquet")
     model = tally.train("other.parquet", "y", **QUICK)
     assert list(map(len, model.categories)) == [3] * 4
@@ -237,15 +238,38 @@ def check_kinds_and_missing_values(rng):
     assert "lack the columns ['x']" in said and (p == wanted).all(), said
 
 
+def check_numbers_in_strings(rng):
+    """They train the model of the same table in CSV, unless one is a word or has a leading zero."""
+    area, late = rng.integers(30, 900, 1500), np.arange(1500) >= 1100
+    frame = pd.DataFrame({"area": area.astype(str), "rate": (area % 8 / 4).astype(str), "y": (area > 400) * 1,
+                          "late": np.where(late, area.astype(str), None),
+                          "comma": [f"{x % 7},5" for x in area]})
+    frame.to_csv("strings.csv", index=False)
+    frame.to_parquet("strings.parquet")
+    wanted = tally.train("strings.csv", "y", **QUICK).predict(frame)
+    for data in frame, "strings.parquet":
+        model = tally.train(data, "y", **QUICK)
+        assert model.categories == [[]] * 4
+        np.testing.assert_allclose(model.predict(frame), wanted, atol=1e-5)
+    p, said = warning_of(model.predict, frame.assign(area="V58"))
+    assert "V58" in said and (p == model.predict(frame.assign(area=None))).all(), said
+    p, said = warning_of(model.predict, frame[["area", "rate", "comma"]][:9].to_numpy())  # the inputs of 0.7
+    assert "['late']" in said and (p == model.predict(frame[:9])).all(), said
+    codes = {"month": np.where(late, "07", "11"), "word": np.where(late & (area < 40), "V5", (area % 3).astype(str))}
+    assert all(tally.train(codes, frame.y, **QUICK).categories)
+
+
 def check_onnx_words(rng):
     """Programs look up the text of a cell or, as those of release 0.7 had to, its number."""
     frame = pd.DataFrame({"x": 50 * rng.normal(size=300), "shop": 7 * rng.integers(0, 5, 300)})
+    frame["flag"] = rng.choice(["a", "b", "", "", "", ""], 300)
     model = tally.train(frame, frame.shop % 2, data__words="shop", **QUICK)
     model.export("words.onnx")
     session = onnxruntime.InferenceSession("words.onnx")
-    words = json.loads(session.get_modelmeta().custom_metadata_map["schema"])["columns"][1]["words"]
+    columns = json.loads(session.get_modelmeta().custom_metadata_map["schema"])["columns"]
+    words, flags = columns[1]["words"], list(map(columns[2]["words"].index, frame.flag))
     for kind in int, str:
-        x = np.array([frame.x, [words.index(kind(shop)) for shop in frame.shop]], "float32").T
+        x = np.array([frame.x, [words.index(kind(shop)) for shop in frame.shop], flags], "float32").T
         np.testing.assert_allclose(session.run(None, {"columns": x})[0], model.predict(frame), atol=1e-5)
 
 
@@ -296,6 +320,22 @@ def check_stored_runs(_):
         np.testing.assert_allclose(resumed.metrics["validate_loss"], recorded[name]["resumed_loss"], 1e-4, err_msg=name)
     model = tally.train("table.parquet", "y", **QUICK)
     np.testing.assert_allclose(predict_file(model, "format-1.columns")[1], model.predict(table[:40])[:, 1], atol=1e-5)
+    os.chdir("..")
+
+
+def check_stored_encodings(_):
+    """Each release has written its run with stored_encodings/write.py."""
+    os.chdir(shutil.copytree(ROOT / "tests/python/stored_encodings", "encodings"))
+    for name, has_categories in ("release-8", True), ("release-9", False):
+        recorded, model = json.loads(Path(f"{name}.json").read_text()), tally.load(name)
+        assert list(map(bool, model.categories)) == [has_categories, has_categories, True]
+        np.testing.assert_allclose(predict_file(model, "new.csv")[1], recorded["p"], atol=1e-6, err_msg=name)
+        x = warning_of(model.encode, pd.read_csv("new.csv"))[0]
+        warning_of(model.export, "model.onnx")
+        p = onnxruntime.InferenceSession("model.onnx").run(None, {"columns": x})[0][:, 1]
+        np.testing.assert_allclose(p, recorded["p"], atol=1e-5, err_msg=name)
+        loss = json.loads(run("train", "--resume", name, "--steps", 40, "--json").stdout)["validate_loss"]
+        np.testing.assert_allclose(loss, recorded["resumed_loss"], 1e-5, err_msg=name)
     os.chdir("..")
 
 

@@ -98,9 +98,10 @@ Test(dates, an_ambiguous_order_is_not_guessed)
     tally_date_profile p = {0};
 
     tally_date_profile_add(&p, &(tally_cell){"01/02/2024", 10});
-    cr_expect_eq(tally_date_detect(&p, 1).order, TALLY_NO_DATE);
+    cr_expect_eq(tally_date_detect(&p, 1, 0).order, TALLY_NO_DATE);
+    cr_expect_eq(tally_date_detect(&p, 1, 1).order, TALLY_DAY_FIRST);
     tally_date_profile_add(&p, &(tally_cell){"01/13/2024", 10});
-    cr_expect_eq(tally_date_detect(&p, 2).order, TALLY_MONTH_FIRST);
+    cr_expect_eq(tally_date_detect(&p, 2, 1).order, TALLY_MONTH_FIRST);
 }
 
 Test(dates, damaged_text_gives_valid_features)
