@@ -100,7 +100,7 @@ assert {name for name, _, is_ignored, _ in columns("delta.run") if not is_ignore
 
 # A declared type holds although the first part lacks the column: these strings are no numbers.
 write("typed/part-0.parquet", PARTS[2])
-write("typed/part-1.parquet", [{**row, "code": str(i % 3)} for i, row in enumerate(PARTS[0])])
+write("typed/part-1.parquet", [{**row, "code": f"0{i % 3}"} for i, row in enumerate(PARTS[0])])
 assert "code (3 values" in train("typed").stderr
 
 # An option may name a column that the first part lacks.

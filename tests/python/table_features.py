@@ -62,7 +62,7 @@ def compare_predictions(folder, table, result, needing_nan=()):
     schema = json.loads(session.get_modelmeta().custom_metadata_map["schema"])
     used = {c["name"]: c for c in schema["columns"] if "ignored" not in c}
     for with_nan in used, needing_nan:
-        x = np.array([[encode(c, cell, name in with_nan) for cell in test[name]] for name, c in used.items()], "float32")
+        x = np.float32([[encode(c, cell, name in with_nan) for cell in test[name]] for name, c in used.items()])
         np.testing.assert_allclose(session.run(None, {"columns": x.T})[0][:, 0], expected, atol=1e-3)
     return used
 
@@ -120,16 +120,18 @@ def check_missing(rng):
                               "remark": [f"r{i}" for i in range(4000)]}).mask(lacks.T).assign(y=lacks.sum(0))
     result, said = train(table, "--epochs 8 --output missing")
     assert result["test_r2"] > 0.97 and "3700 rows" in said, said
-    assert all(column["indicator"] for column in compare_predictions("missing", table, result, ["shop", "remark"]).values())
+    used = compare_predictions("missing", table, result, needing_nan=["shop", "remark"])
+    assert all(column["indicator"] for column in used.values())
 
 
 def check_sizes(rng):
     """Integers with effects of their own and a trend.  New values follow the trend, also in ONNX."""
-    for rows, end, is_hashed in (4000, 20000, False), (60000, 32000, True):
-        lots, effects = rng.integers(2000, end, 150), rng.normal(0, 1.5, 150)
-        pick, is_common, floor = rng.integers(0, 150, rows), rng.random(rows) < 0.55, rng.integers(-3, 9, rows)
+    for rows, count, share, end, is_hashed in (4000, 200, 0.7, 20000, False), (60000, 1500, 0.55, 32000, True):
+        lots, effects = rng.integers(2000, end, count), rng.normal(0, 2, count)
+        pick, is_common, floor = rng.integers(0, count, rows), rng.random(rows) < share, rng.integers(-3, 9, rows)
         lot = np.where(is_common, lots[pick], rng.integers(2000, end, rows))
-        table = pandas.DataFrame({"lot": lot, "floor": floor, "y": 2 * lot / end + effects[pick] * is_common + floor % 2})
+        y = 2 * lot / end + effects[pick] * is_common + floor % 2
+        table = pandas.DataFrame({"lot": lot, "floor": floor, "y": y})
         table.loc[::50, "lot"] = np.nan
         table.loc[1, "floor"] = 12
         result, said = train(table, f"--steps 700 --output sizes{rows}", IN_UNITS if is_hashed else {})

@@ -19,7 +19,8 @@ name, rng, n = sys.argv[1], np.random.default_rng(0), 480
 if not os.path.exists("table.parquet"):
     floor, area, lacks = rng.integers(0, 12, n), rng.integers(30, 60, n), rng.random(n) < 0.2
     pd.DataFrame({"floor": floor, "area": area.astype(str), "job": np.where(lacks, None, rng.choice(["a", "b"], n)),
-                  "y": floor % 2 ^ ((area > 55) | (lacks & (area > 45)))}).to_parquet("table.parquet", compression="zstd")
+                  "y": floor % 2 ^ ((area > 55) | (lacks & (area > 45)))}
+                 ).to_parquet("table.parquet", compression="zstd")
 run(f"train --data table.parquet --label y --output {name} --steps 20 --model softmax --optimizer sgd --lr 0.1 "
     "--threads 1 --validate 0.2 --keep 1")
 with open("new.csv", "w") as file:
