@@ -116,6 +116,8 @@ static tally_status refuse_mark(const tally_csv_values *v, const tally_csv_slot 
 static tally_status refuse_class(const tally_csv_values *v, const tally_csv_slot *s,
                                  const char *word)
 {
+    enum { FEW_CLASSES = 20 };
+
     const tally_labels *l = &s->to->words;
     char list[400] = "", name[TALLY_WORD_MOST];
     size_t used = 0;
@@ -127,8 +129,11 @@ static tally_status refuse_class(const tally_csv_values *v, const tally_csv_slot
     }
     return tally_refuse(
         place_of(v, s),
-        "label %s is not among the %zu classes of the training file: %s", word,
-        l->count, list);
+        "label %s is not among the %zu classes of the training file: %s%s", word,
+        l->count, list,
+        l->count > FEW_CLASSES && !l->at[l->count - 1].is_word
+            ? "; to predict a quantity, train with --target"
+            : "");
 }
 
 /* ---- other kinds ---- */
