@@ -137,8 +137,15 @@ static tally_status choose_with(tally_run *plan, const plan_facts *facts,
     TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, j));
     TALLY_TRY(choose_numbers(j));
     if (!is_rate_too_low(j) || plan_is_given(j->settings, "batch")) return TALLY_OK;
+    const double batch = j->recipe.batch * j->recipe.workers, steps = j->recipe.steps;
+
     TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, j));
     j->keeps_steps = true;
+    TALLY_TRY(choose_numbers(j));
+    if (j->recipe.batch * j->recipe.workers <= batch && j->recipe.steps >= steps)
+        return TALLY_OK;
+    /* On many ranks, the rules for a large batch leave more steps than those for a low rate. */
+    TALLY_TRY(begin_job(plan, facts, rate_is_for_sgd, j));
     return choose_numbers(j);
 }
 
