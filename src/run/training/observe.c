@@ -136,6 +136,14 @@ static tally_status log_test_accuracy(tally_run *run)
                    mean((double)score.correct, (double)score.count));
 }
 
+/* A table may hold out rows that the user has not asked for, which must not end that curve. */
+static bool has_test_curve(const tally_run *run)
+{
+    return !run->sampler.validate_count ||
+           (run->sampler.held_out &&
+            tally_spec_provides(&tally_source_family, run->options->data, "tabular"));
+}
+
 /* The rank that logs does not see the batches of asynchronous workers, so it scores some pairs. */
 static tally_status log_sampled_rewards(tally_run *run)
 {
@@ -229,12 +237,13 @@ static tally_status end_epoch(tally_run *run, bool saved, bool skipped)
     if (validates && skipped && run->folder && trains_during_validation(run))
         TALLY_TRY(tally_policy_defer(run, &saved));
     TALLY_TRY(log_sampled_rewards(run));
+    if (evaluates && has_test_curve(run) &&
+        (!skipped || !evaluation_waits_for_links(run)))
+        TALLY_TRY(log_test_accuracy(run));
     if (validates)
         TALLY_TRY(validate(run, false));
     else if (!evaluates)
         run->result.validate_loss = run->result.validate_accuracy = (double)NAN;
-    else if (!skipped || !evaluation_waits_for_links(run))
-        TALLY_TRY(log_test_accuracy(run));
     if (run->observer.epoch_ended && run->comm->rank == 0)
         run->observer.epoch_ended(run->observer.context, run);
     if (validates) TALLY_TRY(update_best(run, saved, skipped));
