@@ -257,10 +257,9 @@ def check_evaluation():
     folder("both", "test-1.csv", "other/train.csv")
     folder("apart", "1.csv")
     Path("both/train-1.csv").unlink()
-    assert count("scored") == count("separate") == 40
-    assert count("separate", "--test-data", "apart") == 80
+    assert count("separate") == count("separate", "--test-data", "apart") == 80
     shutil.rmtree("both/other")
-    assert count("scored", "--data", "both", *TABLE[:2]) == 40
+    assert count("scored") == count("scored", "--data", "both") == 80
     Path("both/test-0.csv").rename("both/test-2.csv")
     done = run("eval", "scored", "--json")
     assert json.loads(done.stdout)["samples"] == 80 and "both/train-1.csv is missing, as are 1 more" in done.stderr

@@ -108,6 +108,8 @@ typedef struct search {
     tally_file_set found;
     size_t present, missing;
     unsigned incomplete; /* a bit for each split that lacks files */
+    unsigned may_grow,
+        grown; /* bits of the splits that are evaluated with their new files */
     bool may_skip, sizes_differ;
     char first_missing[TALLY_PATH_MOST];
 } search;
@@ -148,12 +150,12 @@ static int compare_paths(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-static tally_status warn_of_new_files(tally_file_record *r, const search *s,
-                                      const tally_file_list now[3], const char *path)
+static tally_status find_new_files(tally_file_record *r, search *s,
+                                   const tally_file_list now[3], const char *path)
 {
     TALLY_SCOPED char **known = tally_allocate(s->present + 1, sizeof *known);
     char text[TALLY_NAME_LIST_TEXT_MAX];
-    tally_name_list added = {0};
+    tally_name_list ignored = {0}, evaluated = {0};
     size_t n = 0;
 
     if (!known) return TALLY_FAIL(MEMORY, "no memory to list %s", path);
@@ -161,16 +163,30 @@ static tally_status warn_of_new_files(tally_file_record *r, const search *s,
         for (size_t i = 0; i < s->found.of[split].count; i++)
             known[n++] = s->found.of[split].path[i];
     qsort(known, n, sizeof *known, compare_paths);
-    for (size_t split = 0; split < 3; split++)
+    for (size_t split = 0; split < 3; split++) {
+        tally_name_list added = {0};
+
         for (size_t i = 0; s->found.splits >> split & 1 && i < now[split].count; i++)
             if (!bsearch(&now[split].path[i], known, n, sizeof *known, compare_paths))
                 tally_name_list_add(&added, now[split].path[i] + s->found.root, NULL);
-    if (added.count)
+        const bool grows = s->may_grow >> split & 1 && added.count &&
+                           now[split].count == s->found.of[split].count + added.count;
+
+        s->grown |= (unsigned)grows << split;
+        tally_name_list_join(grows ? &evaluated : &ignored, &added);
+    }
+    if (ignored.count)
         tally_warnings_add(
             &r->warnings,
             "the run uses its recorded list of files, and ignores %zu new file%s in %s: %s",
-            added.count, tally_text_plural(added.count), path,
-            tally_name_list_print(&added, 2, text));
+            ignored.count, tally_text_plural(ignored.count), path,
+            tally_name_list_print(&ignored, 2, text));
+    if (evaluated.count)
+        tally_warnings_add(
+            &r->warnings,
+            "the held-out data has %zu new file%s in %s since the run began: %s",
+            evaluated.count, tally_text_plural(evaluated.count), path,
+            tally_name_list_print(&evaluated, 2, text));
     return TALLY_OK;
 }
 
@@ -220,9 +236,13 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
                    ? TALLY_FAIL(MISMATCH, "a data file of the run is missing")
                    : TALLY_OK;
     if (!s->present) return TALLY_OK;
-    TALLY_TRY(warn_of_new_files(r, s, of, path));
+    /* Only the first set has training files, whose list decides the rows that are held out. */
+    if (!r->is_resumed)
+        s->may_grow =
+            stored == json_array_get(r->stored, 0) ? ~(1U << TALLY_TRAIN) : ~0U;
+    TALLY_TRY(find_new_files(r, s, of, path));
     for (size_t split = 0; split < 3; split++) {
-        if (!(s->found.splits >> split & 1) ||
+        if (!((s->found.splits & ~s->grown) >> split & 1) ||
             (split == TALLY_TRAIN && !s->found.of[split].count))
             continue;
         const tally_file_list listed = of[split];
@@ -230,7 +250,8 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
         of[split] = s->found.of[split];
         s->found.of[split] = listed;
     }
-    if (r->is_resumed || (is_same_data && !s->may_skip)) r->restored = stored;
+    if (r->is_resumed || (is_same_data && !s->may_skip && !s->grown))
+        r->restored = stored;
     *is_restored = of[TALLY_TRAIN].count > 0;
     return TALLY_OK;
 }
