@@ -15,6 +15,7 @@
 #include "model/pretrained/pretrained.h"
 #include "model/tuning/adapter.h"
 #include "run/config/players.h"
+#include "run/data/stored_source.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
 
@@ -169,24 +170,19 @@ static bool augments_images(const settings *s)
     return false;
 }
 
-static bool stored_data_provides(const settings *s, const char *capability)
-{
-    for (const setting *x = s->at; x < s->at + s->count; x++)
-        if (x->origin == TALLY_FROM_MANIFEST && strcmp(x->name, "data") == 0 &&
-            tally_spec_provides(&tally_source_family, x->value, capability))
-            return true;
-    return false;
-}
-
 /* Arrays are a table, unless a table would be refused or the stored run read images. */
 static bool wants_image_arrays(const settings *s)
 {
-    return stored_data_provides(s, "shaped_arrays") || is_convolutional(s) ||
-           augments_images(s) || tally_settings_winner(s, "data.labels") ||
+    const char *stored = tally_settings_stored(s, "data");
+
+    return (stored &&
+            tally_spec_provides(&tally_source_family, stored, "shaped_arrays")) ||
+           is_convolutional(s) || augments_images(s) ||
+           tally_settings_winner(s, "data.labels") ||
            tally_settings_winner(s, "data.channels");
 }
 
-/* Arrays with edges are a graph, unless a graph would be refused or the stored run read a table. */
+/* Arrays with edges are a graph, unless a graph would be refused. */
 static bool wants_table_arrays(const settings *s)
 {
     static const char *const keys[] = {
@@ -196,8 +192,7 @@ static bool wants_table_arrays(const settings *s)
 
     for (const char *const *key = keys; *key; key++)
         if (tally_settings_winner(s, *key)) return true;
-    return (test && access(test->value, F_OK) == 0) ||
-           stored_data_provides(s, "csv_columns");
+    return test && access(test->value, F_OK) == 0;
 }
 
 static tally_data_hint find_hint(const settings *s, const char *path)
@@ -205,9 +200,7 @@ static tally_data_hint find_hint(const settings *s, const char *path)
     const setting *tokens = tally_settings_winner(s, "data.tokens"),
                   *model = tally_settings_winner(s, "model");
 
-    if (tally_settings_winner(s, "data.edges") ||
-        stored_data_provides(s, "graph_nodes"))
-        return TALLY_HINT_NODES;
+    if (tally_settings_winner(s, "data.edges")) return TALLY_HINT_NODES;
     if (model && tally_spec_provides(&tally_model_family, model->value, "text_encoder"))
         return TALLY_HINT_LABELED_TEXTS;
     if (tally_name_is_of(path, ".npy .npz") && wants_image_arrays(s))
@@ -282,10 +275,26 @@ static void move_validate_to_data(settings *s)
     if (value) s->at[size - s->at].value = value;
 }
 
+static tally_status find_source(const settings *s, const char *path,
+                                char spec[TALLY_SPEC_MOST])
+{
+    const tally_data_hint hint = find_hint(s, path);
+    const char *stored = tally_settings_stored(s, "data");
+
+    if (stored_source_reads(s, path, hint != TALLY_HINT_NONE))
+        return stored_source_move(s, path, spec);
+    TALLY_TRY(tally_source_detect(path, hint, spec, TALLY_SPEC_MOST));
+    if (!stored || !stored_source_has_moved(stored, path) ||
+        tally_spec_member(&tally_source_family, stored) !=
+            tally_spec_member(&tally_source_family, spec))
+        return TALLY_OK;
+    return stored_source_move(s, path, spec);
+}
+
 static tally_status detect_source(settings *s)
 {
     const setting *data = tally_settings_winner(s, "data");
-    char spec[2 * TALLY_PATH_MOST];
+    char spec[TALLY_SPEC_MOST];
 
     if (!data) return TALLY_OK;
     const bool is_word = names_path(s, data);
@@ -294,7 +303,7 @@ static tally_status detect_source(settings *s)
     if (!is_word && !tally_config_is_path(path)) return TALLY_OK;
     if (access(path, F_OK) != 0)
         return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    TALLY_TRY(tally_source_detect(path, find_hint(s, path), spec, sizeof spec));
+    TALLY_TRY(find_source(s, path, spec));
     const char *copy = tally_settings_keep(s, spec);
 
     if (copy) s->at[data - s->at].value = copy;

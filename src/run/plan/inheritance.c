@@ -17,6 +17,7 @@
 #include "model/pretrained/pretrained.h"
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
+#include "run/data/stored_source.h"
 #include "run/plan/plan.h"
 #include "run/weights/base_model.h"
 
@@ -24,7 +25,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 /* Names of keys, separated by spaces; NULL: no restriction. */
 typedef struct key_filter {
@@ -196,11 +196,9 @@ static tally_status inherit_unnamed_loss(tally_run *run, const json_t *stored)
 static bool has_same_file(const char *data, const char *earlier)
 {
     char path[TALLY_SPEC_MOST];
-    struct stat a, b;
 
-    return !read_key("data", data, "train", path) && stat(path, &a) == 0 &&
-           !read_key("data", earlier, "train", path) && stat(path, &b) == 0 &&
-           a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+    return !read_key("data", data, "train", path) &&
+           stored_source_has_moved(earlier, path);
 }
 
 /* The sequence length follows a changed context length of the model. */
@@ -252,7 +250,12 @@ static tally_status inherit_supervised(tally_run *run, const json_t *stored)
     const bool has_model_dropout = gives_dropout(run->config, "model", "model.dropout");
     const bool has_adapter_dropout =
         gives_dropout(run->config, "adapter", "adapter.dropout");
+    const char *data = tally_json_text_at(stored, "data");
 
+    /* It only decides the source of a given path. */
+    if (tally_settings_winner(run->config, "data") &&
+        tally_spec_member(&tally_source_family, data))
+        TALLY_TRY(set_inherited(run, "data", data));
     TALLY_TRY(inherit_model(run, stored));
     if (tally_settings_winner(run->config, "loss") ||
         sets_key_of(run->config, tally_json_text_at(stored, "loss")))

@@ -1,0 +1,268 @@
+/* stored_source.c — the data source of a stored run, after its files or the run's folder have moved.
+ *
+ *     --data PATH with     the source                                  its keys
+ *     --resume             the stored one                              all
+ *     eval                 that of moved files, or of a table or graph those of moved files
+ *     --init-from          likewise                                    those of run/plan/inheritance.c
+ *
+ * A model of texts or images may get other data from another source, which data/detect.c then finds. */
+
+#include "run/data/stored_source.h"
+
+#include "base/declaration.h"
+#include "base/mirror.h"
+#include "base/spec/pairs.h"
+#include "base/text.h"
+#include "data/json.h"
+#include "run/checkpoint/rewind/location.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static const char main_keys[] = "train file dir";
+static const char held_out_keys[] = "test validation test_labels validation_labels";
+/* Like the held-out keys, these may also hold a word or a number. */
+static const char companion_keys[] = "labels edges split";
+
+static tally_substring whole(const char *text)
+{
+    return (tally_substring){text, strlen(text)};
+}
+
+static bool is_among(const char *key, const char *keys)
+{
+    return tally_clause_has(&(tally_clause){.words = whole(keys)}, whole(key));
+}
+
+static bool provides(const char *spec, const char *capability)
+{
+    return tally_spec_provides(&tally_source_family, spec, capability);
+}
+
+/* ---- specs ---- */
+
+/* Returns whether the spec gives the key a value. */
+static bool read_value(const char *spec, const char *key, char value[TALLY_PATH_MOST])
+{
+    const tally_substring found = tally_spec_value(NULL, spec, key);
+
+    snprintf(value, TALLY_PATH_MOST, "%.*s", (int)found.length,
+             found.at ? found.at : "");
+    return *value;
+}
+
+/* Returns the key that names the training data, or NULL. */
+static const char *read_main_path(const char *spec, char path[TALLY_PATH_MOST])
+{
+    const tally_about *source = tally_spec_member(&tally_source_family, spec);
+
+    for (const tally_option *o = source ? source->options : NULL; o && o->name; o++)
+        if (o->kind == TALLY_TEXT && is_among(o->name, main_keys) &&
+            read_value(spec, o->name, path))
+            return o->name;
+    return NULL;
+}
+
+static tally_status add_pair(char spec[TALLY_SPEC_MOST], const char *key,
+                             const char *value)
+{
+    const bool is_quoted = strchr(value, ',') || *value == '(';
+
+    if (tally_text_append(spec, TALLY_SPEC_MOST, &(size_t){strlen(spec)}, "%c%s=%s%s%s",
+                          strchr(spec, ':') ? ',' : ':', key, is_quoted ? "(" : "",
+                          value, is_quoted ? ")" : ""))
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION, "--data is too long with the path %.64s...", value);
+}
+
+/* ---- paths ---- */
+
+static bool look(const char *path, struct stat *info)
+{
+    char mirrored[TALLY_PATH_MOST];
+
+    return stat(tally_mirror_path(path, mirrored), info) == 0;
+}
+
+static bool exists(const char *path)
+{
+    return look(path, &(struct stat){0});
+}
+
+static bool is_folder(const char *path)
+{
+    struct stat info;
+
+    return look(path, &info) && S_ISDIR(info.st_mode);
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return look(a, &x) && look(b, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+static tally_substring last_name(const char *path)
+{
+    size_t end = strlen(path);
+
+    while (end > 0 && path[end - 1] == '/')
+        end--;
+    const char *slash = memrchr(path, '/', end), *name = slash ? slash + 1 : path;
+
+    return (tally_substring){name, (size_t)(path + end - name)};
+}
+
+static bool has_same_name(const char *a, const char *b)
+{
+    const tally_substring x = last_name(a), y = last_name(b);
+
+    return x.length == y.length && memcmp(x.at, y.at, x.length) == 0;
+}
+
+static const char *extension_of(const char *path)
+{
+    const char *dot = strrchr(last_name(path).at, '.');
+
+    return dot ? dot : "";
+}
+
+/* If `value` lies in the folder `from`, and the folder `to` has such a file, replaces it by that.  An empty
+ * folder is the working directory. */
+static bool rebase(char value[TALLY_PATH_MOST], tally_substring from,
+                   tally_substring to)
+{
+    char moved[TALLY_PATH_MOST] = "";
+    const char *rest = value + from.length;
+
+    if (strncmp(value, from.at, from.length) != 0 ||
+        (from.length ? rest[-1] != '/' && *rest != '/' : *value == '/') ||
+        !tally_text_append(moved, sizeof moved, &(size_t){0}, "%.*s%s%s",
+                           (int)to.length, to.at,
+                           to.length && to.at[to.length - 1] != '/' ? "/" : "",
+                           rest + strspn(rest, "/")) ||
+        !exists(moved))
+        return false;
+    memcpy(value, moved, sizeof moved);
+    return true;
+}
+
+static tally_substring parent_of(const char *path)
+{
+    return (tally_substring){path, (size_t)(last_name(path).at - path)};
+}
+
+/* ---- data that has moved ---- */
+
+/* A file of texts under another name is usually another corpus. */
+bool stored_source_has_moved(const char *stored, const char *path)
+{
+    char earlier[TALLY_PATH_MOST];
+    struct stat before, now;
+
+    if (!read_main_path(stored, earlier) || !look(path, &now)) return false;
+    const bool is_alike = has_same_name(earlier, path) ||
+                          (!provides(stored, "tokens") &&
+                           (S_ISDIR(now.st_mode) ||
+                            strcmp(extension_of(earlier), extension_of(path)) == 0));
+
+    if (!look(earlier, &before)) return is_alike;
+    return is_same_file(earlier, path) ||
+           (is_alike && S_ISREG(now.st_mode) && now.st_size == before.st_size);
+}
+
+/* The name of a folder says nothing about its format. */
+bool stored_source_reads(const settings *s, const char *path, bool has_hint)
+{
+    const char *stored = tally_settings_stored(s, "data");
+    char earlier[TALLY_PATH_MOST];
+
+    if (!stored || !read_main_path(stored, earlier)) return false;
+    if (s->request.is_resumed || provides(stored, "graph_nodes") ||
+        (provides(stored, "tabular") && !has_hint))
+        return true;
+    return is_folder(path) ? is_same_file(earlier, path)
+                           : stored_source_has_moved(stored, path);
+}
+
+/* Whether a key holds for the moved data; a file that has moved with it gets its new path.  An evaluation
+ * scores the texts and images that it is given, and not those that the run has held out. */
+static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST],
+                  const char *earlier, const char *path)
+{
+    const bool is_held_out = is_among(key, held_out_keys);
+
+    if ((!is_held_out && !is_among(key, companion_keys)) ||
+        tally_text_real(value, &(double){0}))
+        return true;
+    const bool is_found = exists(value) || rebase(value, whole(earlier), whole(path)) ||
+                          rebase(value, parent_of(earlier), parent_of(path));
+    const char *stored = tally_settings_stored(s, "data");
+
+    if (s->request.is_resumed) return true;
+    if (!is_held_out) return is_found || !strpbrk(value, "./");
+    return is_found && has_same_name(earlier, path) &&
+           (provides(stored, "tabular") || provides(stored, "shaped_arrays"));
+}
+
+tally_status stored_source_move(const settings *s, const char *path,
+                                char spec[TALLY_SPEC_MOST])
+{
+    const char *stored = tally_settings_stored(s, "data");
+    const tally_about *source = tally_spec_member(&tally_source_family, stored);
+    char earlier[TALLY_PATH_MOST], value[TALLY_PATH_MOST];
+    const char *main_key = read_main_path(stored, earlier);
+
+    snprintf(spec, TALLY_SPEC_MOST, "%s", source->name);
+    TALLY_TRY(add_pair(spec, main_key, path));
+    if (!s->request.is_resumed &&
+        (s->request.is_command || !stored_source_has_moved(stored, path)))
+        return TALLY_OK;
+    for (const tally_option *o = source->options; o->name; o++)
+        if (o->name != main_key && read_value(stored, o->name, value) &&
+            keeps(s, o->name, value, earlier, path))
+            TALLY_TRY(add_pair(spec, o->name, value));
+    return TALLY_OK;
+}
+
+/* ---- a run that has moved ---- */
+
+/* out: where the run was.  A file may be spelled otherwise than that, so each end of a missing path is tried. */
+static bool find_in_run(char value[TALLY_PATH_MOST], const char *out, const char *run)
+{
+    if (*out && !is_same_file(out, run) && rebase(value, whole(out), whole(run)))
+        return true;
+    if (exists(value)) return false;
+    for (const char *end = value; end <= last_name(value).at; end++)
+        if ((end == value || end[-1] == '/') && *end != '.' &&
+            rebase(value, (tally_substring){value, (size_t)(end - value)}, whole(run)))
+            return true;
+    return false;
+}
+
+tally_status stored_source_find_in_run(json_t *description, const char *path)
+{
+    json_t *options = json_object_get(description, "options");
+    const char *stored = tally_json_text_at(options, "data");
+    const tally_about *source = tally_spec_member(&tally_source_family, stored);
+    char spec[TALLY_SPEC_MOST], value[TALLY_PATH_MOST], above[TALLY_PATH_MOST];
+    bool has_moved = false;
+
+    if (!source || !read_main_path(stored, value)) return TALLY_OK;
+    const char *run = location_find_run(path, above, value) ? above : path;
+
+    snprintf(spec, sizeof spec, "%s", source->name);
+    for (const tally_option *o = source->options; o->name; o++) {
+        if (!read_value(stored, o->name, value)) continue;
+        if (is_among(o->name, main_keys) || is_among(o->name, held_out_keys) ||
+            is_among(o->name, companion_keys))
+            has_moved |= find_in_run(value, tally_json_text_at(options, "out"),
+                                     tally_mirror_original(run));
+        TALLY_TRY(add_pair(spec, o->name, value));
+    }
+    if (!has_moved || json_object_set_new(options, "data", json_string(spec)) == 0)
+        return TALLY_OK;
+    return TALLY_FAIL(FORMAT, "the path %s is not UTF-8", run);
+}

@@ -1,0 +1,27 @@
+/* stored_source.h — the data source of a stored run, after its files or the run's folder have moved.
+ *
+ * `stored` is the resolved spec of that source, and `path` what a later command gives to --data.  All functions
+ * are local. */
+
+#ifndef TALLY_RUN_DATA_STORED_SOURCE_H
+#define TALLY_RUN_DATA_STORED_SOURCE_H
+
+#include "run/config/precedence.h"
+
+/* Whether the path seems to hold the stored data: it is another spelling, a copy of a file, or replaces
+ * a path that is gone. */
+bool stored_source_has_moved(const char *stored, const char *path);
+
+/* Whether the stored source reads the path, whatever its contents suggest.  has_hint: other options say what
+ * kind of data it is. */
+bool stored_source_reads(const settings *s, const char *path, bool has_hint);
+
+/* spec <- the stored source with that path, and with the keys that hold for it. */
+tally_status stored_source_move(const settings *s, const char *path,
+                                char spec[TALLY_SPEC_MOST]);
+
+/* Points the description's source to the files that have moved with its run.  path: that run, or one of
+ * its checkpoints. */
+tally_status stored_source_find_in_run(json_t *description, const char *path);
+
+#endif
