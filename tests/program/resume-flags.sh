@@ -60,6 +60,79 @@ begin --data digits --model mlp --model.hidden 8 --steps 2
 train --resume run --model mlp:dropout=0.1 --model.hidden 8 --steps 4
 has model 'mlp:hidden=8,*dropout=0.1*' "a repeated key"
 
+# ---- a repeated flag takes effect once the flag that overrode it is gone ----
+
+words=(--data digits --model mlp:hidden=8 --epochs 1 --batch-size 32)
+begin "${words[@]}" --steps 2 --model.dropout 0.3
+train "${words[@]}" --steps 2 --model.dropout 0.3 --resume run
+[[ $(nested steps <out) == 2 ]] || fail "the repeated trial ends at step $(nested steps <out)"
+train "${words[@]}" --resume run
+[[ $(nested steps <out) == 45 ]] || fail "--epochs after a trial with --steps ends at step $(nested steps <out)"
+has model '*dropout=0' "a key that is no longer given"
+begin --data digits --model mlp --model.hidden 8 --model.dropout 0.3 --steps 2
+train --resume run --model mlp --steps 4
+has model 'mlp:hidden=8,*dropout=0' "a key that defines the weights"
+
+# ---- a flag that cannot take effect is refused ----
+
+refused() { expect 8 "$1" "$TALLY" train --resume run --threads 1 --quiet "${@:2}"; }
+begin --data digits --model mlp:hidden=8 --steps 2 --batch-size 16
+refused "global batch size" --batch-size 16 --accumulate 2
+mv run base
+mkdir -p old/parts/{train,test}
+for name in train/0 train/1 test/0; do
+    awk -v name=$name 'BEGIN { print "a,b,y"; for (i = 0; i < 60; i++) print i % 7 + i / 100 "," length(name) * i % 5 "," i % 7 + i % 2 }' \
+        >old/parts/$name.csv
+done
+begin --data old/parts --target y --model mlp:hidden=8 --steps 2
+refused "data.ignore cannot change" --data.ignore b
+refused "data.scale cannot change" --data.scale none
+refused "data.target cannot change" --target a
+refused "did not start from base" --init-from base
+refused "model.init cannot change" --model.init he
+train --resume run --target 3 --data.scale auto
+
+# ---- the data or the run has moved ----
+
+cp old/parts/train/0.csv old/nodes.csv
+cp old/parts/train/1.csv old/train.csv
+cp old/parts/test/0.csv old/test.csv
+awk 'BEGIN { for (i = 0; i < 60; i++) print i "," (i + 7) % 60 }' >old/edges.csv
+mkdir old/sparse && head -n 200 rows.svm >old/sparse/0.txt && cp old/sparse/0.txt old/corpus.dat
+loss() { "$TALLY" eval "$@" --threads 1 --json 2>err | field loss; }
+
+# moves PATH SPLIT FLAGS...: the run is trained on old/PATH, which FLAGS name.
+moves() {
+    local path=new/$1 split=$2 expected score
+    shift 2
+    begin "$@" --steps 2
+    rm -rf twin && cp -r run twin
+    score=$(loss run --split "$split")
+    train --resume twin --steps 4
+    expected=$(nested final_weights_xxh3 <out)
+    mv old new
+    within 1e-6 "$(loss run --split "$split" --data "$path")" "$score" || fail "eval on $path: $(<err)"
+    [[ $* == *--edges* ]] || train --init-from run --data "$path" --steps 1
+    train --resume run --data "$path" --steps 4
+    [[ $(nested final_weights_xxh3 <out) == "$expected" ]] || fail "the run on $path does not continue as itself"
+    mv new old
+}
+mlp=(--model mlp:hidden=8)
+moves parts test --data old/parts --target y "${mlp[@]}"
+moves train.csv test --data old/train.csv --test-data old/test.csv --label y --data.ignore b "${mlp[@]}"
+moves nodes.csv test --data old/nodes.csv --edges old/edges.csv --label y --data.hops 1 "${mlp[@]}"
+moves sparse validate --data libsvm:train=old/sparse --validate 20 "${mlp[@]}"
+moves corpus.dat test --data text:file=old/corpus.dat,tokens=bytes --model transformer:layers=1,heads=1,width=8,block=8
+
+for folder in run "$work/run"; do
+    rm -rf run moved && mkdir run && cp -r old/parts run/data
+    train --data "$folder/data" --label y "${mlp[@]}" --steps 2 --output run
+    score=$(loss run)
+    mv run moved
+    within 1e-6 "$(loss moved/checkpoints/step-*2)" "$score" || fail "eval of a moved run: $(<err)"
+    train --resume moved --steps 4
+done
+
 # ---- a run that has stopped early stays finished ----
 
 for strategy in allreduce async; do

@@ -3,9 +3,10 @@
  * --resume, an elastic restart and recovery in place all load every stored option.  A run also
  * stores the flags that it was given, as they were typed.  What a flag of a later command does:
  *
- *     it repeats a stored flag           nothing, so the values derived from it stay
+ *     it repeats a stored flag           nothing, so the values derived from it stay; but if a flag that
+ *                                        used to override it is gone, it counts as changed
  *     it names the stored member again   sets its keys, and resets those that an earlier flag gave
- *     otherwise                          overrides the stored option */
+ *     otherwise                          overrides the stored option, unless health/ignored_flags.c refuses that */
 
 #include "base/declaration.h"
 #include "base/mirror.h"
@@ -16,6 +17,7 @@
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
 #include "run/config/names.h"
+#include "run/health/ignored_flags.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 
@@ -106,17 +108,72 @@ static bool reads_model_file(const json_t *flags, const char *name)
             tally_spec_has_key(tally_json_text_at(flags, "model"), "path"));
 }
 
-static json_t *changed_flags(json_t *flags, const json_t *earlier)
+/* The weights and the data cannot change, so what has defined them holds for a repeated flag too. */
+static bool is_permanent(const char *name)
 {
-    json_t *changed = json_copy(flags);
+    const char *key = strchr(name, '.');
 
-    for (void *at = json_object_iter(flags); at;
-         at = json_object_iter_next(flags, at)) {
-        const char *name = json_object_iter_key(at);
+    return key && tally_config_field_is_of(name, "data model adapter") &&
+           strcmp(key, ".dropout") != 0;
+}
 
-        if (json_equal(json_object_iter_value(at), json_object_get(earlier, name)) &&
-            !reads_model_file(flags, name))
-            json_object_del(changed, name);
+/* The stored flags that a command with these flags can end; NULL if the run has stored none. */
+static json_t *revocable_flags(json_t *stored, const json_t *flags)
+{
+    json_t *revocable = json_copy(stored), *value;
+    char option[TALLY_LABEL_MOST];
+    const char *name;
+
+    json_object_foreach(stored, name, value)
+    {
+        snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
+        if (is_permanent(name) && !json_object_get(flags, name) &&
+            json_equal(json_object_get(flags, option), json_object_get(stored, option)))
+            json_object_del(revocable, name);
+    }
+    return revocable;
+}
+
+/* Whether an earlier flag has overridden this one, as --steps does --epochs, and is no longer given. */
+static bool was_overridden(const char *name, const json_t *flags, json_t *earlier)
+{
+    const tally_about *strategy =
+        strcmp(name, "strategy") == 0
+            ? tally_spec_member(&tally_strategy_family, tally_json_text_at(flags, name))
+            : NULL;
+    const char *other;
+    json_t *value;
+
+    json_object_foreach(earlier, other, value)
+    {
+        if (tally_setting_hides(name, other) && !json_object_get(flags, other) &&
+            (!strategy || tally_strategy_value(strategy, other)))
+            return true;
+    }
+    return false;
+}
+
+/* These options follow from each other, so a repeated one must not give way to a changed one. */
+static const char batch_options[] = "batch accumulate global_batch";
+
+static json_t *changed_flags(json_t *flags, json_t *earlier)
+{
+    json_t *changed = json_object(), *value;
+    bool changes_batch = false;
+    const char *name;
+
+    json_object_foreach(flags, name, value)
+    {
+        if (json_equal(value, json_object_get(earlier, name)) &&
+            !reads_model_file(flags, name) && !was_overridden(name, flags, earlier))
+            continue;
+        json_object_set(changed, name, value);
+        changes_batch |= tally_config_field_is_of(name, batch_options);
+    }
+    json_object_foreach(flags, name, value)
+    {
+        if (changes_batch && tally_config_field_is_of(name, batch_options))
+            json_object_set(changed, name, value);
     }
     return changed;
 }
@@ -313,9 +370,10 @@ static json_t *stored_flags(const json_t *description)
     return json_is_object(flags) ? flags : NULL;
 }
 
-/* changed: the flags that override stored options. */
+/* changed: the flags that override stored options.  earlier: those whose keys a changed spec resets. */
 static tally_status load_options(tally_run *request, const char *folder,
-                                 const json_t *description, json_t *changed)
+                                 const json_t *description, const json_t *earlier,
+                                 json_t *changed)
 {
     settings *s = request->config;
 
@@ -329,7 +387,7 @@ static tally_status load_options(tally_run *request, const char *folder,
     keep_stored_strategy(s);
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
-            TALLY_TRY(keep_stored_keys(s, &s->at[i], stored_flags(description)));
+            TALLY_TRY(keep_stored_keys(s, &s->at[i], earlier));
     return plan_resolve(request);
 }
 
@@ -338,11 +396,13 @@ tally_status request_prepare_resumed(tally_run *request, const char *folder,
 {
     TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
     json_auto_t *flags = flags_of(request->config);
-    json_auto_t *changed = changed_flags(flags, stored_flags(description));
+    json_auto_t *earlier = revocable_flags(stored_flags(description), flags);
+    json_auto_t *changed = changed_flags(flags, earlier);
 
     if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
     TALLY_TRY(merge_flags(request->config, stored_flags(description), flags, changed));
-    return load_options(request, folder, description, changed);
+    TALLY_TRY(load_options(request, folder, description, earlier, changed));
+    return ignored_flags_refuse(request->config, description);
 }
 
 /* The supervisor of an elastic job may choose the threads for its present hosts. */
@@ -355,7 +415,8 @@ tally_status request_continue(tally_run *run, const char *folder,
     if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
     if (stored_flags(description))
         TALLY_TRY(keep_flags(run->config, stored_flags(description)));
-    TALLY_TRY(load_options(run, folder, description, changed));
+    TALLY_TRY(
+        load_options(run, folder, description, stored_flags(description), changed));
     request_read_stored_batch(run, description, &batch);
     TALLY_TRY(request_fit_stored_batch(run, &batch, run->comm->size, run));
     return plan_resolve(run);

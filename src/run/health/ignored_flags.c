@@ -1,0 +1,129 @@
+/* ignored_flags.c — refuses the flags of a resumed run that could have no effect.
+ *
+ * The initial weights and the schema of the data are decided once, when a run begins. */
+
+#include "run/health/ignored_flags.h"
+
+#include "base/declaration.h"
+#include "base/option.h"
+#include "base/spec/pairs.h"
+#include "base/text.h"
+#include "data/json.h"
+#include "run/checkpoint/description.h"
+#include "run/config/names.h"
+
+#include <string.h>
+#include <strings.h>
+
+/* Such keys of a source only serve to infer its schema. */
+static bool is_settled(const tally_choice *c, const char *key, const json_t *schema)
+{
+    if (strcmp(c->option->name, "model") == 0)
+        return strcmp(key, "init") == 0 &&
+               !tally_provides(c->member, NULL, "pretrained");
+    if (strcmp(key, "ignore") == 0)
+        return schema && !tally_provides(c->member, NULL, "sequences");
+    return schema &&
+           tally_config_field_is_of(
+               key,
+               "label target regression words numbers fill words_most embed min_frequency "
+               "buckets dates alike scale features size colour fit interpolation crop "
+               "crop_offset tokens vocabulary");
+}
+
+static bool is_typed(const settings *s, const tally_choice *c, const char *stored,
+                     const char *key)
+{
+    const char *value = tally_settings_key(s, c, key).at;
+
+    return value && value != tally_spec_value(c->member, stored, key).at;
+}
+
+static bool is_count(const char *text, json_int_t count)
+{
+    uint64_t given;
+
+    return tally_text_count(text, &given) && given == (uint64_t)count;
+}
+
+/* Whether the value says what the run has inferred, or was told in another way. */
+static bool agrees(const char *key, const char *value, const json_t *schema)
+{
+    const json_t *label = json_object_get(schema, "label");
+    const bool has_classes = !label || json_object_get(label, "words");
+
+    if (strcmp(key, "regression") == 0)
+        return strcmp(value, has_classes ? "true" : "false") != 0;
+    if (strcmp(key, "features") == 0)
+        return is_count(value, json_integer_value(json_object_get(schema, "features")));
+    if (strcmp(key, "label") != 0 && (strcmp(key, "target") != 0 || has_classes))
+        return false;
+    return strcasecmp(value, tally_json_text_at(label, "name")) == 0 ||
+           is_count(value, json_integer_value(json_object_get(schema, "at")) + 1);
+}
+
+static tally_status check_keys(const settings *s, const char *option,
+                               const json_t *schema)
+{
+    const tally_choice *c = tally_selection_option(&s->selection, option);
+    const tally_family *family = tally_settings_family(option);
+    const char *stored = tally_settings_stored(s, option);
+    char before[TALLY_OPTION_TEXT_MOST], now[TALLY_OPTION_TEXT_MOST];
+    tally_status status = TALLY_OK;
+    const tally_about *member;
+    void *keys;
+
+    if (!stored || !c->member || !c->keys ||
+        tally_spec_member(family, stored) != c->member)
+        return TALLY_OK;
+    TALLY_TRY(tally_family_open(family, stored, &member, &keys));
+    for (const tally_option *o = member->options; o && o->name && !status; o++) {
+        if (!is_settled(c, o->name, schema) || !is_typed(s, c, stored, o->name))
+            continue;
+        tally_options_get(member, keys, o->name, before);
+        tally_options_get(member, c->keys, o->name, now);
+        if (strcmp(before, now) == 0 || agrees(o->name, now, schema)) continue;
+        status = TALLY_FAIL(
+            MISMATCH,
+            "--%s.%s cannot change from %s to %s, since it acts only when a run begins; remove it, or start a new run",
+            option, o->name, *before ? before : "none", now);
+    }
+    tally_options_close(member, keys);
+    return status;
+}
+
+/* 0 for weights that are gone, or that belong to no run. */
+static uint64_t run_at(const char *path)
+{
+    json_auto_t *description = NULL;
+
+    if (tally_description_find(&description, path)) tally_error_clear();
+    return tally_description_run(description);
+}
+
+/* The initial weights may have moved. */
+static tally_status check_start(const settings *s)
+{
+    const setting *given = tally_settings_winner(s, "start");
+    const char *stored = tally_settings_stored(s, "start");
+
+    if (!given || given->origin == TALLY_FROM_MANIFEST) return TALLY_OK;
+    if (stored) {
+        const uint64_t before = run_at(stored), now = run_at(given->value);
+
+        if (!before || !now || before == now) return TALLY_OK;
+    }
+    return TALLY_FAIL(
+        MISMATCH,
+        "a resumed run continues from its own weights, and did not start from %s; remove either --init-from or --resume",
+        given->value);
+}
+
+tally_status ignored_flags_refuse(const settings *s, const json_t *description)
+{
+    const json_t *schema = json_object_get(description, "schema");
+
+    TALLY_TRY(check_start(s));
+    TALLY_TRY(check_keys(s, "model", schema));
+    return check_keys(s, "data", schema);
+}
