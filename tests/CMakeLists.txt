@@ -567,6 +567,7 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
   tally_package_test(rows TIER ci USES torch)
   tally_package_test(python-options TIER all USES torch ALONE)
   tally_package_test(table-features TIER ci USES torch)
+  tally_package_test(earlier-releases TIER ci USES torch PINNED)
   tally_package_test(estimators TIER ci USES torch)
   tally_package_test(typed-columns TIER ci USES torch)
   tally_package_test(table-formats TIER ci USES torch)

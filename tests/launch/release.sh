@@ -11,7 +11,8 @@ mkdir "$work/clone" && cd "$work/clone" || exit 1
 (cd "$source" && cp --parents .gitignore CITATION.cff include/tally/tally.h launch/release \
     src/python/tally/_version.py "$work/clone")
 version=$(sed -n 's/^version: //p' CITATION.cff)
-mkdir -p docs/reference tests/install tests/compat/1/runs/a
+mkdir -p docs/reference tests/install tests/compat/1/runs/a "tests/release/${version%.*}"
+echo "{}" >"tests/release/${version%.*}/outputs.json"
 echo "### From 0.0 to ${version%.*}" >docs/reference/releases.md
 echo "soname='libtally.so.${version%.*}'" | gzip >tests/install/abi.xml.gz
 echo "{\"version\": \"$version\"}" >tests/compat/1/runs/a/manifest.json
@@ -61,10 +62,12 @@ echo "soname='libtally.so.0.0'" | gzip >tests/install/abi.xml.gz
 refuses_commit "check-abi --renew"
 sed -i "s/$version/0.0.0/" tests/compat/1/runs/a/manifest.json
 refuses_commit "has no run"
+rm tests/release/*/outputs.json
+refuses_commit "are not recorded"
 launch/release --check "v$version" >"$work/out" || fail "--check refuses a good commit"
 [[ ! -e build ]] || fail "tests have run after a refusal, or with --check"
 
-for test in install_abi install_compat wheel_install wheel_from_archive; do
+for test in install_abi install_compat program_plan-table program_earlier-releases wheel_install wheel_from_archive; do
     refuses "a test has failed" env FAILING=$test launch/release
 done
 refuses "has changed during the tests" env EDITED=CITATION.cff launch/release

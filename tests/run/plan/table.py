@@ -1,6 +1,7 @@
 """table.py [--renew]: the commands of table.txt resolve to the options that it lists.
 
 Below each command are the options in which it differs from the first. --renew writes them again.
+Defaults are frozen: release/compare.py refuses a changed plan unless it is listed with its reason.
 A command that starts with facts, as in hosts=64,rows=1e6, is planned for those instead of its small inputs.
 """
 
