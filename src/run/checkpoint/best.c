@@ -21,9 +21,11 @@
 #include "run/plan/request.h"
 #include "train/observer.h"
 
+#include <errno.h>
 #include <jansson.h>
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
 typedef struct record {
     double loss;
@@ -62,9 +64,14 @@ static tally_status replace_best(const char *out, record best)
     TALLY_TRY(rewind_link_files(from, staged));
     TALLY_TRY(write_score(staged, best));
     bool had_old = rename(to, old) == 0;
+    if (!had_old && errno != ENOENT)
+        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", to, old, strerror(errno));
     if (rename(staged, to) != 0) {
+        const int why = errno;
+
         if (had_old) rename(old, to);
-        return TALLY_FAIL(FILE, "cannot rename %s to %s", staged, to);
+        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", staged, to,
+                          strerror(why));
     }
     tally_directory_remove(old);
     return TALLY_OK;
