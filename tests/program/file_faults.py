@@ -155,18 +155,21 @@ class Job:
     def succeed(self, words):
         outcome = self.train(words)
         require(outcome.code == 0, f"{shlex.join(words)} fails afterwards: {outcome.errors[-500:]}")
-        require(not list(self.disk.glob("run/checkpoints/*.partial")), "a partial checkpoint is left")
+        require(not self.partial(), "a partial checkpoint is left")
         return outcome
 
-    def newest(self, folder="run"):
-        return max((path.name for path in self.disk.glob(f"{folder}/checkpoints/step-*[0-9]")), default="")
+    def partial(self):
+        return list(self.disk.glob("run/checkpoints/*.partial"))
 
-    def result(self, outcome, folder="run"):
+    def newest(self):
+        return max((path.name for path in self.disk.glob("run/checkpoints/step-*[0-9]")), default="")
+
+    def result(self, outcome):
         """What a fault must not change."""
-        last = self.newest(folder)
+        last = self.newest()
         printed = json.loads(outcome.output)
         result = {"checkpoint": last, "steps": printed["steps"], "weights": printed["final_weights_xxh3"]}
-        for path in self.disk.glob(f"{folder}/checkpoints/{last}/*.safetensors"):
+        for path in self.disk.glob(f"run/checkpoints/{last}/*.safetensors"):
             result[path.name] = hashlib.sha256(path.read_bytes()).hexdigest()[:16]
         return result
 
@@ -188,6 +191,7 @@ class Job:
             require(not fault.startswith("short"), f"a short write ends the run: {outcome.errors[-500:]}")
             if not (fault.startswith("kill") and outcome.code == -signal.SIGKILL):
                 check_error(outcome)
+                require(fault.endswith("+") or self.name == "resume" or not self.partial(), "a failed save is left")
             checkpoint = self.newest()
             saved = [call.target for call in outcome.calls if call.ok and CHECKPOINT.fullmatch(call.target)]
             required = saved if fault.startswith("kill") else saved[:-1]  # a save that fails is undone

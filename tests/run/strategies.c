@@ -19,6 +19,7 @@
 #define COMMON                                                                         \
     "data=synthetic:features=12,classes=4,train=232,test=40,noise=1.5 validate=32 "    \
     "model=mlp:hidden=24x24x24 bucket=1 threads=1 seed=3 keep=9 "
+#define MIDDLE "checkpoints/step-000000000011"
 #define SGD    "global_batch=24 steps=24 checkpoint_every=11 schedule=cosine warmup=2 "
 #define OWN    SGD "shards=dirichlet:alpha=2 "
 #define VOTE   OWN "strategy=vote rate=0.01 "
@@ -52,7 +53,7 @@ static const job jobs[] = {
     {"bsp", ASYNC "trainer.servers=all consistency=bsp rule=adam rate=0.01 codec=sign", true},
     {"async", ASYNC "trainer.damp=inverse trainer.compensate=adaptive trainer.servers=2 rule=adam rate=0.01"},
     {"ssp", ASYNC "consistency=ssp:bound=1 trainer.in_flight=2 trainer.damp=hinge trainer.after=1 codec=topk:k=0.2"},
-    {"lookahead", ASYNC "consistency=lookahead:pushes=2 rule=momentum codec=qsgd:norm=inf"},
+    {"lookahead", ASYNC "consistency=lookahead:pushes=7,horizon=100 rule=momentum codec=qsgd:norm=inf"},
     {"local_sgd", SGD SERVER "consistency=local_sgd:every=2 rule=adam rate=0.01"},
     {"downpour", ASYNC "consistency=downpour:push=2,pull=4"},
     {"easgd", ASYNC "consistency=easgd:every=2"},
@@ -107,24 +108,40 @@ static tally_status train(tally_comm *c, void *context)
     return status;
 }
 
+/* Appends a hash of the weights and figures after a resume from the middle of `whole`. */
+static tally_status print_resumed(const trial *whole, const char *comm,
+                                  const char *name, uint64_t *weights)
+{
+    char out[TALLY_PATH_MOST], middle[TALLY_PATH_MOST];
+    trial t = {whole->settings, out, middle};
+
+    TALLY_TRY(tally_path(out, "%s-%s", whole->out, name));
+    TALLY_TRY(tally_path(middle, "%s/" MIDDLE, whole->out));
+    TALLY_TRY(tally_launch(comm, train, &t));
+    printf(" %08" PRIx32,
+           (uint32_t)XXH3_64bits_withSeed(t.figures, strlen(t.figures), t.hash));
+    *weights = t.hash;
+    return TALLY_OK;
+}
+
 static tally_status print_row(const job *j, const char *folder)
 {
-    static const char hosts[] = "sim:ranks=4,node=2,speeds=1x1.37x0.41x0.83";
-    char out[3][TALLY_PATH_MOST], middle[TALLY_PATH_MOST];
+    static const char four[] = "sim:ranks=4,node=2,speeds=1x1.37x0.41x0.83",
+                      three[] = "sim:ranks=3,node=2,speeds=1x1.37x0.41";
+    char out[TALLY_PATH_MOST], lost[TALLY_PATH_MOST];
+    trial whole = {j->settings, out};
+    uint64_t weights;
 
-    for (int i = 0; i < 3; i++)
-        TALLY_TRY(tally_path(out[i], "%s/%s-%d", folder, j->name, i));
-    TALLY_TRY(tally_path(middle, "%s/checkpoints/step-000000000011", out[0]));
-    trial whole = {j->settings, out[0]}, resumed = {j->settings, out[1], middle},
-          fewer = {j->settings, out[2], middle};
-
-    TALLY_TRY(tally_launch(hosts, train, &whole));
-    TALLY_TRY(tally_launch(hosts, train, &resumed));
-    TALLY_TRY(tally_launch("sim:ranks=3,node=2,speeds=1x1.37x0.41", train, &fewer));
-    if (j->is_exact && resumed.hash != whole.hash)
+    TALLY_TRY(tally_path(out, "%s/%s", folder, j->name));
+    TALLY_TRY(tally_path(lost, "%s/" MIDDLE "/rank-00001.safetensors", out));
+    TALLY_TRY(tally_launch(four, train, &whole));
+    printf("%-15s %016" PRIx64 " %s", j->name, whole.hash, whole.figures);
+    TALLY_TRY(print_resumed(&whole, four, "same", &weights));
+    if (j->is_exact && weights != whole.hash)
         return TALLY_FAIL(MISMATCH, "a resume changes the weights");
-    printf("%-15s %016" PRIx64 " %016" PRIx64 " %016" PRIx64 " %s\n", j->name,
-           whole.hash, resumed.hash, fewer.hash, whole.figures);
+    TALLY_TRY(print_resumed(&whole, three, "fewer", &weights));
+    if (remove(lost) == 0) TALLY_TRY(print_resumed(&whole, four, "lost", &weights));
+    putchar('\n');
     return TALLY_OK;
 }
 
@@ -136,9 +153,9 @@ static int print_table(const char *folder)
         fputs("SKIPPED: needs AVX2 or NEON, and float weights\n", stderr);
         return 77;
     }
-    printf("%-15s %-16s %-16s %-16s %7s %8s %8s %8s %8s %6s %9s\n", "job", "weights",
-           "resumed", "on 3 ranks", "samples", "train", "validate", "bytes", "remote",
-           "pushes", "staleness");
+    puts(
+        "job             weights          samples    train validate    bytes   remote pushes "
+        "staleness resumed  3-ranks  file-lost");
     tally_reproducible_begin();
     for (const job *j = jobs; j < jobs + sizeof jobs / sizeof *jobs; j++) {
         if (print_row(j, folder) == TALLY_OK) continue;

@@ -149,10 +149,16 @@ static bool fails(call *c, int descriptor, const char *name)
     return error != 0;
 }
 
-static ssize_t finish(const call *c, ssize_t result)
+static int finish(const call *c, int result)
 {
     log_call(c, result >= 0);
     return result;
+}
+
+static ssize_t finish_transfer(const call *c, ssize_t bytes)
+{
+    log_call(c, bytes >= 0);
+    return bytes;
 }
 
 /* ---- descriptors ---- */
@@ -181,30 +187,31 @@ ssize_t write(int file, const void *p, size_t n)
 {
     call c = {"write", true};
 
-    if (fails(&c, file, NULL)) return finish(&c, -1);
-    return finish(&c, NEXT(write)(file, p, c.is_short ? (n + 1) / 2 : n));
+    if (fails(&c, file, NULL)) return finish_transfer(&c, -1);
+    return finish_transfer(&c, NEXT(write)(file, p, c.is_short ? (n + 1) / 2 : n));
 }
 
 ssize_t pwrite(int file, const void *p, size_t n, off_t at)
 {
     call c = {"write", true};
 
-    if (fails(&c, file, NULL)) return finish(&c, -1);
-    return finish(&c, NEXT(pwrite)(file, p, c.is_short ? (n + 1) / 2 : n, at));
+    if (fails(&c, file, NULL)) return finish_transfer(&c, -1);
+    return finish_transfer(&c, NEXT(pwrite)(file, p, c.is_short ? (n + 1) / 2 : n, at));
 }
 
 ssize_t read(int file, void *p, size_t n)
 {
     call c = {"read"};
 
-    return finish(&c, fails(&c, file, NULL) ? -1 : NEXT(read)(file, p, n));
+    return finish_transfer(&c, fails(&c, file, NULL) ? -1 : NEXT(read)(file, p, n));
 }
 
 ssize_t pread(int file, void *p, size_t n, off_t at)
 {
     call c = {"read"};
 
-    return finish(&c, fails(&c, file, NULL) ? -1 : NEXT(pread)(file, p, n, at));
+    return finish_transfer(&c,
+                           fails(&c, file, NULL) ? -1 : NEXT(pread)(file, p, n, at));
 }
 
 int fsync(int file)

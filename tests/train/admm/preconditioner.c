@@ -90,20 +90,21 @@ Test(admm_preconditioner, is_that_of_the_inputs_at_the_last_refresh)
 static double objective_at(const admm *a, const admm_layer *l, const tally_real *from,
                            double t)
 {
-    double w[MAX_WIDTH * (MAX_WIDTH + 1)], sum = 0;
+    double w[MAX_WIDTH * (MAX_WIDTH + 1)] = {0}, sum = 0;
     const size_t weights = l->out * l->in;
 
     for (size_t k = 0; k < weights + l->out; k++) {
         w[k] = from[k] + t * (l->w[k] - from[k]);
         sum += k < weights ? a->o->mu / 2 * w[k] * w[k] : 0;
     }
-    for (size_t k = 0; k < ROWS * l->out; k++) {
-        double residual = w[weights + k % l->out] - l->z[k];
+    for (size_t row = 0; row < ROWS; row++)
+        for (size_t j = 0; j < l->out; j++) {
+            double residual = w[weights + j] - l->z[row * l->out + j];
 
-        for (size_t i = 0; i < l->in; i++)
-            residual += w[k % l->out * l->in + i] * l->p[k / l->out * l->in + i];
-        sum += a->o->nu / 2 * residual * residual;
-    }
+            for (size_t i = 0; i < l->in; i++)
+                residual += w[j * l->in + i] * l->p[row * l->in + i];
+            sum += a->o->nu / 2 * residual * residual;
+        }
     return sum;
 }
 
