@@ -34,6 +34,7 @@
 
 enum {
     ORDER_TAG = TALLY_TAG(TALLY_CONTROL, 110),
+    LOST_TAG = TALLY_TAG(TALLY_CONTROL, 111),
     VALUES_TAG = TALLY_TAG(TALLY_STATE, 30)
 };
 
@@ -61,6 +62,7 @@ enum { SENT_ORDER, SENT_WEIGHTS, SENT_BUFFERS, SENT_CANCEL, RESULT, REQUESTS };
 typedef struct helper {
     int rank;
     bool has_part; /* of the current evaluation */
+    bool is_lost;  /* at the end, with a request that it has not completed */
     order order;
     result *result; /* owned */
     tally_request requests[REQUESTS];
@@ -70,6 +72,8 @@ typedef struct evaluation_team {
     tally_run *run;
     order order; /* on a helper: the next one, as are the next two */
     tally_request incoming;
+    /* The release of a lost helper, which may have no receive posted for an order. */
+    tally_request lost_release;
     bool is_released;
     int count; /* on a holder */
     double last_keepalive;
@@ -154,13 +158,30 @@ static int holder_of(const tally_run *run)
     return run->comm->rank % run->holders;
 }
 
+static tally_status take_lost_release(evaluation_team *t)
+{
+    tally_comm *c = t->run->comm;
+    const double patience = t->run->options->patience;
+
+    if (t->is_released ||
+        tally_watch_silence(c, holder_of(t->run), patience) < patience)
+        return TALLY_OK;
+    TALLY_TRY(tally_test(c, &t->lost_release, &t->is_released, NULL));
+    c->ragged |= t->is_released;
+    if (t->is_released) tally_abandon(c, &t->incoming);
+    return TALLY_OK;
+}
+
 static tally_status await_holder(const tally_run *run, tally_request *r)
 {
     const double limit = HOLDER_TIMEOUT_FACTOR * run->options->patience;
+    evaluation_team *t = run->learner->evaluation_team;
 
     TALLY_TRY(tally_wait_while_alive(run->comm, r, limit));
     if (!r->active) return TALLY_OK;
     tally_abandon(run->comm, r);
+    TALLY_TRY(take_lost_release(t));
+    if (t->is_released) return TALLY_OK;
     return TALLY_FAIL(
         NETWORK,
         "server rank %d has been silent for %g s: it counts as lost, and the run "
@@ -234,6 +255,7 @@ static tally_status take_orders(void *team)
 {
     evaluation_team *t = team;
 
+    TALLY_TRY(take_lost_release(t));
     while (!t->is_released) {
         bool done;
 
@@ -432,6 +454,7 @@ static tally_status await_helpers(evaluation_team *t)
     for (helper *h = t->helpers; h < t->helpers + t->count; h++)
         for (tally_request *r = h->requests; r < h->requests + REQUESTS; r++) {
             TALLY_TRY(tally_wait_while_alive(c, r, t->run->options->patience));
+            h->is_lost |= r->active;
             c->ragged |= r->active;
             tally_abandon(c, r);
         }
@@ -449,7 +472,12 @@ static tally_status release_helpers(evaluation_team *t)
     for (helper *h = t->helpers; h < t->helpers + t->count; h++)
         TALLY_TRY(tally_isend(c, h->rank, ORDER_TAG, &t->order, sizeof t->order,
                               &h->requests[SENT_ORDER]));
-    return await_helpers(t);
+    TALLY_TRY(await_helpers(t));
+    for (helper *h = t->helpers; h < t->helpers + t->count; h++)
+        if (h->is_lost)
+            TALLY_TRY(
+                tally_isend(c, h->rank, LOST_TAG, NULL, 0, &h->requests[SENT_ORDER]));
+    return TALLY_OK;
 }
 
 /* ---- start and end ---- */
@@ -472,6 +500,7 @@ tally_status evaluation_team_open(tally_run *run)
         t->helpers[t->count].rank = c->rank + (t->count + 1) * run->holders;
     if (run->crew) return TALLY_OK;
     run->learner->interrupt = (trainer_interrupt){&t->incoming, take_orders, t};
+    TALLY_TRY(tally_irecv(c, holder_of(run), LOST_TAG, NULL, 0, &t->lost_release));
     return expect_order(t);
 }
 
@@ -480,6 +509,7 @@ static void free_team(evaluation_team *t)
     tally_comm *c = t->run->comm;
 
     tally_abandon(c, &t->incoming);
+    tally_abandon(c, &t->lost_release);
     for (helper *h = t->helpers; h < t->helpers + t->count; h++) {
         for (int k = 0; k < REQUESTS; k++)
             tally_abandon(c, &h->requests[k]);

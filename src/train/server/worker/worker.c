@@ -154,6 +154,7 @@ static tally_status look_for_silence(worker *w)
 
         if (silent < SERVER_TIMEOUT_FACTOR * w->job->patience || !is_awaited(w, s))
             continue;
+        TALLY_TRY(trainer_take_interrupt(&w->job->learner->interrupt));
         if (is_released(w)) {
             static const tally_reply missed_end = {.end = 1, .lost = 1};
 
