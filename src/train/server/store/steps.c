@@ -60,6 +60,17 @@ void tally_store_heed_stop(tally_store *s)
     s->stopping = s->changed = true;
 }
 
+/* A worker may die between its pushes to two servers.  Server 0 cannot announce that loss while it
+ * waits for this one to report the step. */
+static bool awaits_silent_worker(const tally_store *s)
+{
+    if (s->consistency->need) return false; /* such a loss ends the run */
+    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->presence == WORKING && tally_server_is_silent(s->job, p->rank, p->heard))
+            return true;
+    return false;
+}
+
 bool tally_store_has_report(const tally_store *s)
 {
     const uint64_t done = step_reporter_done(&s->reporter);
@@ -67,7 +78,7 @@ bool tally_store_has_report(const tally_store *s)
     if (tally_store_coordinates(s))
         return done < tally_store_step(s) && done < step_reporter_total(&s->reporter);
     return s->wire->step_due && !s->wire->ended &&
-           count_pushes(s) >= s->wire->step.pushes;
+           (count_pushes(s) >= s->wire->step.pushes || awaits_silent_worker(s));
 }
 
 /* Of server 0: each step that is done, in turn. */
