@@ -57,7 +57,7 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           case $GITHUB_EVENT_NAME in
             push | pull_request) .ci/run --ci ${{ matrix.ci }} ;;
-            *) .ci/run --all ${{ matrix.ci }} ${{ matrix.all }} ;;
+            *) TALLY_TEST_FIRST_SEED=$((GITHUB_RUN_NUMBER * 1000)) .ci/run --all ${{ matrix.ci }} ${{ matrix.all }} ;;
           esac
       - name: Test the wheel and the static library if the build or the launcher has changed
         if: contains(matrix.all, 'wheel') && (github.event_name == 'push' || github.event_name == 'pull_request')
