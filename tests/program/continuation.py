@@ -13,12 +13,11 @@ import json
 import math
 import os
 import random
+import shlex
 import shutil
-import signal
 import struct
 import subprocess
 import sys
-import time
 import zlib
 from pathlib import Path
 
@@ -59,6 +58,12 @@ SAMPLE = ["table,blocks,allreduce,recovery", "table,small,pdadmm,elastic", "embe
           "images,blocks,vote,elastic", "tokens,blocks,async,resume", "chats,blocks,allreduce,requeue",
           "frozen,small,vote,recovery", "published,small,allreduce,elastic", "table,small,async,recovery",
           "graph,small,vote,elastic"]
+
+KILL_RANK_1 = """#!/bin/sh
+for file in $(grep -lsFxz {mark} /proc/[0-9]*/environ); do
+    ! grep -qsxz OMPI_COMM_WORLD_RANK=1 "$file" || kill -KILL "$(basename "${{file%/environ}}")"
+done
+"""
 
 
 class Refused(Exception):
@@ -102,8 +107,9 @@ def write_data():
 
 # ---- commands ----
 
-def start(words, size):
-    environment = {**os.environ, **SIZES[size], "TALLY_CACHE": os.path.abspath("cache"), "STARTED_IN": os.getcwd()}
+def start(words, size, variables=None):
+    environment = {**os.environ, **SIZES[size], **(variables or {}),
+                   "TALLY_CACHE": os.path.abspath("cache"), "STARTED_IN": os.getcwd()}
     del environment["MPIEXEC"]
     with open("out", "w") as out, open("err", "w") as err:
         return subprocess.Popen([TALLY, *words], env=environment, stdin=subprocess.DEVNULL, stdout=out, stderr=err)
@@ -145,45 +151,16 @@ def copy_interrupted(whole, folder):
     write_lines(metrics, [line for line in metrics.read_text().splitlines() if json.loads(line)["step"] <= INTERRUPTED])
 
 
-def find_rank(rank):
-    wanted = {f"STARTED_IN={os.getcwd()}".encode(), f"OMPI_COMM_WORLD_RANK={rank}".encode()}
-    for path in Path("/proc").glob("[0-9]*/environ"):
-        try:
-            if wanted <= set(path.read_bytes().split(b"\0")):
-                return int(path.parent.name)
-        except OSError:
-            continue
-    return None
-
-
-def kill_rank(job, folder):
-    """The rank runs in short slices, so that the job cannot end while this looks for a checkpoint."""
-    victim = None
-    while job.poll() is None and not victim:
-        time.sleep(0.01)
-        victim = find_rank(1)
-    try:
-        while victim and job.poll() is None:
-            os.kill(victim, signal.SIGSTOP)
-            if checkpoints(folder):
-                os.kill(victim, signal.SIGKILL)
-                return
-            os.kill(victim, signal.SIGCONT)
-            time.sleep(0.002)
-    except ProcessLookupError:
-        pass
-
-
 def recover(command, size, folder):
-    """A kill that has come too late tests nothing, so it is tried again."""
-    for _ in range(10):
-        shutil.rmtree(folder, ignore_errors=True)
-        job = start([*command, "--output", folder], size)
-        kill_rank(job, folder)
-        job.wait(300)
-        if "1 of 2 processes are left" in Path("err").read_text():
-            return finish(job)[0]
-    raise AssertionError(f"no recovery: {Path('err').read_text()[-600:]}")
+    """Rank 0 has rank 1 killed when it begins to write a checkpoint: tests/support/file_faults.c."""
+    script = Path("kill-rank-1").resolve()
+    script.write_text(KILL_RANK_1.format(mark=shlex.quote(f"STARTED_IN={os.getcwd()}")))
+    script.chmod(0o755)
+    fault = {"LD_PRELOAD": os.environ["FILE_FAULTS"], "FAULT_DIR": os.path.realpath(folder), "FAULT_RANK": "0",
+             "FAULT": "run@1", "FAULT_MATCH": f"*/checkpoints/step-{INTERRUPTED:012}*", "FAULT_COMMAND": str(script)}
+    result, said = finish(start([*command, "--output", folder], size, fault))
+    assert "1 of 2 processes are left" in said, f"no recovery: {said[-600:]}"
+    return result
 
 
 def continue_run(command, size, way, whole):

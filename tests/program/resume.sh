@@ -111,25 +111,29 @@ grep -q "skipped newer checkpoints" "$work/err" || fail "nothing said of the alt
 grep -q "resumed from step 20" "$work/err" || fail "not resumed from step 20: $(cat "$work/err")"
 
 # A signal: the step is finished, a checkpoint written, the code is 75.
-start() { # COMMAND...: in the background, until it trains
+start() { # SIGNAL COMMAND...: in the background, until it catches the signal of that number
     rm -rf "$work/run"
-    "$@" "$TALLY" train --data digits --epochs 100000 --out "$work/run" --quiet >"$work/out" 2>"$work/err" &
+    "${@:2}" "$TALLY" train --data digits --epochs 100000 --out "$work/run" --quiet >"$work/out" 2>"$work/err" &
     pid=$!
     await test -f "$work/run/manifest.json"
-    await catches $pid 15
+    await catches $pid "$1"
 }
 
 for signal in TERM HUP; do
-    start env
+    start "$(kill -l $signal)" env --default-signal=HUP
     kill -$signal $pid
     wait $pid
     code=$?
     [ $code -eq 75 ] || fail "SIG$signal gave exit $code: $(cat "$work/err")"
     ls "$work"/run/checkpoints/step-* >/dev/null 2>&1 || fail "SIG$signal left no checkpoint"
 done
-start nohup
+# Under nohup, the run goes on for at least two more epochs.
+start 15 nohup
+await test -s "$work/run/metrics.jsonl"
 kill -HUP $pid
-sleep 0.3
+epochs() { grep -c '"train/loss"' "$work/run/metrics.jsonl"; }
+has_ended_or_passed() { ! kill -0 $pid 2>/dev/null || (($(epochs) > $1)); }
+await has_ended_or_passed $(($(epochs) + 2))
 kill -0 $pid 2>/dev/null || fail "a run under nohup ended with its terminal: $(cat "$work/err")"
 kill -TERM $pid
 wait $pid

@@ -10,7 +10,6 @@ import json
 import os
 import shutil
 import sys
-import time
 from pathlib import Path
 
 import continuation
@@ -21,22 +20,17 @@ STRATEGIES = [*continuation.STRATEGIES, "diloco"]
 
 
 def stored_options(words, size):
-    """The run is stopped at its start, because --steps would change the plan."""
+    """The run has a fault that stops it at its start, because --steps would change the plan."""
     manifest = Path("run/manifest.json")
     shutil.rmtree("run", ignore_errors=True)
-    job = continuation.start(["train", *words, "--output", "run"], size)
-    while job.poll() is None and not manifest.exists():
-        time.sleep(0.01)
-    job.kill()
-    job.wait()
-    assert manifest.exists(), Path("err").read_text()
+    assert continuation.start(["train", *words, "--output", "run"], size).wait(300) == 75, Path("err").read_text()
     options = json.loads(manifest.read_text())["options"]
     options.pop("recipe", None)  # a run file names the recipe that `auto` has selected
     return options
 
 
 def differences(kind, size, strategy):
-    words = [*KINDS[kind], "--strategy", strategy, "--comm", "sim:ranks=3,node=3", "--threads", "1"]
+    words = [*KINDS[kind], "--strategy", strategy, "--comm", "sim:ranks=3,node=3,fault=stop@1", "--threads", "1"]
     assert continuation.start(["train", *words, "--dry-run"], size).wait(300) == 0, Path("err").read_text()
     shutil.copy("out", "run.ini")
     expected, found = stored_options(words, size), stored_options(["run.ini"], size)

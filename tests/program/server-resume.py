@@ -19,10 +19,15 @@ ROWS = 640
 # Each row has a feature of its own, whose weight shows how often it was used.
 ONE_HOT = "--data libsvm:train=rows.svm --validate 0 --model mlp:hidden=none --batch-size 4 --precision float"
 DIGITS = "--data digits --model.hidden 8 --strategy async"
+ENDLESS = f"{DIGITS} --trainer.nap 0.02 --checkpoint-every 10 --steps 1000000 --output run"
+
+
+def attempt(flags):
+    return subprocess.run([*TRAIN, *flags.split()], text=True, capture_output=True)
 
 
 def run(flags):
-    done = subprocess.run([*TRAIN, *flags.split()], text=True, capture_output=True)
+    done = attempt(flags)
     assert done.returncode == 0, (flags, done.stderr)
     return json.loads(done.stdout), done.stderr
 
@@ -101,32 +106,38 @@ class Server(unittest.TestCase):
         self.assertGreater(result["staleness_mean_remote"], 5 * result["staleness_mean"])
         self.assertIn(f"rank 0 computed {100 * own['share']:.0f} % of the samples", said)
 
-    def interrupt(self, flags, rank, number, launcher=()):
-        """Signals one of three processes once they train."""
-        shutil.rmtree("run", ignore_errors=True)
+    def assert_stopped(self, code, said):
+        self.assertEqual(code, 75, said)
+        self.assertIn(f"after step {int(checkpoints('run')[-1][-12:])} ", said)
+
+    def test_a_signal_to_any_rank_stops(self):
+        for flags in "", "--trainer.servers 2 --consistency bsp", "--trainer.servers all --consistency local_sgd":
+            shutil.rmtree("run", ignore_errors=True)
+            done = attempt(f"{ENDLESS} {flags} --comm sim:ranks=3,seed=1,fault=stop@200,fault_rank=1")
+            self.assert_stopped(done.returncode, done.stderr)
+
+    @unittest.skipUnless(MPIEXEC, "needs MPI")
+    def test_a_signal_to_one_process_stops(self):
         job = subprocess.Popen(
-            [*MPIEXEC, *launcher, "-n", "3", "bash", "-c", 'echo $$ >pid${OMPI_COMM_WORLD_RANK:-$PMI_RANK}; exec "$@"',
-             "bash", *TRAIN, *f"{DIGITS} --trainer.nap 0.02 --checkpoint-every 10 --output run {flags}".split()],
-            text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+            [*MPIEXEC, "-n", "3", "bash", "-c", 'echo $$ >pid${OMPI_COMM_WORLD_RANK:-$PMI_RANK}; exec "$@"', "bash",
+             *TRAIN, *f"{ENDLESS} --stall-timeout 600".split()], text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.addCleanup(job.terminate)
         while not checkpoints("run") and job.poll() is None:
             time.sleep(0.01)
-        with open(f"pid{rank}") as file:
-            os.kill(int(file.read()), number)
-        return *job.communicate(timeout=120), job.returncode
+        with open("pid1") as file:
+            os.kill(int(file.read()), signal.SIGTERM)
+        said = job.communicate(timeout=300)[1]
+        self.assert_stopped(job.returncode, said)
 
-    @unittest.skipUnless(MPIEXEC, "needs MPI")
-    def test_a_signal_to_any_rank_stops(self):
-        for flags in "", "--trainer.servers 2 --consistency bsp", "--trainer.servers all --consistency local_sgd":
-            _, said, code = self.interrupt(f"{flags} --steps 1000000", 1, signal.SIGTERM)
-            self.assertEqual(code, 75, said)
-            self.assertIn(f"after step {int(checkpoints('run')[-1][-12:])} ", said)
+    def test_a_resume_does_not_repeat_the_fault(self):
+        done = attempt(f"{ENDLESS} --comm sim:ranks=3,fault=stop@200")
+        self.assert_stopped(done.returncode, done.stderr)
+        result, said = run("--resume run --steps 400 --trainer.nap 0 --checkpoint-every 400 --stall-timeout 600")
+        self.assertEqual(result["steps"], 400)
+        self.assertNotIn("fault", said)
 
-    @unittest.skipUnless(MPIEXEC, "needs MPI")
     def test_a_lost_shard_is_reported(self):
-        if "Open" not in subprocess.getoutput(f"{MPIEXEC[0]} --version"):
-            self.skipTest("needs Open MPI")
-        _, said, _ = self.interrupt("--shards labels:k=4 --steps 120 --stall-timeout 1", 2, signal.SIGKILL, ["--enable-recovery"])
+        said = run(f"{DIGITS} --shards labels:k=4 --steps 120 --comm sim:ranks=3,fault=kill@100,fault_rank=2")[1]
         self.assertIn("continues without its part of --shards", said)
 
 

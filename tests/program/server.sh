@@ -6,13 +6,14 @@
 hash() { field final_weights_xxh3; }
 
 small="$small --epochs 1"
+patient="--stall-timeout 600" # a busy machine loses no worker
 lockstep=$("$TALLY" train $small --exchange ordered --comm sim:ranks=2 | hash)
 
 # Shared memory inside a node changes how values travel: not which, nor how many bytes are counted.
 for roles in 1:3 2:4 all:2; do
     servers=${roles%:*} n=${roles#*:}
     for near in shared messages; do
-        ranks "$n" train $small --trainer "server:servers=$servers,near=$near" --consistency bsp >"$work/$near"
+        ranks "$n" train $small $patient --trainer "server:servers=$servers,near=$near" --consistency bsp >"$work/$near"
         got=$(hash <"$work/$near")
         [ -n "$got" ] && [ "$got" = "$lockstep" ] || fail "bsp with servers=$servers, $near: $got, lockstep $lockstep"
     done
@@ -25,7 +26,7 @@ done
 if is_full; then
     for roles in 1:4 2:5 all:3; do
         for consistency in async ssp:bound=1 backup; do
-            ranks "${roles#*:}" train $small --epochs 3 --trainer "server:servers=${roles%:*}" --consistency "$consistency" \
+            ranks "${roles#*:}" train $small $patient --epochs 3 --trainer "server:servers=${roles%:*}" --consistency "$consistency" \
                 >"$work/out" && [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$consistency, $roles: $(cat "$work/out")"
         done
     done
@@ -35,20 +36,20 @@ fi
 for how in "4 2,in_flight=2 ssp --comm mpi:progress=thread" "4 2 backup" "2 all async"; do
     read -r n servers consistency more <<<"$how"
     [ -n "$MPIEXEC" ] || more=
-    ranks "$n" train $small --trainer "server:servers=$servers" --consistency "$consistency" $more >"$work/out" || fail "$how"
+    ranks "$n" train $small $patient --trainer "server:servers=$servers" --consistency "$consistency" $more >"$work/out" || fail "$how"
     [ "$(field lost_workers <"$work/out")" = 0 ] || fail "$how: $(cat "$work/out")"
 done
 
 # Simulated ranks share no memory.
 if [ -n "$MPIEXEC" ]; then
-    ranks 2 train $small --trainer server --consistency hogwild >"$work/out" || fail "hogwild"
+    ranks 2 train $small $patient --trainer server --consistency hogwild >"$work/out" || fail "hogwild"
     [ "$(field samples <"$work/out")" = 1437 ] || fail "hogwild: $(cat "$work/out")"
 fi
 
 # Half of it, then the rest, ends with the weights of the whole.
 "$TALLY" train $small --trainer server --consistency bsp --steps 11 --out "$work/run" --comm sim:ranks=3 >/dev/null ||
     fail "first half"
-got=$(ranks 3 train --resume "$work/run" --steps 0 ${MPIEXEC:+--comm mpi} --quiet --json | hash)
+got=$(ranks 3 train --resume "$work/run" --steps 0 $patient ${MPIEXEC:+--comm mpi} --quiet --json | hash)
 [ "$got" = "$lockstep" ] || fail "resumed with bsp: $got, whole $lockstep"
 
 # A run of a release without in_flight continues with one batch for each worker.
@@ -59,7 +60,7 @@ cp -r "$golden/../compat/1/runs/async" "$work/stored"
 # What arrived under mpirun in some order is gone through again on simulated ranks.
 for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "downpour:push=2,pull=4" "ssp:bound=1 --codec qsgd" backup \
     "lookahead --optimizer adamw --lr 0.003" "local_sgd:every=3 --codec qsgd:norm=inf"; do
-    ranks 3 train $small --strategy async --consistency $how --trainer.record "$work/order" >"$work/out"
+    ranks 3 train $small $patient --strategy async --consistency $how --trainer.record "$work/order" >"$work/out"
     real=$(hash <"$work/out")
     simulated=$("$TALLY" train $small --strategy async --consistency $how --comm sim:ranks=3 \
         --trainer.replay "$work/order" | hash)
@@ -68,27 +69,6 @@ for how in async "async --codec sign --trainer.in_flight 3" "easgd:every=3" "dow
 done
 
 expect 2 "leaves no workers" "$TALLY" train $small --comm self --strategy async --trainer.servers 2
-
-# Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
-if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
-    finish
-    exit 0
-fi
-
-# start ARGUMENTS...: a run on 3 ranks that goes on without some; returns once it trains.
-tuned="--rate 0.02 --batch 32"
-start() {
-    rm -rf "$work/run"
-    mark
-    timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 "$TALLY" train --strategy async --data digits --model mlp:hidden=24 \
-        $tuned --trainer.nap 0.02 --threads 1 --patience 1 --checkpoint-every 10 --json --out "$work/run" "$@" \
-        >"$work/out" 2>"$work/err" &
-    job=$!
-    await compgen -G "$work/run/checkpoints/step-????????????" >/dev/null
-}
-
-# said WORDS: waits until the run has said them.
-said() { await grep -q "$1" "$work/err"; }
 
 # goes_on: the newest checkpoint is good for 20 steps more.
 goes_on() {
@@ -99,32 +79,52 @@ goes_on() {
     [ "$(field steps <"$work/out")" = $((newest + 20)) ] || fail "resumed from $newest: $(cat "$work/out")"
 }
 
-# mpirun --enable-recovery returns 0 whatever happens, so codes say nothing from here on.
-start --epochs 10 --trainer.in_flight 2
-kill -9 "$(rank_process 2)"
-wait $job
-[ "$(field lost_workers <"$work/out")" = 1 ] || fail "not one worker lost: $(cat "$work/out" "$work/err")"
-[ "$(field samples <"$work/out")" = $((10 * 1437)) ] || fail "not every row 10 times: $(cat "$work/out")"
-said "worker rank 2 has been silent"
+job="--strategy async --data digits --model mlp:hidden=24 --trainer.nap 0.02 --threads 1 --patience 1 --json"
+tuned="--rate 0.02 --batch 32"
+
+# loses_worker EPOCHS ARGUMENTS...: the others train on the rows of a simulated worker that is killed.
+loses_worker() {
+    expect 0 "worker rank 2 has been silent" \
+        "$TALLY" train $job --comm sim:ranks=3,seed=1,fault=kill@100,fault_rank=2 --epochs "$@"
+    [ "$(field lost_workers <"$work/out")" = 1 ] || fail "not one worker lost: $(cat "$work/out" "$work/err")"
+    [ "$(field samples <"$work/out")" = $(($1 * 1437)) ] || fail "not every row $1 times: $(cat "$work/out")"
+}
+loses_worker 10 $tuned --trainer.in_flight 2
 
 # The same at the derived defaults, where rank 0 computes too.
-tuned="" start --epochs 4
-kill -9 "$(rank_process 2)"
-wait $job
+loses_worker 4
 [[ $(field consistency <"$work/out") == lookahead* ]] || fail "not the derived defaults: $(cat "$work/out" "$work/err")"
-[ "$(field lost_workers <"$work/out")" = 1 ] || fail "not one worker lost: $(cat "$work/out" "$work/err")"
-[ "$(field samples <"$work/out")" = $((4 * 1437)) ] || fail "not every row 4 times: $(cat "$work/out")"
 within 0.2 "$(field test_accuracy <"$work/out")" 0.9 || fail "a poor model: $(cat "$work/out")"
 
+# Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
+if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
+    finish
+    exit 0
+fi
+
+# start ARGUMENTS...: an endless run on 3 processes that goes on without some; returns once it trains.
+# mpirun --enable-recovery returns 0 whatever happens, so codes say nothing from here on.
+start() {
+    rm -rf "$work/run"
+    mark
+    timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 "$TALLY" train $job $tuned --epochs 100000 --checkpoint-every 10 \
+        --out "$work/run" "$@" >"$work/out" 2>"$work/err" &
+    pid=$!
+    await compgen -G "$work/run/checkpoints/step-????????????" >/dev/null
+}
+
+# said WORDS: waits until the run has said them.
+said() { await grep -q "$1" "$work/err"; }
+
 # A worker is stopped and woken.  Then a signal ends the run, and no worker has forgotten what its pushes left out.
-start --epochs 100000 --codec sign
+start --codec sign
 victim=$(rank_process 2)
 kill -STOP "$victim"
 said "worker rank 2 has been silent"
 kill -CONT "$victim"
 said "rank 2 has responded again"
 kill -USR1 "$(rank_process 0)"
-wait $job
+wait $pid
 said "stopped by a signal"
 newest=$(ls -d "$work"/run/checkpoints/step-???????????? | tail -n 1)
 python3 - "$newest/rank-00000.safetensors" <<'END' || fail "a memory is empty: $newest"
@@ -151,16 +151,16 @@ timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 \
     bash -c 'exec "$@" --data "csv:train=$0/$((OMPI_COMM_WORLD_RANK == 2)).csv,label=y"' "$work" \
     "$TALLY" train --strategy async --model mlp:hidden=4 --threads 1 --patience 0.2 --out "$work/run" \
     >"$work/out" 2>"$work/err" &
-job=$!
+pid=$!
 is_reading() { reader=${reader:-$(rank_process 2)} && readlink /proc/"$reader"/fd/* | grep -q '/1.csv$'; }
 await is_reading
 kill -9 "$reader"
-wait $job
+wait $pid
 said "a rank has failed or is unreachable, and the run ends"
 
-start --epochs 100000
+start
 kill -9 "$(rank_process 0)"
-wait $job
+wait $pid
 said "server rank 0 has been silent"
 goes_on
 finish

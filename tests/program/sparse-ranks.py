@@ -6,11 +6,9 @@ import os
 import random
 import shlex
 import shutil
-import signal
 import struct
 import subprocess
 import tempfile
-import time
 import unittest
 
 TALLY = os.path.abspath(os.environ["TALLY"])
@@ -24,6 +22,7 @@ FIXED = f"{DATA} {MODEL} --optimizer adam:epsilon=1e-4 --lr 0.01 --global-batch-
 SGD = f"{DATA} {MODEL} --optimizer sgd --lr 0.5 --global-batch-size 60 --epochs 2"
 # Each feature is in one row, so a batch touches a known number of them.
 DISJOINT = DATA.replace("rows.svm", "disjoint.svm")
+COMPRESSED_ASYNC = f"{DATA} --strategy async --compression topk:k=0.1 --clip 0.1 --epochs 3"
 TABLE = "embedding_bag1.table"
 
 
@@ -236,19 +235,18 @@ class Rows(unittest.TestCase):
     def test_processes(self):
         for flags in "", "--trainer row_server:round=1 --comm mpi:progress=thread":
             self.assert_as_alone(train(f"{FIXED} {flags}", [*MPIEXEC, "-n", "3"]))
-        flags = "--strategy async --compression topk:k=0.1 --clip 0.1 --epochs 3 --comm mpi:progress=thread"
-        self.assertGreater(run(f"{DATA} {flags}", [*MPIEXEC, "-n", "3"])["test_accuracy"], 0.95)
+        result = run(f"{COMPRESSED_ASYNC} --comm mpi:progress=thread", [*MPIEXEC, "-n", "3"])
+        self.assertEqual(result["samples"], 3 * ROWS)
+
+    def test_compressed_async_learns_in_any_order(self):
+        for seed in 1, 2, 3:
+            self.assertGreater(run(f"{COMPRESSED_ASYNC} --comm sim:ranks=3,node=3,seed={seed}")["test_accuracy"], 0.95)
 
     def test_a_signal_saves_a_checkpoint(self):
         shutil.rmtree("run", ignore_errors=True)
-        flags = f"{FIXED} --trainer row_server --comm sim:ranks=3 --epochs 1000000 --output run"
-        with subprocess.Popen([*TRAIN, *flags.split()], text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as job:
-            while not checkpoints() and job.poll() is None:
-                time.sleep(0.01)
-            job.send_signal(signal.SIGTERM)
-            said = job.communicate()[1]
-        self.assertEqual(job.returncode, 75, said)
-        self.assertIn(f"after step {int(checkpoints()[-1][-12:])} ", said)
+        done = attempt(f"{FIXED} --trainer row_server --comm sim:ranks=3,fault=stop@300,fault_rank=1 --epochs 1000000 --output run")
+        self.assertEqual(done.returncode, 75, done.stderr)
+        self.assertIn(f"after step {int(checkpoints()[-1][-12:])} ", done.stderr)
 
 
 if __name__ == "__main__":

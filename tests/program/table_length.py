@@ -12,9 +12,9 @@ import subprocess
 TALLY, MPIEXEC = os.environ["TALLY"], shlex.split(os.environ.get("MPIEXEC", ""))
 
 
-def call(*words, ranks=1, simulated=False):
+def call(*words, ranks=1, simulated=False, node=1):
     launcher = [*MPIEXEC, "-n", str(ranks)] if ranks > 1 and MPIEXEC and not simulated else []
-    comm = ["--comm", f"sim:ranks={ranks}"] if ranks > 1 and not launcher else []
+    comm = ["--comm", f"sim:ranks={ranks},node={node}"] if ranks > 1 and not launcher else []
     done = subprocess.run([*launcher, TALLY, *map(str, words), *comm, "--threads", "1"], capture_output=True,
                           text=True, timeout=300)
     assert done.returncode == 0, (words, done.stderr)
@@ -63,9 +63,9 @@ def test_lengths(sparse, dense):
     assert run("train", "run.ini")["final_weights_xxh3"] == default["final_weights_xxh3"]
 
 
-def test_strategy(name, table, options, ranks, exact, simulated=False, every=400):
+def test_strategy(name, table, options, ranks, exact, simulated=False, every=400, node=1):
     """The run ends with an earlier cycle's weights, also if it is resumed after that cycle."""
-    how = {"ranks": ranks, "simulated": simulated}
+    how = {"ranks": ranks, "simulated": simulated, "node": node}
     whole = run("train", *table, *options, "--output", name, "--checkpoint-every", every, "--keep", 50, **how)
     assert 0 < whole["chosen"] < whole["steps"] and whole["test_auc"] > 0.7, (name, whole)
     assert close(run("eval", name)["loss"], whole["test_loss"]), name
@@ -116,5 +116,5 @@ test_continuation(*test_strategy("allreduce", SPARSE, [], 2, True))
 test_strategy("vote", SPARSE, ["--strategy", "vote"], 3, True, simulated=True)
 test_strategy("diloco", SPARSE, ["--strategy", "diloco"], 2, True, simulated=True)
 # The order of the messages decides which cycle is best, so every cycle needs a checkpoint.
-test_continuation(*test_strategy("rows", SPARSE, ["--strategy", "async"], 2, False, every=100))
+test_continuation(*test_strategy("rows", SPARSE, ["--strategy", "async"], 2, False, simulated=True, every=100, node=2))
 test_strategy("server", SPARSE, ["--trainer", "server", "--trainer.servers", 2], 4, False, simulated=True, every=100)

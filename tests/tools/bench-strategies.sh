@@ -54,10 +54,11 @@ for variant in trainer.servers={1,2,all} consistency={bsp,ssp,easgd}; do
 done
 launch=(ranks 3)
 holds "list(named) == ['vote'] and rows[0]['reached'] == 1 and [x['outcome'] for x in r['failed']] == ['diverged'] * 4" \
-    train "${job[@]}" --rounds 1 --target 0.7 \
+    train "${job[@]}" --rounds 1 --target 0.7 --stall-timeout 600 \
     --compare allreduce:lr=1e300,async:lr=1e300,sparseloco:lr=1e300,diloco:lr=1e300,vote
 # A server rejects many pushes during a long evaluation.
+launch=("$TALLY")
 holds "list(named) == ['vote'] and r['failed'][0]['outcome'] == 'diverged'" \
-    train --data synthetic:test=20000 --model mlp:hidden=16 --threads 1 --rounds 1 --steps 200 --target-loss 99 \
-    --look-every 1 --compare async:lr=1e300,vote
+    train --data synthetic:test=5000 --model mlp:hidden=16 --threads 1 --rounds 1 --steps 200 --target-loss 99 \
+    --comm sim:ranks=3,eval_seconds=1e-3 --look-every 1 --compare async:lr=1e300,vote
 finish

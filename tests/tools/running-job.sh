@@ -58,6 +58,7 @@ echo mine >back/tensorboard
 "$TALLY" train --resume back --steps 250 --quiet >out 2>err || fail "events that cannot be written: $(cat err)"
 [ "$(cat back/tensorboard)" = mine ] || fail "a user's file was replaced"
 
-ranks 3 "${job[@]}" --steps 100 --strategy async --output served >out 2>err || fail "async: $(cat err)"
+"$TALLY" "${job[@]}" --steps 100 --strategy async --comm sim:ranks=3,seed=1 --output served >out 2>err ||
+    fail "async: $(cat err)"
 events_are_metrics served "under a parameter server"
 finish
