@@ -104,6 +104,11 @@ def check_vocabulary(rng):
         resumed = json.loads(run(f"train --resume words{i} --json", environment).stdout)
         assert resumed["validate_loss"] == result["validate_loss"]
     table = purchases(rng, 1000, 200)
+    noise = table.assign(y=table.x)
+    assert "frequent values" in train(noise, "--steps 1 --data.embed true")[1]
+    assert "features: user_id color" in train(noise, "--steps 1 --output noise")[1]
+    noise.drop(columns="user_id").to_csv("test.csv", index=False)
+    assert "no column user_id" in run("predict noise test.csv").stderr
     table["user_id"] = "u" + table.user_id.astype("string")
     for flag in "--data.embed false", "--data.words_most 50":
         assert "user_id (more than" in train(table, f"--steps 1 {flag}")[1]

@@ -53,6 +53,14 @@ static bool may_be_quantity(const tally_merged_column *c, const tally_csv_gaps *
            !tally_name_is_of_codes(c->slot.to->name);
 }
 
+/* embed=true asks for the categories of an id that matters only together with another column. */
+static bool is_embedded_id(const tally_table_merger *m, const tally_merged_column *c)
+{
+    return m->total.options->embed == TALLY_EMBED_TRUE && !c->evidence.has_fractions &&
+           2 * c->evidence.distinct <= c->evidence.values && c->evidence.values &&
+           tally_name_is_of_codes(c->slot.to->name);
+}
+
 static void revise_feature(const tally_table_merger *m, const tally_merged_column *c,
                            tally_column_plan *planned)
 {
@@ -84,7 +92,8 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
     } else if (!is_text && identifier_reason(m, c)) {
         snprintf(to->why, sizeof to->why, "%s", identifier_reason(m, c));
         to->kind = TALLY_IGNORED;
-    } else if (is_text || has_codes(c, g, values) || c->evidence.is_categorical) {
+    } else if (is_text || has_codes(c, g, values) || c->evidence.is_categorical ||
+               is_embedded_id(m, c)) {
         planned->has_levels =
             !is_text && !has_codes(c, g, values) && may_be_quantity(c, g);
         planned->kind = planned->has_levels ? TALLY_NUMBER : TALLY_CATEGORY;

@@ -7,6 +7,7 @@
 #include "data/blocks/hosts.h"
 #include "data/tabular/blocks/merger.h"
 #include "data/tabular/csv/csv_summary.h"
+#include "data/tabular/csv/identifiers.h"
 #include "data/tabular/label_checks.h"
 
 #include <stdio.h>
@@ -105,7 +106,9 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
                              (are_unique || were_numbers || missing > values);
 
     c->has_indicator = missing && o->fill == TALLY_FILL_AUTO && !c->date.order;
-    c->is_optional = missing > values;
+    c->is_optional = missing > values || (c->kind == TALLY_NUMBER &&
+                                          merged->evidence.distinct > o->words_most &&
+                                          tally_name_is_of_codes(c->name));
     if (has_many || is_withheld)
         c->buckets = merged->is_full || is_withheld
                          ? tally_category_buckets((double)words, o->buckets)
