@@ -6,7 +6,7 @@
  *
  * The keys of Shchur, Mumme, Bojchevski and Guennemann, Pitfalls of Graph Neural
  * Network Evaluation, 2018, arXiv:1811.05868 (gnn-benchmark).  PyG's keys are edge_index, edge_weight,
- * x, y and the masks of a split.  Other keys are ignored. */
+ * x and y.  Other keys are ignored. */
 
 #include "data/graph/graph_parse.h"
 
@@ -148,6 +148,7 @@ static tally_status read_edge_index(tally_edges *g, const tally_npz *z,
     if (!rows.count) TALLY_TRY(find(z, "y", "labels", &rows));
     TALLY_TRY(tally_graph_open_nodes(
         g, z->name, rows.count && rows.dimensions ? rows.shape[0] : 0));
+    if (!index->name) return TALLY_OK;
     if (list->is_weighted) TALLY_TRY(find(z, "edge_weight", NULL, &weights));
     list->is_weighted = weights.name != NULL;
     return tally_edge_list_add_array(list, g, index, weights.name ? &weights : NULL);
@@ -156,20 +157,18 @@ static tally_status read_edge_index(tally_edges *g, const tally_npz *z,
 tally_status tally_graph_parse(tally_edges *g, const tally_npz *z, bool reads_weights)
 {
     TALLY_SCOPED_EDGE_LIST list = {.file = z->name, .is_weighted = reads_weights};
-    tally_npy matrix, index = {0}, split;
+    tally_npy matrix, index = {0}, x = {0};
 
     TALLY_TRY(find(z, "adj_indptr", NULL, &matrix));
     if (!matrix.name) TALLY_TRY(find(z, "edge_index", NULL, &index));
-    g->is_benchmark = !index.name;
-    TALLY_TRY(index.name ? read_edge_index(g, z, &index, &list)
-                         : read_matrix(g, z, &list));
+    /* A prediction may be for nodes without edges. */
+    if (!matrix.name && g->skips_labels) TALLY_TRY(find(z, "x", NULL, &x));
+    g->is_benchmark = !index.name && !x.name;
+    TALLY_TRY(g->is_benchmark ? read_matrix(g, z, &list)
+                              : read_edge_index(g, z, &index, &list));
     TALLY_TRY(tally_adjacency_build(g, &list));
     TALLY_TRY(read_features(g, z));
-    if (g->skips_labels) return TALLY_OK;
-    TALLY_TRY(read_labels(g, z));
-    if (g->is_benchmark) return TALLY_OK;
-    TALLY_TRY(find(z, "train_mask", "train_idx", &split));
-    return split.name ? tally_graph_split_parse(g, z) : TALLY_OK;
+    return g->skips_labels ? TALLY_OK : read_labels(g, z);
 }
 
 void tally_edges_close(tally_edges *g)

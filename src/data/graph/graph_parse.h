@@ -22,6 +22,7 @@ typedef struct tally_edges {
     size_t nodes, classes;
     tally_lexicon ids; /* empty: the nodes are numbered from 0 */
     int8_t *split;     /* owned: the split of each node; NULL if the data has none */
+    size_t splits;     /* the columns of the masks, of which the first is taken */
     bool is_benchmark; /* the file has the keys of gnn-benchmark */
 } tally_edges;
 
@@ -48,8 +49,11 @@ typedef struct tally_graph_split {
 /* Replaces g->split by one in which no node is. */
 tally_status tally_graph_split_clear(tally_edges *g);
 
-/* g->split <- the indices or the masks of an archive, such as train_idx or train_mask. */
+/* g->split <- the indices or the masks of an archive, such as train_idx or train_mask; any may be absent. */
 tally_status tally_graph_split_parse(tally_edges *g, const tally_npz *z);
+
+/* How many nodes g->split has in that split; 0 without one. */
+size_t tally_graph_split_count(const tally_edges *g, int split, bool needs_label);
 
 /* p <- the labeled nodes of g->split. */
 tally_status tally_graph_split_list(tally_graph_split *p, const tally_edges *g);

@@ -57,6 +57,16 @@ tally_status tally_graph_split_clear(tally_edges *g)
     return open_where(&g->split, g->nodes);
 }
 
+size_t tally_graph_split_count(const tally_edges *g, int split, bool needs_label)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; g->split && i < g->nodes; i++)
+        count +=
+            g->split[i] == split && !(needs_label && g->label[i] == TALLY_NO_LABEL);
+    return count;
+}
+
 tally_status tally_graph_split_list(tally_graph_split *p, const tally_edges *g)
 {
     TALLY_SCOPED int8_t *where = NULL;
@@ -111,20 +121,21 @@ static tally_status take_indices(const tally_npz *z, size_t nodes, int split,
 }
 
 /* A mask with several columns holds several splits, of which the first is taken. */
-static tally_status take_mask(const tally_npz *z, size_t nodes, int split,
-                              int8_t *where, bool has_indices)
+static tally_status take_mask(const tally_npz *z, tally_edges *g, int split,
+                              bool has_indices)
 {
+    const size_t nodes = g->nodes;
+    int8_t *where = g->split;
     tally_npy a;
     bool found;
 
     TALLY_TRY(find(z, split, "mask", &a, &found));
-    if (!found && !has_indices && split == TALLY_TRAIN)
-        return TALLY_FAIL(FORMAT, "%s holds no train_idx or train_mask", z->name);
     if (!found) return TALLY_OK;
     if (a.dimensions < 1 || a.dimensions > 2 || a.shape[0] != nodes || !a.count)
         return TALLY_FAIL(FORMAT,
                           "%s has %zu values, expected one for each of %zu nodes",
                           a.name, a.count, nodes);
+    if (a.count / nodes > g->splits) g->splits = a.count / nodes;
     for (size_t i = 0; i < nodes; i++) {
         int64_t value;
 
@@ -150,7 +161,7 @@ tally_status tally_graph_split_parse(tally_edges *g, const tally_npz *z)
         bool has_indices;
 
         TALLY_TRY(take_indices(z, g->nodes, split, g->split, &has_indices));
-        TALLY_TRY(take_mask(z, g->nodes, split, g->split, has_indices));
+        TALLY_TRY(take_mask(z, g, split, has_indices));
     }
     return TALLY_OK;
 }

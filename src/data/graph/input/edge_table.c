@@ -1,21 +1,21 @@
 /* edge_table.c — the edges of a graph from a table.
  *
- *     endpoints    the columns with such names as source and target, or else the first two
+ *     endpoints    the columns with such names as source and target, or else the first two, which
+ *                  endpoints.c checks
  *     weight       the column with such a name as weight, or the last of three without a header
  *
  * IDs may be words, so the types of the cells do not show a header.  Instead, a line before the first
  * edge is a header if it names no node. */
 
+#include "base/scalar.h"
 #include "base/text.h"
-#include "data/graph/input/input.h"
+#include "data/graph/input/endpoints.h"
 #include "data/graph/node_ids.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
 #include "data/rows/files.h"
 #include "data/tabular/csv/csv_parse.h"
 #include "data/tabular/csv/decimal_marks.h"
-
-#define NO_COLUMN SIZE_MAX
 
 enum { SOURCE, TARGET, WEIGHT, ROLES };
 
@@ -28,9 +28,12 @@ typedef struct edge_reader {
     graph_input *in;
     tally_row_reader *file;
     tally_edge_list *list;
-    tally_dialect header; /* only the names of delimited text, if it has some */
+    graph_endpoints *check; /* of all files */
+    tally_dialect header;   /* only the names of delimited text, if it has some */
     size_t column[ROLES];
-    size_t width; /* the cells that an edge needs; 0 before the first edge */
+    size_t width;    /* the cells that an edge needs; 0 before the first edge */
+    bool has_guess;  /* an endpoint was taken by its position */
+    bool is_shifted; /* the rows have an index that the header lacks */
 } edge_reader;
 
 static void close_reader(edge_reader *r)
@@ -173,30 +176,43 @@ static tally_status apply_options(edge_reader *r, const tally_dialect *d)
     return tally_csv_find_column(d, plus + 1, &r->column[TARGET]);
 }
 
+/* Neo4j writes :START_ID, with a name before it or an ID space after it. */
+static bool names_role(const edge_reader *r, const char *name, int role)
+{
+    return graph_name_is_one_of(name, usual_names[role]) ||
+           (role != WEIGHT && !r->in->has_version_1 &&
+            strstr(name, role == SOURCE ? ":START_ID" : ":END_ID"));
+}
+
+static bool has_row_index(const tally_dialect *d)
+{
+    return d->name && d->columns > 2 &&
+           graph_name_is_one_of(**d->name ? *d->name : "index",
+                                "index+unnamed: 0+edge+edge_id");
+}
+
 static void guess_columns(edge_reader *r, const tally_dialect *d)
 {
-    const bool has_index = d->name && d->columns > 2 &&
-                           graph_name_is_one_of(**d->name ? *d->name : "index",
-                                                "index+unnamed: 0+edge+edge_id");
     size_t *column = r->column;
 
     for (int role = SOURCE; d->name && role < ROLES; role++)
-        for (size_t k = 0; k < d->columns && column[role] == NO_COLUMN; k++)
-            if (!has_role(r, k) &&
-                graph_name_is_one_of(d->name[k], usual_names[role]) &&
+        for (size_t k = 0; k < d->columns && column[role] == GRAPH_NO_COLUMN; k++)
+            if (!has_role(r, k) && names_role(r, d->name[k], role) &&
                 (role != WEIGHT || d->columns > 2))
                 column[role] = k;
+    r->has_guess =
+        column[SOURCE] == GRAPH_NO_COLUMN || column[TARGET] == GRAPH_NO_COLUMN;
     /* In id,a,b the first column numbers the edges, but in id,friend,weight it does not. */
     const bool has_id =
-        d->name && d->columns > (column[WEIGHT] == NO_COLUMN ? 2U : 3U) &&
+        d->name && d->columns > (column[WEIGHT] == GRAPH_NO_COLUMN ? 2U : 3U) &&
         graph_name_is_one_of(*d->name, "id") && node_in(r, 2) != TALLY_ABSENT;
 
     for (int role = SOURCE; role <= TARGET; role++)
-        for (size_t k = has_index || has_id;
-             k < d->columns && column[role] == NO_COLUMN; k++)
+        for (size_t k = has_row_index(d) || has_id;
+             k < d->columns && column[role] == GRAPH_NO_COLUMN; k++)
             if (!has_role(r, k)) column[role] = k;
-    if (!d->name && d->columns == 3 && column[WEIGHT] == NO_COLUMN && !has_role(r, 2) &&
-        tally_profile_is_numeric(&d->profile[2]))
+    if (!d->name && d->columns == 3 && column[WEIGHT] == GRAPH_NO_COLUMN &&
+        !has_role(r, 2) && tally_profile_is_numeric(&d->profile[2]))
         column[WEIGHT] = 2;
 }
 
@@ -206,7 +222,7 @@ static void describe_columns(const edge_reader *r, const tally_dialect *d)
     char text[200] = "";
     size_t used = 0;
 
-    for (int role = SOURCE; role < ROLES && r->column[role] != NO_COLUMN; role++)
+    for (int role = SOURCE; role < ROLES && r->column[role] != GRAPH_NO_COLUMN; role++)
         if (d->name)
             tally_text_append(text, sizeof text, &used, "%s%s", before[role],
                               d->name[r->column[role]]);
@@ -214,7 +230,7 @@ static void describe_columns(const edge_reader *r, const tally_dialect *d)
             tally_text_append(text, sizeof text, &used, "%scolumn %zu", before[role],
                               r->column[role] + 1);
     graph_remark(r->in, "%s%s", text,
-                 r->column[WEIGHT] == NO_COLUMN && d->columns > 2
+                 r->column[WEIGHT] == GRAPH_NO_COLUMN && d->columns > 2
                      ? ", unweighted (--data.weight names a column)"
                      : "");
 }
@@ -230,16 +246,41 @@ static bool is_matrix(const edge_reader *r, const tally_dialect *d)
              graph_name_is_one_of(d->name[r->column[SOURCE]], usual_names[SOURCE]));
 }
 
+/* The parts of a table are checked together, so one with other columns is left out. */
+static tally_status begin_check(edge_reader *r, const tally_dialect *d)
+{
+    const size_t *column = r->column;
+    const size_t chosen[] = {tally_min(column[SOURCE], column[TARGET]),
+                             tally_max(column[SOURCE], column[TARGET])};
+    graph_endpoints *e = r->check;
+
+    r->has_guess &= d->columns > 2 && chosen[1] < GRAPH_EDGE_COLUMNS_MAX &&
+                    (!e->count || memcmp(chosen, e->chosen, sizeof chosen) == 0);
+    if (!r->has_guess || e->count) return TALLY_OK;
+    TALLY_TRY(graph_endpoints_open(e, r->in->graph, d->columns));
+    memcpy(e->chosen, chosen, sizeof chosen);
+    for (size_t k = has_row_index(d); k < e->count; k++) {
+        graph_edge_column *c = &e->column[k];
+
+        if (k == column[WEIGHT] && (d->name || r->in->options->weight)) continue;
+        if (d->name && *d->name[k] && strlen(d->name[k]) < sizeof c->name)
+            snprintf(c->name, sizeof c->name, "%s", d->name[k]);
+        else
+            snprintf(c->name, sizeof c->name, "%zu", k + 1);
+    }
+    return TALLY_OK;
+}
+
 static tally_status choose_columns(edge_reader *r)
 {
     const tally_dialect *d = r->header.name ? &r->header : &r->file->dialect;
     const char *weight = r->in->options->weight;
 
-    r->column[SOURCE] = r->column[TARGET] = r->column[WEIGHT] = NO_COLUMN;
+    r->column[SOURCE] = r->column[TARGET] = r->column[WEIGHT] = GRAPH_NO_COLUMN;
     TALLY_TRY(apply_options(r, d));
     guess_columns(r, d);
-    if (weight && strcmp(weight, "none") == 0) r->column[WEIGHT] = NO_COLUMN;
-    if (r->column[SOURCE] == NO_COLUMN || r->column[TARGET] == NO_COLUMN)
+    if (weight && strcmp(weight, "none") == 0) r->column[WEIGHT] = GRAPH_NO_COLUMN;
+    if (r->column[SOURCE] == GRAPH_NO_COLUMN || r->column[TARGET] == GRAPH_NO_COLUMN)
         return TALLY_FAIL(
             FORMAT,
             "%s has too few columns, expected the source and the target of each edge",
@@ -250,13 +291,15 @@ static tally_status choose_columns(edge_reader *r)
             "%s has %zu columns, expected a row for each edge rather than a matrix; if it has such rows, use --data.endpoints 1+2",
             d->file, d->columns);
     describe_columns(r, d);
-    r->list->is_weighted |= r->column[WEIGHT] != NO_COLUMN;
+    TALLY_TRY(begin_check(r, d));
+    r->list->is_weighted |= r->column[WEIGHT] != GRAPH_NO_COLUMN;
     /* R's write.table has no name for its first column, the row index. */
-    const bool is_shifted = d->columns + 1 == r->file->record.count && r->header.name &&
-                            r->file->record.cell[d->columns].n;
+    r->is_shifted = d->columns + 1 == r->file->record.count && r->header.name &&
+                    r->file->record.cell[d->columns].n;
 
-    for (int role = SOURCE; role < ROLES && r->column[role] != NO_COLUMN; role++) {
-        r->column[role] += is_shifted;
+    for (int role = SOURCE; role < ROLES && r->column[role] != GRAPH_NO_COLUMN;
+         role++) {
+        r->column[role] += r->is_shifted;
         if (r->column[role] >= r->width) r->width = r->column[role] + 1;
     }
     return TALLY_OK;
@@ -278,7 +321,9 @@ static tally_status refuse_node(const edge_reader *r, size_t k)
             place_of(r, k),
             "unknown node \"%.80s\": the %zu nodes of %s are numbered from 0%s", id,
             r->in->graph->nodes, nodes,
-            r->in->options->edges ? "; --data.id names a column of IDs" : "");
+            r->in->options->edges
+                ? "; --data.id names a column of IDs, and --data.endpoints those of the edges"
+                : "");
     snprintf(number, sizeof number, "%zu",
              (size_t)json_integer_value(json_object_get(graph, "id_at")) + 1);
     return tally_refuse(
@@ -336,15 +381,18 @@ static tally_status read_record(edge_reader *r)
                           tally_text_plural(c->count), columns);
     if (source == TALLY_ABSENT || target == TALLY_ABSENT)
         return refuse_node(r, r->column[source == TALLY_ABSENT ? SOURCE : TARGET]);
-    if (r->column[WEIGHT] != NO_COLUMN)
+    if (r->column[WEIGHT] != GRAPH_NO_COLUMN)
         TALLY_TRY(read_weight(r, r->column[WEIGHT], &weight));
+    if (r->has_guess)
+        graph_endpoints_add(r->check, r->in->graph, c->cell + r->is_shifted,
+                            c->count - r->is_shifted);
     return tally_edge_list_add(r->list, source, target, weight);
 }
 
 static tally_status read_file(graph_input *in, tally_row_reader *file, const char *path,
-                              tally_edge_list *list)
+                              tally_edge_list *list, graph_endpoints *check)
 {
-    __attribute__((cleanup(close_reader))) edge_reader r = {in, file, list};
+    __attribute__((cleanup(close_reader))) edge_reader r = {in, file, list, check};
 
     file->request = (tally_row_request){.content = TALLY_ROWS_LIST,
                                         .encoding = in->options->table.encoding};
@@ -378,12 +426,14 @@ tally_status graph_read_edges(graph_input *in, const char *path)
     __attribute__((cleanup(tally_example_files_close))) tally_example_files files = {0};
     TALLY_SCOPED_EDGE_LIST list = {.file = path};
     TALLY_SCOPED_ROW_READER file = {0};
+    __attribute__((cleanup(graph_endpoints_close))) graph_endpoints check = {0};
 
     TALLY_TRY(tally_example_files_find(&files, (const char *[3]){path}, false));
     for (const tally_file_list *l = files.of; l < files.of + 3; l++)
         for (size_t i = 0; i < l->count; i++)
             TALLY_TRY(tally_name_is_of(l->path[i], ".npy")
                           ? read_array(in, l->path[i], &list)
-                          : read_file(in, &file, l->path[i], &list));
+                          : read_file(in, &file, l->path[i], &list, &check));
+    TALLY_TRY(graph_endpoints_check(&check, in, path));
     return tally_adjacency_build(in->graph, &list);
 }

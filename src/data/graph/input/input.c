@@ -34,6 +34,7 @@ static tally_status read_archive(graph_input *in)
 {
     const graph_options *o = in->options;
     __attribute__((cleanup(tally_npz_close))) tally_npz z = {0};
+    tally_edges *g = in->graph;
 
     if (tally_name_is_of(o->file, ".csv .tsv .jsonl .json .parquet .arrow"))
         return TALLY_FAIL(
@@ -41,7 +42,15 @@ static tally_status read_archive(graph_input *in)
             o->file);
     TALLY_TRY(tally_npz_read(&z, o->file));
     if (!o->directed && !o->weight) in->hash = z.hash; /* as stored runs have it */
-    return tally_graph_parse(in->graph, &z, !o->weight);
+    TALLY_TRY(tally_graph_parse(g, &z, !o->weight));
+    if (g->skips_labels || o->split || (in->has_version_1 && g->is_benchmark))
+        return TALLY_OK;
+    const tally_status status = tally_graph_split_parse(g, &z);
+
+    if (!in->has_version_1 || tally_graph_split_count(g, TALLY_TRAIN, false))
+        return status;
+    tally_error_clear();
+    return tally_graph_split_clear(g);
 }
 
 /* The classes of arrays are numbers.  A prediction has those of its model. */
@@ -73,6 +82,18 @@ tally_status graph_input_read(graph_input *in)
     in->is_new = !is_known && (!text || *text);
     in->schema = is_known ? json_incref(stored) : json_pack("{s:{}}", "graph");
     if (!in->schema) return TALLY_FAIL(MEMORY, "no memory for a schema");
+    json_t *own = json_object_get(in->schema, "graph");
+
+    if (in->is_new)
+        json_object_set_new(own, "version", json_integer(GRAPH_SCHEMA_VERSION));
+    const json_int_t version = json_integer_value(json_object_get(own, "version"));
+
+    if (version > GRAPH_SCHEMA_VERSION)
+        return TALLY_FAIL(
+            UNSUPPORTED,
+            "the run's graph has version %lld, but this release reads up to %d; upgrade Tally",
+            (long long)version, GRAPH_SCHEMA_VERSION);
+    in->has_version_1 = version < 2;
     g->is_directed = o->directed;
     g->skips_labels = o->has_all_nodes && is_known;
     if (o->edges) {
@@ -140,6 +161,68 @@ static tally_status draw_split(const graph_input *in, size_t labeled,
                : tally_graph_split_stratified(p, g, o->seed, validate, test);
 }
 
+/* Draws the sets that the data's split lacks from its training nodes, or without those from the nodes
+ * that it leaves out. */
+static tally_status complete_split(const graph_input *in, size_t labeled)
+{
+    const tally_edges *g = in->graph;
+    const bool has_training = tally_graph_split_count(g, TALLY_TRAIN, false);
+    const double option[] = {
+        [TALLY_VALIDATE] = in->options->validate, [TALLY_TEST] = in->options->test};
+    TALLY_SCOPED int32_t *label = tally_allocate(g->nodes, sizeof *label);
+    __attribute__((cleanup(tally_graph_split_close))) tally_graph_split drawn = {0};
+    uint64_t size[TALLY_GRAPH_SPLITS] = {0}, pool = 0;
+
+    if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", g->nodes);
+    for (size_t v = 0; v < g->nodes; v++) {
+        const bool is_free =
+            g->split[v] == (has_training ? TALLY_TRAIN : TALLY_IN_NO_SPLIT);
+
+        label[v] = is_free ? g->label[v] : TALLY_NO_LABEL;
+        pool += label[v] != TALLY_NO_LABEL;
+    }
+    const uint64_t spare = pool - tally_min(pool, g->classes);
+
+    for (int split = TALLY_VALIDATE; split <= TALLY_TEST; split++)
+        if (!tally_graph_split_count(g, split, true))
+            size[split] = size_of(option[split], labeled,
+                                  has_training ? 0 : tally_min(pool / 10, spare / 2));
+    TALLY_TRY(tally_graph_split_stratified(
+        &drawn,
+        &(tally_edges){.label = label, .nodes = g->nodes, .classes = g->classes},
+        in->options->seed, size[TALLY_VALIDATE], size[TALLY_TEST]));
+    const uint32_t *node = drawn.node;
+
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
+        for (size_t i = 0; i < drawn.count[split]; i++)
+            g->split[*node++] = (int8_t)split;
+    return TALLY_OK;
+}
+
+/* A size for a set that the data has asks for a random split. */
+static bool uses_own_split(const graph_input *in)
+{
+    const graph_options *o = in->options;
+    const bool has_validation =
+                   tally_graph_split_count(in->graph, TALLY_VALIDATE, true),
+               has_test = tally_graph_split_count(in->graph, TALLY_TEST, true);
+
+    if (!isnan(o->per_class) ||
+        !(has_validation || has_test ||
+          tally_graph_split_count(in->graph, TALLY_TRAIN, false)))
+        return false;
+    if (in->has_version_1) return isnan(o->validate) && isnan(o->test);
+    if ((isnan(o->validate) || !has_validation) && (isnan(o->test) || !has_test))
+        return true;
+    if (in->is_new)
+        tally_note_warn(
+            in->source,
+            "the data's own split is replaced by a random one, so its test nodes may be trained on; omit %s to keep it",
+            !isnan(o->test) && has_test ? "--data.test"
+                                        : "--validate or --data.validate");
+    return false;
+}
+
 /* A random split changes with the labels and with the order of the nodes. */
 static void compare_split(const graph_input *in, const tally_graph_split *p)
 {
@@ -163,7 +246,11 @@ static tally_status read_split(graph_input *in, const char *path)
     if (stat(path, &info) == 0 && S_ISDIR(info.st_mode))
         return graph_read_ogb_split(in, path);
     TALLY_TRY(tally_npz_read(&z, path));
-    return tally_graph_split_parse(in->graph, &z);
+    TALLY_TRY(tally_graph_split_parse(in->graph, &z));
+    return tally_graph_split_count(in->graph, TALLY_TRAIN, false)
+               ? TALLY_OK
+               : TALLY_FAIL(FORMAT, "%s holds no train_idx or train_mask with a node",
+                            path);
 }
 
 static tally_status list_all_nodes(tally_graph_split *p, size_t nodes)
@@ -187,18 +274,29 @@ tally_status graph_input_split(graph_input *in, tally_graph_split *p)
     for (size_t v = 0; v < g->nodes; v++)
         labeled += g->label[v] != TALLY_NO_LABEL;
     if (o->split && !in->has_split_column) TALLY_TRY(read_split(in, o->split));
-    const bool is_given = o->split || (g->split && isnan(o->per_class) &&
-                                       isnan(o->validate) && isnan(o->test));
+    const bool is_given = o->split || uses_own_split(in);
+    const bool is_partial = is_given && g->split && !in->has_version_1 &&
+                            (!tally_graph_split_count(g, TALLY_TRAIN, false) ||
+                             (!o->split && (o->validate > 0 || o->test > 0)));
 
+    if (is_partial) TALLY_TRY(complete_split(in, labeled));
     TALLY_TRY(is_given ? tally_graph_split_list(p, g) : draw_split(in, labeled, p));
     if (!p->count[TALLY_TRAIN])
         return TALLY_FAIL(FORMAT, "%s: the training split has no node with a label",
                           o->file);
-    if (!is_given) compare_split(in, p);
+    if (!is_given || is_partial) compare_split(in, p);
+    if (is_given && g->splits > 1)
+        graph_remark(
+            in,
+            "the first of %zu splits in the masks (--data.split names a file with another)",
+            g->splits);
     graph_remark(
         in,
         "%zu labeled nodes, split %s into %zu training, %zu validation and %zu test nodes",
-        labeled, is_given ? "as given" : "at random", p->count[TALLY_TRAIN],
-        p->count[TALLY_VALIDATE], p->count[TALLY_TEST]);
+        labeled,
+        is_partial ? "partly as given"
+        : is_given ? "as given"
+                   : "at random",
+        p->count[TALLY_TRAIN], p->count[TALLY_VALIDATE], p->count[TALLY_TEST]);
     return TALLY_OK;
 }

@@ -1,7 +1,14 @@
 /* input.h — reads a graph from a user's files.
  *
- * The schema of a graph has "features" (of a sample), "classes", and an object "graph" with the optional keys
- * "scaling", "embedding" and "training_nodes" (the hash of a random split).
+ * The schema of a graph has "features" (of a sample), "classes", perhaps "by" (a divisor for each propagated
+ * feature), and an object "graph" with these optional keys:
+ *
+ *     "version"                        without it 1, whose runs keep their endpoints, split and embedding
+ *     "node_features", "propagated"    the columns of H, and of all its hops
+ *     "scaling", "unit_rows"           how H is scaled
+ *     "embedding"                      the samples have one
+ *     "training_nodes"                 the hash of a random split
+ *
  * A table of nodes adds "label", and the keys that node_table.c describes. */
 
 #ifndef TALLY_DATA_GRAPH_INPUT_INPUT_H
@@ -10,13 +17,17 @@
 #include "data/graph/adjacency.h"
 #include "data/rows/rows.h"
 
+#define GRAPH_NO_COLUMN SIZE_MAX
+
+enum { GRAPH_SCHEMA_VERSION = 2 };
+
 /* The options of the source graph. */
 typedef struct graph_options {
     tally_csv table; /* first: see column_options.h */
     char *file, *edges, *split, *cache, *id, *endpoints, *weight;
     uint64_t hops, memory, seed;
     double per_class, validate, test; /* NAN: not given */
-    int features, scale, edge_header;
+    int features, scale, edge_header, edge_embedding;
     bool directed;
     bool has_all_nodes; /* no option: see tally_graph_select_all_nodes */
 } graph_options;
@@ -28,8 +39,9 @@ typedef struct graph_input {
         *source; /* gives the stored schema, and takes the summary of a table */
     tally_edges *graph;
     json_t *schema;
-    bool is_new;           /* no earlier run has decided the schema */
-    bool has_split_column; /* the option split names a column */
+    bool is_new; /* no earlier run has decided the schema */
+    bool has_version_1;
+    bool has_split_column; /* the option split names columns */
     uint64_t hash;
     char remarks[512]; /* for the summary, each after "; " */
 } graph_input;

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "data/blocks/group.h"
 #include "data/files/record.h"
-#include "data/graph/input/input.h"
+#include "data/graph/input/split_columns.h"
 #include "data/graph/node_ids.h"
 #include "data/json.h"
 #include "data/note.h"
@@ -21,93 +21,75 @@
 #include "data/tabular/csv/csv_parse.h"
 
 #include <stdlib.h>
-#include <strings.h>
-
-#define NO_COLUMN SIZE_MAX
-
-static int8_t split_named(const tally_cell *cell)
-{
-    static const char *const names[] = {
-        "train+training", "val+valid+validate+validation+dev", "test+testing"};
-    char text[TALLY_WORD_MOST];
-
-    if (!cell->n || !tally_cell_text(cell, text)) return TALLY_IN_NO_SPLIT;
-    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
-        if (graph_name_is_one_of(text, names[split])) return (int8_t)split;
-    return TALLY_IN_NO_SPLIT;
-}
 
 static const char *const masks[TALLY_GRAPH_SPLITS] = {"train_mask", "val_mask",
                                                       "test_mask"};
-static const char no_split[] = "none+unused+unlabeled+unlabelled+predict";
 
 /* ---- the columns of a new run ---- */
 
-static size_t find_split(const graph_options *o, const tally_dialect *d)
-{
-    size_t k;
+/* The ID, and a column of words and masks each by their usual names and by the option. */
+enum { RESERVED_MAX = 1 + 2 * (1 + TALLY_GRAPH_SPLITS) };
 
-    if (tally_column_names_find(&d->index, o->split ? o->split : "split", false, &k) !=
-        1)
-        return NO_COLUMN;
-    if (o->split) return k;
-    return strcasecmp(d->name[k], o->table.label) != 0 &&
-                   (split_named(&d->profile[k].first) != TALLY_IN_NO_SPLIT ||
-                    tally_cell_is_one_of(&d->profile[k].first, no_split))
-               ? k
-               : NO_COLUMN;
+typedef struct reservations {
+    json_t *graph; /* that object of the schema */
+    const tally_dialect *dialect;
+    tally_reserved_column column[RESERVED_MAX];
+    size_t count;
+} reservations;
+
+static void reserve_column(reservations *r, const char *role, size_t k)
+{
+    char key[32];
+
+    if (k == GRAPH_NO_COLUMN) return;
+    json_object_set_new(r->graph, role,
+                        json_string(r->dialect->name ? r->dialect->name[k] : ""));
+    snprintf(key, sizeof key, "%s_at", role);
+    json_object_set_new(r->graph, key, json_integer((json_int_t)k));
+    tally_reserved_column *c = &r->column[r->count++];
+
+    c->at = k;
+    snprintf(c->why, sizeof c->why, "node %s", role);
 }
 
-/* Records a column that is no feature, and adds it to the list of ignored ones. */
-static void reserve_column(json_t *graph, const char *role, const tally_dialect *d,
-                           size_t k, tally_strbuf *ignored)
+static void reserve_split(reservations *r, graph_split_columns c)
 {
-    char text[32];
-
-    if (k == NO_COLUMN) return;
-    json_object_set_new(graph, role, json_string(d->name ? d->name[k] : ""));
-    snprintf(text, sizeof text, "%s_at", role);
-    json_object_set_new(graph, text, json_integer((json_int_t)k));
-    snprintf(text, sizeof text, "%s%zu", ignored->n ? "+" : "", k + 1);
-    tally_strbuf_add_text(ignored, text);
+    reserve_column(r, "split", c.words);
+    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
+        reserve_column(r, masks[split], c.mask[split]);
 }
 
-static tally_status reserve_columns(const graph_input *in,
-                                    const tally_example_files *files,
-                                    tally_strbuf *ignored)
+static tally_status reserve_columns(const graph_options *o, tally_row_reader *file,
+                                    bool is_whole, reservations *r)
 {
-    const char *path = *files->of[TALLY_TRAIN].path;
-    const graph_options *o = in->options;
-    TALLY_SCOPED_ROW_READER file = {tally_csv_request(&o->table, &(tally_schema){0})};
-    json_t *graph = json_object_get(in->schema, "graph");
-    size_t id = NO_COLUMN, label;
+    graph_split_columns named = graph_no_split_columns;
+    size_t id = GRAPH_NO_COLUMN, label;
 
-    tally_strbuf_add_text(ignored, o->table.ignore);
-    TALLY_TRY(tally_row_reader_open(&file, path));
-    if (file.stream.binary)
+    if (file->stream.binary)
         return o->id && strcmp(o->id, "none") != 0
                    ? TALLY_FAIL(
                          OPTION,
                          "data graph: the rows of the array %s are numbered from 0, and have no column id",
-                         path)
+                         file->dialect.file)
                    : TALLY_OK;
     if (!o->table.label)
         return TALLY_FAIL(
             OPTION,
             "data graph: name the column of %s with the classes, as in --label topic",
-            path);
-    TALLY_TRY(tally_csv_find_column(&file.dialect, o->table.label, &label));
-    reserve_column(graph, "split", &file.dialect, find_split(o, &file.dialect),
-                   ignored);
-    for (size_t split = 0, k; split < TALLY_GRAPH_SPLITS; split++)
-        if (tally_column_names_find(&file.dialect.index, masks[split], false, &k) == 1)
-            reserve_column(graph, masks[split], &file.dialect, k, ignored);
+            file->dialect.file);
+    TALLY_TRY(tally_csv_find_column(&file->dialect, o->table.label, &label));
+    graph_split_columns usual = graph_find_usual_split(&file->dialect, label);
+
+    graph_find_named_split(o->split, &file->dialect, &named);
+    if (o->split && !graph_has_masks(&named)) usual.words = GRAPH_NO_COLUMN;
+    reserve_split(r, usual);
+    reserve_split(r, named);
     if (!o->id)
-        TALLY_TRY(graph_find_id_column(o, &file, !files->has_parts, label, &id));
+        TALLY_TRY(graph_find_id_column(o, file, is_whole, label, &id));
     else if (strcmp(o->id, "none") != 0)
-        TALLY_TRY(tally_csv_find_column(&file.dialect, o->id, &id));
-    reserve_column(graph, "id", &file.dialect, id, ignored);
-    return tally_strbuf_status(ignored);
+        TALLY_TRY(tally_csv_find_column(&file->dialect, o->id, &id));
+    reserve_column(r, "id", id);
+    return TALLY_OK;
 }
 
 /* Beside classes that are numbered from 0, -1 is the usual mark of an unlabeled node. */
@@ -130,30 +112,39 @@ static void find_minus_one(const graph_input *in, json_t *label)
         name);
 }
 
-/* Makes the table's summary give the real reason why a reserved column is no feature. */
-static void explain_column(const graph_input *in, const char *role)
+/* The cells of a profile last until the first row is read, so this opens the file again. */
+static tally_status warn_of_unused_split(const graph_input *in, const char *path,
+                                         const json_t *table)
 {
-    const char *name =
-        json_string_value(json_object_get(json_object_get(in->schema, "graph"), role));
-    char *note = in->source->note, from[TALLY_WORD_MOST + 32], to[sizeof from];
-    TALLY_SCOPED_STRBUF text = {0};
+    const graph_options *o = in->options;
+    TALLY_SCOPED_ROW_READER file = {tally_csv_request(&o->table, &(tally_schema){0})};
+    TALLY_SCOPED_STRBUF option = {0};
 
-    if (!name) return;
-    snprintf(from, sizeof from, " %s (listed in ignore)", *name ? name : "column 1");
-    snprintf(to, sizeof to, " %s (node %s)", *name ? name : "column 1", role);
-    tally_strbuf_add_replacing(&text, tally_passage_of(note), from, to);
-    tally_string_cut(tally_strbuf_text(&text).at, note, sizeof in->source->note);
+    if (o->split) return TALLY_OK;
+    TALLY_TRY(tally_row_reader_open(&file, path));
+    if (file.stream.binary) return TALLY_OK;
+    graph_suggest_split(&file.dialect, json_object_get(table, "columns"), &option);
+    if (option.n)
+        tally_note_warn(
+            in->source,
+            "%.*s is read as a feature of the nodes; if it is their split, add --data.split %.*s",
+            (int)option.n, (char *)option.at, (int)option.n, (char *)option.at);
+    return tally_strbuf_status(&option);
 }
 
 static tally_status infer_schema(graph_input *in, const tally_example_files *files)
 {
-    TALLY_SCOPED_STRBUF ignored = {0};
+    const char *path = *files->of[TALLY_TRAIN].path;
     tally_csv options = in->options->table;
     tally_source table = {&tally_source_csv, &options};
+    TALLY_SCOPED_ROW_READER file = {tally_csv_request(&options, &(tally_schema){0})};
+    reservations reserved = {json_object_get(in->schema, "graph"), &file.dialect};
 
-    TALLY_TRY(reserve_columns(in, files, &ignored));
+    TALLY_TRY(tally_row_reader_open(&file, path));
+    TALLY_TRY(reserve_columns(in->options, &file, !files->has_parts, &reserved));
     options.train = in->options->file;
-    options.ignore = ignored.n ? ignored.at : NULL;
+    options.reserved = reserved.column;
+    options.reserved_count = reserved.count;
     options.regression = TALLY_REGRESSION_FALSE;
     options.scale = TALLY_TABLE_NONE;
     options.has_nodes = true;
@@ -166,10 +157,7 @@ static tally_status infer_schema(graph_input *in, const tally_example_files *fil
     tally_file_record_set(record);
     TALLY_TRY(status);
     tally_string_cut(table.note, in->source->note, 2 * sizeof table.note / 3);
-    explain_column(in, "id");
-    explain_column(in, "split");
-    for (int split = 0; split < TALLY_GRAPH_SPLITS; split++)
-        explain_column(in, masks[split]);
+    TALLY_TRY(warn_of_unused_split(in, path, schema));
     find_minus_one(in, json_object_get(schema, "label"));
     json_object_set(in->schema, "label", json_object_get(schema, "label"));
     json_object_del(schema, "label");
@@ -187,6 +175,7 @@ typedef struct node_reader {
     tally_sparse_batch features;
     size_t entries; /* the most that a row has */
     tally_strbuf labels, splits;
+    size_t conflicts; /* nodes whose masks contradict the column split */
 } node_reader;
 
 static void close_reader(node_reader *r)
@@ -228,8 +217,25 @@ static tally_status match_column(const node_reader *r, const tally_dialect *d,
     size_t at = (size_t)json_integer_value(json_object_get(r->graph, text));
 
     at -= d->columns < r->schema.count && at > r->schema.label;
-    snprintf(text, sizeof text, "%zu", at + 1);
-    return tally_csv_find_column(d, d->name && *name ? name : text, k);
+    if (d->name && *name) return tally_csv_find_column(d, name, k);
+    if (at >= d->columns)
+        return TALLY_FAIL(FORMAT, "%s has no column %zu, which held the %s in training",
+                          d->file, at + 1, role);
+    *k = at;
+    return TALLY_OK;
+}
+
+static tally_status match_split(const node_reader *r, const tally_dialect *d,
+                                graph_split_columns *c)
+{
+    r->in->has_split_column = graph_find_named_split(r->in->options->split, d, c);
+    if (r->in->has_split_column) return TALLY_OK;
+    TALLY_TRY(match_column(r, d, "split", &c->words));
+    for (int i = 0; i < TALLY_GRAPH_SPLITS; i++)
+        TALLY_TRY(match_column(r, d, masks[i], &c->mask[i]));
+    if (r->in->has_version_1 && c->mask[TALLY_TRAIN] == GRAPH_NO_COLUMN)
+        c->mask[TALLY_VALIDATE] = c->mask[TALLY_TEST] = GRAPH_NO_COLUMN;
+    return TALLY_OK;
 }
 
 static tally_status add_id(tally_edges *g, const tally_row_reader *file, size_t k)
@@ -250,45 +256,6 @@ static tally_status add_id(tally_edges *g, const tally_row_reader *file, size_t 
         place,
         "duplicate node \"%.80s\"; give each node one row, or name the column of IDs with --data.id",
         id);
-}
-
-/* An unlabeled node is in no split, whatever its cell says. */
-static tally_status add_split(node_reader *r, const tally_row_reader *file, size_t k,
-                              bool has_label)
-{
-    const tally_cell *cell = &file->record.cell[k];
-    const int8_t split = split_named(cell);
-
-    if (has_label && split == TALLY_IN_NO_SPLIT &&
-        !tally_cell_is_missing(cell, &file->dialect.notation) &&
-        !tally_cell_is_one_of(cell, no_split))
-        return tally_refuse(
-            (tally_place){file->dialect.file, "field", file->record.line, k + 1},
-            "the split is not train, valid, test or empty");
-    tally_strbuf_add(&r->splits, &split, sizeof split);
-    return tally_strbuf_status(&r->splits);
-}
-
-static tally_status add_masks(node_reader *r, const tally_row_reader *file,
-                              const size_t column[TALLY_GRAPH_SPLITS])
-{
-    int8_t split = TALLY_IN_NO_SPLIT;
-
-    for (int i = 0; i < TALLY_GRAPH_SPLITS; i++) {
-        if (column[i] == NO_COLUMN) continue;
-        const tally_cell *cell = &file->record.cell[column[i]];
-
-        if (!cell->n || tally_cell_is_one_of(cell, "0+0.0+false+False+FALSE")) continue;
-        if (split != TALLY_IN_NO_SPLIT ||
-            !tally_cell_is_one_of(cell, "1+1.0+true+True+TRUE"))
-            return tally_refuse(
-                (tally_place){file->dialect.file, "field", file->record.line,
-                              column[i] + 1},
-                "expected true in at most one mask, and false in the others");
-        split = (int8_t)i;
-    }
-    tally_strbuf_add(&r->splits, &split, sizeof split);
-    return tally_strbuf_status(&r->splits);
 }
 
 /* Moves the one row of the frame to the features, without its zeros. */
@@ -320,8 +287,8 @@ static tally_status read_file(node_reader *r, const char *path, bool has_parts)
     __attribute__((cleanup(tally_csv_reader_close))) tally_csv_reader csv = {
         &o->table, path, !g->skips_labels, TALLY_PART_TRAIN, .has_parts = has_parts};
     const tally_row_reader *file = &csv.values.file;
-    size_t id = NO_COLUMN, split = NO_COLUMN;
-    size_t mask[TALLY_GRAPH_SPLITS] = {NO_COLUMN, NO_COLUMN, NO_COLUMN};
+    graph_split_columns columns = graph_no_split_columns;
+    size_t id = GRAPH_NO_COLUMN;
 
     TALLY_TRY(tally_csv_reader_open(&csv, &r->schema, &frame));
     /* Without offsets, a prediction gets the same values as training. */
@@ -330,29 +297,26 @@ static tally_status read_file(node_reader *r, const char *path, bool has_parts)
         TALLY_TRY(match_column(r, &file->dialect, "id", &id));
     else if (strcmp(o->id, "none") != 0)
         TALLY_TRY(tally_csv_find_column(&file->dialect, o->id, &id));
-    if (file->stream.binary && id != NO_COLUMN)
+    if (file->stream.binary && id != GRAPH_NO_COLUMN)
         return TALLY_FAIL(
             FORMAT, "%s is an array, expected a table with the IDs of the nodes", path);
-    r->in->has_split_column =
-        o->split &&
-        tally_column_names_find(&file->dialect.index, o->split, false, &(size_t){0});
     if (csv.labelled && !file->stream.binary)
-        TALLY_TRY(r->in->has_split_column
-                      ? tally_csv_find_column(&file->dialect, o->split, &split)
-                      : match_column(r, &file->dialect, "split", &split));
-    for (int i = 0; csv.labelled && !file->stream.binary && i < TALLY_GRAPH_SPLITS; i++)
-        TALLY_TRY(match_column(r, &file->dialect, masks[i], &mask[i]));
+        TALLY_TRY(match_split(r, &file->dialect, &columns));
+    else
+        r->in->has_split_column =
+            graph_find_named_split(o->split, &file->dialect, &(graph_split_columns){0});
     for (bool found;;) {
         int32_t label;
+        int8_t split;
 
         TALLY_TRY(tally_csv_reader_next(&csv, &found));
-        if (!found) return TALLY_OK;
+        if (!found) return tally_strbuf_status(&r->splits);
         TALLY_TRY(add_row(r, &frame, &label));
-        if (id != NO_COLUMN) TALLY_TRY(add_id(g, file, id));
-        if (split != NO_COLUMN)
-            TALLY_TRY(add_split(r, file, split, label != TALLY_NO_LABEL));
-        else if (mask[TALLY_TRAIN] != NO_COLUMN)
-            TALLY_TRY(add_masks(r, file, mask));
+        if (id != GRAPH_NO_COLUMN) TALLY_TRY(add_id(g, file, id));
+        if (columns.words == GRAPH_NO_COLUMN && !graph_has_masks(&columns)) continue;
+        TALLY_TRY(graph_read_split(&columns, file, label != TALLY_NO_LABEL, &split,
+                                   &r->conflicts));
+        tally_strbuf_add(&r->splits, &split, sizeof split);
     }
 }
 
@@ -368,6 +332,11 @@ static tally_status finish(node_reader *r)
     json_object_set(r->in->schema, "classes", classes);
     if (!g->ids.hashes.count)
         graph_remark(r->in, "no column of IDs: the nodes are numbered from 0");
+    if (r->conflicts)
+        tally_note_warn(
+            r->in->source,
+            "the column split is used, but the masks put %zu node%s elsewhere; --data.split names that column or the masks, as in train_mask+test_mask",
+            r->conflicts, tally_text_plural(r->conflicts));
     if (!r->splits.n) return TALLY_OK;
     if (r->splits.n != g->nodes)
         return TALLY_FAIL(FORMAT, "%s: some files lack the column of the split",

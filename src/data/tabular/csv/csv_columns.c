@@ -155,7 +155,7 @@ static tally_status describe_column(tally_column *c, const tally_csv *o,
     if (f->notation.exact && !why) listed = IN_NUMBERS;
     if (!listed && f->profile[k].type == TALLY_TYPE_CATEGORY && !f->profile[k].is_index)
         listed = IN_WORDS;
-    if (listed == UNLISTED) why = tally_index_reason(f, k);
+    if (listed == UNLISTED && !why) why = tally_index_reason(f, k);
     c->kind = why                    ? TALLY_IGNORED
               : listed == IN_NUMBERS ? TALLY_NUMBER
               : listed == IN_WORDS   ? TALLY_CATEGORY
