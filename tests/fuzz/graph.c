@@ -77,19 +77,17 @@ static size_t cut(const uint8_t *bytes, size_t count, char *name,
     return n;
 }
 
-static void check_rows(const tally_edges *g, const tally_graph_split *p, size_t kept)
+static void check_rows(const tally_edges *g, const tally_graph_split *p)
 {
-    tally_hops h = {
-        .graph = g, .node = p->node, .count = p->total, .kept = kept, .hops = 3};
+    tally_hops h = {&g->s, &g->features, p->node, p->total, .hops = 3};
     size_t row = 4 * g->features.columns;
     tally_real *x = malloc(row * sizeof *x);
-
-    assert(x && tally_hops_allocate(&h) == TALLY_OK);
     tally_status status = tally_hops_compute(&h);
-    assert(status == TALLY_OK || status == TALLY_FORMAT);
+
+    assert(x && (status == TALLY_OK || status == TALLY_FORMAT));
     for (size_t i = 0; !status && i < h.count; i++) {
-        tally_hops_row(&h, i, x);
-        for (size_t c = 0; i < kept && c < row; c++)
+        assert(tally_hops_row(&h, i, x) == TALLY_OK);
+        for (size_t c = 0; c < row; c++)
             assert(isfinite(x[c]));
     }
     tally_hops_close(&h);
@@ -112,10 +110,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t count)
         status = tally_node_features_embed(&g);
     assert(status == TALLY_OK || status == TALLY_FORMAT);
     if (status) assert(*tally_error_sentence());
-    if (!status && g.features.columns <= 1000) {
-        check_rows(&g, &p, p.total);
-        check_rows(&g, &p, p.total / 2);
-    }
+    if (!status && g.features.columns <= 1000) check_rows(&g, &p);
     tally_graph_split_close(&p);
     tally_edges_close(&g);
     for (size_t i = 0; i < z.count; i++)

@@ -34,8 +34,10 @@ for pass in made read; do
     [ "$(echo "$cached" | field final_weights_xxh3)" = \
         "$(echo "$plain" | field final_weights_xxh3)" ] ||
         fail "the cache, $pass, gives other weights: $cached"
+    find "$work/cache" -type f -printf '%i %f\n' | sort >"$work/$pass"
 done
-[ "$(find "$work/cache" -type f | wc -l)" = 1 ] || fail "the cache holds $(ls "$work/cache")"
+[ -s "$work/made" ] || fail "the cache is empty"
+cmp -s "$work/made" "$work/read" || fail "the cache was written again: $(ls "$work/cache")"
 
 above 0.5 "$(train "$cora" gamlp:layers=10,init=he | field validate_accuracy)" \
     "validation accuracy at 10 layers"

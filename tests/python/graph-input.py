@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import onnxruntime
 import pandas as pd
 import scipy.sparse as sp
 
@@ -50,6 +51,10 @@ def train(words: str) -> Any:
 
 def weights(words: str) -> str:
     return str(train(f"{words} --steps 9 --model softmax")["final_weights_xxh3"])
+
+
+def warnings_of(words: str) -> str:
+    return " ".join(run(f"train --threads 1 --quiet --steps 1 {words}").stderr.split())
 
 
 def predict(words: str) -> pd.DataFrame:
@@ -227,6 +232,77 @@ class Graphs(unittest.TestCase):
             self.assertIn("is a file of the graph", run(f"predict written -o {name}").stderr)
         Path("none.csv").write_text("source,target\n")
         self.assertIn("has no edge", run("predict written --edges none.csv --quiet").stderr)
+
+    def test_names_of_columns_are_no_positions(self) -> None:
+        expected = weights(TABLES)
+        for first in "name", "":
+            nodes().set_axis([first, *"0123", "kind"], axis=1).to_csv("nodes.csv", index=False)
+            self.assertEqual(weights(TABLES), expected, first)
+
+    def test_an_attribute_is_no_endpoint(self) -> None:
+        nodes(np.arange(N)).to_csv("nodes.csv", index=False)
+        table = pd.DataFrame({"a": SOURCE, "b": TARGET, "day": np.arange(len(SOURCE)) % 30, "time": np.arange(len(SOURCE)) % N})
+        table[["a", "b"]].to_csv("edges.csv", index=False)
+        expected = weights(TABLES)
+        for columns, header, option in [("day a b", True, "a+b"), ("a day b", False, "1+3"), ("time a b", True, "a+b"),
+                                        ("a b day", ["a", "b", "target"], "a+b")]:
+            table[columns.split()].to_csv("edges.csv", index=False, header=header)
+            self.expect_error(TABLES, f"--data.endpoints {option}")
+            self.assertEqual(weights(f"{TABLES} --data.endpoints {option}"), expected, columns)
+        for columns, header in [("a b day time", True), ("day a b", ["day", ":START_ID(Paper)", "cited:END_ID"])]:
+            table[columns.split()].to_csv("edges.csv", index=False, header=header)
+            self.assertEqual(weights(TABLES), expected, columns)
+        table.assign(b=RANDOM.permutation(TARGET)).to_csv("edges.csv", index=False)
+        self.assertIn("could be too; --data.endpoints", warnings_of(TABLES))
+
+    def test_every_mask_is_used_or_named(self) -> None:
+        train_, valid, test = (np.arange(N) % 3 == k for k in range(3))
+        held = np.arange(N) % 5 == 0
+        for k, (masks, words) in enumerate([({"test_mask": held}, ""), ({"test_mask": held, "train_mask": ~held}, "--validate 20"),
+                                            ({"is_train": ~held, "is_test": held}, "--data.split is_train+is_test")]):
+            nodes().assign(**masks).to_csv("nodes.csv", index=False)
+            np.savez("masks.npz", x=X, y=Y, edge_index=[SOURCE, TARGET], **masks)
+            expected = weights(f"{TABLES} {words} --output masked{k}")
+            rows = predict(f"masked{k} --data {train(f'--resume masked{k}')['options']['data']}")
+            self.assertEqual(list(rows["node"]), list(NAMES[held & (Y >= 0)]))
+            if "test_mask" in masks:
+                self.assertEqual(weights(f"--data masks.npz {words}"), expected)
+        for columns, words, message in [({"is_train": ~held, "is_test": held}, "", "add --data.split is_train+is_test"),
+                                        ({"set": np.where(held, "test", "train")}, "", "add --data.split set"),
+                                        ({"split": np.where(held, "test", "train"), "test_mask": test}, "", "--data.split names"),
+                                        ({"train_mask": train_, "valid_mask": valid}, "--validate 20", "omit --validate")]:
+            nodes().assign(**columns).to_csv("nodes.csv", index=False)
+            self.assertIn(message, warnings_of(f"{TABLES} {words}"))
+
+    def test_a_weak_column_keeps_the_embedding_and_the_inputs(self) -> None:
+        noise = np.random.default_rng(1).normal(size=(N, 1))
+        np.savez("weak.npz", x=noise, y=Y, edge_index=[SOURCE, TARGET])
+        train("--data weak.npz --output weak")
+        self.assertGreater(np.mean((predict("weak")["predicted"].astype(int) == TRUTH)[Y < 0]), 0.95)
+        self.assertIn("edge_embedding cannot change", run("eval weak --data graph:file=weak.npz,edge_embedding=false").stderr)
+        self.assertIn("--data.edge_embedding false", run("export weak -o weak.onnx").stderr)
+        with self.assertWarnsRegex(UserWarning, "lack the model's embedding"):
+            expected = tally.load("weak").predict(propagate(noise))
+        found = onnxruntime.InferenceSession("weak.onnx").run(None, {"features": propagate(noise).astype("f4")})[0]
+        np.testing.assert_allclose(found, expected, atol=1e-4)
+        self.expect_features("unembedded", "--data weak.npz --data.edge_embedding false", propagate(noise))
+
+    def test_rows_are_nodes_without_edges(self) -> None:
+        x = np.c_[X, 1990.5 + np.arange(N) % 31]
+        np.savez("rows.npz", x=x, y=Y, edge_index=[SOURCE, TARGET])
+        np.savez("new.npz", x=x[-6:])
+        train("--data rows.npz --steps 20 --output rows")
+        isolated = predict("rows --probabilities").filter(regex="^p_").to_numpy(float)[-6:]
+        with self.assertWarnsRegex(UserWarning, "nodes without edges"):
+            np.testing.assert_allclose(tally.load("rows").predict(x[-6:]), isolated, atol=1e-4)
+        np.testing.assert_allclose(predict("rows new.npz --probabilities").filter(regex="^p_").to_numpy(float), isolated, atol=1e-4)
+
+    def test_neighbors_that_do_not_help_keep_their_inputs(self) -> None:
+        y = np.random.default_rng(1).integers(3, size=N)
+        x = np.random.default_rng(2).normal(size=(N, 60)) + 2 * np.eye(60)[y]
+        np.savez("mixed.npz", x=x, y=np.where(Y < 0, -1, y), edge_index=[SOURCE, TARGET])
+        self.assertIn("do not help", run("train --data mixed.npz --steps 1").stderr)
+        self.expect_features("mixed", "--data mixed.npz", propagate(x))
 
     def test_errors(self) -> None:
         for text, message in [("a,b\nn1,n2\nn3,x9\n", 'edges.csv: line 3, field 2: unknown node "x9"'),

@@ -202,6 +202,21 @@ tally_status tally_csr_read(tally_csr *m, const tally_npz *z, const char *prefix
     return tally_csr_sort_rows(m, part[DATA].name);
 }
 
+size_t tally_csr_find(const tally_csr *m, size_t row, size_t column)
+{
+    size_t first = m->first[row];
+
+    for (size_t end = m->first[row + 1]; first < end;) {
+        const size_t k = first + (end - first) / 2;
+
+        if (m->column[k] < column)
+            first = k + 1;
+        else
+            end = k;
+    }
+    return first;
+}
+
 void tally_csr_scale_rows(tally_csr *m)
 {
     for (size_t i = 0; i < m->rows; i++) {

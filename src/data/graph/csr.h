@@ -34,6 +34,9 @@ void tally_csr_adopt(tally_csr *m, tally_sparse_batch *rows, size_t columns);
  * TALLY_FORMAT if a sum overflows. */
 tally_status tally_csr_sort_rows(tally_csr *m, const char *name);
 
+/* The first entry of a row in that column or a later one; else the end of the row. */
+size_t tally_csr_find(const tally_csr *m, size_t row, size_t column);
+
 /* Divides each row by its Euclidean length; rows of zeros stay. */
 void tally_csr_scale_rows(tally_csr *m);
 

@@ -13,6 +13,9 @@ void tally_graph_select_all_nodes(void *chosen);
 void tally_graph_node_id(const tally_source *s, tally_split split, size_t row,
                          char id[TALLY_NODE_ID_MAX]);
 
+/* The share of a sample's features that are scaled down, since the neighbors do not help. */
+double tally_graph_unused_share(const char *schema);
+
 /* Whether the path is a data set of OGB, or its folder raw. */
 bool tally_path_is_ogb(const char *path);
 

@@ -1,4 +1,4 @@
-/* node_features.h — prepares the features of a graph's nodes for propagation. */
+/* node_features.h — what a sample has of a node's columns and of the graph's edges. */
 
 #ifndef TALLY_DATA_GRAPH_NODE_FEATURES_H
 #define TALLY_DATA_GRAPH_NODE_FEATURES_H
@@ -21,10 +21,16 @@ tally_status tally_node_scaling_apply(tally_csr *features, const json_t *scaling
 
 /* ---- embedding.c ---- */
 
+enum { TALLY_EMBEDDING_WIDTH = 320 };
+
 /* Whether there is no column, or only the constant one that PyG uses for that. */
 bool tally_node_features_are_absent(const tally_csr *features);
 
-/* Replaces the features by ones that depend only on the edges and the IDs. */
+/* x: count × TALLY_EMBEDDING_WIDTH <- features of these nodes that depend only on the edges and the IDs. */
+tally_status tally_embed_nodes(const tally_edges *g, const uint32_t *node, size_t count,
+                               tally_real *x);
+
+/* For version 1 of the schema: replaces the features by 64 such ones, which are then propagated. */
 tally_status tally_node_features_embed(tally_edges *g);
 
 #endif

@@ -7,26 +7,26 @@
  * where columns are nodes: H, H S, ..., H S^(K-1); Chen, Bian and Bruna, On Graph
  * Neural Networks versus Graph-Augmented MLPs, 2020, arXiv:2010.15116.
  *
- * All nodes propagate, 64 columns of H at a time; of the whole only what is asked for
- * is kept: the first `kept` rows.  For others S^m H with m = ceil(K / 2) is kept at all
- * nodes, and hops below m are summed from H, those above from it:
+ * All nodes propagate, 64 columns of H at a time, and the rows of the samples are kept.  In
+ * the cache of blocks such a slab is a unit, which has `count` rows for each hop.
  *
- *     (S^k H)_v = sum over u of S_vu (S^(k-1) H)_u,    k - m or m deep at most
- *
- * Work: K nnz(S) columns multiply-adds once; then, of a row that is not kept, as many
- * paths as lead from its node in K - m hops, times columns.
- * Memory: kept (K + 1) columns, nodes × columns when not all are kept, and 2 × nodes ×
- * 64 while propagating.  The stack of the whole graph is never formed. */
+ * Work: K nnz(S) columns multiply-adds.  Memory: count (K + 1) columns unless they are in
+ * the cache, and 2 × nodes × 64 while propagating. */
 
 #include "data/graph/propagate.h"
 
+#include "base/allocation.h"
+#include "base/scalar.h"
 #include "base/text.h"
+#include "data/blocks/group.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum { WIDTH = 64 }; /* columns at a time: a quarter of a page a node */
+
+enum { BLOCK_ROWS = 4096 };
 
 enum { PREFETCH_ENTRIES = 16 }; /* the neighbors in a large graph miss the caches */
 
@@ -40,43 +40,42 @@ static size_t width_of(const tally_csr *features)
     return features->columns < WIDTH ? features->columns : WIDTH;
 }
 
-static uint64_t product(uint64_t a, uint64_t b)
+static size_t count_slabs(const tally_csr *features)
 {
-    return b > 0 && a > UINT64_MAX / b ? UINT64_MAX : a * b;
+    return (features->columns + WIDTH - 1) / WIDTH;
 }
 
-static uint64_t sum(uint64_t a, uint64_t b)
+static slab slab_at(const tally_csr *features, size_t i)
 {
-    return a > UINT64_MAX - b ? UINT64_MAX : a + b;
+    return (slab){i * WIDTH, tally_min(features->columns - i * WIDTH, WIDTH)};
 }
 
-uint64_t tally_hops_bytes(const tally_hops *h)
+double tally_hops_row_bytes(const tally_hops *h)
 {
-    uint64_t columns = h->graph->features.columns, nodes = h->graph->nodes;
-    uint64_t values = product(h->kept, product(h->hops + 1, columns));
-
-    if (h->kept < h->count) values = sum(values, product(nodes, columns));
-    values = sum(values, product(nodes, 2 * width_of(&h->graph->features)));
-    uint64_t entries =
-        h->graph->s.first[nodes] + h->graph->features.first[nodes] + 2 * nodes;
-    return sum(product(values, sizeof(tally_real)),
-               product(entries, sizeof(tally_real) + sizeof(uint32_t)));
+    return (double)h->count * (double)(h->hops + 1) * (double)h->features->columns *
+           sizeof(tally_real);
 }
 
-/* x: nodes × width <- a slab of H.  next[v] is the entry of row v to go on with. */
-static void spread(const tally_csr *features, slab s, size_t *next, tally_real *x)
+double tally_hops_work_bytes(const tally_hops *h)
+{
+    const tally_csr *m = h->features;
+
+    if (!m->columns) return 0;
+    return 2 * (double)m->rows * (double)width_of(m) * sizeof(tally_real) +
+           (double)(m->first[m->rows] + m->rows) *
+               (sizeof(tally_real) + sizeof(uint32_t));
+}
+
+/* x: nodes × width <- a slab of H. */
+static void spread(const tally_csr *features, slab s, tally_real *x)
 {
     const size_t width = width_of(features);
 
     memset(x, 0, features->rows * width * sizeof *x);
-    for (size_t v = 0; v < features->rows; v++) {
-        size_t k = next[v];
-
-        for (; k < features->first[v + 1] && features->column[k] < s.first + s.count;
-             k++)
+    for (size_t v = 0; v < features->rows; v++)
+        for (size_t k = tally_csr_find(features, v, s.first);
+             k < features->first[v + 1] && features->column[k] < s.first + s.count; k++)
             x[v * width + features->column[k] - s.first] = features->value[k];
-        next[v] = k;
-    }
 }
 
 bool tally_hop(const tally_csr *s, size_t width, const tally_real *restrict x,
@@ -102,139 +101,129 @@ bool tally_hop(const tally_csr *s, size_t width, const tally_real *restrict x,
     return isfinite(broken);
 }
 
-/* Keeps what is asked for of x = S^k H. */
-static void keep(tally_hops *h, size_t k, slab s, const tally_real *x)
+/* to: a row every `stride` values <- the slab x at the nodes of some rows. */
+static void gather(const tally_hops *h, slab s, const tally_real *x, tally_span rows,
+                   size_t stride, tally_real *to)
 {
-    size_t columns = h->graph->features.columns, row = (h->hops + 1) * columns;
-    const size_t width = width_of(&h->graph->features);
-
-    for (size_t i = 0; i < h->kept; i++)
-        memcpy(h->rows + i * row + k * columns + s.first, x + h->node[i] * width,
-               s.count * sizeof *x);
-    if (!h->middle_rows || k != h->middle) return;
-    for (size_t v = 0; v < h->graph->nodes; v++)
-        memcpy(h->middle_rows + v * columns + s.first, x + v * width,
+    for (size_t i = 0; i < rows.count; i++)
+        memcpy(to + i * stride, x + h->node[rows.first + i] * width_of(h->features),
                s.count * sizeof *x);
 }
 
-/* x, y: nodes × width.  next: nodes + 1. */
-static tally_status propagate(tally_hops *h, tally_real *x, tally_real *y, size_t *next)
+static tally_status add_blocks(const tally_hops *h, slab s, const tally_real *x,
+                               tally_real *block, tally_unit_writer *w)
 {
-    const tally_edges *g = h->graph;
-    size_t columns = g->features.columns;
+    const size_t each = tally_min(BLOCK_ROWS, h->s->rows);
 
-    memcpy(next, g->features.first, g->nodes * sizeof *next);
-    for (slab s = {0}; s.first < columns; s.first += WIDTH) {
-        s.count = columns - s.first < WIDTH ? columns - s.first : WIDTH;
-        spread(&g->features, s, next, x);
-        keep(h, 0, s, x);
-        for (size_t k = 1; k <= h->hops; k++) {
-            tally_real *swap = x;
-
-            if (!tally_hop(&g->s, width_of(&g->features), x, y))
-                return TALLY_FAIL(FORMAT,
-                                  "data graph: features are too large: they overflow "
-                                  "after %zu hop%s; use --data.features row",
-                                  k, tally_text_plural(k));
-            x = y;
-            y = swap;
-            keep(h, k, s, x);
-        }
+    for (tally_span rows = {0}; rows.first < h->count; rows.first += each) {
+        rows.count = tally_min(h->count - rows.first, each);
+        gather(h, s, x, rows, s.count, block);
+        TALLY_TRY(tally_unit_add_block(
+            w, rows.count,
+            &(tally_block_array){block, rows.count * s.count * sizeof *x}, 1));
     }
     return TALLY_OK;
 }
 
-size_t tally_hops_row_bytes(const tally_hops *h)
+/* Writes all hops of a slab to w, or if that is NULL to h->rows. */
+static tally_status propagate(void *context, size_t unit, void **workspace,
+                              tally_unit_writer *w)
 {
-    return h->kept * (h->hops + 1) * h->graph->features.columns * sizeof *h->rows;
-}
+    const tally_hops *h = context;
+    const size_t nodes = h->s->rows, width = width_of(h->features),
+                 columns = h->features->columns;
+    const slab s = slab_at(h->features, unit);
 
-size_t tally_hops_middle_bytes(const tally_hops *h)
-{
-    if (h->kept == h->count) return 0;
-    return h->graph->nodes * h->graph->features.columns * sizeof *h->middle_rows;
-}
+    if (!*workspace) *workspace = tally_allocate(2 * nodes, width * sizeof(tally_real));
+    if (!*workspace)
+        return TALLY_FAIL(MEMORY, "no memory to propagate over %zu nodes", nodes);
+    tally_real *x = *workspace, *y = x + nodes * width;
 
-tally_status tally_hops_allocate(tally_hops *h)
-{
-    size_t middle = tally_hops_middle_bytes(h);
+    spread(h->features, s, x);
+    for (size_t k = 0;; k++) {
+        tally_real *swap = x;
 
-    h->middle = (h->hops + 1) / 2;
-    h->rows = tally_allocate(tally_hops_row_bytes(h) + 1, 1);
-    if (middle) h->middle_rows = tally_allocate(middle, 1);
-    if (!h->rows || (middle && !h->middle_rows))
-        return TALLY_FAIL(MEMORY, "no memory for %zu rows of %zu features", h->kept,
-                          (h->hops + 1) * h->graph->features.columns);
-    return TALLY_OK;
+        if (w)
+            TALLY_TRY(add_blocks(h, s, x, y, w));
+        else
+            gather(h, s, x, (tally_span){0, h->count}, (h->hops + 1) * columns,
+                   h->rows + k * columns + s.first);
+        if (k == h->hops) return TALLY_OK;
+        if (!tally_hop(h->s, width, x, y))
+            return TALLY_FAIL(FORMAT,
+                              "data graph: features are too large: they overflow "
+                              "after %zu hop%s; use --data.features row",
+                              k + 1, tally_text_plural(k + 1));
+        x = y;
+        y = swap;
+    }
 }
 
 tally_status tally_hops_compute(tally_hops *h)
 {
-    size_t nodes = h->graph->nodes, width = width_of(&h->graph->features);
-    tally_real *x = tally_allocate(nodes, width * sizeof *x);
-    tally_real *y = tally_allocate(nodes, width * sizeof *y);
-    size_t *next = tally_allocate(nodes, sizeof *next);
-    tally_status status =
-        x && y && next
-            ? propagate(h, x, y, next)
-            : TALLY_FAIL(MEMORY, "no memory to propagate over %zu nodes", nodes);
+    const size_t row = (h->hops + 1) * h->features->columns;
+    TALLY_SCOPED void *workspace = NULL;
 
-    free(x);
-    free(y);
-    free(next);
+    h->rows = tally_allocate(h->count * row + 1, sizeof *h->rows);
+    if (!h->rows)
+        return TALLY_FAIL(MEMORY, "no memory for %zu rows of %zu features", h->count,
+                          row);
+    for (size_t i = 0; i < count_slabs(h->features); i++)
+        TALLY_TRY(propagate(h, i, &workspace, NULL));
+    return TALLY_OK;
+}
+
+/* Every rank has the whole graph, so none waits for another or sends it blocks. */
+tally_status tally_hops_store(tally_hops *h, uint64_t key, const char *folder)
+{
+    const size_t count = count_slabs(h->features);
+    TALLY_SCOPED tally_unit *units = tally_allocate(count + 1, sizeof *units);
+    const tally_data_group alone = tally_group_of_one(1);
+
+    if (!units) return TALLY_FAIL(MEMORY, "no memory for a list of %zu units", count);
+    for (size_t i = 0; i < count; i++)
+        units[i] =
+            (tally_unit){.offset = i,
+                         .bytes = h->count * (h->hops + 1) *
+                                  slab_at(h->features, i).count * sizeof(tally_real)};
+    const tally_data_group *group = tally_group_set(&alone);
+    const tally_status status =
+        tally_block_store_open(&h->store, &(tally_store_input){.kind = "graph 1",
+                                                               .settings = key,
+                                                               .units = units,
+                                                               .count = count,
+                                                               .build = propagate,
+                                                               .close_workspace = free,
+                                                               .context = h,
+                                                               .persistent = true,
+                                                               .folder = folder});
+
+    tally_group_set(group);
     return status;
 }
 
 void tally_hops_close(tally_hops *h)
 {
+    tally_block_store_close(h->store);
     free(h->rows);
-    free(h->middle_rows);
     *h = (tally_hops){0};
 }
 
-/* ---- rows that are not kept ---- */
-
-/* x += factor times row v of H. */
-static void add_sparse(const tally_csr *m, size_t v, tally_real factor, tally_real *x)
+tally_status tally_hops_row(const tally_hops *h, size_t i, tally_real *x)
 {
-    for (size_t k = m->first[v]; k < m->first[v + 1]; k++)
-        x[m->column[k]] += factor * m->value[k];
-}
+    const size_t columns = h->features->columns, blocks = h->hops + 1;
+    tally_cursor c = {0};
 
-static void add_dense(const tally_real *restrict row, size_t columns, tally_real factor,
-                      tally_real *restrict x)
-{
-    for (size_t c = 0; c < columns; c++)
-        x[c] += factor * row[c];
-}
-
-/* x += factor times row v of S^depth M; M is the middle, or H. */
-static void add_paths(const tally_hops *h, size_t depth, bool middle, size_t v,
-                      tally_real factor, tally_real *x)
-{
-    const tally_csr *s = &h->graph->s, *features = &h->graph->features;
-
-    if (depth == 0 && middle)
-        add_dense(h->middle_rows + v * features->columns, features->columns, factor, x);
-    else if (depth == 0)
-        add_sparse(features, v, factor, x);
-    for (size_t k = s->first[v]; depth > 0 && k < s->first[v + 1]; k++)
-        add_paths(h, depth - 1, middle, s->column[k], factor * s->value[k], x);
-}
-
-void tally_hops_row(const tally_hops *h, size_t i, tally_real *x)
-{
-    size_t columns = h->graph->features.columns, row = (h->hops + 1) * columns;
-
-    if (i < h->kept) {
-        memcpy(x, h->rows + i * row, row * sizeof *x);
-        return;
+    if (h->rows) {
+        memcpy(x, h->rows + i * blocks * columns, blocks * columns * sizeof *x);
+        return TALLY_OK;
     }
-    memset(x, 0, row * sizeof *x);
-    for (size_t k = 0; k <= h->hops; k++) {
-        bool middle = k >= h->middle;
+    for (size_t j = 0; j < count_slabs(h->features) * blocks; j++) {
+        const slab s = slab_at(h->features, j / blocks);
 
-        add_paths(h, middle ? k - h->middle : k, middle, h->node[i], 1,
-                  x + k * columns);
+        TALLY_TRY(tally_store_seek(h->store, j * h->count + i, &c));
+        memcpy(x + j % blocks * columns + s.first,
+               (const tally_real *)c.array->at + c.row * s.count, s.count * sizeof *x);
     }
+    return TALLY_OK;
 }

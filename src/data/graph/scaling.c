@@ -68,16 +68,9 @@ static bool are_comparable(const tally_csr *m, const tally_moments *nonzero,
 
 static double value_at(const tally_csr *m, size_t row, size_t column)
 {
-    for (size_t first = m->first[row], end = m->first[row + 1]; first < end;) {
-        const size_t k = first + (end - first) / 2;
+    const size_t k = tally_csr_find(m, row, column);
 
-        if (m->column[k] == column) return (double)m->value[k];
-        if (m->column[k] < column)
-            first = k + 1;
-        else
-            end = k;
-    }
-    return 0;
+    return k < m->first[row + 1] && m->column[k] == column ? (double)m->value[k] : 0;
 }
 
 static tally_status fit_dense(const tally_csr *m, size_t column, tally_moments all,

@@ -22,7 +22,7 @@ from typing import Any
 
 import numpy as np
 
-from tally import _columns, _copies, _labels, _tables
+from tally import _columns, _copies, _labels, _nodes, _tables
 from tally._library import LIBRARY, REAL, TOKEN_CALLBACK, TallyError
 
 _NAMES = ctypes.POINTER(ctypes.c_char_p)
@@ -149,9 +149,10 @@ class Model:
         Images may also have their channels last, or no channel axis.  A table may also be a list of rows, a dict
         of columns or a DataFrame; its categories are given by value, and None or NaN is a missing value.
         A text classifier also takes a list of strings, or of pairs of strings.  A SciPy matrix stays sparse.
+        A model of a graph takes propagated features, or the features of nodes without edges.
         """
         if hasattr(samples, "tocsr"):
-            if not self.columns:
+            if not self.columns and (samples.shape[1:] == self.input_shape or not self._has_graph()):
                 return self._predict_sparse(samples.tocsr())
             samples = samples.toarray()
         if self.input_name == "tokens" and not (isinstance(samples, np.ndarray) and samples.dtype.kind in "biuf"):
@@ -300,6 +301,10 @@ class Model:
         """Only inside `_use`."""
         return json.loads(LIBRARY.tally_inference_schema(self._handle) or "{}")
 
+    def _has_graph(self) -> bool:
+        with self._use():
+            return "graph" in self._schema
+
     def _warn(self, stacklevel: int) -> None:
         for line in _decode(LIBRARY.tally_inference_warning(self._handle)).splitlines():
             warnings.warn(line, stacklevel=stacklevel)
@@ -315,6 +320,8 @@ class Model:
         x = np.asarray(samples)
         if x.dtype.kind not in "biuf":
             raise TypeError(f"the samples have dtype {x.dtype}; expected integers or floating-point numbers")
+        if x.ndim == 2 and x.shape[1:] != self.input_shape and "graph" in self._schema:
+            x = _nodes.complete(x, self._schema)
         if x.ndim == 4 and (x.shape[3], *x.shape[1:3]) == self.input_shape:
             if x.shape[1:] != self.input_shape or self._schema.get("channels_last"):
                 x = x.transpose(0, 3, 1, 2)

@@ -3,6 +3,7 @@
 #include "run/plan/facts.h"
 
 #include "comm/transport/mpi/launcher.h"
+#include "data/graph/graph.h"
 #include "data/holdout.h"
 #include "data/sequences.h"
 #include "data/tabular/blocks/dense_table.h"
@@ -129,6 +130,8 @@ plan_facts plan_facts_of(const tally_run *run)
     facts.entries = sparse ? sparse->mean_entries : 0;
     facts.tokens = count_tokens(run);
     facts.columns = count_columns(&run->source);
+    if (run->source.ops && tally_provides(&run->source.ops->about, NULL, "graph_nodes"))
+        facts.unused = tally_graph_unused_share(run->source.schema);
     facts.has_validation_files = run->source.validate_count > 0;
     facts.held_out = count_held_out(run);
     if (run->options->recipe != RECIPE_FIXED) facts.model = describe_model(run, &facts);

@@ -43,6 +43,7 @@ typedef struct plan_facts {
     double tokens;  /* of a sample, as a mean; 1 unless the model predicts tokens */
     double columns; /* of a table, however many features each has; else the features */
     double entries; /* nonzero features of a sample, as a mean; 0: the data is dense */
+    double unused; /* the share of a graph's features that are scaled down to nothing */
     model_facts model;
     ridge_facts ridge;
     order_facts order;

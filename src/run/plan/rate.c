@@ -163,6 +163,19 @@ static void set_network_rate(plan_job *j)
                     model.fan_in, steps, max);
 }
 
+/* Where the neighbors do not help, a node is the row of a wide table: only its own columns count for the
+ * fan-in, and it gets the L2 penalty of a logistic regression. */
+static void adapt_to_own_columns(plan_job *j)
+{
+    recipe_scale_rate(
+        &j->recipe,
+        fmax(fmin(1 / sqrt(1 - j->facts->unused), MAX_NETWORK_RATE / j->recipe.rate),
+             1),
+        "the unused features of the neighbors");
+    recipe_set(&j->recipe, "rule.coupled_decay", 1 / j->facts->rows,
+               "an L2 penalty of 1 / nodes, since the edges do not regularize");
+}
+
 /* A published model declares its rate.  */
 static void set_tuning_rate(plan_job *j)
 {
@@ -296,6 +309,7 @@ static void derive_rate(plan_job *j)
         set_table_rate(j);
     } else {
         set_network_rate(j);
+        if (j->facts->unused > 0) adapt_to_own_columns(j);
         if (j->settings->resolved->start)
             recipe_scale_rate(&j->recipe, TRAINED_RATE_SHARE,
                               "trained initial weights");

@@ -176,6 +176,11 @@ tally_status export_model(tally_inference *model, const export_request *r)
                                                    : export_file(model, r);
     const char *precision = model->run.options->compute;
 
+    if (!status && export_features_before_embedding(model))
+        snprintf(
+            model->warning, sizeof model->warning,
+            "an embedding of the edges follows the %zu propagated features, and rows without it are predicted worse; --data.edge_embedding false trains without one",
+            export_features_before_embedding(model));
     /* int16 is closer to float than the bf16 in which other programs run such models. */
     if (!status && !model->warning[0] &&
         !tally_spec_provides(&tally_precision_family, precision, "full_precision") &&

@@ -44,6 +44,9 @@ typedef struct export_metadata {
     const char *schema; /* NULL: the data has none */
 } export_metadata;
 
+/* Of the model of a graph whose samples have both; otherwise 0. */
+size_t export_features_before_embedding(const tally_inference *m);
+
 /* Both write path, or leave it as it was.  TALLY_UNSUPPORTED names what the format cannot
  * express.  torch: the tensor names and the order of PyTorch's modules. */
 tally_status export_onnx(const tally_inference *m, const export_metadata *metadata,

@@ -109,6 +109,26 @@ static tally_status one_hot(const tally_inference *m, onnx_graph *g, onnx_value 
     return TALLY_OK;
 }
 
+size_t export_features_before_embedding(const tally_inference *m)
+{
+    const json_t *graph = json_object_get(m->schema, "graph");
+
+    return json_object_get(graph, "embedding")
+               ? (size_t)json_integer_value(json_object_get(graph, "propagated"))
+               : 0;
+}
+
+/* Rows may end before a graph's embedding, which is then 0. */
+static onnx_value padded_input(onnx_graph *g, const tally_inference_array *in,
+                               size_t before)
+{
+    const onnx_value x = onnx_list_input(g, in->name, ONNX_FLOAT, "features"),
+                     pads = onnx_integers(
+                         g, 4, (int64_t[]){0, 0, 0, (int64_t)(in->size - before)});
+
+    return onnx_slice(g, onnx_binary(g, "Pad", x, pads), 1, 0, in->size);
+}
+
 /* Sets *sparse, or *x <- batch × features. */
 static tally_status write_input(const tally_inference *m, onnx_graph *g,
                                 onnx_sparse *sparse, onnx_value *x)
@@ -116,7 +136,10 @@ static tally_status write_input(const tally_inference *m, onnx_graph *g,
     const tally_inference_array *in = &m->info.input;
 
     if (onnx_has_sparse_inputs(m)) return onnx_sparse_inputs(m, g, sparse);
-    *x = onnx_input(g, in->name, in->dimensions, in->shape);
+    const size_t before = export_features_before_embedding(m);
+
+    *x = before ? padded_input(g, in, before)
+                : onnx_input(g, in->name, in->dimensions, in->shape);
     if (in->dimensions > 1)
         *x = onnx_reshape(g, *x, 2, (int64_t[]){-1, (int64_t)in->size});
     if (!m->encoding) return TALLY_OK;

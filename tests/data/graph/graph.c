@@ -1,6 +1,4 @@
-#include "data/graph/graph_cache.h"
 #include "data/graph/graph_parse.h"
-#include "data/graph/propagate.h"
 #include "data/io/archive.h"
 #include "data/scratch.h"
 #include "data/source.h"
@@ -73,8 +71,9 @@ Test(graph, features_hop_as_by_hand)
     check_small(",hops=2");
 }
 
-Test(graph, rows_that_are_not_kept_are_the_same)
+Test(graph, rows_beyond_the_memory_are_the_same)
 {
+    setenv("TALLY_CACHE", scratch_path(""), 1);
     archive_write_small();
     check_small(",hops=2,memory=0");
 }
@@ -146,7 +145,7 @@ Test(graph, memory_is_told_and_too_wide_samples_are_refused)
     archive_write_small();
     expect_ok(tally_source_open(&s, small_spec("")));
     cr_assert(
-        strstr(s.note, "4 nodes, 2 edges; 4 of 4 samples of 10 features precomputed") !=
+        strstr(s.note, "4 nodes, 2 edges; 4 samples of 10 features, at most 1 MiB") !=
             NULL,
         "%s", s.note);
     tally_source_close(&s);
@@ -236,22 +235,24 @@ static const char *cached(const char *more)
     return text;
 }
 
-/* The one cache in the scratch folder; fails when there is none or another. */
-static const char *cache_name(void)
+/* Flips the first byte of each cache file if asked to, and returns how many there are. */
+static size_t visit_cache(bool damages)
 {
-    static char name[256];
     DIR *folder = opendir(scratch_path(""));
-    const struct dirent *entry;
+    size_t count = 0;
 
-    *name = '\0';
-    while ((entry = readdir(folder))) {
-        if (strncmp(entry->d_name, "graph-", 6) != 0) continue;
-        cr_assert(name[0] == '\0', "%s and %s", name, entry->d_name);
-        snprintf(name, sizeof name, "%s", entry->d_name);
+    for (const struct dirent *entry; (entry = readdir(folder));) {
+        if (strspn(entry->d_name, "0123456789abcdef") < 16) continue;
+        FILE *file = fopen(scratch_path(entry->d_name), "r+b");
+        const int byte = fgetc(file);
+
+        rewind(file);
+        if (damages) cr_assert(fputc(byte ^ 1, file) != EOF);
+        fclose(file);
+        count++;
     }
     closedir(folder);
-    cr_assert(name[0] != '\0', "no cache was written");
-    return name;
+    return count;
 }
 
 static void expect_note(const char *spec, const char *words, bool there)
@@ -264,91 +265,27 @@ static void expect_note(const char *spec, const char *words, bool there)
     tally_source_close(&s);
 }
 
-/* Changes one byte, from the end when `at` is negative. */
-static void flip_byte(const char *name, long at)
-{
-    FILE *file = fopen(scratch_path(name), "r+b");
-    int byte;
-
-    cr_assert(fseek(file, at, at < 0 ? SEEK_END : SEEK_SET) == 0);
-    byte = fgetc(file);
-    cr_assert(fseek(file, -1, SEEK_CUR) == 0 && fputc(byte ^ 1, file) != EOF);
-    fclose(file);
-}
-
-Test(graph, a_cache_gives_the_same_rows)
-{
-    archive_write_small();
-    for (int pass = 0; pass < 2; pass++) {
-        check_small(cached(""));
-        expect_note(small_spec(cached("")), "are recomputed", false);
-    }
-    cache_name();
-    scratch_remove(cache_name());
-    for (int pass = 0; pass < 2; pass++)
-        check_small(cached(",memory=0"));
-}
-
-/* Marked in the middle of a row, so that it can be told from a computed one. */
-Test(graph, a_cache_is_read_not_made_again)
-{
-    archive_write_small();
-    tally_edges g = {
-        .nodes = 1, .features = {.rows = 1, .columns = 2}
-    };
-    tally_real rows[2] = {5, 6};
-    tally_hops h = {.graph = &g, .count = 1, .kept = 1};
-    char said[512];
-
-    g.s = (tally_csr){
-        1, 1, (size_t[]){0, 1},
-          (uint32_t[]){0},
-          (tally_real[]){1}
-    };
-    g.features.first = (size_t[]){0, 2};
-    g.features.column = (uint32_t[]){0, 1};
-    g.features.value = rows;
-    h.node = (uint32_t[]){0};
-    for (int pass = 0; pass < 2; pass++) {
-        tally_hops copy = h;
-
-        expect_ok(
-            tally_graph_cache_open(&copy, scratch_path(""), 7, said, sizeof said));
-        cr_assert(copy.rows[0] == 5 && copy.rows[1] == 6 && *said == '\0');
-        rows[0] = 9; /* what the second pass would compute */
-        tally_hops_close(&copy);
-    }
-}
-
-Test(graph, a_damaged_cache_is_made_again_with_a_sentence)
+Test(graph, a_cache_gives_the_same_rows_also_after_damage)
 {
     archive_write_small();
     check_small(cached(""));
-    for (long at = -1; at <= 40; at += 41) {
-        flip_byte(cache_name(), at);
-        expect_note(small_spec(cached("")),
-                    "does not match: the features are recomputed", true);
-        check_small(cached(""));
-        expect_note(small_spec(cached("")), "are recomputed", false);
-    }
-    cr_assert(truncate(scratch_path(cache_name()), 60) == 0);
-    expect_note(small_spec(cached("")), "is not a file of", true);
-    expect_note(small_spec(cached("")), "are recomputed", false);
+    const size_t files = visit_cache(false);
+
+    cr_assert(files > 0);
+    check_small(cached(",memory=0"));
+    cr_assert(eq(sz, visit_cache(true), files));
+    check_small(cached(""));
 }
 
 Test(graph, other_options_have_another_cache)
 {
     archive_write_small();
     check_small(cached(""));
-    scratch_remove(cache_name());
-    tally_source s;
-    expect_ok(tally_source_open(&s, small_spec(cached(",features=row"))));
-    tally_source_close(&s);
-    char row[256];
-    snprintf(row, sizeof row, "%s", cache_name());
-    scratch_remove(row);
+    const size_t files = visit_cache(false);
+
+    expect_note(small_spec(cached(",features=row")), "in the cache", true);
+    cr_assert(eq(sz, visit_cache(false), 2 * files));
     check_small(cached(""));
-    cr_assert(strcmp(row, cache_name()) != 0);
 }
 
 Test(graph, a_cache_that_cannot_be_written_is_done_without)
@@ -631,7 +568,7 @@ static void check_file(const char *file, const char *more)
 
 Test(graph, cora_is_as_scipy_makes_it)
 {
+    setenv("TALLY_CACHE", scratch_path(""), 1);
     check_file("cora.npz", "");
-    check_file("cora.npz", ",memory=0");
     check_file("cora_stored.npz", ",memory=10");
 }
