@@ -7,9 +7,10 @@
 stored=$(dirname "$0")/strategy-hashes.txt
 [ "${1:-}" != --renew ] || STRATEGIES=${2:?expected the program}
 
+export OPENBLAS_CORETYPE=Prescott # the same LAPACK on every x86 CPU
 env -u TALLY_ISA "$STRATEGIES" "$work/best" >"$work/table" || exit
 if [ "${1:-}" = --renew ] || is_full; then
-    TALLY_ISA=portable OPENBLAS_CORETYPE=Prescott GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2,-FMA \
+    TALLY_ISA=portable GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX2,-FMA \
         "$STRATEGIES" "$work/oldest" | diff "$work/table" - || fail "the table depends on the instruction set"
     finish
 fi

@@ -59,6 +59,12 @@ static const job jobs[] = {
     {"easgd", ASYNC "consistency=easgd:every=2"},
     {"backup", SGD SERVER "consistency=backup:need=2"},
     {"buffered", ASYNC "consistency=buffered aggregate=median"},
+    /* More than one block of rows, of weights, or of a checkpoint's file. */
+    {"allreduce-wide", SGD "model.hidden=520x520 bucket=256 steps=12 rule=sgd rate=0.05", true},
+    {"vote-wide", VOTE "model.hidden=100x100 bucket=1024 steps=12", true},
+    {"pdadmm-wide", PDADMM "model.hidden=212x212 data.train=72 trainer.grow=none trainer.iterations=12", true},
+    {"pdadmm-long", RECIPE "data.train=832 trainer.quantize=change trainer.iterations=12", true},
+    {"async-wide", ASYNC "model.hidden=100x100 steps=14"},
 };
 
 /* Settings with shared memory, and with messages. */

@@ -127,6 +127,9 @@ Test(lost, who_speaks_again_is_welcome)
         cr_assert(eq(u64, t->returned, 1), "%s", settings);
         cr_assert(ge(u64, e.rank[0].worker[2].pushes, 3), "%s", settings);
         if (k < 3) cr_assert(eq(u64, e.rank[0].result.samples, 6 * 40), "%s", settings);
+        /* Four workers share 120 s of work, its 8 s, and 3 x 2.5 s of patience.  Nobody
+         * waits until it has caught up. */
+        if (k < 2) cr_assert(le(dbl, e.rank[0].result.seconds, 34.5), "%s", settings);
         errand_close(&e);
     }
 }
