@@ -78,7 +78,8 @@ def check_order(outcome):
             new_names |= {call.path} if DURABLE.fullmatch(call.path) else set()
         elif call.name == "remove":
             unsynced.discard(call.path)
-            require(not CHECKPOINT.fullmatch(parent), f"{call.path} is removed from a checkpoint that has its name")
+            is_finished = CHECKPOINT.fullmatch(parent) and parent not in new_names  # otherwise its save is undone
+            require(not is_finished, f"{call.path} is removed from a checkpoint that has its name")
         elif call.name in ("rename", "exchange"):
             moved = {path for path in unsynced if f"{path}/".startswith(f"{call.path}/")}
             if DURABLE.fullmatch(call.target):
