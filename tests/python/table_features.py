@@ -198,7 +198,7 @@ def check_date_orders(rng):
 
 def check_counts(rng):
     x = rng.normal(size=(3000, 2))
-    y = rng.poisson(np.exp(4 + x[:, 0]))
+    y = rng.poisson(np.exp(3 + x[:, 0]))
     sizes = np.rint(38 + 4 * x[:, 0]).astype(int)
     for samples in x, pandas.DataFrame(x):
         assert tally.train(samples, sizes, steps=1, threads=1, quiet=True).labels.tolist() == sorted(set(sizes))

@@ -112,7 +112,7 @@ static bool has_counts(const tally_table_merger *m)
 /* Once the label is a number, only the sample shows its distinct values, so they are not counted again. */
 static void revise_label(tally_table_merger *m, const tally_merged_column *c)
 {
-    enum { MIN_DISTINCT_COUNTS = 200 };
+    enum { MIN_DISTINCT_COUNTS = 150 };
 
     tally_table_plan *plan = m->job->plan;
     const tally_column_evidence *e = &c->evidence;
