@@ -136,7 +136,7 @@ static tally_status print_row(const job *j, const char *folder)
                       three[] = "sim:ranks=3,node=2,speeds=1x1.37x0.41";
     char out[TALLY_PATH_MOST], lost[TALLY_PATH_MOST];
     trial whole = {j->settings, out};
-    uint64_t weights;
+    uint64_t weights = 0;
 
     TALLY_TRY(tally_path(out, "%s/%s", folder, j->name));
     TALLY_TRY(tally_path(lost, "%s/" MIDDLE "/rank-00001.safetensors", out));
