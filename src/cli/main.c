@@ -146,7 +146,8 @@ int main(int count, char **words)
     if (!status && (fflush(stdout) != 0 || ferror(stdout)))
         status = TALLY_FAIL(FILE, "cannot write to standard output");
     if (status) cli_failure_print(&failure);
-    if (failure.is_seeded && status != TALLY_OPTION && status != TALLY_STOPPED)
+    if (status && failure.is_seeded && status != TALLY_OPTION &&
+        status != TALLY_STOPPED)
         print_replay_command(count, words);
     if (tally_rank_reports_exit()) tally_rank_report(RANK_EXITED, (int)status);
     return (int)status;

@@ -107,6 +107,7 @@ def is_in_setup(job, rank, message):
 def check_outcome(job, run, kind, rank, message, seconds):
     """Only a rank that the job needs may end it.  Its setup needs all."""
     is_optional = job.first_optional is not None and rank >= job.first_optional
+    check(run.code == NETWORK or "repeats the failure" not in run.said, "it reports a failure", run)
     if run.code == 0:
         return
     if kind == "stop":
