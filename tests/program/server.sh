@@ -96,6 +96,10 @@ loses_worker 4
 [[ $(field consistency <"$work/out") == lookahead* ]] || fail "not the derived defaults: $(cat "$work/out" "$work/err")"
 within 0.2 "$(field test_accuracy <"$work/out")" 0.9 || fail "a poor model: $(cat "$work/out")"
 
+# The manual's example survives its fault.
+read -ra example < <(sed -n 's/^    tally \(train .*fault=kill.*\)/\1/p' "$golden/../../docs/clusters/simulation.md")
+expect 0 "worker rank 3 has been silent" "$TALLY" "${example[@]}" --threads 1 --precision float
+
 # Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
 if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
     finish
