@@ -42,6 +42,11 @@ seconds() {
 awk -v two="$(seconds 2)" -v eight="$(seconds 8)" 'BEGIN { exit !(two > 3.2 * eight) }' ||
     fail "8 ranks are not 3.2 times as fast as 2"
 
+# The best command does not take over the search's ranks, nor any of their options.
+line=$("$TALLY" tune $options --vary lr=1e-4..1 --trials 2 --comm sim:ranks=2 --comm.seed 3 --quiet --json)
+line=$(sed -n 's/.*"command": *"\([^"]*\)".*/\1/p' <<<"$line")
+[[ $line == "tally train "* && $line != *--comm* ]] || fail "the best command is $line"
+
 # ---- what came to nothing ----
 "$TALLY" tune $options --model mlp:hidden=8 --vary rate=1e30..1e36 --trials 3 >"$work/out" 2>"$work/err"
 [ $? -eq 7 ] || fail "a search of what diverges: $(cat "$work/err")"

@@ -168,10 +168,10 @@ static bool is_effective(const settings *s, const setting *x)
 {
     char family[64];
 
-    if (tally_settings_winner(s, x->name) != x || strcmp(x->name, "comm") == 0)
+    snprintf(family, sizeof family, "%.*s", (int)strcspn(x->name, "."), x->name);
+    if (tally_settings_winner(s, x->name) != x || strcmp(family, "comm") == 0)
         return false;
     if (strcmp(x->name, "recipe") == 0) return strcmp(x->value, "auto") != 0;
-    snprintf(family, sizeof family, "%.*s", (int)strcspn(x->name, "."), x->name);
     const setting *whole = tally_settings_winner(s, family);
     return !whole || whole->origin <= x->origin;
 }
