@@ -243,7 +243,7 @@ def check_numbers_in_strings(rng):
     area, late = rng.integers(30, 900, 1500), np.arange(1500) >= 1100
     frame = pd.DataFrame({"area": area.astype(str), "rate": (area % 8 / 4).astype(str), "y": (area > 400) * 1,
                           "late": np.where(late, area.astype(str), None),
-                          "comma": [f"{x % 7},5" for x in area]})
+                          "comma": [f"{x % 7},5" if x % 50 else " " for x in area]})
     frame.to_csv("strings.csv", index=False)
     frame.to_parquet("strings.parquet")
     wanted = tally.train("strings.csv", "y", **QUICK).predict(frame)

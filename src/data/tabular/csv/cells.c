@@ -197,10 +197,22 @@ bool tally_cell_is_listed(const tally_cell *c, const tally_notation *n)
     return n->missing && !n->exact && tally_cell_is_one_of(c, n->missing);
 }
 
+/* Only the reader of delimited text trims its cells. */
+static bool is_blank(const tally_cell *c)
+{
+    size_t i = 0;
+
+    while (i < c->n && blank_at(c->at + i))
+        i += blank_at(c->at + i);
+    return i == c->n;
+}
+
 bool tally_cell_is_missing(const tally_cell *c, const tally_notation *n)
 {
     if (c->n == 0 || tally_cell_is_listed(c, n)) return true;
-    if (n->exact || n->no_defaults) return false;
+    if (n->exact) return false;
+    if (is_blank(c)) return true;
+    if (n->no_defaults) return false;
     return c->n <= 8 && !isdigit((unsigned char)c->at[c->n - 1]) &&
            tally_cell_is_one_of(c, default_missing);
 }
