@@ -184,8 +184,9 @@ def check_date_orders(rng):
     np.testing.assert_allclose(predict("dmy new.csv"), wanted[unclear.index], atol=1e-5)
     spell(pandas.concat([unclear] * 2 + [table]), mdy)  # the order shows after 1,000 rows
     refuses("predict dmy new.csv", "--data.date_order")
-    spell(table, "%d %b %Y")
-    refuses("predict dmy new.csv", "no known format")
+    for form in "%d %b %Y", "%Y-%b-%d":
+        spell(table, form)
+        refuses("predict dmy new.csv", "no known format")
     spell(table[:1], "%d %b %Y")
     assert "column day has values that are no dates" in run("predict dmy new.csv --quiet").stderr
 

@@ -107,6 +107,11 @@ static int days_before(int year, int month)
     return 365 * y + y / 4 - y / 100 + y / 400 + (153 * m + 2) / 5 - 719468;
 }
 
+static bool is_year(int year)
+{
+    return year >= 1800 && year <= 2199;
+}
+
 bool tally_date_read(const tally_cell *c, tally_date_order order, tally_time *t)
 {
     if (c->n < sizeof "1/1/11" - 1) return false;
@@ -129,7 +134,7 @@ bool tally_date_read(const tally_cell *c, tally_date_order order, tally_time *t)
                     : order == TALLY_DAY_FIRST ? first
                                                : second;
 
-    if (year < 1800 || year > 2199 || month < 1 || month > 12 || day < 1) return false;
+    if (!is_year(year) || month < 1 || month > 12 || day < 1) return false;
     const int days = days_before(year, month) + day - 1;
 
     t->seconds += (int64_t)days * DAY * HOUR_SECONDS;
@@ -165,8 +170,9 @@ tally_date_order tally_date_shown_order(const tally_date_profile *p,
 static bool may_be_other_format(const tally_cell *c)
 {
     scanner s = {c->at, c->at + c->n};
+    const int year = take_number(&s);
 
-    if (take_number(&s) >= 0 && s.at == c->at + 4 && take(&s, "-")) return false;
+    if (s.at == c->at + 4 && take(&s, "-") && !is_year(year)) return false;
     for (uint32_t i = 0; i < c->n; i++)
         if (c->at[i] >= '1' && c->at[i] <= '9') return true;
     return false;
