@@ -196,6 +196,14 @@ def check_date_orders(rng):
     run("train --data parts --test-data test.csv --target y --threads 1 --steps 100 --output both")
     np.testing.assert_allclose(tally.load("both").predict(table)[:, 0], wanted, atol=1e-5)
 
+    spell(table.assign(x=table.y), iso, "parts/0.csv")
+    spell(unclear.assign(x=unclear.y)[:200], mdy, "parts/1.csv")
+    for data in "parts", "parts/1.csv":
+        words = f"train --data {data} --target y --threads 1 --steps 1"
+        assert "--data.date_order" in run(f"{words} --quiet").stderr
+        said = run(f"{words} --data.date_order mdy").stderr
+        assert "day (date)" in said and "missing" not in said and "--data.date_order" not in said, said
+
 
 def check_counts(rng):
     x = rng.normal(size=(3000, 2))

@@ -257,6 +257,10 @@ def check_numbers_in_strings(rng):
     assert "['late']" in said and (p == model.predict(frame[:9])).all(), said
     codes = {"month": np.where(late, "07", "11"), "word": np.where(late & (area < 40), "V5", (area % 3).astype(str))}
     assert all(tally.train(codes, frame.y, **QUICK).categories)
+    frame.assign(area=frame.area.mask(late & (area < 40), "unknown")).to_parquet("strings.parquet")
+    words = "train", "--data", "strings.parquet", "--label", "y", "--steps", 1
+    assert "--data.missing unknown" in run(*words, "--quiet").stderr
+    assert "4 features: area rate" in run(*words, "--data.missing", "unknown").stderr
 
 
 def check_onnx_words(rng):

@@ -11,11 +11,15 @@
  *
  * An option or a declared type overrides these rules.  If they change the plan, the units are read again. */
 
+#include "base/text.h"
+#include "data/blocks/hosts.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 #include "data/tabular/blocks/merger.h"
 #include "data/tabular/csv/identifiers.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* Only totals show that an id does not recur.  The first column of an array is never an index. */
 static const char *identifier_reason(const tally_table_merger *m,
@@ -101,6 +105,62 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
     }
 }
 
+/* Strings with many numbers and a few words, such as "unknown", may be quantities with missing values. */
+static void find_stray_word(const tally_table_merger *m, tally_merged_column *c)
+{
+    const tally_column *to = c->slot.to;
+    const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
+    const char *word = "";
+    size_t words = 0;
+
+    if (to->kind != TALLY_CATEGORY || to->declared || g->padded ||
+        2 * g->numbers <= m->total.rows - g->missing ||
+        to->words.count <= m->total.options->words_most || tally_hosts_are_private())
+        return;
+    for (const tally_label *l = to->words.at; l < to->words.at + to->words.count; l++)
+        if (l->text && !tally_text_real(l->text, &(double){0}) && words++ == 0)
+            word = l->text;
+    if (words < TALLY_CODE_WORDS && strlen(word) < sizeof c->stray_word &&
+        !strpbrk(word, "+,"))
+        memcpy(c->stray_word, word, strlen(word) + 1);
+}
+
+static bool has_unordered_dates(const tally_table_merger *m,
+                                const tally_merged_column *c)
+{
+    const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
+
+    return m->total.options->dates && !c->slot.to->declared &&
+           !c->slot.to->date.order &&
+           5 * (size_t)g->dates.readable[TALLY_DAY_FIRST] >
+               4 * (m->total.rows - g->missing);
+}
+
+void tally_table_warn_of_text(const tally_table_merger *m, tally_source *s)
+{
+    const tally_merged_column *dates = NULL, *numbers = NULL;
+    char option[TALLY_ADVICE_MAX];
+
+    for (const tally_merged_column *c = m->column; c < m->column + m->columns - 1;
+         c++) {
+        if (!dates && has_unordered_dates(m, c)) dates = c;
+        if (!numbers && *c->stray_word) numbers = c;
+    }
+    if (dates)
+        tally_note_warn(
+            s,
+            "the dates of column %s may have the day or the month first, so they are read as text; --data.date_order dmy or --data.date_order mdy reads them as dates",
+            *dates->slot.to->name ? dates->slot.to->name : "without a name");
+    if (numbers)
+        tally_note_warn(
+            s,
+            "column %s has \"%s\" among its numbers, so they are read as text; %s treats it as missing, and --data.words confirms categories",
+            *numbers->slot.to->name ? numbers->slot.to->name : "without a name",
+            numbers->stray_word,
+            tally_advice_option(option, "missing", m->total.options->missing,
+                                numbers->stray_word));
+}
+
 static bool has_counts(const tally_table_merger *m)
 {
     const tally_table_plan *plan = m->job->plan;
@@ -149,7 +209,7 @@ bool tally_table_revise_kinds(tally_table_merger *m)
 
     if (plan->may_regress) revise_label(m, label);
     if (plan->column[plan->count].kind != label->slot.to->kind) return true;
-    for (const tally_merged_column *c = m->column; c <= label; c++) {
+    for (tally_merged_column *c = m->column; c <= label; c++) {
         tally_column_plan *planned = &plan->column[c->slot.column];
         const tally_column_plan before = *planned;
         const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
@@ -157,6 +217,7 @@ bool tally_table_revise_kinds(tally_table_merger *m)
         if (c < label && !planned->declared && !planned->is_typed &&
             !planned->has_levels)
             revise_feature(m, c, planned);
+        find_stray_word(m, c);
         planned->abbreviations |= g->abbreviations && g->has_na;
         is_revised |= planned->kind != before.kind || planned->order != before.order ||
                       planned->has_levels != before.has_levels ||

@@ -312,7 +312,10 @@ tally_status tally_table_job_merge(tally_table_job *j, tally_source *s,
         m.all.total.unclear_dates = TALLY_DATES_MISSING;
     tally_csv_warn_of_empty(s, v, tally_split_words[role]);
     tally_csv_warn_of_clocks(s, v);
-    if (j->plan && !j->table->known) tally_table_warn_of_counts(&m.all, s);
+    if (j->plan && !j->table->known) {
+        tally_table_warn_of_text(&m.all, s);
+        tally_table_warn_of_counts(&m.all, s);
+    }
     if (j->plan)
         tally_text_append(s->note, sizeof s->note, &(size_t){strlen(s->note)}, "%s",
                           j->note);

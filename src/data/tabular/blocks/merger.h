@@ -32,6 +32,7 @@ typedef struct tally_merged_column {
     bool is_full;
     double distinct;   /* categories, or words among numbers; may be an estimate */
     tally_strbuf rows; /* uint64_t: by the id of a category */
+    char stray_word[TALLY_EXCERPT_MOST]; /* it keeps many strings from being numbers */
     tally_category_sketch sketch;
     tally_moments moments; /* of this host */
     tally_strbuf numbers;  /* tally_number_summary: of each host */
@@ -131,6 +132,9 @@ bool tally_table_revise_kinds(tally_table_merger *m);
 
 /* Says how a label that looks like counts is read.  Call it once the note has its summary. */
 void tally_table_warn_of_counts(const tally_table_merger *m, tally_source *s);
+
+/* Likewise for the first column that an option would turn into dates, and the first for numbers. */
+void tally_table_warn_of_text(const tally_table_merger *m, tally_source *s);
 
 /* ---- settle.c ---- */
 

@@ -217,16 +217,20 @@ static void add_unknown(text *t, const tally_csv_values *v)
         ADD(t, " and in %zu more column%s", count - 2, tally_text_plural(count - 2));
 }
 
-static void add_undated(text *t, const char *column, const char *example)
+/* A training file may have placeholders, so only dates in another order are worth a warning. */
+static void add_undated(text *t, const char *column, const char *example,
+                        bool is_training)
 {
     tally_date_profile p = {0};
 
     tally_date_profile_add(&p, &(tally_cell){example, (uint32_t)strlen(example)});
+    const bool has_order = p.readable[TALLY_DAY_FIRST] || p.readable[TALLY_MONTH_FIRST];
+
+    if (is_training && !has_order) return;
     ADD(t,
         "column %s has values that are no dates and count as missing, such as \"%s\"",
         column, example);
-    if (p.readable[TALLY_DAY_FIRST] || p.readable[TALLY_MONTH_FIRST])
-        ADD(t, "; --data.date_order gives the order of day and month");
+    if (has_order) ADD(t, "; --data.date_order gives the order of day and month");
 }
 
 void tally_csv_describe_clocks(char to[TALLY_CLOCK_WARNING_MAX],
@@ -239,8 +243,9 @@ void tally_csv_describe_clocks(char to[TALLY_CLOCK_WARNING_MAX],
     for (size_t k = 0; k < v->schema->count && !*to; k++) {
         const tally_date_column *d = &v->schema->column[k].date;
 
-        if (v->gaps[k].undated && v->unclear_dates != TALLY_DATES_AS_PLANNED)
-            add_undated(&t, name_of(v->schema, k, name), v->gaps[k].category);
+        if (v->gaps[k].undated && is_used(v->schema, k))
+            add_undated(&t, name_of(v->schema, k, name), v->gaps[k].category,
+                        v->unclear_dates == TALLY_DATES_AS_PLANNED);
         if (*to || !v->gaps[k].unconverted || !is_used(v->schema, k)) continue;
         ADD(&t, "column %s has times ", name_of(v->schema, k, name));
         if (d->zone)
