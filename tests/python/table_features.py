@@ -131,21 +131,26 @@ def check_missing(rng):
 
 def check_sizes(rng):
     """Integers with effects of their own and a trend.  New values follow the trend, also in ONNX."""
-    for rows, count, share, end, is_hashed in (4000, 200, 0.7, 20000, False), (60000, 1500, 0.55, 32000, True):
+    for rows, count, share, end, unit in (4000, 200, 0.7, 20000, 50001), (60000, 1500, 0.55, 32000, 1):
+        is_hashed = rows > 4000
         lots, effects = rng.integers(2000, end, count), rng.normal(0, 2, count)
         pick, is_common, floor = rng.integers(0, count, rows), rng.random(rows) < share, rng.integers(-3, 9, rows)
         lot = np.where(is_common, lots[pick], rng.integers(2000, end, rows))
         y = 2 * lot / end + effects[pick] * is_common + floor % 2
-        table = pandas.DataFrame({"lot": lot, "floor": floor, "y": y})
+        table = pandas.DataFrame({"lot": lot * unit, "floor": floor, "y": y})
         table.loc[::50, "lot"] = np.nan
         table.loc[1, "floor"] = 12
         result, said = train(table, f"--steps 700 --output sizes{rows}", IN_UNITS if is_hashed else {})
         levels = compare_predictions(f"sizes{rows}", table, result)["lot"]["levels"]
         assert result["test_r2"] > 0.85 and (levels["buckets"] > 1) == is_hashed, said
         model, new = tally.load(f"sizes{rows}"), np.setdiff1d(np.arange(2000, end), lot)
-        small, large = (model.predict({"lot": x, "floor": [4] * 500}).mean() for x in (new[:500], new[-500:]))
+        small, large = (model.predict({"lot": x * unit, "floor": [4] * 500}).mean() for x in (new[:500], new[-500:]))
         assert abs(large - small - 2 * (new[-250] - new[250]) / end) < 0.5, (small, large)
         assert np.ptp(model.predict(np.array([[5000, 3], [5000, 3.001]]))) < 0.01
+    for step in 1, 10**7:  # a float cannot tell these codes apart, or they are too large
+        code = rng.integers(0, 40, 1000)
+        said = train(pandas.DataFrame({"code": 2 * 10**9 + step * code, "y": code % 2}), "--steps 1")[1]
+        assert "code (40 values)" in said and "its size" not in said, said
 
 
 def check_date_orders(rng):

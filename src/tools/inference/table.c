@@ -44,7 +44,8 @@ static tally_status open_table(table *t, const tally_inference *m, const char *p
     TALLY_TRY(tally_csv_reader_begin(&t->reader, &t->schema, &t->frame, false));
     for (const tally_csv_slot *s = t->reader.slot; s < t->reader.slot + t->reader.slots;
          s++) {
-        t->frame.base[s->place] = s->to->kind == TALLY_NUMBER ? s->to->from : 0;
+        t->frame.base[s->place] =
+            s->to->kind == TALLY_NUMBER && !s->to->has_levels ? s->to->from : 0;
         if (file->arrow.is_column_file && s->to->mark)
             file->dialect.mark[s->cell] = s->to->mark;
     }

@@ -30,19 +30,19 @@ static void close_builder(builder *b)
 /* ---- rows ---- */
 
 /* The hash is that of the text, which the levels of other units may have. */
-static tally_status count_level(tally_labels *l, category_counts *c, double value)
+static tally_status count_level(tally_labels *l, category_counts *c, double level)
 {
     char name[32];
     int32_t id;
 
-    if (fabs(value) >= TALLY_LEVEL_LIMIT) return TALLY_OK;
+    if (fabs(level) >= TALLY_LEVEL_LIMIT) return TALLY_OK;
     if (l->count == l->most) {
-        const int n = snprintf(name, sizeof name, "%d", (int)value);
+        const int n = snprintf(name, sizeof name, "%d", (int)level);
 
         tally_category_sketch_add(&c->sketch, tally_category_hash(name, (size_t)n), 1);
         return TALLY_OK;
     }
-    TALLY_TRY(tally_labels_take_integer(l, rint(value), &id));
+    TALLY_TRY(tally_labels_take_integer(l, level, &id));
     c->rows[id]++;
     return TALLY_OK;
 }
@@ -63,8 +63,7 @@ static tally_status count_categories(builder *b, const tally_real *row)
             return TALLY_FAIL(MEMORY, "no memory for the categories of %s",
                               s->to->name);
         if (s->to->has_levels)
-            TALLY_TRY(count_level(&s->to->words, *c,
-                                  (double)stored + r->values.frame->base[s->place]));
+            TALLY_TRY(count_level(&s->to->words, *c, tally_level_of((double)stored)));
         else if (stored >= 0)
             (*c)->rows[(size_t)stored]++;
         else

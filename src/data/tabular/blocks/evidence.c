@@ -140,12 +140,20 @@ static bool can_be_embedded(const tally_table_merger *m, const tally_merged_colu
     return tally_csv_embeds(o) && 4 * frequent >= (double)g->values;
 }
 
+/* Above 2^24, neighbors within a few steps of a float show that levels would merge values. */
 static bool is_large(const tally_value_groups *g)
 {
+    const tally_value_group *last = g->group + g->count - 1;
+    const double gap = 0x1p-22 * fmin(fmax(fabs(g->group->value), fabs(last->value)),
+                                      TALLY_LEVEL_LIMIT);
     double rows = 0;
 
-    for (const tally_value_group *a = g->group; a < g->group + g->count; a++)
-        if (fabs(a->value) >= TALLY_LEVEL_LIMIT) rows += a->rows;
+    for (const tally_value_group *a = g->group; a <= last; a++) {
+        const bool is_close = (a > g->group && a->value - a[-1].value < gap) ||
+                              (a < last && a[1].value - a->value < gap);
+
+        if (fabs(a->value) >= (is_close ? 0x1p24 : TALLY_LEVEL_LIMIT)) rows += a->rows;
+    }
     return 100 * rows > (double)g->values;
 }
 

@@ -100,6 +100,7 @@ static void revise_feature(const tally_table_merger *m, const tally_merged_colum
                is_embedded_id(m, c)) {
         planned->has_levels =
             !is_text && !has_codes(c, g, values) && may_be_quantity(c, g);
+        if (planned->has_levels) planned->base = 0; /* see tally_column_base */
         planned->kind = planned->has_levels ? TALLY_NUMBER : TALLY_CATEGORY;
         planned->is_final = true;
     }

@@ -209,9 +209,10 @@ static tally_status open_matrix(tally_csv_reader *r)
 
 enum { NARROW = 4096, LARGE = 1 << 24 };
 
+/* A number with levels has none, so that it is rounded alike in every file. */
 double tally_column_base(const tally_column *c)
 {
-    return fabs(c->from) > NARROW * c->by ? c->from : 0;
+    return !c->has_levels && fabs(c->from) > NARROW * c->by ? c->from : 0;
 }
 
 /* A frame stores offsets from a base, by default a first value that is very large.  If that is
@@ -223,7 +224,7 @@ static void choose_base(const tally_csv_reader *r, const tally_csv_slot *s)
     const double smallest = fmin(fmax(0, p->least), p->most), span = p->most - p->least;
     double *base = &r->values.frame->base[s->place];
 
-    if (!r->labelled)
+    if (!r->labelled || s->to->has_levels)
         *base = tally_column_base(s->to);
     else if (r->values.schema->separator && span > 0 && !p->ambiguous &&
              fabs(smallest) < LARGE)

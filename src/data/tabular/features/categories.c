@@ -78,13 +78,12 @@ size_t tally_level_buckets(size_t buckets)
     return buckets;
 }
 
-/* The value is rounded as the input of an ONNX graph is. */
 int32_t tally_level_find(const tally_column *c, double value)
 {
-    if (!(fabs(value) < TALLY_LEVEL_LIMIT - 0.5)) return -1;
-    const double level = (double)rintf((float)value);
+    const double level = tally_level_of(value);
     const tally_label *at = c->words.at;
 
+    if (!(fabs(level) < TALLY_LEVEL_LIMIT)) return -1;
     if (tally_column_is_hashed(c))
         return tally_category_bucket(c, (uint32_t)fabs(level));
     for (size_t n = c->words.count; n > 1; n -= n / 2)

@@ -13,6 +13,8 @@
 
 #include "data/schema.h"
 
+#include <math.h>
+
 enum { TALLY_VOCABULARY_MAX = 1 << 14 };
 
 #define TALLY_CATEGORY_HASHES UINT32_C(0x3f800000)
@@ -40,8 +42,14 @@ void tally_categories_prune(tally_column *c, size_t min_rows, int32_t *order);
 /* The feature of a value in any categorical column; -1 if it is not in the vocabulary. */
 int32_t tally_category_find(const tally_column *c, const char *text);
 
-/* A float holds all smaller integers.  Larger ones get no feature of their own. */
-#define TALLY_LEVEL_LIMIT 0x1p24
+/* Larger integers get no feature of their own. */
+#define TALLY_LEVEL_LIMIT 0x1p31
+
+/* The nearest integer that a float holds, since that is the input of an ONNX graph. */
+static inline double tally_level_of(double value)
+{
+    return (double)rintf((float)value);
+}
 
 /* The largest prime up to `buckets`, since multiples of a divisor would share a few of them. */
 size_t tally_level_buckets(size_t buckets);
