@@ -185,6 +185,8 @@ def check_date_orders(rng):
         np.testing.assert_allclose(predict(f"{name} new.csv --data.date_order mdy"), wanted[unclear.index], atol=1e-5)
     refuses("predict iso new.csv", "--data.date_order")
     refuses("eval iso --test-data new.csv", "--data.date_order")
+    with np.testing.assert_raises_regex(tally.TallyError, "column day .* pass them as datetime values"):
+        tally.load("iso").predict(spell(unclear, mdy))
     spell(unclear, dmy)
     np.testing.assert_allclose(predict("dmy new.csv"), wanted[unclear.index], atol=1e-5)
     spell(pandas.concat([unclear] * 2 + [table]), mdy)  # the order shows after 1,000 rows

@@ -399,6 +399,7 @@ class Model:
                 message, field = _tables.in_memory(str(error), path, "samples"), re.search(r"field (\d+)", str(error))
                 if field and not {"words", "date"} & (c := stored[int(field[1]) - 1]).keys():
                     raise TypeError(f"column {c['name'] or int(field[1]) - 1} is numeric; {message}") from None
+                message = re.sub(r"use --data\.date_order .*, or", "pass them as datetime values, or", message)
                 raise TallyError(message, error.status) from None
         self._warn(stacklevel=4)
         return x
