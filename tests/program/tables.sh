@@ -132,6 +132,15 @@ for i in {0..59}; do echo "c$((i % 6)),${classes[i % 6]}"; done | sed '1i x,kind
     fail "$(head -n 7 "$work/answers.csv")"
 "$TALLY" eval "$work/signs" --test-data "$work/answers.csv" --json | grep -q '"accuracy":1.0,' || fail "eval on the output"
 
+# In a small table, ages still repeat and are classes; prices do not repeat.
+awk 'BEGIN {
+    print "x,age,price"
+    for (i = 0; i < 100; i++) { k = i * 37 % 55; print k + i % 7 / 10 "," 18 + k "," 900 + 31 * k + i % 7 }
+}' >"$work/people.csv"
+people=("$TALLY" train --data "$work/people.csv" --model softmax --steps 1 --threads 1 --quiet)
+expect 0 "the labels are read as 55 classes" "${people[@]}" --label age
+expect 0 "the model predicts a number" "${people[@]}" --label price
+
 # Data without a meaning of its own.
 "$TALLY" train --data synthetic --model softmax --steps 1 --quiet --out "$work/made" || fail "train on made-up rows"
 expect 2 "has no schema that describes its columns" "$TALLY" predict "$work/made" "$work/later.csv"

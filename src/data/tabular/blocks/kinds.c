@@ -180,7 +180,7 @@ static void revise_label(tally_table_merger *m, const tally_merged_column *c)
     const bool was_number = c->slot.to->kind == TALLY_NUMBER;
     const bool is_number =
         has_counts(m) && (was_number || e->distinct >= MIN_DISTINCT_COUNTS ||
-                          2 * e->distinct > e->values);
+                          5 * e->distinct > 4 * e->values);
 
     plan->column[plan->count].kind = is_number ? TALLY_NUMBER : TALLY_CATEGORY;
     if (was_number && !is_number) plan->may_regress = false;
