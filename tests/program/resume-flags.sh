@@ -72,6 +72,9 @@ has model '*dropout=0' "a key that is no longer given"
 begin --data digits --model mlp --model.hidden 8 --model.dropout 0.3 --steps 2
 train --resume run --model mlp --steps 4
 has model 'mlp:hidden=8,*dropout=0' "a key that defines the weights"
+begin --data digits --model mlp:hidden=8 --global-batch-size 32 --batch-size 8 --steps 2
+train --resume run --global-batch-size 32 --steps 4
+has batch 8 "the micro-batches of a repeated global batch size"
 
 # ---- a flag that cannot take effect is refused ----
 

@@ -134,6 +134,10 @@ static json_t *revocable_flags(json_t *stored, const json_t *flags)
     return revocable;
 }
 
+/* These options follow from each other: none overrides another, and a repeated one must not give way to a
+ * changed one. */
+static const char batch_options[] = "batch accumulate global_batch";
+
 /* Whether an earlier flag has overridden this one, as --steps does --epochs, and is no longer given. */
 static bool was_overridden(const char *name, const json_t *flags, json_t *earlier)
 {
@@ -147,14 +151,12 @@ static bool was_overridden(const char *name, const json_t *flags, json_t *earlie
     json_object_foreach(earlier, other, value)
     {
         if (tally_setting_hides(name, other) && !json_object_get(flags, other) &&
+            !tally_config_field_is_of(other, batch_options) &&
             (!strategy || tally_strategy_value(strategy, other)))
             return true;
     }
     return false;
 }
-
-/* These options follow from each other, so a repeated one must not give way to a changed one. */
-static const char batch_options[] = "batch accumulate global_batch";
 
 static json_t *changed_flags(json_t *flags, json_t *earlier)
 {
