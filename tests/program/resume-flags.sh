@@ -115,7 +115,7 @@ moves() {
     expected=$(nested final_weights_xxh3 <out)
     mv old new
     within 1e-6 "$(loss run --split "$split" --data "$path")" "$score" || fail "eval on $path: $(<err)"
-    [[ $* == *--edges* ]] || train --init-from run --data "$path" --steps 1
+    train --init-from run --data "$path" --steps 1
     train --resume run --data "$path" --steps 4
     [[ $(nested final_weights_xxh3 <out) == "$expected" ]] || fail "the run on $path does not continue as itself"
     mv new old
@@ -135,6 +135,58 @@ for folder in run "$work/run"; do
     within 1e-6 "$(loss moved/checkpoints/step-*2)" "$score" || fail "eval of a moved run: $(<err)"
     train --resume moved --steps 4
 done
+
+# ---- other data does not get the options of the run's data ----
+
+python3 - <<'PYTHON'
+import json, pathlib, random, struct, zlib
+
+def write(name, data):
+    pathlib.Path(name).parent.mkdir(parents=True, exist_ok=True)
+    pathlib.Path(name).write_bytes(data)
+
+def chunk(data):
+    return struct.pack(">I", len(data) - 4) + data + struct.pack(">I", zlib.crc32(data))
+
+def array(name, shape, data):
+    header = f"{{'descr': '|u1', 'fortran_order': False, 'shape': {shape}}}".ljust(117) + "\n"
+    write(name, b"\x93NUMPY\1\0v\0" + header.encode() + data)
+
+r = random.Random(1)
+for i in range(40):
+    write(f"{('photos', 'holdout')[i // 20]}/{'ab'[i % 2]}/{i}.png",
+          b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR" + struct.pack(">II5B", 4, 4, 8, 0, 0, 0, 0)) +
+          chunk(b"IDAT" + zlib.compress(b"".join(b"\0" + r.randbytes(4) for _ in range(4)))) + chunk(b"IEND"))
+for name in "trained", "other":
+    array(f"{name}/x.npy", (20, 4, 4), r.randbytes(320))
+array("trained/labels.npy", (20,), bytes([0, 1] * 10))
+for name, keys in ("trained", ("q", "a")), ("other", ("prompt", "completion")):
+    write(f"{name}/train.jsonl", "".join(json.dumps(dict.fromkeys(keys, str(i))) + "\n" for i in range(30)).encode())
+PYTHON
+samples() { "$TALLY" eval run "$@" --threads 1 --json 2>err | field samples; }
+
+begin --data photos --data.size 4 "${mlp[@]}" --steps 1
+rm -r photos
+[[ $(samples --data holdout) == 20 ]] || fail "without the training images, eval does not score a whole folder: $(<err)"
+
+begin --data trained/x.npy --data.labels trained/labels.npy "${mlp[@]}" --steps 1
+expect 2 "has no labels" "$TALLY" eval run --data other/x.npy --split train
+cp trained/x.npy copy.npy
+[[ $(samples --data copy.npy --split train) == 20 ]] || fail "eval on a copy of the arrays: $(<err)"
+
+language_model=(--model "transformer:layers=1,heads=1,width=8,block=8")
+begin --data trained/train.jsonl --data.columns prompt=q+completion=a "${language_model[@]}" --steps 1
+mv trained renamed
+train --init-from run --data other/train.jsonl --steps 1
+train --init-from run --data renamed/train.jsonl --steps 1
+
+seq 1000 | tr 0-9 a-j >corpus.txt
+begin --data corpus.txt --data.stride 2 --data.validate 0.3 "${language_model[@]}" --steps 1
+[[ $(samples --data corpus.txt --split train) == "$(samples --data text:file=corpus.txt --split train)" ]] ||
+    fail "eval of a given text takes the stride or the validation set of training"
+
+begin --data rows.svm "${mlp[@]}" --steps 1
+expect 4 "not trained on a table with columns" "$TALLY" eval run --data old/train.csv
 
 # ---- a run that has stopped early stays finished ----
 

@@ -13,7 +13,10 @@
 #include "base/mirror.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
+#include "data/files/digest.h"
+#include "data/io/file_name.h"
 #include "data/json.h"
+#include "data/tabular/table.h"
 #include "run/checkpoint/rewind/location.h"
 
 #include <stdio.h>
@@ -24,6 +27,9 @@ static const char main_keys[] = "train file dir";
 static const char held_out_keys[] = "test validation test_labels validation_labels";
 /* Like the held-out keys, these may also hold a word or a number. */
 static const char companion_keys[] = "labels edges split";
+/* They say how texts and images are read, and not which of them are scored. */
+static const char format_keys[] =
+    "encoding separator quotes columns ignore text label target dtype nested coarse";
 
 static tally_substring whole(const char *text)
 {
@@ -122,13 +128,6 @@ static bool has_same_name(const char *a, const char *b)
     return x.length == y.length && memcmp(x.at, y.at, x.length) == 0;
 }
 
-static const char *extension_of(const char *path)
-{
-    const char *dot = strrchr(last_name(path).at, '.');
-
-    return dot ? dot : "";
-}
-
 /* If `value` lies in the folder `from`, and the folder `to` has such a file, replaces it by that.  An empty
  * folder is the working directory. */
 static bool rebase(char value[TALLY_PATH_MOST], tally_substring from,
@@ -156,21 +155,40 @@ static tally_substring parent_of(const char *path)
 
 /* ---- data that has moved ---- */
 
-/* A file of texts under another name is usually another corpus. */
+/* Arrays of the same shape have the same size, so the contents decide. */
+static bool is_copy(const char *a, const char *b, uint64_t size)
+{
+    enum { COMPARED_BYTES = 1 << 20 };
+
+    char mirrored[TALLY_PATH_MOST];
+    const uint64_t digest =
+        tally_file_digest(tally_mirror_path(a, mirrored), size, COMPARED_BYTES);
+
+    return digest ==
+           tally_file_digest(tally_mirror_path(b, mirrored), size, COMPARED_BYTES);
+}
+
+/* Whether the source reads a table, a graph or arrays, as opposed to texts or image files. */
+static bool has_rows(const char *stored)
+{
+    return provides(stored, "tabular") || provides(stored, "graph_nodes") ||
+           provides(stored, "shaped_arrays");
+}
+
+/* A model is often used where its training data is absent, so another name means other data.  Only
+ * the folder of a table or a graph may have been renamed. */
 bool stored_source_has_moved(const char *stored, const char *path)
 {
     char earlier[TALLY_PATH_MOST];
     struct stat before, now;
 
     if (!read_main_path(stored, earlier) || !look(path, &now)) return false;
-    const bool is_alike = has_same_name(earlier, path) ||
-                          (!provides(stored, "tokens") &&
-                           (S_ISDIR(now.st_mode) ||
-                            strcmp(extension_of(earlier), extension_of(path)) == 0));
-
-    if (!look(earlier, &before)) return is_alike;
+    if (!look(earlier, &before))
+        return has_same_name(earlier, path) ||
+               (S_ISDIR(now.st_mode) && has_rows(stored));
     return is_same_file(earlier, path) ||
-           (is_alike && S_ISREG(now.st_mode) && now.st_size == before.st_size);
+           (S_ISREG(now.st_mode) && now.st_size == before.st_size &&
+            is_copy(earlier, path, (uint64_t)now.st_size));
 }
 
 /* The name of a folder says nothing about its format. */
@@ -180,9 +198,12 @@ bool stored_source_reads(const settings *s, const char *path, bool has_hint)
     char earlier[TALLY_PATH_MOST];
 
     if (!stored || !read_main_path(stored, earlier)) return false;
-    if (s->request.is_resumed || provides(stored, "graph_nodes") ||
-        (provides(stored, "tabular") && !has_hint))
-        return true;
+    if (s->request.is_resumed || provides(stored, "graph_nodes")) return true;
+    if (provides(stored, "tabular") && !has_hint)
+        return !tally_name_is_of(path, provides(stored, "csv_columns")
+                                           ? TALLY_LIBSVM_EXTENSIONS
+                                           : ".csv .tsv .npy .npz") ||
+               stored_source_has_moved(stored, path);
     return is_folder(path) ? is_same_file(earlier, path)
                            : stored_source_has_moved(stored, path);
 }
@@ -192,19 +213,34 @@ bool stored_source_reads(const settings *s, const char *path, bool has_hint)
 static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST],
                   const char *earlier, const char *path)
 {
-    const bool is_held_out = is_among(key, held_out_keys);
-
-    if ((!is_held_out && !is_among(key, companion_keys)) ||
-        tally_text_real(value, &(double){0}))
-        return true;
-    const bool is_found = exists(value) || rebase(value, whole(earlier), whole(path)) ||
-                          rebase(value, parent_of(earlier), parent_of(path));
     const char *stored = tally_settings_stored(s, "data");
+    const bool is_held_out = is_among(key, held_out_keys),
+               is_number = tally_text_real(value, &(double){0}),
+               is_file = (is_held_out || is_among(key, companion_keys)) && !is_number;
+    const bool is_found =
+        is_file && (exists(value) || rebase(value, whole(earlier), whole(path)) ||
+                    rebase(value, parent_of(earlier), parent_of(path)));
 
     if (s->request.is_resumed) return true;
+    if (!has_rows(stored))
+        return is_among(key, format_keys) ||
+               (is_same_file(earlier, path) && (is_held_out ? is_number : is_file));
+    if (!is_file) return true;
     if (!is_held_out) return is_found || !strpbrk(value, "./");
-    return is_found && has_same_name(earlier, path) &&
-           (provides(stored, "tabular") || provides(stored, "shaped_arrays"));
+    return is_found && has_same_name(earlier, path) && !s->request.is_command;
+}
+
+/* A new run takes the stored keys only if the path alone cannot be read. */
+static bool lacks_companion(const settings *s, const char *path)
+{
+    const char *stored = tally_settings_stored(s, "data");
+    char value[TALLY_PATH_MOST];
+
+    if (provides(stored, "graph_nodes"))
+        return read_value(stored, "edges", value) &&
+               !tally_settings_winner(s, "data.edges");
+    return tally_name_is_of(path, ".npy") && read_value(stored, "labels", value) &&
+           !tally_settings_winner(s, "data.labels");
 }
 
 tally_status stored_source_move(const settings *s, const char *path,
@@ -218,7 +254,8 @@ tally_status stored_source_move(const settings *s, const char *path,
     snprintf(spec, TALLY_SPEC_MOST, "%s", source->name);
     TALLY_TRY(add_pair(spec, main_key, path));
     if (!s->request.is_resumed &&
-        (s->request.is_command || !stored_source_has_moved(stored, path)))
+        ((s->request.is_command && !lacks_companion(s, path)) ||
+         !stored_source_has_moved(stored, path)))
         return TALLY_OK;
     for (const tally_option *o = source->options; o->name; o++)
         if (o->name != main_key && read_value(stored, o->name, value) &&

@@ -8,8 +8,8 @@
 
 #include "run/config/precedence.h"
 
-/* Whether the path seems to hold the stored data: it is another spelling, a copy of a file, or replaces
- * a path that is gone. */
+/* Whether the path seems to hold the stored data: it is another spelling, a copy of a file, or has the name
+ * of a path that is gone. */
 bool stored_source_has_moved(const char *stored, const char *path);
 
 /* Whether the stored source reads the path, whatever its contents suggest.  has_hint: other options say what

@@ -9,6 +9,7 @@
 #include "run/plan/inheritance.h"
 
 #include "base/declaration.h"
+#include "base/file.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
@@ -25,6 +26,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* Names of keys, separated by spaces; NULL: no restriction. */
 typedef struct key_filter {
@@ -193,21 +195,33 @@ static tally_status inherit_unnamed_loss(tally_run *run, const json_t *stored)
     return trainer->objective ? TALLY_OK : set_inherited(run, "loss", loss);
 }
 
-static bool has_same_file(const char *data, const char *earlier)
+/* Many data sets have a train.jsonl, so one that is gone is also known by its recorded size. */
+static bool has_same_file(const char *data, const json_t *description)
 {
-    char path[TALLY_SPEC_MOST];
+    const char *earlier =
+        tally_json_text_at(json_object_get(description, "options"), "data");
+    const json_t *set = json_array_get(
+        json_object_get(json_object_get(description, "files"), "sets"), 0);
+    const json_t *bytes = json_object_get(json_object_get(set, "training"), "bytes");
+    char path[TALLY_SPEC_MOST], before[TALLY_SPEC_MOST];
+    struct stat info;
 
-    return !read_key("data", data, "train", path) &&
-           stored_source_has_moved(earlier, path);
+    if (read_key("data", data, "train", path) ||
+        read_key("data", earlier, "train", before) ||
+        !stored_source_has_moved(earlier, path))
+        return false;
+    return tally_file_exists(before) || stat(path, &info) != 0 ||
+           !S_ISREG(info.st_mode) || !bytes ||
+           json_integer_value(bytes) == info.st_size;
 }
 
 /* The sequence length follows a changed context length of the model. */
-static tally_status inherit_data(tally_run *run, const json_t *stored)
+static tally_status inherit_data(tally_run *run, const json_t *description)
 {
-    const bool reads_alike =
-        has_same_file(run->options->data, tally_json_text_at(stored, "data")) &&
-        is_pair_loss(run->options->loss) ==
-            is_pair_loss(tally_json_text_at(stored, "loss"));
+    const json_t *stored = json_object_get(description, "options");
+    const bool reads_alike = has_same_file(run->options->data, description) &&
+                             is_pair_loss(run->options->loss) ==
+                                 is_pair_loss(tally_json_text_at(stored, "loss"));
     size_t before = 0, now = 0;
     char keys[160];
 
@@ -245,8 +259,9 @@ static tally_status omit_dropout(tally_run *run, const char *option, const char 
     return tally_config_from(run, TALLY_FROM_COMMAND, NULL);
 }
 
-static tally_status inherit_supervised(tally_run *run, const json_t *stored)
+static tally_status inherit_supervised(tally_run *run, const json_t *description)
 {
+    const json_t *stored = json_object_get(description, "options");
     const bool has_model_dropout = gives_dropout(run->config, "model", "model.dropout");
     const bool has_adapter_dropout =
         gives_dropout(run->config, "adapter", "adapter.dropout");
@@ -266,7 +281,7 @@ static tally_status inherit_supervised(tally_run *run, const json_t *stored)
     if (!has_adapter_dropout)
         TALLY_TRY(omit_dropout(run, "adapter", "adapter.dropout"));
     TALLY_TRY(inherit_unnamed_loss(run, stored));
-    return inherit_data(run, stored);
+    return inherit_data(run, description);
 }
 
 tally_status request_inherit(tally_run *run)
@@ -282,6 +297,6 @@ tally_status request_inherit(tally_run *run)
     if (stored)
         TALLY_TRY(has_players(run->config)
                       ? inherit(run, stored, "game", (key_filter){0})
-                      : inherit_supervised(run, stored));
+                      : inherit_supervised(run, description));
     return TALLY_OK;
 }
