@@ -36,6 +36,10 @@ function(tally_quick_options)
       target_compile_options(${target} PRIVATE -O0)
     elseif(target MATCHES avx512 AND NOT host_has_avx512) # kernels that this processor cannot run need only compile
       target_compile_options(${target} PRIVATE -O0 -g0 -fno-sanitize=all)
+    elseif(target STREQUAL tally_avx2 AND host_has_avx512) # like the portable copies, these run only in short tests
+      set(files ${isa_sources})
+      list(FILTER files EXCLUDE REGEX "^src/(kernels|parallel/codec)/")
+      set_property(SOURCE ${files} APPEND PROPERTY COMPILE_OPTIONS $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,${target}>:-O0>)
     endif()
     tally_precompile_libc(${target})
   endforeach()
