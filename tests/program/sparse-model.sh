@@ -22,6 +22,12 @@ for optimizer in adam signum; do
     [ "$(weights "$optimizer")" = "$(weights "whole-$optimizer")" ] || fail "$optimizer resumes differently"
 done
 
+# SGD changes no row without a gradient, so its clipped steps on rows equal those on the whole table.
+clipped=(--model mlp:hidden=8 --optimizer sgd --lr 1 --clip norm:max=0.1 --steps 20 --comm sim:ranks=2 --quiet)
+by_rows=$(train "${clipped[@]}" 2>/dev/null | field test_loss)
+whole=$(train "${clipped[@]}" --exchange gather:table=whole 2>/dev/null | field test_loss)
+within 0.00001 "$by_rows" "$whole" || fail "clipped rows end at $by_rows, the whole table at $whole"
+
 # Without a signal, the accuracy is the share of the majority in the validation set.
 awk 'BEGIN { for (i = 0; i < 1000; i++) print (i % 10 < 3), "2000:1" }' >constant.svm
 for seed in 1 2 3; do

@@ -39,19 +39,27 @@ static const job jobs[] = {
     {"allreduce-ring", SGD "exchange=allreduce:algorithm=ring rate=0.05 accumulate=2", true},
     {"allreduce-hier", SGD "exchange=allreduce:algorithm=hier rate=0.05 shards=labels:k=2 sampling=uniform", true},
     {"allreduce-zero", SGD "zero=true rule=adam rate=0.01 shards=sizes", true},
+    {"allreduce-tree", OWN "exchange=allreduce:algorithm=tree rule=nesterov rate=0.05 prox=box:least=-0.2,most=0.2 model.dropout=0.1", true},
+    {"allreduce-halving", SGD "exchange=allreduce:algorithm=halving rate=0.05 clip=norm:max=0.5,scope=local penalty=l1", true},
+    {"allreduce-bf16", OWN "codec=bf16 rate=0.05 clip=value:max=0.05", true},
     {"topk", OWN "exchange=gather codec=topk:k=0.1 rate=0.05", true},
     {"centered_clip", OWN "exchange=gather aggregate=centered_clip codec=qsgd rate=0.05", true},
     {"powersgd", OWN "strategy=powersgd rate=0.05", true},
     {"vote", VOTE, true},
     {"vote-hier", VOTE "exchange=vote:form=hier,zero=skip,tie=previous", true},
     {"vote-all", VOTE "exchange=vote:form=all,zero=minus,tie=zero", true},
+    {"vote-server", VOTE "exchange=vote:form=server,zero=plus,tie=plus rule=signsgd accumulate=2", true},
     {"pdadmm", RECIPE, true},
     {"pdadmm-teams", RECIPE "trainer.groups=2", true},
     {"pdadmm-changes", RECIPE "trainer.quantize=change trainer.bits=4 trainer.groups=2", true},
     {"pdadmm-stages", RECIPE "trainer.quantize=change trainer.grow=2x3 trainer.iterations=5", true},
     {"pdadmm-grid", PDADMM "trainer.quantize=pq trainer.grow=2x3 trainer.iterations=5 trainer.groups=2", true},
+    {"pdadmm-released", PDADMM "trainer.variant=released trainer.grow=none trainer.nu=1e-6 trainer.rho=1e-6 trainer.groups=3", true},
+    {"pdadmm-doubling", PDADMM "trainer.step=double trainer.quantize=p trainer.grow=none trainer.groups=3", true},
     {"bsp", ASYNC "trainer.servers=all consistency=bsp rule=adam rate=0.01 codec=sign", true},
     {"async", ASYNC "trainer.damp=inverse trainer.compensate=adaptive trainer.servers=2 rule=adam rate=0.01"},
+    {"async-prox", ASYNC "prox=box:least=-0.2,most=0.2 clip=norm:max=0.5 trainer.damp=polynomial"},
+    {"async-delayed", ASYNC "trainer.compensate=constant trainer.in_flight=3 trainer.lambda=2 rule=momentum"},
     {"ssp", ASYNC "consistency=ssp:bound=1 trainer.in_flight=2 trainer.damp=hinge trainer.after=1 codec=topk:k=0.2"},
     {"lookahead", ASYNC "consistency=lookahead:pushes=7,horizon=100 rule=momentum codec=qsgd:norm=inf"},
     {"local_sgd", SGD SERVER "consistency=local_sgd:every=2 rule=adam rate=0.01"},
@@ -141,7 +149,7 @@ static tally_status print_row(const job *j, const char *folder)
     TALLY_TRY(tally_path(out, "%s/%s", folder, j->name));
     TALLY_TRY(tally_path(lost, "%s/" MIDDLE "/rank-00001.safetensors", out));
     TALLY_TRY(tally_launch(four, train, &whole));
-    printf("%-15s %016" PRIx64 " %s", j->name, whole.hash, whole.figures);
+    printf("%-17s %016" PRIx64 " %s", j->name, whole.hash, whole.figures);
     TALLY_TRY(print_resumed(&whole, four, "same", &weights));
     if (j->is_exact && weights != whole.hash)
         return TALLY_FAIL(MISMATCH, "a resume changes the weights");
@@ -160,7 +168,7 @@ static int print_table(const char *folder)
         return 77;
     }
     puts(
-        "job             weights          samples    train validate    bytes   remote pushes "
+        "job               weights          samples    train validate    bytes   remote pushes "
         "staleness resumed  3-ranks  file-lost");
     tally_reproducible_begin();
     for (const job *j = jobs; j < jobs + sizeof jobs / sizeof *jobs; j++) {

@@ -109,6 +109,68 @@ Test(policy, a_resume_keeps_the_position_in_the_data)
     example_remove(top);
 }
 
+/* What rank 0 has at the end of a run, and after resuming it. */
+static struct progress {
+    uint64_t step, best_step;
+    double best_loss;
+} progress[2];
+
+static tally_status record_progress(errand *e, tally_run *r)
+{
+    if (!e->resume) TALLY_TRY(tally_run_train(r));
+    if (r->crew->rank == 0)
+        progress[e->resume != NULL] =
+            (struct progress){r->step, r->best_step, r->best_loss};
+    return TALLY_OK;
+}
+
+Test(policy, a_resume_restores_a_best_step_that_is_the_last)
+{
+    char settings[512];
+
+    open_folders();
+    errand e = errand_in(out, 4, settings); /* one epoch, so its end is the best */
+
+    snprintf(settings + strlen(settings), 64, " validate=4");
+    e.use = record_progress;
+    expect_ok(errand_run(&e, "sim:ranks=2"));
+    cr_assert_eq(progress[0].best_step, 4);
+    e.resume = out;
+    expect_ok(errand_run(&e, "sim:ranks=2"));
+    cr_assert(memcmp(&progress[0], &progress[1], sizeof *progress) == 0);
+    errand_close(&e);
+    example_remove(top);
+}
+
+Test(policy, a_resume_restores_each_ranks_statistics)
+{
+    char settings[512], middle[TALLY_PATH_MOST];
+    double expected[2] = {0};
+
+    open_folders();
+    errand e = errand_in(out, 6, settings);
+
+    e.keeps = true;
+    expect_ok(errand_run(&e, "sim:ranks=2"));
+    for (int rank = 0; rank < 2; rank++)
+        for (int t = 0; t < 4; t++) {
+            const uint64_t *rows = e.rank[rank].call[t].rows;
+
+            expected[rank] += (errand_y(rows[0]) + errand_y(rows[1])) / 2.0;
+            expected[rank] /= 2;
+        }
+    cr_assert(expected[0] != expected[1]);
+    expect_ok(tally_checkpoint_path(middle, out, 4, ""));
+    e.resume = middle;
+    e.use = record_progress;
+    expect_ok(errand_run(&e, "sim:ranks=2"));
+    for (int rank = 0; rank < 2; rank++)
+        cr_assert(e.rank[rank].buffer ==
+                  expected[rank]); /* exact: halves of integers */
+    errand_close(&e);
+    example_remove(top);
+}
+
 static tally_status save_bad_value(errand *e, tally_run *r)
 {
     if (e->keeps)
