@@ -255,6 +255,23 @@ class Graphs(unittest.TestCase):
         table.assign(b=RANDOM.permutation(TARGET)).to_csv("edges.csv", index=False)
         self.assertIn("could be too; --data.endpoints", warnings_of(TABLES))
 
+    def test_an_endpoint_may_have_few_nodes(self) -> None:
+        r, student = np.random.default_rng(1), np.arange(30, N).repeat(3)
+        course, minutes = 3 * r.integers(10, size=len(student)) + student % 3, r.integers(N, size=len(student))
+        for labeled, target in (np.arange(N) % 29 == 1, course), (np.arange(N) >= 30, np.where(student < 40, 40, course)):
+            pd.DataFrame({"id": np.arange(N), "kind": np.where(labeled & (np.arange(N) >= 30), CLASSES[TRUTH], None)}).to_csv(
+                "nodes.csv", index=False)
+            pd.DataFrame({"student": student, "course": target, "minutes": minutes}).to_csv("edges.csv", index=False)
+            self.assertEqual(weights(TABLES), weights(f"{TABLES} --data.endpoints student+course"))
+
+    def test_an_ignored_array_of_a_split_is_named(self) -> None:
+        held = np.arange(N) % 5 == 0
+        for key in "idx_test", "test_masks", "Test_Mask", "split":
+            np.savez("masks.npz", x=X, y=Y, edge_index=[SOURCE, TARGET], **{key: held})
+            self.assertIn(f"the array {key} is ignored", warnings_of("--data masks.npz"))
+        np.savez("masks.npz", x=X, y=Y, edge_index=[SOURCE, TARGET], test_mask=held, is_test=held, val_mask=held & False)
+        self.assertNotIn("is ignored", warnings_of("--data masks.npz"))
+
     def test_every_mask_is_used_or_named(self) -> None:
         train_, valid, test = (np.arange(N) % 3 == k for k in range(3))
         held = np.arange(N) % 5 == 0

@@ -8,7 +8,9 @@
  *     far more, and it leaves out no more      an error
  *     neither                                  a warning
  *
- * A clear dependence of the classes in one of the pairs makes an error of the warning, or lowers either. */
+ * A clear dependence of the classes in one of the pairs makes an error of the warning, or lowers either.
+ * One side of a bipartite graph may be small, and so may the set of parents in a tree.  So more distinct nodes
+ * are no error if only the endpoints share no node, or if many edges show that the other pair has no dependence. */
 
 #include "data/graph/input/endpoints.h"
 
@@ -20,6 +22,8 @@
 #include <stdlib.h>
 
 enum { FEWER_RATIO = 4, MORE_RATIO = 2, MIN_COUNT = 16, MIN_DEVIATIONS = 5 };
+
+enum { AMPLE_EDGES = 100, CHANCE_DEVIATIONS = 3 };
 
 typedef enum doubt { NO_DOUBT, UNCERTAIN, UNLIKELY } doubt;
 
@@ -110,6 +114,18 @@ static size_t count_linked(const graph_endpoints *e, size_t nodes, pair p)
     return count;
 }
 
+static bool is_bipartite(const graph_endpoints *e, size_t nodes, pair p)
+{
+    return count_linked(e, nodes, p) ==
+           e->column[p.a].distinct + e->column[p.b].distinct;
+}
+
+static bool is_independent(const graph_endpoints *e, pair p)
+{
+    return e->column[p.b].labeled[p.a] >= AMPLE_EDGES &&
+           p.dependence < CHANCE_DEVIATIONS;
+}
+
 static bool depends_more(pair p, pair than)
 {
     return p.dependence > MIN_DEVIATIONS && p.dependence > MORE_RATIO * than.dependence;
@@ -122,7 +138,11 @@ static doubt compare(const graph_endpoints *e, size_t nodes, pair chosen, pair o
         return UNLIKELY;
     if (other.distinct > MORE_RATIO * chosen.distinct + MIN_COUNT &&
         count_linked(e, nodes, other) >= count_linked(e, nodes, chosen))
-        return depends_more(chosen, other) ? UNCERTAIN : UNLIKELY;
+        return depends_more(chosen, other) || is_independent(e, other) ||
+                       (is_bipartite(e, nodes, chosen) &&
+                        !is_bipartite(e, nodes, other))
+                   ? UNCERTAIN
+                   : UNLIKELY;
     return depends_more(chosen, other) ? NO_DOUBT : UNCERTAIN;
 }
 

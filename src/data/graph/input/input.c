@@ -4,10 +4,12 @@
 
 #include "base/scalar.h"
 #include "data/graph/graph.h"
+#include "data/graph/input/split_columns.h"
 #include "data/io/file_name.h"
 #include "data/note.h"
 
 #include <math.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <xxhash.h>
 
@@ -30,6 +32,32 @@ static uint64_t hash_contents(const tally_edges *g)
     return hash_structure(&g->features, hash_structure(&g->s, hash));
 }
 
+/* Such a key as idx_test or test_masks, for a set that the known keys do not give. */
+static bool is_unused_split(const tally_edges *g, const char *key)
+{
+    static const char known[] =
+        "train_mask+val_mask+valid_mask+test_mask+val_idx+valid_idx+test_idx";
+    const int8_t split = graph_name_is_one_of(key, "split+splits")
+                             ? (int8_t)TALLY_TEST
+                             : graph_split_in_name(key);
+
+    return split != TALLY_IN_NO_SPLIT && !tally_graph_split_count(g, split, false) &&
+           !tally_cell_is_one_of(&(tally_cell){key, (uint32_t)strlen(key)}, known);
+}
+
+static void warn_of_unused_split(const graph_input *in, const tally_npz *z)
+{
+    size_t i = 0;
+
+    while (i < z->count && !is_unused_split(in->graph, z->members[i].key))
+        i++;
+    if (i < z->count && in->is_new)
+        tally_note_warn(
+            in->source,
+            "the array %.80s is ignored; a split has such keys as train_mask or test_idx, in the graph's file or in that of --data.split",
+            z->members[i].key);
+}
+
 static tally_status read_archive(graph_input *in)
 {
     const graph_options *o = in->options;
@@ -47,6 +75,7 @@ static tally_status read_archive(graph_input *in)
         return TALLY_OK;
     const tally_status status = tally_graph_split_parse(g, &z);
 
+    if (!status) warn_of_unused_split(in, &z);
     if (!in->has_version_1 || tally_graph_split_count(g, TALLY_TRAIN, false))
         return status;
     tally_error_clear();
@@ -247,6 +276,7 @@ static tally_status read_split(graph_input *in, const char *path)
         return graph_read_ogb_split(in, path);
     TALLY_TRY(tally_npz_read(&z, path));
     TALLY_TRY(tally_graph_split_parse(in->graph, &z));
+    warn_of_unused_split(in, &z);
     return tally_graph_split_count(in->graph, TALLY_TRAIN, false)
                ? TALLY_OK
                : TALLY_FAIL(FORMAT, "%s holds no train_idx or train_mask with a node",

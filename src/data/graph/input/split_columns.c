@@ -30,16 +30,11 @@ static int8_t split_in(const tally_cell *cell)
     return split_of_word(text);
 }
 
-/* The split of a Boolean column with such a name as test, is_test or TestMask. */
-static int8_t split_of_mask(const tally_dialect *d, size_t k)
+int8_t graph_split_in_name(const char *text)
 {
-    const tally_cell *first = &d->profile[k].first;
     char name[TALLY_WORD_MOST], word[TALLY_WORD_MOST];
 
-    if (!tally_cell_is_one_of(first, falsehoods) &&
-        !tally_cell_is_one_of(first, truths))
-        return TALLY_IN_NO_SPLIT;
-    tally_string_fold(d->name[k], name);
+    tally_string_fold(text, name);
     char *mask = strstr(name, "mask");
 
     if (mask) memcpy(mask, "____", 4);
@@ -51,6 +46,17 @@ static int8_t split_of_mask(const tally_dialect *d, size_t k)
         at += n ? n : 1;
     }
     return TALLY_IN_NO_SPLIT;
+}
+
+/* The split in the name of a Boolean column. */
+static int8_t split_of_mask(const tally_dialect *d, size_t k)
+{
+    const tally_cell *first = &d->profile[k].first;
+
+    return tally_cell_is_one_of(first, falsehoods) ||
+                   tally_cell_is_one_of(first, truths)
+               ? graph_split_in_name(d->name[k])
+               : TALLY_IN_NO_SPLIT;
 }
 
 bool graph_find_named_split(const char *option, const tally_dialect *d,

@@ -24,6 +24,9 @@ bool graph_find_named_split(const char *option, const tally_dialect *d,
 void graph_suggest_split(const tally_dialect *d, const json_t *columns,
                          tally_strbuf *option);
 
+/* The split in such a name as test, is_test or TestMask, or TALLY_IN_NO_SPLIT. */
+int8_t graph_split_in_name(const char *text);
+
 bool graph_has_masks(const graph_split_columns *c);
 
 /* *split <- that of the file's current row.  Counts a row whose masks contradict its word. */
