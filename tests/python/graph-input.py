@@ -296,6 +296,7 @@ class Graphs(unittest.TestCase):
         np.savez("weak.npz", x=noise, y=Y, edge_index=[SOURCE, TARGET])
         train("--data weak.npz --output weak")
         self.assertGreater(np.mean((predict("weak")["predicted"].astype(int) == TRUTH)[Y < 0]), 0.95)
+        self.assertGreater(train("--data weak.npz --data.per_class 5 --data.test 200")["test_accuracy"], 0.95)
         self.assertIn("edge_embedding cannot change", run("eval weak --data graph:file=weak.npz,edge_embedding=false").stderr)
         self.assertIn("--data.edge_embedding false", run("export weak -o weak.onnx").stderr)
         with self.assertWarnsRegex(UserWarning, "lack the model's embedding"):

@@ -23,7 +23,7 @@
 #include <math.h>
 #include <string.h>
 
-enum { MIN_NODES = 20, WIDE_NODES = 256, MAX_NODES = 768, MAX_FEATURES = 1 << 18 };
+enum { MIN_NODES = 10, WIDE_NODES = 256, MAX_NODES = 768, MAX_FEATURES = 1 << 18 };
 
 enum { MAX_VALUES = 1 << 22 }; /* of more than WIDE_NODES samples */
 
