@@ -69,8 +69,8 @@ def edges(ids: Any = NAMES) -> pd.DataFrame:
     return pd.DataFrame({"citing": ids[SOURCE], "cited": ids[TARGET]})
 
 
-def propagate(x: Any, weighted: bool = False, directed: bool = False) -> Any:
-    a = sp.csr_array(((WEIGHT if weighted else 1.0) * (SOURCE != TARGET), (TARGET, SOURCE)), (N, N))
+def propagate(x: Any, weighted: bool = False, directed: bool = False, source: Any = SOURCE, target: Any = TARGET) -> Any:
+    a = sp.csr_array(((WEIGHT if weighted else 1.0) * (source != target), (target, source)), (N, N))
     a = a if weighted else a.sign()
     a = a if directed else a.maximum(a.T)
     a = a / a.data[a.data > 0].mean() + sp.eye_array(N)
@@ -304,6 +304,18 @@ class Graphs(unittest.TestCase):
         found = onnxruntime.InferenceSession("weak.onnx").run(None, {"features": propagate(noise).astype("f4")})[0]
         np.testing.assert_allclose(found, expected, atol=1e-4)
         self.expect_features("unembedded", "--data weak.npz --data.edge_embedding false", propagate(noise))
+
+    def test_a_client_does_without_the_embedding(self) -> None:
+        r, y, source = np.random.default_rng(1), np.arange(N) % 6, np.arange(N).repeat(3)
+        target = np.where(r.random(3 * N) < 0.8, 6 * r.integers(N // 6, size=3 * N) + y[source], r.integers(N, size=3 * N))
+        x, test = r.normal(size=(N, 12)) + 0.6 * np.eye(12)[y], np.arange(N) >= 450
+        np.savez("useful.npz", x=x, y=y, edge_index=[source, target], test_mask=test, train_mask=~test)
+        columns = train("--data useful.npz --data.edge_embedding false")["test_accuracy"]
+        self.assertGreater(train("--data useful.npz --output useful")["test_accuracy"], columns + 0.03)
+        output("export useful -o useful.onnx")
+        rows = propagate(x, source=source, target=target).astype("f4")
+        found = onnxruntime.InferenceSession("useful.onnx").run(None, {"features": rows})[0]
+        self.assertGreater(np.mean((found.argmax(1) == y)[test]), columns - 0.1)
 
     def test_rows_are_nodes_without_edges(self) -> None:
         x = np.c_[X, 1990.5 + np.arange(N) % 31]

@@ -10,6 +10,7 @@
  *     the last hop is clearly worse than the node's own columns, and     the hops after 0 are divided by
  *     all hops are not clearly better: a network would overfit to them   1,024, and so count for nothing
  *     the embedding of the edges clearly adds to the columns             it follows them
+ *     but the columns are useful alone, so a client may send only them   half of the training nodes lack it
  *
  * A model's inputs thus change only where it gains by that.  All sums have a fixed order. */
 
@@ -210,6 +211,33 @@ static outcome predict_with_embedding(trial *t, const tally_feature_choice *c,
     return predict(t, (double[PARTS]){1 / by, neighbors, neighbors, 1});
 }
 
+static outcome predict_majority(trial *t)
+{
+    outcome o = {0};
+    int32_t best = 0;
+
+    memset(t->score, 0, t->classes * sizeof *t->score);
+    for (size_t i = 0; i < t->n; i++)
+        if (++t->score[t->label[t->node[i]]] > t->score[best])
+            best = t->label[t->node[i]];
+    for (size_t i = 0; i < t->n; i++) {
+        o.is_right[i] = t->label[t->node[i]] == best;
+        o.right += o.is_right[i];
+    }
+    return o;
+}
+
+/* Propagated noise predicts too, as a poor embedding, so a node's own columns must also beat the majority. */
+static bool are_columns_useful(trial *t, const outcome *without, const outcome *with)
+{
+    const outcome majority = predict_majority(t);
+
+    if (2 * without->right < majority.right + with->right) return false;
+    const outcome own = predict(t, (double[PARTS]){[OWN] = 1});
+
+    return is_clearly_better(t, &own, &majority);
+}
+
 /* The columns get at most the norm of the embedding, and less if they only distract from it. */
 static tally_status try_embedding(trial *t, const tally_feature_trial *of,
                                   const outcome *without, tally_feature_choice *c)
@@ -228,8 +256,12 @@ static tally_status try_embedding(trial *t, const tally_feature_trial *of,
     const outcome equal = predict_with_embedding(t, c, by),
                   weak = predict_with_embedding(t, c, WEAK_DIVISOR * by);
     const bool is_weak = is_clearly_better(t, &weak, &equal);
+    const outcome *with = is_weak ? &weak : &equal;
 
-    c->has_embedding |= is_clearly_better(t, is_weak ? &weak : &equal, without);
+    if (of->may_embed && is_clearly_better(t, with, without)) {
+        c->has_embedding = true;
+        c->is_embedding_optional = are_columns_useful(t, without, with);
+    }
     if (!c->has_embedding || !of->may_divide) return TALLY_OK;
     c->own_by = is_weak ? WEAK_DIVISOR * by : by;
     c->neighbors_by *= c->own_by;

@@ -9,6 +9,7 @@
 typedef struct tally_feature_choice {
     double own_by, neighbors_by; /* divisors of hop 0, and of the other hops */
     bool has_embedding;
+    bool is_embedding_optional; /* the model must also predict without it */
 } tally_feature_choice;
 
 typedef struct tally_feature_trial {

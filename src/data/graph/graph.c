@@ -278,6 +278,8 @@ static tally_status choose_features(const samples *g, graph_input *in)
     json_object_set_new(own, "propagated", json_integer((json_int_t)g->propagated));
     if (o->features) json_object_set_new(own, "unit_rows", json_true());
     if (c.has_embedding) json_object_set_new(own, "embedding", json_true());
+    if (c.is_embedding_optional)
+        json_object_set_new(own, "optional_embedding", json_true());
     if (c.neighbors_by > c.own_by)
         graph_remark(
             in,
@@ -310,10 +312,19 @@ static tally_status read_divisors(samples *g, const json_t *by)
     return TALLY_OK;
 }
 
+/* The clients of a model cannot compute the embedding, so it must learn to do without. */
+static void omit_half_of_embedding(samples *g)
+{
+    for (size_t i = 0; i < g->split.count[TALLY_TRAIN]; i++)
+        if (XXH3_64bits(&g->split.node[i], sizeof *g->split.node) & 1)
+            memset(g->embedding + i * TALLY_EMBEDDING_WIDTH, 0,
+                   TALLY_EMBEDDING_WIDTH * sizeof *g->embedding);
+}
+
 static tally_status add_embedding(samples *g, graph_input *in)
 {
-    const bool is_used =
-        json_object_get(json_object_get(in->schema, "graph"), "embedding");
+    const json_t *own = json_object_get(in->schema, "graph");
+    const bool is_used = json_object_get(own, "embedding");
     const size_t count = g->split.total;
     tally_source *s = in->source;
 
@@ -329,6 +340,7 @@ static tally_status add_embedding(samples *g, graph_input *in)
     g->embedding = tally_allocate(count, TALLY_EMBEDDING_WIDTH * sizeof *g->embedding);
     if (!g->embedding) return TALLY_FAIL(MEMORY, "no memory to embed %zu nodes", count);
     TALLY_TRY(tally_embed_nodes(&g->graph, g->split.node, count, g->embedding));
+    if (json_object_get(own, "optional_embedding")) omit_half_of_embedding(g);
     s->features += TALLY_EMBEDDING_WIDTH;
     s->hash = XXH3_64bits_withSeed(
         g->embedding, count * TALLY_EMBEDDING_WIDTH * sizeof *g->embedding, s->hash);

@@ -7,6 +7,7 @@
  *     "node_features", "propagated"    the columns of H, and of all its hops
  *     "scaling", "unit_rows"           how H is scaled
  *     "embedding"                      the samples have one
+ *     "optional_embedding"             it is 0 for half of the training nodes
  *     "training_nodes"                 the hash of a random split
  *
  * A table of nodes adds "label", and the keys that node_table.c describes. */
