@@ -39,7 +39,11 @@ function(tally_quick_options)
     elseif(target STREQUAL tally_avx2 AND host_has_avx512) # like the portable copies, these run only in short tests
       set(files ${isa_sources})
       list(FILTER files EXCLUDE REGEX "^src/(kernels|parallel/codec)/")
-      set_property(SOURCE ${files} APPEND PROPERTY COMPILE_OPTIONS $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,${target}>:-O0>)
+      # Clang would refuse the precompiled header, since that is optimized.
+      foreach(option -O0 $<$<C_COMPILER_ID:Clang>:-Wp$<COMMA>-fno-validate-pch>)
+        set_property(SOURCE ${files} APPEND PROPERTY COMPILE_OPTIONS
+          $<$<STREQUAL:$<TARGET_PROPERTY:NAME>,${target}>:${option}>)
+      endforeach()
     endif()
     tally_precompile_libc(${target})
   endforeach()
