@@ -23,10 +23,12 @@ for optimizer in adam signum; do
 done
 
 # SGD changes no row without a gradient, so its clipped steps on rows equal those on the whole table.
-clipped=(--model mlp:hidden=8 --optimizer sgd --lr 1 --clip norm:max=0.1 --steps 20 --comm sim:ranks=2 --quiet)
-by_rows=$(train "${clipped[@]}" 2>/dev/null | field test_loss)
-whole=$(train "${clipped[@]}" --exchange gather:table=whole 2>/dev/null | field test_loss)
-within 0.00001 "$by_rows" "$whole" || fail "clipped rows end at $by_rows, the whole table at $whole"
+for clip in norm:max=0.1 norm:max=0.1,scope=local; do
+    job=(--model mlp:hidden=8 --optimizer sgd --lr 1 --clip "$clip" --steps 20 --comm sim:ranks=2 --quiet)
+    by_rows=$(train "${job[@]}" 2>/dev/null | field test_loss)
+    whole=$(train "${job[@]}" --exchange gather:table=whole 2>/dev/null | field test_loss)
+    within 0.00001 "$by_rows" "$whole" || fail "$clip: rows end at $by_rows, the whole table at $whole"
+done
 
 # Without a signal, the accuracy is the share of the majority in the validation set.
 awk 'BEGIN { for (i = 0; i < 1000; i++) print (i % 10 < 3), "2000:1" }' >constant.svm

@@ -2,7 +2,9 @@
 
 #include "tally/collective.h"
 
+#include "comm/collective/in_order.h"
 #include "comm/collective/move.h"
+#include "kernels/gemm/gemm.h"
 #include "support/expect.h"
 
 typedef bool (*move)(int rank, int size, size_t n, int phase, tally_move *m);
@@ -115,4 +117,21 @@ Test(sum, bytes_are_those_of_the_papers)
     cr_assert(eq(u64, bytes_of(TALLY_SUM_SHM, 2, 4, 8), 12 * r));
     cr_assert(eq(u64, bytes_of(TALLY_SUM_RING, 0, 1, 8), 0));
     cr_assert(eq(u64, bytes_of(TALLY_SUM_HALVING, 0, 1, 8), 0));
+}
+
+Test(sum, threads_write_an_ordered_sum_to_both_places)
+{
+    enum { N = 100003 };
+
+    static tally_real v[3][N], to[N], also[N];
+    size_t wrong = 0;
+
+    for (size_t i = 0; i < N; i++)
+        for (size_t r = 0; r < 3; r++)
+            v[r][i] = (tally_real)(i * (r + 1));
+    tally_gemm_threads(3);
+    tally_sum_in_order((const void *const[]){v[0], v[1], v[2]}, 3, N, to, also);
+    for (size_t i = 0; i < N; i++)
+        wrong += to[i] != (tally_real)(6 * i) || also[i] != to[i];
+    cr_assert(zero(sz, wrong));
 }
