@@ -37,10 +37,9 @@ static bool is_unused_split(const tally_edges *g, const char *key)
 {
     static const char known[] =
         "train_mask+val_mask+valid_mask+test_mask+val_idx+valid_idx+test_idx";
-    const int8_t split = graph_name_is_one_of(key, "split+splits")
-                             ? (int8_t)TALLY_TEST
-                             : graph_split_in_name(key);
+    int8_t split = graph_split_in_name(key);
 
+    if (graph_name_is_one_of(key, "split+splits")) split = TALLY_TEST;
     return split != TALLY_IN_NO_SPLIT && !tally_graph_split_count(g, split, false) &&
            !tally_cell_is_one_of(&(tally_cell){key, (uint32_t)strlen(key)}, known);
 }

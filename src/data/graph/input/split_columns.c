@@ -53,10 +53,9 @@ static int8_t split_of_mask(const tally_dialect *d, size_t k)
 {
     const tally_cell *first = &d->profile[k].first;
 
-    return tally_cell_is_one_of(first, falsehoods) ||
-                   tally_cell_is_one_of(first, truths)
-               ? graph_split_in_name(d->name[k])
-               : TALLY_IN_NO_SPLIT;
+    if (tally_cell_is_one_of(first, falsehoods) || tally_cell_is_one_of(first, truths))
+        return graph_split_in_name(d->name[k]);
+    return TALLY_IN_NO_SPLIT;
 }
 
 bool graph_find_named_split(const char *option, const tally_dialect *d,
