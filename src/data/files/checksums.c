@@ -111,9 +111,12 @@ tally_status tally_file_record_print(const tally_file_record *r, json_t **sets)
 {
     *sets = json_array();
     for (const tally_file_set *s = r->set; s < r->set + r->sets; s++) {
-        json_t *set = json_pack("{s:o*, s:o*}", "path",
+        const bool may_grow =
+            !s->is_file && (!s->stored || json_object_get(s->stored, "may_grow"));
+        json_t *set = json_pack("{s:o*, s:o*, s:o*}", "path",
                                 json_string(tally_mirror_original(s->path)), "is_file",
-                                s->is_file ? json_true() : NULL);
+                                s->is_file ? json_true() : NULL, "may_grow",
+                                may_grow ? json_true() : NULL);
 
         if (json_array_append_new(*sets, set) != 0)
             return TALLY_FAIL(MEMORY, "no memory for the list of files");

@@ -236,8 +236,9 @@ static tally_status restore(tally_file_record *r, search *s, const char *path,
                    ? TALLY_FAIL(MISMATCH, "a data file of the run is missing")
                    : TALLY_OK;
     if (!s->present) return TALLY_OK;
-    /* Only the first set has training files, whose list decides the rows that are held out. */
-    if (!r->is_resumed)
+    /* Only the first set has training files, whose list decides the rows that are held out.
+     * A run of 0.8 lacks the key, and keeps its scores. */
+    if (!r->is_resumed && json_object_get(stored, "may_grow"))
         s->may_grow =
             stored == json_array_get(r->stored, 0) ? ~(1U << TALLY_TRAIN) : ~0U;
     TALLY_TRY(find_new_files(r, s, of, path));
