@@ -283,10 +283,12 @@ void onnx_warn_of_missing(const tally_schema *schema, char *text, size_t capacit
     tally_name_list apart = {0};
     char names[TALLY_NAME_LIST_TEXT_MAX];
 
-    for (const tally_column *c = schema->column; c < schema->column + schema->count;
-         c++)
+    for (size_t k = 0; k < schema->count; k++) {
+        const tally_column *c = &schema->column[k];
+
         if (c->kind == TALLY_CATEGORY && c->has_indicator && !c->is_unknown_missing)
             tally_name_list_add(&apart, *c->name ? c->name : "without a name", NULL);
+    }
     if (apart.count)
         snprintf(
             text, capacity,
