@@ -52,7 +52,7 @@
 #include "tally/status.h"
 #include "tally/sync.h"
 
-#define TALLY_VERSION "0.8.0"
+#define TALLY_VERSION "0.9.0"
 
 #ifdef __cplusplus
 extern "C" {
