@@ -311,6 +311,7 @@ struct tally_run {
     struct tally_probes *probes; /* NULL: none */
     struct tally_adversary *adversary; /* NULL: none */
     struct tally_guard *guard;         /* NULL: none */
+    struct run_internals *internals;   /* private to the library */
 };
 
 /* Sets one option: a family ("rule", "adam:beta2=0.99"), one key of a family

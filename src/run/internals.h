@@ -1,7 +1,7 @@
 /* internals.h — the private state of a run.
  *
- * Programs allocate a tally_run themselves, so its size cannot change.  Whatever else a
- * run keeps is allocated together with its learner. */
+ * Programs allocate a tally_run themselves, so a new field there changes the library's soname.
+ * Whatever they do not need belongs here. */
 
 #ifndef TALLY_RUN_INTERNALS_H
 #define TALLY_RUN_INTERNALS_H
@@ -25,7 +25,7 @@
 #include "train/learner/learner.h"
 
 typedef struct run_internals {
-    tally_learner learner; /* first: run->learner points here */
+    tally_learner learner; /* run->learner points here */
     run_task task;
     struct pipeline *pipeline;     /* owned; NULL: every rank has the whole model */
     struct run_features *features; /* owned; NULL: none are cached */
@@ -68,12 +68,12 @@ typedef struct run_internals {
 /* NULL before tally_run_open. */
 static inline run_internals *run_internals_of(const tally_run *run)
 {
-    return (run_internals *)run->learner;
+    return run->internals;
 }
 
 static inline struct pipeline *run_pipeline_of(const tally_run *run)
 {
-    return run->learner ? run_internals_of(run)->pipeline : NULL;
+    return run->internals ? run->internals->pipeline : NULL;
 }
 
 /* Once the trainer is open: this rank's stage, and its index among the ranks of that stage. */

@@ -87,6 +87,7 @@ static tally_status open_internals(tally_run *run)
     run_internals *internals = calloc(1, sizeof *internals);
 
     if (!internals) return TALLY_FAIL(MEMORY, "no memory for a run");
+    run->internals = internals;
     run->learner = &internals->learner;
     run->after_step = run_hooks_call;
     run->metric = run_log;
@@ -356,7 +357,7 @@ static void close_monitors(tally_run *run)
 {
     if (run_pipeline_of(run)) pipeline_unwatch(run_pipeline_of(run));
     tally_timeline_close(run->timeline);
-    if (run->learner && tally_stall_close(&run_internals_of(run)->stall))
+    if (run->internals && tally_stall_close(&run_internals_of(run)->stall))
         run->comm->limit = 0;
 }
 
@@ -460,8 +461,8 @@ void tally_run_close(tally_run *run)
     if (run->watched) tally_watch_close(run->comm); /* after the comms that share it */
     auto_close_hosts(run);
     run_usage_close(run);
-    if (run->learner) free(run_internals_of(run)->data_host);
-    if (run->learner) run_files_close(run_internals_of(run)->files);
+    if (run->internals) free(run_internals_of(run)->data_host);
+    if (run->internals) run_files_close(run_internals_of(run)->files);
     free(run_internals_of(run));
     tally_source_close(&run->source);
     tally_config_close(run);

@@ -27,7 +27,7 @@ tally_status run_usage_open(tally_run *run)
 
 void run_usage_close(tally_run *run)
 {
-    if (run->learner && state_of(run)->is_open) comm_usage_close(run->comm);
+    if (run->internals && state_of(run)->is_open) comm_usage_close(run->comm);
 }
 
 void run_usage_add(tally_run *run, const comm_bytes *earlier)
@@ -118,5 +118,5 @@ tally_status run_usage_complete(tally_run *run)
 
 const run_usage *run_usage_of(const tally_run *run)
 {
-    return run->learner && state_of(run)->is_complete ? state_of(run) : NULL;
+    return run->internals && state_of(run)->is_complete ? state_of(run) : NULL;
 }

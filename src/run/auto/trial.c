@@ -71,6 +71,7 @@ static bool measure_stages(const tally_run *run, workload *w)
     o.pipeline = 1;
     in.pipeline = NULL;
     whole.options = &o;
+    whole.internals = &in;
     whole.learner = &in.learner;
     whole.f = &net;
     if (run_will_cache_features(&whole) ||

@@ -205,5 +205,5 @@ tally_status run_open_shares(tally_run *run)
 
 void run_close_shares(tally_run *run)
 {
-    if (run->learner) tally_arena_free(&run_internals_of(run)->balance.memory);
+    if (run->internals) tally_arena_free(&run_internals_of(run)->balance.memory);
 }

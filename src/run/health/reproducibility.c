@@ -104,6 +104,6 @@ tally_status run_open_reproducible(tally_run *run)
 
 void run_close_reproducible(tally_run *run)
 {
-    if (run->learner && run_internals_of(run)->is_reproducible)
+    if (run->internals && run_internals_of(run)->is_reproducible)
         tally_reproducible_end();
 }

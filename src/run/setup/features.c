@@ -199,7 +199,7 @@ tally_status run_cache_features(tally_run *run)
 
 void run_close_features(tally_run *run)
 {
-    run_features *f = run->learner ? run_internals_of(run)->features : NULL;
+    run_features *f = run->internals ? run_internals_of(run)->features : NULL;
 
     if (!f) return;
     free(f->x);

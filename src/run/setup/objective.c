@@ -262,7 +262,7 @@ void run_close_objective(tally_run *run)
     tally_estimator_close(&run->estimator);
     tally_objective_close(&run->net);
     run_close_features(run);
-    if (run->learner) {
+    if (run->internals) {
         run_task_close(&run_internals_of(run)->task);
         run_close_order(run);
         free(run_internals_of(run)->statistics.buffers);

@@ -175,7 +175,7 @@ tally_status run_open_optimization(tally_run *run)
 void run_close_optimization(tally_run *run)
 {
     tally_state_close(&run->state);
-    if (run->learner) tally_state_close(&run_internals_of(run)->cycles.state);
+    if (run->internals) tally_state_close(&run_internals_of(run)->cycles.state);
     free(run->plan);
     tally_schedule_close(&run->schedule);
     tally_schedule_close(&run->growth);

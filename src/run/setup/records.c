@@ -210,7 +210,7 @@ tally_status run_check_records(tally_run *run)
 
 void run_close_records(tally_run *run)
 {
-    if (run->learner) {
+    if (run->internals) {
         checkpoint_copy_clear(&run_internals_of(run)->deferred_best);
         checkpoint_copy_clear(&run_internals_of(run)->candidate_best);
         free(run_internals_of(run)->snapshot_description);

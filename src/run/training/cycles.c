@@ -131,7 +131,7 @@ static bool chooses(const tally_run *run)
 
 uint64_t cycles_earliest_end(const tally_run *run)
 {
-    if (!run->learner || !chooses(run)) return run->steps;
+    if (!run->internals || !chooses(run)) return run->steps;
     const bool is_open = state_of(run)->count > 0; /* a dry run may only describe it */
     uint64_t end = run->step, cycles = 1 + max_failures(run);
 

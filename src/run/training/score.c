@@ -163,7 +163,7 @@ tally_status tally_run_score(tally_run *run, tally_split split, tally_score *sco
 
 double run_auc(const tally_run *run, tally_split split)
 {
-    return run->learner && has_two_classes(run)
+    return run->internals && has_two_classes(run)
                ? run_internals_of(run)->outcome.auc[split]
                : (double)NAN;
 }

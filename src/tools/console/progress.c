@@ -478,7 +478,7 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
     cli_usage_print(p->to, run);
     print_score(p->to, run, TALLY_VALIDATE, r->validate_accuracy, r->validate_loss);
     print_score(p->to, run, TALLY_TEST, r->test_accuracy, r->test_loss);
-    if (run->learner && run_internals_of(run)->outcome.needs_threshold)
+    if (run->internals && run_internals_of(run)->outcome.needs_threshold)
         fputs(
             "to find more samples of a rare class, use --class-weights balanced, or a threshold on tally predict --probabilities\n",
             p->to);
