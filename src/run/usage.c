@@ -60,7 +60,7 @@ tally_status run_usage_end_setup(tally_run *run)
 
 tally_status run_usage_settle(tally_run *run)
 {
-    const trainer_barrier *barrier = &run->learner->barrier;
+    const trainer_barrier *barrier = &run->learner->control.barrier;
     run_usage *u = state_of(run);
 
     if (!barrier->wait || run->comm->size == 1 || u->settled_step == run->step)

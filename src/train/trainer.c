@@ -48,8 +48,8 @@ bool tally_trainer_shows(const tally_run *run, uint64_t step)
     const tally_learner *l = run->learner;
 
     return step == run->steps ||
-           (l && l->checkpoint_step && step >= l->checkpoint_step) ||
-           (l && l->log_step && step >= l->log_step) ||
+           (l && l->control.checkpoint_step && step >= l->control.checkpoint_step) ||
+           (l && l->control.log_step && step >= l->control.log_step) ||
            step % run->steps_per_epoch == 0 ||
            schedule_ends_cycle(&run->schedule, step) ||
            (o->log_every && step % o->log_every == 0) ||

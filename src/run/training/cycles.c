@@ -40,17 +40,17 @@ static tally_status validate(tally_run *run, double *error)
 
     static const double min_error_rate = 0.01;
     tally_status (*const breathe)(tally_run *) = run->breathe;
-    struct evaluation_team *const team = run->learner->evaluation_team;
+    struct evaluation_team *const team = run->learner->control.evaluation_team;
     tally_score score;
     double auc;
 
     run->breathe = NULL;
-    run->learner->evaluation_team = NULL;
+    run->learner->control.evaluation_team = NULL;
     const tally_status status =
         run_score_subset(run, TALLY_VALIDATE, MAX_SAMPLES, &score, &auc);
 
     run->breathe = breathe;
-    run->learner->evaluation_team = team;
+    run->learner->control.evaluation_team = team;
     if (status) return status;
     const double loss = score.loss_sum / (double)score.count;
     const double quality =

@@ -252,8 +252,8 @@ static void plan_check(run_intervals *s, tally_run *run, const timings *t)
     steps = tally_min(steps, steps_in(seconds_to_subset(run, t) + t->step, t));
     steps = tally_min(steps,
                       every ? tally_min(to_save, every - run->step % every) : to_save);
-    run->learner->check_step = run->step + steps;
-    run->learner->checkpoint_step = steps == to_save ? run->step + steps : 0;
+    run->learner->control.check_step = run->step + steps;
+    run->learner->control.checkpoint_step = steps == to_save ? run->step + steps : 0;
     s->checked_step = run->step;
     s->checked_at = tally_now(run->comm);
     s->checked_spent = run->spent.steps;
@@ -263,7 +263,7 @@ static void plan_check(run_intervals *s, tally_run *run, const timings *t)
 static tally_status check(run_intervals *s, const step_event *event, step_actions *due)
 {
     tally_run *run = event->run;
-    const uint64_t planned = run->learner->checkpoint_step;
+    const uint64_t planned = run->learner->control.checkpoint_step;
     const bool has_score = event->score->count > 0;
     timings t;
 
@@ -293,7 +293,8 @@ tally_status run_intervals_decide(const step_event *event, step_actions *due)
     run_intervals *s = intervals_of(run);
     const tally_config *o = run->options;
     const bool is_last = run->step == run->steps,
-               was_planned = !o->log_every && run->step >= run->learner->log_step;
+               was_planned =
+                   !o->log_every && run->step >= run->learner->control.log_step;
     /* OUT/best is one of the checkpoints that are validated. */
     const bool counts_steps = !s->is_requested || run->sampler.validate_count;
 
@@ -306,7 +307,7 @@ tally_status run_intervals_decide(const step_event *event, step_actions *due)
     due->saves =
         is_last || event->stop ||
         (counts_steps && !due->skips && tally_observe_due(run, o->checkpoint_every));
-    if (run->step >= run->learner->check_step && !is_last && !event->stop)
+    if (run->step >= run->learner->control.check_step && !is_last && !event->stop)
         TALLY_TRY(check(s, event, due));
     due->skips &= !due->saves;
     /* The counters of a resumed run restart at 0, so every checkpoint logs them. */
@@ -314,9 +315,9 @@ tally_status run_intervals_decide(const step_event *event, step_actions *due)
         due->saves || due->ends_epoch || tally_observe_due(run, o->log_every) ||
         (event->score->count && (was_planned || run->step >= next_timed_log(s, run)));
     if (due->logs) s->logged_step = run->step;
-    run->learner->log_step =
+    run->learner->control.log_step =
         tally_min(next_timed_log(s, run),
-                  s->logs_at_check ? run->learner->check_step : UINT64_MAX);
+                  s->logs_at_check ? run->learner->control.check_step : UINT64_MAX);
     return TALLY_OK;
 }
 
@@ -328,10 +329,10 @@ tally_status run_intervals_begin(tally_run *run)
     s->checked_at = s->saved_at = s->validated_at = tally_now(run->comm);
     s->checked_spent = run->spent.steps;
     s->step_seconds = 1;
-    run->learner->check_step = run->step + 1;
-    run->learner->log_step = UINT64_MAX;
+    run->learner->control.check_step = run->step + 1;
+    run->learner->control.log_step = UINT64_MAX;
     if (s->is_requested && s->requested_seconds <= 0)
-        run->learner->checkpoint_step = run->step + 1;
+        run->learner->control.checkpoint_step = run->step + 1;
     if (run->options->validate_every && !run->sampler.validate_count)
         run_warn(
             run,

@@ -45,7 +45,7 @@ static tally_status score_own_samples(tally_run *run, tally_comm *among,
         evaluation_poll_open(&poll, run, among, s.samples.min_count,
                              run->breathe ? CHUNK_BETWEEN_POLLS : MAX_SCORED_AT_ONCE));
     s.chunk = poll.chunk;
-    if (among == run->crew && run->learner->evaluation_team)
+    if (among == run->crew && run->learner->control.evaluation_team)
         return evaluation_team_score(&s, poll.next, score);
     for (uint64_t first = 0;
          evaluation_poll_continues(&poll, first, &status) && first < count;

@@ -129,7 +129,7 @@ static tally_status serve(tally_run *run, bool may_stop)
 {
     if (may_stop && run_internals_of(run)->is_interruptible && evaluation_must_stop())
         return TALLY_FAIL(STOPPED, "a signal has interrupted the evaluation");
-    TALLY_TRY(send_keepalives(run->learner->evaluation_team));
+    TALLY_TRY(send_keepalives(run->learner->control.evaluation_team));
     return run->breathe ? run->breathe(run) : TALLY_OK;
 }
 
@@ -175,7 +175,7 @@ static tally_status take_lost_release(evaluation_team *t)
 static tally_status await_holder(const tally_run *run, tally_request *r)
 {
     const double limit = HOLDER_TIMEOUT_FACTOR * run->options->patience;
-    evaluation_team *t = run->learner->evaluation_team;
+    evaluation_team *t = run->learner->control.evaluation_team;
 
     TALLY_TRY(tally_wait_while_alive(run->comm, r, limit));
     if (!r->active) return TALLY_OK;
@@ -287,7 +287,7 @@ static tally_status assist_until_released(evaluation_team *t)
 static int count_useful_helpers(const tally_run *run, double seconds)
 {
     static const double min_saved_seconds = 1;
-    const evaluation_team *t = run->learner->evaluation_team;
+    const evaluation_team *t = run->learner->control.evaluation_team;
 
     if (run_internals_of(run)->data_host ||
         !tally_config_is_default("task", run->options->task))
@@ -402,7 +402,7 @@ static tally_status score_parts(evaluation_team *t, const scoring *s, tally_span
 static tally_status score_with_helpers(const scoring *s, uint64_t first, int helpers,
                                        tally_score *score)
 {
-    evaluation_team *t = s->run->learner->evaluation_team;
+    evaluation_team *t = s->run->learner->control.evaluation_team;
     const tally_span rest = {first, s->samples.count - first};
     tally_comm *c = s->run->comm;
     transport_poller poller = {0};
@@ -493,13 +493,13 @@ tally_status evaluation_team_open(tally_run *run)
     evaluation_team *t = calloc(1, sizeof *t + (size_t)count * sizeof *t->helpers);
 
     if (!t) return TALLY_FAIL(MEMORY, "no memory for %d helpers", count);
-    run->learner->evaluation_team = t;
+    run->learner->control.evaluation_team = t;
     t->run = run;
     t->last_keepalive = tally_now(c);
     for (; t->count < count; t->count++)
         t->helpers[t->count].rank = c->rank + (t->count + 1) * run->holders;
     if (run->crew) return TALLY_OK;
-    run->learner->interrupt = (trainer_interrupt){&t->incoming, take_orders, t};
+    run->learner->control.interrupt = (trainer_interrupt){&t->incoming, take_orders, t};
     TALLY_TRY(tally_irecv(c, holder_of(run), LOST_TAG, NULL, 0, &t->lost_release));
     return expect_order(t);
 }
@@ -520,7 +520,7 @@ static void free_team(evaluation_team *t)
 
 tally_status evaluation_team_close(tally_run *run, tally_status status)
 {
-    evaluation_team *t = run->learner->evaluation_team;
+    evaluation_team *t = run->learner->control.evaluation_team;
     tally_status own = TALLY_OK;
     tally_error error;
 
@@ -528,8 +528,8 @@ tally_status evaluation_team_close(tally_run *run, tally_status status)
     if (t && run->crew) own = release_helpers(t);
     if (t && !run->crew && !status) own = assist_until_released(t);
     if (t) free_team(t);
-    run->learner->evaluation_team = NULL;
-    run->learner->interrupt = (trainer_interrupt){0};
+    run->learner->control.evaluation_team = NULL;
+    run->learner->control.interrupt = (trainer_interrupt){0};
     tally_watch_send_heartbeats(run->comm, 0, 0);
     /* A worker that returns after the end finds no server. */
     if (!status && own && !(own == TALLY_NETWORK && run->comm->ragged)) return own;

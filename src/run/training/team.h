@@ -21,7 +21,7 @@ enum { MAX_SCORED_AT_ONCE = 1024 };
 tally_status scoring_add(const scoring *s, tally_span span, tally_score *score);
 
 /* Around the training and evaluations of a trainer that may lose ranks: starts and ends the
- * heartbeats, and sets learner->evaluation_team if some ranks hold no weights.  Those assist in
+ * heartbeats, and sets learner->control.evaluation_team if some ranks hold no weights.  Those assist in
  * evaluation_team_close until their holder calls it.  It returns `status`, or else its own. */
 tally_status evaluation_team_open(tally_run *run);
 tally_status evaluation_team_close(tally_run *run, tally_status status);

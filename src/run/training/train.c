@@ -35,8 +35,8 @@ static tally_status complete_validation(tally_run *run)
     if (!run->resume || !run->sampler.validate_count) return TALLY_OK;
     tally_status status = run->folder ? tally_observe_resume(run) : TALLY_OK;
 
-    if (run->learner
-            ->evaluation_team) { /* the helpers take part while they wait for its end */
+    if (run->learner->control
+            .evaluation_team) { /* the helpers take part while they wait for its end */
         status = evaluation_team_close(run, status);
         if (!status) status = evaluation_team_open(run);
     }
@@ -124,7 +124,7 @@ static tally_status call_trainer(tally_run *run)
 
     comm_usage_switch(c, COMM_CONTROL);
     c->usage->others_train = false;
-    run->learner->barrier = (trainer_barrier){0};
+    run->learner->control.barrier = (trainer_barrier){0};
     return status;
 }
 

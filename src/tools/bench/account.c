@@ -10,6 +10,8 @@
 #include "run/training/hooks.h"
 #include "run/usage.h"
 #include "tools/bench/rounds.h"
+#include "train/server/server.h"
+#include "train/trainer.h"
 
 #include <math.h>
 
@@ -302,12 +304,12 @@ static tally_status train(tally_run *run, meter *m)
 {
     run->after_step = after_step;
     run->observer.context = m;
-    run->learner->caller_detects_divergence = true;
+    if (run->trainer == &tally_trainer_server)
+        ((tally_server *)run->trainer_options)->caller_detects_divergence = true;
     tally_status status = tally_run_train(run);
 
     run->after_step = run_hooks_call;
     run->observer.context = NULL;
-    run->learner->caller_detects_divergence = false;
     if (status == TALLY_STOPPED && run->enough) status = TALLY_OK;
     if (status && !(status == TALLY_DIVERGED && run->result.steps)) return status;
     if (m->diverged)

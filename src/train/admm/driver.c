@@ -190,7 +190,8 @@ static bool lags(const admm_driver *l, const tally_run *run, uint64_t step)
     const uint64_t snapshot_every = run->options->guard;
 
     return l->may_lag && !needs_loss(l, run, step) &&
-           step != run->learner->check_step && step != l->plan.begins[l->stage + 1] &&
+           step != run->learner->control.check_step &&
+           step != l->plan.begins[l->stage + 1] &&
            !(snapshot_every && step % snapshot_every == 0);
 }
 
@@ -271,7 +272,7 @@ tally_status admm_train(tally_run *run)
     tally_status status = tally_agree(run->comm, connect(l, run));
     bool resumed = run->step != l->plan.begins[l->stage];
 
-    run->learner->barrier = (trainer_barrier){wait_for_all, run};
+    run->learner->control.barrier = (trainer_barrier){wait_for_all, run};
     if (!status) status = choose_lag(l, run);
     if (!status && has_lost_variables(a) && run->step < run->steps)
         status = recompute_variables(a, run->step);

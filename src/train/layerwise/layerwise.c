@@ -154,7 +154,7 @@ static tally_status train(tally_run *run)
     TALLY_SCOPED_ARENA arena = {0};
     tally_status status = tally_agree(run->comm, open_stage(t, run, &arena));
 
-    run->learner->barrier = (trainer_barrier){wait_for_all, run};
+    run->learner->control.barrier = (trainer_barrier){wait_for_all, run};
     while (!status && run->step < run->steps)
         status = take_step(t, run);
     if (!status) status = layerwise_flush(&t->stage);

@@ -16,6 +16,7 @@
 #include "tally/rule.h"
 #include "tally/schedule.h"
 
+#include "train/control.h"
 #include "train/learner/oracle.h"
 #include "train/learner/rank_buffers.h"
 #include "train/learner/split_clip.h"
@@ -32,25 +33,6 @@ typedef struct learner_wrapper {
     tally_status (*submit)(tally_learner *l, const tally_step *t);
     bool needs_proposal; /* submit gets the optimizer's whole proposal in l->g */
 } learner_wrapper;
-
-/* Set by a trainer whose ranks count the same steps, for run_usage_settle. */
-typedef struct trainer_barrier {
-    tally_status (*wait)(void *context);
-    void *context;
-} trainer_barrier;
-
-/* Set by the run on a rank that holds no weights.  The trainer takes it between gradients, and when
- * the request completes. */
-typedef struct trainer_interrupt {
-    tally_request *request; /* NULL: none */
-    tally_status (*take)(void *context);
-    void *context;
-} trainer_interrupt;
-
-static inline tally_status trainer_take_interrupt(const trainer_interrupt *i)
-{
-    return i->request ? i->take(i->context) : TALLY_OK;
-}
 
 struct tally_learner {
     /* Set before open: where they are stored.  Open and close include both. */
@@ -87,17 +69,9 @@ struct tally_learner {
     split_clip split_clip;
     learner_oracle oracle;
     rank_buffers buffers;
-    trainer_barrier barrier;
-    trainer_interrupt interrupt;
-    struct evaluation_team *evaluation_team; /* borrowed; may be NULL */
-    /* The run's after_step stops it when it diverges, so a server may reject any number of pushes. */
-    bool caller_detects_divergence;
-    /* The steps after which the run will next save, log and read its clock; 0: none.  They are
-     * the same on all ranks that hold weights, which must not have trained past check_step when
-     * they report it.  See run/training/intervals.c. */
-    uint64_t checkpoint_step, log_step, check_step;
-    double gradient_norm;   /* what the last clipping has measured; 0: nothing */
-    const tally_prox *prox; /* borrowed, set before prepare; NULL: none */
+    trainer_control control; /* of the run's own learner */
+    double gradient_norm;    /* what the last clipping has measured; 0: nothing */
+    const tally_prox *prox;  /* borrowed, set before prepare; NULL: none */
     const learner_wrapper *wrapper; /* NULL: none */
     tally_attack *attack;           /* borrowed: the wrapper's */
 };

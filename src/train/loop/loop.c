@@ -358,7 +358,7 @@ static tally_status take_steps(train_loop *l)
     TALLY_TRY(tally_comm_set_clock(l->comm));
     TALLY_TRY(tally_barrier(l->comm)); /* the ranks set their clocks in turn */
     comm_usage_switch(l->comm, COMM_GRADIENTS);
-    l->learner->barrier = (trainer_barrier){wait_for_all, l};
+    l->learner->control.barrier = (trainer_barrier){wait_for_all, l};
     allow_idling(l, &run->spent);
     while (run->step < run->steps) {
         const tally_spent before = run->spent;

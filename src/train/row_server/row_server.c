@@ -53,7 +53,7 @@ static uint64_t end_of_round(const tally_run *run, uint64_t max_steps)
     uint64_t end = run->step + 1;
 
     while (end < run->step + tally_min(max_steps, 3 * run->step) &&
-           !tally_trainer_shows(run, end) && end != run->learner->check_step)
+           !tally_trainer_shows(run, end) && end != run->learner->control.check_step)
         end++;
     return end;
 }

@@ -37,8 +37,9 @@ typedef struct tally_server { /* options of the trainer */
     uint64_t after;
     int compensate; /* compensate.c */
     double lambda, keep;
-    char *record, *replay;         /* arrivals.c */
-    const server_program *program; /* borrowed, set before training; may be NULL */
+    char *record, *replay;          /* arrivals.c */
+    const server_program *program;  /* borrowed, set before training; may be NULL */
+    bool caller_detects_divergence; /* so any number of pushes may be rejected */
 } tally_server;
 
 /* Whether a worker takes a second batch.  period: between its pushes with one; limit: the least

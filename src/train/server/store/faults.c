@@ -64,7 +64,7 @@ tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fau
     if (p->tale->refused++ < 3) tally_store_warn(s, sentence);
     s->tale->refused++;
     s->fault = fault;
-    if (++s->in_vain >= most && !s->job->learner->caller_detects_divergence)
+    if (++s->in_vain >= most && !s->job->options->caller_detects_divergence)
         return TALLY_FAIL(
             DIVERGED,
             "%llu pushes in a row were rejected; the last, push %llu of rank %d, %s; "

@@ -91,7 +91,7 @@ bool tally_recall_is_due(const tally_store *s, tally_turn turn)
     const server_job *job = s->job;
     uint64_t every = job->checkpoint_every, parts = (uint64_t)s->count;
     uint64_t last = turn.first + turn.count - 1,
-             planned = job->learner->checkpoint_step;
+             planned = job->learner->control.checkpoint_step;
 
     if (!workers_have_state(s)) return false;
     /* An asynchronous worker's last push may be some turns before the last step. */

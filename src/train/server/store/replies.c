@@ -141,7 +141,7 @@ static bool waits_for_checkpoint(const tally_store *s)
     uint64_t step = tally_store_step(s), every = job->checkpoint_every;
 
     return s->consistency->need && every && step > step_reporter_done(&s->reporter) &&
-           (step % every == 0 || step == job->learner->check_step);
+           (step % every == 0 || step == job->learner->control.check_step);
 }
 
 static bool may_start(tally_store *s, tally_client *p)

@@ -49,7 +49,7 @@ static tally_status report_steps(worker *w)
 tally_status tally_worker_between_gradients(worker *w)
 {
     TALLY_TRY(tally_worker_poll(w));
-    TALLY_TRY(trainer_take_interrupt(&w->job->learner->interrupt));
+    TALLY_TRY(trainer_take_interrupt(&w->job->learner->control.interrupt));
     return report_steps(w);
 }
 

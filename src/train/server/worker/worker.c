@@ -138,7 +138,7 @@ static void take(worker *w, int which)
 /* A server's last order, after the run, is followed by no other. */
 static bool is_released(const worker *w)
 {
-    const tally_request *next = w->job->learner->interrupt.request;
+    const tally_request *next = w->job->learner->control.interrupt.request;
 
     return next && !next->active;
 }
@@ -154,7 +154,7 @@ static tally_status look_for_silence(worker *w)
 
         if (silent < SERVER_TIMEOUT_FACTOR * w->job->patience || !is_awaited(w, s))
             continue;
-        TALLY_TRY(trainer_take_interrupt(&w->job->learner->interrupt));
+        TALLY_TRY(trainer_take_interrupt(&w->job->learner->control.interrupt));
         if (is_released(w)) {
             static const tally_reply missed_end = {.end = 1, .lost = 1};
 
@@ -176,7 +176,7 @@ static tally_status take_interrupt(worker *w)
 {
     for (int s = 0; s < w->servers; s++)
         w->server[s].heard = now(w);
-    return trainer_take_interrupt(&w->job->learner->interrupt);
+    return trainer_take_interrupt(&w->job->learner->control.interrupt);
 }
 
 static tally_status wait_once(worker *w)

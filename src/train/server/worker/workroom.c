@@ -23,7 +23,7 @@ static void cut_into_pieces(worker *w, const tally_span *slices)
 /* With one slot, a reply says that the residual has left. */
 static void list_requests(worker *w)
 {
-    const trainer_interrupt *interrupt = &w->job->learner->interrupt;
+    const trainer_interrupt *interrupt = &w->job->learner->control.interrupt;
     tally_request **at = w->list;
 
     *at++ = interrupt->request ? interrupt->request : &w->none;
