@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 
@@ -33,7 +34,9 @@ job_counters job_counters_of(const tally_run *run)
 
 tally_status run_log(tally_run *run, const char *name, double value)
 {
-    return run->metrics ? tally_metric(run->metrics, name, run->step, value) : TALLY_OK;
+    if (!run->metrics) return TALLY_OK;
+    if (run->folder) TALLY_TRY(tally_lock_confirm(run->folder->lock));
+    return tally_metric(run->metrics, name, run->step, value);
 }
 
 /* The metric is NAME/INDEX, or NAME. */

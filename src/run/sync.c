@@ -14,7 +14,7 @@
 #include "parallel/exchange/powersgd.h"
 #include "parallel/plugin/state.h"
 #include "run/accounting.h"
-#include "run/checkpoint/folder.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/manifest.h"
 #include "run/config/names.h"
 #include "run/health/identity.h"
@@ -265,7 +265,9 @@ uint64_t tally_sync_steps(const tally_sync *s)
 
 tally_status tally_sync_metric(tally_sync *s, const char *name, double value)
 {
-    return s->metrics ? tally_metric(s->metrics, name, s->step, value) : TALLY_OK;
+    if (!s->metrics) return TALLY_OK;
+    TALLY_TRY(tally_lock_confirm(s->folder->lock));
+    return tally_metric(s->metrics, name, s->step, value);
 }
 
 tally_status tally_sync_ledger(tally_sync *s, tally_ledger *ledger)

@@ -112,11 +112,10 @@ await test -s "$work/code.1"
 [ "$(<"$work/code.1")" != 0 ] || fail "the second half exits with 0"
 continues 0 "1 of 2 processes are left" "equal halves"
 
-# A stopped process keeps the lock: the others wait until it has ended.
+# A stopped process keeps its flock, but gives no heartbeat: the others take the folder over.
 start 3
 signal STOP 0
-await logged "a lost process still holds the lock"
-! logged "processes are left" || fail "the others train while process 0 has the folder"
+await logged "processes are left"
 signal CONT 0
 ends 0 13 "has excluded this process"
 continues 1 "2 of 3 processes are left" "process 0 stopped"

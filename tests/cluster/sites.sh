@@ -4,27 +4,41 @@
 
 tiny=(--data digits --model mlp:hidden=8 --threads 1)
 
-# A library whose flock fails with $FLOCK_ERRNO, or succeeds without locking if that is 0.
+# A library whose flock fails with $FLOCK_ERRNO, or succeeds without locking if that is 0.  $FAST_SLEEP
+# shortens every sleep.
 cat >"$work/flock.c" <<'END'
 #include <errno.h>
 #include <stdlib.h>
+#include <time.h>
 int flock(int file, int operation) { errno = atoi(getenv("FLOCK_ERRNO")); return errno ? -1 : 0; }
+int nanosleep(const struct timespec *t, struct timespec *left)
+{
+    errno = clock_nanosleep(CLOCK_MONOTONIC, 0, getenv("FAST_SLEEP") ? &(struct timespec){0, 1000} : t, left);
+    return errno ? -1 : 0;
+}
 END
 cc -shared -fPIC -o "$work/flock.so" "$work/flock.c" || skip "needs a C compiler"
 with_flock() { FLOCK_ERRNO=$1 LD_PRELOAD=$work/flock.so timeout 120 "$TALLY" "${@:2}"; }
 
 for errno in 524 22; do
-    expect 0 "without locks" with_flock $errno train "${tiny[@]}" --steps 1 --output "$work/errno-$errno"
+    with_flock $errno train "${tiny[@]}" --steps 1 --quiet --output "$work/errno-$errno" || fail "flock fails with $errno"
 done
 
-# The second run takes the folder over; the first ends with code 9 and leaves no trace in it.
+# A live run is refused by name, whatever flock says.
 "$TALLY" train "${tiny[@]}" --trainer.nap 0.01 --steps 1000000 --checkpoint-every 1000000 --log-every 1 \
     --schedule constant --quiet --output "$work/run" 2>"$work/err-first" &
 first=$!
 await grep -qs '^{"step":10,' "$work/run/metrics.jsonl"
-expect 9 "another run is using" "$TALLY" train --resume "$work/run" --steps 5
-with_flock 0 train --resume "$work/run" --steps 5 --quiet || fail "the second run was not admitted"
-kill -USR1 $first
+owner="another run is using .*process $first on host $(uname -n)"
+expect 9 "$owner" "$TALLY" train --resume "$work/run" --steps 5
+expect 9 "$owner" with_flock 0 train --resume "$work/run" --steps 5
+
+# A suspended one is replaced; it then ends with code 9 and leaves no trace in the folder.
+kill -STOP $first
+FAST_SLEEP=1 expect 0 "no sign of life" with_flock 0 train --resume "$work/run" --steps 5 --quiet
+cp -r "$work/run" "$work/before"
+sleep 2 # a heartbeat is overdue, as after the real wait
+kill -CONT $first
 wait $first
 code=$?
 if [ $code != 9 ] || ! grep -q "another run has taken over" "$work/err-first"; then
@@ -32,6 +46,7 @@ if [ $code != 9 ] || ! grep -q "another run has taken over" "$work/err-first"; t
 fi
 sed -n 's|^{"step":\([0-9]*\),"name":"train/loss".*|\1|p' "$work/run/metrics.jsonl" | cmp - <(seq 5) ||
     fail "the metrics are not those of the second run alone"
+diff -r -x tensorboard "$work/before" "$work/run" || fail "the first run has written"
 [ ! -e "$work/run.rescued" ] || fail "the first run has saved itself beside the folder"
 
 # Two working directories stand for the local disks of two hosts, of which one lacks the run.

@@ -166,7 +166,10 @@ tally_status record_add_host(const sync_record *r, const char *name)
     char folder[TALLY_PATH_MOST];
 
     TALLY_TRY(sync_local_folder("hosts", folder));
-    if (!strchr(name, '/')) TALLY_TRY(disk_lock(&file, folder, name, true));
+    const tally_status status =
+        strchr(name, '/') ? TALLY_OK : disk_lock(&file, folder, name, false);
+
+    if (status != TALLY_BUSY) TALLY_TRY(status); /* the file only has to exist */
     return record_add(r, "host", name);
 }
 

@@ -20,7 +20,7 @@ struct tally_folder {
     tally_comm *comm; /* borrowed */
     char path[TALLY_PATH_MOST];
     int keeper;          /* the lowest rank that sees the same folder */
-    tally_lock lock;     /* a keeper's */
+    tally_lock *lock;    /* a keeper's */
     bool read_only;      /* opened by tally_folder_inspect */
     uint64_t saved;      /* the step that was saved last; 0: none yet */
     double save_seconds; /* that it took */

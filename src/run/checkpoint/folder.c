@@ -10,6 +10,7 @@
 
 #include "base/allocation.h"
 #include "base/writable.h"
+#include "comm/recovery/snapshots.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -100,12 +101,7 @@ static tally_status elect(tally_folder *f)
 
 tally_status tally_folder_check_lock(const tally_folder *f)
 {
-    return tally_lock_check(&f->lock, f->path);
-}
-
-bool tally_folder_is_unlocked(const tally_folder *folder)
-{
-    return folder->lock.fallback;
+    return tally_lock_check(f->lock);
 }
 
 tally_status tally_folder_check(const tally_folder *folder)
@@ -179,11 +175,20 @@ static void remove_seen(const tally_folder *f)
 
 typedef enum expected_content { NO_RUN, A_RUN, ANYTHING } expected_content;
 
+static tally_status check_expected(const tally_folder *f, expected_content content)
+{
+    return content == ANYTHING ? TALLY_OK : check_content(f, content == A_RUN);
+}
+
+/* A command that will be refused replaces no silent owner.  The survivors of a loss have already
+ * waited for theirs. */
 static tally_status take(tally_folder *f, expected_content content)
 {
-    TALLY_TRY(tally_lock_take(&f->lock, f->path));
-    if (content != ANYTHING) TALLY_TRY(check_content(f, content == A_RUN));
-    TALLY_TRY(tally_lock_claim(&f->lock, f->path, f->run));
+    const int timeout = tally_snapshots_restarted(f->comm) ? 3 : TALLY_LOCK_TIMEOUT;
+
+    TALLY_TRY(
+        tally_lock_take(&f->lock, f->path, check_expected(f, content) ? 0 : timeout));
+    TALLY_TRY(check_expected(f, content));
     TALLY_TRY(remove_partial(f));
     remove_seen(f);
     return TALLY_OK;
@@ -268,7 +273,6 @@ static tally_status allocate(tally_folder **folder, tally_comm *c, const char *p
     *folder = calloc(1, sizeof **folder);
     if (!*folder) return TALLY_FAIL(MEMORY, "no memory for the run folder %s", path);
     (*folder)->comm = c;
-    (*folder)->lock = TALLY_LOCK_NONE;
     TALLY_TRY(tally_path((*folder)->path, "%s", path));
     return TALLY_OK;
 }
@@ -350,6 +354,7 @@ static tally_status write_description(const tally_folder *f)
     if (!tally_folder_is_keeper(f)) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
     TALLY_TRY(tally_checked_json_print(f->description, &text));
+    TALLY_TRY(tally_lock_confirm(f->lock));
     return tally_file_replace(path, text, strlen(text));
 }
 

@@ -135,10 +135,6 @@ const char *tally_folder_path(const tally_folder *folder);
  * name of the run, which stays the same for whoever goes on with it.  Collective. */
 tally_status tally_folder_describe(tally_folder *folder, const char *text);
 
-/* Whether this rank keeps the folder on a file system without locks, where a run from
- * another machine would take it over.  Local. */
-bool tally_folder_is_unlocked(const tally_folder *folder);
-
 /* Whether OUT is, on every file system, still the folder that was opened: the lock that
  * is held is the one that stands there.  TALLY_FILE when it was moved, deleted or
  * replaced, TALLY_BUSY when another run has taken it over.  Collective. */

@@ -366,6 +366,7 @@ static void prune(const char *out, uint64_t newest, uint64_t keep,
         if (tally_checkpoint_path(path, out, steps[i], "")) continue;
         if (steps[i] <= newest && !description && !tally_manifest_read(&m, path))
             description = json_incref(m.run);
+        if (f && tally_lock_confirm(f->lock)) return;
         if (steps[i] > newest)
             tally_checkpoint_set_aside(out, steps[i], path);
         else if (kept++ >= (keep ? keep : 1) &&

@@ -67,18 +67,6 @@ void tally_warn_small_shared_memory(const tally_run *run)
         tally_library_shared(path), path);
 }
 
-void tally_warn_no_file_locks(const tally_run *run, const char *path)
-{
-    char message[4096 + 128];
-
-    if (!tally_folder_is_unlocked(run->folder) || !run->observer.warned) return;
-    snprintf(message, sizeof message,
-             "%s is on a file system without locks (flock): a second run in it from "
-             "another machine would end this one",
-             path);
-    run->observer.warned(run->observer.context, message);
-}
-
 void tally_report_sparsity(const tally_run *run)
 {
     const tally_layout *layout = &run->f->layout;

@@ -19,9 +19,6 @@ void tally_report_shared_cores(const tally_run *run);
 /* Shared memory was too small, so sums use messages and are slower. */
 void tally_warn_small_shared_memory(const tally_run *run);
 
-/* The file system of `path` has no locks.  Reported by each rank that holds one. */
-void tally_warn_no_file_locks(const tally_run *run, const char *path);
-
 /* At the end: how many weights the proximal operator has set to 0. */
 void tally_report_sparsity(const tally_run *run);
 

@@ -85,10 +85,8 @@ static tally_status add(const char *folder, const char *probe, uint64_t step,
 tally_status tally_probe_output_append(const char *folder, const char *probe,
                                        uint64_t step, const tally_finding *result)
 {
-    tally_lock lock = TALLY_LOCK_NONE;
+    TALLY_SCOPED_LOCK *lock = NULL;
 
-    TALLY_TRY(tally_lock_take(&lock, folder));
-    tally_status status = add(folder, probe, step, result);
-    tally_lock_release(&lock);
-    return status;
+    TALLY_TRY(tally_lock_take(&lock, folder, 0));
+    return add(folder, probe, step, result);
 }

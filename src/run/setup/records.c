@@ -124,7 +124,6 @@ static tally_status open_folder(tally_run *run, const char *path)
     snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
     TALLY_TRY(begins_new_folder(run) ? tally_folder_take(&run->folder, run->crew, path)
                                      : tally_rollback_open_folder(run, path));
-    tally_warn_no_file_locks(run, path);
     if (run->sampler.validate_count && location_has_foreign_best(path))
         run_warn(
             run,

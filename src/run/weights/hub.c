@@ -11,6 +11,7 @@
 
 #include "base/allocation.h"
 #include "base/mirror.h"
+#include "base/system/lock_file.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
@@ -23,7 +24,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define WORD "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
@@ -342,14 +342,12 @@ static tally_status download_once(const tally_hub_model *m, char dir[TALLY_PATH_
     TALLY_TRY(path_in_cache(path, m, ".locks/", ""));
     if (tally_directory_make(path)) tally_error_clear();
     TALLY_TRY(path_in_cache(path, m, ".locks/", "tally.lock"));
-    const int lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    const tally_lock_request request = {path, TALLY_LOCK_TIMEOUT, .waits = true};
+    TALLY_SCOPED_LOCK *lock = NULL;
 
-    while (lock >= 0 && flock(lock, LOCK_EX) != 0 && errno == EINTR)
-        continue;
-    const tally_status status = is_cached(m, dir) ? TALLY_OK : download(*m, dir);
-
-    if (lock >= 0) close(lock);
-    return status;
+    if (tally_lock_acquire(&lock, &request, &(tally_lock_owner){0}))
+        tally_error_clear();
+    return is_cached(m, dir) ? TALLY_OK : download(*m, dir);
 }
 
 /* A mistyped path, such as that of a run, is not sent to the Hub. */

@@ -47,7 +47,7 @@ static void print_trial(const tune_scheduler *d, const tally_trial *t, size_t i)
 
 static tally_status save_record(tune_scheduler *d)
 {
-    if (d->lock) TALLY_TRY(tally_lock_check(d->lock, d->plan->out));
+    if (d->lock) TALLY_TRY(tally_lock_check(d->lock));
     return d->plan->out ? tune_record_write(d->plan, &d->search, d->validate)
                         : TALLY_OK;
 }

@@ -117,20 +117,19 @@ static tally_status prepare(tune_group *g)
     return status;
 }
 
-static tally_status open_scheduler(tune_group *g, tally_lock *lock)
+static tally_status open_scheduler(tune_group *g, tally_lock **lock)
 {
     if (g->plan->out) {
         TALLY_TRY(location_check_folder(g->plan->out));
         TALLY_TRY(tally_directory_make(g->plan->out));
-        TALLY_TRY(tally_lock_take(lock, g->plan->out));
-        TALLY_TRY(tally_lock_claim(lock, g->plan->out, 0));
+        TALLY_TRY(tally_lock_take(lock, g->plan->out, TALLY_LOCK_TIMEOUT));
     }
     TALLY_TRY(tune_scheduler_open(g->scheduler, g->all, g->plan, g->validate));
-    if (g->plan->out) g->scheduler->lock = lock;
+    g->scheduler->lock = *lock;
     return TALLY_OK;
 }
 
-static tally_status search(const tune_job *j, tune_group *g, tally_lock *lock)
+static tally_status search(const tune_job *j, tune_group *g, tally_lock **lock)
 {
     tally_status status = TALLY_OK;
 
@@ -144,7 +143,7 @@ static tally_status search(const tune_job *j, tune_group *g, tally_lock *lock)
     return agree(g->all, status);
 }
 
-static tally_status tune(const tune_job *j, tune_group *g, tally_lock *lock)
+static tally_status tune(const tune_job *j, tune_group *g, tally_lock **lock)
 {
     tally_comm *all = g->all;
     int together = (int)j->plan.together;
@@ -167,7 +166,7 @@ tally_status tune_search_run(tally_comm *c, void *context)
     tune_scheduler scheduler = {0};
     tune_group g = {
         .plan = &j->plan, .all = c, .scheduler = c->rank == 0 ? &scheduler : NULL};
-    tally_lock lock = TALLY_LOCK_NONE;
+    tally_lock *lock = NULL;
     tally_status status = tune(j, &g, &lock);
     bool together = !status || tally_error_agreed();
 

@@ -117,7 +117,7 @@ typedef struct tune_scheduler {
     struct tune_peer *peers;  /* the other groups */
     tally_request **requests; /* one of each peer */
     size_t peer_count;
-    const struct tally_lock *lock; /* of plan->out, once it is claimed */
+    struct tally_lock *lock; /* of plan->out, once it is claimed */
     tally_arena arena;
 } tune_scheduler;
 

@@ -1,7 +1,6 @@
 #include "run/checkpoint/folder.h"
 
 #include "base/file.h"
-#include "run/checkpoint/lock.h"
 #include "run/example.h"
 #include "support/expect.h"
 
@@ -96,32 +95,6 @@ Test(folder, without_locks_a_run_of_this_machine_is_refused)
     expect_ok(tally_launch("sim:ranks=3", open_twice, (void *)top));
     expect_ok(tally_launch("self", open_and_close, (void *)top));
     cr_assert(eq(sz, count_entries(top), 2));
-    example_remove(top);
-}
-
-/* What a run on another machine does to the file. */
-static tally_status lose(tally_comm *c, void *path)
-{
-    tally_lock other = {.file = -1, .socket = -1, .fallback = true};
-    tally_folder *folder;
-
-    TALLY_TRY(tally_folder_open(&folder, c, path, false));
-    cr_assert(tally_folder_is_unlocked(folder));
-    expect_ok(tally_folder_check(folder));
-    expect_ok(tally_lock_claim(&other, path, 1));
-    expect_fail(tally_folder_check(folder), BUSY, "another run has taken ");
-    expect_ok(tally_lock_check(&other, path));
-    tally_lock_release(&other);
-    tally_folder_close(folder);
-    return TALLY_OK;
-}
-
-Test(folder, without_locks_a_run_sees_that_another_machine_has_taken_its_folder)
-{
-    const char *top = example_directory();
-
-    has_locks = false;
-    expect_ok(tally_launch("self", lose, (void *)top));
     example_remove(top);
 }
 

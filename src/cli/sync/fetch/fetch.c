@@ -180,18 +180,18 @@ static tally_status remember_results(const sync_merge *m)
     return all.count ? manifest_write(&all, path) : TALLY_OK;
 }
 
-tally_status sync_lock_merge(int *lock, bool waits)
+tally_status sync_lock_merge(tally_lock **lock, bool waits)
 {
     char folder[TALLY_PATH_MOST];
 
     TALLY_TRY(sync_local_folder(".", folder));
-    return disk_lock(lock, folder, "merge.lock", waits);
+    return disk_acquire(lock, folder, "merge.lock", waits);
 }
 
 /* Two jobs must not both find a file unchanged, and then replace it. */
 static tally_status merge(sync_merge *m)
 {
-    SCOPED_DESCRIPTOR lock = -1;
+    TALLY_SCOPED_LOCK *lock = NULL;
 
     TALLY_TRY(sync_lock_merge(&lock, true));
     TALLY_TRY(journal_read(&m->journal, m->record));

@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_SYNC_FETCH_FETCH_H
 #define TALLY_CLI_SYNC_FETCH_FETCH_H
 
+#include "base/system/lock_file.h"
 #include "cli/sync/remote.h"
 
 typedef enum sync_moment {
@@ -24,7 +25,7 @@ typedef struct sync_ending {
 } sync_ending;
 
 /* Takes the lock under which a fetch writes its results.  Returns TALLY_BUSY unless it waits. */
-tally_status sync_lock_merge(int *lock, bool waits);
+tally_status sync_lock_merge(tally_lock **lock, bool waits);
 
 tally_status sync_fetch(sync_record *r, const sync_ending *ending);
 

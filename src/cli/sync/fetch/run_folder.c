@@ -49,7 +49,7 @@ static const sync_entry *find_checkpoint(const sync_manifest *m, const char *fol
 
 static bool is_temporary(const char *name)
 {
-    return word_matches(name, "/lock /.seen-* *.partial *.partial/*");
+    return word_matches(name, "/lock /lock.new /.seen-* *.partial *.partial/*");
 }
 
 tally_status merge_select(sync_source *s, const sync_manifest *listed,

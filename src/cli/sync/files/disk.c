@@ -194,3 +194,14 @@ tally_status disk_lock(int *descriptor, const char *folder, const char *name,
     disk_close(descriptor);
     return TALLY_FAIL(BUSY, "another process is using %s", path);
 }
+
+tally_status disk_acquire(tally_lock **lock, const char *folder, const char *name,
+                          bool waits)
+{
+    char path[TALLY_PATH_MOST];
+    const tally_lock_request request = {path, waits ? TALLY_LOCK_TIMEOUT : 0, waits,
+                                        .is_private = true};
+
+    TALLY_TRY(tally_path(path, "%s/%s", folder, name));
+    return tally_lock_acquire(lock, &request, &(tally_lock_owner){0});
+}

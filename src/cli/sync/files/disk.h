@@ -3,6 +3,7 @@
 #ifndef TALLY_CLI_SYNC_FILES_DISK_H
 #define TALLY_CLI_SYNC_FILES_DISK_H
 
+#include "base/system/lock_file.h"
 #include "cli/sync/files/manifest.h"
 
 #include <dirent.h>
@@ -49,6 +50,11 @@ void disk_listing_close(disk_listing *l);
  * unless it waits. */
 tally_status disk_lock(int *descriptor, const char *folder, const char *name,
                        bool waits);
+
+/* The same for a lock that later launches wait for, so that a dead host must not keep it. */
+tally_status disk_acquire(tally_lock **lock, const char *folder, const char *name,
+                          bool waits);
+
 void disk_close(int *descriptor);
 
 #define SCOPED_LISTING    __attribute__((cleanup(disk_listing_close))) disk_listing

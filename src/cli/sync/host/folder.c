@@ -129,7 +129,7 @@ static bool extends_folder(job_folder *f)
 
 static tally_status fill(job_folder *f, bool with_run)
 {
-    SCOPED_DESCRIPTOR lock = -1;
+    TALLY_SCOPED_LOCK *lock = NULL;
     char basis[TALLY_PATH_MOST];
     bool is_complete = true, exists = false;
 
@@ -137,7 +137,7 @@ static tally_status fill(job_folder *f, bool with_run)
     if (tally_file_exists(f->base_path) && !extends_folder(f)) return TALLY_OK;
     TALLY_TRY(tally_path(basis, "%s/basis", f->path));
     TALLY_TRY(tally_directory_make(basis));
-    TALLY_TRY(disk_lock(&lock, ".", "lock", true));
+    TALLY_TRY(disk_acquire(&lock, ".", "lock", true));
     TALLY_TRY(store_register(&f->base, f->run, basis));
     EACH_ENTRY(e, &f->base)
     {
@@ -236,14 +236,14 @@ static tally_status add_missing(const job_folder *f, sync_manifest *wanted,
 /* The base must describe the folder after a failure too, or its changes would pass for results. */
 static tally_status update(job_folder *f)
 {
-    SCOPED_DESCRIPTOR lock = -1;
+    TALLY_SCOPED_LOCK *lock = NULL;
     SCOPED_MANIFEST wanted = {0};
     SCOPED_MANIFEST base = {0};
 
     signal(SIGPIPE, SIG_IGN);
     TALLY_TRY(receive_manifest(&wanted));
     TALLY_TRY(job_folder_scan(f));
-    TALLY_TRY(disk_lock(&lock, ".", "lock", true));
+    TALLY_TRY(disk_acquire(&lock, ".", "lock", true));
     TALLY_TRY(remove_outdated(f, &wanted, &base));
     const tally_status status = add_missing(f, &wanted, &base);
 
@@ -324,7 +324,7 @@ static tally_status collect(job_folder *f, const char *action)
 
 static tally_status release(job_folder *f, const char *fetched, bool may_remove)
 {
-    SCOPED_DESCRIPTOR lock = -1;
+    TALLY_SCOPED_LOCK *lock = NULL;
     char path[TALLY_PATH_MOST], text[17];
 
     disk_remove(f->offered);
@@ -339,7 +339,7 @@ static tally_status release(job_folder *f, const char *fetched, bool may_remove)
                    : TALLY_OK;
     }
     if (unlink(f->base_path) != 0) return disk_failure("remove", f->base_path);
-    TALLY_TRY(disk_lock(&lock, ".", "lock", true));
+    TALLY_TRY(disk_acquire(&lock, ".", "lock", true));
     EACH_ENTRY(e, &f->current)
     {
         TALLY_TRY(tally_path(path, "%s%s", f->root, e->path));
@@ -351,7 +351,7 @@ static tally_status release(job_folder *f, const char *fetched, bool may_remove)
 
 static tally_status perform(job_folder *f, const char *action, const char *argument)
 {
-    SCOPED_DESCRIPTOR lock = -1;
+    TALLY_SCOPED_LOCK *lock = NULL;
     json_auto_t *record = NULL;
     char path[TALLY_PATH_MOST];
 
@@ -364,7 +364,7 @@ static tally_status perform(job_folder *f, const char *action, const char *argum
     TALLY_TRY(tally_path(f->own_path, "%s/own", f->path));
     TALLY_TRY(tally_path(path, "%s/record", f->path));
     TALLY_TRY(fields_read(&record, path));
-    TALLY_TRY(disk_lock(&lock, f->path, "record", true));
+    TALLY_TRY(disk_acquire(&lock, f->path, "lock", true));
     f->run = fields_last(record, "folder");
     if (word_matches(action, "collect offer*")) return collect(f, action);
     if (strcmp(action, "update") == 0) return update(f);

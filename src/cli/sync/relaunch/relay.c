@@ -53,7 +53,7 @@ tally_status sync_relay_start(sync_relay *r)
 /* A merge that is killed would leave results that its journal does not have. */
 bool sync_relay_close(sync_relay *r, bool waits)
 {
-    SCOPED_DESCRIPTOR lock = -1;
+    TALLY_SCOPED_LOCK *lock = NULL;
 
     if (r->task.pid && sync_lock_merge(&lock, waits) == TALLY_BUSY) return false;
     sync_task_close(&r->task);

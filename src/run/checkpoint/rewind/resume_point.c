@@ -200,7 +200,7 @@ static tally_status write_manifest(const resume_point *p, const json_t *descript
 
 tally_status resume_point_apply(const resume_point *p)
 {
-    __attribute__((cleanup(tally_lock_release))) tally_lock lock = TALLY_LOCK_NONE;
+    TALLY_SCOPED_LOCK *lock = NULL;
     json_auto_t *description = NULL;
     bool is_pending;
 
@@ -209,7 +209,7 @@ tally_status resume_point_apply(const resume_point *p)
 
     if (!record) return TALLY_OK;
     TALLY_TRY(tally_directory_make(p->folder));
-    TALLY_TRY(tally_lock_take(&lock, p->folder));
+    TALLY_TRY(tally_lock_take(&lock, p->folder, TALLY_LOCK_TIMEOUT));
     if (is_pending) TALLY_TRY(write_manifest(p, description));
     return rewind_apply(p->folder, record, is_pending);
 }

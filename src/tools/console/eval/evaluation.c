@@ -135,6 +135,7 @@ static tally_status write(const tally_run *run, tally_split split,
     TALLY_SCOPED char *text = json_dumps(json, JSON_COMPACT);
 
     if (!text) return TALLY_FAIL(MEMORY, "no memory for the confusion matrix");
+    TALLY_TRY(tally_lock_confirm(run->folder->lock));
     TALLY_TRY(tally_path(path, "%s/verdict.json", tally_folder_path(run->folder)));
     return tally_file_replace(path, text, strlen(text));
 }
