@@ -4,12 +4,13 @@
  *     replace:  path.new written as above, rename over path, fsync of the directory
  *
  * A rename within a directory is atomic on every POSIX file system; that it survives a
- * power cut needs the fsyncs before and after.  What it does not do: retry, or guess
- * what a failing disk meant. */
+ * power cut needs the fsyncs before and after.  It tries again only after the cache has
+ * freed space (space.h), and does not guess what a failing disk meant. */
 
 #include "base/file.h"
 
 #include "base/allocation.h"
+#include "base/space.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -220,7 +221,7 @@ static tally_status make_one(const char *path)
     return TALLY_FAIL(FILE, "cannot make the directory %s: %s", path, strerror(why));
 }
 
-tally_status tally_directory_make(const char *path)
+static tally_status make_all(const char *path)
 {
     char part[TALLY_PATH_MOST];
 
@@ -233,6 +234,15 @@ tally_status tally_directory_make(const char *path)
     }
     TALLY_TRY(make_one(part));
     return TALLY_OK;
+}
+
+tally_status tally_directory_make(const char *path)
+{
+    tally_status status = make_all(path);
+
+    for (int level = 0; tally_space_reclaim(status, path, &level);)
+        status = make_all(path);
+    return status;
 }
 
 bool tally_directory_remove(const char *path)
@@ -287,7 +297,11 @@ static tally_status publish(tally_status status, const char *fresh, const char *
 tally_status tally_file_replace_pieces(const char *path, const char *fresh,
                                        const tally_file_piece *pieces, size_t count)
 {
-    return publish(write_all(fresh, pieces, count), fresh, path);
+    tally_status status = publish(write_all(fresh, pieces, count), fresh, path);
+
+    for (int level = 0; tally_space_reclaim(status, path, &level);)
+        status = publish(write_all(fresh, pieces, count), fresh, path);
+    return status;
 }
 
 tally_status tally_file_replace(const char *path, const char *text, size_t n)
@@ -317,7 +331,7 @@ static tally_status copy_open(int descriptor, const char *from, size_t most,
     return tally_file_finish(to);
 }
 
-tally_status tally_file_copy(const char *from, const char *to, size_t most)
+static tally_status copy(const char *from, const char *to, size_t most)
 {
     char fresh[TALLY_PATH_MOST];
     tally_file file = {0};
@@ -331,4 +345,13 @@ tally_status tally_file_copy(const char *from, const char *to, size_t most)
     tally_file_close(&file);
     close(descriptor);
     return publish(status, fresh, to);
+}
+
+tally_status tally_file_copy(const char *from, const char *to, size_t most)
+{
+    tally_status status = copy(from, to, most);
+
+    for (int level = 0; tally_space_reclaim(status, to, &level);)
+        status = copy(from, to, most);
+    return status;
 }

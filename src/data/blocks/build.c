@@ -1,6 +1,7 @@
 /* build.c — builds a list of units on the threads of a rank. */
 
 #include "base/scalar.h"
+#include "base/space.h"
 #include "base/system/memory.h"
 #include "data/blocks/group.h"
 #include "data/blocks/internal.h"
@@ -117,6 +118,15 @@ static tally_status check_space(const tally_block_store *s, const size_t *units,
     return TALLY_FAIL(FILE, "the files of the data set have not been decoded yet");
 }
 
+/* A cache that has filled the disk or the quota in vain does not leave it full. */
+static void remove_new_files(tally_block_store *s, const size_t *units, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (s->unit[units[i]].is_new) tally_cache_remove(&s->cache, s->key[units[i]]);
+        s->unit[units[i]].is_new = false;
+    }
+}
+
 tally_status store_build_units(tally_block_store *s, const size_t *units, size_t count,
                                size_t *failed)
 {
@@ -144,12 +154,15 @@ tally_status store_build_units(tally_block_store *s, const size_t *units, size_t
     if (j.status) {
         *failed = j.failed;
         tally_error_restore(&j.error);
+        if (tally_space_is_lacking(j.status)) remove_new_files(s, units, count);
         return j.status;
     }
+    if (s->cache_failed && !had_failed) remove_new_files(s, units, count);
     if (s->cache_failed && !had_failed && !s->input.only_summaries) {
         snprintf(warning, sizeof warning, "the data stays in memory: %s",
                  s->cache_error.sentence);
         tally_progress_warn(warning);
+        return store_build_units(s, units, count, failed); /* the removed ones */
     }
     return s->cache.written == written || s->cache_failed
                ? TALLY_OK

@@ -11,6 +11,7 @@
 
 #include "base/allocation.h"
 #include "base/digits.h"
+#include "base/space.h"
 #include "base/text.h"
 #include "data/io/private.h"
 
@@ -64,6 +65,7 @@ static tally_status read_size(const char *name, uint64_t *bytes)
 
 tally_status tally_cache_open(tally_cache *c, const char *folder)
 {
+    tally_cache_enable_eviction();
     if (!folder) folder = getenv("TALLY_CACHE");
     *c = (tally_cache){
         .limit = UINT64_MAX, .min_bytes = MIN_BYTES, .is_default = !folder || !*folder};
@@ -175,8 +177,9 @@ static bool is_kept(uint64_t key)
     return found;
 }
 
-/* Removes expired files, lists those that may be evicted, and returns the bytes of all. */
-static double scan(const tally_cache *c, tally_strbuf *entries)
+/* Removes expired files, lists those that may be evicted, and returns the bytes of all.  purged:
+ * NULL, or it removes all that are not kept, and counts them. */
+static double scan(const tally_cache *c, tally_strbuf *entries, size_t *purged)
 {
     DIR *folder = opendir(c->folder);
     double total = 0;
@@ -197,9 +200,9 @@ static double scan(const tally_cache *c, tally_strbuf *entries)
         const bool complete = !name[KEY_DIGITS + strlen(SUFFIX)];
         const bool kept = complete && is_kept(e.key);
 
-        if (!kept &&
-            difftime(time(NULL), info.st_mtim.tv_sec) > (complete ? EXPIRY : HOUR)) {
-            unlinkat(dirfd(folder), name, 0);
+        if (!kept && (purged || difftime(time(NULL), info.st_mtim.tv_sec) >
+                                    (complete ? EXPIRY : HOUR))) {
+            if (unlinkat(dirfd(folder), name, 0) == 0 && purged) ++*purged;
             continue;
         }
         total += (double)e.bytes;
@@ -212,7 +215,7 @@ static double scan(const tally_cache *c, tally_strbuf *entries)
 tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
 {
     TALLY_SCOPED_STRBUF entries = {0};
-    double total = scan(c, &entries) + (double)bytes, evictable = 0;
+    double total = scan(c, &entries, NULL) + (double)bytes, evictable = 0;
     double available = (double)INFINITY, margin = 0;
     const size_t count = entries.n / sizeof(entry);
     entry *e = entries.at;
@@ -246,6 +249,104 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
         available += (double)e[i].bytes;
     }
     return TALLY_OK;
+}
+
+/* ---- a full disk or quota ---- */
+
+static bool remove_file(const tally_cache *c, uint64_t key)
+{
+    char path[TALLY_PATH_MOST];
+
+    return !tally_private_is_forbidden() && path_of(c, key, path) && unlink(path) == 0;
+}
+
+static bool evict_older_half(const tally_cache *c)
+{
+    TALLY_SCOPED_STRBUF entries = {0};
+    uint64_t total = 0, freed = 0;
+    bool has_freed = false;
+
+    scan(c, &entries, NULL);
+    const size_t count = entries.n / sizeof(entry);
+    entry *e = entries.at;
+
+    if (count) qsort(e, count, sizeof *e, compare);
+    for (size_t i = 0; i < count; i++)
+        total += e[i].bytes;
+    for (size_t i = 0; i < count && 2 * freed <= total; freed += e[i++].bytes)
+        has_freed |= remove_file(c, e[i].key);
+    return has_freed;
+}
+
+bool tally_cache_evict(const tally_cache *c, tally_status status)
+{
+    return tally_space_is_lacking(status) && evict_older_half(c);
+}
+
+/* A mapped file keeps its space when it is removed, so it is truncated as well.  Whoever reads it
+ * then prepares the data again (mappings.c). */
+static bool evict_kept(tally_cache *c)
+{
+    char path[TALLY_PATH_MOST];
+    bool has_freed = false;
+
+    c->has_given_way = true;
+    for (size_t i = 0; i < c->kept_count && path_of(c, c->kept[i], path); i++) {
+        const int file = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+        if (file < 0) continue;
+        has_freed |= ftruncate(file, 0) == 0;
+        close(file);
+        unlink(path);
+    }
+    return has_freed;
+}
+
+static bool is_on(const tally_cache *c, dev_t device)
+{
+    struct stat info;
+
+    return stat(c->folder, &info) == 0 && info.st_dev == device;
+}
+
+static bool evict_unused(const tally_cache *c, dev_t device, tally_space_level level)
+{
+    TALLY_SCOPED_STRBUF entries = {0};
+    size_t purged = 0;
+
+    if (!is_on(c, device)) return false;
+    if (level == TALLY_SPACE_OLDER_HALF) return evict_older_half(c);
+    scan(c, &entries, &purged);
+    return purged > 0;
+}
+
+/* From the default folder, and from others that this process uses. */
+static bool evict(dev_t device, tally_space_level level)
+{
+    TALLY_SCOPED_STRBUF folders = {0};
+    tally_cache c;
+    bool has_freed = false;
+
+    if (tally_private_is_forbidden() || tally_cache_open(&c, NULL)) return false;
+    if (!tally_cache_locate(&c)) has_freed = evict_unused(&c, device, level);
+    pthread_mutex_lock(&lock);
+    for (tally_cache *used = in_use; used; used = used->next) {
+        if (level == TALLY_SPACE_ALL && is_on(used, device))
+            has_freed |= evict_kept(used);
+        if (strcmp(used->folder, c.folder) != 0)
+            tally_strbuf_add(&folders, used->folder, sizeof used->folder);
+    }
+    pthread_mutex_unlock(&lock);
+    for (size_t at = 0; at < folders.n; at += sizeof c.folder) {
+        memcpy(c.folder, (const char *)folders.at + at, sizeof c.folder);
+        has_freed |= evict_unused(&c, device, level);
+    }
+    return has_freed;
+}
+
+void tally_cache_enable_eviction(void)
+{
+    tally_space_set_evictor(evict);
 }
 
 /* ---- files ---- */
@@ -289,7 +390,9 @@ tally_status tally_cache_write(tally_cache_file *f, const void *bytes, size_t n)
         const ssize_t wrote =
             write(f->descriptor, (const char *)bytes + done, n - done);
 
-        if (wrote < 0 && errno != EINTR) return write_error(c);
+        /* A checksum finds the earlier bytes that NFS may have dropped. */
+        if (wrote < 0 && errno != EINTR && !tally_cache_evict(c, write_error(c)))
+            return TALLY_FILE;
         if (wrote > 0) done += (size_t)wrote;
     }
     return TALLY_OK;
@@ -393,7 +496,5 @@ bool tally_cache_has(const tally_cache *c, uint64_t key)
 
 void tally_cache_remove(const tally_cache *c, uint64_t key)
 {
-    char path[TALLY_PATH_MOST];
-
-    if (!tally_private_is_forbidden() && path_of(c, key, path)) unlink(path);
+    remove_file(c, key);
 }

@@ -19,8 +19,9 @@ typedef struct tally_cache {
     char folder[TALLY_PATH_MOST];
     bool is_default;
     uint64_t limit, min_bytes;
-    _Atomic uint64_t written; /* bytes, by this process */
-    uint64_t *kept;           /* owned, sorted: keys that are not evicted */
+    _Atomic uint64_t written;  /* bytes, by this process */
+    atomic_bool has_given_way; /* with the kept files too */
+    uint64_t *kept;            /* owned, sorted: keys that are not evicted */
     size_t kept_count;
     struct tally_cache *next; /* among those with such keys */
 } tally_cache;
@@ -38,6 +39,13 @@ tally_status tally_cache_keep(tally_cache *c, const uint64_t *keys, size_t count
 /* Evicts expired files, and the least recently used ones while the folder is above its limit
  * or the disk nearly full.  Returns TALLY_FILE if `bytes` more do not fit then. */
 tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes);
+
+/* After a failure of the cache: whether it has lacked space, and has evicted files that this process
+ * does not use.  Keeps the thread's error. */
+bool tally_cache_evict(const tally_cache *c, tally_status status);
+
+/* From now on the cache gives way to this process's other writes (base/space.h). */
+void tally_cache_enable_eviction(void);
 
 /* A file has data, which its reader verifies, and then a record with a checksum. */
 typedef struct tally_cache_file {

@@ -72,7 +72,8 @@ struct tally_block_store {
     uint64_t replay_name; /* of the index */
     tally_shared_array shared;
     bool is_private;          /* hosts.h */
-    bool fits_memory;         /* so the cache may fail */
+    bool fits_memory;         /* so a lost file need not be written again */
+    bool may_skip_cache;      /* it fits, and the user has not asked for the cache */
     atomic_bool cache_failed; /* units are built in memory, for this reason: */
     tally_error cache_error;
     _Atomic uint64_t allocated;

@@ -349,10 +349,11 @@ static tally_status prepare(preparation *p)
     int place;
     const int host_ranks = tally_group_host_ranks(&place);
 
-    /* A folder or a limit that the user has set is not ignored. */
-    s->fits_memory = s->cache.is_default && s->cache.limit == UINT64_MAX &&
-                     !s->input.persistent && !s->input.transient &&
+    s->fits_memory = !s->input.transient &&
                      s->input.bytes < tally_memory_limit() / 2 / (uint64_t)host_ranks;
+    /* A folder or a limit that the user has set is not ignored. */
+    s->may_skip_cache = s->fits_memory && s->cache.is_default &&
+                        s->cache.limit == UINT64_MAX && !s->input.persistent;
     s->is_private = tally_hosts_are_private();
     TALLY_TRY(exchange_states(p));
     TALLY_TRY(deal(p));

@@ -1,6 +1,7 @@
 /* unit.c — the sizes and stamps of units, and building one. */
 
 #include "base/mirror.h"
+#include "base/space.h"
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "data/blocks/internal.h"
@@ -293,6 +294,7 @@ static tally_status build(tally_unit_writer *w, size_t unit, void **workspace)
 static destination destination_of(const tally_block_store *s, size_t unit)
 {
     if (!s->index.on_disk || s->cache_failed) return TO_MEMORY;
+    if (s->cache.has_given_way && s->fits_memory) return TO_MEMORY;
     if (!tally_private_is_forbidden()) return TO_CACHE;
     return s->unit[unit].record.n || s->input.bytes < s->cache.min_bytes ? TO_MEMORY
                                                                          : TO_NOWHERE;
@@ -301,9 +303,18 @@ static destination destination_of(const tally_block_store *s, size_t unit)
 tally_status store_build_unit(tally_block_store *s, size_t unit, void **workspace)
 {
     tally_unit_writer w = {.store = s, .to = destination_of(s, unit)};
-    const tally_status status = build(&w, unit, workspace);
+    tally_status status = build(&w, unit, workspace);
 
-    if (!w.cache_failed || !s->fits_memory) return status;
+    /* NFS reports a full disk only when the file is closed. */
+    while (w.cache_failed && tally_cache_evict(&s->cache, status)) {
+        w = (tally_unit_writer){.store = s, .to = TO_CACHE};
+        status = build(&w, unit, workspace);
+    }
+    const bool is_full_after_opening = s->block && tally_space_is_lacking(status);
+
+    if (!w.cache_failed ||
+        !(s->may_skip_cache || (is_full_after_opening && s->fits_memory)))
+        return status;
     if (!atomic_exchange(&s->cache_failed, true)) tally_error_save(&s->cache_error);
     tally_error_clear();
     w = (tally_unit_writer){.store = s, .to = TO_MEMORY};

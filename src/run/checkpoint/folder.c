@@ -9,8 +9,11 @@
  * Nothing asks which file system a path is on: what a rank sees is what counts. */
 
 #include "base/allocation.h"
+#include "base/space.h"
 #include "base/writable.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/recovery/snapshots.h"
+#include "data/blocks/cache.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -277,16 +280,33 @@ static tally_status allocate(tally_folder **folder, tally_comm *c, const char *p
     return TALLY_OK;
 }
 
+bool tally_folder_reclaim(tally_comm *c, const char *path, tally_status status,
+                          int *level)
+{
+    uint64_t has_freed = 0;
+
+    if (!tally_space_is_lacking(status) || !tally_error_agreed()) return false;
+    while (!has_freed && *level < TALLY_SPACE_LEVELS) {
+        has_freed = tally_space_evict(path, (tally_space_level)(*level)++);
+        if (tally_merge_max(c, &has_freed)) return false;
+    }
+    return has_freed;
+}
+
 static tally_status open_folder(tally_folder **folder, tally_comm *c, const char *path,
                                 expected_content content)
 {
-    tally_status status = tally_agree(c, allocate(folder, c, path));
+    tally_status status;
+    int level = 0;
 
-    if (!status) status = set_up(*folder, content);
-    if (status) {
+    tally_cache_enable_eviction();
+    do {
+        status = tally_agree(c, allocate(folder, c, path));
+        if (!status) status = set_up(*folder, content);
+        if (!status) break;
         tally_folder_close(*folder);
         *folder = NULL;
-    }
+    } while (tally_folder_reclaim(c, path, status, &level));
     return status;
 }
 

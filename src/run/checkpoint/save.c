@@ -424,8 +424,8 @@ static tally_status prepare(saving *s)
     return TALLY_OK;
 }
 
-tally_status tally_folder_save(tally_folder *folder, const tally_checkpoint *what,
-                               uint64_t keep)
+static tally_status save_once(tally_folder *folder, const tally_checkpoint *what,
+                              uint64_t keep)
 {
     saving s = {.folder = folder, .what = what};
     tally_status status = tally_agree(folder->comm, prepare(&s));
@@ -445,5 +445,16 @@ tally_status tally_folder_save(tally_folder *folder, const tally_checkpoint *wha
     }
     if (status == TALLY_OK) folder->saved = what->step;
     free(s.all);
+    return status;
+}
+
+tally_status tally_folder_save(tally_folder *folder, const tally_checkpoint *what,
+                               uint64_t keep)
+{
+    tally_status status = save_once(folder, what, keep);
+
+    for (int level = 0;
+         tally_folder_reclaim(folder->comm, folder->path, status, &level);)
+        status = save_once(folder, what, keep);
     return status;
 }
