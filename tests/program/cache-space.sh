@@ -16,9 +16,9 @@ for seed in 1 2; do
 done
 train() {
     LD_PRELOAD=$work/quota.so "$TALLY" train --label y --model mlp:hidden=128x128 --steps 30 --checkpoint-every 10 --keep 1 \
-        --validate 0.01 --threads 1 --json --comm sim:ranks=2 --data "$@"
+        --validate 0.01 --threads 1 --json --comm "sim:ranks=${ranks:-2}" --data "$@"
 }
-cached() { find disk -name '*.blocks*' | wc -l; }
+cached() { find disk -name '*.blocks*' -size +4k | wc -l; } # smaller ones describe the columns
 
 # prepare KILOBYTES DATA...: a disk with the cache of those files, and so much free space.
 prepare() {
@@ -48,11 +48,14 @@ prepare 100 1.csv
 TALLY_CACHE=$work/disk/tally/blocks succeeds "the run's own, mapped data is in the way of a checkpoint"
 
 prepare 800
-succeeds "the data does not fit"
+succeeds "the data of two ranks does not fit"
+
+prepare 800
+ranks=1 train 1.csv --output disk/run >out 2>err || fail "the data does not fit: $(<err)"
 if ! grep -q "stays in memory" err || (($(cached))); then fail "the cache keeps $(cached) files: $(<err)"; fi
 
 prepare 800
-TALLY_CACHE=$work/disk/chosen expect 3 "No space left" train 1.csv
+ranks=1 TALLY_CACHE=$work/disk/chosen expect 3 "No space left" train 1.csv
 (($(cached) == 0)) || fail "a failed preparation leaves $(cached) files"
 
 finish

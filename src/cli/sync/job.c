@@ -133,7 +133,10 @@ static tally_status open_record(sync_job *job)
                                                job->inputs.trains, key));
 
     if (locked == TALLY_BUSY && *folder)
-        return TALLY_FAIL(BUSY, "another tally launch --sync is using %s", folder);
+        return TALLY_FAIL(
+            BUSY,
+            "another tally launch --sync is using %s; if its host has failed, remove the lock (%.500s)",
+            folder, tally_error_sentence());
     if (locked != TALLY_BUSY) TALLY_TRY(locked);
     if (!locked) TALLY_TRY(sync_adopt_all(&job->installation, key, folder));
     if (!*folder) disk_close(&job->run_lock);
