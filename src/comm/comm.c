@@ -7,6 +7,7 @@
 #include "comm/comm.h"
 
 #include "base/digits.h"
+#include "base/system/running_clock.h"
 #include "comm/nodes.h"
 #include "comm/pieces.h"
 #include "comm/progress.h"
@@ -228,15 +229,21 @@ static tally_status wait_reporting(tally_comm *c, tally_request *const *r, size_
                                    double deadline, int *which, tally_note *note)
 {
     const tally_request *first = first_active(r, n);
-    double start = tally_now(c);
+    const double start = tally_now(c), tick = TALLY_CLOCK_TICK_MS / 1e3;
+    const double first_stretch = tells(c) ? c->patience : c->limit;
+    /* Most waits end without waking up for the clock, which at worst misses this part. */
+    double slice = fmin(first_stretch, c->limit > 0 ? c->limit : first_stretch) / 4;
 
-    for (double lasted = tells(c) ? c->patience : c->limit;; lasted *= 2) {
+    for (double lasted = first_stretch;; lasted *= 2) {
         bool last = c->limit > 0 && lasted >= c->limit;
         if (last) lasted = c->limit;
-        double until = fmin(deadline, start + lasted);
+        do {
+            double until = fmin(deadline, tally_now(c) + slice);
 
-        TALLY_TRY(c->ops->wait_some(c, r, n, until, which, note));
-        if (*which >= 0 || until >= deadline) return TALLY_OK;
+            TALLY_TRY(c->ops->wait_some(c, r, n, until, which, note));
+            if (*which >= 0 || until >= deadline) return TALLY_OK;
+            slice = fmin(slice, tick);
+        } while (tally_running_part(tally_now(c) - start) < lasted);
         if (tells(c))
             c->stalled(c->stalled_context, c, first->peer, first->tag, lasted);
         if (last) return give_up(first, lasted);

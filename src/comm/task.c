@@ -18,6 +18,7 @@
  * first, and would never reach ours.  Memory: one pointer per request of all open
  * collectives, grown as they open, so that starting them allocates nothing. */
 
+#include "base/system/running_clock.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "comm/progress.h"
@@ -288,7 +289,7 @@ static void rest(vigil *w, tally_comm *c, const tally_task *t)
     else
         nanosleep(&nap, NULL);
     if (!c->stalled || !(c->patience > 0) || isinf(c->patience)) return;
-    double now = tally_now(c);
+    double now = c->ops->spend ? tally_now(c) : tally_running_seconds();
     if (w->patience <= 0) *w = (vigil){w->rounds, now, c->patience};
     if (now - w->start < w->patience) return;
     c->stalled(c->stalled_context, c, t->requests[0].peer, t->requests[0].tag,

@@ -5,6 +5,7 @@
  *                ranks of this launch
  *     kill       kill all ranks, and admit none
  *     history    store it
+ *     suspend    stop the ranks and wait, without a timeout, for the next message
  *     exit       as after the loss of the supervisor: kill all ranks and exit
  *
  * Other messages are passed on, in both directions.  The socket is a Unix socket, and takes
@@ -15,7 +16,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/mirror.h"
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "cli/elastic/agent/peers.h"
 #include "cli/elastic/agent/storage.h"
 #include "cli/elastic/channel.h"
@@ -53,7 +54,7 @@ typedef struct agent {
     int64_t launch; /* whose ranks are admitted; 0: none */
     wrapper *wrappers;
     size_t count, capacity;
-    bool exits;
+    bool exits, is_suspended;
 } agent;
 
 socklen_t agent_address(const char *key, struct sockaddr_un *address)
@@ -165,6 +166,7 @@ static void serve_wrappers(agent *a)
 
 static void take_from_supervisor(agent *a, json_t *message)
 {
+    a->is_suspended = message_is(message, "suspend");
     if (json_object_get(message, "history")) storage_queue(&a->storage, message);
     if (message_is(message, "history") ||
         peers_take(&a->peers, message, &a->supervisor))
@@ -203,9 +205,24 @@ static void await_input(const agent *a)
          a->timeout < 1 || a->pending ? TICK_MS / 10 : TICK_MS);
 }
 
+static void signal_ranks(const agent *a, int number)
+{
+    for (size_t i = 0; i < a->count; i++)
+        if (a->wrappers[i].launch) kill(-a->wrappers[i].pid, number);
+}
+
+/* The running clock is not read meanwhile, so it stands still like that of the supervisor. */
+static void suspend(const agent *a)
+{
+    signal_ranks(a, SIGSTOP);
+    poll(&(struct pollfd){a->supervisor.in, POLLIN}, 1, -1);
+    signal_ranks(a, SIGCONT);
+}
+
 static tally_status serve(agent *a)
 {
     while (!a->exits && channel_tend(&a->supervisor, a->timeout)) {
+        if (a->is_suspended) suspend(a);
         await_input(a);
         for (json_t *next; (next = channel_receive(&a->supervisor));) {
             json_auto_t *message = next;
@@ -224,7 +241,7 @@ static tally_status serve(agent *a)
 /* The agent of a supervisor that has gone gives the socket up within the timeout. */
 static tally_status take_socket(agent *a)
 {
-    const double deadline = tally_monotonic_seconds() + 1.5 * a->timeout;
+    const double deadline = tally_running_seconds() + 1.5 * a->timeout;
     struct sockaddr_un address;
     const socklen_t length = agent_address(message_text(a->hello, "key"), &address);
 
@@ -233,7 +250,7 @@ static tally_status take_socket(agent *a)
         if (errno != EADDRINUSE)
             return TALLY_FAIL(NETWORK, "cannot open a Unix socket: %s",
                               strerror(errno));
-        if (tally_monotonic_seconds() > deadline)
+        if (tally_running_seconds() > deadline)
             return TALLY_FAIL(BUSY,
                               "another tally launch --elastic is running this job "
                               "there, or the host is listed under two names");

@@ -5,6 +5,7 @@
 #include "cli/elastic/channel.h"
 
 #include "base/system/clock.h"
+#include "base/system/running_clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +16,7 @@
 
 void channel_open(channel *c, int in, int out)
 {
-    *c = (channel){in, out, .open = true, .heard = tally_monotonic_seconds()};
+    *c = (channel){in, out, .open = true, .heard = tally_running_seconds()};
     fcntl(in, F_SETFL, fcntl(in, F_GETFL) | O_NONBLOCK);
     fcntl(out, F_SETFL, fcntl(out, F_GETFL) | O_NONBLOCK);
 }
@@ -77,7 +78,7 @@ static bool fill(channel *c)
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) c->ended = true;
     if (n <= 0) return false;
     tally_strbuf_add(&c->received, bytes, (size_t)n);
-    c->heard = tally_monotonic_seconds();
+    c->heard = tally_running_seconds();
     return true;
 }
 
@@ -110,14 +111,15 @@ json_t *channel_receive(channel *c)
     return NULL;
 }
 
-/* This process may have been stopped since it last read, so it reads again before it
- * concludes that the other side is silent. */
+/* Heartbeats are due by the wall clock, since the other side may have run during a pause of this
+ * one.  Its silence counts only if nothing is waiting to be read. */
 bool channel_tend(channel *c, double timeout)
 {
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
 
     if (!c->open || c->ended || c->received.failed || c->unsent.failed) return false;
-    if (now - c->spoke >= timeout / HEARTBEATS_PER_TIMEOUT) end_line(c);
+    if (tally_monotonic_seconds() - c->spoke >= timeout / HEARTBEATS_PER_TIMEOUT)
+        end_line(c);
     flush(c);
     return now - c->heard < timeout || fill(c);
 }

@@ -6,7 +6,7 @@
 #include "cli/elastic/discovery.h"
 
 #include "base/file.h"
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/text.h"
 
 #include <errno.h>
@@ -74,7 +74,7 @@ static tally_status take_file(discovery *d, bool *changed)
 
     d->file.text = NULL;
     d->file.is_running = false;
-    d->due = tally_monotonic_seconds() + d->job->timeout / 10;
+    d->due = tally_running_seconds() + d->job->timeout / 10;
     tally_error_restore(&d->file.error);
     TALLY_TRY(d->file.status);
     if (same_text(&d->latest, &(tally_strbuf){text, n}))
@@ -92,7 +92,7 @@ static tally_status start_script(discovery *d)
     command_add(&command, "%s%s",
                 !strchr(script, '/') && tally_file_exists(script) ? "./" : "", script);
     tally_strbuf_close(&d->latest);
-    d->due = tally_monotonic_seconds() + SCRIPT_SECONDS;
+    d->due = tally_running_seconds() + SCRIPT_SECONDS;
     TALLY_TRY(child_start(&d->script, &command, CHILD_OUTPUT, SIGKILL));
     fcntl(d->script.out, F_SETFL, O_NONBLOCK);
     return TALLY_OK;
@@ -102,7 +102,7 @@ static void end_script(discovery *d)
 {
     if (d->script.pid) close(d->script.out);
     child_kill(&d->script);
-    d->due = tally_monotonic_seconds() + d->job->timeout;
+    d->due = tally_running_seconds() + d->job->timeout;
 }
 
 static tally_status read_script(discovery *d, bool *changed)
@@ -114,7 +114,7 @@ static tally_status read_script(discovery *d, bool *changed)
     while (d->latest.n < MAX_HOST_LIST_BYTES &&
            (n = read(d->script.out, bytes, sizeof bytes)) > 0)
         tally_strbuf_add(&d->latest, bytes, (size_t)n);
-    if (!ended && tally_monotonic_seconds() < d->due) return TALLY_OK;
+    if (!ended && tally_running_seconds() < d->due) return TALLY_OK;
     end_script(d);
     if (!ended)
         return TALLY_FAIL(FILE, "%s has not ended within %d s", source_of(d->job),
@@ -166,7 +166,7 @@ tally_status discovery_open(discovery *d)
 
 bool discovery_update(discovery *d)
 {
-    const bool due = tally_monotonic_seconds() >= d->due;
+    const bool due = tally_running_seconds() >= d->due;
     tally_status status = TALLY_OK;
     bool changed = false;
 

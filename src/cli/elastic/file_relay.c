@@ -6,7 +6,7 @@
 
 #include "cli/elastic/file_relay.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 
 #include <math.h>
 #include <string.h>
@@ -40,7 +40,7 @@ static tally_status start(file_relay *r, const host_table *t, bool is_periodic)
 {
     r->current = (sync_relay){.job = t->job->plan->sync, .is_periodic = is_periodic};
     r->hosts = hash_hosts(t);
-    r->started = tally_monotonic_seconds();
+    r->started = tally_running_seconds();
     EACH_HOST(h, t)
     {
         if (h->processes && !host_is_local(h))
@@ -57,7 +57,7 @@ static tally_status start(file_relay *r, const host_table *t, bool is_periodic)
 
 void file_relay_tend(file_relay *r, host_table *t, double since)
 {
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
     bool has_ended = false;
 
     if (!t->job->plan->sync || t->job->trains) return;
@@ -125,7 +125,7 @@ tally_status file_relay_prepare(file_relay *r, host_table *t, bool *is_ready)
         history_add(
             t->history, true,
             "WARNING: the next launch may lack what the program has written on a lost host in the last %.0f s",
-            tally_monotonic_seconds() - r->fetched);
+            tally_running_seconds() - r->fetched);
     r->members = 0;
     *is_ready = true;
     return TALLY_OK;

@@ -11,7 +11,7 @@
 #include "cli/elastic/hosts.h"
 
 #include "base/file.h"
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/text.h"
 
 #include <inttypes.h>
@@ -131,7 +131,7 @@ static bool is_prepared(host_table *t, host *h)
     bool ended = false;
 
     if (!sync || host_is_local(h)) return true;
-    if (!h->preparation.pid) h->since = tally_monotonic_seconds();
+    if (!h->preparation.pid) h->since = tally_running_seconds();
     const tally_status status =
         h->preparation.pid
             ? sync_task_poll(&h->preparation, &ended)
@@ -163,7 +163,7 @@ tally_status host_connect(host_table *t, host *h)
                  t->job->timeout);
     h->state = HOST_CONNECTING;
     h->is_excluded = false;
-    h->since = tally_monotonic_seconds();
+    h->since = tally_running_seconds();
     return TALLY_OK;
 }
 
@@ -179,7 +179,7 @@ const char *host_tend(const host_table *t, host *h)
     if (h->agent.ended)
         return h->agent.other[0] ? h->agent.other : "the connection was closed";
     if (h->state == HOST_CONNECTING &&
-        tally_monotonic_seconds() - h->since < fmax(4 * timeout, min_connect_seconds))
+        tally_running_seconds() - h->since < fmax(4 * timeout, min_connect_seconds))
         return NULL;
     return "no answer within --host-timeout";
 }
@@ -198,7 +198,7 @@ void host_disconnect(host *h)
 
 void host_fail(host_table *t, host *h, const char *reason)
 {
-    const double now = tally_monotonic_seconds(), timeout = t->job->timeout;
+    const double now = tally_running_seconds(), timeout = t->job->timeout;
     const double first_pause = timeout / HEARTBEATS_PER_TIMEOUT;
 
     if (h->state == HOST_READY) {
@@ -220,7 +220,7 @@ void host_fail(host_table *t, host *h, const char *reason)
 
 void host_exclude(host_table *t, host *h, const char *reason)
 {
-    const double now = tally_monotonic_seconds(), max_pause = 720 * t->job->timeout;
+    const double now = tally_running_seconds(), max_pause = 720 * t->job->timeout;
 
     if (now - h->since > max_pause) h->exclusions = 0;
     const double pause = fmin(ldexp(12 * t->job->timeout, h->exclusions++), max_pause);
@@ -235,13 +235,13 @@ void host_exclude(host_table *t, host *h, const char *reason)
 
 void hosts_close(host_table *t)
 {
-    const double deadline = tally_monotonic_seconds() + (t->job ? t->job->timeout : 0);
+    const double deadline = tally_running_seconds() + (t->job ? t->job->timeout : 0);
 
     EACH_HOST(h, t) channel_send(&h->agent, "{s:s}", "type", "exit");
     EACH_HOST(h, t)
     {
         while (h->state == HOST_READY && !child_has_ended(&h->shell) &&
-               tally_monotonic_seconds() < deadline) {
+               tally_running_seconds() < deadline) {
             json_decref(channel_receive(&h->agent));
             channel_tend(&h->agent, t->job->timeout);
             poll(NULL, 0, 10);

@@ -1,6 +1,6 @@
 /* launch.c — one launch: a set of hosts, from the preparation of their agents to its end. */
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/text.h"
 #include "cli/elastic/policy/placement.h"
 #include "cli/elastic/supervisor.h"
@@ -16,7 +16,7 @@ static const double min_start_seconds = 60, min_flush_seconds = 10;
 static void enter(supervisor *s, launch_phase phase)
 {
     s->launch.phase = phase;
-    s->launch.since = tally_monotonic_seconds();
+    s->launch.since = tally_running_seconds();
 }
 
 static uint64_t count_members(const supervisor *s)
@@ -88,7 +88,7 @@ static tally_status take_prepared(supervisor *s, host *prepared)
 static void begin_training(supervisor *s, int64_t step)
 {
     const uint64_t hosts = count_members(s);
-    const double seconds = tally_monotonic_seconds() - s->interrupted;
+    const double seconds = tally_running_seconds() - s->interrupted;
     char from[96] = "";
 
     if (s->job.trains)
@@ -163,7 +163,7 @@ static void take_joined(supervisor *s, host *joined, const json_t *message)
         if (!h->processes) continue;
         channel_send(&h->agent, "{s:s, s:I, s:I, s:I, s:s, s:O*, s:o*}", "type",
                      "start", "saved", (json_int_t)s->history.saved, "seconds",
-                     (json_int_t)(tally_monotonic_seconds() - s->begun), "failures",
+                     (json_int_t)(tally_running_seconds() - s->begun), "failures",
                      (json_int_t)s->restarts, "estimates", s->estimates, "environment",
                      environment, "variables",
                      s->job.trains ? NULL : torchrun_variables(s, h, group_of(s, h)));
@@ -206,7 +206,7 @@ void launch_request_stop(supervisor *s, supervision_request request)
 {
     if (!s->launch.request) {
         launch_tell(s, "stop", (int)request);
-        s->launch.request_time = tally_monotonic_seconds();
+        s->launch.request_time = tally_running_seconds();
     }
     s->launch.request = request;
     s->launch.outcome.stopping = true;
@@ -235,7 +235,7 @@ static void watch_mpirun(supervisor *s, double now)
 
 bool launch_is_over(supervisor *s)
 {
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
     launch *l = &s->launch;
     const outcome *o = &l->outcome;
 
@@ -255,7 +255,7 @@ bool launch_is_over(supervisor *s)
 
 void launch_end(supervisor *s)
 {
-    if (s->launch.phase == LAUNCH_TRAINING) s->interrupted = tally_monotonic_seconds();
+    if (s->launch.phase == LAUNCH_TRAINING) s->interrupted = tally_running_seconds();
     mpirun_abandon(&s->mpirun);
     launch_tell(s, "kill", 0);
     enter(s, LAUNCH_NONE);

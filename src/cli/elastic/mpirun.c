@@ -4,7 +4,7 @@
 
 #include "cli/elastic/mpirun.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "cli/elastic/roles.h"
 #include "cli/launch/advice.h"
 
@@ -117,7 +117,7 @@ void mpirun_tend(mpirun *m)
         copy_stream(&m->current.out, STDOUT_FILENO);
         copy_stream(&m->current.error, STDERR_FILENO);
     }
-    if (child_has_ended(&m->abandoned) || tally_monotonic_seconds() > m->deadline)
+    if (child_has_ended(&m->abandoned) || tally_running_seconds() > m->deadline)
         child_kill(&m->abandoned);
 }
 
@@ -136,7 +136,7 @@ void mpirun_abandon(mpirun *m)
     kill(m->current.pid, SIGINT);
     child_kill(&m->abandoned);
     m->abandoned = m->current;
-    m->deadline = tally_monotonic_seconds() + cleanup_seconds;
+    m->deadline = tally_running_seconds() + cleanup_seconds;
     m->current = (child){0};
 }
 

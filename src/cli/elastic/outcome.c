@@ -2,7 +2,7 @@
 
 #include "cli/elastic/outcome.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "cli/elastic/channel.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@
 static void conclude(outcome *o, outcome_kind kind, int code, const char *reason)
 {
     if (kind <= o->kind) return;
-    if (o->kind == OUTCOME_OPEN) o->since = tally_monotonic_seconds();
+    if (o->kind == OUTCOME_OPEN) o->since = tally_running_seconds();
     o->kind = kind;
     o->culprit[0] = '\0';
     o->code = code;

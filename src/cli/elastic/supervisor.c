@@ -12,7 +12,7 @@
 
 #include "tally/layout.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/text.h"
 #include "cli/elastic/admission.h"
 #include "cli/elastic/policy/blame.h"
@@ -108,7 +108,7 @@ static void take_hello(supervisor *s, host *h, json_t *message)
     if (s->knows_run || s->announced)
         history_add(&s->history, true, "host %s has arrived", h->entry.name);
     h->state = HOST_READY;
-    h->since = tally_monotonic_seconds();
+    h->since = tally_running_seconds();
     h->attempts = 0;
 }
 
@@ -150,7 +150,7 @@ static tally_status serve_host(supervisor *s, host *h)
             history_add(&s->history, true, "host %s has left", h->entry.name);
         host_disconnect(h);
     }
-    if (h->listed && h->state == HOST_ABSENT && tally_monotonic_seconds() >= h->retry)
+    if (h->listed && h->state == HOST_ABSENT && tally_running_seconds() >= h->retry)
         TALLY_TRY(host_connect(&s->hosts, h));
     for (json_t *next; (next = channel_receive(&h->agent));) {
         json_auto_t *message = next;
@@ -178,7 +178,7 @@ static bool expects_host(const supervisor *s)
         if (!s->knows_run && h->listed && h->state == HOST_ABSENT && h->attempts == 0)
             return true;
         if ((h->state == HOST_CONNECTING || h->preparation.pid) && h->attempts == 0 &&
-            tally_monotonic_seconds() - h->since < patience)
+            tally_running_seconds() - h->since < patience)
             return true;
     }
     return false;
@@ -203,7 +203,7 @@ static tally_status wait_for_hosts(supervisor *s)
             h->retry = 0; /* it is needed now */
     }
     s->announced = true;
-    if (tally_monotonic_seconds() - s->launch.since < s->job.wait) return TALLY_OK;
+    if (tally_running_seconds() - s->launch.since < s->job.wait) return TALLY_OK;
     if (available >= s->job.min_hosts && !s->restarts && !s->has_waited) {
         s->has_waited = true;
         s->incomplete = false;
@@ -253,7 +253,7 @@ static bool blame_new_hosts(supervisor *s)
     EACH_HOST(h, &s->hosts)
     {
         if (!any_proven || !h->processes || h->proven) continue;
-        h->since = tally_monotonic_seconds();
+        h->since = tally_running_seconds();
         host_fail(&s->hosts, h, "the first launch with it has failed");
         any_new = true;
     }
@@ -315,7 +315,7 @@ static void conclude(supervisor *s)
     const outcome_kind kind = l.outcome.kind;
 
     if (l.progressed || (!s->job.trains && l.phase == LAUNCH_TRAINING &&
-                         tally_monotonic_seconds() - l.since > progress_seconds)) {
+                         tally_running_seconds() - l.since > progress_seconds)) {
         s->repeats = 0;
         s->exclusions = 0;
     }
@@ -393,6 +393,19 @@ static void await_input(const supervisor *s)
     poll(all, n, s->job.timeout < 1 ? TICK_MS / 5 : TICK_MS);
 }
 
+static void tell_agents(supervisor *s, const char *type)
+{
+    EACH_HOST(h, &s->hosts) channel_send(&h->agent, "{s:s}", "type", type);
+}
+
+/* The terminal stops only this process, whose silence would make the agents end the job. */
+static void suspend(supervisor *s)
+{
+    tell_agents(s, "suspend");
+    raise(SIGSTOP);
+    tell_agents(s, "continue");
+}
+
 static tally_status supervise(supervisor *s)
 {
     TALLY_TRY(identity_resolve(&s->history, &s->job));
@@ -400,9 +413,11 @@ static tally_status supervise(supervisor *s)
     TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
     if (s->job.plan->sync) TALLY_TRY(firewall_check(s->job.plan));
     signals_catch();
-    s->begun = s->interrupted = s->launch.since = tally_monotonic_seconds();
+    signals_record(SIGTSTP);
+    s->begun = s->interrupted = s->launch.since = tally_running_seconds();
     while (!s->done) {
         await_input(s);
+        if (signals_take(SIGTSTP)) suspend(s);
         mpirun_tend(&s->mpirun);
         if (discovery_update(&s->discovery))
             TALLY_TRY(hosts_take_list(&s->hosts, &s->discovery.list));
@@ -411,6 +426,7 @@ static tally_status supervise(supervisor *s)
         if (s->launch.phase == LAUNCH_NONE && !s->done) TALLY_TRY(try_to_launch(s));
         launch_share_history(s);
     }
+    signal(SIGTSTP, SIG_DFL);
     return TALLY_OK;
 }
 

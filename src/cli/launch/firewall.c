@@ -5,7 +5,7 @@
 
 #include "cli/launch/firewall.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -91,7 +91,7 @@ static void start_probe(child *probe, const launch_plan *p, const char *host, in
 static bool is_blocked(child *probe, double deadline)
 {
     if (!probe->pid) return false;
-    while (!child_has_ended(probe) && tally_monotonic_seconds() < deadline)
+    while (!child_has_ended(probe) && tally_running_seconds() < deadline)
         poll(NULL, 0, TICK_MS);
     close(probe->out);
     child_kill(probe);
@@ -105,7 +105,7 @@ static size_t count_blocked(const launch_plan *p, int port)
 
     for (size_t first = 0; first < list->count; first += MAX_LOGINS) {
         const double deadline =
-            tally_monotonic_seconds() + login_seconds + connect_seconds(p);
+            tally_running_seconds() + login_seconds + connect_seconds(p);
         const listed_host *hosts = list->hosts + first;
         child probes[MAX_LOGINS] = {0};
 

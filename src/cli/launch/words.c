@@ -3,7 +3,7 @@
 #include "cli/launch/words.h"
 
 #include "base/file.h"
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -105,14 +105,14 @@ bool program_find(const char *name, char *path)
 tally_status command_capture(const command_line *c, double seconds,
                              tally_strbuf *output)
 {
-    const double deadline = tally_monotonic_seconds() + seconds;
+    const double deadline = tally_running_seconds() + seconds;
     char bytes[4096];
     child process;
 
     TALLY_TRY(child_start(&process, c, CHILD_DIALOG, SIGKILL));
     close(process.in);
     tally_strbuf_add_text(output, "");
-    while (tally_monotonic_seconds() < deadline) {
+    while (tally_running_seconds() < deadline) {
         const bool ended = child_has_ended(&process);
         const bool ready = poll(&(struct pollfd){process.out, POLLIN}, 1, 20) == 1;
         const ssize_t n = ready ? read(process.out, bytes, sizeof bytes) : 0;

@@ -2,7 +2,7 @@
 
 #include "cli/sync/remote.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "tools/console/words.h"
 
 #include <limits.h>
@@ -106,7 +106,7 @@ static tally_status converse(dialog *d, const command_line *command)
     TALLY_TRY(child_start(&c, command, CHILD_DIALOG, SIGTERM));
     void (*before)(int) = signal(SIGPIPE, SIG_IGN);
 
-    while (tally_monotonic_seconds() < d->deadline) {
+    while (tally_running_seconds() < d->deadline) {
         const bool ended = child_has_ended(&c);
         struct pollfd streams[2] = {
             {.fd = is_open ? c.out : -1, .events = POLLIN}
@@ -177,7 +177,7 @@ tally_status sync_run(const char *host, const char *command, const tally_strbuf 
 {
     SCOPED_COMMAND c = {0};
     dialog d = {.input = tally_strbuf_text(input),
-                .deadline = tally_monotonic_seconds() + answer_seconds,
+                .deadline = tally_running_seconds() + answer_seconds,
                 .take = take_reply};
 
     TALLY_TRY(tally_strbuf_status(input));
@@ -221,7 +221,7 @@ static void take_of_rsync(dialog *d, char *line)
     const char *files = after(line, "Number of regular files transferred: "),
                *bytes = after(line, "Total transferred file size: ");
     char done[24], percent[4], speed[24], size[CLI_QUANTITY_MOST];
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
 
     if (files) d->transfer->files += strtoull(files, NULL, 10);
     if (bytes) d->transfer->bytes += strtoull(bytes, NULL, 10);
@@ -248,7 +248,7 @@ tally_status sync_rsync(const command_line *arguments, const tally_strbuf *names
                 .deadline = (double)INFINITY,
                 .take = take_of_rsync,
                 .transfer = transfer,
-                .reported = tally_monotonic_seconds()};
+                .reported = tally_running_seconds()};
 
     TALLY_TRY(tally_arena_check(&arguments->memory, "the arguments of rsync"));
     TALLY_TRY(tally_strbuf_status(names));

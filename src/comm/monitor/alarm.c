@@ -5,9 +5,11 @@
 
 #include "comm/monitor/alarm.h"
 
+#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/system/thread.h"
 
-#include <errno.h>
+#include <math.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -19,42 +21,35 @@ struct tally_alarm {
     pthread_t thread;
     pthread_mutex_t lock; /* guards `over` */
     pthread_cond_t end;
-    struct timespec due;
+    double due;
     bool over;
     tally_status code;
     char text[1024];
     int length;
 };
 
+static struct timespec in_milliseconds(int milliseconds)
+{
+    const double at = tally_monotonic_seconds() + milliseconds / 1e3;
+
+    return (struct timespec){(time_t)at, (long)(1e9 * (at - floor(at)))};
+}
+
 static void *sleep_on(void *context)
 {
     tally_alarm *a = context;
-    int code = 0;
 
     pthread_mutex_lock(&a->lock);
-    while (!a->over && code != ETIMEDOUT)
-        code = pthread_cond_timedwait(&a->end, &a->lock, &a->due);
+    while (!a->over && tally_running_seconds() < a->due) {
+        const struct timespec until = in_milliseconds(tally_running_sleep_ms(a->due));
+
+        pthread_cond_timedwait(&a->end, &a->lock, &until);
+    }
     bool over = a->over;
     pthread_mutex_unlock(&a->lock);
     if (over) return NULL;
     if (write(STDERR_FILENO, a->text, (size_t)a->length) < 0) _exit((int)a->code);
     _exit((int)a->code);
-}
-
-static struct timespec in_seconds(double seconds)
-{
-    struct timespec due;
-    double most = 1e9; /* decades: no overflow */
-
-    clock_gettime(CLOCK_MONOTONIC, &due);
-    if (seconds > most) seconds = most;
-    due.tv_sec += (time_t)seconds;
-    due.tv_nsec += (long)(1e9 * (seconds - (double)(time_t)seconds));
-    if (due.tv_nsec >= 1000000000) {
-        due.tv_nsec -= 1000000000;
-        due.tv_sec++;
-    }
-    return due;
 }
 
 void tally_alarm_open(tally_alarm **at, double seconds, tally_status code,
@@ -65,7 +60,7 @@ void tally_alarm_open(tally_alarm **at, double seconds, tally_status code,
 
     *at = NULL;
     if (!a) return;
-    a->due = in_seconds(seconds);
+    a->due = tally_running_seconds() + seconds;
     a->code = code;
     a->length = snprintf(a->text, sizeof a->text, "tally: %.1000s\n", sentence);
     pthread_mutex_init(&a->lock, NULL);

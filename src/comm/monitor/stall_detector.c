@@ -90,7 +90,7 @@ struct stall_detector {
     double active;     /* when the rank last used the CPU, or waited */
     double progressed; /* when it last computed, or received a message */
 
-    /* Uptime leaves out the pauses of this process, in which it cannot have heard anybody. */
+    /* Uptime advances only while heartbeats are on, since nobody can be heard otherwise. */
     _Atomic double uptime;
     _Atomic double
         *heard; /* owned: the uptime at each rank's last heartbeat; 0: none */

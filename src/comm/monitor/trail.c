@@ -11,6 +11,8 @@
 
 #include "tally/comm.h"
 
+#include "base/system/running_clock.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -39,7 +41,7 @@ double tally_trail_now(void)
     struct timespec now;
 
     clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-    return (double)now.tv_sec + 1e-9 * (double)now.tv_nsec;
+    return tally_running_seconds_at((double)now.tv_sec + 1e-9 * (double)now.tv_nsec);
 }
 
 static uint64_t sign(const tally_act *act)

@@ -15,8 +15,8 @@
 
 #include "base/status.h"
 #include "base/stop.h"
-#include "base/system/clock.h"
 #include "base/system/rank_report.h"
+#include "base/system/running_clock.h"
 #include "base/system/thread.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
@@ -215,6 +215,8 @@ double tally_watch_silence(tally_comm *c, int rank, double quiet)
                            ? stall_detector_heartbeat_age(w->detector, rank)
                            : -1;
 
+    if (age < 0 && quiet >= timeout_of(w) && w->has_thread)
+        quiet = tally_running_part(quiet);
     return stall_silence(age, quiet, timeout_of(w));
 }
 
@@ -392,13 +394,12 @@ static void receive(tally_watch *w, double until)
     char bytes[64];
     tally_datagram d;
 
-    if (poll(on, 2, (int)ceil(1e3 * fmax(0, until - tally_monotonic_seconds()))) <= 0)
-        return;
+    if (poll(on, 2, tally_running_sleep_ms(until)) <= 0) return;
     if (on[0].revents & POLLIN && read(w->bell[0], bytes, sizeof bytes) < 0) return;
     if (!(on[1].revents & POLLIN)) return;
     for (int k = 0; k < MAX_DATAGRAMS && tally_datagrams_receive(w->channel, &d); k++)
         stall_detector_receive(w->detector, d.from, d.payload, d.bytes,
-                               tally_monotonic_seconds());
+                               tally_running_seconds());
 }
 
 static void *watch(void *context)
@@ -408,8 +409,7 @@ static void *watch(void *context)
     while (!atomic_load(&w->leaving)) {
         const rank_sample sample = sample_rank(w);
 
-        receive(w,
-                stall_detector_tick(w->detector, &sample, tally_monotonic_seconds()));
+        receive(w, stall_detector_tick(w->detector, &sample, tally_running_seconds()));
     }
     return NULL;
 }
@@ -463,7 +463,7 @@ static tally_status start(tally_comm *c, tally_watch *w)
     gethostname(mine.host, sizeof mine.host - 1);
     TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &w->peers));
     TALLY_TRY(open_channel(c, w));
-    TALLY_TRY(stall_detector_open(&w->detector, &config, tally_monotonic_seconds()));
+    TALLY_TRY(stall_detector_open(&w->detector, &config, tally_running_seconds()));
     if (w->is_virtual || w->terms.has_other_threads ||
         pthread_getcpuclockid(pthread_self(), &w->cpu_clock))
         w->cpu_clock = CLOCK_PROCESS_CPUTIME_ID;

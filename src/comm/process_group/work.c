@@ -4,6 +4,7 @@
  * for operations of their own meanwhile. */
 
 #include "base/digits.h"
+#include "base/system/running_clock.h"
 #include "base/text.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
@@ -314,6 +315,11 @@ typedef struct wait_state {
     uint64_t events;
 } wait_state;
 
+static double waiting_time(tally_comm *c)
+{
+    return c->ops->spend ? tally_now(c) : tally_running_seconds();
+}
+
 static tally_status poll_once(tally_pg_work *w, wait_state *s)
 {
     tally_pg_world *world = w->group->world;
@@ -331,7 +337,7 @@ static tally_status poll_once(tally_pg_work *w, wait_state *s)
     if (!s->blocks) return TALLY_OK;
 
     tally_tell_wait(world->comm, peer, TALLY_TAG(TALLY_USER, 0));
-    s->now = tally_now(world->comm);
+    s->now = waiting_time(world->comm);
     if (m->events != s->events) s->last_event = s->now;
     s->events = m->events;
     s->waited = w->waited += s->now - before;
@@ -343,7 +349,7 @@ static tally_status poll_once(tally_pg_work *w, wait_state *s)
 tally_status tally_pg_wait(tally_pg_work *work, double seconds, bool *done)
 {
     tally_pg_world *world = work->group->world;
-    const double start = tally_now(world->comm);
+    const double start = waiting_time(world->comm);
     wait_state s = {.blocks = seconds > 0, .now = start, .last_event = start};
 
     for (;;) {

@@ -14,7 +14,7 @@
 #include "tally/collective.h"
 
 #include "base/status.h"
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/system/thread.h"
 #include "comm/monitor/datagram.h"
 #include "comm/monitor/reachability.h"
@@ -134,15 +134,14 @@ static void receive_messages(tally_failure_detector *detector)
 
     while (tally_datagrams_receive(detector->channel, &d))
         tally_membership_receive(detector->membership, d.from, d.payload, d.bytes,
-                                 tally_monotonic_seconds());
+                                 tally_running_seconds());
 }
 
 /* Returns 0 or an errno. */
 static int wait_until(const tally_failure_detector *detector, double due,
                       struct pollfd *events)
 {
-    int milliseconds =
-        (int)ceil(1000 * fmin(fmax(due - tally_monotonic_seconds(), 0), 3600));
+    const int milliseconds = tally_running_sleep_ms(due);
 
     events[SHUTDOWN] = (struct pollfd){.fd = detector->shutdown[0], .events = POLLIN};
     events[SOCKET] =
@@ -165,7 +164,7 @@ static void *detect(void *context)
     for (bool ended = has_ended(detector); !error;) {
         check_machine(detector, ended);
         double due =
-            tally_membership_tick(detector->membership, tally_monotonic_seconds());
+            tally_membership_tick(detector->membership, tally_running_seconds());
         if (isinf(due)) return NULL; /* the protocol has stopped this process */
         error = wait_until(detector, due, events);
         if (events[SHUTDOWN].revents & POLLHUP) return NULL;
@@ -214,7 +213,7 @@ tally_status tally_failure_detector_start(tally_failure_detector **made,
     const tally_membership_config protocol = {
         channel->me, channel->size, config->timeout, &membership_ops, detector};
     TALLY_TRY(tally_membership_open(&detector->membership, &protocol,
-                                    tally_monotonic_seconds()));
+                                    tally_running_seconds()));
     int error = pipe2(detector->shutdown, O_CLOEXEC) != 0
                     ? errno
                     : tally_thread_start(&detector->thread, NULL, detect, detector);

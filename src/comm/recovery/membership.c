@@ -64,7 +64,7 @@ struct tally_membership {
     int predecessor;
     double heard;      /* the last message from the predecessor */
     double changed_at; /* the last time that a set grew */
-    double ticked, heartbeat_due;
+    double heartbeat_due;
     round_state round;
 };
 
@@ -295,10 +295,6 @@ static bool needs_round(const tally_membership *m, double now)
 double tally_membership_tick(tally_membership *m, double now)
 {
     if (m->stopped) return (double)INFINITY;
-    /* A process that was suspended has not been listening. */
-    if (now - m->ticked > m->config.timeout / 2)
-        m->heard = m->changed_at = m->round.started = now;
-    m->ticked = now;
     if (m->changed) spread_change(m, now);
     if (now >= m->heartbeat_due) {
         send_sets(m, neighbour(m, 1), HEARTBEAT);
@@ -367,7 +363,7 @@ tally_status tally_membership_open(tally_membership **made,
     m->config = *config;
     m->set_bytes = ((size_t)config->size + 7) / 8;
     m->predecessor = neighbour(m, -1);
-    m->heard = m->ticked = m->heartbeat_due = now;
+    m->heard = m->heartbeat_due = now;
     return TALLY_OK;
 }
 

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "base/system/thread.h"
 #include "comm/collective/blocking.h"
 #include "comm/nodes.h"
@@ -145,7 +146,7 @@ static tally_status take_round(loading *l, report own)
 
 static float idle_seconds(loading *l)
 {
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
     struct timespec cpu = {0};
 
     clock_gettime(l->cpu_clock, &cpu);
@@ -164,18 +165,19 @@ static void *beat(void *context)
         l->comm && l->comm->limit > 0 ? fmin(1, l->comm->limit / 4) : 1;
 
     pthread_mutex_lock(&l->lock);
-    while (!l->stop && !l->status) {
-        const double at = tally_monotonic_seconds() + period;
+    for (double due = tally_running_seconds() + period; !l->stop && !l->status;) {
+        const double at = tally_monotonic_seconds() + tally_running_sleep_ms(due) / 1e3;
         const struct timespec until = {(time_t)at, (long)(1e9 * (at - floor(at)))};
 
         if (pthread_cond_timedwait(&l->wake, &l->lock, &until) == 0 || l->stop ||
-            l->status)
+            l->status || tally_running_seconds() < due)
             continue;
         if (l->beats)
             keep_failure(
                 l, take_round(l, (report){.phase = BUSY, .idle = idle_seconds(l)}));
         else
             tell(l, &(report){.done = l->progress.done, .total = l->progress.total}, 1);
+        due = tally_running_seconds() + period;
     }
     pthread_mutex_unlock(&l->lock);
     return NULL;
@@ -411,7 +413,7 @@ tally_status run_loading(tally_run *run, tally_status earlier, bool alone,
         .lock = PTHREAD_MUTEX_INITIALIZER,
         .started = now,
         .told = now,
-        .advanced = now
+        .advanced = tally_running_seconds()
     };
 
     if (!earlier && run->comm->rank == 0)

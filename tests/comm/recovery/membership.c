@@ -216,14 +216,6 @@ Test(membership, lost_datagrams_and_short_pauses_cost_no_process)
     cr_assert(eq(u64, run_for(3), bits(0, 8)));
 }
 
-Test(membership, a_suspended_job_loses_no_process)
-{
-    open_net(4, 1);
-    run_for(1);
-    net.now += 100;
-    cr_assert(eq(u64, run_for(3), bits(0, 4)));
-}
-
 /* The time does not grow with the number of processes that are cut off. */
 Test(membership, the_larger_side_continues_and_a_tie_goes_to_the_lowest_process)
 {

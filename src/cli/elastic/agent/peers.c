@@ -7,8 +7,8 @@
 
 #include "cli/elastic/agent/peers.h"
 
-#include "base/system/clock.h"
 #include "base/system/interface.h"
+#include "base/system/running_clock.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -71,7 +71,7 @@ static void take_endpoints(agent_peers *p, const json_t *endpoints)
 {
     tally_datagrams *d = p->datagrams;
 
-    p->begun = tally_monotonic_seconds();
+    p->begun = tally_running_seconds();
     for (size_t i = 0; i < (size_t)d->size; i++) {
         const json_t *endpoint = json_array_get(endpoints, i),
                      *addresses = json_object_get(endpoint, "addresses");
@@ -114,7 +114,7 @@ static void report_silence(const agent_peers *p, double since, channel *supervis
 
 void peers_advance(agent_peers *p, double timeout, channel *supervisor)
 {
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
     tally_datagram datagram;
 
     if (p->begun <= 0) return;

@@ -6,7 +6,7 @@
 
 #include "cli/elastic/policy/blame.h"
 
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "cli/elastic/admission.h"
 
 #include <stdio.h>
@@ -18,7 +18,7 @@ static const double charge_timeouts = 120; /* after which a charge expires */
 
 host *blame_charge(host_table *t, const outcome *o, bool is_last)
 {
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
 
     EACH_HOST(h, t)
     {

@@ -6,8 +6,8 @@
 
 #include "cli/elastic/policy/partition.h"
 
-#include "base/system/clock.h"
 #include "base/system/interface.h"
+#include "base/system/running_clock.h"
 
 #include <stdlib.h>
 
@@ -34,7 +34,7 @@ tally_status partition_open(partition_detector *d, host_table *t)
     partition_close(d);
     *d = (partition_detector){.members = calloc(t->count, sizeof(member)),
                               .endpoints = json_array(),
-                              .begun = tally_monotonic_seconds(),
+                              .begun = tally_running_seconds(),
                               .is_connected = !t->job->trains};
     if (!d->members) return TALLY_FAIL(MEMORY, "no memory for %zu hosts", t->count);
     for (size_t i = 0; i < t->count; i++)
@@ -73,7 +73,7 @@ static void add_cuts(partition_detector *d, const host_table *t, member *m,
             continue;
         m->cuts++;
         m->other = d->members[peer].host;
-        if (d->noticed <= 0) d->noticed = tally_monotonic_seconds();
+        if (d->noticed <= 0) d->noticed = tally_running_seconds();
     }
 }
 
@@ -81,7 +81,7 @@ static void take_silence(partition_detector *d, const host_table *t, member *m,
                          const json_t *message)
 {
     const json_t *unheard = json_object_get(message, "unheard");
-    const bool is_stuck = !d->is_connected && tally_monotonic_seconds() - d->begun >
+    const bool is_stuck = !d->is_connected && tally_running_seconds() - d->begun >
                                                   connect_time * t->job->timeout;
     const bool hears_some = json_array_size(unheard) + 1 < d->count;
 
@@ -107,7 +107,7 @@ host *partition_find(const partition_detector *d, host_table *t, const host **ot
     host *chosen = NULL;
     size_t max_score = 0;
 
-    if (tally_monotonic_seconds() - d->noticed < report_time * t->job->timeout)
+    if (tally_running_seconds() - d->noticed < report_time * t->job->timeout)
         return NULL;
     for (size_t i = 0; i < d->count; i++) {
         const member *m = &d->members[i];

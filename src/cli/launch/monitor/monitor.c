@@ -5,8 +5,8 @@
 
 #include "cli/launch/monitor/monitor.h"
 
-#include "base/system/clock.h"
 #include "base/system/rank_report.h"
+#include "base/system/running_clock.h"
 #include "base/text.h"
 #include "cli/launch/advice.h"
 #include "cli/launch/monitor/reports.h"
@@ -59,7 +59,7 @@ static void stop_training(monitor *m)
 
         m->stop_sent = saves || signals_stop() == SIGUSR1 ? SIGUSR1 : SIGTERM;
         kill(m->mpirun.pid, m->stop_sent);
-        m->stop_time = tally_monotonic_seconds();
+        m->stop_time = tally_running_seconds();
         fputs(
             m->stop_sent == SIGUSR1
                 ? "tally launch: stopping after this step; Ctrl-C now ends the job at once\n"
@@ -67,10 +67,10 @@ static void stop_training(monitor *m)
             stderr);
     }
     if (m->is_forced || !signals_forced() ||
-        tally_monotonic_seconds() - m->stop_time < delivery_seconds)
+        tally_running_seconds() - m->stop_time < delivery_seconds)
         return;
     kill(m->mpirun.pid, m->stop_sent);
-    m->stop_time = tally_monotonic_seconds();
+    m->stop_time = tally_running_seconds();
     m->is_forced = true;
     fputs("tally launch: ending the job without waiting for a checkpoint\n", stderr);
 }
@@ -89,7 +89,6 @@ static void forward_signals(monitor *m)
     kill(m->mpirun.pid, SIGTSTP);
     raise(SIGSTOP);
     kill(m->mpirun.pid, SIGCONT);
-    m->start = tally_monotonic_seconds();
 }
 
 /* The code of a job that a signal has ended without a checkpoint, whatever mpirun returns; or 0. */
@@ -175,7 +174,7 @@ static uint64_t min_started(const launch_plan *p)
 static bool has_start_expired(monitor *m)
 {
     const double limit = m->plan->request->start_timeout;
-    const double waited = tally_monotonic_seconds() - m->start;
+    const double waited = tally_running_seconds() - m->start;
 
     if (!m->plan->reports_start || m->reports.started >= min_started(m->plan) ||
         waited < limit / 4)
@@ -196,7 +195,7 @@ static bool has_end_expired(monitor *m)
     const bool finished = m->plan->request->is_tally &&
                           (m->plan->takes_snapshots || r->recovered) &&
                           (r->exited[TALLY_OK] || r->exited[TALLY_STOPPED]);
-    const double now = tally_monotonic_seconds();
+    const double now = tally_running_seconds();
 
     if (!finished && !r->aborted) m->ranks_end = now;
     if (now - m->ranks_end <= m->grace) return false;
@@ -237,21 +236,21 @@ static int exit_code(const monitor *m)
 
 static int await_end(monitor *m)
 {
-    m->start = m->ranks_end = tally_monotonic_seconds();
+    m->start = m->ranks_end = tally_running_seconds();
     while (!child_has_ended(&m->mpirun)) {
         copy_errors(m, m->mpirun.error < 0 ? 2 : TICK_MS);
         read_file(m);
         forward_signals(m);
-        if (m->is_forced && tally_monotonic_seconds() - m->stop_time > cleanup_seconds)
+        if (m->is_forced && tally_running_seconds() - m->stop_time > cleanup_seconds)
             break;
         if (has_start_expired(m)) return TALLY_NETWORK;
         if (has_end_expired(m)) return reported_code(m);
     }
     /* An ssh to a lost host may keep the pipe open. */
-    const double deadline = tally_monotonic_seconds() + drain_seconds;
+    const double deadline = tally_running_seconds() + drain_seconds;
 
     for (int pieces = 0; copy_errors(m, 0); pieces++)
-        if (pieces > 4 && tally_monotonic_seconds() > deadline) break;
+        if (pieces > 4 && tally_running_seconds() > deadline) break;
     fwrite(m->from_mpirun.held, 1, m->from_mpirun.count, stderr);
     read_file(m);
     return exit_code(m);

@@ -12,7 +12,7 @@
  * host.sh describes the layout. */
 
 #include "base/mirror.h"
-#include "base/system/clock.h"
+#include "base/system/running_clock.h"
 #include "cli/sync/files/fields.h"
 #include "cli/sync/files/run_state.h"
 #include "cli/sync/host/offer.h"
@@ -292,7 +292,7 @@ static void reply_base(const job_folder *f, const json_t *folders)
 /* It succeeds on a full disk too. */
 static tally_status collect(job_folder *f, const char *action)
 {
-    const double deadline = tally_monotonic_seconds() + exit_seconds;
+    const double deadline = tally_running_seconds() + exit_seconds;
     char text[TALLY_PATH_MOST], state[RUN_STATE_BYTES];
     json_auto_t *folders = json_object();
     size_t count = 0;
@@ -300,7 +300,7 @@ static tally_status collect(job_folder *f, const char *action)
 
     f->defers_hashes = strcmp(action, "collect") != 0;
     while (!f->defers_hashes && (is_busy = is_in_use(f)) &&
-           tally_monotonic_seconds() < deadline)
+           tally_running_seconds() < deadline)
         poll(NULL, 0, 50);
     if (is_busy) reply("busy", "yes");
     TALLY_TRY(f->defers_hashes ? offer_results(f, strcmp(action, "offer-closed") == 0)

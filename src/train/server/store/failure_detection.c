@@ -12,6 +12,7 @@
  * they would have to reassign its work identically, or if workers are also servers. */
 
 #include "base/digits.h"
+#include "base/system/running_clock.h"
 #include "data/shards.h"
 #include "train/server/store/serve.h"
 
@@ -114,7 +115,7 @@ static bool is_silent(const tally_store *s, const tally_client *p)
 
     return tally_server_is_silent(s->job, p->rank, heard) ||
            (p->max_quiet > 0 &&
-            tally_store_now(s) - heard >=
+            tally_running_part(tally_store_now(s) - heard) >=
                 fmax(s->job->patience, QUIET_FACTOR * p->max_quiet));
 }
 
