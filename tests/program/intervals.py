@@ -160,8 +160,9 @@ class Intervals(InFolder):
 
     def test_slow_checkpoints_are_rare(self):
         """The messages of a checkpoint take a minute or more."""
-        result, _ = train(f"{ROWS} --epochs 8 --comm sim:ranks=2,alpha=3 --stall-timeout 1e5 --timeout 0 "
-                          "--trainer.nap 60 --output run")
+        result, said = train(f"{ROWS} --epochs 8 --comm sim:ranks=2,alpha=3 --stall-timeout 1e5 --timeout 0 "
+                             "--trainer.nap 60 --output run")
+        self.assertEqual(said.count("saving is slow"), 1)
         self.assertGreater(min(series("run", "checkpoint/seconds").values()), 30)
         self.assertGreater(len(series("run", "checkpoint/seconds")), 8)
         self.assertLess(result["time"]["checkpoints"] + result["time"]["evaluation"], 0.05 * result["time"]["total"])

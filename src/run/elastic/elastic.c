@@ -194,15 +194,12 @@ typedef struct checkpoint_plan {
     uint64_t interval;             /* microseconds until the next one */
 } checkpoint_plan;
 
-/* saved_at: when the checkpoint was complete on this disk. */
-static checkpoint_plan propose(const elastic_run *e, const tally_run *run,
-                               double saved_at)
+static checkpoint_plan propose(const elastic_run *e, const tally_run *run)
 {
     checkpoint_plan plan = {.is_pending = copies_are_pending(&e->copies)};
 
     if (run->crew->rank != 0) return plan;
-    const double now = tally_now(run->comm),
-                 cost = now - saved_at + run->folder->save_seconds;
+    const double now = tally_now(run->comm), cost = pacing_cost(&e->saves);
     const double failures =
         ((double)e->supervisor.seconds + now - e->first_time + prior_seconds) /
         ((double)e->supervisor.failures + 1);
@@ -244,7 +241,10 @@ static tally_status after_checkpoint(elastic_run *e, tally_run *run)
         TALLY_TRY(start_copies(e, run));
         TALLY_TRY(copies_wait(&e->copies));
     }
-    checkpoint_plan plan = propose(e, run, saved_at);
+    e->saves =
+        pacing_record(e->saves, PACED_SAVE,
+                      tally_now(run->comm) - saved_at + run->folder->save_seconds);
+    checkpoint_plan plan = propose(e, run);
 
     TALLY_TRY(tally_all_reduce(run->crew, &plan, sizeof plan / sizeof(uint64_t),
                                TALLY_INT64, TALLY_LARGEST));

@@ -10,6 +10,7 @@
 #include "run/elastic/copies.h"
 #include "run/elastic/supervision.h"
 #include "run/training/hooks.h"
+#include "run/training/pacing.h"
 
 /* Starts as {0}. */
 typedef struct elastic_run {
@@ -23,7 +24,8 @@ typedef struct elastic_run {
     uint64_t restored_step;
     uint64_t last_step; /* of the last checkpoint, or the first of this launch */
     double first_time;
-    bool restarts; /* the run has stopped because its hosts change */
+    pacing_history saves; /* with their copies */
+    bool restarts;        /* the run has stopped because its hosts change */
     /* The final status of the training ranks is known, so an idle rank must not wait for it. */
     bool has_final_status;
 } elastic_run;

@@ -1,11 +1,11 @@
 /* intervals.c — after which steps a run logs, saves and validates.
  *
  *     log                every minute
- *     save               every 10 minutes and after an epoch, but not within 30 C of the last time
- *     validate a subset  every 5 minutes, but not within 100 V of the last validation
+ *     save               every 10 minutes and after an epoch
+ *     validate a subset  every 5 minutes
  *
- * C and V are the seconds that a checkpoint and the subset took.  An option that gives an interval
- * in steps replaces its line.  The last --keep epochs are always saved.
+ * Slow saves and validations are rarer (pacing.c).  An option that gives an interval in steps
+ * replaces its line.  The last --keep epochs are always saved.
  *
  * The ranks' clocks differ, so the ranks decide only at a *check*: an all-reduce of their timings,
  * about every 15 seconds.  A check converts the intervals to steps, so other steps need no message,
@@ -42,9 +42,7 @@ enum {
     FORWARD_PASSES_PER_GRADIENT = 3
 };
 
-static const double check_seconds = 15, log_seconds = 60, subset_seconds = 300,
-                    save_seconds = 600, interval_per_save = 30,
-                    interval_per_subset = 100;
+static const double check_seconds = 15, log_seconds = 60, async_check_seconds = 300;
 
 /* A run is long from here on.  The FLOPs take that time at 100 GFLOP/s. */
 static const double long_seconds = 900, long_flops = 9e13;
@@ -53,7 +51,7 @@ static const double max_evaluation_share = 0.04, estimate_seconds = 2;
 
 /* The ranks take the maximum of each field. */
 typedef struct timings {
-    double step, since_save, since_validation, save_cost, subset_cost;
+    double step, since_save, since_validation, save_spacing, subset_spacing;
     double stop;         /* 1: a signal has arrived */
     double is_temporary; /* 1: tally.train deletes the run folder after a failure */
 } timings;
@@ -169,8 +167,8 @@ static tally_status measure(run_intervals *s, const tally_run *run, timings *t)
     *t = (timings){steps > 0 ? fmax(seconds / steps, 1e-9) : s->step_seconds,
                    now - s->saved_at,
                    now - s->validated_at,
-                   s->save_cost,
-                   s->subset_cost,
+                   s->saves.spacing,
+                   s->subsets.spacing,
                    tally_stop_requested() && !is_asynchronous(run),
                    getenv("TALLY_TEMPORARY_OUTPUT") != NULL};
     const tally_status status =
@@ -190,35 +188,34 @@ static double seconds_to_save(const run_intervals *s, const tally_run *run,
                               const timings *t)
 {
     if (!run->folder || run->options->checkpoint_every) return (double)INFINITY;
-    const double interval =
-        fmax(save_seconds - t->step, interval_per_save * t->save_cost);
+    const double requested = s->is_requested ? s->requested_seconds : (double)INFINITY;
 
-    return (s->is_requested ? fmin(s->requested_seconds - t->step / 2, interval)
-                            : interval) -
-           t->since_save;
+    return pacing_save_interval(t->save_spacing, t->step, requested) - t->since_save;
 }
 
 static double seconds_to_subset(const tally_run *run, const timings *t)
 {
     if (!run->sampler.validate_count || run->options->validate_every)
         return (double)INFINITY;
-    return fmax(subset_seconds - t->step / 2, interval_per_subset * t->subset_cost) -
-           t->since_validation;
+    return pacing_subset_interval(t->subset_spacing, t->step) - t->since_validation;
 }
 
 /* A check makes ranks wait that otherwise seldom wait for each other, or hide a link's latency. */
 static double seconds_to_check(const tally_run *run)
 {
-    if (is_asynchronous(run) && run->crew->size > 1) return subset_seconds;
+    if (is_asynchronous(run) && run->crew->size > 1) return async_check_seconds;
     return tally_mix_apart(&run->mix) || tally_network_has_latency(run->crew)
                ? log_seconds
                : check_seconds;
 }
 
-/* The first step also prepares kernels and connections.  Returns whether to measure again soon. */
+/* The first step also prepares kernels and connections, and a later one may include a suspension.
+ * Returns whether to measure again soon. */
 static bool warn_of_no_output(run_intervals *s, const tally_run *run, const timings *t)
 {
-    const double left = t->step * (double)(run->steps - run->step),
+    const double step =
+        s->checked_step == s->first_step ? t->step : fmin(t->step, s->step_seconds);
+    const double left = step * (double)(run->steps - run->step),
                  measured = t->step * (double)(run->step - s->checked_step);
 
     if ((run->folder ? t->is_temporary <= 0 : run->options->checkpoint_every > 0) ||
@@ -268,7 +265,6 @@ static tally_status check(run_intervals *s, const step_event *event, step_action
     timings t;
 
     TALLY_TRY(measure(s, run, &t));
-    s->step_seconds = t.step;
     s->log_steps = steps_in(log_seconds, &t);
     due->stops = t.stop > 0 && has_score;
     due->is_timed = !due->saves && !due->stops && seconds_to_save(s, run, &t) <= 0 &&
@@ -278,6 +274,7 @@ static tally_status check(run_intervals *s, const step_event *event, step_action
     if (due->saves) t.since_save = 0;
     if (due->validates_subset) t.since_validation = 0;
     plan_check(s, run, &t);
+    s->step_seconds = t.step;
     return TALLY_OK;
 }
 
@@ -351,6 +348,18 @@ static void replace_timed(run_intervals *s, const tally_run *run, bool is_timed)
     s->timed_steps[1] = is_timed && !s->is_requested ? run->step : 0;
 }
 
+static void warn_of_slow_saves(run_intervals *s, const tally_run *run, const timings *t)
+{
+    if (s->has_warned_of_saves || !run->folder || run->options->checkpoint_every ||
+        s->is_requested || t->save_spacing <= PACING_SAVE_SECONDS)
+        return;
+    s->has_warned_of_saves = true;
+    run_warn(run,
+             "saving is slow, so checkpoints are now at least %.0f min apart; "
+             "--checkpoint-every sets the interval",
+             t->save_spacing / 60);
+}
+
 tally_status run_intervals_save(tally_run *run, step_actions *due)
 {
     run_intervals *s = intervals_of(run);
@@ -361,12 +370,12 @@ tally_status run_intervals_save(tally_run *run, step_actions *due)
     TALLY_TRY(tally_policy_save(run));
     TALLY_TRY(run_log_quantization(run));
     s->saved_at = tally_now(run->comm);
-    s->save_cost = s->saved_at - start;
-    s->checked_at += s->save_cost;
+    s->saves = pacing_record(s->saves, PACED_SAVE, s->saved_at - start);
+    s->checked_at += s->saved_at - start;
     if (run->step >= run->steps || due->stops) return TALLY_OK;
     TALLY_TRY(measure(s, run, &t));
-    if (may_skip_epochs(run))
-        s->skips_until = run->step + steps_in(interval_per_save * t.save_cost, &t);
+    if (may_skip_epochs(run)) s->skips_until = run->step + steps_in(t.save_spacing, &t);
+    warn_of_slow_saves(s, run, &t);
     due->stops = t.stop > 0;
     return TALLY_OK;
 }
@@ -376,7 +385,8 @@ void run_intervals_validated(tally_run *run, double start, bool is_subset)
     run_intervals *s = intervals_of(run);
 
     s->validated_at = tally_now(run->comm);
-    if (is_subset) s->subset_cost = s->validated_at - start;
+    if (is_subset)
+        s->subsets = pacing_record(s->subsets, PACED_SUBSET, s->validated_at - start);
 }
 
 void run_intervals_request(tally_run *run, double seconds)

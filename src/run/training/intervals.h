@@ -6,8 +6,9 @@
 #define TALLY_RUN_TRAINING_INTERVALS_H
 
 #include "run/training/hooks.h"
+#include "run/training/pacing.h"
 
-/* Times are by tally_now of this rank.  All other fields are the same on all ranks. */
+/* Times and durations are by tally_now of this rank.  All other fields are the same on all ranks. */
 typedef struct run_intervals {
     bool evaluates_each_epoch; /* may be set before training */
     bool is_requested;         /* see run_intervals_request */
@@ -18,11 +19,11 @@ typedef struct run_intervals {
     uint64_t skips_until; /* epochs that end before this step get no checkpoint */
     uint64_t epochs_per_evaluation;
     uint64_t timed_steps[2]; /* of the last two checkpoints, if saved by time; else 0 */
-    bool logs_at_check, has_warned;
+    bool logs_at_check, has_warned, has_warned_of_saves;
     double step_seconds;
 
     double checked_at, checked_spent, saved_at, validated_at;
-    double save_cost, subset_cost; /* seconds */
+    pacing_history saves, subsets;
 } run_intervals;
 
 /* What is due after a step. */
