@@ -338,6 +338,7 @@ set(sweep ENVIRONMENT ${program_environment} ${with_file_faults} COMMAND ${tests
 tally_check(file_faults_saves TIER quick ${sweep} saves IN sanitize:all)
 tally_check(file_faults_sample TIER ci ${sweep} sample SECONDS 15 PROPERTIES TIMEOUT 7200)
 tally_program_test(kill TIER ci IN sanitize:all SECONDS 10 ${with_file_faults})
+tally_program_test(changed-files TIER ci IN sanitize:all SECONDS 5 ${with_file_faults})
 tally_program_test(lost-cache TIER ci IN sanitize SECONDS 10 ${with_file_faults})
 tally_program_test(cache-space TIER ci SECONDS 3)
 

@@ -5,10 +5,10 @@
 
 #include "tally/tally.h"
 
+#include "base/system/mapped_files.h"
 #include "base/system/rank_report.h"
 #include "base/text.h"
 #include "cli/launch/words.h"
-#include "data/blocks/mappings.h"
 #include "kernels/machine/affinity.h"
 #include "parallel/plugin/plugins.h"
 #include "tools/console/command.h"
@@ -110,7 +110,6 @@ static void fill_standard_streams(void)
 
 static void end_for_lost_data(tally_status status)
 {
-    cli_failure_print(&(cli_failure){0});
     if (tally_rank_reports_exit()) tally_rank_report(RANK_EXITED, (int)status);
     _exit((int)status);
 }

@@ -49,8 +49,9 @@ typedef struct run_internals {
     resume_point resume;
     uint64_t stored_global_batch, stored_micro_batch; /* see balance/global_batch.h */
     run_intervals intervals;
-    loss_mean current_loss;         /* since the last logged step */
-    bool is_interruptible;          /* a signal ends the evaluation that is running */
+    uint64_t first_mapping; /* the files that were mapped before are not this run's */
+    loss_mean current_loss; /* since the last logged step */
+    bool is_interruptible;  /* a signal ends the evaluation that is running */
     uint64_t interrupted_step;      /* whose validation a signal has ended, or 0 */
     checkpoint_copy deferred_best;  /* of run->best_step, until it is written */
     checkpoint_copy candidate_best; /* of the step that is being validated */

@@ -8,6 +8,7 @@
 #include "tally/tally.h"
 
 #include "base/declaration.h"
+#include "base/system/mapped_files.h"
 #include "base/system/memory.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
@@ -88,6 +89,7 @@ static tally_status open_internals(tally_run *run)
 
     if (!internals) return TALLY_FAIL(MEMORY, "no memory for a run");
     run->internals = internals;
+    internals->first_mapping = tally_mappings_next();
     run->learner = &internals->learner;
     run->after_step = run_hooks_call;
     run->metric = run_log;

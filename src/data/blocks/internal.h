@@ -98,6 +98,8 @@ tally_status store_check_copied(const tally_block_store *s, size_t unit);
 bool store_has_files(const tally_block_store *s, size_t unit); /* and no placeholders */
 bool store_is_in_place(const tally_block_store *s, size_t unit); /* some array is */
 void store_unmap(store_mapping *m);
+/* Reads a unit again, and fails if it differs from its record. */
+tally_status store_verify_unit(tally_block_store *s, size_t unit);
 tally_status store_input_changed(const tally_block_store *s, size_t unit);
 
 /* build.c: builds those of the units that the cache lacks, on all threads.  *failed <- the

@@ -176,9 +176,10 @@ static tally_status withhold(const tally_block_store *s, tally_status status)
                : status;
 }
 
-static tally_status restore_data(tally_block_store *s, size_t unit, char *at,
-                                 size_t bytes)
+static tally_status restore_data(void *store, size_t unit, char *at, size_t bytes)
 {
+    tally_block_store *s = store;
+
     pthread_mutex_lock(&s->lock);
     const tally_status status = remap(s, unit, at, bytes);
     pthread_mutex_unlock(&s->lock);
@@ -186,11 +187,10 @@ static tally_status restore_data(tally_block_store *s, size_t unit, char *at,
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter) */
-static tally_status restore_input(tally_block_store *s, size_t unit, char *at,
-                                  size_t bytes)
+static tally_status restore_input(void *store, size_t unit, char *at, size_t bytes)
 {
     (void)at, (void)bytes;
-    return withhold(s, store_input_changed(s, unit));
+    return withhold(store, store_input_changed(store, unit));
 }
 
 /* ---- mapping, under the store's lock ---- */
@@ -225,7 +225,10 @@ static tally_status map_if_cached(tally_block_store *s, size_t unit)
     if (s->input.count > MAPPED_UNITS_MAX && bytes <= COPIED_BYTES_MAX)
         return copy_file(s, u, file);
     u->is_file = true;
-    return store_map_file(s, unit, file, bytes, restore_data, &u->data);
+    return store_map_file(
+        (file_mapping){
+            .bytes = bytes, .restore = restore_data, .owner = s, .part = unit},
+        file, &u->data);
 }
 
 /* damaged: a mapping of the unit that has failed a checksum, or NULL. */
@@ -245,6 +248,19 @@ static bool has_path(const tally_block_store *s, size_t unit, const char *path)
     return unit < s->input.count && s->input.units[unit].path == path;
 }
 
+/* A file is mapped at its first use, which may come long after it was indexed. */
+static tally_status verify_input(tally_block_store *s, size_t first)
+{
+    const tally_unit *indexed = &s->input.units[first];
+    tally_unit now;
+
+    TALLY_TRY(tally_unit_of_file(&now, indexed->path));
+    if (now.stamp == indexed->stamp) return TALLY_OK;
+    for (size_t unit = first; has_path(s, unit, indexed->path); unit++)
+        TALLY_TRY(store_verify_unit(s, unit));
+    return TALLY_OK;
+}
+
 /* Consecutive units of a file share one mapping, and one copy of the path. */
 static tally_status map_input(tally_block_store *s, size_t unit)
 {
@@ -259,9 +275,13 @@ static tally_status map_input(tally_block_store *s, size_t unit)
         close(file);
         return store_input_changed(s, unit);
     }
-    TALLY_TRY(store_map_file(s, unit, file, (size_t)info.st_size, restore_input, &at));
+    TALLY_TRY(store_map_file((file_mapping){NULL, (size_t)info.st_size, path,
+                                            s->is_private, restore_input, s, unit},
+                             file, &at));
+    tally_mapping_watch(at);
     while (unit && has_path(s, unit - 1, path))
         unit--;
+    TALLY_TRY(verify_input(s, unit));
     for (; has_path(s, unit, path); unit++) {
         s->unit[unit].input = at;
         s->unit[unit].input_bytes = (size_t)info.st_size;

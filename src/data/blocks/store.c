@@ -1,8 +1,8 @@
 /* store.c — opens and closes a block store. */
 
+#include "base/system/mapped_files.h"
 #include "data/blocks/excerpt.h"
 #include "data/blocks/extents.h"
-#include "data/blocks/mappings.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -64,7 +64,7 @@ void tally_block_store_close(tally_block_store *s)
     store_stop_reading(s);
     tally_extents_forget(s);
     store_close_workspace(s, &s->workspace);
-    store_unmap_files(s);
+    tally_mappings_remove_all(s);
     for (size_t i = 0; i < s->input.count; i++) {
         store_unmap(&s->unit[i].memory);
         tally_strbuf_close(&s->unit[i].record);

@@ -321,6 +321,19 @@ tally_status store_build_unit(tally_block_store *s, size_t unit, void **workspac
     return build(&w, unit, workspace);
 }
 
+tally_status store_verify_unit(tally_block_store *s, size_t unit)
+{
+    tally_unit_writer w = {.store = s, .to = TO_NOWHERE};
+    void *workspace = NULL;
+    const tally_status status = fill(&w, unit, &workspace);
+
+    store_close_workspace(s, &workspace);
+    tally_strbuf_close(&w.record);
+    tally_strbuf_close(&w.summary);
+    tally_strbuf_close(&w.block);
+    return status;
+}
+
 void store_close_workspace(const tally_block_store *s, void **workspace)
 {
     if (*workspace && s->input.close_workspace) s->input.close_workspace(*workspace);

@@ -11,6 +11,7 @@
 #include "data/image/cifar.h"
 
 #include "base/file.h"
+#include "base/system/mapped_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -129,6 +130,11 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
     void *at = good ? mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_SHARED, file, 0)
                     : MAP_FAILED;
     int why = errno;
+    const tally_status status =
+        at == MAP_FAILED
+            ? TALLY_OK
+            : tally_mapping_add((file_mapping){at, (size_t)info.st_size, path}, file);
+
     close(file);
     if (!good)
         return TALLY_FAIL(FORMAT,
@@ -137,6 +143,8 @@ static tally_status map(tally_cifar *c, size_t i, const char *path, size_t recor
                           path, (long long)info.st_size, record);
     if (at == MAP_FAILED)
         return TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(why));
+    TALLY_TRY(status);
+    tally_mapping_watch(at);
     c->file[i].at = at;
     c->file[i].bytes = (size_t)info.st_size;
     return TALLY_OK;
@@ -188,6 +196,6 @@ const uint8_t *tally_cifar_pixels(const tally_cifar *c, uint64_t place)
 void tally_cifar_close(tally_cifar *c)
 {
     for (size_t i = 0; i < TALLY_CIFAR_FILES; i++)
-        if (c->file[i].at) munmap(c->file[i].at, c->file[i].bytes);
+        tally_mapping_remove(c->file[i].at);
     *c = (tally_cifar){0};
 }

@@ -7,6 +7,7 @@
  * Pixels stay as they are stored, and fetch transposes and scales them. */
 
 #include "base/allocation.h"
+#include "base/system/mapped_files.h"
 #include "base/text.h"
 #include "data/holdout.h"
 #include "data/image/images.h"
@@ -104,6 +105,7 @@ static tally_status open_split(tally_source *s, array_split *a, const char *path
     if (has_label_file) TALLY_TRY(open_file(&a->label_file, labels));
     TALLY_TRY(tally_matrix_open_samples(&a->matrix, &a->file,
                                         has_label_file ? &a->label_file : NULL, part));
+    tally_mapping_watch(x->values); /* the labels are read only now */
     if (x->dimensions != 3 && x->dimensions != 4)
         return TALLY_FAIL(
             FORMAT,

@@ -8,6 +8,7 @@
 
 #include "data/io/stream.h"
 
+#include "base/system/mapped_files.h"
 #include "base/system/memory.h"
 #include "data/io/file.h"
 #include "data/io/gzip.h"
@@ -213,7 +214,9 @@ static void map_file(tally_stream *s, source *r)
 {
     void *at = mmap(NULL, s->size, PROT_READ, MAP_PRIVATE, r->file, 0);
 
-    if (at == MAP_FAILED) return;
+    if (at == MAP_FAILED ||
+        tally_mapping_add((file_mapping){at, s->size, s->name}, r->file))
+        return;
     free(s->at);
     s->at = at;
     s->used = s->size;
@@ -465,7 +468,7 @@ void tally_stream_close(tally_stream *s)
         free(r->raw);
     }
     if (r && r->is_mapped)
-        munmap(s->at, s->used);
+        tally_mapping_remove(s->at);
     else
         free(s->at);
     free(r);

@@ -7,6 +7,7 @@
 
 #include "model/tuning/tuning.h"
 
+#include "base/system/mapped_files.h"
 #include "model/layer/init.h"
 
 #include <math.h>
@@ -155,12 +156,21 @@ tally_status tally_tuning_lay_out(const tally_net *net)
     return TALLY_OK;
 }
 
+/* Frozen tensors that are not quantized stay in the model's files. */
+static tally_status use_files(const tally_net *net)
+{
+    TALLY_TRY(tally_tuning_quantize(net));
+    for (size_t i = 0; i < net->layout->count; i++)
+        tally_mapping_watch(net->tuning->tensors[i].frozen.at);
+    return TALLY_OK;
+}
+
 tally_status tally_tuning_allocate(const tally_net *net)
 {
     tally_tuning *t = net->tuning;
 
     if (!t) return TALLY_OK;
-    if (!t->in_memory) return tally_tuning_quantize(net);
+    if (!t->in_memory) return use_files(net);
     t->values = tally_allocate(t->whole.length, sizeof *t->values);
     if (!t->values)
         return TALLY_FAIL(MEMORY, "no memory for %zu weights", t->whole.length);

@@ -9,6 +9,7 @@
 #include "model/weights/weight_files.h"
 
 #include "base/allocation.h"
+#include "base/system/mapped_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -68,7 +69,9 @@ static tally_status map_file(tally_weight_file *f, const char *path)
         if (at == MAP_FAILED)
             status = TALLY_FAIL(FILE, "cannot map %s: %s", path, strerror(errno));
         else
-            *f = (tally_weight_file){at, (size_t)info.st_size};
+            status = tally_mapping_add((file_mapping){at, (size_t)info.st_size, path},
+                                       descriptor);
+        if (!status) *f = (tally_weight_file){at, (size_t)info.st_size};
     }
     close(descriptor);
     return status;
@@ -177,7 +180,7 @@ void tally_weight_files_close(tally_weight_files *w)
 {
     for (size_t i = 0; i < w->file_count; i++) {
         tally_safetensors_close(&w->files[i].tensors);
-        if (w->files[i].bytes) munmap(w->files[i].bytes, w->files[i].size);
+        tally_mapping_remove(w->files[i].bytes);
     }
     free(w->files);
     free(w->arrays);

@@ -25,6 +25,7 @@
 #include "run/checkpoint/rewind/healthy.h"
 #include "run/checkpoint/schedule/extension.h"
 #include "run/config/micro_batches.h"
+#include "run/health/input_files.h"
 #include "run/health/replicas.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -68,14 +69,15 @@ bool tally_policy_resyncs(const tally_run *run)
     return run->options->resync == 1;
 }
 
-/* Replicas that drifted apart, or weights that are not finite, are never written. */
+/* Replicas that drifted apart, and weights that are not finite or come from changed input, are
+ * never written. */
 static tally_status check_weights(tally_run *run, const tally_real *w)
 {
     uint32_t bad = first_bad_tensor(&run->f->layout, w);
-    tally_status status = TALLY_OK;
+    tally_status status = run_check_input_files(run);
     char codec[256];
 
-    if (bad) {
+    if (bad && !status) {
         step_overflow_hint(&run->exchange, codec, sizeof codec);
         status = TALLY_FAIL(
             DIVERGED, "after step %llu %s has a weight that is not finite%s",

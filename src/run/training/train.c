@@ -14,6 +14,7 @@
 #include "run/checkpoint/rewind/healthy.h"
 #include "run/checkpoint/rollback.h"
 #include "run/health/baseline.h"
+#include "run/health/input_files.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -136,10 +137,11 @@ static tally_status train_and_evaluate(tally_run *run)
     TALLY_TRY(call_trainer(run));
     tally_trace_do(run->comm, "finish");
     run->result.steps = run->step;
-    if (!run->crew) return TALLY_OK;
+    if (!run->crew) return run_check_input_files(run);
     if (run_internals_of(run)->interrupted_step) return tally_observe_stopped(run);
     TALLY_TRY(log_totals(run, run->step - first));
     TALLY_TRY(evaluate_at_end(run, run->step - first));
+    TALLY_TRY(run_check_input_files(run));
     TALLY_TRY(run_usage_interrupt(run, COMM_EVALUATION, adopt_final_weights));
     TALLY_TRY(run_log_stages(run, run->step - first));
     TALLY_TRY(tally_policy_check_folder(run));
@@ -167,6 +169,7 @@ tally_status tally_run_train(tally_run *run)
     if (loses_ranks) status = evaluation_team_close(run, status);
     comm_usage_switch(run->comm, COMM_SETUP); /* of the next run on this communicator */
     if (!status) tally_report_sparsity(run);
+    run_explain_by_input_files(run, status);
     tally_error_save(&error);
     healthy_end(run, status);
     tally_error_restore(&error);

@@ -1,9 +1,9 @@
 /* store.c — the block store in one process: reuse, repair, limits and failures. */
 
+#include "base/system/mapped_files.h"
 #include "base/system/thread.h"
 #include "data/blocks/extents.h"
 #include "data/blocks/group.h"
-#include "data/blocks/mappings.h"
 #include "data/io/private.h"
 #include "data/progress.h"
 #include "data/scratch.h"
