@@ -10,7 +10,7 @@
 #include "base/file.h"
 
 #include "base/allocation.h"
-#include "base/space.h"
+#include "base/system/space.h"
 
 #include <dirent.h>
 #include <errno.h>

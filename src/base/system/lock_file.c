@@ -213,10 +213,10 @@ tally_status tally_lock_check(tally_lock *lock)
     if (is_own(lock, &v, was_written)) return TALLY_OK;
     if (v.record.token) name_owner(&v.record, &next);
     if (lock->is_lost)
-        return TALLY_FAIL(BUSY,
-                          "another run has taken over %.*s (%s) while this one was "
-                          "suspended or cut off; this one writes nothing more",
-                          folder, lock->path, next.name);
+        return TALLY_FAIL(
+            BUSY,
+            "another run has taken over %.*s (%s), so this one writes nothing more",
+            folder, lock->path, next.name);
     if (v.error && v.error != ENOENT && v.error != ENOTDIR && v.error != ESTALE)
         return TALLY_FAIL(FILE, "cannot read %s: %s", lock->path, strerror(v.error));
     return TALLY_FAIL(

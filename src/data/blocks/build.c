@@ -1,8 +1,8 @@
 /* build.c — builds a list of units on the threads of a rank. */
 
 #include "base/scalar.h"
-#include "base/space.h"
 #include "base/system/memory.h"
+#include "base/system/space.h"
 #include "data/blocks/group.h"
 #include "data/blocks/internal.h"
 #include "data/io/private.h"

@@ -11,7 +11,7 @@
 
 #include "base/allocation.h"
 #include "base/digits.h"
-#include "base/space.h"
+#include "base/system/space.h"
 #include "base/text.h"
 #include "data/io/private.h"
 

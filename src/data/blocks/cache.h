@@ -44,7 +44,7 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes);
  * does not use.  Keeps the thread's error. */
 bool tally_cache_evict(const tally_cache *c, tally_status status);
 
-/* From now on the cache gives way to this process's other writes (base/space.h). */
+/* From now on the cache gives way to this process's other writes (base/system/space.h). */
 void tally_cache_enable_eviction(void);
 
 /* A file has data, which its reader verifies, and then a record with a checksum. */

@@ -1,8 +1,8 @@
 /* unit.c — the sizes and stamps of units, and building one. */
 
 #include "base/mirror.h"
-#include "base/space.h"
 #include "base/system/memory.h"
+#include "base/system/space.h"
 #include "base/text.h"
 #include "data/blocks/internal.h"
 #include "data/blocks/replay.h"

@@ -9,7 +9,7 @@
  * Nothing asks which file system a path is on: what a rank sees is what counts. */
 
 #include "base/allocation.h"
-#include "base/space.h"
+#include "base/system/space.h"
 #include "base/writable.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/recovery/snapshots.h"

@@ -2,7 +2,7 @@
  *
  * statvfs does not show a user's quota, so only a failed write tells that space is needed. */
 
-#include "base/space.h"
+#include "base/system/space.h"
 
 #include "base/file.h"
 #include "base/status.h"
