@@ -16,6 +16,7 @@
 #include "base/system/lock_file.h"
 
 #include "base/file.h"
+#include "base/scalar.h"
 #include "base/system/liveness.h"
 #include "base/system/thread.h"
 
@@ -34,7 +35,7 @@
 
 enum {
     POLLS_PER_SECOND = 20,
-    QUIET_POLLS = 2 * POLLS_PER_SECOND, /* before a wait is announced */
+    POLL_MILLISECONDS = 1000 / POLLS_PER_SECOND,
     OVERDUE_MILLISECONDS = 2000,
     STACK_BYTES = 1 << 20
 };
@@ -333,13 +334,14 @@ static tally_status install(tally_lock *l, view *old, bool is_lost, bool *has_wo
     return TALLY_OK;
 }
 
-/* Polls are counted, not seconds, so a pause of the file server or of this process is no silence. */
 typedef struct contender {
     const tally_lock_request *request;
     mode_t mode;
     record seen;
     off_t activity;
-    int polls, silent_polls;
+    int polls;
+    uint64_t polled, silence; /* milliseconds */
+    bool has_announced;
     int blocked_polls, max_blocked_polls; /* by the PATH.new of another contender */
 } contender;
 
@@ -368,7 +370,8 @@ static tally_status replace(tally_lock *l, contender *c, view *old, bool is_lost
     return status;
 }
 
-/* Whether the same owner has shown a sign of life since the last poll. */
+/* Whether the same owner has shown a sign of life since the last poll.  A poll counts for at most a
+ * second, so a pause of the file server or of this process is no silence. */
 static bool observe(contender *c, const record *r)
 {
     SCOPED_VIEW activity = {.file = -1};
@@ -379,8 +382,13 @@ static bool observe(contender *c, const record *r)
     const bool has_changed = r->heartbeat != c->seen.heartbeat ||
                              (!activity.error && activity.info.st_size > c->activity);
 
-    c->silent_polls = is_same && !has_changed ? c->silent_polls + 1 : 0;
-    if (!c->silent_polls) c->blocked_polls = 0;
+    const uint64_t now = milliseconds();
+    const uint64_t elapsed =
+        tally_min(tally_max(now - c->polled, POLL_MILLISECONDS), 1000);
+
+    c->polled = now;
+    c->silence = is_same && !has_changed ? c->silence + elapsed : 0;
+    if (!c->silence) c->blocked_polls = 0;
     c->seen = *r;
     if (!activity.error) c->activity = activity.info.st_size;
     return is_same && has_changed;
@@ -392,7 +400,7 @@ static tally_status contend(tally_lock *l, contender *c, tally_lock_owner *o)
     const tally_lock_request *q = c->request;
     SCOPED_VIEW v = open_view(l->path, O_RDWR | O_CREAT, c->mode);
 
-    if (v.error == ESTALE && c->polls++ < QUIET_POLLS) return TALLY_OK;
+    if (v.error == ESTALE && c->polls++ < POLLS_PER_SECOND) return TALLY_OK;
     if (v.error)
         return TALLY_FAIL(FILE, "cannot open %s: %s", l->path, strerror(v.error));
     const bool is_active = observe(c, &v.record);
@@ -402,18 +410,19 @@ static tally_status contend(tally_lock *l, contender *c, tally_lock_owner *o)
     if (o->state == TALLY_OWNER_UNNAMED && q->waits) o->state = TALLY_OWNER_UNKNOWN;
     if (o->state == TALLY_OWNER_UNKNOWN && is_active) o->state = TALLY_OWNER_ALIVE;
     if (o->state == TALLY_OWNER_UNKNOWN && q->timeout) {
-        if (c->silent_polls == QUIET_POLLS)
+        if (c->silence > OVERDUE_MILLISECONDS && !c->has_announced) {
             fprintf(
                 stderr,
-                "tally: %s is held by %s, which shows no sign of life; taking it over after %d s of silence\n",
+                "tally: %s is held by %s, which shows no sign of life; taking it over after %d s of silence, or once that file is removed\n",
                 l->path, o->name, q->timeout);
-        if (c->silent_polls < q->timeout * POLLS_PER_SECOND) return TALLY_OK;
+            c->has_announced = true;
+        }
+        if (c->silence < 1000 * (uint64_t)q->timeout) return TALLY_OK;
         o->state = TALLY_OWNER_LOST;
     }
     if (o->state == TALLY_OWNER_NONE || o->state == TALLY_OWNER_LOST)
         return replace(l, c, &v, o->state == TALLY_OWNER_LOST);
-    if (q->waits || (o->state == TALLY_OWNER_UNNAMED && q->timeout &&
-                     c->silent_polls < POLLS_PER_SECOND / 4))
+    if (q->waits || (o->state == TALLY_OWNER_UNNAMED && q->timeout && c->silence < 250))
         return TALLY_OK;
     return TALLY_FAIL(BUSY, "%s is held by %s", l->path, o->name);
 }

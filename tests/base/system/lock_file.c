@@ -52,7 +52,7 @@ int gethostname(char *name, size_t len)
 
 int nanosleep(const struct timespec *requested_time, struct timespec *remaining)
 {
-    if (++sleeps == 100 && appends) append(activity, "a line\n");
+    if (++sleeps == 20 && appends) append(activity, "a line\n");
     return really_sleeps || !path[0]
                ? (int)syscall(SYS_nanosleep, requested_time, remaining)
                : 0;
@@ -82,6 +82,12 @@ static tally_status acquire(tally_lock **lock, const char *on)
     host = on;
     sleeps = 0;
     return tally_lock_acquire(lock, &request, &owner);
+}
+
+/* A poll counts for 50 ms, and on a slow machine for up to a second. */
+static bool has_waited(void)
+{
+    return sleeps >= TALLY_LOCK_TIMEOUT && sleeps <= 20 * TALLY_LOCK_TIMEOUT;
 }
 
 /* A stopped owner on n1.  Once continued, it exits with the status of its lock, and releases that. */
@@ -139,7 +145,7 @@ Test(lock_file, a_killed_owner_is_replaced_at_once_where_that_is_known)
 
             end(suspended_owner(), SIGKILL);
             expect_ok(acquire(&lock, is_near ? "n1" : "n2"));
-            cr_assert(eq(int, sleeps, is_near || support == SHARED ? 0 : 600));
+            cr_assert(is_near || support == SHARED ? sleeps == 0 : has_waited());
         }
 }
 
@@ -151,7 +157,7 @@ Test(lock_file, a_replaced_owner_learns_of_it_and_leaves_its_successor_alone)
             TALLY_SCOPED_LOCK *lock = NULL;
 
             expect_ok(acquire(&lock, "n2"));
-            cr_assert(owner.state == TALLY_OWNER_LOST && sleeps == 600);
+            cr_assert(owner.state == TALLY_OWNER_LOST && has_waited());
             if (has_ended) tally_lock_release(&lock);
             cr_assert(eq(int, end(first, SIGCONT), TALLY_BUSY));
             if (lock) expect_ok(tally_lock_check(lock));
@@ -253,6 +259,6 @@ Test(lock_file, nobody_waits_for_ever_for_a_plain_flock)
     cr_assert(flock(old, LOCK_EX) == 0);
     request.waits = true;
     expect_ok(acquire(&lock, "n2"));
-    cr_assert(eq(int, sleeps, 600));
+    cr_assert(has_waited());
     close(old);
 }
