@@ -31,6 +31,11 @@ case $([ -z "$launcher" ] || "$launcher" --version 2>&1) in
     warns 1 "$launcher --bind-to core -n 1" --threads 2
     warns 0 "$launcher $(advice) -n 1" --threads 2
     warns 0 "$launcher --bind-to none -n 1" --threads 2
+    unset_threads="env -u OPENBLAS_NUM_THREADS -u OMP_NUM_THREADS"
+    warns 1 "$unset_threads $launcher -n 1"
+    warns 0 "$unset_threads $launcher $(advice) -n 1"
+    warns 0 "$unset_threads $launcher -n 1" --threads 1
+    warns 0 "$unset_threads SLURM_CPUS_ON_NODE=1 $launcher -n 1"
     warns 0 "$launcher --bind-to core -n 2" --threads 1
     warns 1 "$launcher --cpu-set 0 --bind-to none -n 2" --threads 1
     warns 0 "$launcher $(advice) -n 2" --threads 1

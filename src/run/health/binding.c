@@ -191,6 +191,11 @@ bool tally_binding_idles(const tally_binding *all, int ranks, tally_launcher lau
     return false;
 }
 
+bool tally_binding_sets_threads(void)
+{
+    return getenv("OPENBLAS_NUM_THREADS") || getenv("OMP_NUM_THREADS");
+}
+
 bool tally_binding_wanders(const tally_binding *all, int ranks, tally_launcher launcher,
                            tally_advice *advice)
 {
@@ -210,11 +215,12 @@ bool tally_binding_wanders(const tally_binding *all, int ranks, tally_launcher l
     return false;
 }
 
-/* One rank of one thread has nothing to gain; simulated ranks take turns,
- * and those of one process share its cores. */
-static bool is_beyond_doubt(const tally_comm *c, uint64_t threads)
+/* One rank of one thread, which no launcher has bound, has nothing to gain; simulated ranks take
+ * turns, and those of one process share its cores. */
+static bool is_beyond_doubt(const tally_comm *c, uint64_t threads,
+                            tally_launcher launcher)
 {
-    return (c->size == 1 && threads <= 1) ||
+    return (c->size == 1 && threads <= 1 && launcher == TALLY_NO_LAUNCHER) ||
            tally_provides(&c->ops->about, NULL, "simulated_ranks") ||
            tally_provides(&c->ops->about, NULL, "virtual_ranks");
 }
@@ -259,14 +265,19 @@ tally_status tally_binding_check(const tally_run *run)
     tally_comm *c = run->comm;
     tally_binding mine = {.threads = tally_run_threads(run), .near = c->node_size};
     TALLY_SCOPED tally_binding *all = NULL;
+    const tally_launcher launcher = tally_launcher_kind(getenv);
+    const bool may_idle = launcher != TALLY_NO_LAUNCHER && !run->options->threads &&
+                          !tally_binding_sets_threads();
     tally_advice advice;
     char sentence[sizeof advice.said + sizeof advice.fix + 4];
 
     warn_idle_cpus(run);
-    if (is_beyond_doubt(c, mine.threads)) return TALLY_OK;
+    if (is_beyond_doubt(c, mine.threads, launcher)) return TALLY_OK;
     if (!tally_topology_place(&mine.place)) mine.place.bound = (tally_units){{0}};
+    mine.place.quota = tally_topology_allocated(mine.place.quota);
     TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
-    if (tally_binding_starves(all, c->size, tally_launcher_kind(getenv), &advice) &&
+    if ((tally_binding_starves(all, c->size, launcher, &advice) ||
+         (may_idle && tally_binding_idles(all, c->size, launcher, &advice))) &&
         advice.rank == c->rank && run->observer.warned) {
         snprintf(sentence, sizeof sentence, "%s: %s", advice.said, advice.fix);
         run->observer.warned(run->observer.context, sentence);

@@ -48,6 +48,9 @@ bool tally_binding_collides(const tally_binding *all, int ranks,
 bool tally_binding_idles(const tally_binding *all, int ranks, tally_launcher launcher,
                          tally_advice *advice);
 
+/* Whether the environment sets the number of threads, so that idle CPUs are the user's choice. */
+bool tally_binding_sets_threads(void);
+
 /* The ranks of a machine fit on its processors, but may wander: none is bound. */
 bool tally_binding_wanders(const tally_binding *all, int ranks, tally_launcher launcher,
                            tally_advice *advice);

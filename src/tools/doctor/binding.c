@@ -3,8 +3,6 @@
 
 #include "tools/doctor/doctor.h"
 
-#include <stdlib.h>
-
 typedef struct record {
     bool told; /* how many threads: by a variable; bindings are known already */
 } record;
@@ -14,7 +12,7 @@ static tally_status look(const doctor *d, void *mine)
     record *r = mine;
 
     (void)d;
-    r->told = getenv("OPENBLAS_NUM_THREADS") || getenv("OMP_NUM_THREADS");
+    r->told = tally_binding_sets_threads();
     return TALLY_OK;
 }
 
