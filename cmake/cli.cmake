@@ -2,10 +2,10 @@
 
 tally_sources(program_sources tools/console tools/bench tools/doctor tools/predict
   tools/reference tools/report tools/tune cli)
-list(REMOVE_ITEM program_sources src/cli/main.c)
+list(REMOVE_ITEM program_sources src/cli/main.c src/cli/preinit.c)
 list(FILTER program_sources EXCLUDE REGEX ^src/cli/wheel/)
 add_library(tally_cli_objects OBJECT ${program_sources})
-add_executable(tally_cli src/cli/main.c)
+add_executable(tally_cli src/cli/main.c src/cli/preinit.c)
 if(TARGET MPI::MPI_C)
   # "Open MPI v4.1.4, package: ..." or "MPICH Version:      4.0.2 ..."
   string(REGEX MATCH "(Open MPI|MPICH)[^0-9]*([0-9][0-9.]*)" made "${MPI_C_LIBRARY_VERSION_STRING}")

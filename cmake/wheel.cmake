@@ -45,7 +45,7 @@ endif()
 set_property(SOURCE src/cli/main.c APPEND PROPERTY COMPILE_OPTIONS -fvisibility=default)
 
 add_library(tally-loader MODULE src/cli/wheel/loader.c)
-add_executable(tally-program src/cli/wheel/main.c src/cli/wheel/loader.c)
+add_executable(tally-program src/cli/wheel/main.c src/cli/wheel/loader.c src/cli/preinit.c src/cli/blas_pool.c)
 set_target_properties(tally-program PROPERTIES OUTPUT_NAME tally RUNTIME_OUTPUT_DIRECTORY program)
 foreach(target ${modules} tally-loader tally-program)
   tally_warnings(${target})

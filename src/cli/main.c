@@ -8,6 +8,7 @@
 #include "base/system/mapped_files.h"
 #include "base/system/rank_report.h"
 #include "base/text.h"
+#include "cli/blas_pool.h"
 #include "cli/launch/words.h"
 #include "kernels/machine/affinity.h"
 #include "parallel/plugin/plugins.h"
@@ -132,6 +133,7 @@ int main(int count, char **words)
     cli_failure failure = {.backtrace = backtrace && strcmp(backtrace, "1") == 0};
 
     fill_standard_streams();
+    blas_pool_restore_affinity();
     tally_affinity_restore();
     /* These two may start mpirun or be its remote shell, and are no ranks. */
     if (count < 2 || !word_matches(words[1], "launch cluster"))

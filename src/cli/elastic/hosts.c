@@ -117,7 +117,7 @@ static void compose(command_line *c, const host_table *t, const host *h)
     }
     const size_t first = c->count;
 
-    command_add_split(c, "env OPENBLAS_NUM_THREADS=1");
+    command_add(c, "env");
     if (libraries) add_word(c, by_shell, "LD_LIBRARY_PATH=", libraries);
     if (mpi) add_word(c, by_shell, "TALLY_MPI_LIBRARY=", mpi);
     add_word(c, by_shell, "", job->tally);

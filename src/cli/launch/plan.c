@@ -262,12 +262,7 @@ static void choose_thread_variables(launch_plan *p)
 
     set_variable(p, "OPENBLAS_NUM_THREADS", getenv("OPENBLAS_NUM_THREADS"));
     set_variable(p, "OMP_NUM_THREADS", getenv("OMP_NUM_THREADS"));
-    if (p->request->is_tally) {
-        /* Keeps OpenBLAS from starting a thread pool that Tally does not use. */
-        set_variable(p, "GOTO_NUM_THREADS", getenv("GOTO_NUM_THREADS"));
-        set_variable(p, "GOTO_NUM_THREADS", "1");
-        return;
-    }
+    if (p->request->is_tally) return;
     snprintf(threads, sizeof threads, "%zu", p->threads);
     set_variable(p, "OMP_NUM_THREADS", getenv("OPENBLAS_NUM_THREADS"));
     if (p->threads) set_variable(p, "OMP_NUM_THREADS", threads);

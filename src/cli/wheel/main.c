@@ -1,5 +1,6 @@
 /* main.c — the program `tally` of the wheel: loads MPI and libtally, and calls the main of cli/main.c there. */
 
+#include "cli/blas_pool.h"
 #include "cli/wheel/loader.h"
 
 #include <dlfcn.h>
@@ -27,6 +28,7 @@ int main(int count, char **words)
     const bool uses_mpi = count < 2 || strcmp(words[1], "launch") != 0;
     tally_status status = tally_loader_open(folder, uses_mpi, &loaded);
 
+    blas_pool_restore_affinity();
     if (status) return fail(status, loaded.error);
     if (loaded.launcher[0]) setenv("MPIEXEC", loaded.launcher, 0);
     void *symbol = dlsym(loaded.handle, "main");
