@@ -202,6 +202,10 @@ uint64_t tally_footprint_max_micro_batch(const tally_run *run, const plan_facts 
 
 tally_status tally_footprint_check(const tally_run *run)
 {
+    const bool is_planned = !run->objective && !run->trainer->objective &&
+                            memory_plan_applies(run->options);
+
+    if (is_planned || run->like) return TALLY_OK; /* scoring needs only the weights */
     const tally_about *rule = tally_spec_member(&tally_rule_family, run->options->rule);
     size_t length = run->f->layout.length, remembered = 0;
     char more[160] = "";

@@ -31,8 +31,8 @@ tally_status tally_footprint_check_plan(const tally_run *run);
 bool tally_footprint_exceeds(const tally_run *run, const tally_config *options,
                              int replicas);
 
-/* For any objective: checks, before they are allocated, that the weights, the gradient and the
- * optimizer state fit.  Returns TALLY_MEMORY.  Local. */
+/* For a training without such a plan: checks, before they are allocated, that the weights, the gradient
+ * and the optimizer state fit.  Returns TALLY_MEMORY.  Local. */
 tally_status tally_footprint_check(const tally_run *run);
 
 /* Once the first weights are there: they become those of the process where they can.  Local. */

@@ -218,6 +218,7 @@ static tally_status gather_facts(tally_run *run, tally_status opened,
 
     *facts = plan_facts_of(run);
     if (is_local) return TALLY_OK;
+    tally_memory_mark();
     uint64_t limits[] = {run_max_shuffled_bytes(run),
                          tally_footprint_max_micro_batch(run, facts)};
 

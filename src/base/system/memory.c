@@ -15,6 +15,7 @@
 #include "base/system/cgroup.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -50,6 +51,7 @@ typedef struct search {
 } search;
 
 static atomic_int sharers = 1;
+static _Atomic uint64_t marked_left = UINT64_MAX;
 
 /* Reads the number after `key` at the start of a line; false if there is none
  * ("max"). */
@@ -131,6 +133,17 @@ uint64_t tally_memory_left(void)
 void tally_memory_share(int ranks)
 {
     atomic_store(&sharers, ranks > 1 ? ranks : 1);
+    atomic_store(&marked_left, UINT64_MAX);
+}
+
+void tally_memory_mark(void)
+{
+    atomic_store(&marked_left, tally_memory_left());
+}
+
+double tally_memory_left_for_ranks(double left)
+{
+    return fmax(left, (double)atomic_load(&marked_left));
 }
 
 double tally_memory_process_limit(char *flag)
@@ -149,12 +162,14 @@ tally_status tally_memory_check(double bytes, const char *what, ...)
 
     if (bytes * ranks < MIN_CHECKED) return TALLY_OK;
     double limit = (double)tally_memory_limit(), left = (double)tally_memory_left();
+    const double shared = tally_memory_left_for_ranks(left);
     bool fits = bytes * ranks <= limit;
     char subject[256], each[64] = "", flag;
     double allowed = tally_memory_process_limit(&flag);
     va_list arguments;
 
-    if (fits && bytes <= left && bytes <= allowed) return TALLY_OK;
+    if (fits && bytes * ranks <= shared && bytes <= fmin(left, allowed))
+        return TALLY_OK;
     va_start(arguments, what);
     vsnprintf(subject, sizeof subject, what, arguments);
     va_end(arguments);

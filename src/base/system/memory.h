@@ -27,7 +27,15 @@ uint64_t tally_memory_left_below(const char *root);
 /* Sets how many ranks allocate equal amounts from this memory; the default is 1. */
 void tally_memory_share(int ranks);
 
-/* Returns TALLY_MEMORY if `bytes` on each of those ranks exceed the limit, or exceed
+/* Notes what is left for those ranks together.  Call it before a collective that precedes their large
+ * allocations: later, what a faster rank has taken would count twice. */
+void tally_memory_mark(void);
+
+/* The bytes that those ranks may take together: what was marked, or `left` (tally_memory_left) if that is
+ * more.  Without a mark there is no such limit. */
+double tally_memory_left_for_ranks(double left);
+
+/* Returns TALLY_MEMORY if `bytes` on each of those ranks exceed that or the limit, or exceed
  * the free memory or the ulimit of this one.  what: printf format of a plural subject
  * for the error message, such as "activations of 32 samples". */
 tally_status tally_memory_check(double bytes, const char *what, ...) TALLY_PRINTF(2, 3);

@@ -80,8 +80,9 @@ typedef struct assessment {
     rank_memory m;
     double host; /* bytes of its ranks; those of one rank if they surely fit */
     int ranks;
-    double ulimit, allowed, machine, left;
-    char flag; /* of ulimit */
+    double ulimit, allowed, machine;
+    double left, host_left; /* for this rank; for all ranks of the host */
+    char flag;              /* of ulimit */
     /* spare: bytes that each rank could add and keep a margin; may be negative. */
     double spare;
 } assessment;
@@ -97,7 +98,9 @@ static tally_status assess(const memory_job *job, const tally_comm *c, size_t st
 
     *a = (assessment){.ranks = 1,
                       .machine = (double)tally_memory_limit(),
-                      .left = available + job->resident.now};
+                      .left = available + job->resident.now,
+                      .host_left =
+                          tally_memory_left_for_ranks(available) + job->resident.now};
     a->ulimit = tally_memory_process_limit(&a->flag);
     a->allowed = a->ulimit - blas_buffers_bytes();
     TALLY_TRY(memory_plan_stage(job, stage, &a->m));
@@ -125,12 +128,13 @@ static bool exceeds(const assessment *a, char text[TEXT_MOST])
             ", but ulimit -%c allows this process %s GB, of which OpenBLAS takes %s",
             a->flag, TALLY_DIGITS(1e-9 * a->ulimit, 3),
             TALLY_DIGITS(1e-9 * (a->ulimit - a->allowed), 3));
-    else if (a->host > a->machine && a->ranks > 1)
+    else if (a->host > fmin(a->machine, a->host_left) && a->ranks > 1)
         snprintf(
             text, TEXT_MOST,
-            ", and the %d ranks on this host %s GB, but it or its cgroup has %s GB",
+            ", and the %d ranks on this host %s GB, but it or its cgroup has %s GB%s",
             a->ranks, TALLY_DIGITS(1e-9 * a->host, 3),
-            TALLY_DIGITS(1e-9 * a->machine, 3));
+            TALLY_DIGITS(1e-9 * (a->host > a->machine ? a->machine : a->host_left), 3),
+            a->host > a->machine ? "" : " left");
     else if (own > fmin(a->machine, a->left))
         snprintf(text, TEXT_MOST, ", but this host or its cgroup has %s GB%s",
                  TALLY_DIGITS(1e-9 * (own > a->machine ? a->machine : a->left), 3),
