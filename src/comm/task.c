@@ -18,9 +18,11 @@
  * first, and would never reach ours.  Memory: one pointer per request of all open
  * collectives, grown as they open, so that starting them allocates nothing. */
 
+#include "base/system/clock.h"
 #include "base/system/running_clock.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
+#include "comm/polling.h"
 #include "comm/progress.h"
 
 #include <assert.h>
@@ -29,7 +31,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { HOT_ROUNDS = 100, YIELDING_ROUNDS = 1000 };
+enum { HOT_ROUNDS = 100 }; /* before a wait reads the clock and yields */
 
 tally_status tally_requests_test(tally_comm *c, tally_request *r, size_t n, bool *busy)
 {
@@ -274,6 +276,7 @@ tally_status tally_poll(tally_comm *c)
 typedef struct vigil { /* one wait, while tasks that spin are under way */
     unsigned rounds;
     double start, patience;
+    double nap_from; /* on the monotonic clock; 0: not yet set */
 } vigil;
 
 /* After some rounds in vain: yields, then naps, and reports a wait that lasts
@@ -284,13 +287,16 @@ static void rest(vigil *w, tally_comm *c, const tally_task *t)
 
     if (w->rounds++ < HOT_ROUNDS) return;
     tally_tell_wait(c, t->requests[0].peer, t->requests[0].tag);
-    if (w->rounds < YIELDING_ROUNDS)
+    const double time = tally_monotonic_seconds();
+
+    if (w->nap_from <= 0) w->nap_from = time + TALLY_POLL_LONG;
+    if (time < w->nap_from)
         sched_yield();
     else
         nanosleep(&nap, NULL);
     if (!c->stalled || !(c->patience > 0) || isinf(c->patience)) return;
     double now = c->ops->spend ? tally_now(c) : tally_running_seconds();
-    if (w->patience <= 0) *w = (vigil){w->rounds, now, c->patience};
+    if (w->patience <= 0) *w = (vigil){w->rounds, now, c->patience, w->nap_from};
     if (now - w->start < w->patience) return;
     c->stalled(c->stalled_context, c, t->requests[0].peer, t->requests[0].tag,
                w->patience);

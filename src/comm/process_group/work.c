@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
+#include "comm/polling.h"
 #include "comm/process_group/world.h"
 #include "comm/progress.h"
 
@@ -41,7 +42,7 @@ void tally_pg_unlock(tally_pg_world *world)
 void tally_pg_pause(tally_pg_world *world, double idle)
 {
     tally_comm *c = world->comm;
-    const double spin = c->nodes > 1 ? 50e-6 : 20e-3;
+    const double spin = c->nodes > 1 ? tally_polling_seconds() : 20e-3;
 
     if (c->ops
             ->spend) /* a simulated clock advances only in the transport's own waits */

@@ -9,6 +9,7 @@
 
 #include "base/allocation.h"
 #include "comm/monitor/alarm.h"
+#include "comm/polling.h"
 #include "comm/progress.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/mpi.h"
@@ -155,6 +156,7 @@ static tally_status share_cpus(const mpi_state *s)
     if (code != MPI_SUCCESS)
         return mpi_failed(code, "querying the ranks' CPU bindings");
     tally_topology_share_with(all, c->size, c->node_size);
+    tally_polling_set_cpus(tally_polling_cpus(&mine, all, c->size, c->node_size));
     return TALLY_OK;
 }
 

@@ -6,7 +6,7 @@
  * errors.  Counts of MPI 3 are int: a message of more bytes travels as one value of a
  * type made for it, of megabytes and a remainder.
  *
- * Waiting tests all requests at once; after many rounds in vain it offers the core to
+ * Waiting tests all requests at once; after a time (polling.h) it offers the core to
  * others each time, for there may be more ranks than cores.  Between hosts, where a
  * message takes longer than that, it naps instead: who yields gives up a whole turn on
  * a core that others want.  Collectives are moved during the gradient by a thread
@@ -15,6 +15,7 @@
 #include "comm/transport/mpi/mpi.h"
 
 #include "comm/pieces.h"
+#include "comm/polling.h"
 #include "comm/transport/mpi/smpi.h"
 
 #ifdef OPEN_MPI
@@ -28,10 +29,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-/* Some 100 us inside a node, where a wait on a free core never yields; 50 us between
- * hosts, where a round asks the sockets too. */
-enum { HOT_ROUNDS = 1000, HOT_ROUNDS_APART = 50 };
 
 static const size_t megabyte = (size_t)1 << 20;
 
@@ -162,6 +159,7 @@ static tally_status post(tally_comm *c, tally_request *r)
 
     memcpy(&p, &r->room[BUFFER], sizeof p);
     if (done) p += done;
+    ((seat *)c->inner)->waited = 0;
     if (code == MPI_SUCCESS)
         code = r->is_receive
                    ? MPI_Irecv(p, count, type, source, r->tag, comm_of(c), &request)
@@ -242,16 +240,16 @@ static tally_status test(tally_comm *c, tally_request *r, bool *done, tally_note
     return finish(r, request, code, &status, note);
 }
 
-static void rest(const tally_comm *c, unsigned rounds)
+/* `waited`: seconds of waiting since the last message was posted or completed. */
+static void rest(const tally_comm *c, double waited)
 {
     static const struct timespec nap = {.tv_nsec = 10000};
-    bool apart = c->node_size < c->size;
 
-    if (rounds < (apart ? HOT_ROUNDS_APART : HOT_ROUNDS)) return;
-    if (apart)
-        doze(&nap);
-    else
+    if (waited < TALLY_POLL_SHORT) return;
+    if (c->node_size == c->size)
         sched_yield();
+    else if (waited >= tally_polling_seconds())
+        doze(&nap);
 }
 
 /* Room to test n requests together: at once for all collectives that are open. */
@@ -293,20 +291,23 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
 {
     bool waits = SIMULATED && isinf(deadline) && deadline > 0, idle;
     int index = MPI_UNDEFINED;
+    seat *s = c->inner;
+    double last = 0; /* the time of the previous round */
     MPI_Status status;
 
     *which = -1;
     TALLY_TRY(reserve(c, n));
-    MPI_Request *tested = ((seat *)c->inner)->tested;
+    MPI_Request *tested = s->tested;
     for (size_t i = 0; i < n; i++)
         tested[i] = r[i]->active ? get(r[i]) : MPI_REQUEST_NULL;
-    for (unsigned rounds = 0;; rounds++) {
+    for (bool first = true;; first = false) {
         int code = look(c, n, waits, &index, &idle, &status);
 
         if (index != MPI_UNDEFINED && keep_pending(c, code, &tested[index])) {
             put(r[index], tested[index]);
             continue;
         }
+        if (index != MPI_UNDEFINED) s->waited = 0;
         if (index != MPI_UNDEFINED && has_next_piece(r[index], code, &status)) {
             TALLY_TRY(post(c, r[index]));
             tested[index] = get(r[index]);
@@ -316,23 +317,38 @@ static tally_status wait_some(tally_comm *c, tally_request *const *r, size_t n,
             return finish(r[*which = index], tested[index], code, &status, note);
         if (code != MPI_SUCCESS) return mpi_failed(code, "waiting for messages");
         if (idle) return TALLY_OK;
-        if (rounds > 0 && MPI_Wtime() >= deadline) return TALLY_OK;
-        rest(c, rounds);
+        if (first) continue;
+        const double time = MPI_Wtime();
+
+        if (last > 0) s->waited += time - last;
+        last = time;
+        if (time >= deadline) return TALLY_OK;
+        rest(c, s->waited);
     }
 }
 
-/* A receive is cancelled, which frees its buffer unless data are coming in right now; a
- * send cannot be taken back. */
+/* The caller is about to free the buffer, so the request must end first: a receive is
+ * cancelled, and a send completes.  That fails only if the peer has failed, and only then is
+ * a request freed in flight. */
 static void abandon(tally_comm *c, tally_request *r)
 {
+    const double timeout = 2; /* seconds, once per communicator */
+    seat *s = c->inner;
     MPI_Request request = get(r);
     int done = 0;
 
-    (void)c;
     if (request == MPI_REQUEST_NULL) return;
-    if (r->is_receive && MPI_Cancel(&request) == MPI_SUCCESS)
-        MPI_Test(&request, &done, MPI_STATUS_IGNORE);
-    if (!done) MPI_Request_free(&request);
+    if (r->is_receive) MPI_Cancel(&request);
+    const double start = MPI_Wtime();
+
+    while (MPI_Test(&request, &done, MPI_STATUS_IGNORE) == MPI_SUCCESS && !done &&
+           !c->ragged && !s->has_failed_peer) {
+        const double waited = MPI_Wtime() - start;
+
+        s->has_failed_peer = waited > timeout;
+        rest(c, waited);
+    }
+    if (request != MPI_REQUEST_NULL) MPI_Request_free(&request);
     put(r, MPI_REQUEST_NULL);
 }
 

@@ -29,7 +29,9 @@ typedef struct mpi_state {
     struct mpi_window *windows; /* owned: newest first, same on the whole node */
     MPI_Request *tested;        /* owned: scratch array of a wait */
     size_t tested_capacity;
-    bool hides_failures; /* a message to or from a dead process stays pending */
+    double waited;        /* seconds in waits since a message was posted or completed */
+    bool has_failed_peer; /* an abandoned request did not end */
+    bool hides_failures;  /* a message to or from a dead process stays pending */
 } mpi_state;
 
 static inline tally_status mpi_failed(int code, const char *what)

@@ -465,12 +465,9 @@ void tally_mux_close(tally_mux *mux)
     for (tally_transfer *t = mux->in_flight; t; t = t->next)
         tally_abandon(mux->base, &t->r);
     if (mux->incoming) tally_abandon(mux->base, &mux->incoming->r);
-    if (mux->fault_tolerant) {
-        retain_forever(&mux->in_flight);
-        retain_forever(&mux->incoming);
-    }
+    retain_forever(&mux->in_flight);
+    if (mux->fault_tolerant) retain_forever(&mux->incoming);
     retain_forever(&mux->allocations);
-    free_all(mux->in_flight);
     free_all(mux->queued);
     free_all(mux->free_list);
     for (size_t k = 0; k < TALLY_MUX_SIZE_CLASSES; k++)

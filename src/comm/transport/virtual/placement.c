@@ -149,6 +149,8 @@ static tally_status run_epoch(const tally_hosted_job *job, tally_recovery *recov
         tally_recovery_on_loss(recovery, NULL, NULL);
         status = tally_rank_failure_raise(&proc.failure);
     }
+    recovery->base->ragged |=
+        proc.aborted && job->options->guard; /* no send is awaited */
     close_process(&proc);
     return status;
 }
