@@ -324,6 +324,20 @@ tally_program_test(strategy-hashes TIER quick FOLDER run NEEDS strategies IN san
   ENVIRONMENT STRATEGIES=$<TARGET_FILE:strategies>)
 tally_mpi_test(strategies RANKS 3 COMMAND strategies IN sanitize)
 
+# ---- MPI stacks ----
+if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
+  add_library(strict_mpi MODULE mpi/strict.c)
+  tally_test_options(strict_mpi)
+  target_compile_options(strict_mpi PRIVATE -O2) # benchmarks load it too
+  target_link_libraries(strict_mpi PRIVATE MPI::MPI_C)
+  set_target_properties(strict_mpi PROPERTIES C_VISIBILITY_PRESET default)
+  set(stacks ${tests_dir}/mpi/stacks.sh ${mpiexec} ${TALLY_MPIEXEC_FLAGS} -n 3)
+  tally_check(stack_strict TIER ci NEEDS tally_cli strict_mpi ENVIRONMENT ${program_environment}
+    COMMAND ${stacks} env LD_PRELOAD=$<TARGET_FILE:strict_mpi> STRICT_HOSTS=2)
+  tally_check(stack_ucx TIER ci NEEDS tally_cli ENVIRONMENT ${program_environment} UCX_TLS=sm,self
+    COMMAND ${stacks} --mca pml ucx --mca pml_ucx_tls any --mca pml_ucx_devices any)
+endif()
+
 # ---- faults of file operations ----
 # Programs without sanitizers load it too.  GCC's AddressSanitizer works after it, but would refuse to start.
 add_library(file_faults MODULE support/file_faults.c)
