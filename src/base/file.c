@@ -12,7 +12,6 @@
 #include "base/allocation.h"
 #include "base/system/space.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -243,23 +242,6 @@ tally_status tally_directory_make(const char *path)
     for (int level = 0; tally_space_reclaim(status, path, &level);)
         status = make_all(path);
     return status;
-}
-
-bool tally_directory_remove(const char *path)
-{
-    DIR *directory = opendir(path);
-    struct dirent *entry;
-    int why = 0;
-
-    if (!directory) return errno == ENOENT;
-    while ((entry = readdir(directory)))
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-            unlinkat(dirfd(directory), entry->d_name, 0) != 0)
-            why = errno;
-    closedir(directory);
-    if (rmdir(path) == 0) return true;
-    if (why) errno = why;
-    return false;
 }
 
 /* ---- replacing ---- */

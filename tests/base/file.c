@@ -150,6 +150,7 @@ Test(file, directories_are_removed_with_their_files)
     cr_assert(tally_directory_remove(below(folder, "a")));
     expect_ok(tally_directory_make(below(folder, "a/b")));
     cr_assert(not(tally_directory_remove(below(folder, "a"))));
+    cr_assert(not(tally_file_exists(below(folder, "a")))); /* the name is free */
     example_remove(folder);
 }
 
