@@ -105,9 +105,11 @@ static tally_status keep(const char *folder, const char *probe, uint64_t step,
                          const tally_finding *found)
 {
     char path[TALLY_PATH_MOST];
+    bool exists;
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
-    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK;
     tally_status status = tally_probe_output_append(folder, probe, step, found);
     if (status != TALLY_BUSY) return status;
     cli_say(stderr,

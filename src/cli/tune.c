@@ -73,10 +73,12 @@ static tally_status read_record(arguments *a)
 static tally_status check_folder(const tune_plan *plan)
 {
     char path[TALLY_PATH_MOST];
+    bool exists;
 
     if (!plan->out) return TALLY_OK;
     TALLY_TRY(tally_path(path, "%s/tune.json", plan->out));
-    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,
         "%s has a search already: continue it with --resume %s, or choose "

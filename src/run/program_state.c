@@ -11,6 +11,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 enum { MAX_METADATA = 2 * TALLY_STATE_MAX_KEYS + 3 }; /* with the step and NULL */
 
@@ -64,6 +66,45 @@ static tally_status check_same_step(tally_comm *c, const char *what, uint64_t st
                                            what, step, first));
 }
 
+/* Where votes are counted changes no state, and its default differs between releases. */
+static bool is_same_setting(const char *saved, const char *now)
+{
+    static const char form[] = "vote:form=";
+
+    if (strncmp(saved, form, strlen(form)) != 0 ||
+        strncmp(now, form, strlen(form)) != 0)
+        return strcmp(saved, now) == 0;
+    return strcmp(saved + strcspn(saved, ","), now + strcspn(now, ",")) == 0;
+}
+
+/* Checks the keys before "step", whose value in the file goes to *step. */
+static tally_status match_metadata(const char *const *metadata, const char *path,
+                                   const tally_safetensors *file, uint64_t *step)
+{
+    for (const char *const *pair = metadata; strcmp(pair[0], "step") != 0; pair += 2) {
+        const char *saved = tally_safetensors_metadata(file, pair[0]);
+
+        if (!saved || !is_same_setting(saved, pair[1]))
+            return TALLY_FAIL(MISMATCH,
+                              "%s was saved with %s %.200s, but now it is %.200s", path,
+                              pair[0], saved ? saved : "unknown", pair[1]);
+    }
+    const char *text = tally_safetensors_metadata(file, "step");
+    if (!text) return TALLY_FAIL(FORMAT, "%s has no step count", path);
+    *step = strtoull(text, NULL, 10);
+    return TALLY_OK;
+}
+
+static void fill_arrays(const tally_arrays *a, const tally_safetensors *file)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        const tally_array *found = tally_safetensors_find(file, a->at[i].name);
+
+        if (found && a->at[i].bytes && a->to[i])
+            memcpy(a->to[i], found->data, a->at[i].bytes);
+    }
+}
+
 tally_status tally_program_state_restore(const tally_program_state *s, tally_comm *comm,
                                          const void *bytes, size_t size, uint64_t *step)
 {
@@ -78,11 +119,11 @@ tally_status tally_program_state_restore(const tally_program_state *s, tally_com
     for (size_t i = 0; !status && i < s->part_count; i++)
         status = plugin_state_resize(s->parts[i].state, plugins ? plugins->bytes : 0);
     if (!status) status = describe(s, "", metadata, &a);
-    if (!status) status = tally_metadata_match(metadata, s->what, &file, &saved);
+    if (!status) status = match_metadata(metadata, s->what, &file, &saved);
     if (!status) status = tally_arrays_match(&a, s->what, &file);
     TALLY_TRY(comm ? tally_agree(comm, status) : status);
     if (comm) TALLY_TRY(check_same_step(comm, s->what, saved));
-    tally_arrays_fill(&a, &file);
+    fill_arrays(&a, &file);
     for (size_t i = 0; i < s->part_count; i++)
         TALLY_TRY(plugin_state_restore(s->parts[i].state));
     *step = saved;

@@ -311,7 +311,7 @@ tally_status tally_sync_end(tally_sync *s)
     TALLY_TRY(say_farewell(s->given));
     if (!s->options->out && !s->options->trace) return TALLY_OK;
     TALLY_TRY(log_totals(s));
-    TALLY_TRY(tally_agree(s->comm, tally_metrics_flush(s->metrics)));
+    TALLY_TRY(tally_agree(s->comm, tally_metrics_check(s->metrics)));
     return tally_timeline_write(s->timeline);
 }
 

@@ -6,8 +6,9 @@
     file_faults.py JOB          every fault of a job
     file_faults.py JOB FAULT    one fault, such as eio@40 or full@12+
 
-A run ends with the right result or a clear error, and a resume then gives the undisturbed result.  In every run, a
-file is synced before it gets its name, and its directory afterwards.
+A run ends with the right result or a clear error, and a resume then gives the undisturbed result: the last
+checkpoint, best/ and the losses in the metrics.  In every run, a file is synced before it gets its name, its directory
+afterwards, and the metrics before a checkpoint.
 """
 import collections
 import functools
@@ -39,6 +40,10 @@ JOBS = {
     "async": f"{STEPS} --epochs 2 --checkpoint-every 4 --strategy async --optimizer adam --lr 0.2",
     "pdadmm": f"{TINY} --strategy pdadmm --steps 4 --trainer.every 2 --checkpoint-every 2",
     "resume": f"{ALLREDUCE} --compression topk",  # after a kill within the last save
+    "resume-zero": f"{ALLREDUCE} --zero",
+    "early": f"{STEPS} --epochs 9 --checkpoint-every 8 --optimizer adam --lr 0.5 --early-stop 2",
+    "back": ALLREDUCE,  # to best/, from the finished run
+    "fork": ALLREDUCE,  # the same into a new folder
     "csv": "--data rows.csv --label y --model softmax --validate 50 --recipe fixed --batch-size 50 --epochs 1",
 }
 
@@ -49,7 +54,8 @@ CHANGES = {"create", "write", "flush", "mkdir", "rename", "exchange", "link", "r
 NEEDS_SPACE = CHANGES - {"remove"} | {"fsync", "close"}
 CHECKPOINT = re.compile(r"run/checkpoints/step-\d+")
 # The names that must survive a power failure.  The cache has checksums instead.
-DURABLE = re.compile(r"run(/manifest\.json|/checkpoints(/step-\d+)?)?")
+DURABLE = re.compile(r"run(/manifest\.json|/metrics\.jsonl|/best|/checkpoints(/step-\d+)?)?")
+METRICS = "run/metrics.jsonl"
 
 
 class Violation(Exception):
@@ -63,7 +69,8 @@ def require(condition, message):
 
 def check_order(outcome):
     """Follows what a power failure would lose: the contents of files, and the entries of directories."""
-    unsynced, new_names = set(), set()
+    unsynced, new_names, linked = set(), set(), None
+    has_failed = any(not call.ok and call.path == METRICS and call.name in NEEDS_SPACE for call in outcome.calls)
     for call in outcome.calls:
         parent = os.path.dirname(call.path)
         if call.name == "write" or (call.name == "close" and not call.ok):
@@ -76,6 +83,8 @@ def check_order(outcome):
         elif call.name in ("create", "mkdir"):
             unsynced.add(parent)
             new_names |= {call.path} if DURABLE.fullmatch(call.path) else set()
+        elif call.name == "link":
+            linked = parent
         elif call.name == "remove":
             unsynced.discard(call.path)
             is_finished = CHECKPOINT.fullmatch(parent) and parent not in new_names  # otherwise its save is undone
@@ -84,9 +93,13 @@ def check_order(outcome):
             moved = {path for path in unsynced if f"{path}/".startswith(f"{call.path}/")}
             if DURABLE.fullmatch(call.target):
                 require(not moved, f"{call.target} gets its name before the fsync of {sorted(moved)}")
+                require(METRICS not in unsynced or has_failed or not CHECKPOINT.fullmatch(call.target),
+                        f"{call.target} gets its name before the fsync of the metrics")
                 new_names.add(call.target)
             elif CHECKPOINT.fullmatch(call.path):
-                require(new_names <= {call.path}, f"{call.path} is pruned before the fsync of {sorted(new_names)}")
+                others = {"run/best"} if call.path != linked else set()  # the checkpoint of best/ can rebuild it
+                require(new_names - others <= {call.path},
+                        f"{call.path} is pruned before the fsync of {sorted(new_names)}")
             unsynced = unsynced - moved | {call.target + path[len(call.path):] for path in moved} | {parent}
             new_names.discard(call.path)
     require(outcome.code != 0 or not new_names, f"the run ends without an fsync of the names {sorted(new_names)}")
@@ -118,12 +131,18 @@ class Job:
         whole = self.undisturbed()
         self.expected, self.calls = self.result(whole), whole.calls
         require(self.saves(), "the log has no checkpoint")
-        if name == "resume":
+        if name.startswith("resume"):
             self.reset()
             self.train(self.fresh, f"kill@{self.saves()[-1].number}")
             shutil.copytree(self.disk / "run", self.start / "run")
             self.words = ["--resume", "run"]
             self.calls = self.undisturbed().calls
+        elif name in ("back", "fork"):
+            source = "run" if name == "back" else "source"
+            shutil.copytree(self.disk / "run", self.start / source)
+            self.words = ["--resume", f"{source}/best", "--output", "run", "--lr", "2"]
+            whole = self.undisturbed()
+            self.expected, self.calls = self.result(whole), whole.calls
 
     def saves(self):
         return [call for call in self.calls if call.name == "rename" and CHECKPOINT.fullmatch(call.target)]
@@ -170,8 +189,16 @@ class Job:
         last = self.newest()
         printed = json.loads(outcome.output)
         result = {"checkpoint": last, "steps": printed["steps"], "weights": printed["final_weights_xxh3"]}
-        for path in self.disk.glob(f"run/checkpoints/{last}/*.safetensors"):
-            result[path.name] = hashlib.sha256(path.read_bytes()).hexdigest()[:16]
+        for folder in f"checkpoints/{last}", "best":
+            for path in [*self.disk.glob(f"run/{folder}/*.safetensors"), *self.disk.glob(f"run/{folder}/score.json")]:
+                result[f"{folder}/{path.name}"] = hashlib.sha256(path.read_bytes()).hexdigest()[:16]
+        lines = [json.loads(line) for line in (self.disk / METRICS).read_text().splitlines()]
+        for name in "train/loss", "validate/loss":
+            result[name] = tuple((line["step"], line["value"]) for line in lines if line["name"] == name)
+        step, loss = min(result["validate/loss"], key=lambda point: point[1])
+        score = self.disk / "run/best/score.json"
+        require(score.exists() and json.loads(score.read_text()).items() >= {("step", step), ("validate_loss", loss)},
+                f"best/ is not the model of step {step}")
         return result
 
     @functools.cache
@@ -192,12 +219,13 @@ class Job:
             require(not fault.startswith("short"), f"a short write ends the run: {outcome.errors[-500:]}")
             if not (fault.startswith("kill") and outcome.code == -signal.SIGKILL):
                 check_error(outcome)
-                require(fault.endswith("+") or self.name == "resume" or not self.partial(), "a failed save is left")
+                require(fault.endswith("+") or self.words != self.fresh or not self.partial(), "a failed save is left")
             checkpoint = self.newest()
             saved = [call.target for call in outcome.calls if call.ok and CHECKPOINT.fullmatch(call.target)]
             required = saved if fault.startswith("kill") else saved[:-1]  # a save that fails is undone
             require(all(checkpoint >= os.path.basename(path) for path in required), "a checkpoint is lost")
-            outcome = self.succeed(["--resume", "run"] if (self.disk / "run/manifest.json").exists() else self.fresh)
+            has_begun = self.words == self.fresh and (self.disk / "run/manifest.json").exists()
+            outcome = self.succeed(["--resume", "run"] if has_begun else self.words)
         result, expected = self.result(outcome), self.expected_from(checkpoint)
         require(result == expected, f"the result differs: {sorted(result.items() ^ expected.items())}")
 

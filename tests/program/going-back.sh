@@ -45,6 +45,25 @@ expect 0 "resumed from step 70" "$TALLY" train --resume tuned/best --steps 70
 "$TALLY" train --resume early --steps 70 --quiet 2>err
 same_weights "$(at tuned 70)" "$(at early 70)"
 
+# After another command has continued the run, the same one goes back again.
+"$TALLY" train --resume tuned --steps 80 --lr 50 --quiet 2>err
+expect 0 "set aside in tuned/abandoned-" "$TALLY" train --resume tuned/best --steps 70
+
+# The checkpoint knows the best step: best/ is rebuilt, and without that model early stopping still counts from it.
+stopping=("${base[@]}" --optimizer adam --lr 0.5 --early-stop 3 --epochs 30 --quiet --json)
+last=$("$TALLY" train "${stopping[@]}" --keep 200 --checkpoint-every 1 --output stops | nested steps)
+cp -a stops/best whole
+for lost in best/score.json best; do
+    rm -r "stops/$lost"
+    expect 0 "has stopped early at this step" "$TALLY" train --resume stops
+    diff -r whole stops/best || fail "best/ differs after the loss of $lost"
+done
+cp -r "$(at stops $((last - 1)))" alone
+[ "$("$TALLY" train --resume alone --output counts --quiet --json | nested steps)" = "$last" ] || fail "another early stop"
+"$TALLY" train "${stopping[@]}" --checkpoint-every 10000 --output rarely >/dev/null
+same_weights whole rarely/best
+has_steps rarely "$last"
+
 # A command that fails changes nothing.
 fresh
 expect 8 "global batch size" "$TALLY" train --resume "$(at run 20)" --batch-size 32

@@ -40,7 +40,7 @@ killed 1 'create */step-*10.partial/rank-*' 0 "${vote[@]}" --checkpoint-every 10
 killed 1 'fsync */step-*30.partial/rank-*' 20 "${resume[@]}"
 killed 1 'remove */.seen-*' 20 "${resume[@]}"
 killed 0 'rename */step-*40.partial' 30 "${resume[@]}"
-killed 0 'remove */step-*20.partial/*' 40 "${resume[@]}" # while it prunes
+killed 0 'remove */step-*20.*.partial/*' 40 "${resume[@]}" # while it prunes
 ends_as_undisturbed "${vote[@]}"
 
 derived=("${options[@]}" --strategy allreduce)

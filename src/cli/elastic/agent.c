@@ -91,10 +91,11 @@ static tally_status describe_host(agent *a)
                                    "domains", (json_int_t)placement.ranks, "threads",
                                    (json_int_t)placement.threads, "speed", speed);
 
-    storage_describe(&a->storage, json_is_true(json_object_get(a->hello, "resumes")),
-                     hello);
-    channel_send(&a->supervisor, "O", hello);
-    return TALLY_OK;
+    const tally_status status = storage_describe(
+        &a->storage, json_is_true(json_object_get(a->hello, "resumes")), hello);
+
+    if (!status) channel_send(&a->supervisor, "O", hello);
+    return status;
 }
 
 /* ---- the ranks ---- */

@@ -117,9 +117,11 @@ static tally_status read_copy(record *r, const char *resumed)
 static tally_status read_metrics(record *r)
 {
     char path[TALLY_PATH_MOST];
+    bool exists;
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->folder));
-    if (!tally_file_exists(path))
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists)
         return TALLY_FAIL(
             OPTION,
             "--batch-shares %s is neither a run folder nor a list of positive "

@@ -81,14 +81,6 @@ tally_status tally_arrays_check_extra(
     const tally_arrays *a, const char *path,
     const char *name); /* the file has it, and a does not */
 
-/* Checks that a file has these keys and values (as in tally_safetensors_write), up to the key
- * "step", whose value in the file goes to *step. */
-tally_status tally_metadata_match(const char *const *metadata, const char *path,
-                                  const tally_safetensors *file, uint64_t *step);
-
-/* Copies the values of a file that matches. */
-void tally_arrays_fill(const tally_arrays *a, const tally_safetensors *file);
-
 /* Whether one of at[0..count) is a tensor that a trainer learns beside the model. */
 bool tally_arrays_of_trainer(const tally_array *at, size_t count);
 

@@ -1,203 +1,259 @@
-/* best.c — keeps the checkpoint with the lowest validation loss; early stopping.
+/* best.c — the lowest validation loss, early stopping, and OUT/best.
  *
- *     OUT/best              hard links to that checkpoint's files, so it needs no
- *                           space until the checkpoint is deleted from checkpoints/
- *     OUT/best/score.json   {"step": 1234, "validate_loss": 0.25}, and after an early stop
- *                           its step as "stopped"
+ *     a checkpoint's "best"   {"step": 1234, "validate_loss": 0.25}: the state, from which the
+ *                             epochs without a lower loss follow
+ *     OUT/best                hard links to the files of that step's checkpoint
+ *     OUT/best/score.json     the same two keys, and after an early stop its step as "stopped"
  *
- * The new folder is built beside the old one and renamed over it.  A kill in between
- * leaves one of them, or only the regular checkpoints. */
+ * A checkpoint precedes the validation of its own step.  A resumed run takes that loss from the
+ * metrics, or validates again.  If the best model is gone, early stopping still counts from its step,
+ * and OUT/best gets the best of the remaining models. */
 
 #include "run/checkpoint/best.h"
 
-#include "tally/collective.h"
-
 #include "base/allocation.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/rewind/location.h"
-#include "run/checkpoint/rewind/rewind.h"
-#include "run/internals.h"
+#include "run/metrics/metrics.h"
 #include "run/plan/request.h"
 #include "train/observer.h"
 
-#include <errno.h>
-#include <jansson.h>
+#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
-#include <string.h>
 
-typedef struct record {
-    double loss;
-    uint64_t step;    /* 0: there is none */
-    uint64_t stopped; /* the step at which the run has stopped early, or 0 */
-} record;
+/* ---- the record ---- */
 
-/* ---- the copy ---- */
-
-static tally_status write_score(const char *folder, record best)
+static bool is_lower(double loss, tally_validated than)
 {
-    char path[TALLY_PATH_MOST], text[160], stopped[48] = "";
-
-    if (best.stopped)
-        snprintf(stopped, sizeof stopped, ", \"stopped\": %llu",
-                 (unsigned long long)best.stopped);
-    int n =
-        snprintf(text, sizeof text, "{\"step\": %llu, \"validate_loss\": %.17g%s}\n",
-                 (unsigned long long)best.step, best.loss, stopped);
-
-    TALLY_TRY(tally_path(path, "%s/score.json", folder));
-    return tally_file_replace(path, text, (size_t)n);
+    return isfinite(loss) && (than.step == 0 || loss < than.loss);
 }
 
-static tally_status replace_best(const char *out, record best)
+static json_t *print_record(tally_validated v, uint64_t stopped)
 {
-    char from[TALLY_PATH_MOST], staged[TALLY_PATH_MOST], old[TALLY_PATH_MOST],
-        to[TALLY_PATH_MOST];
-
-    if (location_has_foreign_best(out)) return TALLY_OK;
-    TALLY_TRY(tally_checkpoint_path(from, out, best.step, ""));
-    TALLY_TRY(tally_path(to, "%s/best", out));
-    TALLY_TRY(tally_path(staged, "%s/best.partial", out));
-    TALLY_TRY(tally_path(old, "%s/best.old.partial", out));
-    tally_directory_remove(old);
-    TALLY_TRY(rewind_link_files(from, staged));
-    TALLY_TRY(write_score(staged, best));
-    bool had_old = rename(to, old) == 0;
-    if (!had_old && errno != ENOENT)
-        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", to, old, strerror(errno));
-    if (rename(staged, to) != 0) {
-        const int why = errno;
-
-        if (had_old) rename(old, to);
-        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", staged, to,
-                          strerror(why));
-    }
-    tally_directory_remove(old);
-    return TALLY_OK;
+    return json_pack("{s:I, s:f, s:o*}", "step", (json_int_t)v.step, "validate_loss",
+                     v.loss, "stopped",
+                     stopped ? json_integer((json_int_t)stopped) : NULL);
 }
 
-/* If the folder was replaced, the next save reports it. */
-static bool writes_best(const tally_run *run)
+static tally_validated parse_record(const json_t *json)
 {
-    return tally_folder_is_keeper(run->folder) &&
-           tally_folder_check_lock(run->folder) == TALLY_OK;
+    return (tally_validated){
+        (uint64_t)json_integer_value(json_object_get(json, "step")),
+        json_number_value(json_object_get(json, "validate_loss"))};
 }
 
-static tally_status publish_best(const tally_run *run)
+void tally_best_describe(const tally_run *run)
 {
-    const record best = {run->best_loss, run->best_step};
+    const tally_validated lowest = {run->best_step, run->best_loss};
 
-    return tally_agree(
-        run->crew, writes_best(run) ? replace_best(tally_folder_path(run->folder), best)
-                                    : TALLY_OK);
+    if (run->sampler.validate_count)
+        json_object_set_new(run->folder->description, "best", print_record(lowest, 0));
 }
-
-tally_status tally_best_flush(tally_run *run)
-{
-    checkpoint_copy *copy = &run_internals_of(run)->deferred_best;
-
-    if (!copy->what.step) return TALLY_OK;
-    const tally_status status =
-        tally_folder_save(run->folder, &copy->what, run->options->keep);
-
-    checkpoint_copy_clear(copy);
-    return status ? status : publish_best(run);
-}
-
-/* ---- comparing losses ---- */
 
 bool tally_best_improves(const tally_run *run)
 {
-    const double loss = run->result.validate_loss;
-
-    return isfinite(loss) && (run->best_step == 0 || loss < run->best_loss);
+    return run->folder && is_lower(run->result.validate_loss, run->folder->best);
 }
 
-static bool is_out_of_patience(const tally_run *run)
+static void add_loss(tally_run *run, double loss)
+{
+    if (is_lower(loss, (tally_validated){run->best_step, run->best_loss})) {
+        run->best_step = run->step;
+        run->best_loss = loss;
+    }
+    if (!run->folder || !is_lower(loss, run->folder->best)) return;
+    run->folder->best = (tally_validated){run->step, loss};
+    run->folder->pinned[TALLY_PINNED_BEST] = run->step;
+}
+
+static bool stop_early(tally_run *run)
 {
     const uint64_t patience = run->options->early_stop * run->steps_per_epoch;
 
-    return patience && run->step < run->steps && run->step - run->best_step >= patience;
-}
-
-/* A checkpoint precedes the validation of its step, so it cannot tell that the run ends there. */
-static tally_status record_stop(tally_run *run)
-{
-    const record best = {run->best_loss, run->best_step, run->step};
-    char folder[TALLY_PATH_MOST];
-
-    if (!run->folder) return TALLY_OK;
-    TALLY_TRY(tally_best_flush(run));
-    TALLY_TRY(tally_path(folder, "%s/best", tally_folder_path(run->folder)));
-    const bool writes = writes_best(run) && location_is_checkpoint(folder);
-
-    return tally_agree(run->crew, writes ? write_score(folder, best) : TALLY_OK);
-}
-
-/* A copy of this step's checkpoint is kept until the next save if it is the best. */
-static void settle_candidate(tally_run *run)
-{
-    run_internals *in = run_internals_of(run);
-
-    if (in->candidate_best.what.step == run->step && tally_best_improves(run)) {
-        checkpoint_copy_clear(&in->deferred_best);
-        in->deferred_best = in->candidate_best;
-        in->candidate_best = (checkpoint_copy){0};
-    }
-    checkpoint_copy_clear(&in->candidate_best);
-}
-
-tally_status tally_best_update(tally_run *run, bool saved)
-{
-    settle_candidate(run);
-    if (tally_best_improves(run)) {
-        run->best_loss = run->result.validate_loss;
-        run->best_step = run->step;
-        return saved && run->folder ? publish_best(run) : TALLY_OK;
-    }
-    if (!is_out_of_patience(run)) return TALLY_OK;
+    if (!patience || run->step >= run->steps || run->step - run->best_step < patience)
+        return false;
     run->steps = run->step;
-    run_say(run,
-            "stopped early: the validation loss has not improved for %llu epoch%s; "
-            "the best is %.4g, at step %llu%s",
-            (unsigned long long)run->options->early_stop,
-            tally_text_plural(run->options->early_stop), run->best_loss,
-            (unsigned long long)run->best_step,
-            run->folder ? "; that checkpoint is in best/" : "");
-    return record_stop(run);
+    if (!run->folder) return true;
+    run->folder->stopped_step = run->step;
+    run->folder->pinned[TALLY_PINNED_BEST] = run->folder->best.step;
+    return true;
 }
 
-static record read_score(const char *out)
+void tally_best_update(tally_run *run)
+{
+    add_loss(run, run->result.validate_loss);
+    if (!stop_early(run)) return;
+    run_say(run,
+            "stopped early: the validation loss has not improved for %" PRIu64
+            " epoch%s; the best is %.4g, at step %" PRIu64 "%s",
+            run->options->early_stop, tally_text_plural(run->options->early_stop),
+            run->best_loss, run->best_step,
+            run->folder && run->folder->best.step == run->best_step
+                ? "; that checkpoint is in best/"
+                : "");
+}
+
+/* ---- OUT/best ---- */
+
+/* *step <- that of its manifest, and *score <- its score.json; 0 and NULL if missing or damaged. */
+static tally_status read_best(const char *out, uint64_t *step, json_t **score)
 {
     char path[TALLY_PATH_MOST];
+    TALLY_SCOPED_MANIFEST m = {0};
     TALLY_SCOPED char *text = NULL;
     size_t n;
 
-    if (tally_path(path, "%s/best/score.json", out) || !tally_file_exists(path) ||
-        tally_file_read(path, 4096, &text, &n))
-        return (record){0};
-    json_auto_t *json = json_loadb(text, n, 0, NULL);
+    TALLY_TRY(tally_path(path, "%s/best", out));
+    tally_status status = tally_manifest_read(&m, path);
 
-    return (record){json_number_value(json_object_get(json, "validate_loss")),
-                    (uint64_t)json_integer_value(json_object_get(json, "step")),
-                    (uint64_t)json_integer_value(json_object_get(json, "stopped"))};
+    *step = m.step;
+    if (!status) status = tally_path(path, "%s/best/score.json", out);
+    if (!status) status = tally_checkpoint_read(path, SIZE_MAX / 2, &text, &n);
+    *score = status ? NULL : json_loadb(text, n, 0, NULL);
+    return status == TALLY_CORRUPT ? TALLY_OK : status;
+}
+
+static tally_status write_score(const char *folder, const json_t *score)
+{
+    char path[TALLY_PATH_MOST], text[160];
+    const size_t n = json_dumpb(score, text, sizeof text - 1, 0);
+
+    if (!n) return TALLY_FAIL(MEMORY, "no memory for the score of %s", folder);
+    text[n] = '\n';
+    TALLY_TRY(tally_path(path, "%s/score.json", folder));
+    return tally_file_replace(path, text, n + 1);
+}
+
+static tally_status replace_best(const char *out, const char *from, const char *to,
+                                 const json_t *score)
+{
+    char staged[TALLY_PATH_MOST];
+    bool exists;
+
+    TALLY_TRY(tally_path(staged, "%s.partial", to));
+    TALLY_TRY(tally_directory_link(from, staged));
+    TALLY_TRY(write_score(staged, score));
+    TALLY_TRY(tally_file_look(to, &exists, NULL));
+    TALLY_TRY(exists ? tally_directory_exchange(staged, to) : tally_rename(staged, to));
+    TALLY_TRY(tally_directory_sync(out));
+    tally_directory_remove(staged);
+    return TALLY_OK;
+}
+
+/* A best/ of the same step is outdated if the run has just saved that step again.  A new host may
+ * lack the checkpoint. */
+static tally_status update_disk(const tally_folder *f)
+{
+    char from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+    json_auto_t *score = print_record(f->best, f->stopped_step), *stored = NULL;
+    tally_status status = tally_folder_check_lock(f);
+    uint64_t step;
+    bool is_saved;
+
+    if (location_has_foreign_best(f->path, &status) || status) return status;
+    TALLY_TRY(tally_checkpoint_path(from, f->path, f->best.step, ""));
+    TALLY_TRY(tally_path(to, "%s/best", f->path));
+    TALLY_TRY(tally_file_look(from, &is_saved, NULL));
+    TALLY_TRY(read_best(f->path, &step, &stored));
+    if (is_saved && (step != f->best.step || step == f->saved))
+        return replace_best(f->path, from, to, score);
+    if (step == f->best.step && !json_equal(score, stored))
+        TALLY_TRY(write_score(to, score));
+    return tally_directory_sync(f->path);
+}
+
+tally_status tally_best_publish(tally_run *run)
+{
+    tally_folder *f = run->folder;
+
+    if (!f || !f->pinned[TALLY_PINNED_BEST]) return TALLY_OK;
+    tally_metrics_flush(run->metrics);
+    TALLY_TRY(
+        tally_agree(run->crew, tally_folder_is_keeper(f) ? update_disk(f) : TALLY_OK));
+    f->pinned[TALLY_PINNED_BEST] = 0;
+    return TALLY_OK;
+}
+
+tally_status tally_best_try_publish(tally_run *run)
+{
+    const tally_status status = tally_best_publish(run);
+
+    if (status != TALLY_FILE || !tally_error_agreed()) return status;
+    run_alarm(run, "best/ is not updated yet: %s", tally_error_sentence());
+    tally_error_clear();
+    return TALLY_OK;
+}
+
+/* ---- resuming ---- */
+
+typedef struct recalled {
+    tally_validated lowest, on_disk;
+    tally_validated last; /* the loaded step; its loss is NAN unless it is logged */
+} recalled;
+
+static tally_status note_loss(void *context, uint64_t step, tally_reading line)
+{
+    recalled *r = context;
+
+    if (*line.name) return TALLY_OK;
+    if (step == r->last.step) r->last.loss = line.value;
+    if (step == r->on_disk.step && isnan(r->on_disk.loss)) r->on_disk.loss = line.value;
+    return TALLY_OK;
+}
+
+/* Checkpoints before release 0.9 have no record, so OUT/best stands in for it. */
+static tally_status recall(const tally_folder *f, recalled *r)
+{
+    char path[TALLY_PATH_MOST];
+    json_auto_t *score = NULL;
+    tally_validated *held = &r->on_disk;
+    tally_status status = TALLY_OK;
+    bool exists;
+
+    if (!location_has_foreign_best(f->path, &status) && !status)
+        status = read_best(f->path, &held->step, &score);
+    TALLY_TRY(status);
+    held->loss = score && parse_record(score).step == held->step
+                     ? parse_record(score).loss
+                     : (double)NAN;
+    TALLY_TRY(tally_metrics_visit_run(f->path, "validate/loss", note_loss, r));
+    r->lowest = parse_record(json_object_get(f->loaded, "best"));
+    if (held->step == r->lowest.step) *held = r->lowest;
+    if (held->step > r->last.step || !isfinite(held->loss))
+        *held = (tally_validated){0};
+    if (held->step && is_lower(held->loss, r->lowest)) r->lowest = *held;
+    TALLY_TRY(tally_checkpoint_path(path, f->path, r->lowest.step, ""));
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (exists) *held = r->lowest;
+    return TALLY_OK;
 }
 
 tally_status tally_best_resume(tally_run *run)
 {
-    record best = {0};
+    tally_folder *f = run->folder;
+    recalled r = {
+        .last = {run->step, (double)NAN}
+    };
 
-    if (run->crew->rank == 0) best = read_score(tally_folder_path(run->folder));
-    TALLY_TRY(tally_broadcast(run->crew, 0, &best, sizeof best));
-    if (best.step > run->step) return TALLY_OK; /* from a discarded later step */
-    run->best_loss = best.loss;
-    run->best_step = best.step;
-    if (best.stopped != run->step || !is_out_of_patience(run) ||
-        request_overrides(run, "epochs") || request_overrides(run, "steps"))
-        return TALLY_OK;
-    run->steps = run->step;
-    run_say(run,
-            "the run has stopped early at this step; to train on, raise --early-stop");
-    return TALLY_OK;
+    if (!run->step || !run->sampler.validate_count) return TALLY_OK;
+    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0 ? recall(f, &r) : TALLY_OK));
+    TALLY_TRY(tally_broadcast(run->crew, 0, &r, sizeof r));
+    run->best_step = r.lowest.step;
+    run->best_loss = r.lowest.loss;
+    f->best = r.on_disk;
+    f->pinned[TALLY_PINNED_BEST] = f->best.step;
+    add_loss(run, r.last.loss);
+    if (f->best.step != run->best_step)
+        run_say(run,
+                "the checkpoint with the lowest validation loss, of step %" PRIu64
+                ", is not in %s: best/ gets the best of the others",
+                run->best_step, f->path);
+    if (!isnan(r.last.loss) && run->step % run->steps_per_epoch == 0 &&
+        !request_overrides(run, "epochs") && !request_overrides(run, "steps") &&
+        stop_early(run))
+        run_say(run, "the run has stopped early at this step; to train on, raise "
+                     "--early-stop");
+    return tally_best_try_publish(run);
 }

@@ -1,22 +1,28 @@
-/* best.h — keeps the checkpoint with the lowest validation loss; early stopping. */
+/* best.h — the lowest validation loss, early stopping, and OUT/best.
+ *
+ * Unless it says otherwise, a function is collective over the checkpoint ranks. */
 
 #ifndef TALLY_RUN_CHECKPOINT_BEST_H
 #define TALLY_RUN_CHECKPOINT_BEST_H
 
 #include "tally/run.h"
 
-/* Whether the validation loss just evaluated is the lowest so far. */
+/* Whether the model that was just validated belongs in OUT/best.  Local. */
 bool tally_best_improves(const tally_run *run);
 
-/* Call after evaluating the validation set; saved: this step has a checkpoint.  Ends
- * the run after --early-stop epochs without a lower loss.  Collective over the
- * checkpoint ranks. */
-tally_status tally_best_update(tally_run *run, bool saved);
+/* Records that validation, and ends the run after --early-stop epochs without a lower loss.  Local. */
+void tally_best_update(tally_run *run);
 
-/* Writes the best checkpoint if it is only in memory.  Collective likewise. */
-tally_status tally_best_flush(tally_run *run);
+/* Before a checkpoint is saved: adds the record to its description.  Local. */
+void tally_best_describe(const tally_run *run);
 
-/* Reads the best score from the folder of a resumed run.  Collective likewise. */
+/* Makes OUT/best from the saved checkpoint of the best model, unless that is done. */
+tally_status tally_best_publish(tally_run *run);
+
+/* The same, but a failure of the disk is a warning: the checkpoint stays pinned for the next call. */
+tally_status tally_best_try_publish(tally_run *run);
+
+/* Restores the record from the loaded checkpoint, and repairs OUT/best. */
 tally_status tally_best_resume(tally_run *run);
 
 #endif

@@ -2,6 +2,9 @@
 
 #include "run/checkpoint/checked_json.h"
 
+#include "base/allocation.h"
+#include "base/file.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +35,16 @@ tally_status tally_checked_json_print(const json_t *json, char **text)
     length -= 2; /* "\n}" goes behind the checksum */
     print_trailer(*text + length, *text, length);
     return TALLY_OK;
+}
+
+tally_status tally_checked_json_write(const json_t *json, const char *folder)
+{
+    char path[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+
+    TALLY_TRY(tally_path(path, "%s/manifest.json", folder));
+    TALLY_TRY(tally_checked_json_print(json, &text));
+    return tally_file_replace(path, text, strlen(text));
 }
 
 bool tally_checked_json_verify(const char *text, size_t n)

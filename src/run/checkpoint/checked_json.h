@@ -18,6 +18,9 @@
 /* Serializes a non-empty object and appends the checksum.  The caller owns *text. */
 tally_status tally_checked_json_print(const json_t *json, char **text);
 
+/* Replaces FOLDER/manifest.json by that text. */
+tally_status tally_checked_json_write(const json_t *json, const char *folder);
+
 /* Whether text[0..n) ends in the checksum of what precedes it. */
 bool tally_checked_json_verify(const char *text, size_t n);
 

@@ -18,17 +18,16 @@
 #include "run/checkpoint/checkpoint.h"
 
 #include "base/allocation.h"
-#include "base/status.h"
+#include "base/system/directory.h"
 #include "run/checkpoint/checked_json.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 enum { FORMAT = 1, SPLIT_FORMAT = 2, NAMES_MOST = 1000 };
@@ -60,13 +59,8 @@ tally_checkpoint_file tally_checkpoint_file_of(const char *name)
 
 tally_status tally_checkpoint_is_at(const char *path, bool *is)
 {
-    char file[TALLY_PATH_MOST];
-
-    TALLY_TRY(tally_path(file, "%s/%s", path, tally_weights_name));
-    TALLY_TRY(tally_file_look(file, is, NULL));
-    if (*is) return TALLY_OK;
-    TALLY_TRY(tally_path(file, "%s/%s", path, tally_state_name));
-    return tally_file_look(file, is, NULL);
+    TALLY_TRY(tally_directory_has(path, tally_weights_name, is));
+    return *is ? TALLY_OK : tally_directory_has(path, tally_state_name, is);
 }
 
 tally_status tally_checkpoint_split_hash(const tally_checkpoint *what, tally_comm *c,
@@ -91,57 +85,50 @@ static int compare_down(const void *one, const void *other)
     return a < b ? 1 : a > b ? -1 : 0;
 }
 
-/* Whether name is "step-" and at least 12 digits, as tally_checkpoint_path writes it.
- */
-static bool read_step(const char *name, uint64_t *step)
+typedef struct step_list {
+    uint64_t **steps;
+    size_t *count, *capacity;
+} step_list;
+
+static tally_status add_step(const void *context, const char *directory,
+                             const char *name)
 {
+    const step_list *l = context;
+    const uint64_t step = strtoull(name + strlen("step-"), NULL, 10);
     char again[32];
 
-    if (strncmp(name, "step-", 5) != 0 || !isdigit((unsigned char)name[5]))
-        return false;
-    *step = strtoull(name + 5, NULL, 10);
-    snprintf(again, sizeof again, "step-%012" PRIu64, *step);
-    return strcmp(name, again) == 0;
+    (void)directory;
+    snprintf(again, sizeof again, "step-%012" PRIu64, step);
+    if (strcmp(name, again) != 0) return TALLY_OK;
+    TALLY_TRY(tally_array_reserve(l->steps, l->capacity, *l->count + 1, sizeof step));
+    (*l->steps)[(*l->count)++] = step;
+    return TALLY_OK;
 }
 
 tally_status tally_checkpoint_list(const char *out, uint64_t **steps, size_t *count)
 {
-    tally_status status = TALLY_OK;
     char path[TALLY_PATH_MOST];
-    struct dirent *entry;
-    size_t capacity = 0;
-    uint64_t step;
+    const step_list list = {steps, count, &(size_t){0}};
 
     *steps = NULL;
     *count = 0;
     TALLY_TRY(tally_path(path, "%s/checkpoints", out));
-    DIR *directory = opendir(path);
-    if (!directory && errno == ENOENT) return TALLY_OK;
-    if (!directory)
-        return TALLY_FAIL(FILE, "cannot list %s: %s", path, strerror(errno));
-    /* NULL ends the list, or says by errno that it broke off. */
-    while (!status && (errno = 0, entry = readdir(directory))) {
-        if (!read_step(entry->d_name, &step)) continue;
-        status = tally_array_reserve(steps, &capacity, *count + 1, sizeof step);
-        if (!status) (*steps)[(*count)++] = step;
-    }
-    if (!status && errno)
-        status = TALLY_FAIL(FILE, "cannot list %s: %s", path, strerror(errno));
-    closedir(directory);
+    TALLY_TRY(tally_directory_visit(path, "step-[0-9]*", add_step, &list));
     if (*count) qsort(*steps, *count, sizeof **steps, compare_down);
-    return status;
+    return TALLY_OK;
 }
 
+/* A rename fails over a folder that is not empty. */
 void tally_checkpoint_set_aside(const char *out, uint64_t step, const char *folder)
 {
     char aside[TALLY_PATH_MOST], end[32] = ".unread";
 
-    for (int i = 2; i < NAMES_MOST; i++) {
-        if (tally_checkpoint_path(aside, out, step, end)) return;
-        if (!tally_file_exists(aside)) break;
+    for (int i = 2; i < NAMES_MOST && !tally_checkpoint_path(aside, out, step, end);
+         i++) {
+        if (rename(folder, aside) == 0 || (errno != ENOTEMPTY && errno != EEXIST))
+            return;
         snprintf(end, sizeof end, ".unread-%d", i);
     }
-    rename(folder, aside); /* fails over a folder that is not empty: both stay */
 }
 
 /* ---- the manifest ---- */
@@ -292,19 +279,18 @@ tally_status tally_manifest_parse(tally_manifest *m, const char *path, const cha
 }
 
 /* Looked for after it could not be read: a run that goes on may prune it meanwhile. */
+tally_status tally_checkpoint_read_status(tally_status status, const char *path)
+{
+    if (status != TALLY_FILE || access(path, F_OK) == 0 ||
+        (errno != ENOENT && errno != ENOTDIR))
+        return status;
+    return TALLY_FAIL(CORRUPT, "%s is missing", path);
+}
+
 tally_status tally_checkpoint_read(const char *path, size_t most, char **bytes,
                                    size_t *n)
 {
-    tally_status status = tally_file_read(path, most, bytes, n);
-    tally_error error;
-    bool there;
-
-    if (status != TALLY_FILE) return status;
-    tally_error_save(&error);
-    if (tally_file_look(path, &there, NULL) == TALLY_OK && !there)
-        return TALLY_FAIL(CORRUPT, "%s is missing", path);
-    tally_error_restore(&error);
-    return status;
+    return tally_checkpoint_read_status(tally_file_read(path, most, bytes, n), path);
 }
 
 tally_status tally_manifest_read(tally_manifest *m, const char *folder)

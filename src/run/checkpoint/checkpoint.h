@@ -10,11 +10,16 @@
 
 #include <jansson.h>
 
-/* The first pinned checkpoints are those of an elastic job. */
-enum { TALLY_PINNED_HEALTHY = 2, TALLY_PINNED_COUNT };
+/* The first pinned checkpoints are those of an elastic job.  The best is pinned until it is in OUT/best. */
+enum { TALLY_PINNED_HEALTHY = 2, TALLY_PINNED_BEST, TALLY_PINNED_COUNT };
 
 /* In a description: the steps whose checkpoints are never pruned. */
 #define TALLY_KEPT_STEPS_KEY "kept_steps"
+
+typedef struct tally_validated {
+    uint64_t step; /* 0: there is none */
+    double loss;
+} tally_validated;
 
 struct tally_folder {
     tally_comm *comm; /* borrowed */
@@ -24,6 +29,13 @@ struct tally_folder {
     bool read_only;      /* opened by tally_folder_inspect */
     uint64_t saved;      /* the step that was saved last; 0: none yet */
     double save_seconds; /* that it took */
+    double saved_at;     /* when it ended, by tally_now */
+    uint64_t
+        extra_step; /* saved only for OUT/best, and removed by the next save; or 0 */
+    tally_validated best;  /* the model for OUT/best */
+    uint64_t stopped_step; /* at which the run has stopped early, or 0 */
+    uint64_t loaded_step;
+    json_t *loaded; /* the description in that checkpoint; owned; may be NULL */
     uint64_t pinned
         [TALLY_PINNED_COUNT]; /* steps whose checkpoints are not pruned; 0: none */
     uint64_t run;        /* which run it holds, the same on all ranks; 0: not known */
@@ -78,6 +90,11 @@ typedef enum tally_checkpoint_file {
 
 tally_checkpoint_file tally_checkpoint_file_of(const char *name);
 
+static inline bool tally_listed_is_private(const tally_listed *file)
+{
+    return tally_checkpoint_file_of(file->name) == TALLY_FILE_OF_RANK;
+}
+
 /* *is <- whether path is the folder of one checkpoint, and not that of a run. */
 tally_status tally_checkpoint_is_at(const char *path, bool *is);
 
@@ -104,6 +121,9 @@ void tally_checkpoint_prune(const char *out, uint64_t newest, uint64_t keep);
 /* The same, except for the pinned ones, on a keeper that still holds its lock. */
 void tally_folder_prune(const tally_folder *f, uint64_t newest, uint64_t keep);
 
+/* Removes what interrupted saves and failed removals have left.  Local. */
+void tally_folder_remove_partial(const tally_folder *f);
+
 /* Deletes one checkpoint, unless pruning would keep it whatever its age.  Local. */
 void tally_folder_remove(const tally_folder *f, uint64_t step);
 
@@ -112,7 +132,9 @@ tally_status tally_manifest_print(const tally_manifest *m, char **text);
 /* TALLY_CORRUPT when the checksum does not hold, TALLY_FORMAT for what it cannot be. */
 tally_status tally_manifest_parse(tally_manifest *m, const char *path, const char *text,
                                   size_t n);
-/* A file that a checkpoint must have, as tally_file_read; not there: TALLY_CORRUPT. */
+/* For a file that a checkpoint must have: the status of reading it, or TALLY_CORRUPT if it is missing. */
+tally_status tally_checkpoint_read_status(tally_status status, const char *path);
+/* tally_file_read, with that status. */
 tally_status tally_checkpoint_read(const char *path, size_t most, char **bytes,
                                    size_t *n);
 

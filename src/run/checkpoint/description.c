@@ -16,6 +16,7 @@
 #include "run/checkpoint/model_copy.h"
 #include "run/data/stored_source.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -101,7 +102,7 @@ static tally_status read_copy(json_t **description, const char *checkpoint)
     return TALLY_OK;
 }
 
-/* Uses the newest checkpoint whose manifest can be read. */
+/* Uses the newest checkpoint whose manifest is intact. */
 static tally_status read_newest_copy(json_t **description, const char *out)
 {
     char path[TALLY_PATH_MOST];
@@ -111,7 +112,9 @@ static tally_status read_newest_copy(json_t **description, const char *out)
     TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
     for (size_t i = 0; i < count; i++) {
         TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
-        if (read_copy(description, path) == TALLY_OK) break;
+        const tally_status status = read_copy(description, path);
+
+        if (!status || status == TALLY_FILE) return status;
     }
     return TALLY_OK;
 }
@@ -146,9 +149,12 @@ static tally_status find(json_t **description, const char *path)
     char manifest[TALLY_PATH_MOST];
     TALLY_SCOPED char *text = NULL;
     size_t n;
-    bool exists;
+    struct stat info;
+    bool exists = stat(path, &info) == 0;
 
-    if (tally_description_is_embedded(path))
+    if (!exists && errno != ENOENT && errno != ENOTDIR)
+        return TALLY_FAIL(FILE, "cannot stat %s: %s", path, strerror(errno));
+    if (exists && !S_ISDIR(info.st_mode))
         return tally_weight_files_is_index(path) ? TALLY_OK
                                                  : read_metadata(description, path);
     TALLY_TRY(tally_checkpoint_is_at(path, &exists));

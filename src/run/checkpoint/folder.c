@@ -9,6 +9,7 @@
  * Nothing asks which file system a path is on: what a rank sees is what counts. */
 
 #include "base/allocation.h"
+#include "base/system/directory.h"
 #include "base/system/space.h"
 #include "base/writable.h"
 #include "comm/collective/butterfly/merge.h"
@@ -20,10 +21,8 @@
 #include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/rewind/rewind.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,8 +95,7 @@ static tally_status elect(tally_folder *f)
     tally_status status = tally_agree(f->comm, show(f, nonce));
     if (!status) status = tally_agree(f->comm, look(f, nonce));
     hide(f, nonce);
-    TALLY_TRY(status);
-    return TALLY_OK;
+    return status;
 }
 
 /* ---- what a keeper does ---- */
@@ -117,15 +115,12 @@ tally_status tally_folder_check(const tally_folder *folder)
 
 static tally_status check_content(const tally_folder *f, bool resume)
 {
-    char path[TALLY_PATH_MOST];
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count;
     bool holds, counted;
 
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", f->path));
-    TALLY_TRY(tally_file_look(path, &counted, NULL));
-    TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
-    TALLY_TRY(tally_file_look(path, &holds, NULL));
+    TALLY_TRY(tally_directory_has(f->path, "metrics.jsonl", &counted));
+    TALLY_TRY(tally_directory_has(f->path, "manifest.json", &holds));
     TALLY_TRY(tally_checkpoint_list(f->path, &steps, &count));
     holds = holds || count > 0 || (counted && !resume);
     if (resume && !holds)
@@ -139,41 +134,6 @@ static tally_status check_content(const tally_folder *f, bool resume)
                           "choose another --output",
                           f->path, f->path);
     return TALLY_OK;
-}
-
-/* Removes OUT/checkpoints/step-*.partial: saves and prunings that a kill cut short. */
-static tally_status remove_partial(const tally_folder *f)
-{
-    tally_status status = TALLY_OK;
-    char above[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
-    struct dirent *entry;
-
-    TALLY_TRY(tally_path(above, "%s/checkpoints", f->path));
-    DIR *directory = opendir(above);
-    if (!directory)
-        return TALLY_FAIL(FILE, "cannot list %s: %s", above, strerror(errno));
-    while (!status && (entry = readdir(directory))) {
-        if (fnmatch("step-*.partial", entry->d_name, 0) != 0) continue;
-        status = tally_path(path, "%s/%s", above, entry->d_name);
-        if (!status && !tally_directory_remove(path))
-            status =
-                TALLY_FAIL(FILE, "cannot remove %s, left by an interrupted save: %s",
-                           path, strerror(errno));
-    }
-    closedir(directory);
-    return status;
-}
-
-/* Removes OUT/.seen-*: ranks that a kill cut short while they looked for each other. */
-static void remove_seen(const tally_folder *f)
-{
-    DIR *directory = opendir(f->path);
-    struct dirent *entry;
-
-    while (directory && (entry = readdir(directory)))
-        if (strncmp(entry->d_name, ".seen-", 6) == 0)
-            unlinkat(dirfd(directory), entry->d_name, 0);
-    if (directory) closedir(directory);
 }
 
 typedef enum expected_content { NO_RUN, A_RUN, ANYTHING } expected_content;
@@ -192,8 +152,8 @@ static tally_status take(tally_folder *f, expected_content content)
     TALLY_TRY(
         tally_lock_take(&f->lock, f->path, check_expected(f, content) ? 0 : timeout));
     TALLY_TRY(check_expected(f, content));
-    TALLY_TRY(remove_partial(f));
-    remove_seen(f);
+    tally_folder_remove_partial(f);
+    tally_directory_remove_matching(f->path, ".seen-*");
     return TALLY_OK;
 }
 
@@ -244,9 +204,10 @@ static tally_status recall_run(tally_folder *f, expected_content content)
                                     ? tally_description_find(&description, f->path)
                                     : TALLY_OK;
     uint64_t run = tally_description_run(description);
+    const bool counts =
+        status == TALLY_FILE || (content == A_RUN && f->comm->rank == 0);
 
-    TALLY_TRY(tally_agree(f->comm,
-                          content == A_RUN && f->comm->rank == 0 ? status : TALLY_OK));
+    TALLY_TRY(tally_agree(f->comm, counts ? status : TALLY_OK));
     TALLY_TRY(tally_broadcast(f->comm, 0, &run, sizeof run));
     if (run) f->run = run;
     return recall_rewind(f, json_object_get(description, REWIND_KEY));
@@ -276,8 +237,7 @@ static tally_status allocate(tally_folder **folder, tally_comm *c, const char *p
     *folder = calloc(1, sizeof **folder);
     if (!*folder) return TALLY_FAIL(MEMORY, "no memory for the run folder %s", path);
     (*folder)->comm = c;
-    TALLY_TRY(tally_path((*folder)->path, "%s", path));
-    return TALLY_OK;
+    return tally_path((*folder)->path, "%s", path);
 }
 
 bool tally_folder_reclaim(tally_comm *c, const char *path, tally_status status,
@@ -341,6 +301,7 @@ void tally_folder_close(tally_folder *folder)
     tally_lock_release(&folder->lock);
     json_decref(folder->description);
     json_decref(folder->rewind);
+    json_decref(folder->loaded);
     free(folder);
 }
 
@@ -368,14 +329,9 @@ static tally_status take_description(tally_folder *f, const char *text)
 
 static tally_status write_description(const tally_folder *f)
 {
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED char *text = NULL;
-
     if (!tally_folder_is_keeper(f)) return TALLY_OK;
-    TALLY_TRY(tally_path(path, "%s/manifest.json", f->path));
-    TALLY_TRY(tally_checked_json_print(f->description, &text));
     TALLY_TRY(tally_lock_confirm(f->lock));
-    return tally_file_replace(path, text, strlen(text));
+    return tally_checked_json_write(f->description, f->path);
 }
 
 tally_status tally_folder_describe(tally_folder *folder, const char *text)

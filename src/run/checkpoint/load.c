@@ -136,7 +136,7 @@ static tally_status prefer_complete(loaded *l, const tally_folder *f, uint64_t p
     TALLY_TRY(tally_path(missing, "%s/%s", l->folder, l->ranks.first_lost));
     const tally_status status = open_step(l, f, previous, q);
 
-    if (status && !tally_error_agreed()) return status;
+    if (status && (!tally_error_agreed() || status == TALLY_FILE)) return status;
     if (status || l->ranks.lost || l->ranks.is_partial) return open_step(l, f, step, q);
     (void)TALLY_FAIL(CORRUPT, "%s is missing", missing);
     add_reason(r);
@@ -185,7 +185,11 @@ tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
         find_whole(folder, steps ? steps : &(uint64_t){0}, count, what, &l, &r);
 
     *skipped = r.count;
-    return status ? status : loaded_take(&l, what, folder);
+    TALLY_TRY(status);
+    json_decref(folder->loaded);
+    folder->loaded = json_incref(l.manifest.run);
+    folder->loaded_step = l.manifest.step;
+    return loaded_take(&l, what, folder);
 }
 
 /* ---- weights alone ---- */

@@ -6,7 +6,6 @@
 
 #include "run/checkpoint/loaded.h"
 
-#include "base/status.h"
 #include "base/text.h"
 #include "parallel/plugin/state.h"
 #include "run/checkpoint/arrays.h"
@@ -46,24 +45,16 @@ split_folder loaded_folder(const loaded *l)
 static tally_status open_verified(const loaded *l, loaded_file *file,
                                   const tally_listed *listed)
 {
-    const split_folder folder = loaded_folder(l);
-    tally_error error;
     bool there;
 
-    TALLY_TRY(split_file_look(folder, listed, file->path, &there));
-    if (!there) return TALLY_FAIL(CORRUPT, "%s is missing", file->path);
+    TALLY_TRY(split_file_look(loaded_folder(l), listed, file->path, &there));
     file->stream = fopen(file->path, "rbe");
-    tally_status status =
+    const tally_status status =
         file->stream
-            ? split_file_verify(folder, (size_t)(listed - l->manifest.files))
+            ? split_file_verify(loaded_folder(l), (size_t)(listed - l->manifest.files))
             : TALLY_FAIL(FILE, "cannot open %s: %s", file->path, strerror(errno));
 
-    if (status != TALLY_FILE) return status;
-    tally_error_save(&error);
-    if (tally_file_look(file->path, &there, NULL) == TALLY_OK && !there)
-        return TALLY_FAIL(CORRUPT, "%s is missing", file->path);
-    tally_error_restore(&error);
-    return status;
+    return tally_checkpoint_read_status(status, file->path);
 }
 
 /* The whole file may exceed the address space that a rank is allowed. */

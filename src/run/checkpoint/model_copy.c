@@ -6,6 +6,7 @@
 #include "run/checkpoint/model_copy.h"
 
 #include "base/declaration.h"
+#include "base/system/directory.h"
 #include "data/text/tokenizer/files.h"
 #include "model/model.h"
 #include "model/net.h"
@@ -14,32 +15,24 @@
 
 #include <string.h>
 
-static const size_t file_most = (size_t)128 << 20;
-
-static tally_status copy(const char *from, const char *to, const char *name)
-{
-    char source[TALLY_PATH_MOST], target[TALLY_PATH_MOST];
-
-    TALLY_TRY(tally_path(source, "%s/%s", from, name));
-    TALLY_TRY(tally_path(target, "%s/%s", to, name));
-    return tally_file_exists(source) ? tally_file_copy(source, target, file_most)
-                                     : TALLY_OK;
-}
-
 /* config.json comes last, so a copy that has it is complete. */
 tally_status tally_model_copy_write(const tally_objective *f, const char *out)
 {
     const tally_net *net = tally_net_of(f);
     char to[TALLY_PATH_MOST];
+    tally_status status = TALLY_OK;
 
-    if (!net || !net->pretrained || net->tuning || location_has_foreign_model(out))
-        return TALLY_OK;
+    if (!net || !net->pretrained || net->tuning ||
+        location_has_foreign_model(out, &status) || status)
+        return status;
+    const char *from = net->pretrained->dir;
+
     TALLY_TRY(tally_path(to, "%s/model", out));
     TALLY_TRY(tally_directory_make(to));
-    TALLY_TRY(tally_tokenizer_files_copy(net->pretrained->dir, to));
-    TALLY_TRY(copy(net->pretrained->dir, to, "generation_config.json"));
-    TALLY_TRY(copy(net->pretrained->dir, to, "preprocessor_config.json"));
-    return copy(net->pretrained->dir, to, "config.json");
+    TALLY_TRY(tally_tokenizer_files_copy(from, to));
+    TALLY_TRY(tally_directory_copy_file(from, to, "generation_config.json"));
+    TALLY_TRY(tally_directory_copy_file(from, to, "preprocessor_config.json"));
+    return tally_directory_copy_file(from, to, "config.json");
 }
 
 static bool is_off(const json_t *options, const char *name)

@@ -1,8 +1,8 @@
 /* policy.c — what a run's checkpoints contain, and how they are saved and resumed.
  *
- *     save      check the weights, flush the metrics, write, record it in the metrics
+ *     save      check the weights, sync the metrics, write, record it in the metrics
  *     resume    load the newest intact checkpoint, and check that it fits this run
- *     end       check that the run folder still exists */
+ *     end       check that the run folder still exists, and has the best model and the metrics */
 
 #include "run/checkpoint/policy.h"
 
@@ -43,7 +43,11 @@
 
 #include <stdio.h>
 
-enum { BUFFERS_PART = 10, MAX_DEFERRED_BYTES = 64 << 20 /* on one host */ };
+enum {
+    BUFFERS_PART = 10,
+    WAIT_PER_SAVE = 30,
+    MAX_DEFERRED_BYTES = 64 << 20 /* on one host */
+};
 
 static tally_status take_snapshot(tally_run *run, tally_real **w)
 {
@@ -210,6 +214,26 @@ static tally_status collect_checked(tally_run *run,
     return check_buffers(run, what->buffers);
 }
 
+static tally_status write_folder(tally_run *run, const tally_checkpoint *what)
+{
+    tally_metrics_sync(run->metrics);
+    tally_best_describe(run);
+    TALLY_TRY(tally_folder_save(run->folder, what, run->options->keep));
+    run->folder->saved_at = tally_now(run->comm);
+    return TALLY_OK;
+}
+
+tally_status tally_policy_flush(tally_run *run)
+{
+    checkpoint_copy *copy = &run_internals_of(run)->deferred_best;
+    const uint64_t step = copy->what.step;
+    const tally_status status = step ? write_folder(run, &copy->what) : TALLY_OK;
+
+    checkpoint_copy_clear(copy);
+    if (step && run->options->checkpoint_every) run->folder->extra_step = step;
+    return status ? status : tally_best_try_publish(run);
+}
+
 static tally_status write_checkpoint(tally_run *run)
 {
     tally_part parts[TALLY_POLICY_PARTS];
@@ -219,12 +243,11 @@ static tally_status write_checkpoint(tally_run *run)
     TALLY_TRY(collect_checked(run, parts, &none, &what));
     TALLY_TRY(record_distance(run, what.w));
     if (!run->folder) return TALLY_OK;
-    TALLY_TRY(tally_agree(run->crew, tally_metrics_flush(run->metrics)));
-    TALLY_TRY(healthy_describe(run));
     sim_charge_checkpoint(run->comm);
-    tally_status status = tally_best_flush(run);
+    tally_status status = tally_policy_flush(run);
 
-    if (!status) status = tally_folder_save(run->folder, &what, run->options->keep);
+    if (!status) status = healthy_describe(run);
+    if (!status) status = write_folder(run, &what);
     if (!status) run_internals_of(run)->outcome.unjudged_step = run->step;
     if (status && tally_error_agreed()) TALLY_TRY(tally_rescue(run, &what));
     return status;
@@ -241,8 +264,8 @@ tally_status tally_policy_save(tally_run *run)
     if (status || !run->folder) return status;
     run->folder->save_seconds = tally_now(run->comm) - start;
     /* Written last, so that the record proves that the checkpoint existed. */
-    TALLY_TRY(run->metric(run, "checkpoint/seconds", run->folder->save_seconds));
-    return tally_metrics_flush(run->metrics);
+    status = run->metric(run, "checkpoint/seconds", run->folder->save_seconds);
+    return tally_agree(run->crew, status ? status : tally_metrics_check(run->metrics));
 }
 
 /* Afterwards all ranks have a copy, or none has. */
@@ -263,19 +286,60 @@ static tally_status copy_checkpoint(tally_run *run)
     TALLY_TRY(tally_merge_max(run->crew, &failed));
     if (failed) checkpoint_copy_clear(copy);
     run_internals_of(run)->cannot_defer = failed != 0;
-    return TALLY_OK;
+    return healthy_describe(run);
 }
 
 tally_status tally_policy_defer(tally_run *run, bool *saved)
 {
     run_internals *internals = run_internals_of(run);
 
-    /* Recovery from a snapshot would go on after the step whose copy it has lost. */
-    if (run->options->guard) internals->cannot_defer = true;
+    /* Recovery from a snapshot would go on after the step whose copy it has lost.  An
+     * asynchronous trainer has moved on when a validation stops it early. */
+    if (run->options->guard || (run->options->early_stop &&
+                                tally_trainer_has(run->trainer, TALLY_LOSES_RANKS)))
+        internals->cannot_defer = true;
     if (!internals->cannot_defer)
         TALLY_TRY(run_usage_interrupt(run, COMM_CHECKPOINTS, copy_checkpoint));
     *saved = internals->cannot_defer;
-    return *saved ? tally_policy_save(run) : TALLY_OK;
+    if (*saved) TALLY_TRY(tally_policy_save(run));
+    if (!*saved || !run->options->checkpoint_every) return TALLY_OK;
+    run->folder->extra_step = run->step;
+    internals->outcome.unjudged_step = 0; /* a healthy checkpoint would stay */
+    return TALLY_OK;
+}
+
+/* The next checkpoint of --checkpoint-every may be far away, so the copy is written as soon as
+ * that takes a small share of the time.  A lost folder is left to that checkpoint, which rescues the run. */
+static tally_status flush_if_due(tally_run *run)
+{
+    tally_folder *f = run->folder;
+    const double start = tally_now(run->comm);
+    uint64_t waits = start - f->saved_at < WAIT_PER_SAVE * f->save_seconds ||
+                     (tally_folder_is_keeper(f) && tally_folder_check_lock(f));
+
+    TALLY_TRY(tally_merge_max(run->crew, &waits));
+    if (waits) return TALLY_OK;
+    const tally_status status = tally_policy_flush(run);
+
+    f->save_seconds = tally_now(run->comm) - start;
+    return status;
+}
+
+tally_status tally_policy_validated(tally_run *run)
+{
+    run_internals *in = run_internals_of(run);
+
+    if (tally_best_improves(run)) checkpoint_copy_clear(&in->deferred_best);
+    if (tally_best_improves(run) && in->candidate_best.what.step == run->step) {
+        in->deferred_best = in->candidate_best;
+        in->candidate_best = (checkpoint_copy){0};
+    }
+    checkpoint_copy_clear(&in->candidate_best);
+    tally_best_update(run);
+    if (!in->deferred_best.what.step) return tally_best_try_publish(run);
+    return run->options->checkpoint_every
+               ? run_usage_interrupt(run, COMM_CHECKPOINTS, flush_if_due)
+               : TALLY_OK;
 }
 
 /* Names the checkpoint's number of ranks if that alone would restore its batch size, or else
@@ -404,5 +468,9 @@ tally_status tally_policy_check_folder(tally_run *run)
     tally_part parts[TALLY_POLICY_PARTS];
     tally_checkpoint what = tally_policy_describe(run, parts);
 
-    return run->folder ? tally_rescue(run, &what) : TALLY_OK;
+    if (!run->folder) return TALLY_OK;
+    TALLY_TRY(tally_rescue(run, &what));
+    TALLY_TRY(tally_best_publish(run));
+    tally_metrics_sync(run->metrics);
+    return tally_agree(run->crew, tally_metrics_check(run->metrics));
 }

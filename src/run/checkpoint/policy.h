@@ -26,15 +26,21 @@ tally_status tally_policy_collect(tally_run *run, tally_part parts[TALLY_POLICY_
  * the checkpoint ranks. */
 tally_status tally_policy_save(tally_run *run);
 
-/* For a step that may have the best validation loss: copies its checkpoint for tally_best_update,
+/* For a step that may have the best validation loss: copies its checkpoint for tally_policy_validated,
  * or else saves it now and sets *saved.  Collective over the checkpoint ranks. */
 tally_status tally_policy_defer(tally_run *run, bool *saved);
+
+/* After a validation: keeps the best model, and may stop the run early.  Collective likewise. */
+tally_status tally_policy_validated(tally_run *run);
+
+/* Writes the best checkpoint if it is only in memory.  Collective likewise. */
+tally_status tally_policy_flush(tally_run *run);
 
 /* Loads the newest intact checkpoint of run->folder into the run.  Collective. */
 tally_status tally_policy_resume(tally_run *run);
 
 /* At the end of a run: checks that its folder still exists, and otherwise saves the
- * state in a new one.  Collective over the checkpoint ranks. */
+ * state in a new one; completes OUT/best and the metrics.  Collective over the checkpoint ranks. */
 tally_status tally_policy_check_folder(tally_run *run);
 
 /* Returns the weights to evaluate and save; see tally/mix.h.  Their buffers are

@@ -8,6 +8,7 @@
 
 #include "base/file.h"
 #include "base/status.h"
+#include "run/checkpoint/best.h"
 #include "run/checkpoint/manifest.h"
 #include "run/metrics/metrics.h"
 
@@ -36,18 +37,17 @@ static tally_status open_beside(tally_run *run, const char *lost)
 static tally_status save_beside(tally_run *run, const tally_checkpoint *what)
 {
     char lost[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
-    tally_status status = TALLY_OK;
 
     TALLY_TRY(tally_path(lost, "%s", tally_folder_path(run->folder)));
     TALLY_TRY(open_beside(run, lost));
     TALLY_TRY(run_write_manifest(run));
+    tally_best_describe(run);
     TALLY_TRY(tally_folder_save(run->folder, what, 1));
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", tally_folder_path(run->folder)));
-    if (run->metrics) status = tally_metrics_move(run->metrics, path);
-    if (!status)
-        status = tally_metrics_open_events(run->metrics, tally_folder_path(run->folder),
-                                           run->step);
-    return tally_agree(run->crew, status);
+    if (run->metrics && !tally_metrics_move(run->metrics, path))
+        (void)tally_metrics_open_events(run->metrics, tally_folder_path(run->folder),
+                                        run->step);
+    return TALLY_OK; /* the state is saved, with or without the metrics */
 }
 
 tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)

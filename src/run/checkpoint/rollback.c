@@ -12,8 +12,8 @@
 #include "run/checkpoint/rollback.h"
 
 #include "base/allocation.h"
-#include "base/file.h"
 #include "base/status.h"
+#include "base/system/directory.h"
 #include "base/system/rank_report.h"
 #include "comm/recovery/snapshots.h"
 #include "parallel/plugin/state.h"
@@ -53,15 +53,14 @@ static const tally_snapshot *find_shared(const tally_run *run, header *h)
     return common;
 }
 
-/* The loss may have preceded the creation of the folder. */
+/* The loss may have preceded the creation of the folder.  Resuming reports an I/O error. */
 bool tally_rollback_has_folder(const tally_run *run)
 {
-    char path[TALLY_PATH_MOST];
     const char *out = run->options->out;
+    bool exists;
 
     return tally_snapshots_restarted(run->comm) && out &&
-           tally_path(path, "%s/manifest.json", out) == TALLY_OK &&
-           tally_file_exists(path);
+           (tally_directory_has(out, "manifest.json", &exists) || exists);
 }
 
 tally_status tally_rollback_recall_description(const tally_run *run)
@@ -215,7 +214,7 @@ tally_status tally_rollback_save(tally_run *run, bool first)
     if (!due || run->step == run->steps || tally_snapshots_single_process(run->comm))
         return TALLY_OK;
     /* Steps up to a snapshot are not repeated, so their metrics must outlive this process. */
-    TALLY_TRY(tally_metrics_flush(run->metrics));
+    tally_metrics_flush(run->metrics);
     return run_usage_interrupt(run, COMM_CHECKPOINTS, collect_and_save);
 }
 

@@ -16,7 +16,7 @@
  * remove their part, and the earlier checkpoints have not been touched.  A kill leaves
  * at most a .partial, which the next open removes.
  *
- * Pruning renames to .partial before it removes, so that it too is one step for whoever
+ * Removal renames first (base/system/directory.c), so that it too is one step for whoever
  * looks.  A checkpoint of a later step than the one just saved, or one that stood in
  * its place, was passed over by load (torn, or not on every file system): it is set
  * aside, for nobody has read it.
@@ -27,13 +27,12 @@
 
 #include "base/allocation.h"
 #include "base/status.h"
+#include "base/system/directory.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/split/pieces.h"
 #include "run/checkpoint/split/remote.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,8 +60,7 @@ static tally_status make_partial(const saving *s)
 {
     TALLY_TRY(tally_folder_check_lock(s->folder));
     tally_directory_remove(s->partial);
-    TALLY_TRY(tally_directory_make(s->partial));
-    return TALLY_OK;
+    return tally_directory_make(s->partial);
 }
 
 /* ---- files ---- */
@@ -265,21 +263,6 @@ static tally_status write_manifest(const saving *s)
 
 /* ---- making it real ---- */
 
-/* Two folders change places in one step, or in three where the file system (NFS) has no
- * such call. */
-static bool exchange(const char *a, const char *b)
-{
-    char aside[TALLY_PATH_MOST + 16];
-
-    if (renameat2(AT_FDCWD, a, AT_FDCWD, b, RENAME_EXCHANGE) == 0) return true;
-    if (errno != EINVAL && errno != ENOSYS) return false;
-    snprintf(aside, sizeof aside, "%s.old.partial", b);
-    if (rename(b, aside) != 0) return false;
-    if (rename(a, b) == 0) return rename(aside, a) == 0;
-    rename(aside, b);
-    return false;
-}
-
 /* A checkpoint of the same step may be there: a torn one that load passed over, or one
  * that this run saved twice. */
 static tally_status publish(saving *s)
@@ -289,23 +272,18 @@ static tally_status publish(saving *s)
     TALLY_TRY(tally_folder_check_lock(s->folder));
     TALLY_TRY(tally_path(above, "%s/checkpoints", s->folder->path));
     TALLY_TRY(tally_file_look(s->final, &s->replaced, NULL));
-    s->renamed = s->replaced ? exchange(s->partial, s->final)
-                             : rename(s->partial, s->final) == 0;
-    if (!s->renamed)
-        return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", s->partial, s->final,
-                          strerror(errno));
-    TALLY_TRY(tally_directory_sync(above));
-    return TALLY_OK;
+    TALLY_TRY(s->replaced ? tally_directory_exchange(s->partial, s->final)
+                          : tally_rename(s->partial, s->final));
+    s->renamed = true;
+    return tally_directory_sync(above);
 }
 
 /* Undoes everything on this file system. */
 static void retract(const saving *s)
 {
     if (tally_folder_check_lock(s->folder)) return;
-    if (s->replaced && s->renamed) exchange(s->partial, s->final);
-    bool back = s->renamed && !s->replaced && rename(s->final, s->partial) != 0;
-
-    tally_directory_remove(back ? s->final : s->partial);
+    if (s->replaced && s->renamed) (void)tally_directory_exchange(s->partial, s->final);
+    tally_directory_remove(s->renamed && !s->replaced ? s->final : s->partial);
 }
 
 static tally_status save(saving *s)
@@ -327,18 +305,6 @@ static tally_status save(saving *s)
 
 /* ---- pruning ---- */
 
-/* Only what can be read is known to be worth no more than the newer ones. */
-static void remove_if_readable(const char *path)
-{
-    TALLY_SCOPED_MANIFEST m = {0};
-    char partial[TALLY_PATH_MOST];
-
-    if (tally_manifest_read(&m, path) || tally_path(partial, "%s.partial", path))
-        return;
-    tally_directory_remove(partial);
-    if (rename(path, partial) == 0) tally_directory_remove(partial);
-}
-
 static bool is_kept(uint64_t step, const uint64_t *pinned, const json_t *description)
 {
     const json_t *kept = json_object_get(description, TALLY_KEPT_STEPS_KEY);
@@ -348,6 +314,14 @@ static bool is_kept(uint64_t step, const uint64_t *pinned, const json_t *descrip
     for (size_t i = 0; i < json_array_size(kept); i++)
         if ((uint64_t)json_integer_value(json_array_get(kept, i)) == step) return true;
     return false;
+}
+
+/* Only what can be read is known to be worth no more than the newer ones. */
+static void remove_if_readable(const char *path)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    if (!tally_manifest_read(&m, path)) tally_directory_remove(path);
 }
 
 /* f: the open folder, or NULL. */
@@ -364,8 +338,10 @@ static void prune(const char *out, uint64_t newest, uint64_t keep,
         TALLY_SCOPED_MANIFEST m = {0};
 
         if (tally_checkpoint_path(path, out, steps[i], "")) continue;
-        if (steps[i] <= newest && !description && !tally_manifest_read(&m, path))
+        if (steps[i] <= newest && !description) {
+            if (tally_manifest_read(&m, path) == TALLY_FILE) return;
             description = json_incref(m.run);
+        }
         if (f && tally_lock_confirm(f->lock)) return;
         if (steps[i] > newest)
             tally_checkpoint_set_aside(out, steps[i], path);
@@ -396,22 +372,28 @@ void tally_folder_remove(const tally_folder *f, uint64_t step)
         remove_if_readable(path);
 }
 
-/* What stood in the place of the new one: an earlier save of this run, or a checkpoint
- * that load has passed over. */
-static void clear_partial(const saving *s)
+void tally_folder_remove_partial(const tally_folder *f)
 {
-    if (s->replaced && s->folder->saved != s->what->step)
-        tally_checkpoint_set_aside(s->folder->path, s->what->step, s->partial);
-    else
-        tally_directory_remove(s->partial);
+    char path[TALLY_PATH_MOST];
+
+    tally_directory_remove_matching(f->path, "best.*partial");
+    if (!tally_path(path, "%s/checkpoints", f->path))
+        tally_directory_remove_matching(path, "step-*.partial");
 }
 
-/* A failure is forgotten here. */
+/* A failure is forgotten here.  What stood in the place of the new checkpoint is an earlier save of
+ * this run, or one that load has passed over. */
 static void tidy(const saving *s, uint64_t keep)
 {
-    if (tally_folder_check_lock(s->folder)) return;
-    clear_partial(s);
-    prune(s->folder->path, s->what->step, keep, s->folder);
+    const tally_folder *f = s->folder;
+
+    if (tally_folder_check_lock(f)) return;
+    if (s->replaced && f->saved != s->what->step)
+        tally_checkpoint_set_aside(f->path, s->what->step, s->partial);
+    tally_folder_remove_partial(f);
+    if (f->extra_step && f->extra_step < s->what->step)
+        tally_folder_remove(f, f->extra_step);
+    prune(f->path, s->what->step, keep, f);
 }
 
 static tally_status prepare(saving *s)

@@ -59,17 +59,23 @@ static bool is_typed(const tally_run *run, const char *name)
     return s && s->origin > TALLY_FROM_MANIFEST;
 }
 
-/* path: the run folder, or a checkpoint in it or in its abandoned-N.  NULL: this host has no list. */
-static json_t *read_private(const run_files *f, const char *path)
+/* path: the run folder, or a checkpoint in it or in its abandoned-N.  *list stays NULL if this host has none. */
+static tally_status read_private(const run_files *f, const char *path, json_t **list)
 {
     char file[TALLY_PATH_MOST];
+    TALLY_SCOPED char *text = NULL;
+    bool exists = false;
+    size_t n;
 
-    for (int up = 0; up <= 3; up++)
-        if (!tally_path(file, "%s/%.*sfiles-%d.json", path, 3 * up, "../../../",
-                        f->host) &&
-            tally_file_exists(file))
-            return json_load_file(file, 0, NULL);
-    return NULL;
+    for (int up = 0; up <= 3 && !exists; up++) {
+        TALLY_TRY(tally_path(file, "%s/%.*sfiles-%d.json", path, 3 * up, "../../../",
+                             f->host));
+        TALLY_TRY(tally_file_look(file, &exists, NULL));
+    }
+    if (!exists) return TALLY_OK;
+    TALLY_TRY(tally_file_read(file, SIZE_MAX / 2, &text, &n));
+    *list = json_loadb(text, n, 0, NULL);
+    return TALLY_OK;
 }
 
 static tally_status read_stored(run_files *f, const tally_run *run)
@@ -93,12 +99,11 @@ static tally_status read_stored(run_files *f, const tally_run *run)
     r->is_legacy = (r->is_resumed || strcmp(data, run->options->data) == 0) &&
                    (files ? json_is_true(json_object_get(files, "legacy"))
                           : json_object_get(description, "version") != NULL);
-    json_auto_t *own =
-        path && r->is_private &&
-                json_integer_value(json_object_get(files, "hosts")) == f->hosts
-            ? read_private(f, path)
-            : NULL;
+    json_auto_t *own = NULL;
 
+    if (path && r->is_private &&
+        json_integer_value(json_object_get(files, "hosts")) == f->hosts)
+        TALLY_TRY(read_private(f, path, &own));
     if (own) files = own;
     r->stored = json_incref(json_object_get(files, "sets"));
     f->stored_hash = strtoull(tally_json_text_at(files, "data"), NULL, 16);

@@ -288,8 +288,10 @@ tally_status stored_source_find_in_run(json_t *description, const char *path)
     bool has_moved = false;
 
     if (!source || !read_main_path(stored, value)) return TALLY_OK;
-    const char *run = location_find_run(path, above, value) ? above : path;
+    tally_status status = TALLY_OK;
+    const char *run = location_find_run(path, above, value, &status) ? above : path;
 
+    TALLY_TRY(status);
     snprintf(spec, sizeof spec, "%s", source->name);
     for (const tally_option *o = source->options; o->name; o++) {
         if (!read_value(stored, o->name, value)) continue;

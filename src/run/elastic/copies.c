@@ -78,10 +78,12 @@ static tally_status add_checkpoint(copies *c, const char *folder)
     const disks *d = c->disks;
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED_MANIFEST m = {0};
+    bool exists;
 
     if (c->to_worker) return file_sender_add_folder(c->sender, folder, 0);
     TALLY_TRY(tally_path(path, "%s/%s", d->path, folder));
-    if (!tally_file_exists(path)) return TALLY_OK; /* the best step was not saved */
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK; /* the best step was not saved */
     TALLY_TRY(tally_manifest_read(&m, path));
     for (size_t i = 0; i < m.count; i++)
         if (needs_copy(d, &m.files[i]))

@@ -221,7 +221,7 @@ static tally_status start_copies(elastic_run *e, tally_run *run)
 {
     e->copy_time = tally_now(run->comm);
     run->folder->pinned[COPYING] = run->step;
-    return copies_start(&e->copies, run->step, run->best_step);
+    return copies_start(&e->copies, run->step, run->folder->best.step);
 }
 
 static void confirm_copies(const elastic_run *e, tally_run *run)
@@ -264,8 +264,9 @@ static tally_status after_step(void *context, const step_event *event)
     elastic_run *e = context;
     tally_run *run = event->run;
     const comm_purpose before = comm_usage_switch(run->comm, COMM_CHECKPOINTS);
-    tally_status status =
-        run->folder->saved > e->last_step ? after_checkpoint(e, run) : TALLY_OK;
+    tally_status status = run->folder->saved == run->step && run->step > e->last_step
+                              ? after_checkpoint(e, run)
+                              : TALLY_OK;
 
     if (!status && e->in_background)
         status = copies_poll(&e->copies,
@@ -358,7 +359,7 @@ tally_status elastic_begin(elastic_run *e, tally_run *run)
         run->breathe = between_gradients;
     }
     TALLY_TRY(open_copies(e, run));
-    e->copies.best_step = run->best_step;
+    if (run->folder) e->copies.best_step = run->folder->best.step;
     run_intervals_request(run, (double)e->supervisor.previous.interval / 1e6);
     if (run->comm->rank != 0) return TALLY_OK;
     report_estimates(e, run, 0);

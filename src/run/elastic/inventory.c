@@ -5,6 +5,7 @@
 #include "base/allocation.h"
 #include "run/checkpoint/split/files.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,14 +13,17 @@
 /* Checksums are compared in OUT/best and so many checkpoints, and in older ones lengths. */
 enum { VERIFIED_CHECKPOINTS = 2 };
 
-/* What is damaged or unreadable counts as missing: another disk may have it. */
-static void list_folder(held_folder *to, const char *path, bool verifies)
+/* What is damaged or unreadable counts as missing: another disk may have it.  Returns whether there
+ * was an I/O error. */
+static bool list_folder(held_folder *to, const char *path, bool verifies)
 {
     TALLY_SCOPED_MANIFEST m = {0};
     const split_folder folder = {path, &m};
     char file[TALLY_PATH_MOST];
+    tally_status status = tally_manifest_read(&m, path);
+    bool has_error = status == TALLY_FILE;
 
-    if (tally_manifest_read(&m, path) || m.count > INVENTORY_MAX_FILES) return;
+    if (status || m.count > INVENTORY_MAX_FILES) return has_error;
     to->id = m.xxh3;
     to->step = m.step;
     to->files = m.count;
@@ -28,29 +32,35 @@ static void list_folder(held_folder *to, const char *path, bool verifies)
 
         if (tally_checkpoint_file_of(m.files[i].name) == TALLY_FILE_OF_RANK)
             to->of_rank[i / 8] |= (uint8_t)(1 << i % 8);
-        if (split_file_look(folder, &m.files[i], file, &exists) || !exists) continue;
-        if (verifies && split_file_verify(folder, i)) continue;
-        to->intact[i / 8] |= (uint8_t)(1 << i % 8);
+        status = split_file_look(folder, &m.files[i], file, &exists);
+        if (!status && exists && verifies) status = split_file_verify(folder, i);
+        if (!status && exists) to->intact[i / 8] |= (uint8_t)(1 << i % 8);
+        has_error |= status == TALLY_FILE;
     }
+    return has_error;
 }
 
-static uint64_t last_metrics_step(const char *path)
+static tally_status find_last_metrics_step(const char *path, uint64_t *last)
 {
     static const char key[] = "{\"step\":";
     char tail[1024] = "";
     FILE *file = fopen(path, "re");
-    uint64_t last = 0;
 
-    if (!file) return 0;
+    if (!file && (errno == ENOENT || errno == ENOTDIR)) return TALLY_OK;
+    if (!file) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
     if (fseek(file, 1 - (long)sizeof tail, SEEK_END) != 0) fseek(file, 0, SEEK_SET);
-    tail[fread(tail, 1, sizeof tail - 1, file)] = '\0';
+    const size_t n = fread(tail, 1, sizeof tail - 1, file);
+    const int error = ferror(file) ? errno : 0;
+
     fclose(file);
-    for (const char *at = tail; (at = strstr(at, key)); at++) {
+    if (error) return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(error));
+    for (const char *at = tail;
+         (at = memmem(at, n - (size_t)(at - tail), key, sizeof key - 1)); at++) {
         const uint64_t step = strtoull(at + sizeof key - 1, NULL, 10);
 
-        if (step > last) last = step;
+        if (step > *last) *last = step;
     }
-    return last;
+    return TALLY_OK;
 }
 
 tally_status inventory_take(inventory *v, const char *out, uint64_t max_step)
@@ -61,9 +71,9 @@ tally_status inventory_take(inventory *v, const char *out, uint64_t max_step)
 
     memset(v, 0, sizeof *v);
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
-    v->metrics_step = last_metrics_step(path);
+    TALLY_TRY(find_last_metrics_step(path, &v->metrics_step));
     TALLY_TRY(tally_path(path, "%s/best", out));
-    list_folder(&v->folders[INVENTORY_BEST], path, true);
+    v->has_unreadable_best = list_folder(&v->folders[INVENTORY_BEST], path, true);
     TALLY_TRY(tally_checkpoint_list(out, &steps, &count));
     for (size_t i = 0, listed = 0; i < count; i++) {
         if (steps[i] > max_step) continue;
@@ -72,7 +82,9 @@ tally_status inventory_take(inventory *v, const char *out, uint64_t max_step)
             break;
         }
         TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
-        list_folder(&v->folders[listed], path, listed <= VERIFIED_CHECKPOINTS);
+        if (list_folder(&v->folders[listed], path, listed <= VERIFIED_CHECKPOINTS) &&
+            !v->unreadable_step)
+            v->unreadable_step = steps[i];
     }
     tally_error_clear();
     return TALLY_OK;

@@ -22,6 +22,9 @@ typedef struct held_folder {
 typedef struct inventory {
     uint64_t metrics_step;  /* of the last line of the metrics */
     uint64_t unlisted_step; /* of the newest checkpoint that did not fit; 0: none */
+    /* The newest checkpoint, and OUT/best, of which a file has given an I/O error. */
+    uint64_t unreadable_step;
+    bool has_unreadable_best;
     held_folder folders[INVENTORY_FOLDERS];
 } inventory;
 

@@ -52,7 +52,10 @@ static tally_status set_aside_from(const char *out, uint64_t step, uint64_t id)
 
         TALLY_TRY(tally_checkpoint_path(path, out, steps[i], ""));
         TALLY_TRY(tally_checkpoint_path(aside, out, steps[i], incomplete));
-        if (tally_manifest_read(&m, path) || (m.xxh3 != id && rename(path, aside) != 0))
+        const tally_status status = tally_manifest_read(&m, path);
+
+        if (status == TALLY_FILE) return status;
+        if (status || (m.xxh3 != id && rename(path, aside) != 0))
             tally_checkpoint_set_aside(out, steps[i], path);
     }
     tally_error_clear();
@@ -201,34 +204,31 @@ static tally_status restore_manifest(const char *out, uint64_t step, bool replac
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED_MANIFEST m = {0};
-    TALLY_SCOPED char *text = NULL;
     json_auto_t *present = NULL;
+    bool exists;
 
     TALLY_TRY(tally_checkpoint_path(path, out, step, ""));
     TALLY_TRY(tally_manifest_read(&m, path));
     TALLY_TRY(tally_path(path, "%s/manifest.json", out));
-    if (!replaces && tally_file_exists(path) && tally_description_find(&present, out))
-        tally_error_clear();
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!replaces && exists && tally_description_find(&present, out) == TALLY_FILE)
+        return TALLY_FILE;
+    tally_error_clear();
     if (!m.run ||
         (present && tally_description_run(present) == tally_description_run(m.run)))
         return TALLY_OK;
-    TALLY_TRY(tally_checked_json_print(m.run, &text));
-    return tally_file_replace(path, text, strlen(text));
+    return tally_checked_json_write(m.run, out);
 }
 
 /* A run refuses to resume if its metrics record a later checkpoint that is missing. */
 static tally_status truncate_metrics(const char *out, uint64_t step)
 {
     char path[TALLY_PATH_MOST];
-    tally_metrics *metrics;
     uint64_t recorded;
 
     TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
     TALLY_TRY(tally_metrics_saved(path, &recorded));
-    if (recorded <= step) return TALLY_OK;
-    TALLY_TRY(tally_metrics_open(&metrics, path, step));
-    tally_metrics_close(metrics);
-    return TALLY_OK;
+    return recorded > step ? tally_metrics_truncate(out, step) : TALLY_OK;
 }
 
 /* ---- all of it ---- */
@@ -250,6 +250,23 @@ static tally_status choose_checkpoint(restoration *r, inventory *mine, inventory
     return TALLY_OK;
 }
 
+/* What gave an I/O error may be intact, so only a copy on another disk can replace it. */
+static tally_status check_readable(const restoration *r)
+{
+    for (int disk = 0; disk < r->d->count; disk++) {
+        const inventory *v = &r->all[disk];
+
+        if (v->unreadable_step > (r->checkpoint ? r->checkpoint->step : 0) ||
+            (v->has_unreadable_best && !r->best))
+            return TALLY_FAIL(
+                FILE,
+                "an I/O error keeps disk %d from reading %s of %s, and no other disk has a copy; nothing was changed",
+                disk, v->has_unreadable_best ? "best/" : "the newest checkpoint",
+                r->d->path);
+    }
+    return TALLY_OK;
+}
+
 /* *step <- that of the chosen checkpoint, if there is one. */
 static tally_status restore_keeper(const disks *d, file_transfer *transfer,
                                    restore_goal goal, int64_t *step)
@@ -266,8 +283,10 @@ static tally_status restore_keeper(const disks *d, file_transfer *transfer,
 
     TALLY_TRY(tally_arena_check(&arena, "the checkpoints of %d disks", d->count));
     TALLY_TRY(choose_checkpoint(&r, mine, all));
+    if (r.checkpoint)
+        r.best = inventory_choose(all, d->count, true, r.checkpoint->step, true);
+    TALLY_TRY(check_readable(&r));
     if (!r.checkpoint) return TALLY_OK;
-    r.best = inventory_choose(all, d->count, true, r.checkpoint->step, true);
     *step = (int64_t)r.checkpoint->step;
     TALLY_TRY(remove_outdated(&r));
     TALLY_TRY(exchange(&r));

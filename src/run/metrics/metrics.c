@@ -1,7 +1,7 @@
 /* metrics.c — numbers of a run over its steps, one JSON object a line.
  *
- * Lines are appended and flushed in groups, not fsynced: a kill loses none that were
- * flushed, a power cut may lose the last ones.  On resume the file is cut back to the
+ * Lines are appended and flushed in groups, and synced before each checkpoint: a kill loses none
+ * that were flushed, a power cut only those after the checkpoint.  On resume the file is cut back to the
  * step of the checkpoint, so that a step stands in it once.  Lines that are damaged, or
  * that another program wrote, stay.
  *
@@ -12,20 +12,28 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/strbuf.h"
+#include "base/system/space.h"
 #include "base/text.h"
 #include "run/metrics/live.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+enum { FLUSH_BYTES = 4096, MAX_UNWRITTEN_BYTES = 64 << 20 };
 
 struct tally_metrics {
-    FILE *file;   /* owned */
-    FILE *events; /* owned; for TensorBoard, or NULL */
+    int file; /* owned */
+    tally_strbuf unwritten;
+    int write_error, sync_error; /* errno of the last flush, and of any sync; or 0 */
+    FILE *events;                /* owned; for TensorBoard, or NULL */
     char path[TALLY_PATH_MOST];
 };
 
@@ -38,6 +46,7 @@ typedef struct reader {
     json_t *json;     /* owned */
     uint64_t step;    /* 0 if the line is none of ours */
     const char *name; /* NULL, likewise */
+    bool is_torn;     /* it is the rest of a line that began in a hole */
 } reader;
 
 static void close_reader(reader *r)
@@ -48,13 +57,17 @@ static void close_reader(reader *r)
 
 #define SCOPED_READER __attribute__((cleanup(close_reader))) reader
 
-/* Goes to the next whole line.  What a kill tore has no end, and is none. */
+/* Goes to the next whole line.  What a kill tore has no end, and is none.  A power cut or a failed
+ * write on NFS leaves a hole of zeros, which is skipped. */
 static bool next_line(reader *r)
 {
     r->line = r->line ? r->line + r->length : r->text;
     const char *end = memchr(r->line, '\n', r->n - (size_t)(r->line - r->text));
 
     if (!end) return false;
+    char *hole = memrchr(r->line, '\0', (size_t)(end - r->line));
+
+    if (hole) r->line = hole + 1;
     r->length = (size_t)(end - r->line) + 1;
     json_decref(r->json);
     r->json = json_loadb(r->line, r->length, 0, NULL);
@@ -63,6 +76,7 @@ static bool next_line(reader *r)
 
     r->step = is_ours ? (uint64_t)json_integer_value(step) : 0;
     r->name = is_ours ? json_string_value(json_object_get(r->json, "name")) : NULL;
+    r->is_torn = hole && !is_ours;
     return true;
 }
 
@@ -79,14 +93,26 @@ static tally_status cut_back(const char *path, uint64_t step)
     bool there;
 
     TALLY_TRY(tally_file_look(path, &there, NULL));
-    if (!there) return TALLY_OK;
+    if (!there) return tally_file_replace(path, "", 0);
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
     while (next_line(&r)) {
-        if (r.step > step) continue;
+        if (r.step > step || r.is_torn) continue;
         memmove(r.text + kept, r.line, r.length);
         kept += r.length;
     }
     return kept < r.n ? tally_file_replace(path, r.text, kept) : TALLY_OK;
+}
+
+static tally_status open_file(tally_metrics *m, const char *path)
+{
+    TALLY_TRY(tally_path(m->path, "%s", path));
+    const int file = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
+
+    if (file < 0) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    if (m->file >= 0) close(m->file);
+    m->file = file;
+    m->sync_error = 0;
+    return TALLY_OK;
 }
 
 tally_status tally_metrics_open(tally_metrics **metrics, const char *path,
@@ -96,9 +122,9 @@ tally_status tally_metrics_open(tally_metrics **metrics, const char *path,
     TALLY_TRY(cut_back(path, step));
     tally_metrics *m = calloc(1, sizeof *m);
     if (!m) return TALLY_FAIL(MEMORY, "no memory for the metrics %s", path);
-    tally_status status = tally_path(m->path, "%s", path);
-    if (!status && !(m->file = fopen(path, "ae")))
-        status = TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
+    m->file = -1;
+    const tally_status status = open_file(m, path);
+
     if (status)
         free(m);
     else
@@ -132,20 +158,27 @@ tally_status tally_metrics_open_events(tally_metrics *metrics, const char *folde
     metrics->events = live_events_open(folder, step, &is_first);
     if (is_first)
         TALLY_TRY(tally_metrics_visit(metrics->path, "", add_event, metrics->events));
-    return tally_metrics_flush(metrics);
+    tally_metrics_flush(metrics);
+    return TALLY_OK;
 }
 
-/* False: there was no room for it. */
-static bool print(FILE *to, uint64_t step, tally_reading r)
+static int append(const char *bytes, size_t n, void *to)
+{
+    tally_strbuf_add(to, bytes, n);
+    return 0;
+}
+
+static void print(tally_strbuf *to, uint64_t step, tally_reading r)
 {
     const char *text = isnan(r.value) ? "nan" : r.value > 0 ? "inf" : "-inf";
     json_t *number = isfinite(r.value) ? json_real(r.value) : json_string(text);
     json_t *line = json_pack("{s:I, s:s, s:o}", "step", (json_int_t)step, "name",
                              r.name, "value", number);
-    int bad = json_dumpf(line, to, JSON_COMPACT | JSON_REAL_PRECISION(17));
 
+    if (json_dump_callback(line, append, to, JSON_COMPACT | JSON_REAL_PRECISION(17)))
+        to->failed = true;
+    tally_strbuf_add_text(to, "\n");
     json_decref(line);
-    return !bad && fputc('\n', to) != EOF;
 }
 
 tally_status tally_metric(tally_metrics *metrics, const char *name, uint64_t step,
@@ -154,17 +187,58 @@ tally_status tally_metric(tally_metrics *metrics, const char *name, uint64_t ste
     const tally_reading reading = {name, value};
 
     if (!metrics) return TALLY_OK;
-    if (print(metrics->file, step, reading))
-        return add_event(metrics->events, step, reading);
-    return TALLY_FAIL(FILE, "cannot write %s: %s", metrics->path, strerror(errno));
+    print(&metrics->unwritten, step, reading);
+    TALLY_TRY(tally_strbuf_status(&metrics->unwritten));
+    if (metrics->unwritten.n > MAX_UNWRITTEN_BYTES)
+        TALLY_TRY(tally_metrics_check(metrics));
+    if (metrics->unwritten.n >= FLUSH_BYTES && !metrics->write_error)
+        tally_metrics_flush(metrics);
+    return add_event(metrics->events, step, reading);
 }
 
-tally_status tally_metrics_flush(tally_metrics *metrics)
+void tally_metrics_flush(tally_metrics *metrics)
 {
-    if (metrics && fflush(metrics->file) != 0)
-        return TALLY_FAIL(FILE, "cannot write %s: %s", metrics->path, strerror(errno));
-    if (metrics && metrics->events) fflush(metrics->events);
-    return TALLY_OK;
+    if (!metrics) return;
+    tally_strbuf *b = &metrics->unwritten;
+
+    metrics->write_error = 0;
+    while (b->n && !metrics->write_error) {
+        const ssize_t done = write(metrics->file, b->at, b->n);
+
+        if (done > 0) {
+            b->n -= (size_t)done;
+            memmove(b->at, (char *)b->at + done, b->n + 1);
+        } else if (done == 0 || errno != EINTR) {
+            metrics->write_error = done ? errno : EIO;
+        }
+    }
+    if (metrics->events) fflush(metrics->events);
+}
+
+/* The system reports lost pages only once, so a later sync that succeeds proves nothing. */
+void tally_metrics_sync(tally_metrics *metrics)
+{
+    tally_metrics_flush(metrics);
+    if (metrics && fsync(metrics->file) != 0 && errno != EINVAL)
+        metrics->sync_error = errno;
+}
+
+static tally_status flush_checked(tally_metrics *m)
+{
+    tally_metrics_flush(m);
+    if (!m->write_error && !m->sync_error) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot write %s: %s", m->path,
+                      strerror(m->write_error ? m->write_error : m->sync_error));
+}
+
+tally_status tally_metrics_check(tally_metrics *metrics)
+{
+    tally_status status = metrics ? flush_checked(metrics) : TALLY_OK;
+
+    for (int level = 0; status && !metrics->sync_error &&
+                        tally_space_reclaim(status, metrics->path, &level);)
+        status = flush_checked(metrics);
+    return status;
 }
 
 /* All lines so far, wherever the file is by now, deleted or not. */
@@ -172,23 +246,22 @@ static tally_status read_back(tally_metrics *metrics, char **text, size_t *n)
 {
     char path[64];
 
-    TALLY_TRY(tally_metrics_flush(metrics));
-    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(metrics->file));
-    return tally_file_read(path, SIZE_MAX / 2, text, n);
+    tally_metrics_flush(metrics);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", metrics->file);
+    if (!tally_file_read(path, SIZE_MAX / 2, text, n)) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot read %s: %.900s", metrics->path,
+                      tally_error_sentence());
 }
 
+/* On NFS, a file that another client has deleted cannot be read. */
 tally_status tally_metrics_move(tally_metrics *metrics, const char *path)
 {
     TALLY_SCOPED char *text = NULL;
     size_t n;
 
-    TALLY_TRY(read_back(metrics, &text, &n));
+    if (read_back(metrics, &text, &n)) n = 0;
     TALLY_TRY(tally_file_replace(path, text, n));
-    FILE *file = fopen(path, "ae");
-    if (!file) return TALLY_FAIL(FILE, "cannot open %s: %s", path, strerror(errno));
-    fclose(metrics->file);
-    metrics->file = file;
-    return tally_path(metrics->path, "%s", path);
+    return open_file(metrics, path);
 }
 
 /* Written after a checkpoint, and only then; the first one since format 2. */
@@ -257,6 +330,27 @@ tally_status tally_metrics_visit(const char *path, const char *prefix,
     return TALLY_OK;
 }
 
+tally_status tally_metrics_visit_run(const char *folder, const char *prefix,
+                                     tally_status (*visit)(void *context, uint64_t step,
+                                                           tally_reading line),
+                                     void *context)
+{
+    char path[TALLY_PATH_MOST];
+    bool exists;
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    return exists ? tally_metrics_visit(path, prefix, visit, context) : TALLY_OK;
+}
+
+tally_status tally_metrics_truncate(const char *folder, uint64_t step)
+{
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    return cut_back(path, step);
+}
+
 static bool is_among(const reader *r, const tally_reading *readings, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -264,44 +358,40 @@ static bool is_among(const reader *r, const tally_reading *readings, size_t coun
     return false;
 }
 
-/* The lines of a file with `readings` among them; false: there was no room. */
-static bool merge(FILE *to, reader *r, uint64_t step, const tally_reading *readings,
-                  size_t count)
+/* The lines of a file with `readings` among them. */
+static void merge(tally_strbuf *to, reader *r, uint64_t step,
+                  const tally_reading *readings, size_t count)
 {
     size_t done = 0;
-    bool ok = true;
 
-    while (ok && next_line(r)) {
-        bool old = r->step == step && is_among(r, readings, count);
-
-        for (; ok && r->step > step && done < count; done++)
-            ok = print(to, step, readings[done]);
-        if (ok && !old) ok = fwrite(r->line, 1, r->length, to) == r->length;
+    while (next_line(r)) {
+        for (; r->step > step && done < count; done++)
+            print(to, step, readings[done]);
+        if (r->step != step || !is_among(r, readings, count))
+            tally_strbuf_add(to, r->line, r->length);
     }
-    for (; ok && done < count; done++)
-        ok = print(to, step, readings[done]);
-    return ok;
+    for (; done < count; done++)
+        print(to, step, readings[done]);
 }
 
 tally_status tally_metrics_add(const char *path, uint64_t step,
                                const tally_reading *readings, size_t count)
 {
     SCOPED_READER r = {0};
-    TALLY_SCOPED char *merged = NULL;
-    size_t length = 0;
+    TALLY_SCOPED_STRBUF merged = {0};
 
     TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &r.text, &r.n));
-    FILE *to = open_memstream(&merged, &length);
-    bool ok = to && merge(to, &r, step, readings, count);
-    if (to && fclose(to) != 0) ok = false;
-    return ok ? tally_file_replace(path, merged, length)
-              : TALLY_FAIL(MEMORY, "no memory for the metrics %s", path);
+    merge(&merged, &r, step, readings, count);
+    TALLY_TRY(tally_strbuf_status(&merged));
+    return tally_file_replace(path, merged.at, merged.n);
 }
 
 void tally_metrics_close(tally_metrics *metrics)
 {
     if (!metrics) return;
-    fclose(metrics->file);
+    tally_metrics_flush(metrics);
+    close(metrics->file);
+    tally_strbuf_close(&metrics->unwritten);
     if (metrics->events) fclose(metrics->events);
     free(metrics);
 }

@@ -14,8 +14,8 @@
 typedef struct tally_metrics tally_metrics; /* as in tally/run.h */
 
 /* Opens a file for appending and makes it when there is none.  Lines of steps after
- * `step` (which a resumed run goes through again) and a last line that a kill tore are
- * dropped first, all at once or not at all.  Returns TALLY_FILE or TALLY_MEMORY. Local.
+ * `step` (which a resumed run goes through again), a last line that a kill tore and the
+ * zeros that a power cut left are dropped first, all at once or not at all.  Returns TALLY_FILE or TALLY_MEMORY. Local.
  */
 tally_status tally_metrics_open(tally_metrics **metrics, const char *path,
                                 uint64_t step);
@@ -34,8 +34,15 @@ const char *tally_metric_index(const char *name, uint64_t *index);
 tally_status tally_metric(tally_metrics *metrics, const char *name, uint64_t step,
                           double value);
 
-/* Hands the lines so far to the system: call it after each group, and before close. */
-tally_status tally_metrics_flush(tally_metrics *metrics);
+/* Hands the lines so far to the system: call it after each group.  What cannot be written stays in
+ * memory for the next call, so that a run can save its state before it ends for that reason. */
+void tally_metrics_flush(tally_metrics *metrics);
+
+/* The same, and makes the lines survive a power cut. */
+void tally_metrics_sync(tally_metrics *metrics);
+
+/* Flushes.  Returns TALLY_FILE if lines remain unwritten, or a sync has ever failed. */
+tally_status tally_metrics_check(tally_metrics *metrics);
 
 /* Whether there is a line of that name and step already.  None without metrics. */
 tally_status tally_metrics_hold(tally_metrics *metrics, const char *name, uint64_t step,
@@ -45,7 +52,7 @@ tally_status tally_metrics_hold(tally_metrics *metrics, const char *name, uint64
 tally_status tally_metrics_find(tally_metrics *metrics, const char *name,
                                 double *value);
 
-/* The lines so far are copied to another file, and go on there. */
+/* The lines so far are copied to another file, as far as they can be read, and go on there. */
 tally_status tally_metrics_move(tally_metrics *metrics, const char *path);
 
 /* The step of the last checkpoint that the lines of a file tell of; 0: of none. */
@@ -63,6 +70,15 @@ tally_status tally_metrics_visit(const char *path, const char *prefix,
                                  tally_status (*visit)(void *context, uint64_t step,
                                                        tally_reading line),
                                  void *context);
+
+/* The same for the metrics of a run folder, which may have none. */
+tally_status tally_metrics_visit_run(const char *folder, const char *prefix,
+                                     tally_status (*visit)(void *context, uint64_t step,
+                                                           tally_reading line),
+                                     void *context);
+
+/* Drops what tally_metrics_open does from the metrics of a run folder. */
+tally_status tally_metrics_truncate(const char *folder, uint64_t step);
 
 /* Adds lines to a file that nobody has open, behind those of the same step, in the place of
  * any that had their names. */

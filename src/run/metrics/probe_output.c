@@ -9,6 +9,7 @@
 #include "run/checkpoint/folder.h"
 #include "run/checkpoint/lock.h"
 #include "run/metrics/metrics.h"
+#include "train/observer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -64,7 +65,12 @@ tally_status tally_probe_output_write(tally_run *run, const char *probe,
         TALLY_TRY(run->metric(run, name, result->figures[k].value));
     }
     if (run->comm->rank != 0 || !run->folder) return TALLY_OK;
-    return write_table(tally_folder_path(run->folder), probe, run->step, result);
+    if (write_table(tally_folder_path(run->folder), probe, run->step, result)) {
+        run_alarm(run, "the table of probe %s is not saved: %s", probe,
+                  tally_error_sentence());
+        tally_error_clear();
+    }
+    return TALLY_OK;
 }
 
 static tally_status add(const char *folder, const char *probe, uint64_t step,

@@ -65,10 +65,12 @@ static tally_status choose_source(tally_run *run)
     tally_folder *f = run->folder;
     json_auto_t *description = NULL;
     json_t *record = NULL;
-    bool goes_back =
-        run->resume == p->checkpoint && rewind_command(f->rewind) != p->command;
+    bool goes_back = run->resume == p->checkpoint &&
+                     !rewind_is_repeated(f->rewind, p->command, p->changes_folder);
 
     TALLY_TRY(tally_broadcast(run->crew, 0, &goes_back, sizeof goes_back));
+    if (!p->command && !tally_snapshots_restarted(run->comm))
+        json_object_set_new(f->rewind, REWIND_CONTINUED_KEY, json_true());
     if (!goes_back) return TALLY_OK;
     TALLY_TRY(
         tally_agree(run->crew, tally_description_read(&description, p->checkpoint)));
@@ -120,18 +122,20 @@ static void report_rewind(const tally_run *run)
 static tally_status open_folder(tally_run *run, const char *path)
 {
     char metrics[4096];
+    tally_status status = TALLY_OK;
 
     snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
     TALLY_TRY(begins_new_folder(run) ? tally_folder_take(&run->folder, run->crew, path)
                                      : tally_rollback_open_folder(run, path));
-    if (run->sampler.validate_count && location_has_foreign_best(path))
+    if (run->sampler.validate_count && location_has_foreign_best(path, &status) &&
+        !status)
         run_warn(
             run,
             "%s/best is no checkpoint, so it stays as it is, and the best checkpoint is not kept",
             path);
     if (run->resume) TALLY_TRY(choose_source(run));
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
-    if (run->step) TALLY_TRY(tally_best_resume(run));
+    if (!run->folder->source) TALLY_TRY(tally_best_resume(run));
     TALLY_TRY(tally_rollback_restore(run));
     const bool is_changed =
         !run->resume || run->step < run->steps || run->folder->source;
@@ -139,11 +143,10 @@ static tally_status open_folder(tally_run *run, const char *path)
     if (is_changed) TALLY_TRY(run_write_manifest(run));
     if (run->folder->source) {
         TALLY_TRY(tally_folder_rewind(run->folder, true));
-        TALLY_TRY(tally_best_resume(run)); /* a new folder has only now got its best/ */
+        TALLY_TRY(tally_best_resume(run)); /* the folder has only now got its files */
     }
     report_rewind(run);
-    tally_status status = TALLY_OK;
-    if (run->comm->rank == 0 && tally_sampler_is_partitioned(&run->sampler))
+    if (run->comm->rank == 0 && !status && tally_sampler_is_partitioned(&run->sampler))
         status = tally_shards_write(run->sampler.shards, path);
     if (run->comm->rank == 0 && !status && is_changed)
         status = tally_model_copy_write(&run->net, path);

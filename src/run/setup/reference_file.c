@@ -144,10 +144,12 @@ tally_status tally_reference_read(net_pairs *p, const char *path,
                                   tally_reference_origin *origin)
 {
     char file[TALLY_PATH_MOST];
+    bool exists;
 
     for (int up = 0; up <= 3; up++) {
         TALLY_TRY(tally_path(file, "%s/%.*s%s", path, 3 * up, "../../../", file_name));
-        if (tally_file_exists(file)) return read_file(p, file, origin);
+        TALLY_TRY(tally_file_look(file, &exists, NULL));
+        if (exists) return read_file(p, file, origin);
     }
     return TALLY_OK;
 }

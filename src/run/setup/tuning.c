@@ -137,12 +137,14 @@ static tally_status read_into_shard(tally_run *run)
     return TALLY_OK;
 }
 
-static bool has_checkpoint(const char *folder)
+static bool has_checkpoint(const char *folder, tally_status *status)
 {
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count = 0;
 
-    return tally_checkpoint_list(folder, &steps, &count) == TALLY_OK && count > 0;
+    if (location_is_checkpoint(folder, status)) return true;
+    if (!*status) *status = tally_checkpoint_list(folder, &steps, &count);
+    return count > 0;
 }
 
 static tally_status refuse_peft_folder(const char *dir)
@@ -175,10 +177,9 @@ tally_status run_read_initial_weights(tally_run *run)
 {
     const tally_net *net = tally_tuned_net(&run->net);
     const char *peft = net ? net->tuning->low_rank.init : NULL;
+    tally_status looked = TALLY_OK;
 
-    if (run->resume &&
-        (location_is_checkpoint(run->resume) || has_checkpoint(run->resume)))
-        return TALLY_OK;
+    if (run->resume && (has_checkpoint(run->resume, &looked) || looked)) return looked;
     if (run->options->start) TALLY_TRY(refuse_peft_folder(run->options->start));
     if (run->options->start && peft) TALLY_TRY(warn_of_unread_adapter(run, peft));
     if (run->options->start && net && net->tuning->values)

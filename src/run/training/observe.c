@@ -8,7 +8,6 @@
 #include "tally/collective.h"
 
 #include "base/declaration.h"
-#include "base/file.h"
 #include "base/scalar.h"
 #include "base/status.h"
 #include "comm/monitor/trace.h"
@@ -171,14 +170,13 @@ static bool trains_during_validation(const tally_run *run)
     return tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
 }
 
-/* An epoch whose checkpoint was skipped needs one after all if it is the best or the last. */
-static tally_status update_best(tally_run *run, bool saved, bool skipped)
+/* An epoch without a checkpoint needs one after all if it is the best or the last. */
+static tally_status update_best(tally_run *run, bool saved)
 {
-    if (skipped && run->folder && !trains_during_validation(run) &&
-        tally_best_improves(run))
+    if (!saved && !trains_during_validation(run) && tally_best_improves(run))
         TALLY_TRY(tally_policy_defer(run, &saved));
-    TALLY_TRY(tally_best_update(run, saved));
-    if (!skipped || run->step < run->steps) return TALLY_OK;
+    TALLY_TRY(tally_policy_validated(run));
+    if (saved || run->step < run->steps) return TALLY_OK;
     TALLY_TRY(tally_policy_save(run));
     return run_log_quantization(run);
 }
@@ -214,7 +212,8 @@ static tally_status log_subset(tally_run *run, tally_split split)
     if (run->f->classifies)
         TALLY_TRY(run_log(run, "validate/subset_accuracy",
                           mean((double)score.correct, (double)score.count)));
-    return tally_metrics_flush(run->metrics);
+    tally_metrics_flush(run->metrics);
+    return TALLY_OK;
 }
 
 static tally_status validate(tally_run *run, bool is_subset)
@@ -228,13 +227,12 @@ static tally_status validate(tally_run *run, bool is_subset)
     return TALLY_OK;
 }
 
-/* The loss is flushed last, since it tells a resumed run that all of this was done. */
 static tally_status end_epoch(tally_run *run, bool saved, bool skipped)
 {
     const bool evaluates = run_intervals_evaluates_epoch(run),
                validates = evaluates && run->sampler.validate_count > 0;
 
-    if (validates && skipped && run->folder && trains_during_validation(run))
+    if (validates && !saved && run->folder && trains_during_validation(run))
         TALLY_TRY(tally_policy_defer(run, &saved));
     TALLY_TRY(log_sampled_rewards(run));
     if (evaluates && has_test_curve(run) &&
@@ -246,35 +244,28 @@ static tally_status end_epoch(tally_run *run, bool saved, bool skipped)
         run->result.validate_loss = run->result.validate_accuracy = (double)NAN;
     if (run->observer.epoch_ended && run->comm->rank == 0)
         run->observer.epoch_ended(run->observer.context, run);
-    if (validates) TALLY_TRY(update_best(run, saved, skipped));
-    return tally_metrics_flush(run->metrics);
+    if (validates) TALLY_TRY(update_best(run, saved));
+    tally_metrics_flush(run->metrics);
+    return TALLY_OK;
 }
 
 tally_status tally_observe_resume(tally_run *run)
 {
-    char path[TALLY_PATH_MOST];
     bool is_logged;
 
     if (!run->step || (run->step < run->steps && run->step % run->steps_per_epoch) ||
         !run_intervals_evaluates_epoch(run) || tally_snapshots_restarted(run->comm))
         return TALLY_OK;
-    tally_status status =
-        tally_metrics_hold(run->metrics, "validate/loss", run->step, &is_logged);
-
-    if (!status)
-        status =
-            tally_checkpoint_path(path, tally_folder_path(run->folder), run->step, "");
-    TALLY_TRY(tally_agree(run->crew, status));
-    int64_t found[] = {is_logged,
-                       !tally_file_exists(path)}; /* a new host may lack it */
-
-    TALLY_TRY(tally_all_reduce(run->crew, found, 2, TALLY_INT64, TALLY_LARGEST));
-    if (found[0]) return TALLY_OK;
+    TALLY_TRY(tally_agree(run->crew, tally_metrics_hold(run->metrics, "validate/loss",
+                                                        run->step, &is_logged)));
+    TALLY_TRY(tally_broadcast(run->crew, 0, &is_logged, sizeof is_logged));
+    if (is_logged) return TALLY_OK;
     run_say(run, "validating step %" PRIu64 ", which the run had not completed",
             run->step);
     TALLY_TRY(validate(run, false));
-    TALLY_TRY(tally_best_update(run, !found[1]));
-    return tally_metrics_flush(run->metrics);
+    TALLY_TRY(tally_policy_validated(run));
+    tally_metrics_flush(run->metrics);
+    return TALLY_OK;
 }
 
 /* ---- the hook ---- */
@@ -353,8 +344,7 @@ tally_status tally_observe_hook(void *context, const step_event *event)
         TALLY_TRY(run_usage_settle(run)); /* before the time is logged */
     TALLY_TRY(compare_replicas(run));
     if (due.logs) TALLY_TRY(log_progress(run, event->rate));
-    /* A checkpoint flushes by itself, and tells all ranks of a full disk. */
-    if (due.logs && !due.saves) TALLY_TRY(tally_metrics_flush(run->metrics));
+    if (due.logs) tally_metrics_flush(run->metrics);
     TALLY_TRY(log_optimizer(run, due.logs));
     TALLY_TRY(tally_probes_step(run, score, event->rate));
     if (due.ends_epoch) *loss_sum = *count = 0;

@@ -9,7 +9,6 @@
 #include "comm/monitor/watch.h"
 #include "model/buffers.h"
 #include "run/accounting.h"
-#include "run/checkpoint/best.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rewind/healthy.h"
 #include "run/checkpoint/rollback.h"
@@ -86,7 +85,8 @@ static tally_status evaluate_at_end(tally_run *run, uint64_t steps)
     if (status) return status == TALLY_STOPPED ? tally_observe_stopped(run) : status;
     if (run->sampler.validate_count && isnan(run->result.validate_loss))
         TALLY_TRY(evaluate(run, TALLY_VALIDATE));
-    return tally_metrics_flush(run->metrics);
+    tally_metrics_flush(run->metrics);
+    return TALLY_OK;
 }
 
 /* Ranks with different weights or buffers end with those that were evaluated and saved. */
@@ -174,7 +174,7 @@ tally_status tally_run_train(tally_run *run)
     healthy_end(run, status);
     tally_error_restore(&error);
     if (!can_communicate(run, status)) return status;
-    if (status) (void)tally_best_flush(run); /* the first failure stays the error */
+    if (status) (void)tally_policy_flush(run); /* the first failure stays the error */
     tally_status written = tally_timeline_write(run->timeline);
     if (!status) return written;
     tally_error_restore(&error);

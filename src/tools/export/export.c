@@ -93,19 +93,24 @@ tally_status export_parse(export_request *r, const export_arguments *a)
     return a->dtype ? parse_dtype(r, a->dtype) : TALLY_OK;
 }
 
-/* The labels that tally.train was given, as the text of its file; NULL for any other run. */
-static json_t *python_labels(const tally_inference *m)
+/* *labels <- those that tally.train was given, as the text of its file; NULL for any other run. */
+static tally_status read_python_labels(const tally_inference *m, json_t **labels)
 {
     char run[TALLY_PATH_MOST], path[TALLY_PATH_MOST];
     TALLY_SCOPED char *text = NULL;
-    size_t n;
+    tally_status status = TALLY_OK;
+    bool exists;
+    size_t n = 0;
 
-    if (!location_find_run(m->path, run, path))
+    if (!location_find_run(m->path, run, path, &status))
         snprintf(run, sizeof run, "%s", m->path);
-    if (!tally_path(path, "%s/python-labels.json", run) && tally_file_exists(path) &&
-        !tally_file_read(path, SIZE_MAX / 2, &text, &n))
-        return json_stringn(text, n);
-    return json_incref(json_object_get(m->description, "python_labels"));
+    TALLY_TRY(status);
+    TALLY_TRY(tally_path(path, "%s/python-labels.json", run));
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (exists) TALLY_TRY(tally_file_read(path, SIZE_MAX / 2, &text, &n));
+    *labels = exists ? json_stringn(text, n)
+                     : json_incref(json_object_get(m->description, "python_labels"));
+    return TALLY_OK;
 }
 
 static tally_status describe(const tally_inference *m, char **text)
@@ -113,6 +118,9 @@ static tally_status describe(const tally_inference *m, char **text)
     static const char *const needed[] = {"data",  "model", "loss",    "compute",
                                          "batch", "seed",  "validate"};
     const json_t *options = json_object_get(m->description, "options");
+    json_t *labels = NULL;
+
+    TALLY_TRY(read_python_labels(m, &labels));
     json_t *kept = json_object();
 
     for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
@@ -130,7 +138,7 @@ static tally_status describe(const tally_inference *m, char **text)
     json_t *held_out = json_object_get(m->description, "held_out");
 
     if (held_out) json_object_set(json, "held_out", held_out);
-    json_object_set_new(json, "python_labels", python_labels(m));
+    json_object_set_new(json, "python_labels", labels);
     return json ? tally_checked_json_print(json, text)
                 : TALLY_FAIL(MEMORY, "no memory for a description");
 }

@@ -32,7 +32,10 @@ static tally_status read_metrics(report_run *r)
             break;
         }
         TALLY_TRY(tally_path(where, "%s:%d", path, number));
-        TALLY_TRY(report_run_add_line(r, where, text + at, (size_t)(end - text) - at));
+        if (!memchr(text + at, '\0',
+                    (size_t)(end - text) - at)) /* a hole after a power cut */
+            TALLY_TRY(
+                report_run_add_line(r, where, text + at, (size_t)(end - text) - at));
         at = (size_t)(end - text) + 1;
     }
     return TALLY_OK;
@@ -69,9 +72,11 @@ static tally_status read_verdict(report_run *r)
 {
     char path[TALLY_PATH_MOST], *text;
     size_t n;
+    bool exists;
 
     TALLY_TRY(tally_path(path, "%s/verdict.json", r->path));
-    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK;
     TALLY_TRY(tally_file_read(path, 1 << 24, &text, &n));
     r->verdict = json_loadb(text, n, 0, NULL);
     free(text);
@@ -116,13 +121,15 @@ static tally_status read_weights_file(report_run *r, const char *path)
 static tally_status read_tensors_of(report_run *r, uint64_t step)
 {
     char folder[TALLY_PATH_MOST], path[TALLY_PATH_MOST], name[32];
+    bool exists;
 
     TALLY_TRY(tally_checkpoint_path(folder, r->path, step, ""));
     for (int stage = 0;; stage++) {
         tally_numbered_name(name, sizeof name, "weights", stage);
         TALLY_TRY(tally_path(path, "%s/%s", folder, name));
-        if (!tally_file_exists(path) && stage > 0) return TALLY_OK;
-        if (!tally_file_exists(path)) break;
+        TALLY_TRY(tally_file_look(path, &exists, NULL));
+        if (!exists && stage > 0) return TALLY_OK;
+        if (!exists) break;
         TALLY_TRY(read_weights_file(r, path));
     }
     TALLY_TRY(tally_path(path, "%s/%s", folder, tally_weights_name));

@@ -153,14 +153,15 @@ Test(folder, what_a_kill_left_is_removed)
     example_remove(top);
 }
 
-Test(folder, what_cannot_be_removed_is_named)
+Test(folder, what_cannot_be_removed_loses_its_name)
 {
     const char *top = example_directory();
 
     expect_ok(tally_directory_make(
         below(top, "checkpoints/step-000000000005.partial/somebody's")));
-    expect_fail(tally_launch("self", open_and_close, (void *)top), FILE,
-                "step-000000000005.partial");
+    expect_ok(tally_launch("self", open_and_close, (void *)top));
+    cr_assert(
+        not(tally_file_exists(below(top, "checkpoints/step-000000000005.partial"))));
     example_remove(top);
 }
 

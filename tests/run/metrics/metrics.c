@@ -28,7 +28,7 @@ Test(metrics, a_line_holds_step_name_and_value)
     expect_ok(tally_metric(m, "a \"b\"", 2, NAN));
     expect_ok(tally_metric(m, "c", 3, INFINITY));
     expect_ok(tally_metric(m, "c", 4, -INFINITY));
-    expect_ok(tally_metrics_flush(m));
+    expect_ok(tally_metrics_check(m));
     expect_text(path, "{\"step\":1,\"name\":\"train/loss\",\"value\":"
                       "0.10000000000000001}\n"
                       "{\"step\":2,\"name\":\"a \\\"b\\\"\",\"value\":\"nan\"}\n"
@@ -79,6 +79,20 @@ Test(metrics, resuming_drops_later_steps_and_a_torn_end_alone)
     snprintf(text, sizeof text, "%s%s%s%s", first, "{\"step\":1,\"na\n", first,
              "{\"step\":9,\"name\":\"y\",\"value\":2.0}\n");
     expect_text(path, text);
+    example_remove(folder);
+}
+
+Test(metrics, resuming_drops_the_holes_of_a_power_cut)
+{
+    static const char damaged[] = "{\"step\":1,\"na\0\0\0ue\":1.0}\n"
+                                  "\0\0{\"step\":1,\"name\":\"y\",\"value\":2.0}\n\0\0";
+    const char *folder = example_directory(), *path = below(folder, "metrics.jsonl");
+    tally_metrics *m;
+
+    expect_ok(tally_file_replace(path, damaged, sizeof damaged - 1));
+    expect_ok(tally_metrics_open(&m, path, 1));
+    tally_metrics_close(m);
+    expect_text(path, "{\"step\":1,\"name\":\"y\",\"value\":2.0}\n");
     example_remove(folder);
 }
 
@@ -157,7 +171,7 @@ Test(metrics, no_metrics_take_no_lines)
     expect_ok(tally_metrics_hold(NULL, "x", 1, &hold));
     cr_assert(not(hold));
     expect_ok(tally_metric(NULL, "x", 1, 1));
-    expect_ok(tally_metrics_flush(NULL));
+    expect_ok(tally_metrics_check(NULL));
     tally_metrics_close(NULL);
 }
 
@@ -170,7 +184,7 @@ Test(metrics, a_file_that_cannot_be_made_is_named)
     cr_assert(eq(ptr, m, NULL));
 }
 
-Test(metrics, a_file_that_cannot_grow_is_told_at_the_flush)
+Test(metrics, a_file_that_cannot_grow_is_told_at_the_check)
 {
     const char *folder = example_directory(), *path = below(folder, "metrics.jsonl");
     tally_metrics *m;
@@ -178,7 +192,8 @@ Test(metrics, a_file_that_cannot_grow_is_told_at_the_flush)
     expect_ok(tally_metrics_open(&m, path, 0));
     limit_files(10);
     expect_ok(tally_metric(m, "train/loss", 1, 0.1));
-    expect_fail(tally_metrics_flush(m), FILE, path);
+    tally_metrics_flush(m);
+    expect_fail(tally_metrics_check(m), FILE, path);
     tally_metrics_close(m);
     example_remove(folder);
 }

@@ -18,22 +18,24 @@
 
 enum { MAX_FILE_BYTES = 64 << 20 };
 
-/* NULL if there is no such file. */
-static json_t *read_text(const char *folder, const char *name)
+/* NULL if there is no such file, or *status is a failure afterwards. */
+static json_t *read_text(const char *folder, const char *name, tally_status *status)
 {
     char path[TALLY_PATH_MOST];
     TALLY_SCOPED char *text = NULL;
-    size_t n;
+    bool exists = false;
+    size_t n = 0;
 
-    if (!*folder || tally_path(path, "%s/%s", folder, name) ||
-        tally_file_read(path, MAX_FILE_BYTES, &text, &n))
-        return NULL;
-    return json_stringn(text, n);
+    if (!*folder || *status) return NULL;
+    *status = tally_path(path, "%s/%s", folder, name);
+    if (!*status) *status = tally_file_look(path, &exists, NULL);
+    if (exists) *status = tally_file_read(path, MAX_FILE_BYTES, &text, &n);
+    return text ? json_stringn(text, n) : NULL;
 }
 
-static json_t *read_history(const char *folder)
+static json_t *read_history(const char *folder, tally_status *status)
 {
-    json_auto_t *text = read_text(folder, "elastic.json");
+    json_auto_t *text = read_text(folder, "elastic.json", status);
 
     return text ? json_loads(json_string_value(text), 0, NULL) : NULL;
 }
@@ -58,19 +60,22 @@ static tally_status write_text(const char *folder, const char *name, const char 
     return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(error));
 }
 
-void storage_describe(const agent_storage *s, bool resumes, json_t *hello)
+tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hello)
 {
-    json_auto_t *manifest = read_text(s->folder, "manifest.json");
+    tally_status status = TALLY_OK;
+    json_auto_t *manifest = read_text(s->folder, "manifest.json", &status);
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count = 0;
 
-    if (*s->folder && tally_checkpoint_list(s->folder, &steps, &count)) count = 0;
-    json_auto_t *fields =
-        json_pack("{s:b, s:I, s:o*, s:O*}", "holds", manifest || count, "step",
-                  (json_int_t)(count ? steps[0] : 0), "history",
-                  read_history(s->folder), "manifest", resumes ? manifest : NULL);
+    if (*s->folder && !status)
+        status = tally_checkpoint_list(s->folder, &steps, &count);
+    json_auto_t *fields = json_pack(
+        "{s:b, s:I, s:o*, s:O*}", "holds", manifest || count, "step",
+        (json_int_t)(count ? steps[0] : 0), "history", read_history(s->folder, &status),
+        "manifest", resumes ? manifest : NULL);
 
     json_object_update(hello, fields);
+    return status;
 }
 
 /* Moves another run with the same options to OUT/superseded-TERM. */
@@ -81,12 +86,14 @@ static tally_status supersede(const char *folder, int64_t term)
         "metrics.jsonl", "verdict.json", "shards.csv", "reference.safetensors",
         "tensorboard",   "manifest.json"};
     char aside[TALLY_PATH_MOST], from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+    bool exists;
 
     TALLY_TRY(tally_path(aside, "%s/superseded-%" PRId64, folder, term));
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         TALLY_TRY(tally_path(from, "%s/%s", folder, names[i]));
         TALLY_TRY(tally_path(to, "%s/%s", aside, names[i]));
-        if (!tally_file_exists(from)) continue;
+        TALLY_TRY(tally_file_look(from, &exists, NULL));
+        if (!exists) continue;
         TALLY_TRY(tally_directory_make(aside));
         if (rename(from, to) != 0 && errno != ENOENT)
             return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", from, to,
@@ -99,11 +106,14 @@ static tally_status store(const char *folder, const json_t *message)
 {
     const json_t *given = json_object_get(message, "history"),
                  *manifest = json_object_get(message, "manifest");
-    json_auto_t *stored = read_history(folder);
-    json_auto_t *present = manifest ? read_text(folder, "manifest.json") : NULL;
+    tally_status status = TALLY_OK;
+    json_auto_t *stored = read_history(folder, &status);
+    json_auto_t *present =
+        manifest ? read_text(folder, "manifest.json", &status) : NULL;
     TALLY_SCOPED char *text =
         json_dumps(given, JSON_INDENT(1) | JSON_REAL_PRECISION(14));
 
+    TALLY_TRY(status);
     if (message_number(stored, "term") > message_number(given, "term"))
         return TALLY_FAIL(BUSY, "a later tally launch --elastic has taken over %s",
                           folder);

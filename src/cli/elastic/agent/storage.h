@@ -21,7 +21,7 @@ typedef struct agent_storage {
 } agent_storage;
 
 /* Adds what the folder holds to the agent's first message.  Blocks. */
-void storage_describe(const agent_storage *s, bool resumes, json_t *hello);
+tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hello);
 
 /* Queues the history and the manifest of a message; they replace those that still wait. */
 void storage_queue(agent_storage *s, const json_t *message);

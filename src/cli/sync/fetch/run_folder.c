@@ -195,14 +195,15 @@ static tally_status replace_checkpoint(const char *partial, const char *path)
     for (int i = 0; i < names.count; i++) {
         const char *name = names.at[i]->d_name;
 
-        if (tally_manifest_find(&earlier, name) || disk_has(partial, name)) continue;
+        if (tally_manifest_find(&earlier, name) || disk_has(partial, name) ||
+            word_matches(name, ".nfs*"))
+            continue;
         TALLY_TRY(tally_path(from, "%s/%s", path, name));
         TALLY_TRY(tally_path(to, "%s/%s", partial, name));
         if (rename(from, to) != 0) return disk_failure("move", from);
     }
-    return disk_remove(path) && rename(partial, path) == 0
-               ? TALLY_OK
-               : disk_failure("write", path);
+    tally_directory_remove(path);
+    return rename(partial, path) == 0 ? TALLY_OK : disk_failure("write", path);
 }
 
 /* A new one appears by a single rename. */

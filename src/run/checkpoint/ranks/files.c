@@ -41,11 +41,6 @@ typedef struct census {
     tally_arrays own;
 } census;
 
-static bool is_private(const tally_listed *file)
-{
-    return tally_checkpoint_file_of(file->name) == TALLY_FILE_OF_RANK;
-}
-
 static bool is_state(const tally_listed *file)
 {
     return strncmp(file->name, "rank-", 5) == 0;
@@ -68,7 +63,7 @@ static tally_status look(census *v, tally_arena *arena, const tally_checkpoint *
 
         if (is_state(file) && file->first_reader < m->ranks)
             v->state[file->first_reader] = (ptrdiff_t)i;
-        if (is_private(file) && tally_folder_is_keeper(f))
+        if (tally_listed_is_private(file) && tally_folder_is_keeper(f))
             TALLY_TRY(split_file_look(v->folder, file, path, &there));
         v->exists[i] = there;
     }
@@ -90,7 +85,7 @@ static void count_lost(rank_files *r, const census *v, bool reshards)
         const tally_listed *file = &m->files[i];
 
         r->state_files += is_state(file);
-        if (!is_private(file) || v->exists[i] ||
+        if (!tally_listed_is_private(file) || v->exists[i] ||
             (r->has_other_ranks && !is_state(file)))
             continue;
         if (r->lost++ == 0) memcpy(r->first_lost, file->name, sizeof r->first_lost);

@@ -8,7 +8,6 @@
 
 #include "tally/collective.h"
 
-#include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/mirror.h"
 #include "base/strbuf.h"
@@ -46,12 +45,6 @@ static uint64_t *healthy_step_of(const tally_run *run)
     return &run->folder->pinned[TALLY_PINNED_HEALTHY];
 }
 
-static bool has_checkpoint(const tally_run *run, uint64_t step, char *path)
-{
-    return step && !tally_checkpoint_path(path, run->folder->path, step, "") &&
-           tally_file_exists(path);
-}
-
 /* ---- in the description ---- */
 
 static double number_at(const json_t *json, const char *key, double otherwise)
@@ -66,40 +59,21 @@ static tally_status note_loss(void *context, uint64_t step, tally_reading line)
     double *last = context;
 
     (void)step;
-    if (!*line.name) *last = line.value;
+    if (!*line.name) *last = isfinite(line.value) ? line.value : (double)INFINITY;
     return TALLY_OK;
 }
 
-/* The last training loss in the metrics, which end at the resumed step; INFINITY if there is none. */
-static double logged_loss(const tally_run *run)
+/* The loaded checkpoint is older than a snapshot that was restored. */
+static tally_status read_health(const tally_folder *f, stored_health *h)
 {
     char path[TALLY_PATH_MOST];
-    double last = (double)INFINITY;
+    const json_t *json = json_object_get(f->loaded, "health");
+    double reached = (double)INFINITY;
+    bool exists;
 
-    if (tally_path(path, "%s/metrics.jsonl", run->folder->path) ||
-        tally_metrics_visit(path, "train/loss", note_loss, &last))
-        tally_error_clear();
-    return isfinite(last) ? last : (double)INFINITY;
-}
-
-/* The step of a run that was restored from a snapshot may have no checkpoint. */
-static tally_status read_health(const tally_run *run, stored_health *h, uint64_t *step)
-{
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED_MANIFEST m = {0};
-    TALLY_SCOPED uint64_t *steps = NULL;
-    size_t count, i = 0;
-
-    TALLY_TRY(tally_checkpoint_list(run->folder->path, &steps, &count));
-    while (i < count && steps[i] > run->step)
-        i++;
-    *step = i < count ? steps[i] : 0;
-    if (has_checkpoint(run, *step, path) && tally_manifest_read(&m, path))
-        tally_error_clear();
-    const json_t *json = json_object_get(m.run, "health");
-    /* Releases up to 0.7 stored no statistics. */
-    const double reached = m.step && !json ? logged_loss(run) : (double)INFINITY;
-
+    /* Releases up to 0.7 stored no statistics, so the last logged loss stands in. */
+    if (f->loaded_step && !json)
+        TALLY_TRY(tally_metrics_visit_run(f->path, "train/loss", note_loss, &reached));
     *h = (stored_health){
         {number_at(json, "initial_sum", 0), number_at(json, "initial_count", 0)},
         {number_at(json, "recent_sum",  0), number_at(json, "recent_count",  0)},
@@ -109,35 +83,31 @@ static tally_status read_health(const tally_run *run, stored_health *h, uint64_t
         (uint64_t)json_integer_value(json_object_get(json, "advised_step"))
     };
     /* The previous one is pruned when this one has proved healthy. */
-    if (h->healthy_step && !has_checkpoint(run, h->healthy_step, path))
-        h->healthy_step = *step;
+    TALLY_TRY(tally_checkpoint_path(path, f->path, h->healthy_step, ""));
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (h->healthy_step && !exists) h->healthy_step = f->loaded_step;
     return TALLY_OK;
 }
 
 tally_status healthy_begin(tally_run *run)
 {
     run_outcome *o = outcome_of(run);
-
-    struct {
-        stored_health h;
-        uint64_t step;
-    } found = {0};
+    stored_health h = {0};
 
     if (!run->folder || run->step == 0) return TALLY_OK;
-    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0
-                                         ? read_health(run, &found.h, &found.step)
-                                         : TALLY_OK));
-    TALLY_TRY(tally_broadcast(run->crew, 0, &found, sizeof found));
-    o->initial = found.h.initial;
-    o->recent = found.h.recent;
-    o->best_window = found.h.best_window;
-    o->lowest = found.h.lowest;
-    o->advised_step = found.h.advised_step;
-    o->unjudged_step = found.step;
-    *healthy_step_of(run) = found.h.healthy_step;
+    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0 ? read_health(run->folder, &h)
+                                                          : TALLY_OK));
+    TALLY_TRY(tally_broadcast(run->crew, 0, &h, sizeof h));
+    o->initial = h.initial;
+    o->recent = h.recent;
+    o->best_window = h.best_window;
+    o->lowest = h.lowest;
+    o->advised_step = h.advised_step;
+    o->unjudged_step = run->folder->loaded_step;
+    *healthy_step_of(run) = h.healthy_step;
     /* With local steps the next loss is that of a whole round, which may already collapse. */
-    if (!found.h.healthy_step && !run_outcome_is_degraded(o, run, NULL))
-        *healthy_step_of(run) = found.step;
+    if (!h.healthy_step && !run_outcome_is_degraded(o, run, NULL))
+        *healthy_step_of(run) = run->folder->loaded_step;
     return TALLY_OK;
 }
 
@@ -230,8 +200,9 @@ static void advise(tally_run *run)
 
     outcome_of(run)->has_advised = true;
     outcome_of(run)->advised_step = step;
-    if (c->rank != 0 || run->objective || !has_checkpoint(run, step, path) ||
-        tally_description_find(&stored, path))
+    if (c->rank != 0 || run->objective || !step ||
+        tally_checkpoint_path(path, run->folder->path, step, "") ||
+        tally_description_find(&stored, path) || !stored)
         return;
     if (c->size > 1 && c->nodes == 1 && !run->options->ranks &&
         tally_launcher_present(getenv))

@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "base/mirror.h"
+#include "base/system/directory.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -13,6 +14,7 @@
 #include "run/config/precedence.h"
 #include "run/elastic/supervision.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -45,13 +47,16 @@ static uint64_t hash_command(const settings *s, const char *checkpoint)
     return hash ? hash : 1;
 }
 
-static bool is_same_folder(const char *a, const char *b)
+static bool is_same_folder(const char *a, const char *b, tally_status *status)
 {
     const size_t n = length_without_slashes(a);
     struct stat x, y;
 
     if (stat(a, &x) == 0 && stat(b, &y) == 0)
         return x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+    if (errno != ENOENT && errno != ENOTDIR)
+        *status =
+            TALLY_FAIL(FILE, "cannot compare %s with %s: %s", a, b, strerror(errno));
     return n == length_without_slashes(b) && strncmp(a, b, n) == 0;
 }
 
@@ -69,10 +74,11 @@ static tally_status refuse_file(const char *path)
 {
     const char *slash = strrchr(path, '/');
     char folder[TALLY_PATH_MOST];
+    tally_status status = TALLY_OK;
 
     TALLY_TRY(tally_path(folder, "%.*s", slash ? (int)(slash - path) : 1,
                          slash ? path : "."));
-    if (location_is_checkpoint(folder) || location_is_run(folder))
+    if (location_is_checkpoint(folder, &status) || location_is_run(folder, &status))
         return TALLY_FAIL(
             FILE, "cannot resume the file %s: name its folder, as in --resume %s", path,
             folder);
@@ -94,14 +100,18 @@ tally_status resume_point_find(resume_point *p, const char *resume,
 
     *p = (resume_point){0};
     if (tally_description_is_embedded(resume)) return refuse_file(resume);
-    const bool is_in_run = location_find_run(resume, p->folder, name),
-               is_checkpoint = is_in_run || location_is_checkpoint(resume);
+    tally_status status = TALLY_OK;
+    const bool is_in_run = location_find_run(resume, p->folder, name, &status),
+               is_checkpoint = is_in_run || location_is_checkpoint(resume, &status),
+               stays =
+                   !out || is_same_folder(out, is_in_run ? p->folder : resume, &status);
 
-    if (is_in_run && (!out || is_same_folder(out, p->folder))) {
+    TALLY_TRY(status);
+    if (is_in_run && stays) {
         p->command = hash_command(s, name);
         return tally_path(p->checkpoint, "%s/%s", p->folder, name);
     }
-    if (!is_checkpoint && (!out || !may_fork || is_same_folder(out, resume)))
+    if (!is_checkpoint && (stays || !may_fork))
         return tally_path(p->folder, "%s", resume);
     if (!out)
         return TALLY_FAIL(
@@ -128,19 +138,22 @@ bool resume_point_is_pending(const resume_point *p, const json_t *current)
     const json_t *record = json_object_get(current, REWIND_KEY);
 
     if (record && (supervision_find().launch || getenv(TALLY_SYNC_ROOT))) return false;
-    return p->command && rewind_command(record) != p->command;
+    return p->command && !rewind_is_repeated(record, p->command, p->changes_folder);
 }
 
 static tally_status check_checkpoint(const resume_point *p)
 {
-    if (location_is_checkpoint(p->checkpoint)) return TALLY_OK;
-    if (location_is_run(p->checkpoint))
+    tally_status status = TALLY_OK;
+    bool exists;
+
+    if (location_is_checkpoint(p->checkpoint, &status) || status) return status;
+    TALLY_TRY(tally_file_look(p->checkpoint, &exists, NULL));
+    if (location_is_run(p->checkpoint, &status))
         return TALLY_FAIL(FILE, "cannot resume %s in %s: it holds no checkpoint yet",
                           p->checkpoint, p->folder);
     return TALLY_FAIL(FILE, "cannot resume %s: %s", p->checkpoint,
-                      tally_file_exists(p->checkpoint)
-                          ? "it has no manifest.json of a run or a checkpoint"
-                          : "there is no such folder");
+                      exists ? "it has no manifest.json of a run or a checkpoint"
+                             : "there is no such folder");
 }
 
 static tally_status fail_occupied(const resume_point *p)
@@ -174,7 +187,7 @@ tally_status resume_point_read(const resume_point *p, json_t **description,
                                bool *is_pending)
 {
     json_auto_t *current = NULL;
-    char metrics[TALLY_PATH_MOST];
+    bool has_metrics;
 
     *is_pending = false;
     if (p->command) {
@@ -183,19 +196,9 @@ tally_status resume_point_read(const resume_point *p, json_t **description,
         *is_pending = resume_point_is_pending(p, current);
     }
     if (!*is_pending) return tally_description_read(description, p->folder);
-    TALLY_TRY(tally_path(metrics, "%s/metrics.jsonl", p->folder));
-    if (p->changes_folder && tally_file_exists(metrics)) return fail_occupied(p);
+    TALLY_TRY(tally_directory_has(p->folder, "metrics.jsonl", &has_metrics));
+    if (p->changes_folder && has_metrics) return fail_occupied(p);
     return resume_point_describe(p, current, description);
-}
-
-static tally_status write_manifest(const resume_point *p, const json_t *description)
-{
-    char path[TALLY_PATH_MOST];
-    TALLY_SCOPED char *text = NULL;
-
-    TALLY_TRY(tally_path(path, "%s/manifest.json", p->folder));
-    TALLY_TRY(tally_checked_json_print(description, &text));
-    return tally_file_replace(path, text, strlen(text));
 }
 
 tally_status resume_point_apply(const resume_point *p)
@@ -210,6 +213,6 @@ tally_status resume_point_apply(const resume_point *p)
     if (!record) return TALLY_OK;
     TALLY_TRY(tally_directory_make(p->folder));
     TALLY_TRY(tally_lock_take(&lock, p->folder, TALLY_LOCK_TIMEOUT));
-    if (is_pending) TALLY_TRY(write_manifest(p, description));
+    if (is_pending) TALLY_TRY(tally_checked_json_write(description, p->folder));
     return rewind_apply(p->folder, record, is_pending);
 }

@@ -4,7 +4,7 @@
  *     --resume RUN/checkpoints/step-N   that checkpoint, in RUN; likewise RUN/best
  *     --resume ANY --output NEW         that checkpoint or the newest of a run, in NEW
  *
- * A command goes back only once: if the folder records it (rewind.h), it resumes the newest
+ * A command that the folder records as the last to continue it (rewind.h) resumes the newest
  * checkpoint there.  All functions are local. */
 
 #ifndef TALLY_RUN_CHECKPOINT_REWIND_RESUME_POINT_H

@@ -10,19 +10,17 @@
 
 #include "base/allocation.h"
 #include "base/mirror.h"
+#include "base/system/directory.h"
 #include "data/json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/rewind/location.h"
 #include "run/metrics/metrics.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* ---- the record ---- */
@@ -64,9 +62,10 @@ uint64_t rewind_step(const json_t *record)
     return step_at(record, rewind_count(record) - 1);
 }
 
-uint64_t rewind_command(const json_t *record)
+bool rewind_is_repeated(const json_t *record, uint64_t command, bool changes_folder)
 {
-    return strtoull(tally_json_text_at(record, "command"), NULL, 16);
+    return strtoull(tally_json_text_at(record, "command"), NULL, 16) == command &&
+           (changes_folder || !json_object_get(record, REWIND_CONTINUED_KEY));
 }
 
 tally_status rewind_abandoned_path(char path[TALLY_PATH_MOST], const char *out,
@@ -77,45 +76,22 @@ tally_status rewind_abandoned_path(char path[TALLY_PATH_MOST], const char *out,
 
 /* ---- files ---- */
 
-static tally_status fail_rename(const char *from, const char *to)
+/* A manifest that is missing or damaged leaves m->xxh3 at 0. */
+static tally_status find_manifest(tally_manifest *m, const char *folder)
 {
-    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", from, to, strerror(errno));
-}
+    const tally_status status = tally_manifest_read(m, folder);
 
-tally_status rewind_link_files(const char *from, const char *to)
-{
-    char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
-    const struct dirent *entry;
-    struct stat info;
-    tally_status status = TALLY_OK;
-
-    tally_directory_remove(to);
-    TALLY_TRY(tally_directory_make(to));
-    DIR *directory = opendir(from);
-
-    if (!directory)
-        return TALLY_FAIL(FILE, "cannot list %s: %s", from, strerror(errno));
-    while (!status && (entry = readdir(directory))) {
-        status = tally_path(source, "%s/%s", from, entry->d_name);
-        if (!status) status = tally_path(copy, "%s/%s", to, entry->d_name);
-        if (status || stat(source, &info) != 0 || !S_ISREG(info.st_mode)) continue;
-        if (linkat(AT_FDCWD, source, AT_FDCWD, copy, AT_SYMLINK_FOLLOW) != 0)
-            status = tally_file_copy(source, copy, SIZE_MAX / 2);
-    }
-    closedir(directory);
-    return status ? status : tally_directory_sync(to);
+    if (status) tally_manifest_close(m);
+    return status == TALLY_CORRUPT || status == TALLY_FORMAT ? TALLY_OK : status;
 }
 
 /* A file that `to` has already stays as it is. */
 static tally_status copy_once(const char *from, const char *to, const char *name)
 {
-    char source[TALLY_PATH_MOST], copy[TALLY_PATH_MOST];
+    bool is_copied;
 
-    TALLY_TRY(tally_path(source, "%s/%s", from, name));
-    TALLY_TRY(tally_path(copy, "%s/%s", to, name));
-    if (!tally_file_exists(source) || tally_file_exists(copy)) return TALLY_OK;
-    TALLY_TRY(tally_directory_make(to));
-    return tally_file_copy(source, copy, SIZE_MAX / 2);
+    TALLY_TRY(tally_directory_has(to, name, &is_copied));
+    return is_copied ? TALLY_OK : tally_directory_copy_file(from, to, name);
 }
 
 /* These files of a run folder belong to all of its checkpoints. */
@@ -123,18 +99,6 @@ static tally_status copy_run_files(const char *from, const char *to)
 {
     TALLY_TRY(copy_once(from, to, "reference.safetensors"));
     return copy_once(from, to, "python-labels.json");
-}
-
-static tally_status truncate_metrics(const char *out, uint64_t step)
-{
-    char path[TALLY_PATH_MOST];
-    tally_metrics *metrics;
-
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", out));
-    if (!tally_file_exists(path)) return TALLY_OK;
-    TALLY_TRY(tally_metrics_open(&metrics, path, step));
-    tally_metrics_close(metrics);
-    return TALLY_OK;
 }
 
 /* ---- setting aside ---- */
@@ -161,34 +125,31 @@ static tally_status move_aside(const rewinding *r, const char *name)
 {
     char from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
     const char *slash = strchr(name, '/');
+    bool exists;
 
     TALLY_TRY(tally_path(from, "%s/%s", r->out, name));
-    if (!tally_file_exists(from)) return TALLY_OK;
+    TALLY_TRY(tally_file_look(from, &exists, NULL));
+    if (!exists) return TALLY_OK;
     TALLY_TRY(
         tally_path(to, "%s/%.*s", r->aside, slash ? (int)(slash - name) : 0, name));
     TALLY_TRY(tally_directory_make(to));
     TALLY_TRY(tally_path(to, "%s/%s", r->aside, name));
     if (rename(from, to) == 0) return TALLY_OK;
-    TALLY_TRY(tally_path(to, "%s.abandoned-%zu", from, rewind_count(r->record)));
-    return rename(from, to) == 0 ? TALLY_OK : fail_rename(from, to);
+    if (errno == EXDEV || errno == ENOTEMPTY || errno == EEXIST)
+        TALLY_TRY(tally_path(to, "%s.abandoned-%zu", from, rewind_count(r->record)));
+    return tally_rename(from, to);
 }
 
-static tally_status move_later_probes(const rewinding *r)
+static tally_status move_later_probe(const void *context, const char *probes,
+                                     const char *name)
 {
+    const rewinding *r = context;
     char path[TALLY_PATH_MOST];
-    const struct dirent *entry;
-    tally_status status = tally_path(path, "%s/probes", r->out);
-    DIR *directory = status ? NULL : opendir(path);
 
-    while (directory && !status && (entry = readdir(directory))) {
-        const char *dash = strrchr(entry->d_name, '-');
-
-        if (!dash || strtoull(dash + 1, NULL, 10) <= r->step) continue;
-        status = tally_path(path, "probes/%s", entry->d_name);
-        if (!status) status = move_aside(r, path);
-    }
-    if (directory) closedir(directory);
-    return status;
+    (void)probes;
+    if (strtoull(strrchr(name, '-') + 1, NULL, 10) <= r->step) return TALLY_OK;
+    TALLY_TRY(tally_path(path, "probes/%s", name));
+    return move_aside(r, path);
 }
 
 static tally_status find_later(void *context, uint64_t step, tally_reading line)
@@ -205,17 +166,16 @@ static tally_status set_aside_records(const rewinding *r)
     char path[TALLY_PATH_MOST];
     uint64_t last = 0;
 
-    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", r->out));
-    if (tally_file_exists(path))
-        TALLY_TRY(tally_metrics_visit(path, "", find_later, &last));
+    TALLY_TRY(tally_metrics_visit_run(r->out, "", find_later, &last));
     if (last <= r->step) return TALLY_OK;
     TALLY_TRY(copy_once(r->out, r->aside, "metrics.jsonl"));
-    TALLY_TRY(move_later_probes(r));
+    TALLY_TRY(tally_path(path, "%s/probes", r->out));
+    TALLY_TRY(tally_directory_visit(path, "*-*", move_later_probe, r));
     TALLY_TRY(move_aside(r, "verdict.json"));
-    return truncate_metrics(r->out, r->step);
+    return tally_metrics_truncate(r->out, r->step);
 }
 
-/* is_later: by its name, which counts if its manifest cannot be read.  *stays <- whether it does. */
+/* is_later: by its name, which counts if its manifest is damaged.  *stays <- whether it does. */
 static tally_status set_aside_checkpoint(const rewinding *r, const char *name,
                                          bool is_later, bool *stays)
 {
@@ -223,9 +183,8 @@ static tally_status set_aside_checkpoint(const rewinding *r, const char *name,
     char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_path(path, "%s/%s", r->out, name));
-    *stays =
-        tally_manifest_read(&m, path) ? !(r->is_new && is_later) : !is_abandoned(r, &m);
-    tally_error_clear();
+    TALLY_TRY(find_manifest(&m, path));
+    *stays = m.xxh3 ? !is_abandoned(r, &m) : !(r->is_new && is_later);
     if (*stays) return TALLY_OK;
     TALLY_TRY(set_aside_records(r));
     TALLY_TRY(copy_run_files(r->out, r->aside));
@@ -256,32 +215,35 @@ static tally_status set_aside(const rewinding *r, bool *has_step)
 
 /* ---- adopting ---- */
 
-static bool is_source(const rewinding *r, const char *path)
+static tally_status check_source(const rewinding *r, const char *path, bool *is_source)
 {
     TALLY_SCOPED_MANIFEST m = {0};
 
-    return tally_manifest_read(&m, path) == TALLY_OK &&
-           m.xxh3 == strtoull(tally_json_text_at(r->record, "id"), NULL, 16);
+    TALLY_TRY(find_manifest(&m, path));
+    *is_source = m.xxh3 == strtoull(tally_json_text_at(r->record, "id"), NULL, 16);
+    return TALLY_OK;
 }
 
 static tally_status adopt_best(const rewinding *r, const char *run)
 {
     char from[TALLY_PATH_MOST], staged[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
     TALLY_SCOPED_MANIFEST m = {0};
+    bool exists;
 
     TALLY_TRY(tally_path(from, "%s/best", run));
     TALLY_TRY(tally_path(staged, "%s/best.partial", r->out));
     TALLY_TRY(tally_path(to, "%s/best", r->out));
-    if (tally_file_exists(to) || tally_manifest_read(&m, from) || m.step > r->step)
-        return TALLY_OK;
-    TALLY_TRY(rewind_link_files(from, staged));
-    return rename(staged, to) == 0 ? TALLY_OK : fail_rename(staged, to);
+    TALLY_TRY(tally_file_look(to, &exists, NULL));
+    TALLY_TRY(find_manifest(&m, from));
+    if (exists || !m.xxh3 || m.step > r->step) return TALLY_OK;
+    TALLY_TRY(tally_directory_link(from, staged));
+    return tally_rename(staged, to);
 }
 
 static tally_status adopt_records(const rewinding *r, const char *run)
 {
     TALLY_TRY(copy_once(run, r->out, "metrics.jsonl"));
-    TALLY_TRY(truncate_metrics(r->out, r->step));
+    TALLY_TRY(tally_metrics_truncate(r->out, r->step));
     TALLY_TRY(copy_run_files(run, r->out));
     return adopt_best(r, run);
 }
@@ -292,19 +254,25 @@ static tally_status adopt(const rewinding *r)
     char buffer[TALLY_PATH_MOST], run[TALLY_PATH_MOST], partial[TALLY_PATH_MOST],
         path[TALLY_PATH_MOST];
     const char *source = buffer;
+    tally_status status = TALLY_OK;
+    bool is_source;
 
     TALLY_TRY(tally_path(buffer, "%s/best", r->out));
-    if (!is_source(r, source)) {
+    TALLY_TRY(check_source(r, source, &is_source));
+    if (!is_source) {
         source = tally_mirror_path(tally_json_text_at(r->record, "checkpoint"), buffer);
-        if (!is_source(r, source)) return TALLY_OK;
-        if (location_find_run(source, run, path)) TALLY_TRY(adopt_records(r, run));
+        TALLY_TRY(check_source(r, source, &is_source));
+        if (!is_source) return TALLY_OK;
+        if (location_find_run(source, run, path, &status) && !status)
+            status = adopt_records(r, run);
+        TALLY_TRY(status);
     }
     TALLY_TRY(tally_checkpoint_path(partial, r->out, r->step, ".partial"));
-    TALLY_TRY(rewind_link_files(source, partial));
+    TALLY_TRY(tally_directory_link(source, partial));
     TALLY_TRY(tally_path(path, "%s/score.json", partial));
     unlink(path);
     TALLY_TRY(tally_checkpoint_path(path, r->out, r->step, ""));
-    if (rename(partial, path) != 0) return fail_rename(partial, path);
+    TALLY_TRY(tally_rename(partial, path));
     TALLY_TRY(tally_path(path, "%s/checkpoints", r->out));
     return tally_directory_sync(path);
 }

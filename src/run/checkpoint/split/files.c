@@ -8,6 +8,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 
 #include <errno.h>
@@ -18,11 +19,6 @@
 #include <xxhash.h>
 
 enum { BLOCK_BYTES = 1 << 20, FILE_NUMBER = 100 /* of the state channel */ };
-
-static bool is_of_one_rank(const tally_listed *file)
-{
-    return tally_checkpoint_file_of(file->name) == TALLY_FILE_OF_RANK;
-}
 
 tally_status split_file_look(split_folder s, const tally_listed *listed, char *path,
                              bool *there)
@@ -107,7 +103,7 @@ static tally_status look_at_all(survey *v, tally_arena *arena, split_folder s,
     v->of_rank = tally_arena_allocate(arena, (size_t)c->size, sizeof *v->of_rank);
     TALLY_TRY(tally_arena_check(arena, "the files of %s", s.path));
     for (size_t i = 0; i < m->count; i++) {
-        if (with_rank_files || !is_of_one_rank(&m->files[i]))
+        if (with_rank_files || !tally_listed_is_private(&m->files[i]))
             TALLY_TRY(split_file_look(s, &s.manifest->files[i], path, &v->sees[i]));
         v->holder[i] = v->sees[i] ? c->rank : -1;
     }
@@ -137,7 +133,7 @@ static tally_status verify_share(const survey *v, split_folder s, const tally_fo
         bool on_every_disk =
             tally_checkpoint_file_of(file->name) == TALLY_FILE_OF_STATE;
 
-        if (is_of_one_rank(file)) continue;
+        if (tally_listed_is_private(file)) continue;
         if (v->holder[i] < 0 || (on_every_disk && !v->sees[i]))
             return fail_missing(s, i);
         if (v->sees[i] && seen++ % readers == mine) TALLY_TRY(split_file_verify(s, i));
@@ -192,9 +188,7 @@ static tally_status publish(tally_file *file, const char *folder,
     TALLY_TRY(tally_path(path, "%s/%s", folder, listed->name));
     if (file->stamp.xxh3 != listed->stamp.xxh3)
         return TALLY_FAIL(FILE, "the copy of %s from another host is corrupt", path);
-    if (rename(file->path, path) == 0) return TALLY_OK;
-    return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", file->path, path,
-                      strerror(errno));
+    return tally_rename(file->path, path);
 }
 
 static tally_status receive_file(transfer *t, const tally_listed *listed, int from)
@@ -265,7 +259,7 @@ tally_status split_files_fetch(split_folder s, const tally_folder *f, ptrdiff_t 
     TALLY_TRY(tally_agree(f->comm, tally_arena_check(&arena, "a copy of %s", s.path)));
     for (size_t i = 0; i < s.manifest->count; i++) {
         const bool wants = wanted == SPLIT_COMMON_FILES
-                               ? !is_of_one_rank(&s.manifest->files[i])
+                               ? !tally_listed_is_private(&s.manifest->files[i])
                                : wanted == (ptrdiff_t)i;
 
         if (v.holder[i] >= 0) TALLY_TRY(fetch_file(&t, &v, i, wants ? f->keeper : -1));

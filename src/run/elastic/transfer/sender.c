@@ -97,6 +97,8 @@ tally_status file_sender_add_folder(file_sender *s, const char *folder, time_t s
     TALLY_TRY(tally_path(path, "%s/%s", s->link.root, folder));
     DIR *directory = opendir(path);
 
+    if (!directory && errno != ENOENT && errno != ENOTDIR)
+        return TALLY_FAIL(FILE, "cannot list %s: %s", path, strerror(errno));
     while (directory && !status && (entry = readdir(directory)))
         if (fstatat(dirfd(directory), entry->d_name, &file, 0) == 0 &&
             S_ISREG(file.st_mode) && file.st_mtime >= since)
