@@ -126,18 +126,20 @@ static tally_status write_score(const char *folder, const json_t *score)
     return tally_file_replace(path, text, n + 1);
 }
 
-static tally_status replace_best(const char *out, const char *from, const char *to,
-                                 const json_t *score)
+static tally_status replace_best(const tally_folder *f, const char *from,
+                                 const char *to, const json_t *score)
 {
     char staged[TALLY_PATH_MOST];
     bool exists;
 
     TALLY_TRY(tally_path(staged, "%s.partial", to));
+    TALLY_TRY(tally_lock_confirm(f->lock));
     TALLY_TRY(tally_directory_link(from, staged));
     TALLY_TRY(write_score(staged, score));
     TALLY_TRY(tally_file_look(to, &exists, NULL));
+    TALLY_TRY(tally_lock_confirm(f->lock));
     TALLY_TRY(exists ? tally_directory_exchange(staged, to) : tally_rename(staged, to));
-    TALLY_TRY(tally_directory_sync(out));
+    TALLY_TRY(tally_directory_sync(f->path));
     tally_directory_remove(staged);
     return TALLY_OK;
 }
@@ -158,7 +160,7 @@ static tally_status update_disk(const tally_folder *f)
     TALLY_TRY(tally_file_look(from, &is_saved, NULL));
     TALLY_TRY(read_best(f->path, &step, &stored));
     if (is_saved && (step != f->best.step || step == f->saved))
-        return replace_best(f->path, from, to, score);
+        return replace_best(f, from, to, score);
     if (step == f->best.step && !json_equal(score, stored))
         TALLY_TRY(write_score(to, score));
     return tally_directory_sync(f->path);
