@@ -5,9 +5,10 @@
  *                        MPI_Finalize at exit
  *
  * If the host program initialised MPI, it also finalises it.  Each of these calls waits
- * for all processes, so each runs under a timeout. */
+ * for all processes, so each runs under a timeout.  A job that has lost a rank ends at exit. */
 
 #include "base/allocation.h"
+#include "base/system/rank_report.h"
 #include "comm/monitor/alarm.h"
 #include "comm/polling.h"
 #include "comm/progress.h"
@@ -22,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 /* Between hosts, MPI makes progress only inside its calls.  A host program that
@@ -221,11 +223,64 @@ static void finalize(double timeout)
     tally_alarm_close(a);
 }
 
-/* After a failure that not all ranks know of, or a lost rank, the others may never reach
- * another collective, and MPI_Finalize could hang.  It is skipped then, and the launcher
- * ends the other processes when this one exits. */
-/* After a rank may have been lost, the communicator cannot be freed: that is collective,
- * and MPI may still write to its windows.  This owns it until the process exits. */
+/* ---- after a rank was lost ---- */
+
+enum { GRACE_SECONDS = 10 }; /* for a lost rank to return */
+
+static double finalize_timeout;
+
+static bool barrier_within(double seconds)
+{
+    static const struct timespec pause = {.tv_nsec = 10000000};
+    const double begin = MPI_Wtime();
+    MPI_Request request;
+    int done = 0, code = MPI_Ibarrier(MPI_COMM_WORLD, &request);
+
+    while (code == MPI_SUCCESS && !done &&
+           (seconds <= 0 || MPI_Wtime() - begin < seconds)) {
+        nanosleep(&pause, NULL);
+        code = MPI_Test(&request, &done, MPI_STATUS_IGNORE);
+    }
+    return done;
+}
+
+/* The launcher ends all processes at an exit code other than 0, and returns that.  But it takes 0
+ * without MPI_Finalize for a failure, and MPI_Finalize waits for every rank. */
+static void end_with_lost_ranks(int exit_code, void *unused)
+{
+    int finished, rank = 0;
+
+    (void)unused;
+    MPI_Finalized(&finished);
+    if (exit_code || finished) return;
+    fflush(NULL);
+    MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    if (barrier_within(rank == 0 ? GRACE_SECONDS : finalize_timeout)) {
+        finalize(finalize_timeout);
+    } else if (rank == 0) {
+        fputs("tally: the run is complete, but a lost rank has not returned: ending it "
+              "with MPI_Abort and exit code 0\n",
+              stderr);
+        MPI_Abort(MPI_COMM_WORLD, 0);
+    }
+}
+
+/* A launcher that survives ranks needs no MPI_Finalize, but waits for one that is only stalled. */
+static void prepare_exit(const tally_comm *c, tally_status status)
+{
+    static bool is_prepared;
+
+    if (SIMULATED || is_prepared || status == TALLY_NETWORK || status == TALLY_ABORTED)
+        return;
+    is_prepared = true;
+    if (!tally_launcher_survives(getenv))
+        on_exit(end_with_lost_ranks, NULL);
+    else if (c->rank == 0)
+        tally_rank_report(status ? RANK_ABORTED : RANK_RECOVERED, (int)status);
+}
+
+/* After a lost rank, or a failure that not all ranks know of, a communicator cannot be freed: that
+ * is collective, and MPI may still write to its windows.  This owns it until the process exits. */
 static __attribute__((used, unused)) mpi_state abandoned;
 
 tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_body body,
@@ -245,8 +300,11 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
         status = connect_ranks(&s, NULL, owns_mpi);
         if (!status) status = body(c, context);
         tally_progress_close(c);
-        if (c->ragged || may_lose_ranks() ||
-            (status && c->size > 1 && !tally_error_agreed())) {
+        const bool has_failed_alone = status && c->size > 1 && !tally_error_agreed();
+
+        finalize_timeout = o->start;
+        if (c->ragged && owns_mpi && !has_failed_alone) prepare_exit(c, status);
+        if (c->ragged || may_lose_ranks() || has_failed_alone) {
             abandoned = s;
             return status;
         }
@@ -262,7 +320,7 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
 
 /* The state that all communicators of a process share. */
 static int open_comms;
-static double finalize_timeout;
+static bool finalizes_at_exit;
 
 /* A process that exits with an open communicator has failed.  The others may never
  * reach MPI_Finalize, so it is skipped and the launcher ends them. */
@@ -287,6 +345,7 @@ static tally_status initialise_for_open(const mpi_options *o, const void *from,
     TALLY_TRY(initialise(o->start, owns_mpi, &level));
     if (*owns_mpi) {
         finalize_timeout = o->start;
+        finalizes_at_exit = true;
         if (atexit(finalize_at_exit))
             return TALLY_FAIL(MEMORY, "no memory to register MPI_Finalize");
     }
@@ -318,8 +377,17 @@ tally_status tally_comm_open_fortran(tally_comm **c, int mpi_comm)
     return tally_comm_open_mpi(c, &parent);
 }
 
-void mpi_close_root(tally_comm *c)
+void mpi_close(tally_comm *c)
 {
-    tally_progress_close(c);
-    open_comms--;
+    mpi_state *s = c->inner;
+
+    if (c->opened) tally_progress_close(c);
+    if (c->ragged) {
+        if (c->opened && finalizes_at_exit) prepare_exit(c, TALLY_OK);
+        abandoned = *s;
+    } else {
+        if (c->opened) open_comms--;
+        mpi_state_close(s);
+    }
+    free(s);
 }

@@ -391,13 +391,6 @@ static int host_of(const tally_comm *c, int rank)
     return s->hosts[rank];
 }
 
-static void close_comm(tally_comm *c)
-{
-    if (c->opened) mpi_close_root(c);
-    mpi_state_close(c->inner);
-    free(c->inner);
-}
-
 static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
 {
     const seat *parent = c->inner;
@@ -411,7 +404,7 @@ static tally_status split(tally_comm *c, int color, int key, tally_comm **sub)
                               : mpi_failed(code, "splitting the communicator");
 
     if (status)
-        close_comm(&s->outer);
+        mpi_close(&s->outer);
     else
         *sub = &s->outer;
     return status;
@@ -471,6 +464,6 @@ const tally_comm_ops tally_comm_mpi = {
     .spend = SIMULATED ? spend : NULL,
     .abort = abort_all,
     .now = now,
-    .close = close_comm,
+    .close = mpi_close,
     .open = open_comm,
 };

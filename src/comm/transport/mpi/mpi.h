@@ -57,8 +57,8 @@ tally_status mpi_launch(const tally_comm_ops *ops, const void *options, tally_bo
 tally_status mpi_open(const tally_comm_ops *ops, const void *options, const void *from,
                       tally_comm **c);
 
-/* Closes what only a communicator from mpi_open has; call it before mpi_state_close.  Local. */
-void mpi_close_root(tally_comm *c);
+/* close of that table.  Collective, unless a rank was lost. */
+void mpi_close(tally_comm *c);
 
 /* share and unshare of tally_comm_mpi (window.c). */
 tally_status mpi_share(tally_comm *c, size_t bytes, tally_window **w);

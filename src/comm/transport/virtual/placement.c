@@ -21,6 +21,18 @@ enum { STARTUP_TIMEOUT = 300 };
 
 /* ---- a rank ---- */
 
+/* A rank that was lost has taken its process along. */
+static tally_status run_body(tally_comm *c, void *process)
+{
+    tally_host_process *proc = process;
+    const tally_status status = proc->job->body(c, proc->job->context);
+
+    pthread_mutex_lock(&proc->lock);
+    proc->recovery->base->ragged |= c->ragged;
+    pthread_mutex_unlock(&proc->lock);
+    return status;
+}
+
 static void *rank_main(void *argument)
 {
     tally_virtual_rank *me = argument;
@@ -35,8 +47,7 @@ static void *rank_main(void *argument)
     pthread_mutex_lock(&proc->lock);
     tally_scheduler_acquire_core(me);
     pthread_mutex_unlock(&proc->lock);
-    tally_status status =
-        tally_local_run(&job, me, proc->job->body, proc->job->context);
+    tally_status status = tally_local_run(&job, me, run_body, proc);
     pthread_mutex_lock(&proc->lock);
     tally_rank_failure_add(&proc->failure, me->rank, status);
     if (status && !tally_error_agreed()) {
