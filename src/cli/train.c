@@ -6,7 +6,6 @@
  * A mistake in the words is carried to the ranks and agreed on there, so that a job of
  * many ranks says it once. */
 
-#include "base/status.h"
 #include "cli/elastic/environment.h"
 #include "cli/elastic/roles.h"
 #include "comm/monitor/watch.h"
@@ -24,6 +23,7 @@
 #include "run/health/reproducibility.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/training/team.h"
 #include "run/usage.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
@@ -100,22 +100,16 @@ static cli_dry_job dry_job_of(const job *j)
                          .quiet = j->quiet};
 }
 
-/* Workers would otherwise wait for their server in MPI's shutdown, which has a time limit. */
-static tally_status wait_for_servers(tally_run *run, tally_status trained)
+/* Workers would otherwise wait for their server in MPI's shutdown, which has a time limit, and
+ * needs a worker that stalls meanwhile. */
+static tally_status save_evaluation(tally_run *run)
 {
-    tally_comm *c = run->comm;
+    const bool has_workers =
+        run->holders < run->comm->size && tally_watch_has_thread(run->comm);
+    const tally_status status = has_workers ? evaluation_team_open(run) : TALLY_OK;
 
-    if ((trained && trained != TALLY_STOPPED) || run->holders == c->size || c->ragged ||
-        !tally_watch_has_thread(c) || tally_launcher_survives(getenv))
-        return trained;
-    tally_error error;
-
-    tally_error_save(&error);
-    tally_watch_limit_silence(c, 0);
-    c->patience = 0;
-    TALLY_TRY(tally_barrier(c));
-    tally_error_restore(&error);
-    return trained;
+    if (!status) cli_evaluation_save(run);
+    return has_workers ? evaluation_team_close(run, status) : status;
 }
 
 static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progress *p,
@@ -151,8 +145,7 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     forecast_begin(&forecast, run);
     const tally_status trained = tally_run_train(run);
 
-    if (!trained) cli_evaluation_save(run);
-    TALLY_TRY(elastic_end(elastic, run, wait_for_servers(run, trained)));
+    TALLY_TRY(elastic_end(elastic, run, trained ? trained : save_evaluation(run)));
     TALLY_TRY(report(j, run, &facts, p, &forecast));
     return TALLY_OK;
 }

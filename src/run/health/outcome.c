@@ -287,7 +287,5 @@ tally_status run_outcome_check(const run_outcome *o, const tally_run *run,
     TALLY_TRY(find_change(o, run, changed));
     const tally_status status = judge(o, run, *changed);
 
-    /* Workers of a parameter server do not know of it. */
-    if (!status || run->crew != run->comm) return status;
-    return tally_error_adopt(status, tally_error_sentence());
+    return status ? tally_error_adopt(status, tally_error_sentence()) : TALLY_OK;
 }

@@ -7,12 +7,17 @@
  *     if it is first with one, cancels that  ---->
  *
  * So a holder never waits for a helper that is slow or lost.  With S holders, rank r helps rank
- * r mod S. */
+ * r mod S.  At the end of the run:
+ *
+ *     the order RELEASE                      ---->
+ *     waits while the helper is alive        <----   a receipt, unless a rank is lost already
+ *     the outcome of the run                 ---->   returns its status */
 
 #include "run/training/team.h"
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/network.h"
@@ -27,14 +32,16 @@
 #include "run/internals.h"
 #include "run/setup/reference.h"
 #include "run/training/interrupt.h"
+#include "train/step_reporter.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
     ORDER_TAG = TALLY_TAG(TALLY_CONTROL, 110),
-    LOST_TAG = TALLY_TAG(TALLY_CONTROL, 111),
+    OUTCOME_TAG = TALLY_TAG(TALLY_CONTROL, 111), /* and of the receipt */
     VALUES_TAG = TALLY_TAG(TALLY_STATE, 30)
 };
 
@@ -57,12 +64,17 @@ typedef struct result {
     float margins[]; /* of class 0, then of class 1 */
 } result;
 
+typedef struct outcome {
+    tally_status status;
+    bool is_ragged, is_enough;
+    char message[TALLY_SENTENCE_MOST];
+} outcome;
+
 enum { SENT_ORDER, SENT_WEIGHTS, SENT_BUFFERS, SENT_CANCEL, RESULT, REQUESTS };
 
 typedef struct helper {
     int rank;
     bool has_part; /* of the current evaluation */
-    bool is_lost;  /* at the end, with a request that it has not completed */
     order order;
     result *result; /* owned */
     tally_request requests[REQUESTS];
@@ -72,8 +84,9 @@ typedef struct evaluation_team {
     tally_run *run;
     order order; /* on a helper: the next one, as are the next two */
     tally_request incoming;
-    /* The release of a lost helper, which may have no receive posted for an order. */
-    tally_request lost_release;
+    outcome outcome;
+    /* It also releases a lost helper, which may have no receive posted for an order. */
+    tally_request outcome_in;
     bool is_released;
     int count; /* on a holder */
     double last_keepalive;
@@ -166,7 +179,7 @@ static tally_status take_lost_release(evaluation_team *t)
     if (t->is_released ||
         tally_watch_silence(c, holder_of(t->run), patience) < patience)
         return TALLY_OK;
-    TALLY_TRY(tally_test(c, &t->lost_release, &t->is_released, NULL));
+    TALLY_TRY(tally_test(c, &t->outcome_in, &t->is_released, NULL));
     c->ragged |= t->is_released;
     if (t->is_released) tally_abandon(c, &t->incoming);
     return TALLY_OK;
@@ -273,11 +286,34 @@ static tally_status take_orders(void *team)
 
 static tally_status assist_until_released(evaluation_team *t)
 {
+    tally_run *run = t->run;
+    tally_request receipt = {0};
+
     while (!t->is_released) {
-        TALLY_TRY(await_holder(t->run, &t->incoming));
+        TALLY_TRY(await_holder(run, &t->incoming));
         TALLY_TRY(take_orders(t));
     }
-    return TALLY_OK;
+    if (!run->comm->ragged)
+        TALLY_TRY(
+            tally_isend(run->comm, holder_of(run), OUTCOME_TAG, NULL, 0, &receipt));
+    const tally_status status = await_holder(run, &t->outcome_in);
+
+    tally_abandon(run->comm, &receipt);
+    return status;
+}
+
+static tally_status take_outcome(evaluation_team *t)
+{
+    tally_run *run = t->run;
+    const outcome *o = &t->outcome;
+    const tally_status status = assist_until_released(t);
+
+    /* A worker that returns after the end may find no server. */
+    if (status && !(status == TALLY_NETWORK && run->comm->ragged)) return status;
+    tally_error_clear();
+    run->comm->ragged |= o->is_ragged;
+    run->enough |= o->is_enough;
+    return o->status ? tally_error_adopt(o->status, o->message) : TALLY_OK;
 }
 
 /* ---- a holder ---- */
@@ -454,30 +490,51 @@ static tally_status await_helpers(evaluation_team *t)
     for (helper *h = t->helpers; h < t->helpers + t->count; h++)
         for (tally_request *r = h->requests; r < h->requests + REQUESTS; r++) {
             TALLY_TRY(tally_wait_while_alive(c, r, t->run->options->patience));
-            h->is_lost |= r->active;
             c->ragged |= r->active;
             tally_abandon(c, r);
         }
     return TALLY_OK;
 }
 
-static tally_status release_helpers(evaluation_team *t)
+/* The receipts reveal a helper that has stalled since its last gradient. */
+static tally_status release_helpers(evaluation_team *t, bool has_ended)
 {
     tally_comm *c = t->run->comm;
 
     /* A worker that was lost for a while may be waiting for the end of this server. */
     if (c->ragged) tally_watch_send_heartbeats(c, 0, 0);
     TALLY_TRY(await_helpers(t));
-    t->order = (order){RELEASE, .is_ragged = c->ragged};
-    for (helper *h = t->helpers; h < t->helpers + t->count; h++)
+    t->order = (order){RELEASE, .is_ragged = c->ragged || !has_ended};
+    for (helper *h = t->helpers; h < t->helpers + t->count; h++) {
+        if (!t->order.is_ragged)
+            TALLY_TRY(
+                tally_irecv(c, h->rank, OUTCOME_TAG, NULL, 0, &h->requests[RESULT]));
         TALLY_TRY(tally_isend(c, h->rank, ORDER_TAG, &t->order, sizeof t->order,
                               &h->requests[SENT_ORDER]));
-    TALLY_TRY(await_helpers(t));
+    }
+    return await_helpers(t);
+}
+
+static tally_status send_outcome(evaluation_team *t, tally_status status,
+                                 bool has_ended)
+{
+    tally_run *run = t->run;
+    tally_comm *c = run->comm;
+    outcome *o = &t->outcome;
+
+    *o = (outcome){status, .is_enough = run->enough};
+    if (status) snprintf(o->message, sizeof o->message, "%s", tally_error_sentence());
+    TALLY_TRY(release_helpers(t, has_ended));
+    uint64_t is_ragged = c->ragged;
+
+    if (has_ended) TALLY_TRY(tally_merge_max(run->crew, &is_ragged));
+    c->ragged = is_ragged;
+    o->is_ragged = c->ragged || !has_ended;
     for (helper *h = t->helpers; h < t->helpers + t->count; h++)
-        if (h->is_lost)
-            TALLY_TRY(
-                tally_isend(c, h->rank, LOST_TAG, NULL, 0, &h->requests[SENT_ORDER]));
-    return TALLY_OK;
+        TALLY_TRY(tally_isend(c, h->rank, OUTCOME_TAG, o,
+                              offsetof(outcome, message) + strlen(o->message) + 1,
+                              &h->requests[SENT_ORDER]));
+    return await_helpers(t);
 }
 
 /* ---- start and end ---- */
@@ -500,7 +557,9 @@ tally_status evaluation_team_open(tally_run *run)
         t->helpers[t->count].rank = c->rank + (t->count + 1) * run->holders;
     if (run->crew) return TALLY_OK;
     run->learner->control.interrupt = (trainer_interrupt){&t->incoming, take_orders, t};
-    TALLY_TRY(tally_irecv(c, holder_of(run), LOST_TAG, NULL, 0, &t->lost_release));
+    t->outcome.is_ragged = true; /* if it never arrives */
+    TALLY_TRY(tally_irecv(c, holder_of(run), OUTCOME_TAG, &t->outcome,
+                          sizeof t->outcome, &t->outcome_in));
     return expect_order(t);
 }
 
@@ -509,7 +568,7 @@ static void free_team(evaluation_team *t)
     tally_comm *c = t->run->comm;
 
     tally_abandon(c, &t->incoming);
-    tally_abandon(c, &t->lost_release);
+    tally_abandon(c, &t->outcome_in);
     for (helper *h = t->helpers; h < t->helpers + t->count; h++) {
         for (int k = 0; k < REQUESTS; k++)
             tally_abandon(c, &h->requests[k]);
@@ -520,19 +579,24 @@ static void free_team(evaluation_team *t)
 
 tally_status evaluation_team_close(tally_run *run, tally_status status)
 {
-    evaluation_team *t = run->learner->control.evaluation_team;
+    trainer_control *control = &run->learner->control;
+    evaluation_team *t = control->evaluation_team;
+    const bool is_training = status && !control->reason;
+    const bool has_ended =
+        run->crew && !is_training && end_reason_of(status, run->crew) != END_NONE;
     tally_status own = TALLY_OK;
     tally_error error;
 
     tally_error_save(&error);
-    if (t && run->crew) own = release_helpers(t);
-    if (t && !run->crew && !status) own = assist_until_released(t);
+    /* An error of the trainer's setup is known to all ranks. */
+    if (t && run->crew && !(is_training && tally_error_agreed()))
+        own = send_outcome(t, status, has_ended);
+    if (t && !run->crew && !status) own = take_outcome(t);
     if (t) free_team(t);
-    run->learner->control.evaluation_team = NULL;
-    run->learner->control.interrupt = (trainer_interrupt){0};
+    control->evaluation_team = NULL;
+    control->interrupt = (trainer_interrupt){0};
     tally_watch_send_heartbeats(run->comm, 0, 0);
-    /* A worker that returns after the end finds no server. */
-    if (!status && own && !(own == TALLY_NETWORK && run->comm->ragged)) return own;
+    if (!status) return own;
     tally_error_restore(&error);
-    return status;
+    return has_ended && !own ? tally_error_adopt(status, error.sentence) : status;
 }

@@ -22,7 +22,8 @@ tally_status scoring_add(const scoring *s, tally_span span, tally_score *score);
 
 /* Around the training and evaluations of a trainer that may lose ranks: starts and ends the
  * heartbeats, and sets learner->control.evaluation_team if some ranks hold no weights.  Those assist in
- * evaluation_team_close until their holder calls it.  It returns `status`, or else its own. */
+ * evaluation_team_close until their holder calls it, and return its status.  A failure must wait
+ * for no worker that still trains, so it is agreed only if learner->control.reason is set. */
 tally_status evaluation_team_open(tally_run *run);
 tally_status evaluation_team_close(tally_run *run, tally_status status);
 

@@ -24,6 +24,7 @@
 #include "run/training/team.h"
 #include "train/learner/learner.h"
 #include "train/learner/shared_weights.h"
+#include "train/step_reporter.h"
 
 #include <math.h>
 #include <string.h>
@@ -32,15 +33,19 @@
  * must know too. */
 static tally_status complete_validation(tally_run *run)
 {
+    trainer_control *control = &run->learner->control;
+
     if (!run->resume || !run->sampler.validate_count) return TALLY_OK;
     tally_status status = run->folder ? tally_observe_resume(run) : TALLY_OK;
 
-    if (run->learner->control
-            .evaluation_team) { /* the helpers take part while they wait for its end */
+    if (control
+            ->evaluation_team) { /* the helpers take part while they wait for its end */
+        if (status) control->reason = end_reason_of(status, run->crew);
         status = evaluation_team_close(run, status);
         if (!status) status = evaluation_team_open(run);
     }
     if (run->crew != run->comm) status = tally_agree(run->comm, status);
+    if (status) control->reason = end_reason_of(status, run->comm);
     if (status) return status == TALLY_STOPPED ? tally_observe_stopped(run) : status;
     return run->crew == run->comm
                ? TALLY_OK
@@ -118,6 +123,7 @@ static tally_status check_outcome(tally_run *run)
 static tally_status call_trainer(tally_run *run)
 {
     tally_comm *c = run->comm;
+    trainer_control *control = &run->learner->control;
 
     comm_usage_switch(c, COMM_GRADIENTS);
     c->usage->others_train = tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
@@ -125,7 +131,11 @@ static tally_status call_trainer(tally_run *run)
 
     comm_usage_switch(c, COMM_CONTROL);
     c->usage->others_train = false;
-    run->learner->control.barrier = (trainer_barrier){0};
+    control->barrier = (trainer_barrier){0};
+    /* If workers can be left behind, only the trainer knows whether a failure has ended them. */
+    if (!status || status == TALLY_STOPPED ||
+        !tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
+        control->reason = end_reason_of(status, c);
     return status;
 }
 
@@ -149,31 +159,24 @@ static tally_status train_and_evaluate(tally_run *run)
     return run_usage_complete(run);
 }
 
-/* After a failure that all ranks have agreed on, collectives still work. */
-static bool can_communicate(const tally_run *run, tally_status status)
-{
-    bool ends_well = status == TALLY_OK || status == TALLY_STOPPED;
-    bool agreed = status == TALLY_OK || tally_error_agreed();
-
-    return !run->comm->ragged && agreed &&
-           (ends_well || !tally_trainer_has(run->trainer, TALLY_LOSES_RANKS));
-}
-
 tally_status tally_run_train(tally_run *run)
 {
     const bool loses_ranks = tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
+    end_reason *reason = &run->learner->control.reason;
     tally_status status = loses_ranks ? evaluation_team_open(run) : TALLY_OK;
     tally_error error;
 
+    *reason = END_NONE;
     if (!status) status = train_and_evaluate(run);
     if (loses_ranks) status = evaluation_team_close(run, status);
+    if (*reason) *reason = end_reason_of(status, run->comm); /* after the evaluation */
     comm_usage_switch(run->comm, COMM_SETUP); /* of the next run on this communicator */
     if (!status) tally_report_sparsity(run);
     run_explain_by_input_files(run, status);
     tally_error_save(&error);
     healthy_end(run, status);
     tally_error_restore(&error);
-    if (!can_communicate(run, status)) return status;
+    if (!*reason || run->comm->ragged) return status;
     if (status) (void)tally_policy_flush(run); /* the first failure stays the error */
     tally_status written = tally_timeline_write(run->timeline);
     if (!status) return written;

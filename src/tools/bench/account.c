@@ -10,8 +10,6 @@
 #include "run/training/hooks.h"
 #include "run/usage.h"
 #include "tools/bench/rounds.h"
-#include "train/server/server.h"
-#include "train/trainer.h"
 
 #include <math.h>
 
@@ -44,8 +42,6 @@ typedef struct meter {
         last;  /* before training; after the first and the last round */
     toil toil; /* at `first` */
     bench_arrival arrival;
-    int steps_without_loss; /* consecutive */
-    uint64_t diverged;      /* the step; 0: it has not */
 } meter;
 
 /* ---- counters ---- */
@@ -97,15 +93,6 @@ static toil toil_before(const tally_run *run)
     return before;
 }
 
-/* An asynchronous trainer rejects gradients that are not finite. */
-static bool lacks_gradients(meter *m, const tally_score *score)
-{
-    const bool has_loss = score->count && isfinite(score->loss_sum);
-
-    m->steps_without_loss = has_loss ? 0 : m->steps_without_loss + 1;
-    return m->steps_without_loss >= 2;
-}
-
 static tally_status add_to_curve(const meter *m, const reading *now, double value)
 {
     json_t *point =
@@ -143,25 +130,16 @@ static tally_status after_round(meter *m, tally_run *run)
     return TALLY_OK;
 }
 
-/* The workers of a server do not learn that it has diverged, so that would end the whole job.
- * Stopping the run instead keeps the ranks for the other strategies. */
 static tally_status after_step(tally_run *run, const tally_score *score, double rate,
                                bool stop)
 {
     meter *m = run->observer.context;
-    const tally_status status = run_hooks_call(run, score, rate, stop);
-    const bool goes_on = !status && !run->enough;
 
-    if (run->result.tale &&
-        (status == TALLY_DIVERGED || (goes_on && lacks_gradients(m, score)))) {
-        if (!m->diverged) m->diverged = run->step;
-        run->enough = true;
-        return stop ? TALLY_STOPPED : TALLY_OK;
-    }
-    if (goes_on && !m->is_whole && !(m->arrival.there > 0) &&
+    TALLY_TRY(run_hooks_call(run, score, rate, stop));
+    if (!run->enough && !m->is_whole && !(m->arrival.there > 0) &&
         (bench_rounds_end_at(&m->rounds, run->step) || run->step == run->steps))
         return after_round(m, run);
-    return status;
+    return TALLY_OK;
 }
 
 /* ---- one rank ---- */
@@ -299,25 +277,15 @@ static bench_account join(const record *all, int size)
     return sum;
 }
 
-/* What fails after the last step may be known only to the ranks that hold weights. */
 static tally_status train(tally_run *run, meter *m)
 {
     run->after_step = after_step;
     run->observer.context = m;
-    if (run->trainer == &tally_trainer_server)
-        ((tally_server *)run->trainer_options)->caller_detects_divergence = true;
     tally_status status = tally_run_train(run);
 
     run->after_step = run_hooks_call;
     run->observer.context = NULL;
-    if (status == TALLY_STOPPED && run->enough) status = TALLY_OK;
-    if (status && !(status == TALLY_DIVERGED && run->result.steps)) return status;
-    if (m->diverged)
-        status = TALLY_FAIL(
-            DIVERGED,
-            "the weights or gradients of step %llu are not finite; try a lower --lr",
-            (unsigned long long)m->diverged);
-    return tally_agree(run->comm, status);
+    return status == TALLY_STOPPED && run->enough ? TALLY_OK : status;
 }
 
 tally_status bench_account_take(tally_run *run, bench_extent extent,

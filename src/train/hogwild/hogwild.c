@@ -34,12 +34,12 @@
 #include "comm/monitor/watch.h"
 #include "comm/transport/mpi/library.h"
 #include "model/buffers.h"
+#include "train/async_stats.h"
 #include "train/batch.h"
 #include "train/cost.h"
 #include "train/hogwild/worker.h"
 #include "train/nap.h"
 #include "train/observer.h"
-#include "train/server/stats.h"
 #include "train/synchronous/report.h"
 #include "train/trainer.h"
 
@@ -59,10 +59,7 @@ static const tally_option options[] = {
     TALLY_END,
 };
 
-enum {
-    MAX_REJECTED = 8, /* non-finite gradients in a row, per rank */
-    YIELD_TAG = 100   /* of the control channel */
-};
+enum { YIELD_TAG = 100 }; /* of the control channel */
 
 /* ---- the races ---- */
 
@@ -168,7 +165,7 @@ static tally_status apply_update(worker *h, tally_step t)
 }
 
 /* A non-finite gradient is not applied, but its samples count as done. */
-static tally_status reject_gradient(worker *h)
+static void reject_gradient(worker *h)
 {
     uint64_t limit = MAX_REJECTED * (uint64_t)h->comm->size;
 
@@ -176,11 +173,9 @@ static tally_status reject_gradient(worker *h)
     __atomic_fetch_add(&h->state->refused, 1, __ATOMIC_RELAXED);
     __atomic_fetch_add(&h->state->done, 1, __ATOMIC_RELEASE);
     if (__atomic_add_fetch(&h->state->rejected_in_a_row, 1, __ATOMIC_RELAXED) < limit)
-        return TALLY_OK;
-    return TALLY_FAIL(DIVERGED,
-                      "%llu gradients in a row were not finite; try a lower --lr, "
-                      "--warmup or --clip norm:max=1",
-                      (unsigned long long)limit);
+        return;
+    __atomic_store_n(&h->state->has_diverged, 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
 }
 
 static tally_status process_ticket(worker *h, uint64_t ticket)
@@ -195,11 +190,17 @@ static tally_status process_ticket(worker *h, uint64_t ticket)
     uint64_t before = __atomic_load_n(&h->state->done, __ATOMIC_ACQUIRE);
     read_shared(h, h->v);
     memcpy(h->u, h->v, h->f->layout.length * sizeof *h->u);
-    TALLY_TRY(compute(h, ticket, t, &score));
-    if (!tally_all_finite(h->g, h->f->layout.length) ||
-        !tally_all_finite(h->f->buffers, h->f->kept.length))
-        return reject_gradient(h);
-    TALLY_TRY(apply_update(h, t));
+    tally_status status = compute(h, ticket, t, &score);
+    const bool is_finite = !status && tally_all_finite(h->g, h->f->layout.length) &&
+                           tally_all_finite(h->f->buffers, h->f->kept.length);
+
+    if (is_finite) status = apply_update(h, t);
+    if (status != TALLY_DIVERGED) TALLY_TRY(status);
+    if (status || !is_finite) {
+        tally_error_clear();
+        reject_gradient(h);
+        return TALLY_OK;
+    }
     __atomic_store_n(&h->state->rejected_in_a_row, 0, __ATOMIC_RELAXED);
     add_score(&h->sums[rank], &score);
     h->mine.worker.speed += (double)score.count;
@@ -218,7 +219,7 @@ static bool ended_early(const worker *h)
 
 static bool is_stopped(worker *h)
 {
-    if (step_reporter_wants_stop(&h->reporter) || ended_early(h))
+    if (h->reporter.reason || step_reporter_wants_stop(&h->reporter) || ended_early(h))
         __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
     return __atomic_load_n(&h->state->stop, __ATOMIC_RELAXED) != 0;
 }
@@ -327,6 +328,7 @@ static tally_status train(tally_run *run)
     run->held = &h;
     run->snapshot = snapshot;
     if (!status) status = run_worker(&h);
+    if (!status) status = step_reporter_close(&h.reporter);
     if (!status && run->comm->rank == 0) {
         if (!ended_early(&h))
             read_shared(&h, run->w); /* else keep the evaluated weights */

@@ -7,8 +7,8 @@
 #include "comm/monitor/watch.h"
 #include "comm/transport/sim/sim.h"
 #include "model/score.h"
+#include "train/async_stats.h"
 #include "train/hogwild/worker.h"
-#include "train/server/stats.h"
 
 #include <math.h>
 
@@ -43,26 +43,50 @@ static tally_score take_score(worker *h, uint64_t steps)
     return share;
 }
 
+static bool has_diverged(const worker *h)
+{
+    return __atomic_load_n(&h->state->has_diverged, __ATOMIC_RELAXED) != 0;
+}
+
+/* Before the last checkpoint, which a resume would take for a finished or healthy run. */
+static tally_status check_divergence(const worker *h)
+{
+    const uint64_t ranks = (uint64_t)h->comm->size,
+                   steps = step_reporter_total(&h->reporter) - h->reporter.first,
+                   refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED),
+                   in_a_row = has_diverged(h)
+                                  ? MAX_REJECTED * ranks
+                                  : __atomic_load_n(&h->state->rejected_in_a_row,
+                                                    __ATOMIC_RELAXED);
+
+    if (!has_diverged(h) && refused >= steps * ranks)
+        return TALLY_FAIL(DIVERGED,
+                          "no update was applied: none of %llu gradients was finite",
+                          (unsigned long long)refused);
+    if (in_a_row < MAX_REJECTED_AT_END * ranks) return TALLY_OK;
+    return TALLY_FAIL(DIVERGED,
+                      "%llu gradients in a row were not finite; try a lower --lr, "
+                      "--warmup or --clip norm:max=1",
+                      (unsigned long long)in_a_row);
+}
+
 static tally_status observe(worker *h, uint64_t done, const tally_score *score,
                             double rate, bool stop)
 {
-    tally_status status = step_reporter_report(&h->reporter, done, score, rate, stop);
+    tally_status status = TALLY_OK;
 
+    if (stop || done == step_reporter_total(&h->reporter))
+        status = step_reporter_agree(&h->reporter, check_divergence(h));
+    if (!status && !h->reporter.reason)
+        status = step_reporter_report(&h->reporter, done, score, rate, stop);
     if (status) __atomic_store_n(&h->state->stop, 1, __ATOMIC_RELAXED);
     return status;
 }
 
-/* Before the last step is saved, or a resume would find a finished run. */
-static tally_status check_updates(const worker *h)
+static bool has_steps_left(const worker *h)
 {
-    uint64_t refused = __atomic_load_n(&h->state->refused, __ATOMIC_RELAXED);
-
-    if (refused < (step_reporter_total(&h->reporter) - h->reporter.first) *
-                      (uint64_t)h->comm->size)
-        return TALLY_OK;
-    return TALLY_FAIL(DIVERGED,
-                      "no update was applied: none of %llu gradients was finite",
-                      (unsigned long long)refused);
+    return !h->reporter.reason &&
+           step_reporter_done(&h->reporter) < step_reporter_total(&h->reporter);
 }
 
 tally_status hogwild_report(worker *h)
@@ -72,11 +96,10 @@ tally_status hogwild_report(worker *h)
     if (h->comm->rank != 0) return TALLY_OK;
     for (uint64_t due = done / (uint64_t)h->comm->size,
                   step = step_reporter_done(&h->reporter);
-         step < due && step < step_reporter_total(&h->reporter); step++) {
+         step < due && has_steps_left(h) && !has_diverged(h); step++) {
         tally_score score = take_score(h, due - step);
         double rate = tally_schedule_rate(h->schedule, step);
 
-        TALLY_TRY(check_updates(h));
         step_reporter_announce(&h->reporter, due);
         TALLY_TRY(observe(h, step + 1, &score, rate, false));
     }
@@ -167,9 +190,10 @@ tally_status hogwild_finish(worker *h)
     for (int r = 1; r < h->comm->size; r++)
         add_to_stats(h->stats, r, &h->others[r - 1]);
     tally_server_stats_set_updates(h->stats, h->stats->pushes);
-    if (step_reporter_done(&h->reporter) < step_reporter_total(&h->reporter))
+    if (has_steps_left(h))
         TALLY_TRY(
             observe(h, step_reporter_done(&h->reporter), &(tally_score){0}, 0, true));
-    step_reporter_finish(&h->reporter, tally_now(h->comm) - h->reporter.begun);
+    if (!h->reporter.reason)
+        step_reporter_finish(&h->reporter, tally_now(h->comm) - h->reporter.begun);
     return TALLY_OK;
 }

@@ -7,6 +7,9 @@
 #include "train/learner/learner.h"
 #include "train/step_reporter.h"
 
+/* Non-finite gradients in a row, per rank, by which a run has diverged; and at its end. */
+enum { MAX_REJECTED = 8, MAX_REJECTED_AT_END = 2 };
+
 /* At the start of the window; then the sums of each rank, the weights, the buffers. */
 typedef struct state {
     _Alignas(64) uint64_t next;              /* ticket */
@@ -14,6 +17,7 @@ typedef struct state {
     _Alignas(64) uint64_t rejected_in_a_row; /* non-finite gradients */
     _Alignas(64) uint64_t refused;           /* since the start or resume */
     _Alignas(64) uint32_t stop;
+    uint32_t has_diverged; /* set together with stop */
 } state;
 
 /* A rank's score since the start.  Only that rank writes it. */
@@ -57,7 +61,8 @@ typedef struct worker {
 /* On rank 0, reports each completed step: as many gradients as ranks, from whichever ranks. */
 tally_status hogwild_report(worker *h);
 
-/* Before the first ticket and after the last: rank 0 collects the statistics of all. */
+/* Before the first ticket and after the last: rank 0 collects the statistics of all,
+ * and reports why the run ends if steps are left. */
 tally_status hogwild_expect_summaries(worker *h);
 tally_status hogwild_finish(worker *h);
 

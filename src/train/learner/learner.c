@@ -13,10 +13,12 @@
 #include "tally/exchange.h"
 
 #include "base/declaration.h"
+#include "model/buffers.h"
 #include "train/learner/batch_statistics.h"
 #include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -157,8 +159,15 @@ tally_status tally_learner_gradient(tally_learner *l, const tally_step *t,
 
     l->g = g;
     if (tally_learner_waits(l)) listener = (tally_listener){0};
-    TALLY_TRY(l->wrapper ? l->wrapper->gradient(l, at, s, listener, score)
-                         : l->f->ops->gradient(l->f, at, s, g, listener, score));
+    const tally_status status =
+        l->wrapper ? l->wrapper->gradient(l, at, s, listener, score)
+                   : l->f->ops->gradient(l->f, at, s, g, listener, score);
+
+    /* An overflow at the minimum loss scale must reach all ranks, as a bad loss does. */
+    if (status == TALLY_DIVERGED && tally_buffers_statistics(l->f) < l->f->kept.length)
+        score->loss_sum = (double)NAN;
+    else
+        TALLY_TRY(status);
     learner_oracle_record(&l->oracle, s, &before, score);
     return tally_learner_submit(l, t, g);
 }

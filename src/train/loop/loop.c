@@ -6,12 +6,16 @@
 #include "train/loop/loop.h"
 
 #include "base/status.h"
+#include "base/text.h"
 #include "comm/monitor/trace.h"
 #include "comm/usage.h"
+#include "model/buffers.h"
 #include "train/batch.h"
 #include "train/local/mix.h"
 #include "train/pipeline/pipeline.h"
 #include "train/trainer.h"
+
+#include <string.h>
 
 /* ---- a step ---- */
 
@@ -160,6 +164,11 @@ static void end_diverged(train_loop *l)
     tally_error error;
 
     tally_error_save(&error);
+    if (tally_buffers_statistics(run->f) < run->f->kept.length)
+        tally_text_append(error.sentence, sizeof error.sentence,
+                          &(size_t){strlen(error.sentence)},
+                          "; if gradients overflow half precision even at the minimum "
+                          "loss scale, try --precision bf16");
     run->step++;
     run->metric(run, "train/loss", score->loss_sum / (double)score->count);
     run->step--;

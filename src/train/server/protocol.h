@@ -1,10 +1,26 @@
-/* protocol.h — the messages between workers and servers.
+/* protocol.h — the states of workers and servers, and the messages between them.
  *
  *     worker                                  server, with one slice of the weights
  *     waits for all slices            <----   its slice, then a tally_reply
  *     the pieces, then a tally_push   ---->   replies when the worker may continue
  *
- * The watchdogs exchange heartbeats (comm/monitor/watch.h). */
+ * Server 0 deals the tickets, and leads the other servers by a step_note for each step and a
+ * loss_note for each lost worker.  The watchdogs exchange heartbeats (comm/monitor/watch.h).
+ *
+ * Every run ends in the same way (store/steps.c and ending.c).  Server 0 goes through these states:
+ *
+ *     RUNNING    until all tickets are settled, a report ends the run, or some rank asks to stop
+ *                for a signal or a divergence.  Other ranks ask by tally_reply.stop, and then
+ *                tally_push.stop.
+ *     DRAINING   deals no tickets, and takes the pushes under way.  Once no worker is WORKING,
+ *                it sends each WAITING one a reply with `end`.
+ *     CLOSING    reports the remaining steps.  If the run is incomplete, NOTE_STOP follows: the
+ *                servers agree whether it has diverged, and save it only if not.
+ *     CLOSED     sends NOTE_CLOSE, and `end` to the LOST workers, for which nobody waits.
+ *
+ * The other servers drain on the same events or on NOTE_STOP, and then answer every push at once.
+ * They close on NOTE_CLOSE.  The final evaluation may still fail, so the workers get the status of
+ * the run only after it (run/training/team.c). */
 
 #ifndef TALLY_TRAIN_SERVER_PROTOCOL_H
 #define TALLY_TRAIN_SERVER_PROTOCOL_H
@@ -13,6 +29,16 @@
 #include "comm/transport/sim/sim.h"
 #include "train/server/job.h"
 #include "train/server/tickets.h"
+
+typedef enum server_state { RUNNING, DRAINING, CLOSING, CLOSED } server_state;
+
+/* Of a worker, as a server sees it. */
+typedef enum worker_presence {
+    WORKING, /* it has weights and at least one ticket */
+    WAITING, /* for a reply */
+    LOST,    /* it was silent for too long; it may rejoin until CLOSING */
+    ENDED    /* it was sent `end` */
+} worker_presence;
 
 enum { /* numbers of the channels exchange and control */
        TAG_PIECE,
@@ -67,6 +93,12 @@ static inline int tally_server_capacity(const server_job *job, int peer)
 /* Whether a reply names the batch of its ticket. */
 bool tally_server_deals_parts(const server_job *job);
 
+/* Whether MPI may still use the memory of abandoned messages: it cannot cancel those of a lost rank. */
+static inline bool tally_server_keeps_memory(const tally_comm *c)
+{
+    return c->ragged && !c->ops->spend;
+}
+
 /* Seconds after which a rank that waits checks the others' heartbeats. */
 static inline double tally_server_check_interval(const server_job *job)
 {
@@ -90,8 +122,8 @@ static inline bool tally_server_is_silent(const server_job *job, int rank, doubl
            job->patience;
 }
 
-/* Gradients refused in a row, for each worker, by which a run has diverged. */
-enum { REFUSALS_MOST = 8 };
+/* Pushes rejected in a row, per worker, by which a run has diverged; and at its end. */
+enum { MAX_REJECTED = 8, MAX_REJECTED_AT_END = 2 };
 
 /* Follows the pieces of a push. */
 typedef struct tally_push {
@@ -100,7 +132,7 @@ typedef struct tally_push {
     uint64_t ticket;    /* the rows */
     uint64_t version;   /* of the weights that the gradient was taken at */
     uint16_t in_flight; /* batches that the worker wants to hold from here on */
-    uint16_t stop;      /* the worker or one of its servers has received a signal */
+    uint16_t stop;      /* the worker or one of its servers asks to stop */
     uint32_t batches;   /* tickets from `ticket` on */
     tally_score score;
     double computing, starved, waiting; /* seconds so far */
@@ -117,8 +149,30 @@ typedef struct tally_reply {
                       the worker remembered */
     uint8_t remember; /* say with the next push, or now that all ends, what pushes left
                          out */
-    uint8_t stop;     /* this server has received a signal: pass it on to server 0 */
+    uint8_t stop;     /* this server asks to stop: pass it on to server 0 */
 } tally_reply;
+
+enum { NOTE_STEP, NOTE_STOP, NOTE_CLOSE };
+
+typedef struct step_note {
+    uint64_t step;
+    uint64_t pushes; /* that server 0 had taken by then: the others wait for as many */
+    double rate;
+    tally_score score;
+    uint32_t kind;
+    uint16_t
+        lost; /* workers; before they end, the others wait for as many loss_notes */
+    uint16_t remember; /* the workers were asked for their state with `end` */
+} step_note;
+
+/* A worker is lost, or back. */
+typedef struct loss_note {
+    uint64_t taken;                 /* pushes of it that server 0 had */
+    tally_turn last[IN_FLIGHT_MAX]; /* as in tally_client */
+    uint64_t clock;                 /* of it, at server 0 */
+    int32_t worker;
+    uint32_t back;
+} loss_note;
 
 static inline tally_turn tally_push_turn(const tally_push *push)
 {

@@ -270,16 +270,20 @@ static tally_status snapshot(tally_run *run)
 /* Between pieces of an evaluation. */
 static tally_status serve_meanwhile(tally_run *run)
 {
-    return tally_store_poll(run->held);
+    tally_store *s = run->held;
+    const tally_status status = tally_store_poll(s);
+
+    s->reporter.is_broken |= status != TALLY_OK;
+    return status;
 }
 
 static tally_status take_part(tally_store *s, bool serves, bool works)
 {
     if (serves) TALLY_TRY(tally_store_start(s));
     if (works) TALLY_TRY(tally_work(s->job, s->near, serves ? s : NULL));
-    if (serves) TALLY_TRY(tally_store_serve(s));
-    if (serves) TALLY_TRY(tally_store_finish(s));
-    return TALLY_OK;
+    if (!serves) return step_reporter_close(&s->reporter);
+    TALLY_TRY(tally_store_serve(s));
+    return tally_store_finish(s);
 }
 
 /* What goes through a codec has to be sent, and local steps move the weights that the
@@ -331,7 +335,6 @@ static tally_status train(tally_run *run)
     if (!status) status = take_part(&s, serves, works);
     run->snapshot = run->breathe = NULL;
     if (serves && s.tale && s.tale->lost) run->comm->ragged = true;
-    tally_store_hang_up(&s);
     tally_store_close(&s);
     tally_near_close(&near);
     free(job.worker_plugin_state.at);

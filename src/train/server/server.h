@@ -37,9 +37,11 @@ typedef struct tally_server { /* options of the trainer */
     uint64_t after;
     int compensate; /* compensate.c */
     double lambda, keep;
-    char *record, *replay;          /* arrivals.c */
-    const server_program *program;  /* borrowed, set before training; may be NULL */
-    bool caller_detects_divergence; /* so any number of pushes may be rejected */
+    char *record, *replay;         /* arrivals.c */
+    const server_program *program; /* borrowed, set before training; may be NULL */
+    /* The workers are loops of a program, which may be waiting for each other.  They cannot be
+     * drained, so a divergence is an error of the rank that finds it. */
+    bool has_program_loops;
 } tally_server;
 
 /* Whether a worker takes a second batch.  period: between its pushes with one; limit: the least

@@ -37,51 +37,6 @@ static double per_push(const tally_worker_tale *w, double seconds)
     return w->pushes ? seconds / (double)w->pushes : 0;
 }
 
-tally_status tally_server_stats_open(tally_result *result, int workers)
-{
-    server_stats *stats = calloc(1, sizeof *stats);
-    tally_tale *tale = stats ? &stats->tale : NULL;
-
-    result->tale = tale;
-    if (tale) tale->worker = calloc((size_t)workers, sizeof *tale->worker);
-    if (!tale || !tale->worker)
-        return TALLY_FAIL(MEMORY, "no memory for the statistics of %d worker%s",
-                          workers, tally_text_plural((uint64_t)workers));
-    tale->count = (size_t)workers;
-    return TALLY_OK;
-}
-
-void tally_server_stats_count(tally_tale *t, tally_worker_tale *w, uint64_t tau)
-{
-    t->pushes++;
-    t->staleness[tally_min(tau, TALLY_STALENESS_MOST - 1)]++;
-    t->staleness_sum += (double)tau;
-    if (tau > t->staleness_most) t->staleness_most = tau;
-    w->pushes++;
-    w->staleness += (double)tau;
-}
-
-double tally_server_stats_share(const tally_tale *t, const tally_worker_tale *w)
-{
-    double samples = 0;
-
-    for (size_t m = 0; m < t->count; m++)
-        samples += t->worker[m].speed;
-    return samples > 0 ? w->speed / samples : 0;
-}
-
-double tally_server_stats_remote_staleness(const tally_tale *t)
-{
-    double sum = 0, pushes = 0;
-
-    for (const tally_worker_tale *w = t->worker; w < t->worker + t->count; w++) {
-        if (w->rank == 0) continue;
-        sum += w->staleness;
-        pushes += (double)w->pushes;
-    }
-    return sum / fmax(pushes, 1);
-}
-
 static double all_time(const tally_worker_tale *w)
 {
     return per_push(w, w->computing);
@@ -161,31 +116,28 @@ static void warn_of_rejections(const tally_tale *t, const tally_observer *o)
 static void warn_of_few_updates(const tally_store *s, uint64_t steps)
 {
     const uint64_t updates = tally_store_updates(s);
-    const tally_observer *o = s->job->observer;
-    char message[160];
 
-    if (s->consistency->local || updates >= steps / 4 || !o->warned) return;
-    snprintf(message, sizeof message,
-             "%llu steps made only %llu update%s, because some workers were slow or "
-             "faulty",
-             (unsigned long long)steps, (unsigned long long)updates,
-             tally_text_plural(updates));
-    o->warned(o->context, message);
+    if (s->consistency->local || updates >= steps / 4) return;
+    tally_store_warn(
+        s,
+        "%llu steps made only %llu update%s, because some workers were slow or "
+        "faulty",
+        (unsigned long long)steps, (unsigned long long)updates,
+        tally_text_plural(updates));
 }
 
 static void warn_of_uneven_partition(const tally_store *s)
 {
-    const tally_observer *o = s->job->observer;
     double min = (double)INFINITY, max = 0;
 
-    if (!tally_sampler_is_partitioned(s->job->sampler) || !o->warned) return;
+    if (!tally_sampler_is_partitioned(s->job->sampler)) return;
     for (int m = 0; m < s->count; m++) {
         min = fmin(min, s->tale->worker[m].speed);
         max = fmax(max, s->tale->worker[m].speed);
     }
     if (max > 2 * min && !s->consistency->may_start)
-        o->warned(
-            o->context,
+        tally_store_warn(
+            s,
             "one worker trained on more than twice the samples of another, so the model favors its part of the data; --consistency ssp keeps the workers level");
 }
 
@@ -212,7 +164,6 @@ static void warn_of_idle_workers(const tally_store *s)
     const tally_tale *t = s->tale;
     const double share = tally_server_stats_share(t, t->worker);
     double computing = 0, waiting = 0;
-    char message[320];
 
     for (size_t m = 1; m < t->count; m++) {
         computing += t->worker[m].computing;
@@ -221,12 +172,11 @@ static void warn_of_idle_workers(const tally_store *s)
     if (t->worker->rank != 0 || s->job->comm->nodes < 2 || waiting <= computing ||
         !tally_server_share_is_excessive(share, s->count))
         return;
-    snprintf(
-        message, sizeof message,
+    tally_store_warn(
+        s,
         "rank 0 computed %.0f %% of the samples, while the other workers waited for the server "
         "%.0f %% of their time; one host may be as fast, or try --consistency local_sgd with a larger --consistency.every",
         100 * share, 100 * waiting / (waiting + computing));
-    tally_store_warn(s, message);
 }
 
 tally_status tally_server_stats_report(const tally_tale *t, const char *codec,

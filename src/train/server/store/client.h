@@ -7,13 +7,6 @@
 #include "train/server/plugin_message.h"
 #include "train/server/protocol.h"
 
-typedef enum tally_presence {
-    WORKING, /* it has weights and at least one ticket */
-    PARKED,  /* it waits for a reply */
-    LOST,    /* it was silent for too long */
-    GONE     /* it was told that all is done */
-} tally_presence;
-
 /* The messages of a reply. */
 enum { SEND_WEIGHTS, SEND_NOTE, SEND_BUFFERS, SENDS };
 
@@ -32,7 +25,7 @@ typedef struct tally_assignment {
 /* A worker as a server sees it. */
 struct tally_client {
     int rank; /* of the comm */
-    tally_presence presence;
+    worker_presence presence;
     uint64_t clock;    /* pushes of it that were taken in; more once it came back */
     uint64_t received; /* pushes of it that were taken in */
     uint64_t taken;    /* the same, or what server 0 had when it was lost */

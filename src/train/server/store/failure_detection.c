@@ -17,8 +17,34 @@
 #include "train/server/store/serve.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
+
+static void lose(tally_store *s, tally_client *p)
+{
+    p->presence = LOST;
+    p->tale->lost = true;
+    s->tale->lost++;
+    for (int k = 0; k < p->pending && tally_store_coordinates(s); k++) {
+        const tally_reply *assigned = &tally_client_assignment(p, k)->reply;
+
+        tally_tickets_give_back(&s->tickets, tally_reply_turn(assigned));
+        if (tally_server_deals_parts(s->job)) tally_store_return_batches(s, assigned);
+    }
+    if (s->consistency->need) tally_store_cover_for_lost(s);
+}
+
+/* It goes on with the tickets that it holds; its clock must not hold the others up. */
+static void welcome(tally_store *s, tally_client *p)
+{
+    uint64_t slowest = tally_store_slowest(s);
+
+    p->presence = p->pending ? WORKING : WAITING;
+    p->tale->lost = false;
+    s->tale->lost--;
+    s->tale->returned++;
+    if (p->clock < slowest) p->clock = slowest;
+    p->dealt = tally_store_step(s) + 1;
+}
 
 static tally_status record_event(tally_store *s, tally_arrival_kind kind,
                                  const tally_client *p)
@@ -39,12 +65,6 @@ static tally_status announce_loss(tally_store *s, const tally_client *p, bool ba
     return tally_store_tell_servers(s, &s->wire->losses, &note);
 }
 
-tally_status tally_store_expect_loss(tally_store *s)
-{
-    return tally_server_receive(s->job, 0, TAG_LOSS, &s->wire->loss,
-                                sizeof s->wire->loss, &s->wire->losses.in);
-}
-
 /* A push of a lost worker that reached server 0 but not this server counts as done: it
  * will not arrive.  A worker that has returned may push here before the notice
  * arrives. */
@@ -54,15 +74,15 @@ tally_status tally_store_follow_loss(tally_store *s)
     tally_client *p = &s->clients[note.worker];
 
     s->changed = true;
-    TALLY_TRY(tally_store_expect_loss(s));
+    TALLY_TRY(tally_store_expect_note(s, &s->wire->losses));
     if (note.back) {
-        tally_store_welcome(s, p);
+        welcome(s, p);
         if (p->clock < note.clock) p->clock = note.clock;
         return TALLY_OK;
     }
     for (; p->taken < note.taken; p->taken++)
         tally_tickets_settle(&s->tickets, note.last[p->taken % IN_FLIGHT_MAX]);
-    tally_store_lose(s, p);
+    lose(s, p);
     return TALLY_OK;
 }
 
@@ -76,8 +96,6 @@ static bool can_lose_worker(const tally_store *s)
 
 tally_status tally_store_give_up(tally_store *s, tally_client *p)
 {
-    char message[256];
-
     if (!can_lose_worker(s))
         return TALLY_FAIL(
             NETWORK,
@@ -85,18 +103,16 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
             "run cannot continue without it (with servers=1 it can)",
             p->rank, TALLY_DIGITS(s->job->patience, 3), s->servers,
             s->consistency->need ? "aggregate gradients" : "are also workers");
-    tally_store_lose(s, p);
+    lose(s, p);
     s->changed = true;
     TALLY_TRY(announce_loss(s, p, false));
     TALLY_TRY(record_event(s, TALLY_LOST, p));
-    snprintf(
-        message, sizeof message,
-        "worker rank %d has been silent for %s s: it counts as lost, and %s", p->rank,
-        TALLY_DIGITS(s->job->patience, 3),
+    tally_store_warn(
+        s, "worker rank %d has been silent for %s s: it counts as lost, and %s",
+        p->rank, TALLY_DIGITS(s->job->patience, 3),
         tally_sampler_is_partitioned(s->job->sampler) && !s->consistency->need
             ? "the run continues without its part of --shards, which the model may forget"
             : "its samples go to the other workers");
-    tally_store_warn(s, message);
     if (tally_store_present(s) == 0)
         return TALLY_FAIL(NETWORK,
                           "every worker has been silent for %s s: no worker is left",
@@ -133,20 +149,16 @@ tally_status tally_store_look_for_silence(tally_store *s)
 
 tally_status tally_store_take_back(tally_store *s, tally_client *p)
 {
-    char message[160];
-
-    tally_store_welcome(s, p);
+    welcome(s, p);
     s->changed = true;
     TALLY_TRY(announce_loss(s, p, true));
-    snprintf(message, sizeof message, "rank %d has responded again and rejoins the run",
-             p->rank);
-    tally_store_warn(s, message);
+    tally_store_warn(s, "rank %d has responded again and rejoins the run", p->rank);
     return record_event(s, TALLY_BACK, p);
 }
 
 tally_status tally_store_heard(tally_store *s, tally_client *p)
 {
-    if (p->presence != PARKED)
+    if (p->presence != WAITING)
         p->max_quiet = fmax(p->max_quiet, tally_store_now(s) - p->heard);
     p->heard = tally_store_now(s);
     if (p->presence != LOST || s->arrivals.replays) return TALLY_OK;

@@ -5,7 +5,6 @@
 #include "train/server/store/serve.h"
 
 #include <math.h>
-#include <stdio.h>
 
 /* A score counts labels, and a row of text has one per token. */
 static uint64_t labels_most(const tally_store *s, uint64_t batches)
@@ -53,37 +52,42 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p)
     return NULL;
 }
 
+static tally_status check_rejections(const tally_store *s, uint64_t max_per_worker)
+{
+    if (s->in_vain < max_per_worker * (uint64_t)s->count) return TALLY_OK;
+    return TALLY_FAIL(
+        DIVERGED,
+        "%llu pushes in a row were rejected; the last one %s; try a lower "
+        "--lr, --warmup or --clip norm:max=1",
+        (unsigned long long)s->in_vain, s->fault);
+}
+
 tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault)
 {
-    uint64_t most = REFUSALS_MOST * (uint64_t)s->count;
     const tally_reply *assigned = &tally_client_assignment(p, 0)->reply;
-    char sentence[256];
 
-    snprintf(sentence, sizeof sentence, "push %llu of rank %d %s: rejected",
-             (unsigned long long)p->clock, p->rank, fault);
-    if (p->tale->refused++ < 3) tally_store_warn(s, sentence);
+    if (p->tale->refused++ < 3)
+        tally_store_warn(s, "push %llu of rank %d %s: rejected",
+                         (unsigned long long)p->clock, p->rank, fault);
     s->tale->refused++;
     s->fault = fault;
-    if (++s->in_vain >= most && !s->job->options->caller_detects_divergence)
-        return TALLY_FAIL(
-            DIVERGED,
-            "%llu pushes in a row were rejected; the last, push %llu of rank %d, %s; "
-            "try a lower --lr, --warmup or --clip norm:max=1",
-            (unsigned long long)most, (unsigned long long)p->clock, p->rank, fault);
+    s->in_vain++;
+    TALLY_TRY(tally_store_note_divergence(s, check_rejections(s, MAX_REJECTED)));
     if (tally_store_coordinates(s)) {
         p->push.ticket = assigned->ticket;
         p->push.batches = assigned->batches;
     }
     if (!tally_tickets_has(&s->tickets, tally_push_turn(&p->push)))
-        return TALLY_FAIL(NETWORK, "%s; only server 0 can recover from that", sentence);
+        return TALLY_FAIL(NETWORK,
+                          "a push of rank %d %s; only server 0 can recover from that",
+                          p->rank, fault);
     if (s->consistency->need) return tally_store_gather_nothing(s, p);
     tally_tickets_settle(&s->tickets, tally_push_turn(&p->push));
     return s->consistency->rejected ? s->consistency->rejected(s, p) : TALLY_OK;
 }
 
-tally_status tally_store_check_updates(const tally_store *s, uint64_t done)
+static tally_status check_updates(const tally_store *s)
 {
-    if (done < step_reporter_total(&s->reporter)) return TALLY_OK;
     if (s->tale->pushes > 0 && (s->restored ? s->version : tally_store_updates(s)) == 0)
         return TALLY_FAIL(DIVERGED,
                           "no update was applied: server %d never had enough valid "
@@ -96,4 +100,11 @@ tally_status tally_store_check_updates(const tally_store *s, uint64_t done)
         DIVERGED,
         "no update was applied: server %d rejected all %llu pushes; the last one %s",
         s->index, (unsigned long long)s->tale->refused, s->fault);
+}
+
+tally_status tally_store_check_divergence(const tally_store *s, uint64_t done)
+{
+    if (s->divergence[0]) return TALLY_FAIL(DIVERGED, "%s", s->divergence);
+    if (done == step_reporter_total(&s->reporter)) TALLY_TRY(check_updates(s));
+    return check_rejections(s, MAX_REJECTED_AT_END);
 }

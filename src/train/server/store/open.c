@@ -42,7 +42,7 @@ static void open_client(tally_store *s, int m)
     tally_client *p = &s->clients[m];
 
     p->rank = s->job->comm->size - s->count + m;
-    p->presence = PARKED;
+    p->presence = WAITING;
     p->capacity = tally_server_capacity(s->job, p->rank);
     p->in_flight = 1;
     p->assignments = p->newest =
@@ -112,10 +112,11 @@ tally_status tally_store_open(tally_store *s)
 
 void tally_store_close(tally_store *s)
 {
+    tally_store_hang_up(s);
     if (s->consistency && s->consistency->close) s->consistency->close(s);
     tally_coding_close(&s->coding);
     tally_tickets_close(&s->tickets);
     tally_arrivals_close(&s->arrivals);
-    tally_arena_free(&s->arena);
+    if (!tally_server_keeps_memory(s->job->comm)) tally_arena_free(&s->arena);
     *s = (tally_store){0};
 }

@@ -28,7 +28,7 @@ static tally_status finish_round_trip(tally_store *s, tally_client *p)
 
     for (int k = 0; k < SENDS; k++)
         TALLY_TRY(tally_wait(s->job->comm, &answered->sends[k], NULL));
-    p->presence = p->pending > 1 ? WORKING : PARKED;
+    p->presence = p->pending > 1 ? WORKING : WAITING;
     p->ready = p->keeps_buffers = false;
     s->changed = true;
     p->clock++;
@@ -78,7 +78,9 @@ tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_
 
     TALLY_TRY(record(s, p, in_flight));
     TALLY_TRY(finish_round_trip(s, p));
-    TALLY_TRY(fault ? tally_store_refuse(s, p, fault) : update(s, p));
+    if (!(s->divergence[0] && tally_store_coordinates(s)))
+        TALLY_TRY(tally_store_note_divergence(s, fault ? tally_store_refuse(s, p, fault)
+                                                       : update(s, p)));
     TALLY_TRY(release(s, p));
     return tally_store_answer(s);
 }

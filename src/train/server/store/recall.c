@@ -127,13 +127,15 @@ bool tally_recall_asks_at_the_end(const tally_store *s)
     const server_job *job = s->job;
     bool apart = job->servers + job->workers <= job->comm->size;
 
-    return s->stopping && !tally_store_ended_early(s) && apart && workers_have_state(s);
+    return s->is_interrupted && !s->divergence[0] && !s->reporter.reason && apart &&
+           workers_have_state(s);
 }
 
 /* The memory of a worker that falls silent starts from zero. */
 tally_status tally_recall_collect(tally_store *s)
 {
-    if (!tally_recall_asks_at_the_end(s)) return TALLY_OK;
+    if (!s->awaits_state) return TALLY_OK;
+    s->awaits_state = false;
     for (int m = 0; m < s->count; m++) {
         tally_client *p = &s->clients[m];
 

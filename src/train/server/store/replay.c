@@ -24,8 +24,7 @@ tally_status tally_store_replay(tally_store *s)
 {
     const tally_arrival *next;
 
-    if (s->stopping && !tally_store_ended_early(s)) return take_ready_pushes(s);
-    while ((next = tally_arrivals_next(&s->arrivals))) {
+    while (!s->is_interrupted && (next = tally_arrivals_next(&s->arrivals))) {
         tally_client *p = &s->clients[next->worker];
         bool works = p->presence == WORKING;
 
@@ -39,6 +38,7 @@ tally_status tally_store_replay(tally_store *s)
         TALLY_TRY(apply_event(s, next, p));
         TALLY_TRY(tally_store_answer(s));
     }
+    if (s->is_interrupted) return take_ready_pushes(s);
     if (tally_store_anyone_works(s))
         return TALLY_FAIL(MISMATCH,
                           "the recording ends after %zu events, before this run "

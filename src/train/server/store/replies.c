@@ -2,7 +2,6 @@
  *
  *     may m start?  then   a note: version, ticket; the slice as it is now, or through
  *                          the codec; and receives for the push that it will answer
- *     all is over?  then   a note that says so, to all at once
  *
  * What a worker is sent is a copy, so the weights go on changing while it travels. */
 
@@ -67,10 +66,21 @@ static tally_status fill_reply(tally_store *s, tally_client *p, const void **mes
     if (a->holds == s->version && !s->coding.coded) return TALLY_OK;
     TALLY_TRY(choose_weights(s, p, &at));
     if (s->coding.coded && p->knows) {
-        *message = a->message;
-        return tally_coding_reply(&s->coding, slice, at, a->sent, a->message, bytes);
+        size_t coded;
+        const tally_status status =
+            tally_coding_reply(&s->coding, slice, at, a->sent, a->message, &coded);
+
+        if (status != TALLY_FORMAT) {
+            *message = a->message;
+            *bytes = coded;
+            return status;
+        }
+        /* Weights that have diverged cannot be encoded.  The next pushes will be rejected. */
+        tally_error_clear();
+        p->newest->reply.whole = true;
+    } else if (s->coding.coded) {
+        return fill_first(s, p, at, message, bytes);
     }
-    if (s->coding.coded) return fill_first(s, p, at, message, bytes);
     tally_prediction_write(at, s->slice.count, a->sent);
     return TALLY_OK;
 }
@@ -110,25 +120,24 @@ static tally_status assign(tally_store *s, tally_client *p, tally_assignment *a)
     return pulls ? send_weights(s, p) : TALLY_OK;
 }
 
-static tally_status send_reply(tally_store *s, tally_client *p, bool end)
+static tally_status send_reply(tally_store *s, tally_client *p)
 {
     tally_assignment *a = tally_client_assignment(p, p->pending);
+    const uint64_t slowest = tally_store_slowest(s), clock = tally_client_next_clock(p);
 
+    if (clock > slowest + s->tale->lead_most) s->tale->lead_most = clock - slowest;
     a->reply = (tally_reply){.version = p->version,
                              .ticket = p->turn.first,
                              .batches = (uint32_t)p->turn.count,
                              .step = p->dealt_step,
                              .part = p->dealt_part,
-                             .end = end,
-                             .stop = tally_stop_requested(),
-                             .remember = end ? tally_recall_asks_at_the_end(s)
-                                             : tally_recall_is_due(s, p->turn),
-                             .lost = (uint16_t)s->tale->lost};
-    if (!end) TALLY_TRY(assign(s, p, a));
+                             .stop = tally_stop_requested() || s->divergence[0],
+                             .remember = tally_recall_is_due(s, p->turn)};
+    TALLY_TRY(assign(s, p, a));
     TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply, sizeof a->reply,
                                 &a->sends[SEND_NOTE]));
-    if (p->presence == PARKED) p->heard = tally_store_now(s);
-    p->presence = end ? GONE : WORKING;
+    if (p->presence == WAITING) p->heard = tally_store_now(s);
+    p->presence = WORKING;
     return TALLY_OK;
 }
 
@@ -144,26 +153,28 @@ static bool waits_for_checkpoint(const tally_store *s)
            (step % every == 0 || step == job->learner->control.check_step);
 }
 
-static bool may_start(tally_store *s, tally_client *p)
+/* Of gathered gradients every server knows who gets which ticket; else only server 0 deals. */
+static bool deal(tally_store *s, tally_client *p)
 {
-    bool over = tally_store_all_settled(s) || s->stopping;
+    const uint64_t step = tally_store_step(s);
 
-    if (over && !tally_store_coordinates(s)) return true;
-    if (waits_for_checkpoint(s)) return false;
-    if (s->consistency->may_start && !s->consistency->may_start(s, p)) return false;
-    return tally_store_deal(s, p);
+    if (!s->consistency->need) {
+        if (!tally_store_coordinates(s)) return true;
+        if (tally_server_deals_parts(s->job)) return tally_store_deal_part(s, p);
+        return tally_tickets_deal(&s->tickets, p->turn_length, &p->turn);
+    }
+    if (p->dealt > step) return tally_tickets_deal_again(&s->tickets, &p->turn);
+    p->turn.first = step * (uint64_t)s->count + (uint64_t)(p - s->clients);
+    p->dealt = step + 1;
+    return true;
 }
 
-static tally_status reply(tally_store *s, tally_client *p)
+static bool may_start(tally_store *s, tally_client *p)
 {
-    bool over = tally_store_all_settled(s) || s->stopping;
-    bool end = over && tally_store_coordinates(s);
-    uint64_t slowest = tally_store_slowest(s), clock = tally_client_next_clock(p);
-
-    if (end ? tally_store_anyone_works(s) : !may_start(s, p)) return TALLY_OK;
-    if (!end && clock > slowest && clock - slowest > s->tale->lead_most)
-        s->tale->lead_most = clock - slowest;
-    return send_reply(s, p, end);
+    if (s->phase != RUNNING) return !tally_store_coordinates(s);
+    if (waits_for_checkpoint(s)) return false;
+    return (!s->consistency->may_start || s->consistency->may_start(s, p)) &&
+           deal(s, p);
 }
 
 /* Workers that have nothing to do come first, then those with one batch, and so on. */
@@ -171,10 +182,11 @@ tally_status tally_store_answer(tally_store *s)
 {
     if (!s->changed) return TALLY_OK;
     s->changed = false;
+    TALLY_TRY(tally_store_end_workers(s));
     for (int held = 0; held < s->job->in_flight; held++)
         for (tally_client *p = s->clients; p < s->clients + s->count; p++)
-            if (p->presence == (held ? WORKING : PARKED) && p->pending == held &&
-                held < p->in_flight)
-                TALLY_TRY(reply(s, p));
+            if (p->presence == (held ? WORKING : WAITING) && p->pending == held &&
+                held < p->in_flight && may_start(s, p))
+                TALLY_TRY(send_reply(s, p));
     return TALLY_OK;
 }

@@ -13,8 +13,6 @@
 
 #include "comm/monitor/trace.h"
 #include "comm/transport/sim/sim.h"
-#include "model/buffers.h"
-#include "train/learner/learner.h"
 
 #include <math.h>
 
@@ -27,14 +25,11 @@ tally_status tally_store_tick(tally_store *s, bool steps)
         TALLY_TRY(tally_store_look_for_silence(s));
     } while (s->changed);
     if (!steps || s->reporting) return TALLY_OK;
-    tally_store_heed_stop(s);
-    TALLY_TRY(tally_store_answer(s));
     const double begin = tally_store_now(s);
 
     TALLY_TRY(tally_store_report(s));
     if (tally_store_now(s) - begin > tally_server_check_interval(s->job))
         s->listens_since = tally_store_now(s);
-    tally_store_heed_stop(s);
     return tally_store_answer(s);
 }
 
@@ -44,7 +39,7 @@ tally_status tally_store_tick(tally_store *s, bool steps)
 static bool is_full(const tally_store *s)
 {
     return tally_store_step(s) - step_reporter_done(&s->reporter) >= SCORES_KEPT - 1 &&
-           tally_store_coordinates(s) && !tally_store_ended_early(s);
+           tally_store_coordinates(s) && tally_store_has_report(s);
 }
 
 size_t tally_store_watch(tally_store *s, tally_request **list)
@@ -56,7 +51,7 @@ size_t tally_store_watch(tally_store *s, tally_request **list)
         tally_client *p = &s->clients[m];
         tally_request *next = tally_client_next_receive(p);
 
-        if (next->active) {
+        if (next->active && (p->presence != LOST || s->phase < CLOSING)) {
             list[n] = next;
             whose[n++] = (size_t)m;
         }
@@ -158,19 +153,10 @@ tally_status tally_store_serve_next(tally_store *s, double *seconds)
 
 /* ---- the loop ---- */
 
-static bool is_over(const tally_store *s)
-{
-    if (!tally_store_coordinates(s)) return s->wire->ended;
-    for (int m = 0; m < s->count; m++)
-        if (s->clients[m].presence != GONE && s->clients[m].presence != LOST)
-            return false;
-    return step_reporter_done(&s->reporter) == step_reporter_total(&s->reporter);
-}
-
 tally_status tally_store_serve(tally_store *s)
 {
     tally_trace_do(s->job->comm, "serve");
-    while (!is_over(s)) {
+    while (s->phase != CLOSED) {
         bool any;
 
         tally_trace_step(s->job->comm->trace, tally_store_step(s) + 1);
@@ -181,54 +167,13 @@ tally_status tally_store_serve(tally_store *s)
     return TALLY_OK;
 }
 
-/* ---- start and end ---- */
-
 tally_status tally_store_start(tally_store *s)
 {
     TALLY_TRY(tally_store_open_wire(s));
     s->reporter.begun = tally_store_now(s);
-    if (!tally_store_coordinates(s)) TALLY_TRY(tally_store_expect_step(s));
-    if (!tally_store_coordinates(s)) TALLY_TRY(tally_store_expect_loss(s));
+    TALLY_TRY(tally_store_expect_note(s, &s->wire->steps));
+    TALLY_TRY(tally_store_expect_note(s, &s->wire->losses));
     s->changed = true;
     TALLY_TRY(tally_store_answer(s));
     return s->arrivals.replays ? tally_store_replay(s) : TALLY_OK;
-}
-
-/* A last word to those that were silent, should they listen again, and nothing is
- * waited for that they would have to do. */
-static tally_status say_the_end(tally_store *s)
-{
-    for (int m = 0; m < s->count; m++) {
-        tally_client *p = &s->clients[m];
-        tally_assignment *a = p->newest;
-        bool done;
-
-        for (int k = 0; k < SENDS * p->capacity && p->presence != LOST; k++)
-            TALLY_TRY(tally_wait(s->job->comm,
-                                 &p->assignments[k / SENDS].sends[k % SENDS], NULL));
-        TALLY_TRY(tally_test(s->job->comm, &a->sends[SEND_NOTE], &done, NULL));
-        if (p->presence != LOST || !done) continue;
-        a->reply = (tally_reply){.end = 1, .lost = (uint16_t)s->tale->lost};
-        TALLY_TRY(tally_server_send(s->job, p->rank, TAG_REPLY, &a->reply,
-                                    sizeof a->reply, &a->sends[SEND_NOTE]));
-    }
-    for (int r = 1; r < s->servers; r++)
-        TALLY_TRY(tally_wait(s->job->comm, &s->wire->steps.out[r], NULL));
-    return TALLY_OK;
-}
-
-tally_status tally_store_finish(tally_store *s)
-{
-    const server_job *job = s->job;
-    double seconds = tally_store_now(s) - s->reporter.begun;
-
-    TALLY_TRY(tally_store_tell_the_end(s));
-    TALLY_TRY(say_the_end(s));
-    TALLY_TRY(tally_arrivals_finish(&s->arrivals));
-    /* An early stop ends with what was evaluated, without the pushes that came since. */
-    if (tally_store_ended_early(s))
-        tally_buffers_restore(job->f, job->learner->buffers.mean);
-    else
-        TALLY_TRY(tally_store_snapshot(s));
-    return tally_store_sum_up(s, seconds);
 }

@@ -4,9 +4,9 @@
  *     replies.c    what workers are sent, and when
  *     receive.c    the messages of a push
  *     push.c       a complete push, from validation to the reply
- *     assign.c     which worker gets which batch
  *     wire.c       room for messages, and letting go of them
- *     steps.c      which steps are done, and who is told
+ *     steps.c      reports the steps that are done, and ends the run
+ *     ending.c     ends the workers
  *     failure_detection.c   who is silent, and who speaks again
  *     faults.c     which pushes are refused
  *     replay.c     a recording of arrivals in place of the clock
@@ -18,30 +18,13 @@
 
 #include "train/server/store/service.h"
 
-/* Server 0's word that a step is done, or all of them. */
-typedef struct step_note {
-    uint64_t step;
-    uint64_t pushes; /* that it had taken in by then: the others wait for as many */
-    double rate;
-    tally_score score;
-    uint32_t stop, end;
-} step_note;
-
-/* Server 0's word that a worker is lost, or back. */
-typedef struct loss_note {
-    uint64_t taken;                 /* pushes of it that server 0 had */
-    tally_turn last[IN_FLIGHT_MAX]; /* as in tally_client */
-    uint64_t clock;                 /* of it, at server 0 */
-    int32_t worker;
-    uint32_t back;
-} loss_note;
-
 /* Notes of one kind, from server 0 to the other servers. */
 typedef struct server_notes {
     int number; /* of the tag */
     size_t bytes;
     tally_request in, *out; /* out: owned, one per server */
     unsigned char *sent;    /* owned: a copy for each server */
+    void *received;
 } server_notes;
 
 struct tally_wire {
@@ -51,26 +34,15 @@ struct tally_wire {
     server_notes steps, losses;
     step_note step; /* as received */
     loss_note loss;
-    bool step_due, ended;
+    bool step_due;
 };
 
-/* ---- replies.c: the one file that answers workers ---- */
+/* ---- replies.c ---- */
 
-/* After a change of state: whoever waits and may start does, in the order of the
- * workers.  The end is told to all at once, so that all know of the same losses. */
+/* After a change of state: whoever waits and may start does, in the order of the workers. */
 tally_status tally_store_answer(tally_store *s);
 
 /* ---- What follows changes the state, and says so in s->changed ---- */
-
-/* ---- assign.c ---- */
-
-/* Deals p a ticket.  False: there is none for it now.  Of gathered gradients every
- * server knows who gets which; else server 0 deals, and the others have no say. */
-bool tally_store_deal(tally_store *s, tally_client *p);
-
-/* p was silent for too long; p speaks again. */
-void tally_store_lose(tally_store *s, tally_client *p);
-void tally_store_welcome(tally_store *s, tally_client *p);
 
 /* ---- parts.c: on server 0, if tally_server_deals_parts ---- */
 
@@ -110,24 +82,28 @@ tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_
 /* ---- wire.c ---- */
 
 tally_status tally_store_open_wire(tally_store *s);
+void tally_store_hang_up(tally_store *s); /* abandons all messages */
 
-/* Of server 0: sends the note to each other server, once the last one has left. */
+/* Server 0 sends the note to each other server, once the last one has left; those post a receive. */
 tally_status tally_store_tell_servers(tally_store *s, server_notes *n,
                                       const void *note);
+tally_status tally_store_expect_note(tally_store *s, server_notes *n);
+
+/* ---- ending.c ---- */
+
+/* Leaves RUNNING although tickets are left. */
+void tally_store_interrupt(tally_store *s);
+
+/* Leaves RUNNING if all tickets are settled, and on server 0 DRAINING if no worker works. */
+tally_status tally_store_end_workers(tally_store *s);
+
+/* Returns any status but TALLY_DIVERGED, for which it asks to stop the run. */
+tally_status tally_store_note_divergence(tally_store *s, tally_status status);
 
 /* ---- steps.c ---- */
 
-/* Posts the receive for server 0's next word. */
-tally_status tally_store_expect_step(tally_store *s);
-
-/* Whether this session is to end: by a signal here, or as server 0 says. */
-void tally_store_heed_stop(tally_store *s);
-
-/* Reports the steps that are done: server 0 of itself, the others as it says. */
+/* Server 0 reports the steps that are done, and ends the run; the others follow its notes. */
 tally_status tally_store_report(tally_store *s);
-
-/* Of server 0: tells the others that all is done. */
-tally_status tally_store_tell_the_end(tally_store *s);
 
 /* ---- failure_detection.c ---- */
 
@@ -137,9 +113,7 @@ tally_status tally_store_look_for_silence(tally_store *s);
 /* p has spoken: it is there, perhaps again. */
 tally_status tally_store_heard(tally_store *s, tally_client *p);
 
-/* Of the other servers: posts the receive for server 0's next word on who is lost, and
- * does as it says. */
-tally_status tally_store_expect_loss(tally_store *s);
+/* The other servers act on the loss_note that has arrived. */
 tally_status tally_store_follow_loss(tally_store *s);
 
 /* p is lost, or there again: counts, tells the other servers, and a person. */
@@ -155,9 +129,8 @@ const char *tally_store_find_fault(const tally_store *s, const tally_client *p);
  * go as this one did.  Gathered gradients count it as zero. */
 tally_status tally_store_refuse(tally_store *s, tally_client *p, const char *fault);
 
-/* Fails at the last step if every push was refused: before that step is saved, or a
- * resume would find a finished run. */
-tally_status tally_store_check_updates(const tally_store *s, uint64_t done);
+/* Before the last checkpoint, which a resume would take for a finished or healthy run. */
+tally_status tally_store_check_divergence(const tally_store *s, uint64_t done);
 
 /* ---- replay.c ---- */
 
@@ -189,8 +162,8 @@ bool tally_recall_is_due(const tally_store *s, tally_turn turn);
 tally_status tally_recall_expect(tally_store *s, tally_client *p);
 void tally_recall_take(tally_store *s, tally_client *p, size_t bytes);
 
-/* Whether workers are to say so when they are told that the run is stopped, and waits
- * for it from those that are alive. */
+/* Whether workers are to send it with the end of a stopped run; and waits for it from those
+ * that are alive, if s->awaits_state. */
 bool tally_recall_asks_at_the_end(const tally_store *s);
 tally_status tally_recall_collect(tally_store *s);
 

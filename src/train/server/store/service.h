@@ -14,12 +14,11 @@ tally_status tally_store_share_positions(const tally_store *s, server_job *job);
 tally_status tally_store_open(tally_store *s);
 void tally_store_close(tally_store *s);
 
-/* Sends the first replies; serves until all is done, and returns TALLY_STOPPED after a
- * signal; ends with the learner's weights as they are now, on all holders; lets go of all messages. */
+/* Sends the first replies; serves until CLOSING is over; closes, and returns the status of the
+ * reason, with the final weights in all learners if it is TALLY_OK. */
 tally_status tally_store_start(tally_store *s);
 tally_status tally_store_serve(tally_store *s);
 tally_status tally_store_finish(tally_store *s);
-void tally_store_hang_up(tally_store *s);
 
 /* For a rank that works too: what the server waits for, written to list; what to do
  * when entry `which` of those is done; and what is due by the clock.  `steps`: whether

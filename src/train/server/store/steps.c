@@ -1,4 +1,4 @@
-/* steps.c — which steps are done, and who is told.
+/* steps.c — reports the steps that are done, and ends the run in the states of protocol.h.
  *
  *     server 0          reports each step in turn, and says so to the other servers
  *     other servers     observe it with server 0, once their slice is as far
@@ -7,13 +7,39 @@
 
 #include "train/server/store/serve.h"
 
+static bool must_stop(const tally_store *s)
+{
+    if (s->reporter.reason || tally_store_ended_early(s)) return true;
+    if (tally_store_coordinates(s))
+        return s->stop_requested || step_reporter_wants_stop(&s->reporter);
+    return s->wire->step_due && s->wire->step.kind != NOTE_STEP;
+}
+
+static tally_status check_stop(tally_store *s)
+{
+    if (s->phase == RUNNING && must_stop(s)) tally_store_interrupt(s);
+    if (s->arrivals.replays && s->is_interrupted) TALLY_TRY(tally_store_replay(s));
+    return tally_store_answer(s);
+}
+
+/* What every server does on a note of server 0. */
 static tally_status observe(tally_store *s, const step_note *note)
 {
-    TALLY_TRY(tally_store_check_updates(s, note->step));
+    step_reporter *r = &s->reporter;
+
+    s->awaits_state = note->remember != 0;
+    if (note->kind != NOTE_STEP) TALLY_TRY(tally_recall_collect(s));
+    if (note->kind == NOTE_CLOSE) {
+        s->phase = CLOSED;
+        return TALLY_OK;
+    }
+    if (note->kind == NOTE_STOP || note->step == step_reporter_total(r))
+        TALLY_TRY(step_reporter_agree(r, tally_store_check_divergence(s, note->step)));
+    if (r->reason) return TALLY_OK;
     s->reporting = true;
     s->changed = true; /* workers may be waiting for this step to be saved */
-    tally_status status = step_reporter_report(&s->reporter, note->step, &note->score,
-                                               note->rate, note->stop != 0);
+    const tally_status status = step_reporter_report(
+        r, note->step, &note->score, note->rate, note->kind == NOTE_STOP);
     s->reporting = false;
     return status;
 }
@@ -27,13 +53,15 @@ static uint64_t count_pushes(const tally_store *s)
     return sum;
 }
 
-static tally_status report_step(tally_store *s, bool stop)
+static tally_status announce(tally_store *s, uint32_t kind)
 {
     step_note note = {.step = step_reporter_done(&s->reporter),
                       .pushes = count_pushes(s),
-                      .stop = stop};
+                      .kind = kind,
+                      .lost = (uint16_t)s->tale->lost,
+                      .remember = s->awaits_state};
 
-    if (!stop) {
+    if (kind == NOTE_STEP) {
         note.score = s->scores[note.step % SCORES_KEPT];
         s->scores[note.step % SCORES_KEPT] = (tally_score){0};
         note.rate = tally_schedule_rate(s->job->schedule, note.step++);
@@ -41,23 +69,6 @@ static tally_status report_step(tally_store *s, bool stop)
     }
     TALLY_TRY(tally_store_tell_servers(s, &s->wire->steps, &note));
     return observe(s, &note);
-}
-
-tally_status tally_store_expect_step(tally_store *s)
-{
-    s->wire->step_due = false;
-    return tally_server_receive(s->job, 0, TAG_STEP, &s->wire->step,
-                                sizeof s->wire->step, &s->wire->steps.in);
-}
-
-void tally_store_heed_stop(tally_store *s)
-{
-    bool told = tally_store_coordinates(s)
-                    ? s->stop_requested || step_reporter_wants_stop(&s->reporter)
-                    : s->wire->step_due && s->wire->step.stop;
-
-    if (!(told || tally_store_ended_early(s)) || s->stopping) return;
-    s->stopping = s->changed = true;
 }
 
 /* A worker may die between its pushes to two servers.  Server 0 cannot announce that loss while it
@@ -71,51 +82,49 @@ static bool awaits_silent_worker(const tally_store *s)
     return false;
 }
 
+static bool has_steps_left(const tally_store *s)
+{
+    return !s->reporter.reason &&
+           step_reporter_done(&s->reporter) < step_reporter_total(&s->reporter);
+}
+
 bool tally_store_has_report(const tally_store *s)
 {
-    const uint64_t done = step_reporter_done(&s->reporter);
-
     if (tally_store_coordinates(s))
-        return done < tally_store_step(s) && done < step_reporter_total(&s->reporter);
-    return s->wire->step_due && !s->wire->ended &&
-           (count_pushes(s) >= s->wire->step.pushes || awaits_silent_worker(s));
+        return has_steps_left(s) && !s->divergence[0] &&
+               step_reporter_done(&s->reporter) < tally_store_step(s);
+    const step_note *note = &s->wire->step;
+
+    return s->wire->step_due &&
+           (note->kind == NOTE_STEP || note->lost == s->tale->lost) &&
+           (count_pushes(s) >= note->pushes || awaits_silent_worker(s));
 }
 
-/* Of server 0: each step that is done, in turn. */
-static tally_status report_steps(tally_store *s)
+static tally_status lead(tally_store *s)
 {
-    while (tally_store_has_report(s))
-        TALLY_TRY(report_step(s, false));
-    if (!s->stopping || tally_store_anyone_works(s) ||
-        step_reporter_done(&s->reporter) >= step_reporter_total(&s->reporter))
-        return TALLY_OK;
-    TALLY_TRY(tally_recall_collect(s));
-    return report_step(s, true);
+    do {
+        while (tally_store_has_report(s))
+            TALLY_TRY(announce(s, NOTE_STEP));
+        TALLY_TRY(check_stop(s));
+    } while (tally_store_has_report(s));
+    if (s->phase != CLOSING || tally_store_anyone_works(s)) return TALLY_OK;
+    if (has_steps_left(s)) TALLY_TRY(announce(s, NOTE_STOP));
+    return announce(s, NOTE_CLOSE);
 }
 
-/* Of the other servers: what server 0 said, once our slice is as far. */
-static tally_status follow_step(tally_store *s)
+static tally_status follow(tally_store *s)
 {
-    step_note note = s->wire->step;
+    const step_note note = s->wire->step;
 
     if (!tally_store_has_report(s)) return TALLY_OK;
-    s->wire->ended = note.end != 0;
-    if (note.end) return TALLY_OK;
-    TALLY_TRY(tally_store_expect_step(s));
-    if (note.stop) TALLY_TRY(tally_recall_collect(s));
-    return observe(s, &note);
+    s->wire->step_due = false;
+    if (note.kind != NOTE_CLOSE) TALLY_TRY(tally_store_expect_note(s, &s->wire->steps));
+    TALLY_TRY(observe(s, &note));
+    return check_stop(s);
 }
 
 tally_status tally_store_report(tally_store *s)
 {
-    return tally_store_coordinates(s) ? report_steps(s) : follow_step(s);
-}
-
-tally_status tally_store_tell_the_end(tally_store *s)
-{
-    step_note last = {
-        .step = step_reporter_done(&s->reporter), .pushes = count_pushes(s), .end = 1};
-
-    if (!tally_store_coordinates(s)) return TALLY_OK;
-    return tally_store_tell_servers(s, &s->wire->steps, &last);
+    TALLY_TRY(check_stop(s));
+    return tally_store_coordinates(s) ? lead(s) : follow(s);
 }

@@ -4,6 +4,9 @@
 
 #include "base/scalar.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 uint64_t tally_store_step(const tally_store *s)
 {
     return tally_max(s->tickets.settled / (uint64_t)s->count, s->reporter.first);
@@ -26,21 +29,21 @@ double tally_store_now(const tally_store *s)
     return tally_now(s->job->comm);
 }
 
-void tally_store_warn(const tally_store *s, const char *sentence)
+void tally_store_warn(const tally_store *s, const char *format, ...)
 {
     const tally_observer *o = s->job->observer;
+    char message[512];
+    va_list arguments;
 
-    if (o->warned) o->warned(o->context, sentence);
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    if (o->warned) o->warned(o->context, message);
 }
 
 bool tally_store_coordinates(const tally_store *s)
 {
     return s->index == 0;
-}
-
-bool tally_store_all_settled(const tally_store *s)
-{
-    return s->tickets.settled == s->tickets.end;
 }
 
 bool tally_store_ended_early(const tally_store *s)

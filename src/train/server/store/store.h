@@ -4,11 +4,11 @@
 #define TALLY_TRAIN_SERVER_STORE_H
 
 #include "base/allocation.h"
+#include "train/async_stats.h"
 #include "train/server/arrivals.h"
 #include "train/server/coding.h"
 #include "train/server/near.h"
 #include "train/server/server.h"
-#include "train/server/stats.h"
 #include "train/server/store/client.h"
 #include "train/server/tickets.h"
 #include "train/step_reporter.h"
@@ -64,8 +64,12 @@ struct tally_store {
     const char *fault; /* of the last push that was refused; NULL: none was */
     double idle;
     double listens_since; /* the end of the last long report */
-    bool stop_requested;  /* by a signal to another rank */
-    bool stopping, reporting;
+    server_state phase;
+    bool stop_requested;  /* by another rank */
+    bool is_interrupted;  /* it drains although tickets are left */
+    bool awaits_state;    /* that the workers were asked for with `end` */
+    char divergence[256]; /* its message; "": this server has found none */
+    bool reporting;
     bool changed; /* since the last answer: workers that wait may be free to start */
     struct tally_wire *wire; /* owned: serve.c's */
 };
@@ -74,11 +78,10 @@ struct tally_store {
 bool tally_store_shares_inbox(const tally_consistency_ops *c, const char *codec);
 
 double tally_store_now(const tally_store *s);
-void tally_store_warn(const tally_store *s, const char *sentence);
+void tally_store_warn(const tally_store *s, const char *format, ...) TALLY_PRINTF(2, 3);
 
 /* Whether this is server 0, which deals tickets and reports steps. */
 bool tally_store_coordinates(const tally_store *s);
-bool tally_store_all_settled(const tally_store *s);
 bool tally_store_anyone_works(const tally_store *s);
 
 /* Whether --early-stop has ended the run before its last ticket. */

@@ -11,13 +11,14 @@ size_t tally_store_watch_most(const tally_store *s)
     return (size_t)s->count + 2;
 }
 
-static server_notes open_notes(tally_store *s, int number, size_t bytes)
+static server_notes open_notes(tally_store *s, int number, void *received, size_t bytes)
 {
     const size_t servers = (size_t)s->servers;
 
     return (server_notes){
         .number = number,
         .bytes = bytes,
+        .received = received,
         .out = tally_arena_allocate(&s->arena, servers, sizeof(tally_request)),
         .sent = tally_arena_allocate(&s->arena, servers, bytes)};
 }
@@ -32,6 +33,12 @@ tally_status tally_store_tell_servers(tally_store *s, server_notes *n, const voi
         TALLY_TRY(tally_server_send(s->job, r, n->number, copy, n->bytes, &n->out[r]));
     }
     return TALLY_OK;
+}
+
+tally_status tally_store_expect_note(tally_store *s, server_notes *n)
+{
+    if (tally_store_coordinates(s)) return TALLY_OK;
+    return tally_server_receive(s->job, 0, n->number, n->received, n->bytes, &n->in);
 }
 
 /* Room for messages, each on a cache line of its own. */
@@ -76,8 +83,8 @@ tally_status tally_store_open_wire(tally_store *s)
         w->whose = tally_arena_allocate(arena, watched, sizeof *w->whose);
         w->slices =
             tally_arena_allocate(arena, 2 * (size_t)s->servers, sizeof *w->slices);
-        w->steps = open_notes(s, TAG_STEP, sizeof w->step);
-        w->losses = open_notes(s, TAG_LOSS, sizeof w->loss);
+        w->steps = open_notes(s, TAG_STEP, &w->step, sizeof w->step);
+        w->losses = open_notes(s, TAG_LOSS, &w->loss, sizeof w->loss);
     }
     TALLY_TRY(tally_arena_check(arena, "the messages of a server"));
     s->wire = w;

@@ -135,12 +135,20 @@ static void take(worker *w, int which)
     if (s == 0 && entry % KINDS == NOTE && slot->with[0].reply.end) take_end(w, slot);
 }
 
-/* A server's last order, after the run, is followed by no other. */
-static bool is_released(const worker *w)
+/* A server's last order comes after the run, and is followed by no other.  A lost worker may get
+ * it without a reply that has `end`. */
+static tally_status take_interrupt(worker *w)
 {
-    const tally_request *next = w->job->learner->control.interrupt.request;
+    static const tally_reply missed_end = {.end = 1, .lost = 1};
+    const trainer_interrupt *interrupt = &w->job->learner->control.interrupt;
 
-    return next && !next->active;
+    TALLY_TRY(trainer_take_interrupt(interrupt));
+    if (w->end || !interrupt->request || interrupt->request->active ||
+        !w->job->comm->ragged)
+        return TALLY_OK;
+    take_end(w, w->slot);
+    w->end = &missed_end;
+    return TALLY_OK;
 }
 
 /* The loss of a server ends the run, so it gets more time than a worker.  A server that has
@@ -154,14 +162,8 @@ static tally_status look_for_silence(worker *w)
 
         if (silent < SERVER_TIMEOUT_FACTOR * w->job->patience || !is_awaited(w, s))
             continue;
-        TALLY_TRY(trainer_take_interrupt(&w->job->learner->control.interrupt));
-        if (is_released(w)) {
-            static const tally_reply missed_end = {.end = 1, .lost = 1};
-
-            take_end(w, w->slot);
-            w->end = &missed_end;
-            return TALLY_OK;
-        }
+        TALLY_TRY(take_interrupt(w));
+        if (w->end) return TALLY_OK;
         return TALLY_FAIL(NETWORK,
                           "server rank %d has been silent for %s s: it counts as "
                           "lost, and the run ends; continue from the last checkpoint "
@@ -169,14 +171,6 @@ static tally_status look_for_silence(worker *w)
                           s, TALLY_DIGITS(silent, 3));
     }
     return TALLY_OK;
-}
-
-/* The servers evaluate together, so an order of one tells of all. */
-static tally_status take_interrupt(worker *w)
-{
-    for (int s = 0; s < w->servers; s++)
-        w->server[s].heard = now(w);
-    return trainer_take_interrupt(&w->job->learner->control.interrupt);
 }
 
 static tally_status wait_once(worker *w)
@@ -194,8 +188,9 @@ static tally_status wait_once(worker *w)
         TALLY_TRY(tally_store_take(w->own, (size_t)which - mine, &note));
     else if (which > 0)
         take(w, which - 1);
-    else if (which == 0)
-        TALLY_TRY(take_interrupt(w));
+    for (int s = 0; which == 0 && s < w->servers; s++)
+        w->server[s].heard = now(w); /* they evaluate together */
+    if (which == 0) TALLY_TRY(take_interrupt(w));
     if (w->own) TALLY_TRY(tally_store_tick(w->own, true));
     if (which >= (int)mine) tally_trace_do(comm, "wait");
     return look_for_silence(w);

@@ -174,5 +174,5 @@ void tally_worker_close(worker *w)
         tally_abandon(comm, &w->server[s].told);
     tally_worker_close_serving(w);
     tally_coding_close(&w->coding);
-    tally_arena_free(&w->arena);
+    if (!tally_server_keeps_memory(comm)) tally_arena_free(&w->arena);
 }

@@ -2,7 +2,7 @@
 
 #include "support/errand.h"
 #include "support/expect.h"
-#include "train/server/stats.h"
+#include "train/async_stats.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
-/* stats.h — statistics of asynchronous training: updates, staleness, workers. */
+/* async_stats.h — statistics of the parameter server and of Hogwild: updates, staleness, workers. */
 
-#ifndef TALLY_TRAIN_SERVER_STATS_H
-#define TALLY_TRAIN_SERVER_STATS_H
+#ifndef TALLY_TRAIN_ASYNC_STATS_H
+#define TALLY_TRAIN_ASYNC_STATS_H
 
 #include "tally/run.h"
 
