@@ -351,6 +351,8 @@ set(with_file_faults NEEDS tally_cli file_faults ENVIRONMENT FILE_FAULTS=$<TARGE
 set(sweep ENVIRONMENT ${program_environment} ${with_file_faults} COMMAND ${tests_dir}/program/file_faults.py)
 tally_check(file_faults_saves TIER quick ${sweep} saves IN sanitize:all)
 tally_check(file_faults_sample TIER ci ${sweep} sample SECONDS 15 PROPERTIES TIMEOUT 7200)
+tally_check(endings TIER ci ENVIRONMENT ${program_environment} ${with_file_faults} SECONDS 30 PROPERTIES TIMEOUT 3600
+  COMMAND python3 -B ${tests_dir}/program/endings.py)
 tally_program_test(kill TIER ci IN sanitize:all SECONDS 10 ${with_file_faults})
 tally_program_test(changed-files TIER ci IN sanitize:all SECONDS 5 ${with_file_faults})
 tally_program_test(lost-cache TIER ci IN sanitize SECONDS 10 ${with_file_faults})
