@@ -38,8 +38,7 @@ static tally_status complete_validation(tally_run *run)
     if (!run->resume || !run->sampler.validate_count) return TALLY_OK;
     tally_status status = run->folder ? tally_observe_resume(run) : TALLY_OK;
 
-    if (control
-            ->evaluation_team) { /* the helpers take part while they wait for its end */
+    if (control->evaluation_team) { /* the helpers take part until it closes */
         if (status) control->reason = end_reason_of(status, run->crew);
         status = evaluation_team_close(run, status);
         if (!status) status = evaluation_team_open(run);
@@ -176,9 +175,12 @@ tally_status tally_run_train(tally_run *run)
     tally_error_save(&error);
     healthy_end(run, status);
     tally_error_restore(&error);
-    if (!*reason || run->comm->ragged) return status;
-    if (status) (void)tally_policy_flush(run); /* the first failure stays the error */
-    tally_status written = tally_timeline_write(run->timeline);
+    if (!*reason) return status;
+    if (status && run->crew && !run->crew->ragged)
+        (void)tally_policy_flush(run); /* the first failure stays the error */
+    const tally_status written =
+        run->comm->ragged ? TALLY_OK : tally_timeline_write(run->timeline);
+
     if (!status) return written;
     tally_error_restore(&error);
     return status;
