@@ -69,7 +69,8 @@ def require(condition, message):
 
 def check_order(outcome):
     """Follows what a power failure would lose: the contents of files, and the entries of directories."""
-    unsynced, new_names, linked = set(), set(), None
+    unsynced, new_names = set(), set()
+    final_best = max((os.path.dirname(call.path) for call in outcome.calls if call.name == "link"), default=None)
     has_failed = any(not call.ok and call.path == METRICS and call.name in NEEDS_SPACE for call in outcome.calls)
     for call in outcome.calls:
         parent = os.path.dirname(call.path)
@@ -83,8 +84,6 @@ def check_order(outcome):
         elif call.name in ("create", "mkdir"):
             unsynced.add(parent)
             new_names |= {call.path} if DURABLE.fullmatch(call.path) else set()
-        elif call.name == "link":
-            linked = parent
         elif call.name == "remove":
             unsynced.discard(call.path)
             is_finished = CHECKPOINT.fullmatch(parent) and parent not in new_names  # otherwise its save is undone
@@ -97,7 +96,7 @@ def check_order(outcome):
                         f"{call.target} gets its name before the fsync of the metrics")
                 new_names.add(call.target)
             elif CHECKPOINT.fullmatch(call.path):
-                others = {"run/best"} if call.path != linked else set()  # the checkpoint of best/ can rebuild it
+                others = {"run/best"} if call.path != final_best else set()  # a resume rebuilds it from that one
                 require(new_names - others <= {call.path},
                         f"{call.path} is pruned before the fsync of {sorted(new_names)}")
             unsynced = unsynced - moved | {call.target + path[len(call.path):] for path in moved} | {parent}

@@ -136,6 +136,15 @@ static tally_status check_content(const tally_folder *f, bool resume)
     return TALLY_OK;
 }
 
+void tally_folder_remove_partial(const tally_folder *f)
+{
+    char path[TALLY_PATH_MOST];
+
+    tally_directory_remove_matching(f->path, "best.*partial");
+    if (!tally_path(path, "%s/checkpoints", f->path))
+        tally_directory_remove_matching(path, "step-*.partial");
+}
+
 typedef enum expected_content { NO_RUN, A_RUN, ANYTHING } expected_content;
 
 static tally_status check_expected(const tally_folder *f, expected_content content)

@@ -372,15 +372,6 @@ void tally_folder_remove(const tally_folder *f, uint64_t step)
         remove_if_readable(path);
 }
 
-void tally_folder_remove_partial(const tally_folder *f)
-{
-    char path[TALLY_PATH_MOST];
-
-    tally_directory_remove_matching(f->path, "best.*partial");
-    if (!tally_path(path, "%s/checkpoints", f->path))
-        tally_directory_remove_matching(path, "step-*.partial");
-}
-
 /* A failure is forgotten here.  What stood in the place of the new checkpoint is an earlier save of
  * this run, or one that load has passed over. */
 static void tidy(const saving *s, uint64_t keep)

@@ -255,7 +255,7 @@ static tally_status adopt(const rewinding *r)
         path[TALLY_PATH_MOST];
     const char *source = buffer;
     tally_status status = TALLY_OK;
-    bool is_source;
+    bool is_source = false;
 
     TALLY_TRY(tally_path(buffer, "%s/best", r->out));
     TALLY_TRY(check_source(r, source, &is_source));
