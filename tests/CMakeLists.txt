@@ -124,7 +124,7 @@ endif()
 tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/settings.c comm/transport/self.c comm/transport/sim/sim.c comm/collective/sum.c comm/collective/reduce.c
   comm/collective/butterfly.c comm/collective/merge.c comm/measurement.c comm/collective/choice.c comm/collective/sharded.c comm/collective/alltoall.c comm/task.c comm/nodes.c comm/usage.c
   comm/transport/mpi/slice.c comm/recovery/snapshot_store.c comm/monitor/trail.c comm/monitor/trace.c comm/monitor/survey.c comm/monitor/datagram.c
-  comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
+  comm/polling.c comm/transport/mpi/transport.c comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
 set_property(SOURCE comm/comm.c PROPERTY COMPILE_DEFINITIONS TEST_HAS_MPI=$<BOOL:${MPI_C_FOUND}>)
 tally_test(stall_detector comm/monitor/stall_detector.c)
 tally_test(process_group comm/process_group/process_group.c IN double nompi)
@@ -336,6 +336,8 @@ if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
     COMMAND ${stacks} env LD_PRELOAD=$<TARGET_FILE:strict_mpi> STRICT_HOSTS=2)
   tally_check(stack_ucx TIER ci NEEDS tally_cli ENVIRONMENT ${program_environment} UCX_TLS=sm,self
     COMMAND ${stacks} --mca pml ucx --mca pml_ucx_tls any --mca pml_ucx_devices any)
+  tally_check(mpi_transport TIER ci NEEDS tally_cli strict_mpi ENVIRONMENT ${program_environment}
+    COMMAND ${tests_dir}/mpi/transport.sh $<TARGET_FILE:strict_mpi>)
 endif()
 
 # ---- faults of file operations ----

@@ -41,6 +41,7 @@ bool tally_interface_read(const struct ifaddrs *from, tally_interface *to)
     memcpy(&in, from->ifa_addr, sizeof in);
     snprintf(to->name, sizeof to->name, "%s", from->ifa_name);
     to->address = in.sin_addr;
+    to->is_tunnel = (from->ifa_flags & IFF_POINTOPOINT) != 0;
     return true;
 }
 

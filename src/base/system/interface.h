@@ -1,4 +1,4 @@
-/* interface.h — the network interface that carries all traffic of a job. */
+/* interface.h — the network interface that carries all IP traffic of a job. */
 
 #ifndef TALLY_BASE_SYSTEM_INTERFACE_H
 #define TALLY_BASE_SYSTEM_INTERFACE_H
@@ -15,6 +15,7 @@
 typedef struct tally_interface {
     char name[16]; /* "": none was asked for, and the address is INADDR_ANY */
     struct in_addr address;
+    bool is_tunnel; /* point-to-point, as WireGuard and other VPNs are */
 } tally_interface;
 
 /* Finds this host's interface by its name ("wg0") or by an IPv4 subnet that has one of

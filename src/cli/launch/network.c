@@ -88,6 +88,7 @@ static tally_status take_interface(launch_network *n, const mpi_launcher *l,
                 : "an if_include or if_exclude parameter of Open MPI is set");
     TALLY_TRY(tally_interface_find(text, &chosen));
     snprintf(n->selection, sizeof n->selection, "%s", text);
+    n->is_tunnel = chosen.is_tunnel;
     inet_ntop(AF_INET, &chosen.address, n->address, sizeof n->address);
     for (size_t i = 0; i < count; i++) {
         if (strcmp(peers[i].route.interface.name, chosen.name) == 0) continue;

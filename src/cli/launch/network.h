@@ -16,6 +16,7 @@ typedef struct launch_network {
     char peers[(MAX_PEERS + 1) * INET_ADDRSTRLEN]; /* for TALLY_PEERS */
     bool is_configured;      /* mpirun's own settings select the interfaces */
     bool has_remote_command; /* in ssh's configuration of a host */
+    bool is_tunnel;          /* --interface names a VPN */
 } launch_network;
 
 /* Resolves names, which may block, but sends nothing to the hosts. */

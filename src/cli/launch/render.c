@@ -112,8 +112,8 @@ static void add_open_mpi_network(const rendering *r, bool five)
     add_option(r, "--mca btl_tcp_if_include", selection);
     add_option(r, five ? "--prtemca prte_if_include" : "--mca oob_tcp_if_include",
                selection);
-    if (!p->request->interface) return;
-    /* RDMA would bypass the interface.  These override parameter files, but not options. */
+    if (!p->network.is_tunnel) return;
+    /* RDMA would bypass the tunnel.  These override parameter files, but not options. */
     if (!getenv("OMPI_MCA_pml")) command_add(r->variables, "OMPI_MCA_pml=ob1");
     if (!getenv("OMPI_MCA_btl"))
         command_add(r->variables, "OMPI_MCA_btl=^openib,ofi,uct,usnic");

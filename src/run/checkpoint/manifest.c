@@ -5,6 +5,7 @@
 #include "tally/tally.h"
 
 #include "base/allocation.h"
+#include "comm/transport/mpi/transport.h"
 #include "kernels/machine/topology.h"
 #include "parallel/plugin/plugins.h"
 #include "run/auto/choice.h"
@@ -33,12 +34,13 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     snprintf(format, sizeof format, "tally run %d", TALLY_RUN_FORMAT);
     snprintf(hash, sizeof hash, "%016" PRIx64, tally_layout_hash(job->model));
     tally_topology_describe(machine, sizeof machine);
-    json_auto_t *manifest = json_pack(
-        "{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:I, s:s, s:o}", "format", format,
-        "version", TALLY_VERSION, "precision", TALLY_REAL_DTYPE, "ranks",
-        job->comm->size, "ranks_on_node_0", job->comm->node_size, "machine", machine,
-        "layout", hash, "weights", (json_int_t)job->model->length, "sum_order",
-        run_sum_order(job->comm), "options", options);
+    json_auto_t *manifest =
+        json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:s, s:I, s:s, s:o}", "format",
+                  format, "version", TALLY_VERSION, "precision", TALLY_REAL_DTYPE,
+                  "ranks", job->comm->size, "ranks_on_node_0", job->comm->node_size,
+                  "machine", machine, "transport", tally_transport_of(job->comm).name,
+                  "layout", hash, "weights", (json_int_t)job->model->length,
+                  "sum_order", run_sum_order(job->comm), "options", options);
     bool whole = manifest && tally_saved_schema_write(job, manifest) == TALLY_OK;
 
     if (whole && job->flags)

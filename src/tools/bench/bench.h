@@ -76,6 +76,9 @@ tally_status bench_check_steps(const tally_config *options);
  * on standard output.  Returns TALLY_MEMORY or TALLY_FILE. */
 tally_status bench_print_json(json_t *head, cli_table *table);
 
+/* Prints the line "transport: NAME", unless no messages go through MPI. */
+void bench_print_transport(const tally_comm *c);
+
 /* Of messages between ranks, outside what is measured. */
 enum { BENCH_TAG = TALLY_TAG(TALLY_USER, 1) };
 

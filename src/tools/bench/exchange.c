@@ -17,6 +17,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
+#include "comm/transport/mpi/transport.h"
 #include "run/setup/stages.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
@@ -224,23 +225,26 @@ static void print_head(const bench *b, const machine *m)
            TALLY_REAL_DTYPE);
     if (b->arena.model) printf(" of %zu tensors", b->model.count);
     if (b->arena.bucket) printf(" in buckets of about %zu KiB", b->arena.bucket / 1024);
+    putchar('\n');
+    bench_print_transport(b->comm);
     if (b->simulated)
-        puts("\nsimulated: times are from a virtual clock\n");
+        puts("simulated: times are from a virtual clock\n");
     else
         printf(
-            "\nmemory bandwidth per rank, with all ranks active: read %.1f GB/s, copy %.1f GB/s\n\n",
+            "memory bandwidth per rank, with all ranks active: read %.1f GB/s, copy %.1f GB/s\n\n",
             m->memory.read / 1e9, m->memory.copy / 1e9);
 }
 
 static tally_status print_json(bench *b, const machine *m)
 {
     return bench_print_json(
-        json_pack("{s:s s:i s:i s:s s:b s:s s:i s:o s:o}", "bench", "exchange", "ranks",
-                  b->comm->size, "hosts", m->hosts, "comm", b->comm->ops->about.name,
-                  "simulated", (int)b->simulated, "precision", TALLY_REAL_DTYPE,
-                  "bucket_kib", (int)(b->arena.bucket / 1024), "memory_read_gb_per_s",
-                  cli_json_number(m->memory.read / 1e9), "memory_copy_gb_per_s",
-                  cli_json_number(m->memory.copy / 1e9)),
+        json_pack("{s:s s:i s:i s:s s:b s:s s:i s:o s:o s:s}", "bench", "exchange",
+                  "ranks", b->comm->size, "hosts", m->hosts, "comm",
+                  b->comm->ops->about.name, "simulated", (int)b->simulated, "precision",
+                  TALLY_REAL_DTYPE, "bucket_kib", (int)(b->arena.bucket / 1024),
+                  "memory_read_gb_per_s", cli_json_number(m->memory.read / 1e9),
+                  "memory_copy_gb_per_s", cli_json_number(m->memory.copy / 1e9),
+                  "transport", tally_transport_of(b->comm).name),
         &b->table);
 }
 

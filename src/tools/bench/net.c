@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "comm/measurement.h"
 #include "comm/nodes.h"
+#include "comm/transport/mpi/transport.h"
 #include "tools/bench/links.h"
 #include "tools/bench/pairs/pairs.h"
 #include "tools/bench/sweep.h"
@@ -171,10 +172,12 @@ static void print_text(net *b)
 {
     int ranks = b->comm->size, hosts = b->comm->topology->count;
 
-    printf("%d rank%s on %d host%s, comm %s%s\n\n", ranks,
+    printf("%d rank%s on %d host%s, comm %s%s\n", ranks,
            tally_text_plural((uint64_t)ranks), hosts,
            tally_text_plural((uint64_t)hosts), b->comm->ops->about.name,
            b->simulated ? "; simulated: times are from a virtual clock" : "");
+    bench_print_transport(b->comm);
+    putchar('\n');
     cli_places_write(&b->places_table, CLI_TEXT, b->comm, b->places);
     putchar('\n');
     write_sizes(b, CLI_TEXT);
@@ -233,12 +236,13 @@ static tally_status print_json(net *b)
     cli_places_write(&b->places_table, CLI_JSON, b->comm, b->places);
     write_sizes(b, CLI_JSON);
     write_links(b, CLI_JSON);
-    head = json_pack("{s:s s:i s:i s:s s:b s:I s:s s:o s:o}", "bench", "net", "ranks",
-                     b->comm->size, "hosts", b->comm->topology->count, "comm",
+    head = json_pack("{s:s s:i s:i s:s s:b s:I s:s s:o s:o s:s}", "bench", "net",
+                     "ranks", b->comm->size, "hosts", b->comm->topology->count, "comm",
                      b->comm->ops->about.name, "simulated", (int)b->simulated, "rounds",
                      (json_int_t)b->job->rounds, "sim", b->sim, "places",
                      cli_table_take(&b->places_table), "sizes",
-                     cli_table_take(&b->sizes_table));
+                     cli_table_take(&b->sizes_table), "transport",
+                     tally_transport_of(b->comm).name);
     if (json_object_update_new(head, pairs_as_json(b))) {
         json_decref(head);
         head = NULL;

@@ -4,10 +4,13 @@
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
+#include "comm/transport/mpi/transport.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 
+#include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 void bench_call_adopt(bench_call *call, const json_t *options)
@@ -51,6 +54,13 @@ tally_status bench_print_json(json_t *head, cli_table *table)
         return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
     }
     return cli_json_print(head);
+}
+
+void bench_print_transport(const tally_comm *c)
+{
+    const tally_transport transport = tally_transport_of(c);
+
+    if (strcmp(transport.name, "none") != 0) printf("transport: %s\n", transport.name);
 }
 
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n)

@@ -21,6 +21,7 @@
 #include "base/printable.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "comm/transport/mpi/transport.h"
 #include "run/setup/stages.h"
 #include "tools/bench/candidate.h"
 #include "tools/bench/fairness/fairness.h"
@@ -232,6 +233,7 @@ static void write_head(const bench *b)
            tally_text_plural((uint64_t)c->size), c->nodes,
            tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
            c->ops->spend ? " (virtual clock)" : "");
+    bench_print_transport(c);
     if (b->weights) printf("%llu parameters, ", (unsigned long long)b->weights);
     if (b->batch) printf("batch size %llu per rank, ", (unsigned long long)b->batch);
     printf("median of %llu round%s\n", (unsigned long long)j->rounds,
@@ -257,13 +259,14 @@ static json_t *head_as_json(const bench *b)
     tally_comm *c = b->comm;
 
     return json_pack(
-        "{s:s s:i s:i s:s s:b s:o s:o s:I s:o s:o s:o s:O}", "bench", "train", "ranks",
-        c->size, "nodes", c->nodes, "comm", c->ops->about.name, "simulated",
+        "{s:s s:i s:i s:s s:b s:o s:o s:I s:o s:o s:o s:O s:s}", "bench", "train",
+        "ranks", c->size, "nodes", c->nodes, "comm", c->ops->about.name, "simulated",
         (int)(c->ops->spend != NULL), "weights", size_or_null(b->weights), "batch",
         size_or_null(b->batch), "rounds", (json_int_t)j->rounds, "target",
         j->target_words ? json_real(j->target.accuracy) : json_null(), "target_loss",
         j->loss_words ? json_real(j->target.loss) : json_null(), "target_rows",
-        has_target(b) ? json_string(b->rows) : json_null(), "failed", b->failed);
+        has_target(b) ? json_string(b->rows) : json_null(), "failed", b->failed,
+        "transport", tally_transport_of(c).name);
 }
 
 static tally_status report(bench *b)

@@ -54,6 +54,8 @@ struct doctor {
 
     int probed_mtu; /* packets of this size pass between the hosts; 0: not known */
 
+    bool may_use_rdma; /* rank 0's, from the check `transport` on */
+
     cli_table findings; /* rank 0's */
     const doctor_check *check;
     int count[DOCTOR_LEVELS]; /* of findings; rank 0's */

@@ -35,7 +35,7 @@ static tally_status look(const doctor *d, void *mine)
 static void judge(doctor *d, const void *records)
 {
     const doctor_interfaces *all = records;
-    bool encrypted = true;
+    bool encrypted = !d->may_use_rdma;
 
     if (d->comm->nodes == 1) return;
     for (int r = 0; r < d->comm->size; r++)
@@ -47,7 +47,9 @@ static void judge(doctor *d, const void *records)
             if (!is_public(i->address)) continue;
             doctor_say(
                 d, DOCTOR_WARNING,
-                "join the hosts with WireGuard, then: tally launch --interface wg0",
+                all[r].has_fabric
+                    ? "select a private network: tally launch --interface SUBNET"
+                    : "join the hosts with WireGuard, then: tally launch --interface wg0",
                 "MPI may use the public address %u.%u.%u.%u (%s) of %s, without "
                 "encryption or authentication",
                 i->address >> 24, i->address >> 16 & 255, i->address >> 8 & 255,

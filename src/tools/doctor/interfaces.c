@@ -3,6 +3,7 @@
 #include "tools/doctor/interfaces.h"
 
 #include "base/system/interface.h"
+#include "comm/transport/mpi/fabric.h"
 #include "comm/transport/mpi/library.h"
 
 #include <arpa/inet.h>
@@ -113,7 +114,7 @@ void doctor_list_interfaces(doctor_interfaces *list)
     struct ifaddrs *all = NULL;
     char exclude[128];
 
-    *list = (doctor_interfaces){0};
+    *list = (doctor_interfaces){.has_fabric = tally_fabric_is_present()};
     read_selection(list);
     tally_library_setting("btl_tcp_if_exclude", exclude, sizeof exclude);
     if (getifaddrs(&all) != 0) return;

@@ -21,6 +21,7 @@ typedef struct doctor_interfaces {
     doctor_interface at[DOCTOR_MAX_INTERFACES];
     int count;
     char include[128];    /* the names or subnets that the user has selected; "": all */
+    bool has_fabric;      /* RDMA hardware */
     bool for_all_traffic; /* by TALLY_INTERFACE */
 } doctor_interfaces;
 

@@ -4,11 +4,11 @@
  * memory. */
 
 #include "base/text.h"
+#include "comm/transport/mpi/fabric.h"
 #include "tools/doctor/doctor.h"
 
 #include <stdio.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
 typedef struct record {
     double files, locked, core; /* below 0: any */
@@ -32,7 +32,7 @@ static tally_status look(const doctor *d, void *mine)
     r->files = limit_of(RLIMIT_NOFILE);
     r->locked = limit_of(RLIMIT_MEMLOCK);
     r->core = limit_of(RLIMIT_CORE);
-    r->locks = access("/sys/class/infiniband", F_OK) == 0;
+    r->locks = tally_fabric_is_present();
     return TALLY_OK;
 }
 

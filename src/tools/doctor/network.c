@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 typedef doctor_interface interface;
 typedef doctor_interfaces record;
@@ -42,7 +43,13 @@ static bool reaches(const record *r, const interface *i)
     return false;
 }
 
-/* Networks of rank 0's host that every host is on; how many, and the first. */
+/* "ib0" or "ibp59s0": IP over InfiniBand. */
+static bool is_infiniband(const interface *i)
+{
+    return strncmp(i->name, "ib", 2) == 0;
+}
+
+/* Networks of rank 0's host that every host is on; how many, and the first or InfiniBand. */
 static int count_shared(const doctor *d, const record *all, const interface **first)
 {
     int shared = 0;
@@ -54,7 +61,7 @@ static int count_shared(const doctor *d, const record *all, const interface **fi
 
         for (int r = 1; r < d->comm->size && everywhere; r++)
             everywhere = reaches(&all[r], i);
-        if (everywhere && shared++ == 0) *first = i;
+        if (everywhere && (shared++ == 0 || is_infiniband(i))) *first = i;
     }
     return shared;
 }
@@ -93,7 +100,11 @@ static void judge_hosts(doctor *d, const record *all)
         doctor_say(d, DOCTOR_WARNING, fix,
                    "the ranks use %s, but mpirun's own connections use any interface",
                    all->include);
-    } else if (all->include[0])
+    } else if (d->may_use_rdma)
+        doctor_say(d, DOCTOR_OK, NULL,
+                   "MPI's transport selects its RDMA ports; IP traffic uses %s",
+                   all->include[0] ? all->include : "any interface");
+    else if (all->include[0])
         doctor_say(d, DOCTOR_OK, NULL, "MPI uses %s between hosts%s", all->include,
                    all->for_all_traffic ? ", and so do the heartbeats" : "");
     else if (dead)
@@ -104,7 +115,7 @@ static void judge_hosts(doctor *d, const record *all)
     else if (shared > 1)
         doctor_say(
             d, DOCTOR_WARNING, fix,
-            "the hosts share %d networks and MPI uses them all; select the fastest",
+            "the hosts share %d networks and MPI's TCP may use them all; select the fastest",
             shared);
     else if (shared == 0)
         doctor_say(d, DOCTOR_WARNING, fix, "the hosts share no IPv4 network");

@@ -17,6 +17,7 @@
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/nodes.h"
+#include "comm/transport/mpi/transport.h"
 #include "tools/console/json.h"
 #include "tools/doctor/doctor.h"
 
@@ -84,11 +85,11 @@ static tally_status print_json(doctor *d)
     cli_table places = {.style = CLI_JSON};
 
     cli_places_write(&places, CLI_JSON, d->comm, d->places);
-    json_t *head =
-        json_pack("{s:i s:i s:i s:i s:o s:o}", "ranks", d->comm->size, "hosts",
-                  d->comm->topology->count, "wrong", d->count[DOCTOR_WRONG], "warnings",
-                  d->count[DOCTOR_WARNING], "places", cli_table_take(&places),
-                  "findings", cli_table_take(&d->findings));
+    json_t *head = json_pack(
+        "{s:i s:i s:s s:i s:i s:o s:o}", "ranks", d->comm->size, "hosts",
+        d->comm->topology->count, "transport", tally_transport_of(d->comm).name,
+        "wrong", d->count[DOCTOR_WRONG], "warnings", d->count[DOCTOR_WARNING], "places",
+        cli_table_take(&places), "findings", cli_table_take(&d->findings));
 
     cli_table_close(&places);
     if (!head) return TALLY_FAIL(MEMORY, "no memory for the findings as JSON");

@@ -168,7 +168,7 @@ static void judge(doctor *d, const void *records)
     char time[CLI_QUANTITY_MOST];
     bool is_long = all->round_trip >= long_round_trip, found = false;
 
-    if (d->comm->nodes == 1) return;
+    if (d->comm->nodes == 1 || d->may_use_rdma) return;
     for (size_t k = 0; is_long && k < sizeof findings / sizeof *findings; k++)
         for (int r = 0; r < d->comm->size; r++)
             if (findings[k](d, &all[r], d->places[r].host, all->round_trip)) {

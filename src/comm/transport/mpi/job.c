@@ -12,7 +12,9 @@
 #include "comm/monitor/alarm.h"
 #include "comm/polling.h"
 #include "comm/progress.h"
+#include "comm/transport/mpi/fabric.h"
 #include "comm/transport/mpi/launcher.h"
+#include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/mpi.h"
 #include "comm/transport/mpi/network.h"
 #include "comm/transport/mpi/settings.h"
@@ -47,17 +49,35 @@ static int return_errors(void)
                : code;
 }
 
+static bool is_on_one_host(void)
+{
+    const char *here = getenv("OMPI_COMM_WORLD_LOCAL_SIZE"),
+               *hosts = getenv("SLURM_STEP_NUM_NODES");
+
+    if (here) return strtoull(here, NULL, 10) == tally_launcher_count(getenv);
+    return !tally_launcher_present(getenv) || (hosts && strcmp(hosts, "1") == 0);
+}
+
+/* Whether Open MPI's parameters ask for UCX or libfabric, other than by naming the pml. */
+static bool is_fabric_requested(void)
+{
+    static const char *const names[] = {"mtl", "mtl_ofi_provider_include",
+                                        "pml_ucx_tls", "opal_common_ucx_tls"};
+    char value[256];
+
+    for (size_t k = 0; k < sizeof names / sizeof *names; k++)
+        if (tally_setting_read(names[k], value, sizeof value) && value[0] != '^')
+            return true;
+    tally_setting_read("pml", value, sizeof value);
+    return value[0] == '^' && strstr(value, "ob1");
+}
+
 /* Open MPI's fabric components (psm, libfabric, UCX) probe for devices for 0.2 s, most
- * of its start-up time, even if there is none.  A user's setting is kept. */
+ * of its start-up time, even if there is none.  A job on one host without a device uses
+ * shared memory in any case. */
 static void skip_absent_fabrics(void)
 {
-    static const char *const devices[] = {
-        "/sys/class/infiniband", "/sys/class/cxi",
-        "/sys/class/hfi1_user",  "/dev/ipath",
-        "/dev/hfi1_0",           "/sys/class/usnic_verbs"};
-
-    for (size_t k = 0; k < sizeof devices / sizeof *devices; k++)
-        if (access(devices[k], F_OK) == 0) return;
+    if (!is_on_one_host() || tally_fabric_is_present() || is_fabric_requested()) return;
     tally_setting_exclude("pml", "ucx,cm");
     tally_setting_exclude("osc", "ucx"); /* version 5 prints an error for each window */
     tally_setting_exclude("btl", "ofi"); /* it sleeps for a second when it is closed */
@@ -170,7 +190,6 @@ static int preconnect(void)
     enum { MAX_RANKS = 16 };
 
     MPI_Request requests[MAX_RANKS];
-    MPI_Status statuses[MAX_RANKS];
     int rank = 0, size = 0, count = 0, code = MPI_Comm_rank(MPI_COMM_WORLD, &rank);
 
     if (code == MPI_SUCCESS) code = MPI_Comm_size(MPI_COMM_WORLD, &size);
@@ -183,8 +202,22 @@ static int preconnect(void)
                                        &requests[count]);
         count++;
     }
-    /* NOLINTNEXTLINE(clang-analyzer-optin.mpi.MPI-Checker): it ignores the count */
-    return code == MPI_SUCCESS ? MPI_Waitall(count, requests, statuses) : code;
+    /* NOLINTBEGIN(clang-analyzer-optin.mpi.MPI-Checker): it does not know MPI_Waitany */
+    for (int k = 0, index; code == MPI_SUCCESS && k < count; k++)
+        code = MPI_Waitany(count, requests, &index, MPI_STATUS_IGNORE);
+    return code;
+    /* NOLINTEND(clang-analyzer-optin.mpi.MPI-Checker) */
+}
+
+static tally_status connection_failed(int code)
+{
+    char what[384], host[64] = "";
+
+    gethostname(host, sizeof host - 1);
+    snprintf(what, sizeof what,
+             "connecting %s to the other ranks with MPI's transport (%s)", host,
+             tally_library_transport().name);
+    return mpi_failed(code, what);
 }
 
 /* Duplicates `from`, or MPI_COMM_WORLD.  That is the first step that has to reach every
@@ -202,11 +235,12 @@ static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
     int code = owns_mpi && getenv(TALLY_PRECONNECT) ? preconnect() : MPI_SUCCESS;
 
     if (code == MPI_SUCCESS) code = MPI_Comm_dup(parent, &s->comm);
-    tally_status status = code == MPI_SUCCESS
-                              ? mpi_state_open(s)
-                              : mpi_failed(code, "duplicating a communicator");
+    tally_status status =
+        code == MPI_SUCCESS ? mpi_state_open(s) : connection_failed(code);
     if (!status) status = share_cpus(s);
     tally_alarm_close(a);
+    c->ragged =
+        status != TALLY_OK; /* MPI_Finalize would wait for the unreachable ranks */
     TALLY_TRY(status);
     if (!from) TALLY_TRY(tally_launcher_check(getenv, "mpi", (uint64_t)c->size));
     return wants_thread(c, owns_mpi)

@@ -57,6 +57,15 @@ const char *tally_library_threads(void)
                                             : "single";
 }
 
+tally_transport tally_library_transport(void)
+{
+    char said[MPI_MAX_LIBRARY_VERSION_STRING] = "";
+    int length;
+
+    MPI_Get_library_version(said, &length);
+    return tally_transport_identify(said);
+}
+
 int tally_library_max_tag(void)
 {
     int started, ended, found = 0, *bound;

@@ -6,6 +6,7 @@
 #define TALLY_COMM_LIBRARY_H
 
 #include "comm/transport/mpi/launcher.h"
+#include "comm/transport/mpi/transport.h"
 
 #include <stddef.h>
 
@@ -18,6 +19,9 @@ tally_launcher tally_library_kind(void);
 
 /* "serialized": the thread level that MPI has granted; "" when it has not started. */
 const char *tally_library_threads(void);
+
+/* The transport that it has selected.  MPI must be running. */
+tally_transport tally_library_transport(void);
 
 /* MPI_TAG_UB, the largest message tag; INT_MAX when MPI does not run. */
 int tally_library_max_tag(void);

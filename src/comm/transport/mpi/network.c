@@ -1,15 +1,19 @@
 /* network.c — selects the interfaces of MPI and of PyTorch's gloo, and raises the eager limit of
  * MPICH between hosts.
  *
- *     TALLY_INTERFACE    all traffic is confined to it; other settings must agree
+ *     TALLY_INTERFACE    all IP traffic is confined to it; other settings must agree
  *     TALLY_PEERS        TCP follows the routes to them, unless other settings exist
- *     neither            Open MPI leaves out the bridges that lead to no other host */
+ *     neither            Open MPI leaves out the bridges that lead to no other host
+ *
+ * None of these selects MPI's transport.  Only a tunnel in TALLY_INTERFACE turns RDMA off, which
+ * would bypass its encryption. */
 
 #include "comm/transport/mpi/network.h"
 
 #include "base/system/interface.h"
 #include "base/system/route.h"
 #include "base/text.h"
+#include "comm/transport/mpi/fabric.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/settings.h"
 
@@ -17,11 +21,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 static const char open_mpi_setting[] = "btl_tcp_if_include";
 
-/* UCX, libfabric, MPICH's ch3, gloo and torch.distributed.rpc take an interface's name. */
+/* UCX, libfabric, MPICH's ch3, gloo and torch.distributed.rpc take an interface's name.
+ * The first variable also restricts RDMA devices. */
 static const char *const variables[] = {
     "UCX_NET_DEVICES",    "FI_TCP_IFACE",
     "FI_SOCKETS_IFACE",   "MPIR_CVAR_NEMESIS_TCP_NETWORK_IFACE",
@@ -52,14 +56,32 @@ static void publish_address(const tally_interface *chosen)
     setenv(TALLY_INTERFACE_ADDRESS, address, 1);
 }
 
-static tally_status confine(const tally_interface *chosen, bool started)
+static void turn_rdma_off(const tally_interface *tunnel)
 {
+    uint64_t rank = 0;
+
+    tally_setting_exclude("pml", "ucx,cm");
+    tally_setting_exclude("btl", "openib,ofi,uct,usnic");
+    setenv("FI_PROVIDER", "tcp", 0);
+    tally_launcher_rank(getenv, &rank);
+    if (rank == 0 && tally_fabric_is_present())
+        fprintf(
+            stderr,
+            "tally: warning: the interface %s is a tunnel, so RDMA is turned off: it "
+            "would bypass the tunnel\n",
+            tunnel->name);
+}
+
+static tally_status confine(const tally_interface *chosen, bool keeps_rdma,
+                            bool started)
+{
+    const int first = keeps_rdma ? 1 : 0;
     char value[256];
     bool was_told = tally_setting_read(open_mpi_setting, value, sizeof value) ||
                     getenv(variables[0]);
 
     TALLY_TRY(check_same(chosen, open_mpi_setting, value));
-    for (int k = 0; k < VARIABLES; k++)
+    for (int k = first; k < VARIABLES; k++)
         TALLY_TRY(check_same(chosen, variables[k], getenv(variables[k])));
     if (started && !was_told && tally_launcher_count(getenv) > 1)
         return TALLY_FAIL(OPTION,
@@ -68,19 +90,11 @@ static tally_status confine(const tally_interface *chosen, bool started)
                                           "tally launch --interface %.64s",
                           getenv(TALLY_INTERFACE));
     tally_setting_default(open_mpi_setting, getenv(TALLY_INTERFACE));
-    for (int k = 0; k < VARIABLES; k++)
+    for (int k = first; k < VARIABLES; k++)
         setenv(variables[k], chosen->name, 1);
-    /* RDMA would bypass the interface. */
-    tally_setting_exclude("pml", "ucx,cm");
-    tally_setting_exclude("btl", "openib,ofi,uct,usnic");
-    setenv("FI_PROVIDER", "tcp", 0);
+    if (chosen->is_tunnel) turn_rdma_off(chosen);
     publish_address(chosen);
     return TALLY_OK;
-}
-
-static bool has_rdma(void)
-{
-    return access("/sys/class/infiniband", F_OK) == 0;
 }
 
 /* names <- ",a,b,": the interfaces of the routes to the peers.  Returns their number. */
@@ -116,7 +130,7 @@ static void follow_routes(void)
     names[strlen(names) - 1] = '\0';
     if (!tally_setting_read("btl_tcp_if_exclude", excluded, sizeof excluded))
         tally_setting_default(open_mpi_setting, names + 1);
-    if (!has_rdma()) setenv(variables[0], names + 1, 0);
+    if (!tally_fabric_is_present()) setenv(variables[0], names + 1, 0);
     for (int k = 1; count == 1 && k < VARIABLES; k++)
         setenv(variables[k], first.name, 0);
     publish_address(&first);
@@ -140,12 +154,12 @@ static void exclude_local_bridges(void)
 /* UCX's rendezvous takes several round trips: 148 ms instead of 31 for 128 KiB at a
  * latency of 20 ms.  Above 128 KiB the copies of an eager send slow a fast link down
  * (bench/results/tcp.md).  RDMA and shared memory keep UCX's own choice. */
-static void raise_ucx_eager_limit(bool confined)
+static void raise_ucx_eager_limit(bool keeps_rdma)
 {
     const char *local = getenv("MPI_LOCALNRANKS");
 
     if (local && strtoull(local, NULL, 10) < tally_launcher_count(getenv) &&
-        (confined || !has_rdma()))
+        !keeps_rdma)
         setenv("UCX_RNDV_THRESH", "128k", 0);
 }
 
@@ -154,10 +168,12 @@ tally_status tally_network_configure(bool started)
     tally_interface chosen;
 
     TALLY_TRY(tally_interface_find(getenv(TALLY_INTERFACE), &chosen));
-    if (chosen.name[0]) TALLY_TRY(confine(&chosen, started));
+    const bool keeps_rdma = !chosen.is_tunnel && tally_fabric_is_present();
+
+    if (chosen.name[0]) TALLY_TRY(confine(&chosen, keeps_rdma, started));
     if (started) return TALLY_OK;
     if (!chosen.name[0]) follow_routes();
     exclude_local_bridges();
-    raise_ucx_eager_limit(chosen.name[0]);
+    raise_ucx_eager_limit(keeps_rdma);
     return TALLY_OK;
 }

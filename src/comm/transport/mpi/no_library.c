@@ -20,6 +20,11 @@ const char *tally_library_threads(void)
     return "";
 }
 
+tally_transport tally_library_transport(void)
+{
+    return (tally_transport){.name = "none"};
+}
+
 int tally_library_max_tag(void)
 {
     return INT_MAX;

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "comm/measurement.h"
+#include "comm/transport/mpi/transport.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/collective/operations.h"
 #include "tools/bench/sweep.h"
@@ -122,11 +123,14 @@ static void open_table(bench *b)
 {
     const tally_comm *c = b->comm;
 
-    if (b->job->call.style == CLI_TEXT)
-        printf("%d ranks on %d host%s, comm %s, %s values%s\n\n", c->size, c->nodes,
+    if (b->job->call.style == CLI_TEXT) {
+        printf("%d ranks on %d host%s, comm %s, %s values%s\n", c->size, c->nodes,
                tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
                TALLY_REAL_DTYPE,
                c->ops->spend ? "; simulated: times are from a virtual clock" : "");
+        bench_print_transport(c);
+        putchar('\n');
+    }
     cli_table_open(&b->table, b->job->call.style, columns);
 }
 
@@ -147,9 +151,10 @@ static tally_status run(bench *b)
         }
     if (c->rank != 0 || !j->call.json) return TALLY_OK;
     return bench_print_json(
-        json_pack("{s:s s:i s:i s:s s:b s:s}", "bench", "collective", "ranks", c->size,
-                  "hosts", c->nodes, "comm", c->ops->about.name, "simulated",
-                  c->ops->spend != NULL, "precision", TALLY_REAL_DTYPE),
+        json_pack("{s:s s:i s:i s:s s:b s:s s:s}", "bench", "collective", "ranks",
+                  c->size, "hosts", c->nodes, "comm", c->ops->about.name, "simulated",
+                  c->ops->spend != NULL, "precision", TALLY_REAL_DTYPE, "transport",
+                  tally_transport_of(c).name),
         &b->table);
 }
 

@@ -7,6 +7,7 @@
 #include "base/declaration.h"
 #include "base/printable.h"
 #include "base/text.h"
+#include "comm/transport/mpi/transport.h"
 #include "comm/transport/sim/sim.h"
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
@@ -179,14 +180,14 @@ static json_t *result_of(const bench *b, json_t *rows)
                         : sim_counts_flops(c) ? "flops"
                                               : "wall";
 
-    return json_pack("{s:s s:i s:i s:s s:s s:b s:s s:o s:I s:s s:b s:O s:O s:O}",
-                     "bench", "scaling", "ranks", c->size, "nodes", c->nodes, "unit",
-                     bench_subset_unit(c), "comm", c->ops->about.name, "simulated",
-                     c->ops->spend != NULL, "clock", clock, "link", simulated_link(c),
-                     "rounds", (json_int_t)b->request->rounds, "quality_split",
-                     b->quality_split, "plain_baseline", b->has_plain_baseline,
-                     "best_hosts", json_object_get(scaling_best_row(rows), "hosts"),
-                     "failed", b->failed, "rows", rows);
+    return json_pack(
+        "{s:s s:i s:i s:s s:s s:b s:s s:o s:I s:s s:b s:O s:O s:s s:O}", "bench",
+        "scaling", "ranks", c->size, "nodes", c->nodes, "unit", bench_subset_unit(c),
+        "comm", c->ops->about.name, "simulated", c->ops->spend != NULL, "clock", clock,
+        "link", simulated_link(c), "rounds", (json_int_t)b->request->rounds,
+        "quality_split", b->quality_split, "plain_baseline", b->has_plain_baseline,
+        "best_hosts", json_object_get(scaling_best_row(rows), "hosts"), "failed",
+        b->failed, "transport", tally_transport_of(c).name, "rows", rows);
 }
 
 static tally_status report(const bench *b)
@@ -205,6 +206,7 @@ static tally_status report(const bench *b)
     json_auto_t *result = result_of(b, rows);
 
     if (failed || !result) return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
+    if (r->call.style == CLI_TEXT) bench_print_transport(b->comm);
     if (r->call.style == CLI_TEXT) scaling_print_text(result);
     if (r->call.style == CLI_CSV) scaling_print_csv(result);
     if (r->call.style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(result)));
