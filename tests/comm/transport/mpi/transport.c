@@ -11,8 +11,8 @@ static void expect(const char *version, const char *name)
 {
     const tally_transport t = tally_transport_identify(version);
 
-    cr_expect_str_eq(t.name, name);
-    cr_expect(!t.is_tcp);
+    cr_expect(eq(str, (char *)t.name, (char *)name));
+    cr_expect(not(t.is_tcp));
 }
 
 Test(transport, is_the_device_of_mpich_with_the_settings_of_that_device)
