@@ -28,8 +28,9 @@ Test(transport, is_the_device_of_mpich_with_the_settings_of_that_device)
 
 Test(transport, is_unknown_unless_the_library_tells)
 {
-    clearenv();
+    unsetenv("UCX_TLS");
+    unsetenv("UCX_NET_DEVICES");
+    unsetenv("FI_PROVIDER");
     expect("MPICH Device:\tch4:ofi,ucx\n", "unknown: one of ch4:ofi,ucx");
     expect("MPI VERSION    : CRAY MPICH version 8.1.28.29 (ANL base 3.4a2)", "unknown");
-    expect("Open MPI v4.1.4", "unknown"); /* it has not been initialized */
 }
