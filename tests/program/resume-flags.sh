@@ -211,4 +211,12 @@ fi
 
 TALLY_LARGE_DATA_BYTES=1 begin --data rows.svm --steps 2 --validate 100
 expect 0 "validates on samples that it has trained on" "$TALLY" train --resume run --steps 4 --shards iid
+
+# ---- without flags, a run that validation has ended among its cycles stays ended ----
+
+begin --data rows.svm --model softmax --validate 500 --schedule cosine:restart=5 --steps 2000
+ended=$(nested steps <out)/$(field final_model_xxh3 <out)
+((${ended%/*} < 2000)) || fail "the cycles did not end the run: $ended"
+train --resume run
+[[ $(nested steps <out)/$(field final_model_xxh3 <out) == "$ended" ]] || fail "it went on after $ended: $(<out)"
 finish

@@ -3,6 +3,8 @@
 #include "support/errand.h"
 #include "support/expect.h"
 
+#include <math.h>
+
 /* Samples of each update of one rank, in the order of the steps that they begin at. */
 static void expect_counts(const errand *e, const size_t *counts, uint64_t steps)
 {
@@ -53,5 +55,37 @@ Test(batch, other_trainers_have_no_such_schedule)
 
     expect_fail(errand_run(&e, "sim:ranks=2"), OPTION,
                 "step:every=5 cannot be used with --trainer server");
+    errand_close(&e);
+}
+
+/* Adam's bias correction counts updates, not the steps that they join. */
+Test(batch, joined_steps_are_one_update_of_the_optimizer)
+{
+    static double g[ERRAND_LENGTH], m[ERRAND_LENGTH], v[ERRAND_LENGTH];
+    errand e = {.rows = 64,
+                .settings = "rule=adam rate=0.01 schedule=constant warmup=0 batch=4 "
+                            "epochs=1 batch_schedule=step:every=8,factor=0.5"};
+    double updates = 0;
+
+    expect_ok(errand_run(&e, "self"));
+    for (size_t step = 0, next; step < 16; step = next) {
+        const errand_call *call = &e.rank[0].call[step];
+
+        next = step + call->count / 4;
+        const tally_real *after = errand_after(&e, 0, next - 1, 16);
+
+        errand_gradient(call->at, call->rows, call->count, 1 / (double)call->count, g);
+        updates++;
+        for (size_t i = 0; i < ERRAND_LENGTH; i++) {
+            m[i] = 0.9 * m[i] + 0.1 * g[i];
+            v[i] = 0.999 * v[i] + 0.001 * g[i] * g[i];
+            const double move = 0.01 * m[i] / (1 - pow(0.9, updates)) /
+                                (sqrt(v[i] / (1 - pow(0.999, updates))) + 1e-8);
+
+            cr_assert(fabs((double)(call->at[i] - after[i]) - move) < 2e-5,
+                      "step %zu, weight %zu", step, i);
+        }
+    }
+    cr_assert(updates == 12);
     errand_close(&e);
 }

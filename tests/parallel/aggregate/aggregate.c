@@ -368,3 +368,13 @@ Test(aggregate, values_that_are_not_finite_do_not_shift_a_coordinate)
         cr_assert(epsilon_eq(dbl, (double)result[0], 4, 1e-6), "%s", specs[k]);
     }
 }
+
+Test(aggregate, a_zero_abstains_from_the_majority)
+{
+    static const double want[LENGTH] = {-1, 1};
+
+    memset(u, 0, sizeof u);
+    u[3][0] = -2;
+    u[4][1] = 2;
+    check("majority", want);
+}

@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/checkpoint/schedule/copy.h"
 #include "run/example.h"
 #include "support/errand.h"
 #include "support/expect.h"
@@ -357,4 +358,24 @@ Test(policy, a_checkpoint_that_cannot_be_read_ends_a_resume)
     expect_fail(resume(out, 6), FILE, "is not a regular file; nothing was changed");
     expect_steps(out, 2, (uint64_t[]){4, 2});
     example_remove(top);
+}
+
+/* The best checkpoint is written later, while training goes on. */
+Test(policy, a_copy_shares_nothing_that_training_changes)
+{
+    size_t length = 2;
+    tally_real w[] = {1, 2}, buffers[] = {3, 4};
+    tally_layout layout = {0};
+    checkpoint_copy copy = {0};
+
+    expect_ok(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &length));
+    const tally_checkpoint what = {
+        .step = 7, .layout = &layout, .w = w, .kept = &layout, .buffers = buffers};
+
+    cr_assert(checkpoint_copy_take(&copy, &what, 1024));
+    memset(w, 0, sizeof w);
+    memset(buffers, 0, sizeof buffers);
+    cr_assert(copy.what.w[1] == 2 && copy.what.buffers[1] == 4);
+    checkpoint_copy_clear(&copy);
+    tally_layout_close(&layout);
 }
