@@ -378,7 +378,7 @@ static rank_sample sample_rank(tally_watch *w)
                          .is_stopping = !w->is_virtual && tally_stop_requested(),
                          .is_aborting = w->dying,
                          .wants_warning = atomic_exchange(&w->asked, false),
-                         .wants_report = !w->is_virtual && tally_report_requested(),
+                         .wants_report = tally_report_requested(),
                          .max_silence = w->max_silence,
                          .receivers = receivers,
                          .period = w->period};
