@@ -46,6 +46,7 @@ install(FILES ${PROJECT_BINARY_DIR}/tally.pc DESTINATION ${pkgconfig_dir})
 
 install(TARGETS tally_cli)
 install(PROGRAMS ${installed_scripts} DESTINATION ${CMAKE_INSTALL_DATADIR}/tally)
+install(DIRECTORY launch/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/tally USE_SOURCE_PERMISSIONS)
 
 # For the package python3-tally alone: where else Python looks is up to pip.
 install(DIRECTORY src/python/tally DESTINATION lib/python3/dist-packages COMPONENT python

@@ -1,5 +1,5 @@
 #!/bin/bash
-# train.sbatch — Slurm starts the ranks itself (PMIx): sbatch launch/examples/train.sbatch
+# train.sbatch — Slurm starts the ranks itself (PMIx): sbatch train.sbatch run.ini
 #SBATCH --job-name=tally
 #SBATCH --nodes=1-2
 #SBATCH --ntasks-per-node=2
@@ -10,10 +10,27 @@
 #SBATCH --open-mode=append
 #SBATCH --output=tally-%j.log
 
-# The run has four ranks, on as many processes as there are nodes for; it ends with the same
-# weights.  Slurm ends a step when one of its processes dies, and has the job queued again
+[ $# -gt 0 ] || set -- --data digits --model mlp:hidden=64 --epochs 5 # a demonstration
+
+# The run folder is the one that the arguments or the run file name; else RUN, or one for this job.
+run='' previous=''
+for word; do
+    case $previous in
+    --output | --out | --resume) run=$word ;;
+    esac
+    case $word in
+    --output=* | --out=* | --resume=*) run=${word#*=} ;;
+    -*) ;;
+    *) [ -n "$run" ] || [[ ! -f $word || ($previous == --* && $word != *.ini) ]] ||
+        run=$(sed -nE 's/^\s*out(put)?\s*[=:]\s*"?([^";#]*[^";#[:space:]]).*/\2/p' "$word") ;;
+    esac
+    previous=$word
+done
+[ -n "$run" ] || { run=${RUN:-runs/$SLURM_JOB_ID} && set -- "$@" --output "$run"; }
+
+# With --ranks, a run ends with the same weights on as many processes as there are nodes
+# for.  Slurm ends a step when one of its processes dies, and has the job queued again
 # when a node fails.  USR1, two minutes before the limit: a checkpoint, and exit code 75.
-run=${RUN:-runs/$SLURM_JOB_ID}
 tally=${TALLY:-tally}
 newest() { # "": there is none
     local at last=
@@ -22,15 +39,10 @@ newest() { # "": there is none
 }
 
 before=$(newest)
-if [ -e "$run/manifest.json" ]; then
-    set -- --resume "$run"
-else
-    set -- --data digits --model mlp:hidden=64 --epochs 5 --ranks 4 --out "$run" "$@"
-fi
+[ ! -e "$run/manifest.json" ] || set -- "$@" --resume "$run"
 code=0
 # srun does not take --cpus-per-task over from sbatch (Slurm 22.05 and newer).
-srun --mpi=pmix --cpus-per-task="$SLURM_CPUS_PER_TASK" \
-    "$tally" train "$@" --threads "$SLURM_CPUS_PER_TASK" || code=$?
+srun --mpi=pmix --cpus-per-task="$SLURM_CPUS_PER_TASK" "$tally" train "$@" || code=$?
 
 # Another turn goes on from the newest checkpoint, in the same log: unless this one has made
 # none, or the run diverged (7), which it would do again.
