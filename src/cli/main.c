@@ -136,8 +136,10 @@ int main(int count, char **words)
     blas_pool_restore_affinity();
     tally_affinity_restore();
     /* These two may start mpirun or be its remote shell, and are no ranks. */
-    if (count < 2 || !word_matches(words[1], "launch cluster"))
+    if (count < 2 || !word_matches(words[1], "launch cluster")) {
         tally_rank_report_start();
+        signal(SIGUSR2, SIG_IGN); /* a status request ends no command */
+    }
     /* Before anything is read, so that a backtrace of reading words is shown too. */
     for (int i = 1; i < count; i++)
         failure.backtrace |= strcmp(words[i], "--backtrace") == 0;

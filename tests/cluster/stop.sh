@@ -25,6 +25,16 @@ ends() {
     await no_process "output $work/run"
 }
 
+# This takes seconds, so it runs beside the others.
+install /dev/stdin deadlocks <<'END'
+#!/bin/sh
+[ "$1" = --version ] && { echo "mpirun (Open MPI) 4.1.4"; exit; }
+echo @tally-report:e7 >&2
+exec python3 -c 'import threading; threading.Event().wait()'
+END
+MPIEXEC=$work/deadlocks timeout -s KILL 300 "$TALLY" launch -n 1 train 2>deadlocked.err &
+deadlocked=$!
+
 start 3 -n 2
 kill -INT $job
 ends 75 Ctrl-C
@@ -72,4 +82,27 @@ END
 MPIEXEC=$work/loading start 0 -n 1
 kill -INT $job
 ends 130 "Ctrl-C before training"
+
+# Intel's mpirun is a script that passes no signal on, and its Hydra dies of SIGUSR2.
+install /dev/stdin hydra <<'END'
+#!/bin/bash
+trap 'exit 75' USR1
+MPI_LOCALRANKID=0 bash -c 'trap "echo status >&2; exit" USR2; echo " parameters" >&2; while sleep 0.1; do :; done' &
+while sleep 0.1; do :; done
+END
+install /dev/stdin script <<'END'
+#!/bin/sh
+[ "$1" = --version ] && { echo "Intel(R) MPI Library"; exit; }
+"${0%/*}/hydra"
+exit $?
+END
+MPIEXEC=$work/script start 0 -n 1
+kill -USR2 $job
+await grep -q ^status err
+kill -USR1 $job
+wait $job
+(($? == 75)) || fail "a launcher behind a script: $(<err)"
+
+wait $deadlocked
+(($? == 7)) || fail "an mpirun that deadlocks: $(<deadlocked.err)"
 finish

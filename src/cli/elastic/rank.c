@@ -128,6 +128,7 @@ static void set_torchrun_variables(const rank *r, json_t *start)
     const char *local = getenv("OMPI_COMM_WORLD_LOCAL_RANK");
 
     if (!local) local = getenv("MPI_LOCALRANKID");
+    if (!local) local = getenv("SLURM_LOCALID");
     setenv("LOCAL_RANK", local ? local : "0", 1);
     set_number("RANK", (int64_t)r->number);
     set_number("ROLE_RANK", (int64_t)r->number);

@@ -47,11 +47,11 @@ void advise_on_plan(const launch_plan *p)
     if (p->ranks != 1 && needs_torchrun(&r->program))
         say("WARNING: %s does not use Tally, so each process may train alone; run it as: %s -m tally.torch %s",
             words[1], words[0], words[1]);
-    if (p->launcher.kind != LAUNCHER_OTHER) return;
+    if (p->launcher.kind != LAUNCHER_OTHER && p->launcher.kind != LAUNCHER_SRUN) return;
     if (r->interface)
         say("WARNING: --interface applies to the ranks, but not to the connections of %s itself",
             p->launcher.command);
-    if (p->binding == BINDING_NONE)
+    if (p->binding == BINDING_NONE && p->launcher.kind == LAUNCHER_OTHER)
         say("the options of %s are unknown, so its own binding applies; -n auto binds the ranks of one host",
             p->launcher.command);
 }
@@ -110,8 +110,9 @@ static void explain_slots(const launch_plan *p)
     if (p->ranks) snprintf(n, sizeof n, "%" PRIu64, p->ranks);
     if (getenv("SLURM_JOB_ID"))
         say("the job has fewer tasks than -n %s: request more from Slurm (sbatch --ntasks=%s), "
-            "or share their cores: --oversubscribe",
-            n, n);
+            "or share their cores: %s",
+            n, n,
+            p->launcher.kind == LAUNCHER_SRUN ? "--overcommit" : "--oversubscribe");
     else if (p->hosts.source && p->hosts.source[0] != '-')
         say("%s offers fewer slots than -n %s: request more, or share their cores: --oversubscribe",
             p->hosts.source, n);
@@ -126,8 +127,11 @@ void advise_on_failure(const launch_plan *p, const char *errors)
     char host[HOST_NAME_BYTES];
 
     if (explain_ssh(errors)) return;
-    if (strstr(errors, "There are not enough slots available"))
+    if (strstr(errors, "There are not enough slots available") ||
+        strstr(errors, "More processors requested than permitted"))
         explain_slots(p);
+    else if (strstr(errors, "output directive is not recognized"))
+        say("--output before the command is an option of mpirun; that of train goes after train");
     else if (strstr(errors, "Host key verification failed"))
         say("ssh does not know the key of a host: connect to each of them once");
     else if (strstr(errors, "unable to reliably start one or more daemons") ||

@@ -16,12 +16,23 @@ static const double scontrol_seconds = 60;
 
 /* ---- the formats ---- */
 
-/* SLURM_TASKS_PER_NODE is "2(x3),1" for 2, 2, 2 and 1 tasks. */
+uint64_t allocation_slurm_count(const char *variable, uint64_t node)
+{
+    for (char *text = getenv(variable); text; text = strchr(text, ',')) {
+        const uint64_t count = strtoull(text + (*text == ','), &text, 10);
+        const uint64_t nodes =
+            strncmp(text, "(x", 2) == 0 ? strtoull(text + 2, &text, 10) : 1;
+
+        if (node < nodes) return count;
+        node -= nodes;
+    }
+    return 0;
+}
+
 static tally_status read_slurm(host_list *list, const char *job)
 {
     SCOPED_COMMAND command = {0};
     TALLY_SCOPED_STRBUF names = {0};
-    char *text = getenv("SLURM_TASKS_PER_NODE");
 
     if (!allocation_in_slurm())
         return TALLY_FAIL(OPTION, "Slurm job %s has no SLURM_JOB_NODELIST", job);
@@ -31,14 +42,8 @@ static tally_status read_slurm(host_list *list, const char *job)
             FILE, "scontrol show hostnames has failed, or has not ended within %g s",
             scontrol_seconds);
     TALLY_TRY(host_list_parse(list, names.at, "scontrol show hostnames"));
-    for (size_t i = 0; text; text = strchr(text, ',')) {
-        const uint64_t tasks = strtoull(text + (*text == ','), &text, 10);
-        uint64_t nodes =
-            strncmp(text, "(x", 2) == 0 ? strtoull(text + 2, &text, 10) : 1;
-
-        while (nodes-- > 0 && i < list->count)
-            list->hosts[i++].slots = tasks;
-    }
+    for (size_t i = 0; i < list->count; i++)
+        list->hosts[i].slots = allocation_slurm_count("SLURM_TASKS_PER_NODE", i);
     return TALLY_OK;
 }
 
@@ -128,7 +133,7 @@ static const char *find_site_file(const mpi_launcher *l, char *path)
 
 static const char *find_setting(const scheduler *s, const mpi_launcher *l, char *buffer)
 {
-    if (s->origin == HYDRA_FILE && l->kind != LAUNCHER_HYDRA) return NULL;
+    if (s->origin == HYDRA_FILE && !launcher_is_hydra(l)) return NULL;
     if (s->origin != OPEN_MPI_FILE) return variable_text(s->setting);
     if (!launcher_is_open_mpi(l)) return NULL;
     if (!launcher_parameter(l, s->setting, buffer)) return find_site_file(l, buffer);
@@ -211,10 +216,26 @@ static tally_status read_options(allocation *a, const mpi_launcher *l)
     TALLY_TRY(tally_path(a->file, "%s", file));
     TALLY_TRY(host_list_read(&a->list, file));
     /* Each mpirun reads only its own form of slots. */
-    a->needs_list = l->kind == LAUNCHER_HYDRA
+    a->needs_list = launcher_is_hydra(l)
                         ? a->list.has_keywords
                         : launcher_is_open_mpi(l) && a->list.has_colons;
     return TALLY_OK;
+}
+
+/* srun has no options for slots.  Intel's Hydra reads them only from -machinefile, and otherwise gives
+ * each host a rank for each core. */
+static bool ignores_slots(const allocation *a, const mpi_launcher *l)
+{
+    const launch_request *r = l->request;
+    bool has_slots = false;
+
+    if (!a->source || a->source == slurm) return false;
+    if (l->kind == LAUNCHER_SRUN) return true;
+    for (size_t i = 0; i < a->list.count; i++)
+        has_slots |= a->list.hosts[i].slots > 0;
+    return l->kind == LAUNCHER_INTEL &&
+           (r->automatic ||
+            ((has_slots || r->ranks) && !request_option(r, "machinefile")));
 }
 
 tally_status allocation_read(allocation *a, const mpi_launcher *l)
@@ -225,6 +246,7 @@ tally_status allocation_read(allocation *a, const mpi_launcher *l)
     tally_status status = read_options(a, l);
 
     if (!status) status = read_schedulers(a, l);
+    a->needs_list |= (!status || l->kind == LAUNCHER_SRUN) && ignores_slots(a, l);
     if (r->discovery_script) a->default_slots = find_default_slots(l);
     a->is_complete = !status && !r->discovery_script &&
                      !request_option(r, "add-host add-hostfile rankfile rf");

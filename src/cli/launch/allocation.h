@@ -21,6 +21,10 @@ void allocation_close(allocation *a);
 
 bool allocation_in_slurm(void);
 
+/* The number of a node in a variable such as SLURM_TASKS_PER_NODE, where "2(x3),1" is 2, 2, 2 and 1;
+ * 0 if it has none. */
+uint64_t allocation_slurm_count(const char *variable, uint64_t node);
+
 /* Under Slurm, sets the variables with which the srun of mpirun or of the supervisor can start.
  * Fails if srun has started several launchers for the same slots. */
 tally_status allocation_prepare_steps(const allocation *a, const launch_request *r);

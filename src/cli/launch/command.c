@@ -15,6 +15,7 @@
 #include "cli/launch/monitor/signals.h"
 #include "cli/launch/render.h"
 #include "cli/launch/training.h"
+#include "cli/launch/usage/mistakes.h"
 #include "cli/launch/wrapper.h"
 #include "cli/sync/sync.h"
 
@@ -57,7 +58,7 @@ static const char usage[] =
     "With --survive the other ranks keep running when one dies; --trainer server can then\n"
     "continue without that worker.  train --snapshot-every turns this on automatically.\n"
     "Options before PROGRAM are passed to mpirun; your own binding, mapping or oversubscription\n"
-    "options take precedence.  Set MPIEXEC to use another launcher, such as MPICH's.\n"
+    "options take precedence.  Set MPIEXEC to use another launcher, such as srun.\n"
     "\n"
     "Ctrl-C lets train and tune finish the step and save; a second Ctrl-C ends them at once.\n"
     "\n"
@@ -83,6 +84,7 @@ static tally_status carry_out(launch_plan *p, int *code)
     TALLY_TRY(plan_make(p));
     TALLY_TRY(plan_render(p, &command));
     if (p->is_supervised) program_exec(command.words);
+    TALLY_TRY(mistakes_check_program(p));
     TALLY_TRY(training_check(p));
     advise_on_plan(p);
     if (p->request->dry_run) {
@@ -118,6 +120,8 @@ static tally_status launch(const launch_request *r, int *code)
     launch_plan plan;
     tally_status status = plan_open(&plan, r);
 
+    if (!status && !plan.is_supervised) status = mistakes_check_options(&plan);
+    if (!status && r->elastic) status = mistakes_check_program(&plan);
     if (!status) status = allocation_prepare_steps(&plan.hosts, r);
     if (!status && r->sync && !plan.is_supervised)
         status = sync_open(&plan.sync, &plan);
@@ -142,6 +146,7 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
 
     if (strcmp(role, "--rank") == 0) return wrapper_run(words + 1, code);
     if (strcmp(role, "--shell") == 0) return shell_proxy(count - 1, words + 1);
+    if (strcmp(role, "--status") == 0) return monitor_status(words + 1);
     if (strcmp(role, "--sync-pipe") == 0) return sync_pipe(words + 1, code);
     if (strcmp(role, "--sync-host") == 0) return sync_host_command(words + 1);
     if (strcmp(role, "--sync-rank") == 0) return sync_rank(words + 1);

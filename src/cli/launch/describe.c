@@ -30,10 +30,11 @@ void describe_placement(FILE *out, const launch_plan *p)
     fprintf(out, "%zu rank%s of %zu %s%s on a host, ", a->ranks,
             tally_text_plural(a->ranks), a->threads, setting ? "core" : "thread",
             tally_text_plural(a->threads));
-    if (a->binds)
+    if (a->domain)
         fprintf(out, "one rank per %s", a->domain);
     else
-        fputs("within its CPU quota", out);
+        fputs(a->is_limited ? "within its CPU quota" : "across its unequal domains",
+              out);
     if (a->slow_cores)
         fprintf(out, "; %zu efficiency core%s left out", a->slow_cores,
                 tally_text_plural(a->slow_cores));
@@ -57,7 +58,7 @@ static void describe_hosts(const launch_plan *p)
         putchar('\n');
     }
     if (!a->is_complete) puts("             the full list is known only at the start");
-    if (p->has_remote && !allocation_in_slurm())
+    if (p->has_remote && (p->uses_proxy || !allocation_in_slurm()))
         printf("shell        %s\n", command_quote(&p->shell.command, &shell));
 }
 
@@ -94,8 +95,8 @@ static const char *describe_network(const launch_network *n)
 
 void describe_plan(const launch_plan *p)
 {
-    static const char *const kinds[] = {"none", "Open MPI 4", "Open MPI 5", "Hydra",
-                                        "unknown"};
+    static const char *const kinds[] = {
+        "none", "Open MPI 4", "Open MPI 5", "Hydra", "Intel MPI", "srun", "unknown"};
     TALLY_SCOPED_STRBUF variables = {0};
 
     printf("launcher     %s\n", kinds[p->launcher.kind]);

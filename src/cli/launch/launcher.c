@@ -15,7 +15,9 @@ static launcher_kind kind_of(const char *version)
 {
     const tally_launcher family = tally_launcher_of_version(version);
 
-    if (family == TALLY_HYDRA) return LAUNCHER_HYDRA;
+    if (word_matches(version, "slurm*")) return LAUNCHER_SRUN;
+    if (family == TALLY_HYDRA)
+        return strstr(version, "Intel(R) MPI") ? LAUNCHER_INTEL : LAUNCHER_HYDRA;
     if (family != TALLY_OPEN_MPI) return LAUNCHER_OTHER;
     return word_matches(version, "*Open?MPI)?[5-9]*") ? LAUNCHER_OPEN_MPI_5
                                                       : LAUNCHER_OPEN_MPI_4;
@@ -31,11 +33,16 @@ tally_status launcher_find(mpi_launcher *l, const launch_request *r)
     *l = (mpi_launcher){r};
     if (!program_find(name, path)) {
         if (chosen) return TALLY_FAIL(OPTION, "MPIEXEC=%s was not found", chosen);
-        if (r->elastic)
-            return TALLY_FAIL(OPTION, "--elastic needs mpirun: install openmpi-bin");
-        if (r->ranks == 1 && !r->places) return TALLY_OK;
-        return TALLY_FAIL(OPTION,
-                          "there is no mpirun: install openmpi-bin, or use -n 1");
+        if (r->ranks == 1 && !r->places && !r->elastic) return TALLY_OK;
+        name = "srun";
+        if (!program_find(name, path))
+            return TALLY_FAIL(OPTION,
+                              "there is no mpirun: install openmpi-bin, load your "
+                              "site's MPI module, or name its launcher in MPIEXEC");
+        if (!getenv("SLURM_JOB_ID"))
+            return TALLY_FAIL(OPTION,
+                              "there is no mpirun, and srun is used only within "
+                              "a job: run this under sbatch or salloc");
     }
     TALLY_TRY(tally_path(l->prefix, "%.*s..", (int)(word_basename(path) - path), path));
     /* Called by its absolute path, Open MPI finds the daemon beside it on hosts whose login has
@@ -57,6 +64,11 @@ tally_status launcher_find(mpi_launcher *l, const launch_request *r)
 bool launcher_is_open_mpi(const mpi_launcher *l)
 {
     return l->kind == LAUNCHER_OPEN_MPI_4 || l->kind == LAUNCHER_OPEN_MPI_5;
+}
+
+bool launcher_is_hydra(const mpi_launcher *l)
+{
+    return l->kind == LAUNCHER_HYDRA || l->kind == LAUNCHER_INTEL;
 }
 
 static bool read_below(const char *folder, const char *file, const char *name,

@@ -10,7 +10,9 @@ typedef enum launcher_kind {
     LAUNCHER_NONE,
     LAUNCHER_OPEN_MPI_4, /* or earlier */
     LAUNCHER_OPEN_MPI_5,
-    LAUNCHER_HYDRA,
+    LAUNCHER_HYDRA, /* of MPICH and MVAPICH */
+    LAUNCHER_INTEL, /* Intel MPI's Hydra, which has other settings */
+    LAUNCHER_SRUN,
     LAUNCHER_OTHER
 } launcher_kind;
 
@@ -21,10 +23,11 @@ typedef struct mpi_launcher {
     char prefix[TALLY_PATH_MOST]; /* of its installation */
 } mpi_launcher;
 
-/* $MPIEXEC, else mpirun. */
+/* $MPIEXEC, else mpirun, else in a Slurm job srun. */
 tally_status launcher_find(mpi_launcher *l, const launch_request *r);
 
 bool launcher_is_open_mpi(const mpi_launcher *l);
+bool launcher_is_hydra(const mpi_launcher *l); /* MPICH's or Intel's */
 
 /* Whether an option, a variable or a parameter file sets one of these parameters of Open MPI,
  * which blanks separate.  Unless it is NULL, value[TALLY_PATH_MOST] <- its value. */

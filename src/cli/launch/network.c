@@ -83,7 +83,7 @@ static tally_status take_interface(launch_network *n, const mpi_launcher *l,
     if (n->is_configured)
         return TALLY_FAIL(
             OPTION, "--interface %s: %s too; remove one", text,
-            l->kind == LAUNCHER_HYDRA
+            launcher_is_hydra(l)
                 ? "-iface or -localhost is given"
                 : "an if_include or if_exclude parameter of Open MPI is set");
     TALLY_TRY(tally_interface_find(text, &chosen));
@@ -127,7 +127,7 @@ static void take_routes(launch_network *n, const peer *peers, size_t count, bool
 
 static bool is_configured(const mpi_launcher *l)
 {
-    if (l->kind == LAUNCHER_HYDRA)
+    if (launcher_is_hydra(l))
         return request_option(l->request, "iface localhost") ||
                variable_text("HYDRA_IFACE");
     return launcher_is_open_mpi(l) &&

@@ -64,7 +64,7 @@ static tally_status place_automatically(launch_plan *p)
     if (p->launcher.kind == LAUNCHER_OTHER && p->is_placed)
         return TALLY_FAIL(
             OPTION,
-            "-n auto on named hosts needs the mpirun of Open MPI or MPICH, not %s",
+            "-n auto on named hosts needs srun or the mpirun of Open MPI, MPICH or Intel MPI, not %s",
             p->launcher.command);
     TALLY_TRY(tally_placement_take(0, 0, &p->placement));
     p->binding = BINDING_DOMAINS;
@@ -73,12 +73,22 @@ static tally_status place_automatically(launch_plan *p)
     return TALLY_OK;
 }
 
+static bool has_intel_pinning(void)
+{
+    for (char **each = environ; *each; each++)
+        if (word_matches(*each, "I_MPI_PIN=* I_MPI_PIN_DOMAIN=* I_MPI_PIN_PROCESSOR_*"))
+            return true;
+    return false;
+}
+
 /* What the options and the site's parameters allow: BINDING_CORES needs a mapping of its own. */
 static launch_binding allowed_binding(const mpi_launcher *l)
 {
     char mapping[TALLY_PATH_MOST];
 
     if (l->request->binds) return BINDING_USER;
+    if (l->kind == LAUNCHER_INTEL)
+        return has_intel_pinning() ? BINDING_USER : BINDING_CORES;
     if (l->kind == LAUNCHER_HYDRA)
         return variable_text("HYDRA_BINDING") ? BINDING_USER : BINDING_CORES;
     if (!launcher_is_open_mpi(l)) return BINDING_NONE;
@@ -139,7 +149,7 @@ static bool is_recovering(const launch_plan *p)
 static tally_status choose_recovery(launch_plan *p)
 {
     const launch_request *r = p->request;
-    const char *obstacle = p->launcher.kind == LAUNCHER_HYDRA
+    const char *obstacle = launcher_is_hydra(&p->launcher)
                                ? "MPICH ends all ranks when one dies"
                                : "this mpirun may end all ranks when one dies";
 
@@ -176,7 +186,7 @@ static bool can_report(const launch_plan *p)
     return p->launcher.kind != LAUNCHER_OTHER &&
            !request_option(
                r,
-               "*output* xml* xterm merge-std* errfile* prepend-* l *envnone *envlist") &&
+               "*output* xml* xterm merge-std* errfile* prepend-* l label e error *envnone *envlist") &&
            !launcher_parameter(
                &p->launcher,
                "orte_tag_output orte_timestamp_output orte_xml_output "
@@ -191,15 +201,16 @@ static void choose_monitoring(launch_plan *p)
         r->is_tally && r->program.count > 1 && strcmp(r->program.words[1], "tune") == 0;
 
     if (p->is_supervised) return;
-    p->saves_on_stop =
-        (r->train_index || tunes) &&
-        (launcher_is_open_mpi(&p->launcher) || p->launcher.kind == LAUNCHER_HYDRA);
-    p->is_monitored = p->is_placed || p->reports_exit || p->saves_on_stop;
+    p->saves_on_stop = (r->train_index || tunes) && p->launcher.kind != LAUNCHER_NONE &&
+                       p->launcher.kind != LAUNCHER_OTHER;
+    /* Hydra must not get SIGUSR2, and Intel's mpirun passes no signal on. */
+    p->is_monitored = p->is_placed || p->reports_exit || p->saves_on_stop ||
+                      launcher_is_hydra(&p->launcher);
     if (!p->is_monitored || !can_report(p)) return;
     /* A container may hide the request for it. */
     p->reports_training = p->saves_on_stop && r->is_tally;
     /* Hydra may return 0 once it has passed on a signal, whatever the ranks return. */
-    p->reports_exit |= p->saves_on_stop && p->launcher.kind == LAUNCHER_HYDRA &&
+    p->reports_exit |= p->saves_on_stop && launcher_is_hydra(&p->launcher) &&
                        (r->is_tally || can_wrap(r));
     /* A Slurm step may have to queue. */
     p->reports_start =
@@ -298,14 +309,27 @@ tally_status plan_open(launch_plan *p, const launch_request *r)
     return shell_choose(&p->shell, &p->launcher);
 }
 
+static tally_status check_remote_shell(const launch_plan *p)
+{
+    const char *method = request_option(p->request, "launcher bootstrap");
+
+    if (!p->uses_proxy || !p->request->remote_shell || p->is_supervised)
+        return TALLY_OK;
+    if (p->launcher.kind == LAUNCHER_OTHER || p->launcher.kind == LAUNCHER_SRUN)
+        return TALLY_FAIL(
+            OPTION,
+            "--remote-shell needs the mpirun of Open MPI, MPICH or Intel MPI, not %s",
+            p->launcher.command);
+    if (method && !word_matches(method, "ssh rsh"))
+        return TALLY_FAIL(
+            OPTION, "the launch method %s uses no --remote-shell; remove one", method);
+    return TALLY_OK;
+}
+
 tally_status plan_make(launch_plan *p)
 {
     choose_hosts(p);
-    if (p->uses_proxy && p->launcher.kind == LAUNCHER_OTHER &&
-        p->request->remote_shell && !p->is_supervised)
-        return TALLY_FAIL(
-            OPTION, "--remote-shell needs the mpirun of Open MPI or MPICH, not %s",
-            p->launcher.command);
+    TALLY_TRY(check_remote_shell(p));
     TALLY_TRY(choose_binding(p));
     TALLY_TRY(choose_recovery(p));
     TALLY_TRY(network_choose(&p->network, &p->launcher, &p->hosts, &p->shell));

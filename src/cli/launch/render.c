@@ -1,6 +1,8 @@
-/* render.c — a plan as a command for Open MPI 4, Open MPI 5, Hydra or another mpirun. */
+/* render.c — a plan as a command for Open MPI 4, Open MPI 5, Hydra, srun or another launcher. */
 
 #include "cli/launch/render.h"
+
+#include "base/scalar.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,8 +39,35 @@ static void add_hosts(const rendering *r)
         tally_strbuf_add_text(&list, entry);
     }
     if (list.n) add_option(r, "--host", list.at);
-    if (p->uses_proxy)
-        shell_proxy_variables(&p->shell, &p->launcher, &p->hosts.list, r->variables);
+}
+
+static void add_count(const rendering *r, const char *name, uint64_t count)
+{
+    command_add(r->options, "%s", name);
+    command_add(r->options, "%" PRIu64, count);
+}
+
+static uint64_t slots_of(const launch_plan *p, size_t host)
+{
+    const uint64_t slots = p->hosts.list.hosts[host].slots;
+
+    if (p->binding == BINDING_DOMAINS) return p->placement.ranks;
+    return slots ? slots : 1;
+}
+
+static uint64_t count_slots(const launch_plan *p)
+{
+    uint64_t slots = 0;
+
+    for (size_t i = 0; i < p->hosts.list.count; i++)
+        slots += slots_of(p, i);
+    return slots;
+}
+
+static void add_name(tally_strbuf *list, const listed_host *h)
+{
+    if (list->n) tally_strbuf_add_text(list, ",");
+    tally_strbuf_add_text(list, host_without_user(h->name));
 }
 
 static void export_values(const rendering *r)
@@ -71,10 +100,13 @@ static void add_open_mpi_binding(const rendering *r)
     add_option(r, "--bind-to", p->binding == BINDING_CORES ? "core" : "none");
     if (p->binding == BINDING_NONE) return;
     command_add(r->options, "--map-by");
-    if (p->binding == BINDING_CORES)
+    if (p->binding == BINDING_CORES) {
         command_add(r->options, "slot:PE=%zu", p->threads);
-    else
-        command_add(r->options, "ppr:%zu:node", p->placement.ranks);
+        return;
+    }
+    /* The hosts have the cores for these ranks, whatever their slots are. */
+    command_add(r->options, "ppr:%zu:node:OVERSUBSCRIBE", p->placement.ranks);
+    default_parameter(r, "mpi_yield_when_idle", "0");
 }
 
 static bool has_domain_names(const allocation *a)
@@ -160,16 +192,12 @@ static void render_open_mpi(const rendering *r)
 
 /* ---- Hydra ---- */
 
-/* It passes the environment on, allows root, and oversubscribes by itself.  Its proxies connect to
- * the address of -localhost; -iface would impose this host's device name on all. */
-static void render_hydra(const rendering *r)
+static void add_mpich_placement(const rendering *r)
 {
     const launch_plan *p = r->plan;
 
-    if (p->binding == BINDING_DOMAINS && p->is_placed) {
-        command_add(r->options, "-ppn");
-        command_add(r->options, "%zu", p->placement.ranks);
-    }
+    if (p->binding == BINDING_DOMAINS && p->is_placed)
+        add_count(r, "-ppn", p->placement.ranks);
     if (p->binding == BINDING_CORES) {
         command_add(r->options, "-bind-to");
         command_add(r->options, "core:%zu", p->threads);
@@ -178,6 +206,55 @@ static void render_hydra(const rendering *r)
         add_option(r, "-bind-to", "none");
     }
     add_hosts(r);
+}
+
+static uint64_t common_divisor(uint64_t a, uint64_t b)
+{
+    return b ? common_divisor(b, a % b) : a;
+}
+
+/* Each entry of -hosts gets -ppn ranks, so a host with more slots is repeated.  -bind-to is ignored. */
+static void add_intel_placement(const rendering *r)
+{
+    const launch_plan *p = r->plan;
+    const host_list *hosts = &p->hosts.list;
+    const bool is_automatic = p->binding == BINDING_DOMAINS;
+    const bool has_own_count = request_option(p->request, PER_HOST_OPTIONS) != NULL;
+    TALLY_SCOPED_STRBUF list = {0};
+    uint64_t each = 0;
+
+    if (p->binding == BINDING_CORES) command_add(r->variables, "I_MPI_PIN_DOMAIN=auto");
+    if (is_automatic || (p->binding == BINDING_NONE && !p->is_placed))
+        command_add(r->variables, "I_MPI_PIN=0");
+    if (!p->hosts.needs_list && !(is_automatic && p->is_placed)) return;
+    /* Under Grid Engine, Intel's mpirun would add all hosts of the job to the list. */
+    if (variable_text("PE_HOSTFILE")) {
+        command_add(r->variables, "PE_HOSTFILE=");
+        if (!p->uses_proxy && !p->shell.is_chosen && !getenv("I_MPI_HYDRA_BOOTSTRAP"))
+            command_add(r->variables, "I_MPI_HYDRA_BOOTSTRAP=sge");
+    }
+    /* Otherwise a scheduler's counts override -ppn. */
+    command_add(r->variables, "I_MPI_JOB_RESPECT_PROCESS_PLACEMENT=0");
+    for (size_t i = 0; i < hosts->count; i++)
+        each = common_divisor(each, slots_of(p, i));
+    if (!has_own_count && !p->ranks && each) add_count(r, "-n", count_slots(p));
+    if (!has_own_count) add_count(r, "-ppn", each ? each : p->placement.ranks);
+    for (size_t i = 0; p->hosts.needs_list && i < hosts->count; i++)
+        for (uint64_t k = 0; k < (has_own_count ? 1 : slots_of(p, i)); k += each)
+            add_name(&list, &hosts->hosts[i]);
+    if (list.n) add_option(r, "-hosts", list.at);
+}
+
+/* It passes the environment on, allows root, and oversubscribes by itself.  Its proxies connect to
+ * the address of -localhost; -iface would impose this host's device name on all. */
+static void render_hydra(const rendering *r)
+{
+    const launch_plan *p = r->plan;
+
+    if (p->launcher.kind == LAUNCHER_INTEL)
+        add_intel_placement(r);
+    else
+        add_mpich_placement(r);
     if (p->request->sync) add_option(r, "-wdir", "/"); /* see sync_rank_command */
     if (p->network.address[0]) add_option(r, "-localhost", p->network.address);
     for (size_t i = 0; i < p->variables.count; i++) {
@@ -188,6 +265,64 @@ static void render_hydra(const rendering *r)
         command_add(r->options, "%.*s", (int)(equals - word), word);
         command_add(r->options, "%s", equals + 1);
     }
+}
+
+/* ---- srun ---- */
+
+/* The arbitrary distribution takes the host of each task.  The slots are filled in order, and again
+ * if there are more ranks. */
+static void add_srun_hosts(const rendering *r, uint64_t ranks)
+{
+    const host_list *hosts = &r->plan->hosts.list;
+    TALLY_SCOPED_STRBUF list = {0};
+    size_t entries = 0;
+
+    for (; ranks > 0; entries++) {
+        const size_t i = entries % hosts->count;
+        const uint64_t tasks = tally_min(ranks, slots_of(r->plan, i));
+
+        for (uint64_t k = 0; k < tasks; k++)
+            add_name(&list, &hosts->hosts[i]);
+        ranks -= tasks;
+    }
+    add_count(r, "--nodes", tally_min(entries, hosts->count));
+    if (list.n) add_option(r, "--distribution arbitrary --nodelist", list.at);
+}
+
+/* A rank's share of the CPUs that the job has on its smallest node; 0 if that is unknown. */
+static uint64_t share_of_cpus(const launch_plan *p)
+{
+    uint64_t cpus = 0, count;
+
+    for (uint64_t i = 0; (count = allocation_slurm_count("SLURM_JOB_CPUS_PER_NODE", i));
+         i++)
+        cpus = cpus ? tally_min(cpus, count) : count;
+    return cpus / p->placement.ranks;
+}
+
+/* Whether srun inherits sbatch's --cpus-per-task depends on the version of Slurm. */
+static void render_srun(const rendering *r)
+{
+    const launch_plan *p = r->plan;
+    const bool is_automatic = p->binding == BINDING_DOMAINS;
+    const uint64_t ranks = p->ranks ? p->ranks : count_slots(p);
+    uint64_t cpus = 0;
+
+    export_values(r);
+    if (!p->ranks && ranks && (p->hosts.needs_list || is_automatic))
+        add_count(r, "-n", ranks);
+    if (p->hosts.needs_list && p->hosts.list.count)
+        add_srun_hosts(r, ranks);
+    else if (is_automatic)
+        add_count(r, "--ntasks-per-node", p->placement.ranks);
+    if (is_automatic) {
+        add_option(r, "--cpu-bind", "none");
+        cpus = share_of_cpus(p);
+    } else if (!p->request->places && !getenv("SRUN_CPUS_PER_TASK") &&
+               ranks <= allocation_slurm_count("SLURM_NTASKS", 0)) {
+        cpus = allocation_slurm_count("SLURM_CPUS_PER_TASK", 0);
+    }
+    if (cpus) add_count(r, "--cpus-per-task", cpus);
 }
 
 /* ---- the command ---- */
@@ -215,14 +350,18 @@ tally_status plan_render(const launch_plan *p, command_line *command)
     const rendering r = {p, &variables, &options};
 
     command_add(&options, "%s", p->launcher.command);
-    if (p->ranks) command_add(&options, "-n");
-    if (p->ranks) command_add(&options, "%" PRIu64, p->ranks);
+    if (p->ranks) add_count(&r, "-n", p->ranks);
     if (launcher_is_open_mpi(&p->launcher))
         render_open_mpi(&r);
-    else if (p->launcher.kind == LAUNCHER_HYDRA)
+    else if (launcher_is_hydra(&p->launcher))
         render_hydra(&r);
+    else if (p->launcher.kind == LAUNCHER_SRUN)
+        render_srun(&r);
     else
         export_values(&r); /* most launchers pass their environment on */
+    if (p->uses_proxy &&
+        (launcher_is_open_mpi(&p->launcher) || launcher_is_hydra(&p->launcher)))
+        shell_proxy_variables(&p->shell, &p->launcher, &p->hosts.list, &variables);
     for (size_t i = 0; i < p->request->option_count; i++) {
         const mpirun_option *o = &p->request->options[i];
 

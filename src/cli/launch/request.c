@@ -42,15 +42,15 @@ static const struct {
     {1, false, false, "outfile errfile"                                             },
 };
 
-static bool is_command(const char *word)
-{
-    static const char names[] =
+const char command_names[] =
 #define COMMAND(command, name) name " "
 #include "cli/commands.def"
 #undef COMMAND
-        "help";
+    "help";
 
-    return word_matches(word, names);
+static bool is_command(const char *word)
+{
+    return word_matches(word, command_names);
 }
 
 static bool can_start(const char *word)
@@ -98,7 +98,8 @@ static tally_status read_mpirun_option(launch_request *r, size_t count,
     const mpirun_option o = {words, values + 1,
                              equals   ? equals + 1
                              : values ? words[1]
-                                      : ""};
+                                      : "",
+                             k < rows};
 
     TALLY_TRY(tally_array_reserve(&r->options, &r->option_capacity, r->option_count + 1,
                                   sizeof o));

@@ -13,10 +13,20 @@
 #define PER_HOST_OPTIONS  "N npernode pernode ppn ppr perhost grr"
 #define PARAMETER_OPTIONS "mca gmca omca gomca prtemca pmixmca gpmixmca"
 
+/* The long options that the help of tally launch lists. */
+#define LAUNCH_OPTIONS                                                                  \
+    "help dry-run survive elastic sync sync-include sync-exclude sync-list sync-cache " \
+    "interface link remote-shell start-timeout host-discovery-script min-hosts "        \
+    "max-restarts host-timeout host-wait host hostfile"
+
+/* Those of the program tally, which blanks separate. */
+extern const char command_names[];
+
 typedef struct mpirun_option {
     char *const *words;
     size_t count;
     const char *value; /* behind "=", or the second word, or "" */
+    bool is_known;     /* as an option of Open MPI or Hydra */
 } mpirun_option;
 
 /* It refers to the words that it was read from. */

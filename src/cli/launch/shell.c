@@ -35,21 +35,40 @@ static void add_first_alternative(command_line *c, const char *text)
             command_close(c);
 }
 
+/* The names of Hydra's variables. */
+typedef struct hydra_names {
+    const char *method, *program, *arguments;
+} hydra_names;
+
+static hydra_names names_of(const mpi_launcher *l)
+{
+    if (l->kind == LAUNCHER_INTEL)
+        return (hydra_names){"I_MPI_HYDRA_BOOTSTRAP", "I_MPI_HYDRA_BOOTSTRAP_EXEC",
+                             "I_MPI_HYDRA_BOOTSTRAP_EXEC_EXTRA_ARGS"};
+    return (hydra_names){"HYDRA_LAUNCHER", "HYDRA_LAUNCHER_EXEC",
+                         "HYDRA_LAUNCHER_EXTRA_ARGS"};
+}
+
 static const char *find_program(const mpi_launcher *l, char *buffer)
 {
     const char *option = request_option(l->request, SHELL_OPTIONS);
 
     if (l->request->remote_shell) return l->request->remote_shell;
     if (option) return option;
-    if (l->kind == LAUNCHER_HYDRA && variable_text("HYDRA_LAUNCHER_EXEC"))
-        return variable_text("HYDRA_LAUNCHER_EXEC");
+    if (launcher_is_hydra(l) && variable_text(names_of(l).program))
+        return variable_text(names_of(l).program);
     return launcher_parameter(l, SHELL_PARAMETERS, buffer) ? buffer : NULL;
 }
 
 static const char *find_arguments(const mpi_launcher *l, char *buffer)
 {
     if (getenv(ELASTIC_LAUNCH)) return NULL; /* the supervisor has added them */
-    if (l->kind == LAUNCHER_HYDRA) return variable_text("HYDRA_LAUNCHER_EXTRA_ARGS");
+    if (launcher_is_hydra(l)) {
+        const char *text = variable_text(names_of(l).arguments);
+
+        /* Slurm 23.11 and later set this one, for srun. */
+        return text && strcmp(text, "--external-launcher") != 0 ? text : NULL;
+    }
     return launcher_parameter(l, SHELL_ARGUMENT_PARAMETERS, buffer) ? buffer : NULL;
 }
 
@@ -112,13 +131,23 @@ void shell_proxy_variables(const remote_shell *s, const mpi_launcher *l,
         !tally_path(link, "/proc/%d/exe",
                     (int)(getenv(ELASTIC_LAUNCH) ? getppid() : getpid())))
         tally = link;
-    if (l->kind == LAUNCHER_HYDRA) {
+    if (launcher_is_hydra(l)) {
+        const hydra_names names = names_of(l);
+
         /* For ssh, Hydra would put -x before the arguments. */
-        command_add_split(variables,
-                          "HYDRA_LAUNCHER=rsh HYDRA_LAUNCHER_EXEC=/usr/bin/env");
-        command_add(variables, "HYDRA_LAUNCHER_EXTRA_ARGS=%s launch --shell", tally);
+        command_add(variables, "%s=rsh", names.method);
+        command_add(variables, "%s=/usr/bin/env", names.program);
+        command_add(variables, "%s=%s launch --shell", names.arguments, tally);
+        /* Beyond 16 hosts, these would start each other. */
+        if (l->kind == LAUNCHER_INTEL)
+            command_add(variables, "I_MPI_HYDRA_BRANCH_COUNT=0");
         return;
     }
+    /* In a job, Open MPI prefers the scheduler's own way to start its daemons. */
+    if (l->request->remote_shell &&
+        (getenv("SLURM_JOB_ID") || getenv("PBS_JOBID") || getenv("LSB_JOBID")))
+        command_add(variables, l->kind == LAUNCHER_OPEN_MPI_5 ? "PRTE_MCA_plm=ssh"
+                                                              : "OMPI_MCA_plm=rsh");
     command_add(variables, "%s_agent=env", prefix);
     command_add(variables, "%s_args=%s launch --shell", prefix, tally);
     command_add(variables, "%s_no_tree_spawn=1", prefix);

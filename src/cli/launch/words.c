@@ -81,7 +81,7 @@ const char *command_quote(const command_line *c, tally_strbuf *text)
     return text->n ? text->at : "";
 }
 
-static bool is_executable(const char *path)
+bool program_is_executable(const char *path)
 {
     struct stat file;
 
@@ -90,12 +90,13 @@ static bool is_executable(const char *path)
 
 bool program_find(const char *name, char *path)
 {
-    if (strchr(name, '/')) return !tally_path(path, "%s", name) && is_executable(path);
+    if (strchr(name, '/'))
+        return !tally_path(path, "%s", name) && program_is_executable(path);
     for (const char *folders = getenv("PATH"); folders && *folders;) {
         const int n = (int)strcspn(folders, ":");
 
         if (!tally_path(path, "%.*s%s/%s", n, folders, n ? "" : ".", name) &&
-            is_executable(path))
+            program_is_executable(path))
             return true;
         folders += n + (folders[n] == ':');
     }

@@ -23,6 +23,8 @@ void command_add_parsed(command_line *c, const char *text);
 /* Appends the words so that a shell reads them back, and returns the whole text. */
 const char *command_quote(const command_line *c, tally_strbuf *text);
 
+bool program_is_executable(const char *path);
+
 /* path[TALLY_PATH_MOST] <- the program that a shell would run.  Links are not followed. */
 bool program_find(const char *name, char *path);
 

@@ -8,6 +8,8 @@
 #include "base/system/rank_report.h"
 #include "base/text.h"
 #include "cli/elastic/roles.h"
+#include "cli/launch/allocation.h"
+#include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/network.h"
 #include "kernels/machine/affinity.h"
 #include "kernels/machine/placement.h"
@@ -54,13 +56,30 @@ static size_t read_count(const char *names, size_t otherwise)
     return otherwise;
 }
 
-/* Other launchers than Open MPI and Hydra get -n auto on one host only, where each rank is local. */
+/* Under another launcher, Slurm's variables are those of the batch script or of a daemon. */
+static bool is_srun_task(void)
+{
+    return tally_launcher_kind(getenv) == TALLY_SRUN && !getenv("MPI_LOCALNRANKS");
+}
+
+static size_t count_local_ranks(size_t otherwise)
+{
+    const uint64_t tasks = allocation_slurm_count("SLURM_STEP_TASKS_PER_NODE",
+                                                  read_count("SLURM_NODEID", 0));
+
+    if (tasks && is_srun_task()) return tasks;
+    return read_count("OMPI_COMM_WORLD_LOCAL_SIZE MPI_LOCALNRANKS PALS_LOCAL_SIZE",
+                      otherwise);
+}
+
+/* Unknown launchers get -n auto on one host only, where each rank is local. */
 static tally_status bind_rank(size_t ranks)
 {
-    const size_t rank =
-        read_count("OMPI_COMM_WORLD_LOCAL_RANK MPI_LOCALRANKID PALS_RANKID "
-                   "PMIX_RANK PMI_RANK SLURM_PROCID",
-                   ranks == 1 ? 0 : SIZE_MAX);
+    const size_t rank = read_count(
+        is_srun_task() ? "SLURM_LOCALID SLURM_PROCID"
+                       : "OMPI_COMM_WORLD_LOCAL_RANK MPI_LOCALRANKID PALS_RANKID "
+                         "PMIX_RANK PMI_RANK SLURM_PROCID",
+        ranks == 1 ? 0 : SIZE_MAX);
     tally_placement plan;
 
     if (rank >= ranks)
@@ -122,15 +141,15 @@ tally_status wrapper_run(char *const *words, int *code)
 {
     size_t domains = 0;
 
-    tally_rank_report_start();
     if (*words && word_matches(*words, DOMAINS_OPTION "*"))
         domains = strtoul(*words++ + strlen(DOMAINS_OPTION), NULL, 10);
     if (!*words) return TALLY_FAIL(OPTION, "--rank is internal; did you mean -n?");
-    const size_t ranks = read_count(
-        "OMPI_COMM_WORLD_LOCAL_SIZE MPI_LOCALNRANKS PALS_LOCAL_SIZE", domains);
+    const size_t ranks = count_local_ranks(domains);
+    const bool is_tally = is_this_program(*words);
 
+    if (!is_tally) tally_rank_report_start(); /* Tally reports by itself */
     if (domains) TALLY_TRY(bind_rank(ranks));
-    if (!is_this_program(*words)) {
+    if (!is_tally) {
         set_threads(ranks);
         TALLY_TRY(tally_network_configure(false));
     }

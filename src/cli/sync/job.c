@@ -79,7 +79,7 @@ static tally_status check_plan(const launch_plan *p)
             OPTION,
             "--sync cannot tell all hosts from %s; list them with --host, or in a host file with lines NAME slots=K",
             p->hosts.source);
-    if (!launcher_is_open_mpi(&p->launcher) && p->launcher.kind != LAUNCHER_HYDRA)
+    if (!launcher_is_open_mpi(&p->launcher) && !launcher_is_hydra(&p->launcher))
         return TALLY_FAIL(OPTION, "--sync needs the mpirun of Open MPI or MPICH");
     if (request_option(r, "wd wdir path prefix s preload-*") ||
         command_has_word(&r->program, ":"))

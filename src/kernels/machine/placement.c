@@ -3,11 +3,10 @@
  *     one hardware thread of each core that the process may use
  *     without efficiency cores, unless their number makes up for their speed
  *     a rank for each NUMA node, or for each last-level cache if a node has several large ones
- *     as many threads in each rank
+ *     one rank for all cores if these domains are unequal, or under a CPU quota
  *
- * Threads and ranks take equal shares of a step, so the slowest sets the pace; both choices
- * maximize the number of cores times that pace.  A rank is bound before it allocates, so the
- * memory that it touches first lies on its own node. */
+ * Threads and ranks take equal shares of a step, so the slowest sets the pace.  A rank is bound
+ * before it allocates, so the memory that it touches first lies on its own node. */
 
 #include "kernels/machine/placement.h"
 
@@ -115,55 +114,43 @@ static tally_status drop_slow_cores(hwloc_topology_t topology, hwloc_cpuset_t cp
 
 /* ---- domains ---- */
 
-/* The next domain with at least so many of the cores.  A second NUMA node of the same cores,
- * such as high-bandwidth memory, is none. */
+/* The next domain with any of the cores.  A second NUMA node of the same cores, such as
+ * high-bandwidth memory, is none. */
 static hwloc_obj_t next_domain(hwloc_topology_t topology, hwloc_obj_type_t type,
-                               hwloc_const_cpuset_t cpus, size_t cores,
-                               hwloc_obj_t domain)
+                               hwloc_const_cpuset_t cpus, hwloc_obj_t domain)
 {
     while ((domain = hwloc_get_next_obj_by_type(topology, type, domain))) {
         hwloc_obj_t earlier = domain->prev_cousin;
 
         while (earlier && !hwloc_bitmap_intersects(earlier->cpuset, domain->cpuset))
             earlier = earlier->prev_cousin;
-        if (!earlier && count_common(domain->cpuset, cpus) >= cores) return domain;
+        if (!earlier && hwloc_bitmap_intersects(domain->cpuset, cpus)) return domain;
     }
     return NULL;
 }
 
-/* The ranks and threads that use the most cores; fewer ranks if that is a tie. */
-static tally_placement fill_domains(hwloc_topology_t topology, hwloc_obj_type_t type,
-                                    hwloc_const_cpuset_t cpus)
+/* The number of domains if they divide the cores equally, else 0. */
+static size_t count_equal_domains(hwloc_topology_t topology, hwloc_obj_type_t type,
+                                  hwloc_const_cpuset_t cpus)
 {
-    tally_placement best = {0};
+    size_t domains = 0, cores = 0;
 
-    for (hwloc_obj_t d = NULL; (d = next_domain(topology, type, cpus, 1, d));) {
-        tally_placement plan = {.threads = count_common(d->cpuset, cpus)};
-
-        for (hwloc_obj_t other = NULL;
-             (other = next_domain(topology, type, cpus, plan.threads, other));)
-            plan.ranks++;
-        const size_t used = plan.ranks * plan.threads;
-
-        if (used > best.ranks * best.threads ||
-            (used == best.ranks * best.threads && plan.ranks < best.ranks))
-            best = plan;
+    for (hwloc_obj_t d = NULL; (d = next_domain(topology, type, cpus, d)); domains++) {
+        if (cores && cores != count_common(d->cpuset, cpus)) return 0;
+        cores = count_common(d->cpuset, cpus);
     }
-    return best;
+    return domains * cores == (size_t)hwloc_bitmap_weight(cpus) ? domains : 0;
 }
 
 static void select_own(hwloc_topology_t topology, hwloc_obj_type_t type,
-                       hwloc_const_cpuset_t cpus, size_t threads, size_t rank,
-                       hwloc_cpuset_t own)
+                       hwloc_const_cpuset_t cpus, size_t rank, hwloc_cpuset_t own)
 {
-    hwloc_obj_t domain = next_domain(topology, type, cpus, threads, NULL);
+    hwloc_obj_t domain = next_domain(topology, type, cpus, NULL);
 
     for (; domain && rank > 0; rank--)
-        domain = next_domain(topology, type, cpus, threads, domain);
+        domain = next_domain(topology, type, cpus, domain);
     hwloc_bitmap_zero(own);
     if (domain) hwloc_bitmap_and(own, cpus, domain->cpuset);
-    while ((size_t)hwloc_bitmap_weight(own) > threads)
-        hwloc_bitmap_clr(own, (unsigned)hwloc_bitmap_last(own));
 }
 
 tally_status tally_placement_plan(hwloc_topology_t topology,
@@ -172,29 +159,30 @@ tally_status tally_placement_plan(hwloc_topology_t topology,
                                   tally_placement *plan)
 {
     SCOPED_CPUS cpus = hwloc_bitmap_dup(allowed);
-    size_t slow_cores = 0;
 
     if (!cpus) return TALLY_FAIL(MEMORY, "no memory for a set of CPUs");
+    *plan = (tally_placement){0};
     keep_one_per_core(topology, cpus);
-    TALLY_TRY(drop_slow_cores(topology, cpus, &slow_cores));
-    const tally_placement by_node = fill_domains(topology, HWLOC_OBJ_NUMANODE, cpus);
-    const tally_placement by_cache = fill_domains(topology, HWLOC_OBJ_L3CACHE, cpus);
-    const bool uses_caches =
-        by_cache.ranks > by_node.ranks && by_cache.threads >= MIN_CACHE_CORES;
+    TALLY_TRY(drop_slow_cores(topology, cpus, &plan->slow_cores));
+    const size_t cores = tally_max((size_t)hwloc_bitmap_weight(cpus), 1);
+    const size_t paid = tally_quota_units(quota, cores);
+    const size_t nodes = count_equal_domains(topology, HWLOC_OBJ_NUMANODE, cpus);
+    const size_t caches = count_equal_domains(topology, HWLOC_OBJ_L3CACHE, cpus);
+    const bool uses_caches = caches > nodes && cores / caches >= MIN_CACHE_CORES;
 
-    *plan = uses_caches ? by_cache : by_node;
-    if (plan->ranks == 0) *plan = (tally_placement){1, 1};
-    const size_t cores = plan->ranks * plan->threads,
-                 paid = tally_quota_units(quota, cores);
-
-    if (own)
-        select_own(topology, uses_caches ? HWLOC_OBJ_L3CACHE : HWLOC_OBJ_NUMANODE, cpus,
-                   plan->threads, rank, own);
-    plan->domain = uses_caches ? "L3 cache" : "NUMA node";
-    plan->slow_cores = slow_cores;
-    plan->binds = paid == cores;
-    plan->ranks = tally_divide_up(paid, plan->threads);
-    plan->threads = tally_min(paid / plan->ranks, TALLY_TEAM_MOST);
+    plan->is_limited = paid < cores;
+    plan->ranks = uses_caches ? caches : nodes;
+    if (plan->ranks && !plan->is_limited && cores / plan->ranks <= TALLY_TEAM_MOST) {
+        plan->domain = uses_caches ? "L3 cache" : "NUMA node";
+        if (own)
+            select_own(topology, uses_caches ? HWLOC_OBJ_L3CACHE : HWLOC_OBJ_NUMANODE,
+                       cpus, rank, own);
+    } else {
+        plan->ranks =
+            paid > TALLY_TEAM_MOST ? tally_divide_up(paid, TALLY_TEAM_MOST) : 1;
+        if (own) hwloc_bitmap_copy(own, cpus);
+    }
+    plan->threads = paid / plan->ranks;
     return TALLY_OK;
 }
 
@@ -213,7 +201,7 @@ static tally_status take(hwloc_topology_t topology, size_t rank, size_t ranks,
     hwloc_bitmap_and(allowed, allowed, hwloc_topology_get_allowed_cpuset(topology));
     TALLY_TRY(tally_placement_plan(
         topology, allowed, tally_topology_allocated(tally_quota()), rank, own, plan));
-    if (!plan->binds || plan->ranks != ranks) return TALLY_OK;
+    if (plan->is_limited || plan->ranks != ranks) return TALLY_OK;
     if (hwloc_set_cpubind(topology, own, HWLOC_CPUBIND_THREAD) != 0)
         return TALLY_FAIL(UNSUPPORTED,
                           "cannot bind a rank to its cores: %s; give -n a number",

@@ -9,8 +9,9 @@
 
 typedef struct tally_placement {
     size_t ranks, threads;
-    const char *domain; /* what a rank has of its own, such as "NUMA node" */
-    bool binds; /* not under a CPU quota: other containers then share the cores */
+    const char *domain; /* what a rank has of its own, such as "NUMA node"; or NULL */
+    bool
+        is_limited; /* by a CPU quota: other containers share the cores, so no rank is bound */
     size_t slow_cores; /* efficiency cores that are left out */
 } tally_placement;
 

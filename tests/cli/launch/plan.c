@@ -158,6 +158,38 @@ Test(plan, the_site_binds_unless_the_placement_is_automatic)
     has("launch --rank --domains=");
 }
 
+Test(plan, intel_mpi_gets_slots_and_the_remote_shell_in_its_own_forms)
+{
+    expect_ok(
+        render(LAUNCHER_INTEL, "--host " A ":4," B ":2 --remote-shell rsh train"));
+    has("-n 6 -ppn 2 -hosts " A "," A "," B " ");
+    has("I_MPI_HYDRA_BOOTSTRAP_EXEC=/usr/bin/env");
+    lacks("HYDRA_LAUNCHER");
+    expect_ok(render(LAUNCHER_INTEL, "-n 9 train"));
+    has("I_MPI_PIN=0");
+    lacks("-bind-to");
+    setenv("I_MPI_PIN_DOMAIN", "numa", 1);
+    expect_ok(render(LAUNCHER_INTEL, "-n 2 train"));
+    lacks("I_MPI_PIN");
+}
+
+Test(plan, srun_gets_the_host_of_each_task_and_no_remote_shell)
+{
+    expect_ok(render(LAUNCHER_SRUN, "-n 4 --host " A ":2," B " train"));
+    has("--nodes 2 --distribution arbitrary --nodelist " A "," A "," B "," A " ");
+    lacks("--host");
+    expect_fail(render(LAUNCHER_SRUN, "--host " A " --remote-shell rsh train"), OPTION,
+                "--remote-shell needs");
+}
+
+Test(plan, counts_of_slurm_repeat)
+{
+    setenv("COUNTS", "2(x3),1,4(x2)", 1);
+    for (uint64_t node = 0; node < 7; node++)
+        cr_expect(allocation_slurm_count("COUNTS", node) ==
+                  (uint64_t)("2221440"[node] - '0'));
+}
+
 Test(plan, training_is_recognized_behind_a_wrapper)
 {
     expect_ok(render(LAUNCHER_OPEN_MPI_5,

@@ -43,7 +43,7 @@ static void expect_plan(host h, size_t ranks, size_t threads, const char *last)
     hwloc_bitmap_list_snprintf(list, sizeof list, own);
     cr_expect(plan.ranks == ranks && plan.threads == threads,
               "%s: %zu ranks of %zu threads", h.topology, plan.ranks, plan.threads);
-    cr_expect(eq(int, plan.binds, last != NULL), "%s", h.topology);
+    cr_expect(eq(int, plan.is_limited, last == NULL), "%s", h.topology);
     if (last) cr_expect(eq(str, list, (char *)last), "%s", h.topology);
     hwloc_bitmap_free(cpus);
     hwloc_bitmap_free(own);
@@ -78,15 +78,20 @@ Test(placement, efficiency_cores_are_used_only_if_they_are_the_majority)
                 "0,2,4,6,8,10,12,14,16,18");
 }
 
-Test(placement, a_cpuset_gives_ranks_of_equal_size)
+Test(placement, a_cpuset_is_used_whole)
 {
-    expect_plan((host){TWO_SOCKETS, "24-37"}, 2, 3, "32,34,36");
-    expect_plan((host){TWO_SOCKETS, "0-7,33"}, 1, 4, "0,2,4,6");
+    expect_plan((host){TWO_SOCKETS, "26-37"}, 2, 3, "32,34,36");
+    expect_plan((host){TWO_SOCKETS, "24-37"}, 1, 7, "24,26,28,30,32,34,36");
+    expect_plan((host){TWO_SOCKETS, "0-7,33"}, 1, 5, "0,2,4,6,33");
+    expect_plan((host){"package:2 [numa] l3:2 core:8 pu:1", "2-15,18-31"}, 2, 14,
+                "18-31");
+    expect_plan((host){"package:2 [numa] l3:2 core:8 pu:1", "0-23"}, 3, 8, "16-23");
+    expect_plan((host){"package:1 [numa] core:384 pu:1"}, 2, 192, "0-383");
     expect_plan((host){TWO_SOCKETS, "5"}, 1, 1, "5");
 }
 
 Test(placement, a_quota_limits_the_threads_and_binds_nothing)
 {
     expect_plan((host){TWO_SOCKETS, .quota = 3.5}, 1, 4, NULL);
-    expect_plan((host){EPYC, .quota = 20}, 3, 6, NULL);
+    expect_plan((host){EPYC, .quota = 20}, 1, 20, NULL);
 }

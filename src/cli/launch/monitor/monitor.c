@@ -1,7 +1,8 @@
 /* monitor.c — runs mpirun, forwards signals to it, limits its waits and explains its failures.
  *
  * mpirun waits without a limit for a daemon that does not call back.  When a host is lost, it waits
- * for as long as TCP tries, 15 minutes, although the ranks have ended. */
+ * for as long as TCP tries, 15 minutes, although the ranks have ended.  After a rank has failed, that
+ * of Open MPI 4 sometimes deadlocks in PMIx_server_finalize. */
 
 #include "cli/launch/monitor/monitor.h"
 
@@ -9,8 +10,10 @@
 #include "base/system/running_clock.h"
 #include "base/text.h"
 #include "cli/launch/advice.h"
+#include "cli/launch/monitor/processes.h"
 #include "cli/launch/monitor/reports.h"
 #include "cli/launch/monitor/signals.h"
+#include "cli/sync/sync.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,30 +26,102 @@
 
 enum { TICK_MS = 50, MAX_LOG_BYTES = 1 << 16 };
 
-static const double drain_seconds = 2, cleanup_seconds = 3;
+static const double drain_seconds = 2, cleanup_seconds = 3, deadlock_seconds = 5;
 static const double delivery_seconds =
     0.3; /* two signals in less time may arrive as one */
 
 typedef struct monitor {
     const launch_plan *plan;
     child mpirun;
-    int file; /* of the reports from this host */
+    child messenger; /* takes a status request to another host */
+    int file;        /* of the reports from this host */
     report_stream from_file, from_mpirun;
     rank_reports reports;
     tally_strbuf log;     /* the beginning of mpirun's standard error */
     tally_strbuf notices; /* of mpirun, during a stop */
     bool is_in_notice;
     double start, ranks_end, grace;
-    int stop_sent; /* the signal that mpirun got to stop the training, or 0 */
+    double last_active;   /* when mpirun was last seen not blocked */
+    bool is_stop_pending; /* the launcher cannot take it yet */
+    int stop_sent;        /* the signal that mpirun got to stop the training, or 0 */
     double stop_time;
     bool is_forced, has_warned;
 } monitor;
 
 /* ---- signals ---- */
 
-static void forward(const monitor *m, int number)
+/* Returns 0 while it has no handlers.  An unknown launcher may never have any. */
+static pid_t find_launcher(const monitor *m)
 {
-    if (signals_take(number)) kill(m->mpirun.pid, number);
+    if (m->plan->launcher.kind == LAUNCHER_OTHER) return m->mpirun.pid;
+    return processes_find_launcher(m->mpirun.pid);
+}
+
+static void signal_launcher(const monitor *m, int number)
+{
+    const pid_t launcher = find_launcher(m);
+
+    kill(launcher ? launcher : m->mpirun.pid, number);
+}
+
+/* Any rank answers for all. */
+static void ask_first_host(monitor *m, const char *entry)
+{
+    const launch_plan *p = m->plan;
+    const char *host = p->hosts.list.hosts[0].name;
+    const bool by_srun = allocation_in_slurm() && !p->uses_proxy;
+    SCOPED_COMMAND remote = {0};
+    SCOPED_COMMAND command = {0};
+    TALLY_SCOPED_STRBUF text = {0};
+
+    command_add(&remote, "%s", p->request->tally);
+    command_add_split(&remote, "launch --status");
+    command_add(&remote, "%s", entry);
+    if (by_srun) {
+        command_add_split(&command,
+                          "srun --overlap --nodes=1 --ntasks=1 --mpi=none --nodelist");
+        command_add(&command, "%s", host);
+        command_add_all(&command, remote.words, remote.count);
+    } else {
+        shell_command(&p->shell, host, NULL, &command);
+        const size_t first = command.count;
+
+        command_add(&command, "%s", command_quote(&remote, &text));
+        sync_redirect(&command, first);
+    }
+    child_kill(&m->messenger);
+    if (child_start(&m->messenger, &command, CHILD_OUTPUT, SIGKILL))
+        fprintf(stderr, "tally launch: %s\n", tally_error_sentence());
+    else
+        close(m->messenger.out);
+}
+
+/* A launcher without a handler for SIGUSR2 would die of it.  Hydra has none. */
+static void request_status(monitor *m)
+{
+    const launch_plan *p = m->plan;
+    const pid_t launcher = find_launcher(m);
+    const bool is_hydra = launcher_is_hydra(&p->launcher);
+    char entry[TALLY_PATH_MOST + sizeof TALLY_REPORT_FILE];
+
+    snprintf(entry, sizeof entry, TALLY_REPORT_FILE "=%s", getenv(TALLY_REPORT_FILE));
+    if (is_hydra && processes_signal_ranks(entry, SIGUSR2)) return;
+    if (!is_hydra && launcher && processes_catches(launcher, SIGUSR2))
+        kill(launcher, SIGUSR2);
+    else if (is_hydra && p->has_remote && p->hosts.list.count)
+        ask_first_host(m, entry);
+    else
+        fputs(
+            "tally launch: no rank can be asked for its status now; SIGUSR2 may also be sent to a rank\n",
+            stderr);
+}
+
+tally_status monitor_status(char *const *words)
+{
+    if (!*words)
+        return TALLY_FAIL(OPTION, "--status is internal; send SIGUSR2 to tally launch");
+    if (processes_signal_ranks(*words, SIGUSR2)) return TALLY_OK;
+    return TALLY_FAIL(NETWORK, "no rank of the job runs on its first host now");
 }
 
 /* SIGUSR1 is the one signal that every mpirun passes on without killing the ranks.  They save at the
@@ -58,7 +133,7 @@ static void stop_training(monitor *m)
         const bool saves = m->reports.training || !m->plan->reports_training;
 
         m->stop_sent = saves || signals_stop() == SIGUSR1 ? SIGUSR1 : SIGTERM;
-        kill(m->mpirun.pid, m->stop_sent);
+        m->is_stop_pending = true;
         m->stop_time = tally_running_seconds();
         fputs(
             m->stop_sent == SIGUSR1
@@ -66,10 +141,15 @@ static void stop_training(monitor *m)
                 : "tally launch: stopping; training has not begun\n",
             stderr);
     }
+    if (m->is_stop_pending && (m->stop_sent != SIGUSR1 || find_launcher(m))) {
+        signal_launcher(m, m->stop_sent);
+        m->is_stop_pending = false;
+    }
     if (m->is_forced || !signals_forced() ||
         tally_running_seconds() - m->stop_time < delivery_seconds)
         return;
-    kill(m->mpirun.pid, m->stop_sent);
+    signal_launcher(m, m->stop_sent);
+    m->is_stop_pending = false;
     m->stop_time = tally_running_seconds();
     m->is_forced = true;
     fputs("tally launch: ending the job without waiting for a checkpoint\n", stderr);
@@ -83,12 +163,12 @@ static void forward_signals(monitor *m)
         stop_training(m);
     else
         for (size_t i = 0; i < sizeof stops / sizeof *stops; i++)
-            forward(m, stops[i]);
-    forward(m, SIGUSR2);
+            if (signals_take(stops[i])) signal_launcher(m, stops[i]);
+    if (signals_take(SIGUSR2)) request_status(m);
     if (!signals_take(SIGTSTP)) return;
-    kill(m->mpirun.pid, SIGTSTP);
+    signal_launcher(m, SIGTSTP);
     raise(SIGSTOP);
-    kill(m->mpirun.pid, SIGCONT);
+    signal_launcher(m, SIGCONT);
 }
 
 /* The code of a job that a signal has ended without a checkpoint, whatever mpirun returns; or 0. */
@@ -100,8 +180,8 @@ static int interrupted_code(const monitor *m)
 
 /* ---- output ---- */
 
-/* Between lines of dashes, Open MPI calls a job that exits with 75 aborted.  Such notices are held back
- * until the exit code is known. */
+/* Between lines of dashes, Open MPI calls a job that exits with 75 aborted, and srun calls it an error.
+ * Such notices are held back until the exit code is known. */
 static void print_during_stop(monitor *m, const char *text)
 {
     enum { MIN_DASHES = 60 };
@@ -112,7 +192,7 @@ static void print_during_stop(monitor *m, const char *text)
         n = strcspn(text, "\n");
         n += text[n] == '\n';
         m->is_in_notice ^= is_border;
-        if (is_border || m->is_in_notice)
+        if (is_border || m->is_in_notice || strncmp(text, "srun: error: ", 13) == 0)
             tally_strbuf_add(&m->notices, text, n);
         else
             fwrite(text, 1, n, stderr);
@@ -163,7 +243,7 @@ static uint64_t min_started(const launch_plan *p)
     const host_list *list = &p->hosts.list;
     uint64_t slots = 0;
 
-    if (p->launcher.kind != LAUNCHER_HYDRA) return 1;
+    if (!launcher_is_hydra(&p->launcher)) return 1;
     if (p->ranks) return p->ranks;
     if (p->request->automatic || request_option(p->request, PER_HOST_OPTIONS)) return 1;
     for (size_t i = 0; i < list->count; i++)
@@ -205,6 +285,19 @@ static bool has_end_expired(monitor *m)
     return true;
 }
 
+static bool has_deadlocked(monitor *m)
+{
+    const double now = tally_running_seconds();
+
+    if (m->plan->launcher.kind != LAUNCHER_OPEN_MPI_4 ||
+        !processes_is_blocked(m->mpirun.pid))
+        m->last_active = now;
+    if (now - m->last_active <= deadlock_seconds) return false;
+    fputs("tally launch: the ranks have ended, but mpirun has deadlocked: killing it\n",
+          stderr);
+    return true;
+}
+
 /* ---- the run ---- */
 
 static int reported_code(const monitor *m)
@@ -219,6 +312,15 @@ static int reported_code(const monitor *m)
     return 128 + SIGKILL;
 }
 
+/* It follows a failure.  A rank that was killed, or that runs another program, has not reported that. */
+static int code_after_deadlock(const monitor *m)
+{
+    const int code = reports_exit_code(&m->reports);
+
+    if (interrupted_code(m) && code != TALLY_STOPPED) return interrupted_code(m);
+    return code > 0 || (code == 0 && m->plan->reports_exit) ? code : 128 + SIGKILL;
+}
+
 static int exit_code(const monitor *m)
 {
     const int code = m->mpirun.code;
@@ -226,8 +328,7 @@ static int exit_code(const monitor *m)
     if (interrupted_code(m) && code != TALLY_STOPPED) return interrupted_code(m);
     if (code) return code;
     /* Hydra's 0 says nothing after a signal, and a host without Tally sends no report. */
-    if (m->plan->launcher.kind == LAUNCHER_HYDRA &&
-        reports_exit_code(&m->reports) < 0) {
+    if (launcher_is_hydra(&m->plan->launcher) && reports_exit_code(&m->reports) < 0) {
         if (!m->stop_sent) return 0;
         if (!m->plan->reports_training) return TALLY_STOPPED;
     }
@@ -236,7 +337,7 @@ static int exit_code(const monitor *m)
 
 static int await_end(monitor *m)
 {
-    m->start = m->ranks_end = tally_running_seconds();
+    m->start = m->ranks_end = m->last_active = tally_running_seconds();
     while (!child_has_ended(&m->mpirun)) {
         copy_errors(m, m->mpirun.error < 0 ? 2 : TICK_MS);
         read_file(m);
@@ -245,6 +346,7 @@ static int await_end(monitor *m)
             break;
         if (has_start_expired(m)) return TALLY_NETWORK;
         if (has_end_expired(m)) return reported_code(m);
+        if (has_deadlocked(m)) return code_after_deadlock(m);
     }
     /* An ssh to a lost host may keep the pipe open. */
     const double deadline = tally_running_seconds() + drain_seconds;
@@ -261,7 +363,7 @@ static int request_reports(const launch_plan *p, char *path)
 {
     const char *folder = variable_text("TMPDIR");
     const char events[] = {p->reports_start ? RANK_STARTED : '_',
-                           p->reports_exit ? RANK_EXITED : '_',
+                           p->reports_exit || p->reports_training ? RANK_EXITED : '_',
                            p->reports_training ? RANK_TRAINING : '_', '\0'};
 
     snprintf(path, TALLY_PATH_MOST, "%s/tally-reports-XXXXXX",
@@ -291,6 +393,7 @@ tally_status monitor_run(const launch_plan *p, const command_line *command, int 
     if (!status) {
         *code = await_end(&m);
         if (!m.mpirun.ended) child_kill(&m.mpirun);
+        child_kill(&m.messenger);
         if (m.mpirun.error >= 0) close(m.mpirun.error);
         if (m.notices.n && *code != TALLY_STOPPED) fputs(m.notices.at, stderr);
         if (*code && m.log.n) advise_on_failure(p, m.log.at);

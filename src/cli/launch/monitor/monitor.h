@@ -8,4 +8,7 @@
 /* *code <- the exit code of the job. */
 tally_status monitor_run(const launch_plan *p, const command_line *command, int *code);
 
+/* `tally launch --status NAME=VALUE`: sends SIGUSR2 to this host's ranks with that variable. */
+tally_status monitor_status(char *const *words);
+
 #endif

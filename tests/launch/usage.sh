@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# tally launch explains a misplaced or misspelled word, and the job scripts follow their arguments.
+
+# shellcheck disable=SC2016
+examples=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../launch/examples")
+# shellcheck source=tests/program/lib.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../program/lib.sh"
+cd "$work" || exit 1
+mkdir bin
+install /dev/stdin bin/mpirun <<'END'
+#!/bin/sh
+case $1 in
+--version) echo "mpirun (Open MPI) 4.1.4" ;;
+--allow-run-as-root | -n | --quiet | --site-option) echo "started $*" >&2 ;;
+*) echo "mpirun: Error: unknown option \"$1\"" >&2 && exit 1 ;;
+esac
+END
+export MPIEXEC=$work/bin/mpirun
+: >script.sh
+install /dev/null script.py
+printf '%s\n' "steps = 1" >run.ini
+
+while IFS='|' read -r code words message; do
+    # shellcheck disable=SC2086
+    expect "$code" "$message" "$TALLY" launch -n 1 $words </dev/null
+done <<'END'
+2|--strategy vote train|--strategy is an option of the command, and goes after train
+2|--output=runs/a train|--output is an option of the command
+2|--elastic --balance train|--balance is an option of the command
+2|--elastc train|did you mean --elastic?
+2|--hostfle hosts train|did you mean --hostfile?
+2|--nproc-per-node 2 train|-n RANKS
+2|--frobnicate train|neither tally launch nor mpirun has the option --frobnicate
+2|train --steps 1 --elastic|--elastic is an option of tally launch, and goes before train
+2|train run.ini -n 2|-n is an option of tally launch
+2|trian|did you mean train?
+2|tally trian|did you mean train?
+2|4 train|did you mean -n 4?
+2|script.py|write: python3 script.py
+2|./script.sh|chmod +x
+2|run.ini|write: train run.ini
+0|--host 127.0.0.2 trian|WARNING: .*did you mean train?
+0|--quiet --site-option 3 true|^started .*--quiet --site-option 3
+0|train --output -n|^started
+END
+
+# follows WORDS ARGUMENTS...: each script gives train these words.
+ln -s /bin/echo bin/srun
+ln -sf /bin/echo bin/mpirun
+follows() {
+    local script found
+    for script in "$examples"/*.sbatch; do
+        found=$(PATH=$work/bin:$PATH TALLY=echo SLURM_JOB_ID=7 SLURM_NTASKS=1 SLURM_CPUS_PER_TASK=1 bash "$script" "${@:2}")
+        [[ $found == *" train $1" ]] || fail "${script##*/} ${*:2}: $found"
+    done
+}
+
+printf '%s\n' "output = mine ; a comment" >named.ini
+follows "run.ini --threads 3 --output runs/7" run.ini --threads 3
+follows "named.ini" named.ini
+follows "--output=mine run.ini" --output=mine run.ini
+follows "--resume mine" --resume mine
+finish
