@@ -506,6 +506,12 @@ tally_program_test(partition TIER all USES hosts ALONE NEEDS mpi_cases)
 tally_program_test(slurm TIER all USES slurm ALONE NEEDS mpi_cases)
 tally_program_test(grid-engine TIER all USES hosts grid-engine SECONDS 40)
 tally_program_test(launcher TIER ci USES hosts mpich IN sanitize:all SECONDS 30)
+tally_check(launch_usage TIER quick COMMAND ${tests_dir}/launch/usage.sh NEEDS tally_cli
+  ENVIRONMENT ${program_environment})
+tally_check(mpi_launcher TIER all COMMAND ${tests_dir}/mpi/launcher.sh NEEDS tally_cli IN mpich ALONE
+  ENVIRONMENT ${program_environment})
+tally_check(mpi_intel TIER all STEP mpich USES intel-mpi COMMAND ${tests_dir}/mpi/intel.sh NEEDS tally_cli ALONE
+  ENVIRONMENT ${program_environment})
 tally_program_test(stop TIER ci IN mpich SECONDS 40)
 tally_program_test(elastic-launch TIER ci IN sanitize:all mpich)
 tally_program_test(elastic TIER ci USES hosts IN sanitize:all)

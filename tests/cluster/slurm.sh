@@ -32,6 +32,13 @@ batch "srun sh -c '[ \$SLURM_PROCID != 0 ] || $TALLY launch echo rank; exit'"
 batch "$TALLY launch echo rank" --export=SLURM_CONF
 [[ $(grep -cx rank log) == 2 ]] || fail "sbatch --export: $(<log)"
 
+# A site without mpirun.
+mkdir bin && ln -s "$(command -v srun)" "$(command -v scontrol)" /bin/sh /usr/bin/env bin/
+"$slurm" run salloc -Q -N 2 --ntasks-per-node=2 env MPIEXEC=srun "$top/tests/mpi/launcher.sh" n1 n2 ||
+    fail "tally launch under srun"
+batch "env PATH=$work/bin $TALLY launch sh -c 'echo \$SLURMD_NODENAME \$SLURM_CPUS_PER_TASK \$SLURM_STEP_ID'" -c 2
+[[ $(grep ^n log | sort | xargs) == "n1 2 0 n2 2 0" ]] || fail "without mpirun: $(<log)"
+
 # submit SCRIPT ARGUMENTS...: its number in $id.
 submit() {
     "$slurm" run sbatch "$top/launch/examples/$1" "${@:2}" >out || fail "$*: $(cat out)"
@@ -49,16 +56,17 @@ has_started() {
     return 1
 }
 
-RUN=srun submit train.sbatch --exchange ordered --quiet
+printf '%s\n' "data = digits" "model = mlp:hidden=64" "epochs = 5" "exchange = ordered" "ranks = 4" >run.ini
+RUN=srun submit train.sbatch run.ini --quiet
 wait_for COMPLETED
-RUN=mpirun submit mpirun.sbatch --exchange ordered --quiet
+RUN=mpirun submit mpirun.sbatch run.ini --quiet
 wait_for COMPLETED
 said() { "$TALLY" eval --checkpoint "$1" --json | field accuracy; }
 [ -n "$(said srun)" ] && [ "$(said srun)" = "$(said mpirun)" ] ||
     fail "job scripts: srun $(said srun), mpirun $(said mpirun)"
 
 # USR1, as --signal sends it: a checkpoint, and another turn that ends the run.
-RUN=long submit train.sbatch --exchange ordered --epochs 200 --quiet --checkpoint-every 5
+RUN=long submit train.sbatch run.ini --epochs 200 --quiet --checkpoint-every 5
 await test -e long/checkpoints
 "$slurm" run scancel --signal=USR1 "$id"
 wait_for PENDING
@@ -71,7 +79,7 @@ whole=$(ranks 4 train --data digits --model mlp:hidden=64 --epochs 200 --exchang
     fail "in two turns $(said long), in one $whole"
 
 # A process dies, and Slurm ends the others: another turn, on one node since the other is away.
-RUN=lost submit train.sbatch --exchange ordered --epochs 200 --quiet --checkpoint-every 5
+RUN=lost submit train.sbatch run.ini --epochs 200 --quiet --checkpoint-every 5
 await compgen -G "lost/checkpoints/step-*[0-9]" >/dev/null # whichever is there now
 for pid in $(pgrep -x tally); do
     { tr '\0' '\n' <"/proc/$pid/environ" | grep -qx "SLURM_JOB_ID=$id"; } 2>/dev/null || continue
