@@ -146,7 +146,7 @@ static tally_status train_and_evaluate(tally_run *run)
     TALLY_TRY(call_trainer(run));
     tally_trace_do(run->comm, "finish");
     run->result.steps = run->step;
-    if (!run->crew) return run_check_input_files(run);
+    if (!run->crew) return TALLY_OK;
     if (run_internals_of(run)->interrupted_step) return tally_observe_stopped(run);
     TALLY_TRY(log_totals(run, run->step - first));
     TALLY_TRY(evaluate_at_end(run, run->step - first));
@@ -168,6 +168,7 @@ tally_status tally_run_train(tally_run *run)
     *reason = END_NONE;
     if (!status) status = train_and_evaluate(run);
     if (loses_ranks) status = evaluation_team_close(run, status);
+    if (!status && !run->crew) status = run_check_input_files(run);
     if (*reason) *reason = end_reason_of(status, run->comm); /* after the evaluation */
     comm_usage_switch(run->comm, COMM_SETUP); /* of the next run on this communicator */
     if (!status) tally_report_sparsity(run);
