@@ -31,7 +31,7 @@ changed() {
     shift
     rm -rf run
     LD_PRELOAD=$FILE_FAULTS FAULT_DIR=$work FAULT=run@1 FAULT_MATCH='rename *step-*.partial' FAULT_COMMAND=$work/before-rename \
-        "$TALLY" train "$@" --batch-size 2 --steps 6 --checkpoint-every 2 --keep 9 --threads 1 --quiet --json --output run
+        ${launcher:-} "$TALLY" train "$@" --batch-size 2 --steps "${steps:-6}" --checkpoint-every 2 --keep 9 --threads 1 --quiet --json --output run
 }
 
 # refused FILE COMMAND ARGUMENTS...
@@ -59,6 +59,19 @@ refused large.bin "./make-inputs 2 large.bin" --data large.bin "${model[@]}" --v
 ./make-inputs 1 train.bin
 refused train.bin "./make-inputs 2 train.bin" "${tokens[@]}" --strategy async --comm sim:ranks=3
 refused train.bin ": >train.bin" "${tokens[@]}"
+
+# The worker's host has its own copy, and the run would not end in time.
+if [ -n "$MPIEXEC" ]; then
+    ./make-inputs 1 train.bin
+    ./make-inputs 1 host/train.bin
+    cat >on-hosts <<'END'
+[ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ] || cd host
+exec "$@"
+END
+    launcher="timeout 120 $MPIEXEC -n 2 sh on-hosts" steps=10000000 \
+        expect 8 "train.bin has changed" changed "./make-inputs 2 host/train.bin" "${tokens[@]}" \
+        --strategy async --trainer.computes false
+fi
 
 # The test file is mapped only at the end.
 ./make-inputs 1 train.bin test.bin

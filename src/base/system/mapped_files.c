@@ -315,6 +315,6 @@ tally_status tally_mappings_check(uint64_t first,
                      all[i].name, modified++ ? " and other files were" : " was");
     }
     pthread_mutex_unlock(&lock);
-    if (modified && !status) warn(context, message);
+    if (modified && !status && warn) warn(context, message);
     return status;
 }

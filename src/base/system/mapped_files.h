@@ -41,7 +41,7 @@ void tally_mapping_watch(const void *address);
 uint64_t tally_mappings_next(void);
 
 /* Returns TALLY_MISMATCH if the bytes of a watched mapping from number `first` on have changed.
- * Calls `warn` if files that show no difference were modified for the first time. */
+ * Calls `warn`, unless NULL, if files that show no difference were modified for the first time. */
 tally_status tally_mappings_check(uint64_t first,
                                   void (*warn)(void *context, const char *message),
                                   void *context);

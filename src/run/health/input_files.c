@@ -7,16 +7,10 @@
 #include "run/internals.h"
 
 /* Every rank speaks for itself, since its host may have its own copy. */
-static void warn(void *context, const char *message)
-{
-    const tally_observer *observer = &((const tally_run *)context)->observer;
-
-    if (observer->warned) observer->warned(observer->context, message);
-}
-
 tally_status run_check_input_files(tally_run *run)
 {
-    return tally_mappings_check(run_internals_of(run)->first_mapping, warn, run);
+    return tally_mappings_check(run_internals_of(run)->first_mapping,
+                                run->observer.warned, run->observer.context);
 }
 
 void run_explain_by_input_files(tally_run *run, tally_status failure)
@@ -25,6 +19,7 @@ void run_explain_by_input_files(tally_run *run, tally_status failure)
 
     if (!failure || failure == TALLY_MISMATCH || failure == TALLY_ABORTED) return;
     tally_error_save(&error);
-    if (run_check_input_files(run)) warn(run, tally_error_sentence());
+    if (run_check_input_files(run) && run->observer.warned)
+        run->observer.warned(run->observer.context, tally_error_sentence());
     tally_error_restore(&error);
 }

@@ -15,6 +15,8 @@
 
 #include "base/digits.h"
 #include "base/stop.h"
+#include "base/system/clock.h"
+#include "base/system/mapped_files.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "model/buffers.h"
@@ -350,13 +352,32 @@ static tally_status push(worker *w)
     return TALLY_OK;
 }
 
+/* A server checks only what its own process has mapped.  *due: by the monotonic clock. */
+static tally_status check_input_files(const worker *w, double *due)
+{
+    enum { INTERVAL_PER_DURATION = 1000, MAX_INTERVAL_SECONDS = 10 };
+
+    const tally_observer *o = w->job->observer;
+    const double start = tally_monotonic_seconds();
+
+    if (start < *due || w->own || w->job->comm->ops->spend) return TALLY_OK;
+    TALLY_TRY(tally_mappings_check(0, o->warned, o->context));
+    const double duration = tally_monotonic_seconds() - start;
+
+    *due = start + fmin(INTERVAL_PER_DURATION * duration, MAX_INTERVAL_SECONDS);
+    return TALLY_OK;
+}
+
 static tally_status work(worker *w)
 {
+    double check_due = 0;
+
     for (int s = 0; s < w->servers; s++)
         TALLY_TRY(expect_reply(w, w->slot, s, 0));
     w->expected = 1;
     TALLY_TRY(wait_for_replies(w));
     while (!w->end) {
+        TALLY_TRY(check_input_files(w, &check_due));
         TALLY_TRY(push(w));
         if (w->job->after_push) TALLY_TRY(w->job->after_push(w->job->context));
         TALLY_TRY(wait_for_replies(w));
