@@ -35,7 +35,8 @@ expect 9 "$owner" with_flock 0 train --resume "$work/run" --steps 5
 
 # A suspended one is replaced; it then ends with code 9 and leaves no trace in the folder.
 kill -STOP $first
-FAST_SLEEP=1 expect 0 "no sign of life" with_flock 0 train --resume "$work/run" --steps 5 --quiet
+FAST_SLEEP=1 expect 0 "no sign of life; taking it over after 10 s" \
+    with_flock 0 train --resume "$work/run" --steps 5 --timeout 20 --quiet
 cp -r "$work/run" "$work/before"
 sleep 2 # a heartbeat is overdue, as after the real wait
 kill -CONT $first

@@ -185,6 +185,11 @@ static double timeout_of(const tally_watch *w)
     return w->terms.timeout > 0 ? w->terms.timeout : (double)INFINITY;
 }
 
+double tally_watch_timeout(const tally_comm *c)
+{
+    return c->limit > 0 ? c->limit : c->watch ? timeout_of(c->watch) : (double)INFINITY;
+}
+
 void tally_watch_limit_silence(tally_comm *c, double seconds)
 {
     if (c->watch) c->watch->max_silence = seconds > 0 ? seconds : timeout_of(c->watch);

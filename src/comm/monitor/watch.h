@@ -45,6 +45,9 @@ const char *tally_watch_host(const tally_comm *c, int rank);
 /* Whether a thread enforces the timeout. */
 bool tally_watch_has_thread(const tally_comm *c);
 
+/* The seconds after which a wait may end the run, with or without a thread; infinity: never. */
+double tally_watch_timeout(const tally_comm *c);
+
 /* A wait of so many seconds ends the run if some rank does not respond; 0: the timeout. */
 void tally_watch_limit_silence(tally_comm *c, double seconds);
 

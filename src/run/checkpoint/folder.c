@@ -13,6 +13,7 @@
 #include "base/system/space.h"
 #include "base/writable.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/monitor/watch.h"
 #include "comm/recovery/snapshots.h"
 #include "data/blocks/cache.h"
 #include "run/checkpoint/checked_json.h"
@@ -24,6 +25,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -152,14 +154,22 @@ static tally_status check_expected(const tally_folder *f, expected_content conte
     return content == ANYTHING ? TALLY_OK : check_content(f, content == A_RUN);
 }
 
-/* A command that will be refused replaces no silent owner.  The survivors of a loss have already
- * waited for theirs. */
+/* The survivors of a loss have already waited for their owner, and the other ranks wait only until
+ * their own timeout. */
+static int lock_timeout(tally_comm *c)
+{
+    enum { MIN_SECONDS = 3 };
+
+    if (tally_snapshots_restarted(c)) return MIN_SECONDS;
+    return (int)fmax(MIN_SECONDS, fmin(TALLY_LOCK_TIMEOUT, tally_watch_timeout(c) / 2));
+}
+
+/* A command that will be refused replaces no silent owner. */
 static tally_status take(tally_folder *f, expected_content content)
 {
-    const int timeout = tally_snapshots_restarted(f->comm) ? 3 : TALLY_LOCK_TIMEOUT;
+    const int timeout = check_expected(f, content) ? 0 : lock_timeout(f->comm);
 
-    TALLY_TRY(
-        tally_lock_take(&f->lock, f->path, check_expected(f, content) ? 0 : timeout));
+    TALLY_TRY(tally_lock_take(&f->lock, f->path, timeout));
     TALLY_TRY(check_expected(f, content));
     tally_folder_remove_partial(f);
     tally_directory_remove_matching(f->path, ".seen-*");
