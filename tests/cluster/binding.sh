@@ -36,6 +36,7 @@ case $([ -z "$launcher" ] || "$launcher" --version 2>&1) in
     warns 0 "$unset_threads $launcher $(advice) -n 1"
     warns 0 "$unset_threads $launcher -n 1" --threads 1
     warns 0 "$unset_threads SLURM_CPUS_ON_NODE=1 $launcher -n 1"
+    warns 0 "$unset_threads SLURM_CPUS_ON_NODE=2 $launcher -n 2" --model softmax --strategy auto # on one rank
     warns 0 "$launcher --bind-to core -n 2" --threads 1
     warns 1 "$launcher --cpu-set 0 --bind-to none -n 2" --threads 1
     warns 0 "$launcher $(advice) -n 2" --threads 1

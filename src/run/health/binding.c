@@ -266,8 +266,10 @@ tally_status tally_binding_check(const tally_run *run)
     tally_binding mine = {.threads = tally_run_threads(run), .near = c->node_size};
     TALLY_SCOPED tally_binding *all = NULL;
     const tally_launcher launcher = tally_launcher_kind(getenv);
+    /* The CPUs that a part of a job leaves, such as one trial of a search, belong to the rest. */
     const bool may_idle = launcher != TALLY_NO_LAUNCHER && !run->options->threads &&
-                          !tally_binding_sets_threads();
+                          !tally_binding_sets_threads() &&
+                          (uint64_t)c->size >= tally_launcher_count(getenv);
     tally_advice advice;
     char sentence[sizeof advice.said + sizeof advice.fix + 4];
 
