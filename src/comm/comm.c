@@ -238,12 +238,13 @@ static tally_status wait_reporting(tally_comm *c, tally_request *const *r, size_
         bool last = c->limit > 0 && lasted >= c->limit;
         if (last) lasted = c->limit;
         do {
-            double until = fmin(deadline, tally_now(c) + slice);
+            const double until = /* simulated time has no suspensions */
+                fmin(deadline, c->ops->spend ? start + lasted : tally_now(c) + slice);
 
             TALLY_TRY(c->ops->wait_some(c, r, n, until, which, note));
             if (*which >= 0 || until >= deadline) return TALLY_OK;
             slice = fmin(slice, tick);
-        } while (tally_running_part(tally_now(c) - start) < lasted);
+        } while (!c->ops->spend && tally_running_part(tally_now(c) - start) < lasted);
         if (tells(c))
             c->stalled(c->stalled_context, c, first->peer, first->tag, lasted);
         if (last) return give_up(first, lasted);

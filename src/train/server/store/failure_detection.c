@@ -128,10 +128,11 @@ static bool is_silent(const tally_store *s, const tally_client *p)
         return tally_server_is_silent(s->job, p->rank, p->heard);
     if (s->reporting) return false; /* the server may not be listening */
     const double heard = fmax(p->heard, s->listens_since);
+    const double quiet = tally_store_now(s) - heard;
 
     return tally_server_is_silent(s->job, p->rank, heard) ||
            (p->max_quiet > 0 &&
-            tally_running_part(tally_store_now(s) - heard) >=
+            (s->job->comm->ops->spend ? quiet : tally_running_part(quiet)) >=
                 fmax(s->job->patience, QUIET_FACTOR * p->max_quiet));
 }
 
