@@ -6,6 +6,7 @@
 
 #include "run/checkpoint/loaded.h"
 
+#include "base/system/mapped_files.h"
 #include "base/text.h"
 #include "parallel/plugin/state.h"
 #include "run/checkpoint/arrays.h"
@@ -22,7 +23,7 @@
 static void close_file(loaded_file *file)
 {
     tally_safetensors_close(&file->tensors);
-    if (file->mapping) munmap(file->mapping, file->mapped);
+    tally_mapping_remove(file->mapping);
     if (file->stream) fclose(file->stream);
 }
 
@@ -84,6 +85,8 @@ static tally_status read_file(const loaded *l, loaded_file *file, const char *na
 
     if (at == MAP_FAILED)
         return TALLY_FAIL(FILE, "cannot map %s: %s", file->path, strerror(errno));
+    TALLY_TRY(tally_mapping_add((file_mapping){at, file->mapped, file->path},
+                                fileno(file->stream)));
     file->mapping = at;
     return tally_safetensors_parse(&file->tensors, file->path, at, file->size);
 }

@@ -7,6 +7,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/scalar.h"
+#include "base/system/mapped_files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -41,13 +42,16 @@ static tally_status map_file(queued_file *file, const char *path)
                  ? mmap(NULL, (size_t)s.st_size, PROT_READ, MAP_PRIVATE, descriptor, 0)
                  : NULL;
     }
-    const int error = errno;
+    tally_status status = TALLY_OK;
 
-    if (descriptor >= 0) close(descriptor);
     if (at == MAP_FAILED)
-        return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(error));
-    file->mapping = at;
-    return TALLY_OK;
+        status = TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
+    else if (at)
+        status =
+            tally_mapping_add((file_mapping){at, file->header.end, path}, descriptor);
+    if (descriptor >= 0) close(descriptor);
+    if (!status) file->mapping = at;
+    return status;
 }
 
 /* OUT/best consists of hard links to a checkpoint. */
@@ -124,8 +128,7 @@ void file_sender_end(file_sender *s, bool cancels)
 static void unmap_files(file_sender *s)
 {
     for (size_t i = 0; i < s->count; i++)
-        if (s->files[i].mapping)
-            munmap(s->files[i].mapping, (size_t)s->files[i].header.end);
+        tally_mapping_remove(s->files[i].mapping);
     s->count = s->next = 0;
 }
 
