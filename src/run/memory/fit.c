@@ -44,6 +44,16 @@ static int count_ranks_here(const tally_comm *c, size_t first, size_t end)
     return here;
 }
 
+static int count_stages_here(const tally_comm *c, size_t stages)
+{
+    const size_t each = (size_t)c->size / stages;
+    int here = 0;
+
+    for (size_t s = 0; s < stages; s++)
+        here += count_ranks_here(c, s * each, (s + 1) * each) > 0;
+    return here;
+}
+
 /* Planning every stage on every rank would take quadratic time.  If the ranks of a host do
  * not fit, one of them exceeds an equal share, and those within theirs may go on. */
 static bool plans_host(const tally_comm *c, double own, double machine)
@@ -95,12 +105,15 @@ static tally_status assess(const memory_job *job, const tally_comm *c, size_t st
     const double in_process =
         c && c->ops->spend ? here : fmax((double)job->virtual_ranks, 1);
     const double available = (double)tally_memory_left();
+    /* plan_host counts the resident memory once for each stage. */
+    const double host_resident =
+        (c ? count_stages_here(c, job->options.pipeline) : 1) * job->resident.now;
 
     *a = (assessment){.ranks = 1,
                       .machine = (double)tally_memory_limit(),
                       .left = available + job->resident.now,
                       .host_left =
-                          tally_memory_left_for_ranks(available) + job->resident.now};
+                          tally_memory_left_for_ranks(available) + host_resident};
     a->ulimit = tally_memory_process_limit(&a->flag);
     a->allowed = a->ulimit - blas_buffers_bytes();
     TALLY_TRY(memory_plan_stage(job, stage, &a->m));
