@@ -6,7 +6,9 @@
 
 #include "tally/inference.h"
 
+#include "base/system/space.h"
 #include "base/text.h"
+#include "data/blocks/cache.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"
@@ -90,7 +92,12 @@ static tally_status write_file(const job *j, tally_inference *model)
     const tally_inference_info *info = tally_inference_get_info(model);
 
     print_warning(model);
-    TALLY_TRY(export_model(model, &j->request));
+    tally_cache_enable_eviction();
+    tally_status status = export_model(model, &j->request);
+
+    for (int level = 0; tally_space_reclaim(status, j->request.path, &level);)
+        status = export_model(model, &j->request);
+    TALLY_TRY(status);
     print_warning(model);
     if (!j->quiet && j->request.format >= EXPORT_GGUF)
         fprintf(stderr, "exported the %s of step %llu\n",

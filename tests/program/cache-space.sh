@@ -47,6 +47,10 @@ succeeds "older data is in the way of the run folder"
 prepare 100 1.csv
 TALLY_CACHE=$work/disk/tally/blocks succeeds "the run's own, mapped data is in the way of a checkpoint"
 
+cp -r disk/run trained
+prepare 0 2.csv
+"$TALLY" export trained --output disk/model.onnx 2>err || fail "older data is in the way of an export: $(<err)"
+
 prepare 800
 succeeds "the data of two ranks does not fit"
 
