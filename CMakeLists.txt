@@ -25,6 +25,7 @@ set(TALLY_SANITIZE "" CACHE STRING "sanitizers, such as address;undefined")
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON) # tests/style/check-lint reads them
 
 include(GNUInstallDirs)
+include(cmake/compiler.cmake)
 include(cmake/precompile.cmake)
 include(cmake/ccache.cmake)
 include(cmake/quick_build.cmake)
@@ -32,13 +33,13 @@ include(cmake/sources.cmake)
 include(cmake/static.cmake)
 include(cmake/warnings.cmake)
 
-set(modules openblas hwloc sleef jansson libxxhash zlib
-  libzip libarchive icu-uc icu-i18n oniguruma libsodium)
+set(modules openblas hwloc sleef jansson libxxhash zlib libsodium)
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # who links a static Tally::tally links them too
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(TALLY_LAPACKE QUIET lapacke) # only for lapack.h, which is otherwise part of OpenBLAS
 list(TRANSFORM TALLY_LAPACKE_INCLUDE_DIRS PREPEND -isystem OUTPUT_VARIABLE includes)
 set_property(SOURCE src/kernels/linalg/symmetric.c PROPERTY COMPILE_OPTIONS ${includes})
+include(cmake/optional_libraries.cmake)
 pkg_check_modules(TALLY_NEEDS REQUIRED IMPORTED_TARGET GLOBAL ${modules})
 find_package(Threads REQUIRED)
 # libc precedes Oniguruma, whose Debian build exports an incompatible regcomp.
@@ -59,7 +60,7 @@ include(cmake/image_codecs.cmake)
 
 tally_sources(sources base kernels graph data model optim comm parallel train run
   tools/inference tools/export)
-list(REMOVE_ITEM sources ${unused_decoders})
+list(REMOVE_ITEM sources ${unused_sources})
 include(cmake/isa.cmake)
 include(cmake/intrinsics.cmake)
 
@@ -171,6 +172,7 @@ if(SKBUILD)
   return()
 endif()
 include(cmake/simgrid.cmake)
+include(cmake/rpath.cmake)
 include(cmake/install.cmake)
 include(cmake/package.cmake)
 
@@ -178,7 +180,9 @@ include(cmake/package.cmake)
 
 if(TALLY_TESTS)
   pkg_check_modules(CRITERION IMPORTED_TARGET criterion)
-  if(CRITERION_FOUND)
+  if(CRITERION_FOUND AND missing_libraries)
+    message(STATUS "No tests: they need ${missing_libraries}")
+  elseif(CRITERION_FOUND)
     enable_testing()
     add_subdirectory(tests)
   else()

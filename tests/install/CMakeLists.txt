@@ -20,6 +20,11 @@ tally_check(install_compat-first TIER quick NEEDS tally_product SECONDS 15
   COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR} 1 ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
 tally_check(install_static TIER all COMMAND ${here}/check-static ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
   NEEDS tally_product ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment} SECONDS 60)
+if(MPI_C_FOUND AND BUILD_SHARED_LIBS)
+  tally_check(install_minimal TIER all USES torch PINNED NEEDS tally_product SECONDS 60
+    COMMAND ${here}/check-minimal ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
+    ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
+endif()
 tally_check(install_compat TIER ci NEEDS tally_product SECONDS 70 COMMAND ${here}/check-compat ${PROJECT_BINARY_DIR}
   ENVIRONMENT CC=${CMAKE_C_COMPILER} ${program_environment})
 tally_check(install_compat-python TIER ci USES torch debian-torch NEEDS tally_product SECONDS 70

@@ -14,12 +14,12 @@
 #include "data/io/npy.h"
 
 #include "data/io/file.h"
+#include "data/unicode/utf8.h"
 #include "kernels/bits/half.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unicode/utf8.h>
 
 enum { MAGIC = 6, VERSION = 8, HEADER_MOST = 1 << 20 };
 
@@ -320,11 +320,11 @@ bool tally_npy_text(const tally_npy *a, size_t i, char *text, size_t capacity)
     for (size_t k = 0; k < a->size; k += 4) {
         const uint32_t c =
             (uint32_t)tally_unsigned_at(a->values + i * a->size + k, 4, !a->big_endian);
-        const size_t length = U8_LENGTH(c);
+        const size_t length = tally_utf8_length(c);
 
         if (!c) break;
         if (!length || used + length >= capacity) return false;
-        U8_APPEND_UNSAFE((uint8_t *)text, used, c);
+        used += tally_utf8_write(text + used, c);
     }
     text[used] = '\0';
     return true;

@@ -18,21 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum {
-    BLOCK = 1 << 16,
-    RATIO_MOST = 500,
-    ALWAYS_ALLOWED = 128 << 20,
-    LISTED_MOST = 1000
-};
-
-tally_status tally_unpack_check(const char *name, uint64_t packed, uint64_t unpacked)
-{
-    if (unpacked <= ALWAYS_ALLOWED || unpacked / RATIO_MOST <= packed) return TALLY_OK;
-    return TALLY_FAIL(FORMAT,
-                      "%s unpacks to more than %d MiB and more than %d times its size, "
-                      "which is the limit; if that is intended, unpack it first",
-                      name, ALWAYS_ALLOWED >> 20, RATIO_MOST);
-}
+enum { BLOCK = 1 << 16, LISTED_MOST = 1000 };
 
 static tally_status fail(const tally_unpacker *u)
 {

@@ -4,13 +4,13 @@
 
 #include "data/json.h"
 #include "data/rows/arrow.h"
+#include "data/unicode/utf8.h"
 
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unicode/utf8.h>
 
 enum { DAY = 86400 };
 
@@ -50,12 +50,13 @@ static void print_time(const tally_arrow_column *c, size_t row, tally_strbuf *to
 
 static bool is_printable(tally_passage text)
 {
-    const uint8_t *bytes = (const uint8_t *)text.at;
-    UChar32 u = ' ';
+    uint32_t code;
 
-    for (int64_t i = 0; i < (int64_t)text.n && u >= ' ';)
-        U8_NEXT(bytes, i, (int64_t)text.n, u);
-    return u >= ' ';
+    for (size_t i = 0, n; i < text.n; i += n) {
+        n = tally_utf8_read(text.at + i, text.n - i, &code);
+        if (!n || code < ' ') return false;
+    }
+    return true;
 }
 
 /* A binary string is its text, or else its hexadecimal digits.  16 bytes are grouped like a UUID. */

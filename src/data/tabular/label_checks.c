@@ -9,6 +9,7 @@
 
 #include "base/allocation.h"
 #include "base/text.h"
+#include "data/unicode/unicode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,17 +33,19 @@ static int compare(const void *first, const void *second)
     return a->category < b->category ? -1 : 1;
 }
 
-static void list_spellings(const tally_labels *l, spelling *all)
+static tally_status list_spellings(const tally_labels *l, spelling *all)
 {
     char name[TALLY_WORD_MOST];
 
     for (size_t i = 0; i < l->count; i++) {
         tally_labels_name(l, i, name);
+        TALLY_TRY(tally_unicode_check_cell(tally_passage_of(name), "a category"));
         tally_string_fold(name, all[i].key);
         all[i].category = i;
         all[i].rows = l->at[i].rows;
     }
     qsort(all, l->count, sizeof *all, compare);
+    return TALLY_OK;
 }
 
 /* Sets the id of each category that is merged to that of its common spelling. */
@@ -142,7 +145,7 @@ tally_status tally_labels_check(tally_column *c, int alike, const char *label_fi
                 "%s: label %s is a list of classes, and multi-label classification is not supported; --data.alike apart makes each list one class",
                 label_file, name);
     }
-    list_spellings(&c->words, all);
+    TALLY_TRY(list_spellings(&c->words, all));
     if (alike != TALLY_SIMILAR_KEEP)
         TALLY_TRY(choose_merges(c, all, alike, label_file));
     merge(&c->words, order);

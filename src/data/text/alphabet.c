@@ -10,10 +10,10 @@
 #include "data/text/alphabet.h"
 
 #include "data/text/characters.h"
+#include "data/unicode/utf8.h"
 
 #include <stdbool.h>
 #include <string.h>
-#include <unicode/utf8.h>
 
 enum { SHOWN = 188, OTHERS = 0x100 };
 
@@ -57,7 +57,7 @@ tally_passage tally_alphabet_write(tally_passage bytes, tally_strbuf *to)
 
     to->n = 0;
     for (size_t i = 0; text && i < bytes.n; i++)
-        U8_APPEND_UNSAFE(text, to->n, letter((unsigned char)bytes.at[i]));
+        to->n += tally_utf8_write(text + to->n, letter((unsigned char)bytes.at[i]));
     if (text) text[to->n] = '\0';
     return tally_strbuf_text(to);
 }

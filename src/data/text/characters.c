@@ -3,28 +3,22 @@
  *     's|'t|'re|'ve|'m|'ll|'d| ?\p{L}+| ?\p{N}+| ?[^\s\p{L}\p{N}]+|\s+(?!\S)|\s+
  *
  * Radford et al., Language Models are Unsupervised Multitask Learners, 2019, as in
- * their encoder.py.  ICU supplies the Unicode classes of letters, numbers and white
- * space.  No piece ends inside a character. */
+ * their encoder.py.  No piece ends inside a character. */
 
 #include "data/text/characters.h"
 
-#include "base/scalar.h"
+#include "data/unicode/unicode.h"
+#include "data/unicode/utf8.h"
 
 #include <stdbool.h>
 #include <string.h>
-#include <unicode/uchar.h>
-#include <unicode/utf8.h>
 
 size_t tally_character_long(const char *p, const char *end, uint32_t *code)
 {
-    const uint8_t *bytes = (const uint8_t *)p;
-    const size_t most = tally_min((size_t)(end - p), U8_MAX_LENGTH);
-    size_t n = 0;
-    UChar32 c;
+    const size_t n = tally_utf8_read(p, (size_t)(end - p), code);
 
-    U8_NEXT(bytes, n, most, c);
-    *code = c < 0 ? TALLY_BROKEN + (uint32_t)*bytes : (uint32_t)c;
-    return c < 0 ? 1 : n;
+    if (!n) *code = TALLY_BROKEN + (uint32_t)(uint8_t)*p;
+    return n ? n : 1;
 }
 
 /* ---- pieces ---- */
@@ -39,10 +33,11 @@ static kind kind_of(uint32_t c)
         return c == ' ' || (c >= '\t' && c <= '\r') ? BLANK : MARK;
     }
     if (c >= TALLY_BROKEN) return MARK;
-    uint32_t category = U_MASK(u_charType((UChar32)c));
-    if (category & U_GC_L_MASK) return LETTER;
-    if (category & U_GC_N_MASK) return NUMBER;
-    return u_isUWhiteSpace((UChar32)c) ? BLANK : MARK;
+    if (tally_unicode_is_space(c)) return BLANK;
+    const tally_unicode_class group = tally_unicode_class_of(c);
+
+    if (group == TALLY_UNICODE_LETTER) return LETTER;
+    return group == TALLY_UNICODE_NUMBER ? NUMBER : MARK;
 }
 
 /* Skips characters of kind k; *last <- the start of the last one. */

@@ -13,10 +13,10 @@
 #include "data/text/alphabet.h"
 #include "data/text/characters.h"
 #include "data/text/tokenizer/tokenizer.h"
+#include "data/unicode/utf8.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <unicode/utf8.h>
 
 static const char *const kinds[] = {"chars", "bytes", "bpe"};
 
@@ -125,13 +125,13 @@ tally_status tally_tokens_check(const tally_tokens *t, uint32_t token, const cha
 
 static tally_status add_character(tally_tokens *t, uint32_t code)
 {
-    uint8_t bytes[U8_MAX_LENGTH];
+    uint8_t bytes[TALLY_UTF8_MAX];
     size_t n = 0;
 
     if (code >= TALLY_BROKEN)
         bytes[n++] = (uint8_t)(code - TALLY_BROKEN);
     else
-        U8_APPEND_UNSAFE(bytes, n, code);
+        n = tally_utf8_write(bytes, code);
     t->number[code] = (uint32_t)t->count + 1;
     return tally_tokens_add(t, (const char *)bytes, n);
 }

@@ -7,6 +7,7 @@
 
 #include "data/image/decode/formats.h"
 #include "data/io/file.h"
+#include "data/unsupported.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -43,6 +44,14 @@ static decoder *const decoders[TALLY_FILE_OTHER_IMAGE + 1] = {
     [TALLY_FILE_OTHER_IMAGE] = NULL,
 };
 
+/* Each with its Debian package. */
+static const char *const libraries[TALLY_FILE_OTHER_IMAGE + 1][2] = {
+    [TALLY_FILE_PNG] = {"libpng",        "libpng-dev"         },
+    [TALLY_FILE_JPEG] = {"libjpeg-turbo", "libjpeg62-turbo-dev"},
+    [TALLY_FILE_TIFF] = {"libtiff 4.5",   "libtiff-dev"        },
+    [TALLY_FILE_WEBP] = {"libwebp",       "libwebp-dev"        },
+};
+
 static tally_status read_error(const char *path)
 {
     return TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
@@ -74,10 +83,8 @@ static tally_status identify(tally_image_decoder *r, const char *path, size_t n,
     if (type.kind == TALLY_FILE_OTHER_IMAGE)
         return TALLY_FAIL(FORMAT, "%s; convert it with mogrify -format png", type.name);
     if (!decoders[type.kind])
-        return TALLY_FAIL(UNSUPPORTED,
-                          "%s is %s, and Tally was built without its library; run "
-                          "launch/setup and rebuild",
-                          path, type.name);
+        return tally_refuse_without(path, libraries[type.kind][0],
+                                    libraries[type.kind][1]);
     return TALLY_OK;
 }
 

@@ -1,16 +1,20 @@
 /* cells.c — parses a table cell as a string or a missing value.
  *
  * Strings are UTF-8 in normal form C, because macOS writes decomposed accents: Unicode
- * Standard Annex 15, by ICU. */
+ * Standard Annex 15. */
 
 #include "data/tabular/csv/cells.h"
 
+#include "data/unicode/unicode.h"
+#include "data/unicode/utf8.h"
+
+#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <unicode/unorm2.h>
-#include <unicode/ustring.h>
-#include <unicode/utf8.h>
+
+static_assert((int)TALLY_WORD_MOST == (int)TALLY_UNICODE_WORD_MAX,
+              "words are normalized in place");
 
 /* ---- strings ---- */
 
@@ -21,41 +25,16 @@ static bool is_ascii(const char *text)
     return true;
 }
 
-/* Normalizes UTF-8 in place; false if it is invalid or the result does not fit. */
-static bool normalise(const UNormalizer2 *form, char string[TALLY_WORD_MOST])
-{
-    UChar wide[TALLY_WORD_MOST], normal[4 * TALLY_WORD_MOST];
-    char back[TALLY_WORD_MOST] = "";
-    UErrorCode code = U_ZERO_ERROR;
-    int32_t n;
-
-    u_strFromUTF8(wide, TALLY_WORD_MOST, &n, string, -1, &code);
-    n = unorm2_normalize(form, wide, n, normal, 4 * TALLY_WORD_MOST, &code);
-    u_strToUTF8(back, TALLY_WORD_MOST, NULL, normal, n, &code);
-    if (U_FAILURE(code) || code == U_STRING_NOT_TERMINATED_WARNING) return false;
-    memcpy(string, back, sizeof back);
-    return true;
-}
-
-static bool compose(char string[TALLY_WORD_MOST])
-{
-    UErrorCode code = U_ZERO_ERROR;
-    const UNormalizer2 *form = unorm2_getNFCInstance(&code);
-
-    return U_SUCCESS(code) && normalise(form, string);
-}
-
 int32_t tally_cell_character(const tally_cell *c, int32_t *i)
 {
-    static const UChar from_0x80[] =
+    static const uint16_t from_0x80[] =
         u"€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž?\?‘’“”•–—˜™š›œ?žŸ"; /* then Latin-1 */
-    const uint8_t *bytes = (const uint8_t *)c->at, byte = bytes[*i];
-    const int32_t first = *i;
-    UChar32 u;
+    const uint8_t byte = (uint8_t)c->at[*i];
+    uint32_t code;
+    const size_t n = tally_utf8_read(c->at + *i, c->n - (size_t)*i, &code);
 
-    U8_NEXT(bytes, *i, (int32_t)c->n, u);
-    if (u >= 0) return u;
-    *i = first + 1;
+    *i += n ? (int32_t)n : 1;
+    if (n) return (int32_t)code;
     return byte < 0xa0 ? from_0x80[byte - 0x80] : byte;
 }
 
@@ -71,7 +50,7 @@ bool tally_cell_copy(const tally_cell *c, tally_strbuf *to)
         const uint32_t code = (uint32_t)tally_cell_character(c, &i);
 
         is_utf8 &= i > first + 1 || (uint8_t)c->at[first] < 0x80;
-        U8_APPEND_UNSAFE(text, to->n, code);
+        to->n += tally_utf8_write(text + to->n, code);
         i += c->doubled && code == '"';
     }
     if (text) text[to->n] = 0;
@@ -84,7 +63,8 @@ static void from_windows_1252(char string[TALLY_WORD_MOST])
     uint8_t utf8[TALLY_WORD_MOST] = {0};
 
     for (int32_t i = 0, used = 0; i < (int32_t)c.n && used < TALLY_WORD_MOST - 8;)
-        U8_APPEND_UNSAFE(utf8, used, (uint32_t)tally_cell_character(&c, &i));
+        used += (int32_t)tally_utf8_write(utf8 + used,
+                                          (uint32_t)tally_cell_character(&c, &i));
     memcpy(string, utf8, sizeof utf8);
 }
 
@@ -131,10 +111,13 @@ tally_status tally_cell_string(const tally_cell *c, tally_place place, bool exac
     if (strlen(string) < c->n && memchr(c->at, '\0', c->n))
         return tally_refuse(place, "a NUL byte, expected text");
     if (exact) return TALLY_OK;
-    if (!is_ascii(string) && !compose(string)) {
-        from_windows_1252(string);
-        compose(string);
-        *transcoded = true;
+    if (!is_ascii(string)) {
+        TALLY_TRY(tally_unicode_check_cell(tally_passage_of(string), place.file));
+        if (!tally_unicode_compose(string)) {
+            from_windows_1252(string);
+            tally_unicode_compose(string);
+            *transcoded = true;
+        }
     }
     trim(string);
     return TALLY_OK;
@@ -150,11 +133,8 @@ bool tally_cell_text(const tally_cell *c, char string[TALLY_WORD_MOST])
 
 void tally_string_fold(const char *string, char key[TALLY_WORD_MOST])
 {
-    UErrorCode code = U_ZERO_ERROR;
-    const UNormalizer2 *form = unorm2_getNFKCCasefoldInstance(&code);
-
     snprintf(key, TALLY_WORD_MOST, "%s", string);
-    if (is_ascii(key) || U_FAILURE(code) || !normalise(form, key))
+    if (is_ascii(key) || !tally_unicode_fold(key))
         for (char *p = key; *p; p++)
             *p = (char)tolower((unsigned char)*p);
     size_t n = strlen(key);

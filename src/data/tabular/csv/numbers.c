@@ -12,11 +12,11 @@
 #include "tally/layout.h"
 
 #include "data/tabular/csv/cells.h"
+#include "data/unicode/unicode.h"
+#include "data/unicode/utf8.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <unicode/uchar.h>
-#include <unicode/utf8.h>
 
 /* ---- plain numbers ---- */
 
@@ -95,15 +95,13 @@ static bool read_plain(const char *p, const char *end, char point, double *value
 static const char decimal_digits[] = "0123456789";
 
 /* The ASCII character with the same meaning in a number: '$' for any currency; 0: none. */
-static char to_ascii(UChar32 u)
+static char to_ascii(int32_t u)
 {
     if (u < 0x80) return (char)(u == '\t' ? ' ' : u);
     if (u > 0xff00 && u < 0xff5f) return (char)(u - 0xfee0); /* full width */
     if (u == 0x2212 || u == 0x2013) return '-';
     if (u == 0x2019) return '\'';
-    if (u_charType(u) == U_SPACE_SEPARATOR) return ' ';
-    if (u_charType(u) == U_CURRENCY_SYMBOL) return '$';
-    return (char)(u_isdigit(u) ? '0' + u_charDigitValue(u) : 0);
+    return tally_unicode_in_number((uint32_t)u);
 }
 
 /* text <- the cell in ASCII; symbol <- its currency symbol, if that is not ASCII. */
@@ -114,13 +112,11 @@ static bool simplify(const tally_cell *c, char text[TALLY_WORD_MOST],
 
     if (c->n >= TALLY_WORD_MOST) return false;
     for (int32_t i = 0; i < (int32_t)c->n; used++) {
-        const UChar32 u = tally_cell_character(c, &i);
-        size_t length = 0;
+        const int32_t u = tally_cell_character(c, &i);
 
         text[used] = to_ascii(u);
         if (!text[used]) return false;
-        if (text[used] == '$' && u != '$')
-            U8_APPEND_UNSAFE((uint8_t *)symbol, length, (uint32_t)u);
+        if (text[used] == '$' && u != '$') tally_utf8_write(symbol, (uint32_t)u);
     }
     text[used] = '\0';
     return true;

@@ -3,9 +3,14 @@
 #ifndef TALLY_DATA_TABULAR_FEATURES_TIME_ZONE_H
 #define TALLY_DATA_TABULAR_FEATURES_TIME_ZONE_H
 
+#include "tally/status.h"
+
 #include <stdint.h>
 
 typedef struct tally_time_zone tally_time_zone;
+
+/* Returns TALLY_UNSUPPORTED if the zone needs ICU, and the build lacks it.  Accepts "". */
+tally_status tally_time_zone_check(const char *name);
 
 /* name: "Europe/Berlin", "UTC" or "+09:00".  Returns NULL if the zone is unknown or memory is short.
  * The result never changes, is shared by all threads, and lasts as long as the process. */

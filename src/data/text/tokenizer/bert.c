@@ -6,32 +6,26 @@
 #include "data/text/tokenizer/bert.h"
 
 #include "data/text/characters.h"
+#include "data/unicode/unicode.h"
+#include "data/unicode/utf8.h"
 
 #include <ctype.h>
 #include <string.h>
-#include <unicode/uchar.h>
 
 enum { REPLACEMENT = 0xfffd, CAPITAL_DOTTED_I = 0x130, COMBINING_DOT = 0x307 };
 
 static void append(tally_strbuf *to, uint32_t code)
 {
-    uint8_t bytes[U8_MAX_LENGTH];
-    size_t n = 0;
+    uint8_t bytes[TALLY_UTF8_MAX];
 
-    U8_APPEND_UNSAFE(bytes, n, code);
-    tally_strbuf_add(to, bytes, n);
-}
-
-static bool is_of(uint32_t code, uint32_t categories)
-{
-    return (U_GET_GC_MASK((UChar32)code) & categories) != 0;
+    tally_strbuf_add(to, bytes, tally_utf8_write(bytes, code));
 }
 
 static bool is_removed(uint32_t code)
 {
     return code == REPLACEMENT ||
            (code != '\t' && code != '\n' && code != '\r' &&
-            is_of(code, U_GC_CC_MASK | U_GC_CF_MASK | U_GC_CO_MASK));
+            tally_unicode_class_of(code) == TALLY_UNICODE_CONTROL);
 }
 
 /* The blocks that the tokenizers library lists. */
@@ -57,13 +51,15 @@ static void rewrite(tally_bert_rewrite how, uint32_t code, tally_strbuf *to)
     const bool is_spaced = how == TALLY_BERT_IDEOGRAPHS && is_ideograph(code);
 
     if (how == TALLY_BERT_CLEAN && is_removed(code)) return;
-    if (how == TALLY_BERT_STRIP_MARKS && is_of(code, U_GC_MN_MASK)) return;
+    if (how == TALLY_BERT_STRIP_MARKS &&
+        tally_unicode_class_of(code) == TALLY_UNICODE_MARK)
+        return;
     if (is_spaced) append(to, ' ');
     if (how == TALLY_BERT_LOWERCASE)
-        append(to, (uint32_t)u_tolower((UChar32)code));
+        append(to, tally_unicode_lower(code));
     else
         append(to,
-               how == TALLY_BERT_CLEAN && u_isUWhiteSpace((UChar32)code) ? ' ' : code);
+               how == TALLY_BERT_CLEAN && tally_unicode_is_space(code) ? ' ' : code);
     if (how == TALLY_BERT_LOWERCASE && code == CAPITAL_DOTTED_I)
         append(to, COMBINING_DOT);
     if (is_spaced) append(to, ' ');
@@ -81,7 +77,8 @@ void tally_bert_normalize(tally_bert_rewrite how, tally_passage text, tally_strb
 
 static bool is_punctuation(uint32_t code)
 {
-    return code < 0x80 ? ispunct((int)code) != 0 : is_of(code, U_GC_P_MASK);
+    return code < 0x80 ? ispunct((int)code) != 0
+                       : tally_unicode_class_of(code) == TALLY_UNICODE_PUNCTUATION;
 }
 
 tally_passage tally_bert_next_word(tally_passage *text)
@@ -94,8 +91,7 @@ tally_passage tally_bert_next_word(tally_passage *text)
         const size_t n =
             tally_character_next(word.at + word.n, text->at + text->n, &code);
 
-        if (u_isUWhiteSpace((UChar32)code) || (word.n > 0 && is_punctuation(code)))
-            break;
+        if (tally_unicode_is_space(code) || (word.n > 0 && is_punctuation(code))) break;
         word.n += n;
         if (is_punctuation(code)) break;
     }

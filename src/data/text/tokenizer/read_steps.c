@@ -10,7 +10,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unicode/unorm2.h>
 
 enum { PATTERN_MOST = 4096, GROWTH_MOST = 256 }; /* bytes; factor of all replacements */
 
@@ -44,20 +43,6 @@ tally_status tally_steps_add_metaspace(tally_text_steps *s, const char *scheme)
 
 /* ---- normalizers ---- */
 
-static tally_status add_form(tally_text_steps *s, const char *form)
-{
-    const bool composes = strchr(form, 'C') != NULL;
-    UErrorCode error = U_ZERO_ERROR;
-
-    TALLY_TRY(tally_steps_add(s, TALLY_STEP_UNICODE, form, ""));
-    s->at[s->count - 1].form =
-        unorm2_getInstance(NULL, strchr(form, 'K') ? "nfkc" : "nfc",
-                           composes ? UNORM2_COMPOSE : UNORM2_DECOMPOSE, &error);
-    return U_SUCCESS(error)
-               ? TALLY_OK
-               : TALLY_FAIL(UNSUPPORTED, "ICU has no %s: %s", form, u_errorName(error));
-}
-
 static tally_status read_bert_normalizer(tally_text_steps *s, const json_t *json)
 {
     static const char *const keys[] = {[TALLY_BERT_CLEAN] = "clean_text",
@@ -71,7 +56,8 @@ static tally_status read_bert_normalizer(tally_text_steps *s, const json_t *json
         if (i == TALLY_BERT_STRIP_MARKS && !json_is_boolean(is_on))
             is_on = json_object_get(json, "lowercase");
         if (json_is_false(is_on)) continue;
-        if (i == TALLY_BERT_STRIP_MARKS) TALLY_TRY(add_form(s, "NFD"));
+        if (i == TALLY_BERT_STRIP_MARKS)
+            TALLY_TRY(tally_steps_add(s, TALLY_STEP_UNICODE, "NFD", ""));
         TALLY_TRY(tally_steps_add(s, TALLY_STEP_BERT, "", ""));
         s->at[s->count - 1].rewrite = i;
     }
@@ -93,7 +79,7 @@ static tally_status read_normalizer(tally_text_steps *s, const json_t *json,
     }
     if (strcmp(type, "NFC") == 0 || strcmp(type, "NFD") == 0 ||
         strcmp(type, "NFKC") == 0 || strcmp(type, "NFKD") == 0)
-        return add_form(s, type);
+        return tally_steps_add(s, TALLY_STEP_UNICODE, type, "");
     if (strcmp(type, "BertNormalizer") == 0) return read_bert_normalizer(s, json);
     if (strcmp(type, "Prepend") == 0)
         return tally_steps_add(s, TALLY_STEP_PREPEND, "",

@@ -1,17 +1,14 @@
 /* steps.c — applies the normalizers and pre-tokenizers of tokenizer.json.
  *
- * A step rewrites a piece or splits it, and passes each result to the next step.  ICU
- * normalizes Unicode and pattern.c matches the patterns. */
+ * A step rewrites a piece or splits it, and passes each result to the next step.
+ * data/unicode normalizes, and pattern.c matches the patterns. */
 
 #include "data/text/tokenizer/steps.h"
 
 #include "data/text/characters.h"
+#include "data/unicode/unicode.h"
 
 #include <string.h>
-#include <unicode/unorm2.h>
-#include <unicode/ustring.h>
-
-enum { RUN_MOST = 1 << 26 }; /* non-ASCII bytes in a row: ICU counts in 32 bits */
 
 /* A piece on its way through the steps [step, end). */
 typedef struct cursor {
@@ -61,38 +58,8 @@ static const char *skip_valid(const char *p, const char *end, bool wide)
 
 /* ---- rewriting ---- */
 
-static tally_status normalize_run(const cursor *c, const char *at, size_t n)
-{
-    tally_strbuf *wide = c->w->wide;
-    UErrorCode error = U_ZERO_ERROR;
-    int32_t length = 0, bytes = 0;
-
-    if (n > RUN_MOST)
-        return TALLY_FAIL(FORMAT,
-                          "%zu bytes without an ASCII character, expected at most %d",
-                          n, RUN_MOST);
-    wide[0].n = wide[1].n = 0;
-    UChar *from = tally_strbuf_extend(&wide[0], n * sizeof *from);
-    TALLY_TRY(tally_strbuf_status(&wide[0]));
-    u_strFromUTF8(from, (int32_t)n, &length, at, (int32_t)n, &error);
-    const int32_t normal =
-        unorm2_normalize(c->step->form, from, length, NULL, 0, &error);
-    UChar *to = tally_strbuf_extend(&wide[1], (size_t)normal * sizeof *to);
-    char *out = tally_strbuf_extend(c->text, 3 * (size_t)normal);
-
-    TALLY_TRY(tally_strbuf_status(&wide[1]));
-    TALLY_TRY(tally_strbuf_status(c->text));
-    if (error == U_BUFFER_OVERFLOW_ERROR) error = U_ZERO_ERROR;
-    unorm2_normalize(c->step->form, from, length, to, normal, &error);
-    u_strToUTF8(out, 3 * normal, &bytes, to, normal, &error);
-    if (U_FAILURE(error))
-        return TALLY_FAIL(FORMAT, "cannot normalize Unicode: %s", u_errorName(error));
-    c->text->n -= (size_t)(3 * normal - bytes);
-    return TALLY_OK;
-}
-
 /* Normalization never joins an ASCII character to what precedes it, so only runs of
- * other characters need ICU, each with the character before it. */
+ * other characters need it, each with the character before it. */
 static tally_status normalize(const cursor *c)
 {
     const char *done = c->piece.at, *end = done + c->piece.n;
@@ -106,7 +73,9 @@ static tally_status normalize(const cursor *c)
         }
         if (p > done && !(p[-1] & 0x80)) p--;
         tally_strbuf_add(c->text, done, (size_t)(p - done));
-        TALLY_TRY(normalize_run(c, p, (size_t)(stop - p)));
+        TALLY_TRY(tally_unicode_normalize(c->step->from,
+                                          (tally_passage){p, (size_t)(stop - p)},
+                                          c->w->wide, c->text));
         p = done = stop;
     }
     if (done == c->piece.at) return pass_range(c, 0, c->piece.n);
@@ -191,6 +160,7 @@ static tally_status split(const cursor *c)
 
 static tally_status split_gpt2(const cursor *c)
 {
+    TALLY_TRY(tally_unicode_check_text(c->piece));
     for (size_t i = 0, n; i < c->piece.n; i += n) {
         n = tally_piece_next(c->piece.at + i, c->piece.at + c->piece.n);
         TALLY_TRY(pass_range(c, i, i + n));
@@ -202,6 +172,7 @@ static tally_status split_bert(const cursor *c)
 {
     tally_passage rest = c->piece;
 
+    TALLY_TRY(tally_unicode_check_text(rest));
     for (tally_passage word; (word = tally_bert_next_word(&rest)).n > 0;)
         TALLY_TRY(pass_on(c, word, c->is_first && word.at == c->piece.at));
     return TALLY_OK;
@@ -240,6 +211,7 @@ static tally_status apply(const cursor *c)
     case TALLY_STEP_SPLIT:
         return split(c);
     case TALLY_STEP_BERT:
+        TALLY_TRY(tally_unicode_check_text(c->piece));
         tally_bert_normalize(c->step->rewrite, c->piece, c->text);
         return pass_rewritten(c);
     case TALLY_STEP_BERT_WORDS:

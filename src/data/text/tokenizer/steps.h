@@ -13,7 +13,7 @@
 enum { TALLY_STEPS_MOST = 16 };
 
 typedef enum tally_step_kind {
-    TALLY_STEP_UNICODE,      /* a normalization form */
+    TALLY_STEP_UNICODE,      /* the normalization form `from` */
     TALLY_STEP_PREPEND,      /* `to` before each piece */
     TALLY_STEP_PREFIX,       /* the same, unless the piece starts with it */
     TALLY_STEP_PREFIX_FIRST, /* the same, only at the start of the text */
@@ -37,7 +37,6 @@ typedef enum tally_split_behavior {
 typedef struct tally_text_step {
     tally_step_kind kind;
     char *from, *to;        /* owned */
-    const void *form;       /* ICU's normalizer */
     tally_pattern *pattern; /* owned */
     tally_split_behavior behavior;
     bool invert;
@@ -58,7 +57,7 @@ typedef struct tally_text_steps {
 tally_status tally_steps_read(tally_text_steps *s, const json_t *file,
                               const char *name);
 
-/* Appends a step that is neither a split nor a normalization form. */
+/* Appends a step that is not a split. */
 tally_status tally_steps_add(tally_text_steps *s, tally_step_kind kind,
                              const char *from, const char *to);
 
