@@ -46,6 +46,7 @@ tally_test(data data/source.c data/sampler.c data/loader.c data/io/file.c data/i
   data/io/archive.c data/io/npy.c data/io/npz.c data/tabular/matrix.c data/tabular/dates.c data/tabular/parallel.c data/graph/graph.c
   data/tabular/kinds.c data/text/text.c data/text/tokens.c data/shared_source.c data/augment/conformance.c IN double)
 target_link_libraries(test_data PRIVATE PkgConfig::TALLY_NEEDS)
+tally_test(unicode data/unicode/unicode.c)
 tally_test(block_store data/blocks/store.c data/scratch.c)
 tally_test(file_record data/files/record.c data/scratch.c)
 target_link_libraries(test_file_record PRIVATE PkgConfig::TALLY_NEEDS)
@@ -504,6 +505,7 @@ foreach(name ledger nodes ssh)
 endforeach()
 tally_program_test(partition TIER all USES hosts ALONE NEEDS mpi_cases)
 tally_program_test(slurm TIER all USES slurm ALONE NEEDS mpi_cases)
+tally_program_test(nfs-verbs TIER all USES virtual-cluster ALONE PROPERTIES TIMEOUT 2400)
 tally_program_test(grid-engine TIER all USES hosts grid-engine SECONDS 40)
 tally_program_test(launcher TIER ci USES hosts mpich IN sanitize:all SECONDS 30)
 tally_check(launch_usage TIER quick COMMAND ${tests_dir}/launch/usage.sh NEEDS tally_cli
