@@ -19,6 +19,7 @@
 #include "base/system/thread.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -29,25 +30,55 @@ typedef struct tally_progress {
     pthread_cond_t work;
     struct timespec nap;
     tally_status (*advance)(tally_comm *c);
-    tally_comm *comms; /* chained by next_moved */
+    tally_comm *comms;        /* chained by next_moved */
+    _Atomic pthread_t holder; /* the thread between enter and leave, or 0 */
+    int depth;                /* of nested enters */
+    bool has_news;            /* a task was started since the outermost enter */
     bool leaving;
     tally_status status; /* the first failure of the thread, and its words */
     tally_error error;
 } tally_progress;
 
-void tally_progress_enter(const tally_comm *c)
+static bool has_work(const tally_progress *p)
 {
-    if (c->progress) pthread_mutex_lock(&c->progress->lock);
+    const tally_comm *c = p->comms;
+
+    while (c && !c->tasks)
+        c = c->next_moved;
+    return c && !p->status;
 }
 
+/* A short all-reduce enters a dozen times, so only the outermost call takes the lock. */
+void tally_progress_enter(const tally_comm *c)
+{
+    tally_progress *p = c->progress;
+
+    if (!p) return;
+    const pthread_t self = pthread_self();
+
+    if (!pthread_equal(atomic_load_explicit(&p->holder, memory_order_relaxed), self)) {
+        pthread_mutex_lock(&p->lock);
+        atomic_store_explicit(&p->holder, self, memory_order_relaxed);
+    }
+    p->depth++;
+}
+
+/* Waking the thread is a system call, which takes longer than a short message on a
+ * fabric.  A task that has ended by now does without. */
 void tally_progress_leave(const tally_comm *c)
 {
-    if (c->progress) pthread_mutex_unlock(&c->progress->lock);
+    tally_progress *p = c->progress;
+
+    if (!p || --p->depth > 0) return;
+    if (p->has_news && has_work(p)) pthread_cond_signal(&p->work);
+    p->has_news = false;
+    atomic_store_explicit(&p->holder, (pthread_t)0, memory_order_relaxed);
+    pthread_mutex_unlock(&p->lock);
 }
 
 void tally_progress_wake(const tally_comm *c)
 {
-    if (c->progress) pthread_cond_signal(&c->progress->work);
+    if (c->progress) c->progress->has_news = true;
 }
 
 tally_status tally_progress_status(const tally_comm *c)
@@ -60,15 +91,6 @@ tally_status tally_progress_status(const tally_comm *c)
 /* ---- the thread ---- */
 
 static const struct timespec long_nap = {.tv_nsec = 2000000};
-
-static bool has_work(const tally_progress *p)
-{
-    const tally_comm *c = p->comms;
-
-    while (c && !c->tasks)
-        c = c->next_moved;
-    return c && !p->status;
-}
 
 static void look(tally_progress *p)
 {

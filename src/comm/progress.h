@@ -23,7 +23,8 @@ void tally_progress_enter(const tally_comm *c);
 void tally_progress_leave(const tally_comm *c);
 
 /* Says that a task was started; and what went wrong in the thread, if anything did.
- * Between enter and leave. */
+ * Between enter and leave.  The thread wakes at the outermost leave, so never for a task
+ * that is started and waited for within one pair. */
 void tally_progress_wake(const tally_comm *c);
 tally_status tally_progress_status(const tally_comm *c);
 

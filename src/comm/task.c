@@ -181,7 +181,9 @@ static size_t collect(tally_comm *c)
 
     for (const tally_task *t = c->tasks; t; t = t->next)
         for (size_t i = 0; i < t->request_count; i++) {
-            tally_request *r = &t->requests[(t->oldest + i) % t->request_count];
+            const size_t k = t->oldest + i;
+            tally_request *r =
+                &t->requests[k < t->request_count ? k : k % t->request_count];
 
             if (!r->active) continue;
             c->waited[count++] = r;

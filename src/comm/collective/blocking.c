@@ -8,6 +8,7 @@
 #include "comm/collective/blocking.h"
 
 #include "comm/comm.h"
+#include "comm/progress.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,13 +30,23 @@ tally_status tally_receive(tally_comm *c, int from, int tag, void *p, size_t n)
     return tally_wait(c, &r, NULL);
 }
 
+/* Under one lock, so that the progress thread is not woken. */
+static tally_status gather(tally_gather *g, const void *mine)
+{
+    tally_progress_enter(g->task.comm);
+    tally_status status = tally_gather_start(g, mine);
+
+    if (!status) status = tally_gather_wait(g);
+    tally_progress_leave(g->task.comm);
+    return status;
+}
+
 tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
 {
     tally_gather g;
     tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, n);
 
-    if (!status) status = tally_gather_start(&g, mine);
-    if (!status) status = tally_gather_wait(&g);
+    if (!status) status = gather(&g, mine);
     if (!status && n) memcpy(all, g.all, (size_t)c->size * n);
     tally_gather_close(&g);
     TALLY_TRY(status);
@@ -134,9 +145,11 @@ tally_status tally_broadcast(tally_comm *c, int root, void *p, size_t n)
                           .unit = "bytes",
                           .tag = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_BROADCAST),
                           .amount = n};
+    tally_progress_enter(c);
     tally_status status = spread_start(&s);
     if (!status) status = tally_task_wait(&s.task);
     tally_task_drop(&s.task);
+    tally_progress_leave(c);
     TALLY_TRY(status);
     return TALLY_OK;
 }
@@ -160,8 +173,7 @@ static tally_status find_worst(tally_comm *c, tally_status mine, int *rank,
     tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, 1);
 
     *rank = 0;
-    if (!status) status = tally_gather_start(&g, &code);
-    if (!status) status = tally_gather_wait(&g);
+    if (!status) status = gather(&g, &code);
     for (int r = 1; !status && r < c->size; r++)
         if (weight(g.all[r]) > weight(g.all[*rank])) *rank = r;
     if (!status) *worst = (tally_status)g.all[*rank];

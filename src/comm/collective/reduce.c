@@ -9,7 +9,9 @@
 #include "tally/collective.h"
 
 #include "comm/collective/cost.h"
+#include "comm/collective/sum.h"
 #include "comm/process_group/reduction.h"
+#include "comm/progress.h"
 
 enum { REDUCE_TAG = 1900 };
 
@@ -45,8 +47,7 @@ static tally_status sum_long_array(tally_comm *c, tally_real *v, size_t n)
         tally_sum_open(&sum, c, TALLY_USER, REDUCE_TAG, TALLY_SUM_AUTO, n);
 
     status = tally_agree(c, status);
-    if (!status) status = tally_sum_start(&sum, v, n);
-    if (!status) status = tally_sum_wait(&sum);
+    if (!status) status = tally_sum_run(&sum, v, n);
     if (sum.task.comm) tally_sum_close(&sum);
     return status;
 }
@@ -74,8 +75,10 @@ tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
         tally_sharded_open_among(&s, c, tally_group_for(c, n * size, 1), TALLY_USER,
                                  REDUCE_TAG, size, size, n, combine, &r);
     status = tally_agree(c, status);
+    tally_progress_enter(c);
     if (!status) status = tally_sharded_start(&s, v, v, n);
     if (!status) status = tally_sharded_wait(&s);
+    tally_progress_leave(c);
     tally_sharded_close(&s);
     return status;
 }

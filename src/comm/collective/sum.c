@@ -21,6 +21,7 @@
 #include "comm/collective/shm.h"
 #include "comm/comm.h"
 #include "comm/measurement.h"
+#include "comm/progress.h"
 #include "comm/transport/virtual/process_ring.h"
 
 #include <assert.h>
@@ -273,6 +274,16 @@ tally_status tally_sum_wait(tally_sum *s)
 {
     TALLY_TRY(tally_task_wait(&s->task));
     return TALLY_OK;
+}
+
+tally_status tally_sum_run(tally_sum *s, tally_real *v, size_t n)
+{
+    tally_progress_enter(s->task.comm);
+    tally_status status = tally_sum_start(s, v, n);
+
+    if (!status) status = tally_sum_wait(s);
+    tally_progress_leave(s->task.comm);
+    return status;
 }
 
 void tally_sum_close(tally_sum *s)

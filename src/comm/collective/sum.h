@@ -26,6 +26,9 @@ tally_status tally_sum_open_as(tally_sum *s, tally_comm *c, tally_channel channe
 tally_status tally_sum_open_portable(tally_sum *s, tally_comm *c, tally_channel channel,
                                      int number, size_t most);
 
+/* tally_sum_start and tally_sum_wait, without waking the progress thread. */
+tally_status tally_sum_run(tally_sum *s, tally_real *v, size_t n);
+
 /* Reports the messages of an open sum, as tally_sum_tell does. */
 void tally_sum_tell_open(const tally_sum *s, size_t n, tally_teller tell,
                          void *context);

@@ -182,8 +182,7 @@ const tally_source *tally_attack_source(tally_attack *a, const tally_source *hon
 
 static tally_status add_up(tally_attack *a, tally_real *v)
 {
-    TALLY_TRY(tally_sum_start(&a->sum, v, a->length));
-    TALLY_TRY(tally_sum_wait(&a->sum));
+    TALLY_TRY(tally_sum_run(&a->sum, v, a->length));
     return TALLY_OK;
 }
 

@@ -26,6 +26,7 @@
 
 #include "parallel/exchange/powersgd.h"
 
+#include "comm/collective/sum.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/random/random.h"
 #include "kernels/vector/ranges.h"
@@ -242,8 +243,7 @@ static tally_status sum_second_factors(tally_exchange *x)
                       f->p + m->p, false, q + m->q);
     }
     if (f->q_length == 0) return TALLY_OK; /* no matrix is worth factors */
-    TALLY_TRY(tally_sum_start(&f->q_sum, q, f->q_length));
-    return tally_sum_wait(&f->q_sum);
+    return tally_sum_run(&f->q_sum, q, f->q_length);
 }
 
 typedef struct residual {

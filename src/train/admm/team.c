@@ -10,6 +10,7 @@
 
 #include "base/scalar.h"
 #include "comm/collective/in_order.h"
+#include "comm/collective/sum.h"
 #include "train/admm/admm.h"
 
 #include <string.h>
@@ -76,8 +77,7 @@ tally_status admm_sum_values(admm *a, tally_real *v, size_t count)
 {
     if (!a->team) return TALLY_OK;
     double begin = tally_now(a->comm);
-    TALLY_TRY(tally_sum_start(&a->sums[0], v, count));
-    TALLY_TRY(tally_sum_wait(&a->sums[0]));
+    TALLY_TRY(tally_sum_run(&a->sums[0], v, count));
     a->spent.wait += tally_now(a->comm) - begin;
     return TALLY_OK;
 }

@@ -60,8 +60,7 @@ tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n
     tally_status status =
         tally_agree(c, tally_sum_open_portable(&all, c, TALLY_CONTROL, number, n));
 
-    if (!status) status = tally_sum_start(&all, v, n);
-    if (!status) status = tally_sum_wait(&all);
+    if (!status) status = tally_sum_run(&all, v, n);
     tally_sum_close(&all);
     comm_usage_switch(c, before);
     return status;

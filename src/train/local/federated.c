@@ -38,6 +38,7 @@
 #include "tally/source.h"
 
 #include "base/declaration.h"
+#include "comm/collective/sum.h"
 #include "data/shards.h"
 #include "train/cost.h"
 #include "train/local/clients.h"
@@ -234,8 +235,7 @@ static tally_status move_controls(tally_mix *m)
         for (size_t i = 0; i < n; i++)
             c[i] += part * own[i];
     }
-    TALLY_TRY(tally_sum_start(&p->rounds.sum, c, n));
-    return tally_sum_wait(&p->rounds.sum);
+    return tally_sum_run(&p->rounds.sum, c, n);
 }
 
 /* v <- the update of this rank's steps, which has weight `share` in a round of

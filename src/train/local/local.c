@@ -11,6 +11,7 @@
 
 #include "train/local/local.h"
 
+#include "comm/collective/sum.h"
 #include "comm/network.h"
 #include "train/batch.h"
 #include "train/local/mix.h"
@@ -42,8 +43,7 @@ static tally_status average_in_group(tally_sum *sum, tally_real *g, size_t lengt
     for (size_t i = 0; i < length; i++)
         g[i] *= (tally_real)*count;
     g[length] = (tally_real)*count;
-    TALLY_TRY(tally_sum_start(sum, g, length + 1));
-    TALLY_TRY(tally_sum_wait(sum));
+    TALLY_TRY(tally_sum_run(sum, g, length + 1));
     *count = (double)g[length];
     for (size_t i = 0; *count > 0 && i < length; i++)
         g[i] /= (tally_real)*count;

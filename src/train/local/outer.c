@@ -32,6 +32,7 @@
 #include "tally/collective.h"
 
 #include "base/declaration.h"
+#include "comm/collective/sum.h"
 #include "train/cost.h"
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
@@ -160,8 +161,7 @@ static tally_status settle_state(tally_mix *m)
         if (inner->slots[k].extent != TALLY_EACH_WEIGHT) continue;
         for (size_t i = 0; i < n; i++)
             v[i] /= scale;
-        TALLY_TRY(tally_sum_start(&r->sum, v, n));
-        TALLY_TRY(tally_sum_wait(&r->sum));
+        TALLY_TRY(tally_sum_run(&r->sum, v, n));
     }
     return TALLY_OK;
 }

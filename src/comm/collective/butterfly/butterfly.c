@@ -78,12 +78,15 @@ typedef struct move {
 static move move_at(const tally_sum *s, size_t index)
 {
     const butterfly *b = state_of(s);
-    const size_t slot = index % b->window, turn = index / b->window;
-    const tally_span span =
-        segment_at(&b->plan, turn / moves_per_segment(b) * b->window + slot, s->n);
+    const bool is_single =
+        b->moves == moves_per_segment(b); /* which needs no division */
+    const size_t slot = is_single ? 0 : index % b->window,
+                 turn = is_single ? index : index / b->window,
+                 round = is_single ? 0 : turn / moves_per_segment(b);
+    const tally_span span = segment_at(&b->plan, round * b->window + slot, s->n);
 
     return (move){
-        .stage = (int)(turn % moves_per_segment(b)),
+        .stage = (int)(turn - round * moves_per_segment(b)),
         .first = span.first,
         .segment = {s->v + span.first, span.count,
                     b->workspace->values + slot * b->slot_values},
@@ -160,12 +163,14 @@ static tally_status try_oldest_move(tally_sum *s, bool *done)
 static void begin(tally_sum *s)
 {
     butterfly *b = state_of(s);
-    const size_t segments = tally_divide_up(s->n, b->plan.shape.segment);
+    const size_t segment = b->plan.shape.segment,
+                 segments = s->n <= segment ? 1 : tally_divide_up(s->n, segment);
 
     s->phase = 0;
     b->ticket = b->workspace->tickets++;
     b->window = tally_min((size_t)b->plan.shape.window, segments);
-    b->moves = tally_round_up(segments, b->window) * moves_per_segment(b);
+    b->moves = (segments == 1 ? 1 : tally_round_up(segments, b->window)) *
+               moves_per_segment(b);
     b->started = b->finished = b->tested = 0;
     b->joined = 0;
 }

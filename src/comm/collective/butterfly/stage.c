@@ -18,8 +18,11 @@ enum {
     MAX_DEPTH = 72 /* two sides of a tree of at most 36 levels */
 };
 
+/* A division takes up to 90 cycles, and a short all-reduce would spend most of its time on
+ * them. */
 static tally_span span_of(butterfly_share s, size_t n)
 {
+    if (s.count == 1) return (tally_span){0, n};
     const size_t first = n * (size_t)s.index / (size_t)s.count;
 
     return (tally_span){first, n * ((size_t)s.index + 1) / (size_t)s.count - first};
@@ -38,7 +41,7 @@ static tally_span overlap(tally_span a, tally_span b)
 
 static size_t row_values(butterfly_share s, size_t n)
 {
-    return tally_divide_up(n, (size_t)s.count);
+    return s.count == 1 ? n : tally_divide_up(n, (size_t)s.count);
 }
 
 static size_t term_area_values(const butterfly_plan *p, size_t n)
@@ -109,6 +112,24 @@ static void add_two(tally_real *restrict sum, const tally_real *restrict a,
         sum[i] = a[i] + b[i];
 }
 
+/* sum may be a or b.  All ranks keep the order of the operands, which decides a NaN's bits. */
+static void add_overlapping(tally_real *sum, const tally_real *a, const tally_real *b,
+                            size_t n)
+{
+    enum { WIDTH = 16 };
+
+    size_t i = 0;
+
+    for (; i + WIDTH <= n; i += WIDTH) {
+        tally_real part[WIDTH];
+
+        add_two(part, a + i, b + i, WIDTH);
+        memcpy(sum + i, part, sizeof part);
+    }
+    for (; i < n; i++)
+        sum[i] = a[i] + b[i];
+}
+
 /* An input from value i on, which lies `offset` after the beginning of the new share. */
 static const tally_real *input_at(const view *w, int row, size_t i, size_t offset)
 {
@@ -126,6 +147,19 @@ typedef struct summation {
     butterfly_share share;
 } summation;
 
+/* The usual case, in one pass: the vector's own values plus one other input. */
+static bool add_in_place(const summation *s, size_t first, size_t end)
+{
+    if (s->a->inputs != 2 || s->a->outputs != 1) return false;
+    const size_t i = span_of(s->share, s->w->s.count).first + first;
+    const tally_real *a = input_at(s->w, 0, i, first), *b = input_at(s->w, 1, i, first);
+    tally_real *own = s->w->s.v + i;
+
+    if (a != own && b != own) return false;
+    add_overlapping(own, a, b, end - first);
+    return true;
+}
+
 /* The outputs are the terms of the next level.  The first is written last, because the vector
  * may hold a later one. */
 static void add_range(const void *context, size_t first, size_t end)
@@ -137,6 +171,7 @@ static void add_range(const void *context, size_t first, size_t end)
     tally_real sums[MAX_DEPTH][BLOCK];
     const tally_real *stack[MAX_DEPTH];
 
+    if (add_in_place(context, first, end)) return;
     for (size_t done = first; done < end; done += BLOCK) {
         const size_t i = span.first + done, n = tally_min(end - done, BLOCK);
         int depth = 0;

@@ -5,6 +5,8 @@
 
 #include "tools/bench/collective/operations.h"
 
+#include "comm/collective/sum.h"
+
 #include <math.h>
 
 enum { NUMBER = 2, TAG = TALLY_TAG(TALLY_USER, 2 * NUMBER), PERIOD = 1021 };
@@ -53,8 +55,7 @@ static tally_status open_all_reduce(bench_operands *o)
 
 static tally_status all_reduce(bench_operands *o)
 {
-    TALLY_TRY(tally_sum_start(&o->sum, o->v, o->n));
-    return tally_sum_wait(&o->sum);
+    return tally_sum_run(&o->sum, o->v, o->n);
 }
 
 static bool is_sum(const bench_operands *o, size_t i, bool native)

@@ -8,6 +8,7 @@
  *
  * F_z is known in closed form, so F is exact for the observed states. */
 
+#include "comm/collective/sum.h"
 #include "train/task/rl/policy.h"
 
 #include <string.h>
@@ -26,8 +27,7 @@ static tally_status add_up_weights(policy *p, tally_real *g)
     double begin = tally_now(p->comm);
 
     if (p->comm->size == 1) return TALLY_OK;
-    TALLY_TRY(tally_sum_start(&p->sum, g, p->length));
-    TALLY_TRY(tally_sum_wait(&p->sum));
+    TALLY_TRY(tally_sum_run(&p->sum, g, p->length));
     p->exchanging += tally_now(p->comm) - begin;
     return TALLY_OK;
 }
