@@ -31,6 +31,8 @@ for strategy in ${STRATEGIES:-allreduce vote async pdadmm}; do
     vote | async) options+=(--schedule constant) ;;
     esac
     first=8 last=12
+    unset TALLY_LINK
+    [[ $strategy != async ]] || export TALLY_LINK=100gbit,1us # it would leave out hosts behind a link that seems slow
     [[ $strategy != pdadmm ]] || first=2 last=4
     [[ $strategy != async ]] || first=20 last=60
     job "$strategy" "${options[@]}" --steps $first --output "$work/$strategy" || continue

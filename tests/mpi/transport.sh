@@ -38,6 +38,11 @@ else
     skip_part "two hosts need namespaces"
 fi
 
+if (($(nproc) >= 2)); then
+    "$golden/../../bench/fast-link" "$(dirname "$TALLY")" --sizes 4,64 --warmup 0 --repeats 2 >out
+    is "$(grep -cE '^ +[0-9]+( +[0-9.]+){4}$' out)" 2
+fi
+
 # Virtual ranks complete their last sends.
 for option in --ranks=4 --snapshot-every=1; do
     "${mpirun[@]}" -n 2 env "LD_PRELOAD=$1" "$TALLY" "${train[@]}" $option >out 2>err || fail "$option: $(<err)"
