@@ -25,14 +25,15 @@ job() {
 
 for strategy in ${STRATEGIES:-allreduce vote async pdadmm}; do
     # Messages of up to 64 KiB are above the eager limit of shared memory and of most fabrics.
-    options=(--data digits --model mlp:hidden=128x128 --strategy "$strategy" --seed 3 --threads 1)
+    options=(--data digits --model mlp:hidden=128x128 --seed 3 --threads 1)
+    [[ $strategy == async ]] || options+=(--strategy "$strategy")
     case $strategy in
     allreduce) options+=(--exchange allreduce:algorithm=ring --schedule constant) ;; # the default depends on the hosts
-    vote | async) options+=(--schedule constant) ;;
+    vote) options+=(--schedule constant) ;;
+    async) # --strategy async would leave out the ranks that do not speed up so small a model
+        options+=(--trainer server --consistency async --optimizer adam --lr 1e-3 --schedule constant) ;;
     esac
     first=8 last=12
-    unset TALLY_LINK
-    [[ $strategy != async ]] || export TALLY_LINK=100gbit,1us # it would leave out hosts behind a link that seems slow
     [[ $strategy != pdadmm ]] || first=2 last=4
     [[ $strategy != async ]] || first=20 last=60
     job "$strategy" "${options[@]}" --steps $first --output "$work/$strategy" || continue
