@@ -230,11 +230,10 @@ void butterfly_stage_finish(const butterfly_plan *p, int stage, butterfly_segmen
 
 /* ---- messages ---- */
 
-static tally_status start_level(const view *w, butterfly_post *post, void *context)
+static tally_status receive_terms(const view *w, butterfly_post *post, void *context)
 {
     const butterfly_level *l = &w->plan->levels[w->level];
-    const tally_span before = span_of(l->before, w->s.count),
-                     after = span_of(l->after, w->s.count);
+    const tally_span after = span_of(l->after, w->s.count);
 
     for (const butterfly_peer *q = l->senders; q < l->senders + l->sender_count; q++)
         for (int t = 0; t < q->terms; t++) {
@@ -245,6 +244,14 @@ static tally_status start_level(const view *w, butterfly_post *post, void *conte
                 m.data = inbox_row(w, q->row + t) + (m.span.first - after.first);
             TALLY_TRY(post(context, &m));
         }
+    return TALLY_OK;
+}
+
+static tally_status send_terms(const view *w, butterfly_post *post, void *context)
+{
+    const butterfly_level *l = &w->plan->levels[w->level];
+    const tally_span before = span_of(l->before, w->s.count);
+
     for (const butterfly_peer *q = l->receivers; q < l->receivers + l->receiver_count;
          q++)
         for (int t = 0; t < l->own_terms; t++) {
@@ -255,6 +262,18 @@ static tally_status start_level(const view *w, butterfly_post *post, void *conte
             TALLY_TRY(post(context, &m));
         }
     return TALLY_OK;
+}
+
+/* A short message leaves first, and the receives are posted while it travels.  A long one would be
+ * copied once more if it arrived before its receive. */
+static tally_status start_level(const view *w, butterfly_post *post, void *context)
+{
+    enum { MAX_SHORT_BYTES = 2048 };
+
+    const bool is_short = w->s.count * sizeof *w->s.v <= MAX_SHORT_BYTES;
+
+    TALLY_TRY((is_short ? send_terms : receive_terms)(w, post, context));
+    return (is_short ? receive_terms : send_terms)(w, post, context);
 }
 
 /* Finished values go between the vectors of two members. */
