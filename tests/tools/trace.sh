@@ -46,7 +46,7 @@ for r in range(3):
     assert [s.step for s in sorted(sim.of("step", rank=r), key=lambda s: s.begin)] == list(range(1, 41))
     for part in "encode", "wait", "wire", "decode":
         near(sim.seconds_in_steps(part, r), last[f"{part}/seconds/{r}"])
-    assert {s.step for s in sim.of("checkpoint", rank=r)} >= {20, 40} and sim.of("evaluate", rank=r)
+    assert {s.step for s in sim.of("checkpoint", rank=r)} >= {14, 20, 40} and sim.of("evaluate", rank=r)
 near(sim.seconds("step", rank=0), last["train/seconds"])
 assert {"dense1.weight", "dense2.weight"} <= {s.about for s in sim.of("gradient")}
 # Overlap: a bucket is on its way while the gradient of the layers below is computed.

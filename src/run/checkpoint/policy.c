@@ -279,6 +279,7 @@ static tally_status copy_checkpoint(tally_run *run)
     tally_checkpoint what;
     tally_state none = {0};
 
+    TALLY_TRY(healthy_describe(run));
     TALLY_TRY(collect_checked(run, parts, &none, &what));
     uint64_t failed =
         !checkpoint_copy_take(copy, &what, MAX_DEFERRED_BYTES / neighbors);
@@ -286,7 +287,7 @@ static tally_status copy_checkpoint(tally_run *run)
     TALLY_TRY(tally_merge_max(run->crew, &failed));
     if (failed) checkpoint_copy_clear(copy);
     run_internals_of(run)->cannot_defer = failed != 0;
-    return healthy_describe(run);
+    return TALLY_OK;
 }
 
 tally_status tally_policy_defer(tally_run *run, bool *saved)
@@ -319,8 +320,10 @@ static tally_status flush_if_due(tally_run *run)
 
     TALLY_TRY(tally_merge_max(run->crew, &waits));
     if (waits) return TALLY_OK;
+    const double begin = tally_trace_enter(run->comm);
     const tally_status status = tally_policy_flush(run);
 
+    tally_trace_leave(run->comm, "checkpoint", begin);
     f->save_seconds = tally_now(run->comm) - start;
     return status;
 }
