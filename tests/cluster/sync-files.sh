@@ -43,6 +43,13 @@ holds logs/old logs/old
 holds logs/old.conflict-a new
 said 1 'conflict: .*logs/old stays as it is; the version of host a is .*logs/old.conflict-a'
 
+# A file that cannot be examined is not replaced.
+LD_PRELOAD=$FILE_FAULTS FAULT_DIR=$PWD FAULT=eio@1+ FAULT_MATCH="stat $PWD/logs/old" \
+    launch 6 --host a sh -c 'mkdir -p logs; echo newer >logs/old'
+holds logs/old logs/old
+launch 0 --sync-cache fetch --host a
+holds logs/old.conflict-a-2 newer
+
 # Earlier results are copied even if git ignores them.
 echo 'open("logs/epochs", "a").write("1")' >scripts/train.py
 for host in a b; do launch 0 --host $host python3 scripts/train.py; done
@@ -138,6 +145,10 @@ launch 0 --host b train --resume run --steps 4 --lr 0.5
 said 1 'WARNING: continuing without .* its steps are repeated'
 rm "$HOSTS/a.lost"
 cp -a run before
+for call in "stat $PWD/run/." "open $PWD/run/metrics.jsonl" "stat $PWD/run.conflict-*"; do
+    LD_PRELOAD=$FILE_FAULTS FAULT_DIR=$PWD FAULT=eio@1+ FAULT_MATCH=$call launch 6 --sync-cache fetch --host a
+    said 1 'Input/output error'
+done
 launch 0 --sync-cache fetch --host a
 said 1 'conflict: .*/run has changed'
 diff -r before run || fail "the fetch has changed a run that was continued here"

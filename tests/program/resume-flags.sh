@@ -127,14 +127,21 @@ moves nodes.csv test --data old/nodes.csv --edges old/edges.csv --label y --data
 moves sparse validate --data libsvm:train=old/sparse --validate 20 "${mlp[@]}"
 moves corpus.dat test --data text:file=old/corpus.dat,tokens=bytes --model transformer:layers=1,heads=1,width=8,block=8
 
+unreadable=(env LD_PRELOAD="$FILE_FAULTS" FAULT_DIR="$(pwd -P)" FAULT=eio@1+)
 for folder in run "$work/run"; do
     rm -rf run moved && mkdir run && cp -r old/parts run/data
     train --data "$folder/data" --label y "${mlp[@]}" --steps 2 --output run
     score=$(loss run)
     mv run moved
     within 1e-6 "$(loss moved/checkpoints/step-*2)" "$score" || fail "eval of a moved run: $(<err)"
+    expect 3 "moved/data: Input/output error" "${unreadable[@]}" FAULT_MATCH='stat */moved/data' "$TALLY" train --resume moved
     train --resume moved --steps 4
 done
+
+# Data that cannot be examined has not moved.
+train --data old/train.csv --label y "${mlp[@]}" --steps 2 --output stays
+expect 3 "train.csv: Input/output error" "${unreadable[@]}" FAULT_MATCH='stat */old/train.csv' \
+    "$TALLY" eval stays --data old/test.csv
 
 # ---- other data does not get the options of the run's data ----
 

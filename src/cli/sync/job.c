@@ -149,8 +149,11 @@ static tally_status open_record(sync_job *job)
     /* Results only add files to the folder here, so this is where the run goes back. */
     if (job->inputs.point.command && !job->inputs.is_dry)
         TALLY_TRY(resume_point_apply(&job->inputs.point));
+    run_state sent;
+
+    TALLY_TRY(run_state_read(&sent, folder));
     return record_create(&job->record, NULL, key, job->directory, folder,
-                         run_state_print(run_state_read(folder), state));
+                         run_state_print(sent, state));
 }
 
 tally_status sync_open(sync_job **opened, const launch_plan *plan)

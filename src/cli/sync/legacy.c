@@ -21,7 +21,7 @@ static tally_status find_journal(const char *key, char path[TALLY_PATH_MOST])
 }
 
 /* The run is as it was sent unless it has been continued here since the journal's last line. */
-static run_state state_at_launch(const char *key, const char *folder)
+static tally_status read_launch_state(run_state *s, const char *key, const char *folder)
 {
     char path[TALLY_PATH_MOST];
     struct stat journal, metrics;
@@ -29,8 +29,8 @@ static run_state state_at_launch(const char *key, const char *folder)
     if (find_journal(key, path) || stat(path, &journal) != 0 || !journal.st_size ||
         tally_path(path, "%s/metrics.jsonl", folder) ||
         (stat(path, &metrics) == 0 && metrics.st_mtime > journal.st_mtime))
-        return (run_state){0};
-    return run_state_read(folder);
+        return TALLY_OK;
+    return run_state_read(s, folder);
 }
 
 tally_status sync_adopt(const sync_installation *in, const char *name, const char *key,
@@ -41,10 +41,11 @@ tally_status sync_adopt(const sync_installation *in, const char *name, const cha
     TALLY_SCOPED_STRBUF calls = {0};
     json_auto_t *replies = NULL;
     char id[32], state[RUN_STATE_BYTES];
+    run_state sent = {0};
 
     snprintf(id, sizeof id, "0.6-%s", key);
-    TALLY_TRY(record_create(&r, id, key, "", folder,
-                            run_state_print(state_at_launch(key, folder), state)));
+    TALLY_TRY(read_launch_state(&sent, key, folder));
+    TALLY_TRY(record_create(&r, id, key, "", folder, run_state_print(sent, state)));
     TALLY_TRY(sync_install(&r, in, &(sync_host){.name = name},
                            &(sync_transfer){.host = name}, &lock));
     TALLY_TRY(record_add_host(&r, name));

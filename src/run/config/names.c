@@ -280,14 +280,15 @@ static tally_status find_source(const settings *s, const char *path,
 {
     const tally_data_hint hint = find_hint(s, path);
     const char *stored = tally_settings_stored(s, "data");
+    tally_status status = TALLY_OK;
 
-    if (stored_source_reads(s, path, hint != TALLY_HINT_NONE))
-        return stored_source_move(s, path, spec);
+    if (stored_source_reads(s, path, hint != TALLY_HINT_NONE, &status) || status)
+        return status ? status : stored_source_move(s, path, spec);
     TALLY_TRY(tally_source_detect(path, hint, spec, TALLY_SPEC_MOST));
-    if (!stored || !stored_source_has_moved(stored, path) ||
+    if (!stored || !stored_source_has_moved(stored, path, &status) || status ||
         tally_spec_member(&tally_source_family, stored) !=
             tally_spec_member(&tally_source_family, spec))
-        return TALLY_OK;
+        return status;
     return stored_source_move(s, path, spec);
 }
 

@@ -19,6 +19,7 @@
 #include "data/tabular/table.h"
 #include "run/checkpoint/rewind/location.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -84,30 +85,36 @@ static tally_status add_pair(char spec[TALLY_SPEC_MOST], const char *key,
 
 /* ---- paths ---- */
 
-static bool look(const char *path, struct stat *info)
+/* A stored path may be another user's, or no path at all.  Any other error sets *status. */
+static bool look(const char *path, struct stat *info, tally_status *status)
 {
     char mirrored[TALLY_PATH_MOST];
 
-    return stat(tally_mirror_path(path, mirrored), info) == 0;
+    if (stat(tally_mirror_path(path, mirrored), info) == 0) return true;
+    if (errno != ENOENT && errno != ENOTDIR && errno != EACCES && errno != EPERM &&
+        errno != ELOOP && errno != ENAMETOOLONG)
+        *status = TALLY_FAIL(FILE, "cannot stat %s: %s", path, strerror(errno));
+    return false;
 }
 
-static bool exists(const char *path)
+static bool exists(const char *path, tally_status *status)
 {
-    return look(path, &(struct stat){0});
+    return look(path, &(struct stat){0}, status);
 }
 
-static bool is_folder(const char *path)
+static bool is_folder(const char *path, tally_status *status)
 {
     struct stat info;
 
-    return look(path, &info) && S_ISDIR(info.st_mode);
+    return look(path, &info, status) && S_ISDIR(info.st_mode);
 }
 
-static bool is_same_file(const char *a, const char *b)
+static bool is_same_file(const char *a, const char *b, tally_status *status)
 {
     struct stat x, y;
 
-    return look(a, &x) && look(b, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+    return look(a, &x, status) && look(b, &y, status) && x.st_dev == y.st_dev &&
+           x.st_ino == y.st_ino;
 }
 
 static tally_substring last_name(const char *path)
@@ -131,7 +138,7 @@ static bool has_same_name(const char *a, const char *b)
 /* If `value` lies in the folder `from`, and the folder `to` has such a file, replaces it by that.  An empty
  * folder is the working directory. */
 static bool rebase(char value[TALLY_PATH_MOST], tally_substring from,
-                   tally_substring to)
+                   tally_substring to, tally_status *status)
 {
     char moved[TALLY_PATH_MOST] = "";
     const char *rest = value + from.length;
@@ -142,7 +149,7 @@ static bool rebase(char value[TALLY_PATH_MOST], tally_substring from,
                            (int)to.length, to.at,
                            to.length && to.at[to.length - 1] != '/' ? "/" : "",
                            rest + strspn(rest, "/")) ||
-        !exists(moved))
+        !exists(moved, status))
         return false;
     memcpy(value, moved, sizeof moved);
     return true;
@@ -177,22 +184,23 @@ static bool has_rows(const char *stored)
 
 /* A model is often used where its training data is absent, so another name means other data.  Only
  * the folder of a table or a graph may have been renamed. */
-bool stored_source_has_moved(const char *stored, const char *path)
+bool stored_source_has_moved(const char *stored, const char *path, tally_status *status)
 {
     char earlier[TALLY_PATH_MOST];
     struct stat before, now;
 
-    if (!read_main_path(stored, earlier) || !look(path, &now)) return false;
-    if (!look(earlier, &before))
+    if (!read_main_path(stored, earlier) || !look(path, &now, status)) return false;
+    if (!look(earlier, &before, status))
         return has_same_name(earlier, path) ||
                (S_ISDIR(now.st_mode) && has_rows(stored));
-    return is_same_file(earlier, path) ||
+    return is_same_file(earlier, path, status) ||
            (S_ISREG(now.st_mode) && now.st_size == before.st_size &&
             is_copy(earlier, path, (uint64_t)now.st_size));
 }
 
 /* The name of a folder says nothing about its format. */
-bool stored_source_reads(const settings *s, const char *path, bool has_hint)
+bool stored_source_reads(const settings *s, const char *path, bool has_hint,
+                         tally_status *status)
 {
     const char *stored = tally_settings_stored(s, "data");
     char earlier[TALLY_PATH_MOST];
@@ -203,28 +211,29 @@ bool stored_source_reads(const settings *s, const char *path, bool has_hint)
         return !tally_name_is_of(path, provides(stored, "csv_columns")
                                            ? TALLY_LIBSVM_EXTENSIONS
                                            : ".csv .tsv .npy .npz") ||
-               stored_source_has_moved(stored, path);
-    return is_folder(path) ? is_same_file(earlier, path)
-                           : stored_source_has_moved(stored, path);
+               stored_source_has_moved(stored, path, status);
+    return is_folder(path, status) ? is_same_file(earlier, path, status)
+                                   : stored_source_has_moved(stored, path, status);
 }
 
 /* Whether a key holds for the moved data; a file that has moved with it gets its new path.  An evaluation
  * scores the texts and images that it is given, and not those that the run has held out. */
 static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST],
-                  const char *earlier, const char *path)
+                  const char *earlier, const char *path, tally_status *status)
 {
     const char *stored = tally_settings_stored(s, "data");
     const bool is_held_out = is_among(key, held_out_keys),
                is_number = tally_text_real(value, &(double){0}),
                is_file = (is_held_out || is_among(key, companion_keys)) && !is_number;
     const bool is_found =
-        is_file && (exists(value) || rebase(value, whole(earlier), whole(path)) ||
-                    rebase(value, parent_of(earlier), parent_of(path)));
+        is_file &&
+        (exists(value, status) || rebase(value, whole(earlier), whole(path), status) ||
+         rebase(value, parent_of(earlier), parent_of(path), status));
 
     if (s->request.is_resumed) return true;
     if (!has_rows(stored))
-        return is_among(key, format_keys) ||
-               (is_same_file(earlier, path) && (is_held_out ? is_number : is_file));
+        return is_among(key, format_keys) || (is_same_file(earlier, path, status) &&
+                                              (is_held_out ? is_number : is_file));
     if (!is_file) return true;
     if (!is_held_out) return is_found || !strpbrk(value, "./");
     return is_found && has_same_name(earlier, path) && !s->request.is_command;
@@ -250,31 +259,39 @@ tally_status stored_source_move(const settings *s, const char *path,
     const tally_about *source = tally_spec_member(&tally_source_family, stored);
     char earlier[TALLY_PATH_MOST], value[TALLY_PATH_MOST];
     const char *main_key = read_main_path(stored, earlier);
+    tally_status status = TALLY_OK;
 
     snprintf(spec, TALLY_SPEC_MOST, "%s", source->name);
     TALLY_TRY(add_pair(spec, main_key, path));
     if (!s->request.is_resumed &&
         ((s->request.is_command && !lacks_companion(s, path)) ||
-         !stored_source_has_moved(stored, path)))
-        return TALLY_OK;
+         !stored_source_has_moved(stored, path, &status)))
+        return status;
     for (const tally_option *o = source->options; o->name; o++)
         if (o->name != main_key && read_value(stored, o->name, value) &&
-            keeps(s, o->name, value, earlier, path))
+            keeps(s, o->name, value, earlier, path, &status))
             TALLY_TRY(add_pair(spec, o->name, value));
-    return TALLY_OK;
+    return status;
 }
 
 /* ---- a run that has moved ---- */
 
-/* out: where the run was.  A file may be spelled otherwise than that, so each end of a missing path is tried. */
-static bool find_in_run(char value[TALLY_PATH_MOST], const char *out, const char *run)
+/* out: where the run was.  A file may be spelled otherwise than that, so each end of a missing path is tried.
+ * A path outside the run that gives an I/O error stays as it is, since the command may need no data. */
+static bool find_in_run(char value[TALLY_PATH_MOST], const char *out, const char *run,
+                        tally_status *status)
 {
-    if (*out && !is_same_file(out, run) && rebase(value, whole(out), whole(run)))
+    tally_status outside = TALLY_OK;
+
+    if (*out && !is_same_file(out, run, &outside) &&
+        rebase(value, whole(out), whole(run), status))
         return true;
-    if (exists(value)) return false;
+    outside = TALLY_OK;
+    if (exists(value, &outside) || outside) return false;
     for (const char *end = value; end <= last_name(value).at; end++)
         if ((end == value || end[-1] == '/') && *end != '.' &&
-            rebase(value, (tally_substring){value, (size_t)(end - value)}, whole(run)))
+            rebase(value, (tally_substring){value, (size_t)(end - value)}, whole(run),
+                   status))
             return true;
     return false;
 }
@@ -298,7 +315,8 @@ tally_status stored_source_find_in_run(json_t *description, const char *path)
         if (is_among(o->name, main_keys) || is_among(o->name, held_out_keys) ||
             is_among(o->name, companion_keys))
             has_moved |= find_in_run(value, tally_json_text_at(options, "out"),
-                                     tally_mirror_original(run));
+                                     tally_mirror_original(run), &status);
+        TALLY_TRY(status);
         TALLY_TRY(add_pair(spec, o->name, value));
     }
     if (!has_moved || json_object_set_new(options, "data", json_string(spec)) == 0)

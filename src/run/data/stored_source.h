@@ -1,7 +1,7 @@
 /* stored_source.h — the data source of a stored run, after its files or the run's folder have moved.
  *
  * `stored` is the resolved spec of that source, and `path` what a later command gives to --data.  All functions
- * are local. */
+ * are local.  An I/O error sets *status, and the answer then means nothing. */
 
 #ifndef TALLY_RUN_DATA_STORED_SOURCE_H
 #define TALLY_RUN_DATA_STORED_SOURCE_H
@@ -10,11 +10,13 @@
 
 /* Whether the path seems to hold the stored data: it is another spelling, a copy of a file, or has the name
  * of a path that is gone. */
-bool stored_source_has_moved(const char *stored, const char *path);
+bool stored_source_has_moved(const char *stored, const char *path,
+                             tally_status *status);
 
 /* Whether the stored source reads the path, whatever its contents suggest.  has_hint: other options say what
  * kind of data it is. */
-bool stored_source_reads(const settings *s, const char *path, bool has_hint);
+bool stored_source_reads(const settings *s, const char *path, bool has_hint,
+                         tally_status *status);
 
 /* spec <- the stored source with that path, and with the keys that hold for it. */
 tally_status stored_source_move(const settings *s, const char *path,

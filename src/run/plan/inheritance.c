@@ -196,7 +196,8 @@ static tally_status inherit_unnamed_loss(tally_run *run, const json_t *stored)
 }
 
 /* Many data sets have a train.jsonl, so one that is gone is also known by its recorded size. */
-static bool has_same_file(const char *data, const json_t *description)
+static bool has_same_file(const char *data, const json_t *description,
+                          tally_status *status)
 {
     const char *earlier =
         tally_json_text_at(json_object_get(description, "options"), "data");
@@ -208,7 +209,7 @@ static bool has_same_file(const char *data, const json_t *description)
 
     if (read_key("data", data, "train", path) ||
         read_key("data", earlier, "train", before) ||
-        !stored_source_has_moved(earlier, path))
+        !stored_source_has_moved(earlier, path, status))
         return false;
     return tally_file_exists(before) || stat(path, &info) != 0 ||
            !S_ISREG(info.st_mode) || !bytes ||
@@ -219,12 +220,14 @@ static bool has_same_file(const char *data, const json_t *description)
 static tally_status inherit_data(tally_run *run, const json_t *description)
 {
     const json_t *stored = json_object_get(description, "options");
-    const bool reads_alike = has_same_file(run->options->data, description) &&
+    tally_status looked = TALLY_OK;
+    const bool reads_alike = has_same_file(run->options->data, description, &looked) &&
                              is_pair_loss(run->options->loss) ==
                                  is_pair_loss(tally_json_text_at(stored, "loss"));
     size_t before = 0, now = 0;
     char keys[160];
 
+    TALLY_TRY(looked);
     if (tally_model_length(tally_json_text_at(stored, "model"), &before))
         tally_error_clear();
     TALLY_TRY(tally_model_length(run->options->model, &now));

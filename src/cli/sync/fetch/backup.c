@@ -68,10 +68,12 @@ tally_status backup_keep(sync_merge *m, const char *path, bool is_deleted)
     const bool is_own =
         merge_is_present(manifest_find(&m->journal.written, path), path);
     char kept[TALLY_PATH_MOST];
+    bool exists;
 
     if (!*m->backups) TALLY_TRY(open_backups(m));
     TALLY_TRY(tally_path(kept, "%s%s", m->backups, path));
-    if (is_own || lstat(kept, &(struct stat){0}) == 0)
+    TALLY_TRY(merge_look(kept, &exists));
+    if (is_own || exists)
         TALLY_TRY(tally_path(kept, "%s/previous%s", m->backups, path));
     if (is_own && is_deleted) {
         unlink(kept);

@@ -7,9 +7,11 @@
 tally_status journal_read(sync_journal *j, const sync_record *r)
 {
     char path[TALLY_PATH_MOST];
+    bool exists;
 
     TALLY_TRY(tally_path(path, "%s/versions", r->path));
-    if (!tally_file_exists(path)) return TALLY_OK;
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK;
     TALLY_TRY(manifest_read(&j->versions, path));
     TALLY_TRY(tally_path(path, "%s/written", r->path));
     return manifest_read(&j->written, path);

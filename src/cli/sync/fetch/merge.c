@@ -19,11 +19,6 @@
 
 enum { MAX_FSYNCS = 256, MAX_STEM_BYTES = 180 };
 
-static bool is_free(const char *path)
-{
-    return lstat(path, &(struct stat){0}) != 0;
-}
-
 /* Whether the path has what an earlier fetch has brought from this source. */
 static bool has_earlier_result(const sync_source *s, const char *path)
 {
@@ -38,6 +33,7 @@ tally_status merge_name_conflict(const sync_source *s, const sync_entry *e,
 {
     const int max_length = (int)(word_basename(path) - path) + MAX_STEM_BYTES;
     char other[TALLY_PATH_MOST], probe[TALLY_PATH_MOST], number[16] = "";
+    bool exists;
 
     for (int i = 2;; i++) {
         TALLY_TRY(tally_path(other, "%.*s.conflict-%.48s%s", max_length, path,
@@ -45,7 +41,8 @@ tally_status merge_name_conflict(const sync_source *s, const sync_entry *e,
         TALLY_TRY(tally_path(probe, "%s%s", other, inside));
         if (e->type != SYNC_FOLDER && has_earlier_result(s, other))
             return tally_path(path, "%s", other);
-        if (is_free(other) || merge_is_present(e, probe)) break;
+        TALLY_TRY(merge_look(other, &exists));
+        if (!exists || merge_is_present(e, probe)) break;
         snprintf(number, sizeof number, "-%d", i);
     }
     sync_say("WARNING: conflict: %s stays as it is; the version of host %s is %s", path,
@@ -93,11 +90,14 @@ static tally_status write_entry(sync_merge *m, const sync_source *s,
                                 const sync_entry *e, bool may_replace,
                                 const char *temporary, char *path)
 {
+    bool exists;
+
     if (e->type == SYNC_FILE)
         TALLY_TRY(prepare_file(m, e, temporary));
     else if (symlink(e->target, temporary) != 0)
         return disk_failure("write", path);
-    if (!may_replace && !is_free(path) && !release_path(m, s, e, path))
+    TALLY_TRY(merge_look(path, &exists));
+    if (!may_replace && exists && !release_path(m, s, e, path))
         TALLY_TRY(merge_name_conflict(s, e, "", path));
     return rename(temporary, path) == 0 ? TALLY_OK : disk_failure("write", path);
 }
@@ -106,8 +106,11 @@ static tally_status write_entry(sync_merge *m, const sync_source *s,
 static tally_status write_folder(sync_merge *m, const sync_source *s,
                                  const sync_entry *e, char *path)
 {
+    bool exists;
+
     if (release_path(m, s, e, path)) unlink(path);
-    if (!is_free(path) && !merge_is_present(e, path))
+    TALLY_TRY(merge_look(path, &exists));
+    if (exists && !merge_is_present(e, path))
         TALLY_TRY(merge_name_conflict(s, e, "", path));
     return mkdir(path, e->mode | S_IRWXU) == 0 || errno == EEXIST
                ? TALLY_OK
@@ -119,10 +122,11 @@ static tally_status make_parent(const sync_source *s, char *path,
                                 char parent[TALLY_PATH_MOST])
 {
     char rest[TALLY_PATH_MOST];
+    bool exists = false;
 
     TALLY_TRY(tally_path(parent, "%s", path));
-    while (path_to_parent(parent) && is_free(parent)) {
-    }
+    while (!exists && path_to_parent(parent))
+        TALLY_TRY(merge_look(parent, &exists));
     if (!disk_has(parent, ".")) {
         TALLY_TRY(tally_path(rest, "%s", path + strlen(parent)));
         TALLY_TRY(

@@ -55,6 +55,9 @@ bool source_has_changed(const sync_source *s, const sync_entry *e);
 
 void merge_note(const sync_merge *m, merge_names *names, const char *path);
 
+/* Whether anything is at a path of this host, even a broken link.  Returns TALLY_FILE if that is unknown. */
+tally_status merge_look(const char *path, bool *exists);
+
 /* Whether the entry's content is at a path of this host. */
 bool merge_is_present(const sync_entry *e, const char *path);
 

@@ -3,7 +3,9 @@
 #include "base/text.h"
 #include "cli/sync/fetch/merge.h"
 
+#include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 
 enum { MAX_NAMES = 5 };
 
@@ -30,6 +32,14 @@ void merge_note(const sync_merge *m, merge_names *names, const char *path)
                           names->count ? ", " : "",
                           names->count < MAX_NAMES ? path : "and more");
     names->count++;
+}
+
+tally_status merge_look(const char *path, bool *exists)
+{
+    *exists = lstat(path, &(struct stat){0}) == 0;
+    return *exists || errno == ENOENT || errno == ENOTDIR || errno == ELOOP
+               ? TALLY_OK
+               : disk_failure("read", path);
 }
 
 bool merge_is_present(const sync_entry *e, const char *path)

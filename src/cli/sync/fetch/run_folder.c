@@ -141,9 +141,9 @@ static tally_status choose_target(run_merge *r)
 {
     const sync_record *record = r->merge->record;
     const bool has_local_ranks = *record_text(record, "local");
-    bool has_diverged = false;
+    bool has_diverged = false, exists;
 
-    r->local = run_state_read(r->folder);
+    TALLY_TRY(run_state_read(&r->local, r->folder));
     r->is_owned = (has_local_ranks && r->merge->ending->required) || is_untouched(r);
     /* Release 0.6 kept neither a directory nor a manifest. */
     r->is_past_base = has_local_ranks || fields_at(record->fields, "run", 1) ||
@@ -156,15 +156,15 @@ static tally_status choose_target(run_merge *r)
                              (!has_local_ranks || s->run.step > r->local.step));
     }
     TALLY_TRY(tally_path(r->target, "%s.conflict-%s", r->folder, record->id));
-    if (r->is_owned || (!has_diverged && !tally_file_exists(r->target)))
+    TALLY_TRY(merge_look(r->target, &exists));
+    if (r->is_owned || (!has_diverged && !exists))
         return tally_path(r->target, "%s", r->folder);
     sync_say(
         "WARNING: conflict: %s has changed since the job started, and stays as it is; the job's version is %s",
         r->folder, r->target);
-    r->is_owned = !tally_file_exists(r->target);
+    r->is_owned = !exists;
     r->is_past_base = true;
-    r->local = run_state_read(r->target);
-    return TALLY_OK;
+    return run_state_read(&r->local, r->target);
 }
 
 /* ---- one copy ---- */
@@ -189,17 +189,20 @@ static tally_status replace_checkpoint(const char *partial, const char *path)
     TALLY_SCOPED_MANIFEST earlier = {0};
     SCOPED_LISTING names = {0};
     char from[TALLY_PATH_MOST], to[TALLY_PATH_MOST];
+    bool is_replaced;
 
-    if (tally_manifest_read(&earlier, path)) tally_error_clear();
+    if (tally_manifest_read(&earlier, path) == TALLY_FILE) return TALLY_FILE;
+    tally_error_clear();
     TALLY_TRY(disk_list(&names, path));
     for (int i = 0; i < names.count; i++) {
         const char *name = names.at[i]->d_name;
 
-        if (tally_manifest_find(&earlier, name) || disk_has(partial, name) ||
-            word_matches(name, ".nfs*"))
-            continue;
         TALLY_TRY(tally_path(from, "%s/%s", path, name));
         TALLY_TRY(tally_path(to, "%s/%s", partial, name));
+        TALLY_TRY(merge_look(to, &is_replaced));
+        if (is_replaced || tally_manifest_find(&earlier, name) ||
+            word_matches(name, ".nfs*"))
+            continue;
         if (rename(from, to) != 0) return disk_failure("move", from);
     }
     tally_directory_remove(path);
@@ -213,24 +216,25 @@ static tally_status merge_checkpoint(const run_merge *r, const sync_source *s,
     const char *name = from + strlen(r->folder);
     const bool is_best = strcmp(name, "/best") == 0;
     char path[TALLY_PATH_MOST], other[TALLY_PATH_MOST];
+    bool exists, has_manifest;
 
     TALLY_TRY(tally_path(path, "%s%s", r->target, name));
     TALLY_TRY(tally_path(other, "%s/manifest.json", path));
-    if (merge_is_present(manifest, other) ||
-        (tally_file_exists(path) && !tally_file_exists(other)))
+    TALLY_TRY(merge_look(path, &exists));
+    TALLY_TRY(merge_look(other, &has_manifest));
+    if (merge_is_present(manifest, other) || (exists && !has_manifest))
         return write_files(r, s, from, path);
     const bool replaces =
         s == r->primary &&
         ((is_best && r->is_past_base) ||
          merge_is_present(manifest_find(&s->base, manifest->path), other));
 
-    if (tally_file_exists(path) && s != r->primary && is_best && r->is_owned)
+    if (exists && s != r->primary && is_best && r->is_owned)
         return TALLY_OK; /* the run has found a better one */
     /* A run that has gone its own way here must not resume from it. */
-    if (tally_file_exists(path)
-            ? !replaces
-            : !r->is_owned && !is_best &&
-                  strtoull(strchr(name, '-') + 1, NULL, 10) > r->local.step) {
+    if (exists ? !replaces
+               : !r->is_owned && !is_best &&
+                     strtoull(strchr(name, '-') + 1, NULL, 10) > r->local.step) {
         TALLY_TRY(merge_name_conflict(s, manifest, "/manifest.json", path));
         return write_files(r, s, from, path);
     }
@@ -267,12 +271,13 @@ static tally_status merge_copy(const run_merge *r, const sync_source *s)
             continue;
         const char *name = e->path + strlen(r->folder);
         const bool is_record = word_matches(name, records);
+        bool exists;
 
         TALLY_TRY(tally_path(path, "%s%s", r->target, name));
-        if (tally_file_exists(path) &&
-            (!source_has_changed(s, e) ||
-             (is_record && s != r->primary &&
-              (r->is_owned || strcmp(name, "/metrics.jsonl") != 0))))
+        TALLY_TRY(merge_look(path, &exists));
+        if (exists && (!source_has_changed(s, e) ||
+                       (is_record && s != r->primary &&
+                        (r->is_owned || strcmp(name, "/metrics.jsonl") != 0))))
             continue;
         TALLY_TRY(merge_entry(r->merge, s, e,
                               is_record && s == r->primary && r->is_past_base, path));
@@ -319,6 +324,6 @@ tally_status merge_run(sync_merge *m)
     }
     if (!r.is_owned || strcmp(r.target, r.folder) != 0) return TALLY_OK;
     if (m->ending->keep) apply_keep(&r);
-    return record_add(m->record, "run",
-                      run_state_print(run_state_read(r.folder), state));
+    TALLY_TRY(run_state_read(&r.local, r.folder));
+    return record_add(m->record, "run", run_state_print(r.local, state));
 }

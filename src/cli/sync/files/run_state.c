@@ -2,6 +2,7 @@
 
 #include "cli/sync/files/run_state.h"
 
+#include "base/system/directory.h"
 #include "cli/launch/words.h"
 #include "cli/sync/files/disk.h"
 #include "run/checkpoint/checkpoint.h"
@@ -11,24 +12,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-run_state run_state_read(const char *folder)
+tally_status run_state_read(run_state *s, const char *folder)
 {
     json_auto_t *description = NULL;
     TALLY_SCOPED uint64_t *steps = NULL;
     char path[TALLY_PATH_MOST];
     sync_entry metrics = {.type = SYNC_FILE, .bytes = UINT64_MAX};
-    run_state s = {0};
     size_t count;
+    bool exists = false;
 
-    if (!tally_file_exists(folder)) return s;
-    if (!tally_description_find(&description, folder))
-        s.id = tally_description_run(description);
-    if (!tally_checkpoint_list(folder, &steps, &count) && count) s.step = *steps;
-    if (tally_path(path, "%s/metrics.jsonl", folder) || disk_hash(path, &metrics))
-        return s;
-    s.metrics_bytes = metrics.bytes;
-    memcpy(s.metrics_hash, metrics.hash, sizeof s.metrics_hash);
-    return s;
+    *s = (run_state){0};
+    if (*folder) TALLY_TRY(tally_directory_has(folder, ".", &exists));
+    if (!exists) return TALLY_OK;
+    if (tally_description_find(&description, folder) == TALLY_FILE) return TALLY_FILE;
+    s->id = tally_description_run(description);
+    TALLY_TRY(tally_checkpoint_list(folder, &steps, &count));
+    s->step = count ? *steps : 0;
+    TALLY_TRY(tally_path(path, "%s/metrics.jsonl", folder));
+    TALLY_TRY(tally_file_look(path, &exists, NULL));
+    if (!exists) return TALLY_OK;
+    TALLY_TRY(disk_hash(path, &metrics));
+    s->metrics_bytes = metrics.bytes;
+    memcpy(s->metrics_hash, metrics.hash, sizeof s->metrics_hash);
+    return TALLY_OK;
 }
 
 run_state run_state_parse(const char *text)

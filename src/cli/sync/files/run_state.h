@@ -14,7 +14,8 @@ typedef struct run_state {
     char metrics_hash[SYNC_HASH_BYTES];
 } run_state;
 
-run_state run_state_read(const char *folder);
+/* A missing or damaged file leaves zeros.  An I/O error is TALLY_FILE. */
+tally_status run_state_read(run_state *s, const char *folder);
 run_state run_state_parse(const char *text);
 const char *run_state_print(run_state s, char text[RUN_STATE_BYTES]);
 

@@ -317,8 +317,12 @@ static tally_status collect(job_folder *f, const char *action)
     snprintf(text, sizeof text, "%zu", count);
     reply("count", text);
     reply("digest", digest(&f->current, text));
+    if (!*f->run) return TALLY_OK;
+    run_state run;
+
     TALLY_TRY(tally_path(text, "%s%s", f->root, f->run));
-    if (*f->run) reply("run", run_state_print(run_state_read(text), state));
+    TALLY_TRY(run_state_read(&run, text));
+    reply("run", run_state_print(run, state));
     return TALLY_OK;
 }
 
