@@ -153,7 +153,8 @@ static tally_status wait_for_summaries(worker *h)
         if (silent)
             return TALLY_FAIL(NETWORK,
                               "%d of %d ranks have added no gradient for %s s: trainer "
-                              "hogwild cannot continue without them",
+                              "hogwild cannot finish without their batches; continue "
+                              "from the last checkpoint with --resume",
                               silent, c->size, TALLY_DIGITS(limit, 3));
     }
     return TALLY_OK;

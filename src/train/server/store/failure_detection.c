@@ -100,7 +100,7 @@ tally_status tally_store_give_up(tally_store *s, tally_client *p)
         return TALLY_FAIL(
             NETWORK,
             "worker rank %d has been silent for %s s; with %d servers that %s the "
-            "run cannot continue without it (with servers=1 it can)",
+            "run cannot continue without it (with servers=1 it can); use --resume",
             p->rank, TALLY_DIGITS(s->job->patience, 3), s->servers,
             s->consistency->need ? "aggregate gradients" : "are also workers");
     lose(s, p);
