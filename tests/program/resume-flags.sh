@@ -134,7 +134,8 @@ for folder in run "$work/run"; do
     score=$(loss run)
     mv run moved
     within 1e-6 "$(loss moved/checkpoints/step-*2)" "$score" || fail "eval of a moved run: $(<err)"
-    expect 3 "moved/data: Input/output error" "${unreadable[@]}" FAULT_MATCH='stat */moved/data' "$TALLY" train --resume moved
+    expect 3 "moved/data: Input/output error" "${unreadable[@]}" FAULT_MATCH='stat */moved/data' \
+        "$TALLY" train --resume moved
     train --resume moved --steps 4
 done
 
