@@ -1,7 +1,7 @@
 /* stall_detector.c — the watchdog's decisions: who holds up a run, and whether the run ends.
  *
- *     alarm      a rank has waited too long, or has a request: the lowest of the first three ranks
- *                that accepts its alarm leads a survey, or else the rank itself
+ *     alarm      a rank has waited too long, or has a request: the first of five leaders (ranks 0, 1,
+ *                2, the middle one and the last) that accepts its alarm leads a survey
  *     survey     the leader asks all ranks for their state, until two rounds in a row agree: a
  *                rank that has moved in between is not late
  *     result     survey.c names who holds up the run.  The leader warns, prints the table, or
@@ -10,6 +10,10 @@
  *
  * A rank makes progress if it receives a message, or if its CPU clock advances outside a wait, so no
  * step, evaluation or load has to report it.  A blocked rank, as in a file system, uses no CPU.
+ *
+ * A survey thus costs O(n) datagrams, and one rank reports.  A rank that reaches no leader, or a leader
+ * that reaches only a minority, is cut off: it leaves warnings to the others, and ends the run only if
+ * no lower rank has done so some seconds later.
  *
  * Between surveys nothing is sent, except the heartbeats of trainers that may lose ranks. */
 
@@ -25,19 +29,23 @@
 #include <string.h>
 
 enum {
-    LEADERS = 3,
+    LOW_LEADERS = 3,
+    LEADERS = 5, /* the others are on other hosts in a large job */
     MAX_ROUNDS = 4,
     BATCH = 64, /* questions at a time: the answers must fit the socket */
+    FIRST_BATCH = 8,
     EXIT_REPEATS = 3,
     TEXT_MAX = 16384
 };
 
 static const double tick_seconds = 0.2;
 static const double accept_seconds = 0.4; /* for a leader to accept an alarm */
-static const double round_seconds = 1;    /* for all ranks to answer */
+static const double round_seconds = 1;    /* after the last new answer */
 static const double short_round_seconds =
     0.2; /* where a launcher is about to kill them */
 static const double retry_seconds = 0.1, batch_seconds = 0.002, exit_seconds = 0.01;
+static const double grace_seconds =
+    3; /* of a rank that is cut off, times log2(1 + rank) */
 static const double stop_seconds =
     0.1; /* that a stopping rank waits without an alarm */
 
@@ -77,10 +85,10 @@ typedef struct survey_state {
     tally_fate *fates;
     char (*hosts)[TALLY_HOST_NAME];
     char *text;
-    uint32_t number; /* of the round, counted over all surveys */
-    double started;  /* the round */
+    uint32_t number; /* of the round: its count over all surveys * PURPOSES + purpose */
+    double heard;    /* when the round began, or got a new answer */
     int rounds;      /* finished in this survey */
-    int next;        /* rank to ask */
+    int next;        /* position in the order of the questions */
     int missing;     /* answers */
 } survey_state;
 
@@ -100,13 +108,14 @@ struct stall_detector {
     phase phase;
     purpose purpose; /* of the alarm or survey */
     double due;      /* the next action of the phase */
-    int leader;      /* that has this rank's alarm */
+    int leader;      /* index of the one that has this rank's alarm */
     int exit_code, exits_sent;
     survey_state survey;
 
     purpose accepted; /* the most urgent alarm of others that awaits its survey */
     double reported[PURPOSES]; /* when the last survey of each purpose ended */
     double next_timeout_alarm, stopping_since;
+    double cut_off_since; /* beyond a timeout; infinite: it is not */
     bool has_raised_stop, has_begun_abort;
     atomic_bool allows_abort;
 };
@@ -185,9 +194,13 @@ static void warn_of_missing_heartbeats(stall_detector *d)
 
 static void send_heartbeats(stall_detector *d, double now)
 {
-    if (!d->own.receivers || now - d->last_heartbeat < d->own.period) return;
+    if (!d->own.receivers || now < d->last_heartbeat + d->own.period) return;
+    const bool spreads = isinf(d->last_heartbeat) && d->config.size > BATCH;
+
     d->uptime = d->uptime + fmin(now - d->last_heartbeat, 2 * d->own.period);
     d->last_heartbeat = now;
+    /* The heartbeats of all ranks at once would overflow the receiver's socket. */
+    if (spreads) d->last_heartbeat -= d->own.period * d->config.rank / d->config.size;
     if (now - d->active >= d->config.timeout) return;
     for (int r = 0; r < d->own.receivers; r++)
         post(d, r, HEARTBEAT, 0);
@@ -222,6 +235,23 @@ static const char *exceeded_limit(const stall_detector *d, tally_status status)
     return stalled >= timeout ? "timeout" : NULL;
 }
 
+/* Whether other ranks may be about to report the same: most are silent, and so is a lower one that
+ * may be running. */
+static bool is_cut_off(const stall_detector *d)
+{
+    const survey_state *s = &d->survey;
+
+    for (int r = 0; 2 * s->missing > d->config.size && r < d->config.rank; r++)
+        if (!s->rows[r].answered && s->fates[r] == TALLY_UNKNOWN) return true;
+    return false;
+}
+
+static bool has_waited_for_lower_ranks(stall_detector *d, double now)
+{
+    d->cut_off_since = fmin(d->cut_off_since, now);
+    return now - d->cut_off_since >= grace_seconds * log2(1.0 + d->config.rank);
+}
+
 static void print(const stall_detector *d, const char *sentence)
 {
     const tally_survey answers = answers_of(d);
@@ -254,6 +284,8 @@ static void conclude(stall_detector *d, bool moves, double now)
     d->phase = IDLE;
     if (moves && (d->purpose == WARN || d->purpose == TIMEOUT)) return;
     d->reported[d->purpose] = now;
+    if (is_cut_off(d) && (d->purpose != TIMEOUT || !has_waited_for_lower_ranks(d, now)))
+        return;
     if (d->purpose == WARN && status) d->config.ops->warn(d->config.context, sentence);
     if (d->purpose == STOP && d->survey.missing) print(d, sentence);
     if (d->purpose == REPORT)
@@ -275,19 +307,13 @@ static void allow_abort(stall_detector *d)
     d->allows_abort = true;
 }
 
-/* Of ranks that abort at the same time, the lowest prints. */
-static void conclude_abort(stall_detector *d, double now)
+static void conclude_abort(stall_detector *d)
 {
     char sentence[80];
 
-    for (int r = 0; r < d->config.rank; r++) {
-        if (!d->survey.rows[r].answered || !d->survey.rows[r].ends) continue;
-        enter(d, DEFERRING, now + retry_seconds);
-        return;
-    }
     snprintf(sentence, sizeof sentence,
              "rank %d ends the run; the state of each rank:", d->config.rank);
-    print(d, sentence);
+    if (!is_cut_off(d)) print(d, sentence);
     allow_abort(d);
 }
 
@@ -312,24 +338,38 @@ static bool allocate_survey(stall_detector *d)
     return true;
 }
 
+/* An aborting rank other than 0 asks few, unless some answer. */
+static int count_to_ask(const stall_detector *d)
+{
+    const int size = d->config.size;
+    const bool is_alone =
+        d->purpose == ABORT && d->config.rank > 0 && d->survey.missing == size - 1;
+
+    return is_alone && size > FIRST_BATCH ? FIRST_BATCH : size;
+}
+
+/* Downward from this rank, so that of many aborting ranks each soon finds a lower one. */
 static void ask_batch(stall_detector *d, double now)
 {
     survey_state *s = &d->survey;
+    const int size = d->config.size, end = count_to_ask(d);
 
-    for (int asked = 0; s->next < d->config.size && asked < BATCH; s->next++) {
-        if (s->rows[s->next].answered) continue;
-        post(d, s->next, QUESTION, s->number);
+    for (int asked = 0; s->next < end && asked < BATCH; s->next++) {
+        const int r = (d->config.rank + size - s->next) % size;
+
+        if (s->rows[r].answered) continue;
+        post(d, r, QUESTION, s->number);
         asked++;
     }
-    enter(d, ASKING, now + (s->next < d->config.size ? batch_seconds : retry_seconds));
+    enter(d, ASKING, now + (s->next < end ? batch_seconds : retry_seconds));
 }
 
 static void begin_round(stall_detector *d, double now)
 {
     survey_state *s = &d->survey;
 
-    s->number++;
-    s->started = now;
+    s->number = (s->number / PURPOSES + 1) * PURPOSES + d->purpose;
+    s->heard = now;
     s->next = 0;
     s->missing = d->config.size - 1;
     for (int r = 0; r < d->config.size; r++)
@@ -343,7 +383,18 @@ static void take_answer(stall_detector *d, int from, const tally_row *answer,
 {
     tally_row *row = &d->survey.rows[from];
 
-    if (!row->answered && --d->survey.missing == 0) d->due = now;
+    /* Of ranks that abort at the same time, the lowest prints. */
+    if (d->purpose == ABORT && answer->ends && from < d->config.rank) {
+        enter(d, DEFERRING,
+              now + retry_seconds + 2 * batch_seconds * d->config.size / BATCH);
+        return;
+    }
+    if (!row->answered) {
+        const int end = count_to_ask(d);
+
+        d->survey.heard = now;
+        if (--d->survey.missing == 0 || count_to_ask(d) > end) d->due = now;
+    }
     *row = *answer;
     row->answered = 1;
     for (int k = 0; k < TALLY_ROW_ACTS; k++)
@@ -370,7 +421,7 @@ static void end_round(stall_detector *d, double now)
     const tally_survey answers = answers_of(d);
 
     if (d->purpose == ABORT) {
-        conclude_abort(d, now);
+        conclude_abort(d);
     } else if (++s->rounds > 1 && tally_survey_holds(&answers, s->previous)) {
         conclude(d, false, now);
     } else if (s->rounds == MAX_ROUNDS) {
@@ -386,9 +437,9 @@ static void continue_round(stall_detector *d, double now)
     survey_state *s = &d->survey;
     const bool is_short = d->purpose == STOP || d->purpose == ABORT;
 
-    if (!s->missing || s->next == d->config.size) {
+    if (!s->missing || s->next == count_to_ask(d)) {
         if (!query_missing(d) ||
-            now - s->started >= (is_short ? short_round_seconds : round_seconds)) {
+            now - s->heard >= (is_short ? short_round_seconds : round_seconds)) {
             end_round(d, now);
             return;
         }
@@ -424,16 +475,44 @@ static void lead(stall_detector *d, purpose why, double now)
 
 /* ---- alarms ---- */
 
+/* -1: there is none with that index, or it has a lower one too. */
+static int rank_of_leader(const stall_detector *d, int index)
+{
+    const int size = d->config.size;
+
+    if (index < LOW_LEADERS) return index < size ? index : -1;
+    const int rank = index == LOW_LEADERS ? size / 2 : size - 1;
+
+    return rank >= LOW_LEADERS ? rank : -1;
+}
+
 static void raise_alarm(stall_detector *d, purpose why, int leader, double now)
 {
-    if (leader == LEADERS || leader == d->config.rank) {
+    while (leader < LEADERS && rank_of_leader(d, leader) < 0)
+        leader++;
+    if (leader == LEADERS) {
+        lead(d, why == TIMEOUT && has_waited_for_lower_ranks(d, now) ? why : NONE, now);
+    } else if (rank_of_leader(d, leader) == d->config.rank) {
         lead(d, why, now);
-        return;
+    } else {
+        d->purpose = why;
+        d->leader = leader;
+        post(d, rank_of_leader(d, leader), ALARM, why);
+        enter(d, ALARMING, now + accept_seconds);
     }
-    d->purpose = why;
-    d->leader = leader;
-    post(d, leader, ALARM, why);
-    enter(d, ALARMING, now + accept_seconds);
+}
+
+/* The alarms of thousands of ranks overflow a leader's socket, so a question counts as their
+ * acceptance.  Of two leaders, the lower one continues. */
+static void note_survey(stall_detector *d, int leader, purpose why, double now)
+{
+    const bool is_lower = leader < d->config.rank;
+    const bool leads = d->phase == ASKING || d->phase == PAUSING;
+
+    if (why == ABORT) return;
+    if (is_lower) d->reported[why] = now;
+    if (d->purpose == why && (d->phase == ALARMING || (leads && is_lower)))
+        d->phase = IDLE;
 }
 
 /* A rank that polls with deadlines has only short waits, but makes no progress. */
@@ -443,8 +522,11 @@ static bool has_waited_too_long(stall_detector *d, double now)
     const bool is_stalled = d->config.awaits_progress && d->own.waits &&
                             now - d->progressed >= d->config.timeout;
 
-    if (now < d->next_timeout_alarm || (d->own.age < limit && !is_stalled))
+    if (d->own.age < limit && !is_stalled) {
+        d->cut_off_since = (double)INFINITY;
         return false;
+    }
+    if (now < d->next_timeout_alarm) return false;
     d->next_timeout_alarm = now + fmin(limit / 20, 5);
     return true;
 }
@@ -511,7 +593,8 @@ double stall_detector_tick(stall_detector *d, const rank_sample *sample, double 
     }
     if (d->phase == IDLE) lead(d, d->accepted, now);
     const double next =
-        now + (d->own.receivers ? fmin(tick_seconds, d->own.period / 2) : tick_seconds);
+        fmin(now + tick_seconds,
+             d->own.receivers ? d->last_heartbeat + d->own.period : (double)INFINITY);
 
     return d->phase == IDLE ? next : fmin(next, d->due);
 }
@@ -529,12 +612,16 @@ void stall_detector_receive(stall_detector *d, int from, const void *message,
         if (p.value > d->accepted) d->accepted = (purpose)p.value;
         post(d, from, ACCEPTED, p.value);
     }
-    if (p.kind == ACCEPTED && d->phase == ALARMING && from == d->leader)
+    if (p.kind == ACCEPTED && d->phase == ALARMING &&
+        from == rank_of_leader(d, d->leader)) {
+        d->cut_off_since = (double)INFINITY;
         lead(d, d->accepted, now);
+    }
     if (p.kind == ANSWER && bytes == sizeof p && d->phase == ASKING &&
         p.value == d->survey.number)
         take_answer(d, from, &p.row, now);
     if (p.kind == QUESTION) {
+        note_survey(d, from, (purpose)(p.value % PURPOSES), now);
         p.kind = ANSWER;
         describe(d, now, &p.row);
         d->config.ops->send(d->config.context, from, &p, sizeof p);
@@ -563,6 +650,7 @@ tally_status stall_detector_open(stall_detector **d,
     }
     made->config = *config;
     made->active = made->progressed = now;
+    made->cut_off_since = (double)INFINITY;
     made->uptime = 1;
     made->heard = heard;
     made->last_heartbeat = made->next_timeout_alarm = -(double)INFINITY;

@@ -6,11 +6,17 @@
 #include "base/system/mapped_files.h"
 #include "run/internals.h"
 
-/* Every rank speaks for itself, since its host may have its own copy. */
+enum { MAX_SPEAKING_RANKS = 8 };
+
+/* Each host may have its own copy, so in a large job one rank of each speaks. */
 tally_status run_check_input_files(tally_run *run)
 {
+    const bool speaks =
+        run->comm->size <= MAX_SPEAKING_RANKS || run->comm->node_rank == 0;
+
     return tally_mappings_check(run_internals_of(run)->first_mapping,
-                                run->observer.warned, run->observer.context);
+                                speaks ? run->observer.warned : NULL,
+                                run->observer.context);
 }
 
 void run_explain_by_input_files(tally_run *run, tally_status failure)

@@ -16,12 +16,21 @@ enum {
     MAX_WATCHED = 32
 }; /* virtual ranks in a process: each takes a thread and a socket */
 
+enum { MAX_SPEAKING_RANKS = 8 };
+
+/* In a larger job, the first and the last rank speak for all: one of them may be the late one. */
+static bool speaks(const tally_comm *c)
+{
+    return c->size <= MAX_SPEAKING_RANKS || c->rank == 0 || c->rank == c->size - 1;
+}
+
 static void report_wait(void *context, tally_comm *c, int peer, int tag, double seconds)
 {
     const stall_monitor *m = context;
     char message[256], who[64] = "any rank";
 
-    if ((m->collective && tally_watch_ask(c)) || !m->observer->warned) return;
+    if ((m->collective && tally_watch_ask(c)) || !m->observer->warned || !speaks(c))
+        return;
     if (peer >= 0) snprintf(who, sizeof who, "rank %d", peer);
     snprintf(
         message, sizeof message,

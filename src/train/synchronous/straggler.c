@@ -20,7 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { STEPS_LEAST = 20 };
+enum { STEPS_LEAST = 20, MAX_WARNINGS = 4 };
 
 static const double factor_least = 1.5, share_least = 0.1, starved_least = 0.2;
 
@@ -49,9 +49,11 @@ void trainer_straggler_close(trainer_straggler *s)
 
 static int find_slowest(const trainer_straggler *s)
 {
-    int slowest = -1;
+    int slowest = -1, told = 0;
 
     for (int r = 0; r < s->size; r++)
+        told += s->told[r];
+    for (int r = 0; told < MAX_WARNINGS && r < s->size; r++)
         if (!s->told[r] && (slowest < 0 || s->computed[r] > s->computed[slowest]))
             slowest = r;
     return slowest;

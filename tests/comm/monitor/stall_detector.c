@@ -14,6 +14,9 @@
 
 enum { EPISODES = 3, SPECIALS = 2, LOG_MAX = 1 << 16 };
 
+/* Linux's default receive buffer, and about what it charges for a datagram besides its bytes. */
+enum { SOCKET_BYTES = 212992, DATAGRAM_OVERHEAD = 1280 };
+
 static const double latency = 1e-3;
 
 typedef enum activity {
@@ -54,6 +57,9 @@ typedef struct scenario {
     double stall;       /* --stall-timeout; 0: no rank asks for warnings */
     bool heartbeats;    /* to rank 0 */
     int loss_percent;
+    int host_size; /* datagrams pass only within hosts of so many ranks; 0: everywhere */
+    int away;      /* the first so many ranks are unreachable */
+    bool is_killed;            /* the launcher ends all ranks once one has exited */
     double stop_at, report_at; /* a signal to all ranks; 0: none */
 
     /* What is expected.  The run takes that many seconds, and if it has an exit code, less than
@@ -71,6 +77,8 @@ typedef struct node {
     stall_detector *detector;
     const episode *episodes;
     double due, cpu, warned_after;
+    double filled_at;
+    size_t filled; /* bytes in its socket, which it empties once in each latency */
     bool has_exited, has_reported;
 } node;
 
@@ -174,6 +182,13 @@ static void send_datagram(void *context, int to, const void *message, size_t byt
 
     sim.sent++;
     if (rand_r(&sim.seed) % 100 < sim.s->loss_percent) return;
+    if (sim.s->host_size && n->rank / sim.s->host_size != to / sim.s->host_size) return;
+    node *receiver = &sim.nodes[to];
+
+    if (receiver->filled_at < sim.now) receiver->filled = 0;
+    receiver->filled_at = sim.now;
+    receiver->filled += bytes + DATAGRAM_OVERHEAD;
+    if (receiver->filled > SOCKET_BYTES) return;
     if (sim.queued == sim.capacity) {
         sim.capacity = 2 * sim.capacity + 64;
         datagram *larger = realloc(sim.queue, sim.capacity * sizeof *larger);
@@ -239,6 +254,8 @@ static void exit_node(void *context, int code)
     if (code != sim.code)
         cr_fatal("%s: exit with %d, not %d", sim.s->name, code, sim.code);
     n->has_exited = true;
+    for (int r = 0; sim.s->is_killed && r < sim.s->size; r++)
+        sim.nodes[r].has_exited = true;
 }
 
 /* ---- the simulation ---- */
@@ -247,6 +264,7 @@ static void open_nodes(const scenario *s)
 {
     static const stall_detector_ops ops = {
         send_datagram, describe, host_of, query, warn, print, report_abort, exit_node};
+    static const episode away[EPISODES] = {{IS_AWAY}};
 
     sim.nodes = calloc((size_t)s->size, sizeof *sim.nodes);
     if (!sim.nodes) abort();
@@ -260,7 +278,7 @@ static void open_nodes(const scenario *s)
                                               .ops = &ops,
                                               .context = n};
 
-        *n = (node){.rank = r, .episodes = s->most};
+        *n = (node){.rank = r, .episodes = r < s->away ? away : s->most};
         for (int k = 0; k < SPECIALS; k++)
             if (s->special[k].rank == r && s->special[k].episodes[0].does)
                 n->episodes = s->special[k].episodes;
@@ -533,14 +551,33 @@ Test(stall_detector, lost_datagrams_make_no_rank_unresponsive)
         check(&lossy, seed);
 }
 
-Test(stall_detector, names_only_the_late_one_of_4096_ranks)
+/* Each of the ten passes of a round may ask all ranks.  A survey by each rank would be 4,096 times that. */
+Test(stall_detector, one_of_4096_ranks_reports_with_few_datagrams)
 {
-    static const scenario large = {"4,096 ranks", 4096, {{BARRIER, 0, 2}},
-        {{4000, {{BLOCKS, 0, 1}}}}, .timeout = 1, .seconds = 1, .delay = 0.7,
-        .code = TALLY_NETWORK, .prints = 1,
-        .says = "tally: rank 4000 has not reached collective 2, \"barrier\", and is computing*"};
+    static const scenario table[] = {
+        {"a late rank", 4096, {{BARRIER, 0, 2}}, {{4000, {{BLOCKS, 0, 1}}}},
+         .timeout = 1, .seconds = 1, .delay = 0.7, .code = TALLY_NETWORK, .prints = 1,
+         .says = "tally: rank 4000 has not reached collective 2, \"barrier\", and is computing*"},
+        {"alarms overflow the leader's socket", 4096, {{BARRIER, 0, 2}}, {{4000, {{COMPUTES, 0, 1}}}},
+         .stall = 5, .seconds = 9, .warnings = 1, .says = "warning: rank 4000 has not reached*"},
+        {"the first host is down", 4096, {{BARRIER, 0, 2}}, .away = 32,
+         .stall = 10, .seconds = 17, .warnings = 1, .says = "warning: rank 0 *not respond*"},
+        {"UDP is blocked", 4096, {{BARRIER, 0, 2}}, .loss_percent = 100,
+         .stall = 10, .seconds = 19, .warnings = 1, .says = "warning: rank 1*not respond*"},
+        {"UDP is blocked between hosts", 4096, {{BARRIER, 0, 2}}, .host_size = 32,
+         .stall = 10, .seconds = 19, .warnings = 1, .says = "warning: rank 32, *not respond*"},
+        {"a timeout without UDP", 4096, {{BARRIER, 0, 2}}, .loss_percent = 100,
+         .timeout = 1, .seconds = 3, .delay = 1, .code = TALLY_NETWORK, .prints = 1, .is_killed = true,
+         .says = "tally: rank 1*not respond*the run ends*"},
+        {"all abort (each has a table of all ranks)", 160, {{ABORTS}}, .delay = 0.4, .code = TALLY_ABORTED, .prints = 1,
+         .says = "tally: rank 0 ends the run*"},
+        {"heartbeats", 4096, {{COMPUTES}}, .stall = 5, .heartbeats = true, .seconds = 8},
+    };
 
-    check(&large, 1);
+    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+        check(&table[i], 1);
+        cr_expect(sim.sent < 150 * (size_t)table[i].size, "%s: %zu datagrams", table[i].name, sim.sent);
+    }
 }
 
 /* clang-format on */
@@ -577,5 +614,5 @@ Test(stall_detector, a_wait_without_a_watchdog_ends_at_its_limit)
     arrival += 601;
     expect_fail(tally_wait(&c, &late, NULL), NETWORK,
                 "no message from rank 1 for 600 s");
-    cr_assert(eq(dbl, sim.now, 1199));
+    cr_assert(sim.now >= 1199 && sim.now < 1199.2); /* it waits in ticks of 0.1 s */
 }
