@@ -3,7 +3,7 @@
 #include "run/accounting.h"
 
 #include "base/allocation.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -134,17 +134,15 @@ tally_status job_counters_log_ranks(const job_counters *c, uint64_t steps,
     const int size = c->comm->size;
     const rank_totals mine = {c->sent, c->sent_away, *c->spent};
     TALLY_SCOPED rank_totals *all = NULL;
-    uint64_t sent = 0, away = 0;
+    uint64_t sums[2] = {c->sent, c->sent_away};
 
-    TALLY_TRY(tally_gather_new(c->comm, &mine, sizeof mine, &all));
+    TALLY_TRY(tally_all_reduce(c->comm, sums, 2, TALLY_INT64, TALLY_ADD));
+    TALLY_TRY(tally_gather_to_root(c->comm, &mine, sizeof mine, &all));
     if (!steps) return TALLY_OK;
-    for (int r = 0; r < size; r++) {
-        sent += all[r].bytes_sent;
-        away += all[r].sent_away;
+    for (int r = 0; all && r < size; r++)
         TALLY_TRY(log_rank(c, r, &all[r]));
-    }
-    result->bytes_sent_per_step = (double)sent / ((double)size * (double)steps);
-    result->bytes_away_per_step = (double)away / ((double)size * (double)steps);
+    result->bytes_sent_per_step = (double)sums[0] / ((double)size * (double)steps);
+    result->bytes_away_per_step = (double)sums[1] / ((double)size * (double)steps);
     return log_ledger(c, &result->ledger);
 }
 

@@ -9,7 +9,7 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "data/holdout.h"
 #include "data/shards.h"
 #include "model/forward_gradient.h"
@@ -81,19 +81,6 @@ static tally_status count(counts *t, tally_run *run, tally_split split)
             tally_source_labels(s, held_out ? TALLY_TRAIN : split, rows, n, label));
         TALLY_TRY(run_logits(run, (tally_samples){split, rows, n, 1}, z));
         count_batch(t, s->classes, n, z, label);
-    }
-    return TALLY_OK;
-}
-
-static tally_status sum_over_ranks(counts *t, tally_comm *c)
-{
-    TALLY_SCOPED double *all = NULL;
-
-    TALLY_TRY(tally_gather_new(c, t->at, t->count * sizeof *t->at, &all));
-    for (size_t i = 0; i < t->count; i++) {
-        t->at[i] = 0;
-        for (int r = 0; r < c->size; r++)
-            t->at[i] += all[(size_t)r * t->count + i];
     }
     return TALLY_OK;
 }
@@ -177,7 +164,7 @@ tally_status tally_evaluation_open(tally_evaluation *v, tally_run *run,
         return tally_agree(run->crew,
                            TALLY_FAIL(MEMORY, "no memory for a confusion matrix"));
     TALLY_TRY(tally_agree(run->crew, count(&t, run, split)));
-    TALLY_TRY(sum_over_ranks(&t, run->crew));
+    TALLY_TRY(tally_fold_doubles(run->crew, t.at, t.count));
     finish(v, &t, schema);
     return TALLY_OK;
 }
@@ -249,26 +236,30 @@ tally_status tally_regression_prepare(tally_run *run)
     return TALLY_OK;
 }
 
+static void add_moments(const void *context, void *to, const void *record)
+{
+    moments *sum = to;
+    const moments *m = record;
+    const double distance = m->mean - sum->mean,
+                 share = m->count / fmax(sum->count + m->count, 1);
+
+    (void)context;
+    sum->squares += m->squares + distance * distance * sum->count * share;
+    sum->mean += distance * share;
+    sum->count += m->count;
+}
+
 tally_status tally_regression_complete(tally_run *run, tally_split split)
 {
     double *variance = &run_internals_of(run)->target_variance[split];
-    TALLY_SCOPED moments *all = NULL;
-    moments own = {0}, sum = {0};
+    moments sum = {0};
     tally_comm *c = run->crew;
 
     if (!tally_sampler_order(&run->sampler) || split == TALLY_TRAIN ||
         !(run_internals_of(run)->target_unit > 0) || fpclassify(*variance) != FP_ZERO)
         return TALLY_OK;
-    TALLY_TRY(tally_agree(c, measure_targets(run, split, c->rank, c->size, &own)));
-    TALLY_TRY(tally_gather_new(c, &own, sizeof own, &all));
-    for (const moments *m = all; m < all + c->size; m++) {
-        const double distance = m->mean - sum.mean,
-                     share = m->count / fmax(sum.count + m->count, 1);
-
-        sum.squares += m->squares + distance * distance * sum.count * share;
-        sum.mean += distance * share;
-        sum.count += m->count;
-    }
+    TALLY_TRY(tally_agree(c, measure_targets(run, split, c->rank, c->size, &sum)));
+    TALLY_TRY(tally_fold_record(c, &sum, sizeof sum, add_moments, NULL));
     *variance = variance_of(sum);
     return TALLY_OK;
 }

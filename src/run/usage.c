@@ -4,7 +4,7 @@
 
 #include "base/allocation.h"
 #include "base/system/clock.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "run/internals.h"
 
 #include <math.h>
@@ -43,17 +43,22 @@ comm_bytes run_usage_own_bytes(const tally_run *run)
     return bytes;
 }
 
+static void add_bytes(const void *context, void *sum, const void *record)
+{
+    (void)context;
+    comm_bytes_add(sum, record, 1);
+}
+
 /* From here on, workers send only to the ranks that hold weights. */
 tally_status run_usage_end_setup(tally_run *run)
 {
-    const comm_bytes mine = run_usage_own_bytes(run);
     tally_comm *c = run->comm;
-    TALLY_SCOPED comm_bytes *all = NULL;
+    comm_bytes sum =
+        c->rank < run->holders ? (comm_bytes){0} : run_usage_own_bytes(run);
 
     if (run->holders == c->size) return TALLY_OK;
-    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
-    for (int r = run->holders; r < c->size; r++)
-        comm_bytes_add(&state_of(run)->workers_setup, &all[r], 1);
+    TALLY_TRY(tally_fold_record(c, &sum, sizeof sum, add_bytes, NULL));
+    comm_bytes_add(&state_of(run)->workers_setup, &sum, 1);
     c->usage->first_proxied = run->holders;
     return TALLY_OK;
 }
@@ -103,14 +108,12 @@ tally_status run_usage_complete(tally_run *run)
     run_usage *u = state_of(run);
     const comm_usage now = comm_usage_read(run->comm);
     comm_bytes mine = run_usage_own_bytes(run);
-    TALLY_SCOPED comm_bytes *all = NULL;
 
     comm_bytes_add(&mine, &now.proxied, 1);
     comm_bytes_add(&mine, &u->at_open.proxied, -1);
-    TALLY_TRY(tally_gather_new(run->crew, &mine, sizeof mine, &all));
+    TALLY_TRY(tally_fold_record(run->crew, &mine, sizeof mine, add_bytes, NULL));
     u->bytes = u->workers_setup;
-    for (int r = 0; r < run->crew->size; r++)
-        comm_bytes_add(&u->bytes, &all[r], 1);
+    comm_bytes_add(&u->bytes, &mine, 1);
     u->seconds = divide_time(run, &now);
     u->is_complete = true;
     return TALLY_OK;

@@ -3,6 +3,7 @@
 #include "train/pace.h"
 
 #include "base/scalar.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/monitor/trace.h"
 
 #include <math.h>
@@ -20,7 +21,6 @@ tally_status trainer_pace_open(trainer_pace *p)
 void trainer_pace_close(trainer_pace *p)
 {
     free(p->times);
-    free(p->of_ranks);
     *p = (trainer_pace){0};
 }
 
@@ -56,16 +56,19 @@ void trainer_pace_account(const trainer_pace *p, tally_spent *s)
     s->gradient = s->steps - s->exchange;
 }
 
+static void keep_longer(void *left, const void *right)
+{
+    *(double *)left = fmax(*(double *)left, *(const double *)right);
+}
+
 tally_status trainer_pace_align(trainer_pace *p, tally_comm *c, double transfer,
                                 double *wait)
 {
     const double own = p->seconds + transfer;
+    double max = own;
 
-    if (!p->of_ranks) p->of_ranks = tally_allocate((size_t)c->size, sizeof own);
-    if (!p->of_ranks) return TALLY_FAIL(MEMORY, "no memory for %d times", c->size);
-    TALLY_TRY(tally_gather_all(c, &own, sizeof own, p->of_ranks));
-    for (int r = 0; r < c->size; r++)
-        p->seconds = fmax(p->seconds, p->of_ranks[r]);
+    TALLY_TRY(tally_merge_record(c, &max, sizeof max, keep_longer));
+    p->seconds = fmax(p->seconds, max);
     *wait = p->seconds - own;
     return TALLY_OK;
 }

@@ -9,7 +9,6 @@ typedef struct trainer_pace {
     double *times;  /* owned: the last steps, seconds */
     uint64_t taken; /* steps of this session */
     double seconds;
-    double *of_ranks; /* owned: workspace of trainer_pace_align */
 } trainer_pace;
 
 tally_status trainer_pace_open(trainer_pace *p);

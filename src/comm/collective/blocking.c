@@ -2,11 +2,15 @@
  *
  * All wait through tasks, so that what else is under way on the comm moves on.  The
  * barrier is a gathering of records of no bytes; broadcast goes down a binomial tree;
- * agreement gathers one byte a rank and, only when someone failed, broadcasts the
- * sentence of the rank that failed worst. */
+ * agreement reduces the statuses and, only when someone failed, broadcasts the
+ * sentence of the rank that failed worst.  In a large job, small records are gathered to
+ * rank 0, which broadcasts only their differences. */
 
 #include "comm/collective/blocking.h"
 
+#include "base/allocation.h"
+#include "comm/collective/records/delta.h"
+#include "comm/collective/records/fold.h"
 #include "comm/comm.h"
 #include "comm/progress.h"
 
@@ -41,8 +45,30 @@ static tally_status gather(tally_gather *g, const void *mine)
     return status;
 }
 
+enum { MAX_DELTA_RECORD = 4096 }; /* bytes; larger records are data, and all differ */
+
+static tally_status gather_deltas(tally_comm *c, const void *mine, size_t n, void *all)
+{
+    const size_t bytes = (size_t)c->size * n;
+    TALLY_SCOPED unsigned char *table = NULL;
+
+    TALLY_TRY(tally_gather_to_root(c, mine, n, &table));
+    size_t length = table ? tally_delta_encode(table, bytes, n, NULL) : 0;
+
+    TALLY_TRY(tally_broadcast(c, 0, &length, sizeof length));
+    TALLY_SCOPED unsigned char *code = tally_allocate(length, 1);
+
+    if (!code) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of records", length);
+    if (table) tally_delta_encode(table, bytes, n, code);
+    TALLY_TRY(tally_broadcast(c, 0, code, length));
+    tally_delta_decode(code, bytes, n, all);
+    return TALLY_OK;
+}
+
 tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
 {
+    if (c->size > TALLY_MAX_ALL_GATHER_RANKS && n > 0 && n <= MAX_DELTA_RECORD)
+        return gather_deltas(c, mine, n, all);
     tally_gather g;
     tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, n);
 
@@ -157,28 +183,34 @@ tally_status tally_broadcast(tally_comm *c, int root, void *p, size_t n)
 /* ---- agreement ---- */
 
 /* Being stopped is no failure, and ABORTED only follows from another's. */
-static int weight(unsigned char status)
+static int weight(uint32_t status)
 {
     if (status == TALLY_OK) return 0;
     if (status == TALLY_STOPPED) return 1;
     return status == TALLY_ABORTED ? 2 : 3;
 }
 
-/* Every rank's status, and the lowest rank that has the worst; the same everywhere. */
+enum { STATUSES = 256 };
+
+/* A record is rank * STATUSES + status. */
+static void keep_worse(const void *context, void *left, const void *right)
+{
+    uint32_t *a = left;
+    const uint32_t *b = right;
+
+    (void)context;
+    if (weight(*b % STATUSES) > weight(*a % STATUSES)) *a = *b;
+}
+
+/* The worst status, and the lowest rank that has it; the same everywhere. */
 static tally_status find_worst(tally_comm *c, tally_status mine, int *rank,
                                tally_status *worst)
 {
-    tally_gather g;
-    unsigned char code = (unsigned char)mine;
-    tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, 1);
+    uint32_t record = (uint32_t)c->rank * STATUSES + (unsigned char)mine;
 
-    *rank = 0;
-    if (!status) status = gather(&g, &code);
-    for (int r = 1; !status && r < c->size; r++)
-        if (weight(g.all[r]) > weight(g.all[*rank])) *rank = r;
-    if (!status) *worst = (tally_status)g.all[*rank];
-    tally_gather_close(&g);
-    TALLY_TRY(status);
+    TALLY_TRY(tally_fold_record(c, &record, sizeof record, keep_worse, NULL));
+    *rank = (int)(record / STATUSES);
+    *worst = (tally_status)(record % STATUSES);
     return TALLY_OK;
 }
 
@@ -201,7 +233,7 @@ tally_status tally_agree(tally_comm *c, tally_status mine)
 {
     tally_status worst = TALLY_OK;
     tally_error own;
-    int rank;
+    int rank = 0;
 
     tally_error_save(&own);
     tally_status status = find_worst(c, mine, &rank, &worst);

@@ -3,17 +3,21 @@
  *     v_i <- ((v_0,i + v_1,i) + v_2,i) + ...        or minimum, maximum, product
  *
  * Each rank owns a shard: it receives every rank's values, combines them and sends the
- * result to all; or, where one hop is faster, each combines all.  The result thus depends only on the inputs, for every type.  Long
+ * result to all; or, where one hop is faster, each combines all.  The result thus depends only on the inputs, for every type.  In a
+ * large job, rank 0 combines a few values alone.  Long
  * sums of tally_real use sum.c, which is faster and may add in another order. */
 
 #include "tally/collective.h"
 
+#include "base/allocation.h"
+#include "base/status.h"
 #include "comm/collective/cost.h"
+#include "comm/collective/records/fold.h"
 #include "comm/collective/sum.h"
 #include "comm/process_group/reduction.h"
 #include "comm/progress.h"
 
-enum { REDUCE_TAG = 1900 };
+enum { REDUCE_TAG = 1900, MAX_ROOT_BYTES = 256 };
 
 static const tally_pg_dtype dtypes[] = {[TALLY_FLOAT32] = TALLY_PG_FLOAT32,
                                         [TALLY_FLOAT64] = TALLY_PG_FLOAT64,
@@ -52,6 +56,24 @@ static tally_status sum_long_array(tally_comm *c, tally_real *v, size_t n)
     return status;
 }
 
+static tally_status reduce_at_root(tally_comm *c, reduction *r, void *v, size_t n)
+{
+    const size_t bytes = n * tally_pg_dtype_size(r->call.dtype);
+    TALLY_SCOPED char *all = NULL;
+
+    TALLY_TRY(tally_gather_to_root(c, v, bytes, &all));
+    if (all) {
+        TALLY_SCOPED const void **inputs =
+            tally_allocate((size_t)c->size, sizeof *inputs);
+
+        if (!inputs) return TALLY_FAIL(MEMORY, "no memory for %d inputs", c->size);
+        for (int rank = 0; rank < c->size; rank++)
+            inputs[rank] = all + (size_t)rank * bytes;
+        combine(r, inputs, 0, n, v);
+    }
+    return tally_broadcast(c, 0, v, bytes);
+}
+
 tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
                               tally_operator how)
 {
@@ -71,6 +93,9 @@ tally_status tally_all_reduce(tally_comm *c, void *v, size_t n, tally_kind kind,
         c->size
     };
     const size_t size = tally_pg_dtype_size(dtypes[kind]);
+
+    if (c->size > TALLY_MAX_ALL_GATHER_RANKS && n * size <= MAX_ROOT_BYTES)
+        return reduce_at_root(c, &r, v, n);
     tally_status status =
         tally_sharded_open_among(&s, c, tally_group_for(c, n * size, 1), TALLY_USER,
                                  REDUCE_TAG, size, size, n, combine, &r);

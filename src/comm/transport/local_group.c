@@ -11,7 +11,8 @@
 enum { SHARE_TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_SHARE) };
 
 typedef struct split_request {
-    int color, key, max_context;
+    int64_t key; /* less the rank, so that most requests are equal */
+    int color, max_context;
 } split_request;
 
 /* Stores the ranks that have this color, ordered by key and then by rank, and returns
@@ -24,7 +25,8 @@ static int choose_members(const split_request *all, int size, int color, int *me
         if (all[r].color != color) continue;
         int at = count++;
 
-        for (; at > 0 && all[members[at - 1]].key > all[r].key; at--)
+        for (; at > 0 && all[members[at - 1]].key + members[at - 1] > all[r].key + r;
+             at--)
             members[at] = members[at - 1];
         members[at] = r;
     }
@@ -35,7 +37,7 @@ tally_status tally_local_split(tally_comm *c, int color, int key, int *max_conte
                                tally_comm **sub)
 {
     const tally_local_comm *parent = c->inner;
-    const split_request mine = {color, key, *max_context};
+    const split_request mine = {(int64_t)key - c->rank, color, *max_context};
     TALLY_SCOPED split_request *all = tally_allocate((size_t)c->size, sizeof *all);
     TALLY_SCOPED int *members = tally_allocate((size_t)c->size, sizeof *members);
     tally_comm group = {.ops = c->ops, .options = c->options};

@@ -8,8 +8,8 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
-#include "comm/collective/blocking.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/collective/records/fold.h"
 #include "comm/monitor/trace.h"
 #include "comm/recovery/snapshots.h"
 #include "comm/transport/sim/sim.h"
@@ -173,16 +173,13 @@ tally_checkpoint tally_policy_describe(tally_run *run,
 /* Records the mean squared distance of the ranks' weights from their mean. */
 static tally_status record_distance(tally_run *run, const tally_real *mean)
 {
-    TALLY_SCOPED double *all = NULL;
-    double mine = 0, sum = 0;
+    double sum = 0;
 
     if (!tally_mix_differs(&run->mix, run->step)) return TALLY_OK;
     for (size_t i = 0; i < run->f->layout.length; i++)
-        mine += ((double)run->w[i] - (double)mean[i]) *
-                ((double)run->w[i] - (double)mean[i]);
-    TALLY_TRY(tally_gather_new(run->crew, &mine, sizeof mine, &all));
-    for (int r = 0; r < run->crew->size; r++)
-        sum += all[r];
+        sum += ((double)run->w[i] - (double)mean[i]) *
+               ((double)run->w[i] - (double)mean[i]);
+    TALLY_TRY(tally_fold_doubles(run->crew, &sum, 1));
     return run->metric(run, "mix/distance",
                        sum / run_replicas_of(run, run->crew)->size);
 }

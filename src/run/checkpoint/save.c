@@ -5,7 +5,7 @@
  *                  and its shard of the optimizer to shard-R.safetensors
  *     keepers      weights.safetensors, state.safetensors                   agree
  *                  (with stages, the first rank of each on a file system writes its own)
- *     all          gather the checksums of all files
+ *     keepers      gather the checksums of all files
  *     keepers      manifest.json, fsync of the folder                       agree
  *     keepers      rename step-X.partial to step-X, fsync of checkpoints    agree
  *     keepers      remove what is older than the newest `keep`
@@ -28,6 +28,8 @@
 #include "base/allocation.h"
 #include "base/status.h"
 #include "base/system/directory.h"
+#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/split/pieces.h"
@@ -286,6 +288,32 @@ static void retract(const saving *s)
     tally_directory_remove(s->renamed && !s->replaced ? s->final : s->partial);
 }
 
+/* Keepers list the files of all ranks, and whoever has written weights compares them. */
+static bool needs_all(const written *w, int rank)
+{
+    return w->keeper == rank || w->weights.bytes;
+}
+
+static tally_status gather_written(saving *s)
+{
+    enum { TAG = TALLY_TAG(TALLY_STATE, 101) }; /* after that of split/files.c */
+
+    tally_comm *c = s->folder->comm;
+    const size_t bytes = (size_t)c->size * sizeof *s->all;
+    TALLY_SCOPED written *all = NULL;
+
+    if (c->size <= TALLY_MAX_ALL_GATHER_RANKS)
+        return tally_gather_all(c, &s->mine, sizeof s->mine, s->all);
+    TALLY_TRY(tally_gather_to_root(c, &s->mine, sizeof s->mine, &all));
+    if (!all)
+        return needs_all(&s->mine, c->rank) ? tally_receive(c, 0, TAG, s->all, bytes)
+                                            : TALLY_OK;
+    memcpy(s->all, all, bytes);
+    for (int r = 1; r < c->size; r++)
+        if (needs_all(&all[r], r)) TALLY_TRY(tally_send(c, r, TAG, all, bytes));
+    return TALLY_OK;
+}
+
 static tally_status save(saving *s)
 {
     tally_comm *c = s->folder->comm;
@@ -297,7 +325,7 @@ static tally_status save(saving *s)
     TALLY_TRY(tally_checkpoint_split_hash(s->what, c, &s->layout_hash));
     TALLY_TRY(tally_agree(c, keeper ? make_partial(s) : TALLY_OK));
     TALLY_TRY(tally_agree(c, write_files(s)));
-    TALLY_TRY(tally_gather_all(c, &s->mine, sizeof s->mine, s->all));
+    TALLY_TRY(gather_written(s));
     TALLY_TRY(tally_agree(c, write_manifest(s)));
     TALLY_TRY(tally_agree(c, keeper ? publish(s) : TALLY_OK));
     return TALLY_OK;

@@ -6,21 +6,62 @@
 
 #include <string.h>
 
-static uint64_t length_of(const tally_gathered *lengths, int from, int to)
+static bool sends(const tally_gathered *senders, int rank)
 {
-    return ((const uint64_t *)(const void *)lengths->of[from].at)[to];
+    return *(const uint64_t *)(const void *)senders->of[rank].at != 0;
 }
 
-static bool has_messages(const tally_gathered *lengths, int ranks)
+static bool has_messages(const tally_gathered *senders, int ranks)
 {
     bool any = false;
 
     for (int from = 0; from < ranks; from++) {
-        if (!lengths->of[from].at) return false;
-        for (int to = 0; to < ranks && !any; to++)
-            any = length_of(lengths, from, to) > 0;
+        if (!senders->of[from].at) return false;
+        any |= sends(senders, from);
     }
     return any;
+}
+
+static tally_status wait_for_all(tally_comm *c, tally_request *requests)
+{
+    for (int i = 0; i < 2 * c->size; i++)
+        TALLY_TRY(tally_wait(c, &requests[i], NULL));
+    return TALLY_OK;
+}
+
+static tally_status exchange_lengths(tally_comm *c, int tag,
+                                     const tally_gathered *senders,
+                                     const tally_passage *to, tally_passage *from,
+                                     tally_request *requests)
+{
+    from[c->rank].n = to[c->rank].n;
+    for (int i = 1; i < c->size; i++) {
+        const int peer = (c->rank + i) % c->size;
+
+        if (sends(senders, peer))
+            TALLY_TRY(tally_irecv(c, peer, tag, &from[peer].n, sizeof from->n,
+                                  &requests[peer]));
+        if (sends(senders, c->rank))
+            TALLY_TRY(tally_isend(c, peer, tag, &to[peer].n, sizeof to->n,
+                                  &requests[c->size + peer]));
+    }
+    return wait_for_all(c, requests);
+}
+
+static tally_status allocate_messages(tally_gathered *from, int ranks)
+{
+    size_t total = 0;
+
+    for (int r = 0; r < ranks; r++)
+        total += from->of[r].n;
+    const char *at = from->bytes = tally_allocate(total + 1, 1);
+
+    if (!at) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of blocks", total);
+    for (int r = 0; r < ranks; r++) {
+        from->of[r].at = at;
+        at += from->of[r].n;
+    }
+    return TALLY_OK;
 }
 
 /* requests: two for each rank. */
@@ -38,33 +79,24 @@ static tally_status transfer(tally_comm *c, int tag, const tally_passage *to,
             TALLY_TRY(tally_isend(c, peer, tag, to[peer].at, to[peer].n,
                                   &requests[c->size + peer]));
     }
-    for (int i = 0; i < 2 * c->size; i++)
-        TALLY_TRY(tally_wait(c, &requests[i], NULL));
-    return TALLY_OK;
+    return wait_for_all(c, requests);
 }
 
-tally_status run_all_to_all(tally_comm *c, int tag, const tally_gathered *lengths,
+tally_status run_all_to_all(tally_comm *c, int tag, const tally_gathered *senders,
                             const tally_passage *to, tally_gathered *from, bool *any)
 {
-    size_t total = 0;
-
-    *any = has_messages(lengths, c->size);
+    *any = has_messages(senders, c->size);
     if (!*any) return TALLY_OK;
-    for (int r = 0; r < c->size; r++)
-        total += length_of(lengths, r, c->rank);
     TALLY_SCOPED tally_request *requests =
         tally_allocate(2 * (size_t)c->size, sizeof *requests);
-    const char *at = from->bytes = tally_allocate(total + 1, 1);
 
     from->of = tally_allocate((size_t)c->size, sizeof *from->of);
-    if (!requests || !at || !from->of)
-        return TALLY_FAIL(MEMORY, "no memory for %zu bytes of blocks", total);
-    for (int r = 0; r < c->size; r++) {
-        from->of[r] = (tally_passage){at, length_of(lengths, r, c->rank)};
-        at += from->of[r].n;
-    }
-    const tally_status status = transfer(c, tag, to, from, requests);
+    if (!requests || !from->of)
+        return TALLY_FAIL(MEMORY, "no memory for %d messages", c->size);
+    tally_status status = exchange_lengths(c, tag, senders, to, from->of, requests);
 
+    if (!status) status = allocate_messages(from, c->size);
+    if (!status) status = transfer(c, tag, to, from, requests);
     for (int i = 0; status && i < 2 * c->size; i++)
         tally_abandon(c, &requests[i]);
     return status;

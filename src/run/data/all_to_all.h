@@ -7,9 +7,9 @@
 
 #include "data/blocks/group.h"
 
-/* lengths: of each rank, the bytes that it sends to each rank, as uint64_t.  The rest is as for
+/* senders: of each rank, whether it sends anything, as a uint64_t.  The rest is as for
  * tally_group_all_to_all.  Collective. */
-tally_status run_all_to_all(tally_comm *c, int tag, const tally_gathered *lengths,
+tally_status run_all_to_all(tally_comm *c, int tag, const tally_gathered *senders,
                             const tally_passage *to, tally_gathered *from, bool *any);
 
 #endif

@@ -306,18 +306,17 @@ static tally_status all_to_all(void *context, uint64_t topic, const tally_passag
                                tally_gathered *from, bool *any)
 {
     loading *l = context;
-    const size_t bytes = (size_t)l->comm->size * sizeof(uint64_t);
-    TALLY_SCOPED uint64_t *own = tally_allocate(bytes, 1);
-    TALLY_SCOPED_GATHERED lengths = {0};
+    uint64_t sends = 0;
+    TALLY_SCOPED_GATHERED senders = {0};
 
-    if (!own) return TALLY_FAIL(MEMORY, "no memory for %d messages", l->comm->size);
     for (int r = 0; r < l->comm->size; r++)
-        own[r] = to[r].n;
+        sends |= to[r].n > 0;
     pthread_mutex_lock(&l->lock);
-    tally_status status = meet(l, (report){topic, bytes, .phase = GATHERS},
-                               (tally_passage){(const char *)own, bytes}, &lengths);
+    tally_status status =
+        meet(l, (report){topic, sizeof sends, .phase = GATHERS},
+             (tally_passage){(const char *)&sends, sizeof sends}, &senders);
 
-    if (!status) status = run_all_to_all(l->comm, HOST_TAG, &lengths, to, from, any);
+    if (!status) status = run_all_to_all(l->comm, HOST_TAG, &senders, to, from, any);
     keep_failure(l, status);
     pthread_mutex_unlock(&l->lock);
     return status;
@@ -356,8 +355,8 @@ static tally_status find_hosts(loading *l, bool own, tally_arena *arena)
     TALLY_TRY(tally_arena_check(arena, "a list of %d ranks", c->size));
     TALLY_TRY(tally_comm_explore(c));
     if (!getcwd(folder, sizeof folder)) folder[0] = '\0';
-    const uint64_t place = XXH3_64bits_withSeed(folder, strlen(folder),
-                                                (uint64_t)c->topology->node[c->rank]);
+    const uint64_t place = XXH3_64bits(folder, strlen(folder));
+    const tally_nodes *nodes = c->topology;
 
     TALLY_TRY(take_round(
         l, (report){.topic = XXH3_64bits_withSeed(data, strlen(data), place)}));
@@ -372,10 +371,12 @@ static tally_status find_hosts(loading *l, bool own, tally_arena *arena)
         .all_to_all = all_to_all,
         .context = l};
     for (int r = 0; r < c->size; r++) {
-        int first = 0;
+        const int *near = nodes->ranks + nodes->first[nodes->node[r]];
 
-        while (l->reports[first].topic != l->reports[r].topic)
-            first++;
+        while (l->reports[*near].topic != l->reports[r].topic)
+            near++;
+        const int first = *near;
+
         host[r] = first == r ? l->group.hosts++ : host[first];
     }
     return TALLY_OK;

@@ -13,7 +13,7 @@
 #include "base/allocation.h"
 #include "base/declaration.h"
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "comm/comm.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/machine/quota.h"
@@ -107,16 +107,20 @@ static void name_flag(const tally_crowd *c, tally_launcher launcher, char *text,
     snprintf(text, most, "allow it more CPUs (taskset -c), or use --threads 1");
 }
 
-static tally_crowd crowd_of(const tally_binding *all, int ranks, int r)
+/* *c <- the crowd of rank r, given that of the rank before it. */
+static void move_to_rank(tally_crowd *c, const tally_binding *all, int ranks, int r)
 {
-    return tally_binding_crowd(all, ranks, all[r].place.machine);
+    if (r == 0 || all[r].place.machine != all[r - 1].place.machine)
+        *c = tally_binding_crowd(all, ranks, all[r].place.machine);
 }
 
 bool tally_binding_starves(const tally_binding *all, int ranks, tally_launcher launcher,
                            tally_advice *advice)
 {
+    tally_crowd c = {0};
+
     for (int r = 0; r < ranks; r++) {
-        tally_crowd c = crowd_of(all, ranks, r);
+        move_to_rank(&c, all, ranks, r);
         size_t own = tally_units_count(&all[r].place.bound);
 
         if (!is_starved(&c, own, all[r].threads)) continue;
@@ -128,7 +132,7 @@ bool tally_binding_starves(const tally_binding *all, int ranks, tally_launcher l
         return true;
     }
     for (int r = 0; r < ranks; r++) {
-        tally_crowd c = crowd_of(all, ranks, r);
+        move_to_rank(&c, all, ranks, r);
 
         if (!is_starved(&c, c.bound, c.threads)) continue;
         advice->rank = r;
@@ -150,8 +154,10 @@ static bool same_units(const tally_binding *a, const tally_binding *b)
 bool tally_binding_collides(const tally_binding *all, int ranks,
                             tally_launcher launcher, tally_advice *advice)
 {
+    tally_crowd c = {0};
+
     for (int r = 0; r < ranks; r++) {
-        tally_crowd c = crowd_of(all, ranks, r);
+        move_to_rank(&c, all, ranks, r);
         size_t own = tally_units_count(&all[r].place.bound);
         char units[64];
 
@@ -174,8 +180,10 @@ bool tally_binding_collides(const tally_binding *all, int ranks,
 bool tally_binding_idles(const tally_binding *all, int ranks, tally_launcher launcher,
                          tally_advice *advice)
 {
+    tally_crowd c = {0};
+
     for (int r = 0; r < ranks; r++) {
-        tally_crowd c = crowd_of(all, ranks, r);
+        move_to_rank(&c, all, ranks, r);
 
         if (c.bound == 0 || 2 * c.bound > c.allowed || c.threads > c.bound) continue;
         c.most_threads = c.allowed / c.bound; /* for each core that it has now */
@@ -199,8 +207,10 @@ bool tally_binding_sets_threads(void)
 bool tally_binding_wanders(const tally_binding *all, int ranks, tally_launcher launcher,
                            tally_advice *advice)
 {
+    tally_crowd c = {0};
+
     for (int r = 0; r < ranks; r++) {
-        tally_crowd c = crowd_of(all, ranks, r);
+        move_to_rank(&c, all, ranks, r);
         size_t own = tally_units_count(&all[r].place.bound);
 
         if (c.ranks < 2 || c.apart || own != c.allowed || c.threads > c.allowed)
@@ -277,10 +287,10 @@ tally_status tally_binding_check(const tally_run *run)
     if (is_beyond_doubt(c, mine.threads, launcher)) return TALLY_OK;
     if (!tally_topology_place(&mine.place)) mine.place.bound = (tally_units){{0}};
     mine.place.quota = tally_topology_allocated(mine.place.quota);
-    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
-    if ((tally_binding_starves(all, c->size, launcher, &advice) ||
-         (may_idle && tally_binding_idles(all, c->size, launcher, &advice))) &&
-        advice.rank == c->rank && run->observer.warned) {
+    TALLY_TRY(tally_gather_to_root(c, &mine, sizeof mine, &all));
+    if (!all || !run->observer.warned) return TALLY_OK;
+    if (tally_binding_starves(all, c->size, launcher, &advice) ||
+        (may_idle && tally_binding_idles(all, c->size, launcher, &advice))) {
         snprintf(sentence, sizeof sentence, "%s: %s", advice.said, advice.fix);
         run->observer.warned(run->observer.context, sentence);
     }

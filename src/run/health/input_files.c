@@ -6,17 +6,11 @@
 #include "base/system/mapped_files.h"
 #include "run/internals.h"
 
-enum { MAX_SPEAKING_RANKS = 8 };
-
-/* Each host may have its own copy, so in a large job one rank of each speaks. */
+/* Every rank speaks for itself, since its host may have its own copy. */
 tally_status run_check_input_files(tally_run *run)
 {
-    const bool speaks =
-        run->comm->size <= MAX_SPEAKING_RANKS || run->comm->node_rank == 0;
-
     return tally_mappings_check(run_internals_of(run)->first_mapping,
-                                speaks ? run->observer.warned : NULL,
-                                run->observer.context);
+                                run->observer.warned, run->observer.context);
 }
 
 void run_explain_by_input_files(tally_run *run, tally_status failure)

@@ -1,6 +1,6 @@
 /* replicas.c — every rank holds the same weights, bit for bit: whether it still does.
  *
- *     h_r = XXH3(w of rank r)           8 bytes from each rank to each
+ *     h_r = XXH3(w of rank r)           gathered by all; equal ones cost no bytes
  *     right: the weights that most ranks hold; of two such groups the one with the
  *     lowest rank
  *
@@ -32,7 +32,8 @@ static int find_right(const uint64_t *hash, int size)
     for (int r = 0; r < size; r++) {
         int alike = 0;
 
-        for (int q = 0; q < size; q++)
+        if (most >= size - r || (r > 0 && hash[r] == hash[right])) continue;
+        for (int q = r; q < size; q++)
             alike += hash[q] == hash[r];
         if (alike > most) {
             most = alike;
@@ -112,11 +113,12 @@ static tally_status take_over(tally_run *run, int right)
 /* Every rank compares the same hashes, so all know of it. */
 static tally_status settle(tally_run *run, const uint64_t *hash, bool repair)
 {
-    int right = find_right(hash, replicas_of(run)->size);
+    int right = replicas_of(run)->rank ? 0 : find_right(hash, replicas_of(run)->size);
     int base = run->crew->rank - replicas_of(run)->rank; /* of a pipeline stage */
     char ranks[256], sentence[512];
     size_t first = 0;
 
+    TALLY_TRY(tally_broadcast(replicas_of(run), 0, &right, sizeof right));
     TALLY_TRY(find_tensor(run, right, &first));
     list_ranks(hash, replicas_of(run)->size, right, base, ranks);
     const char *tensor = first < run->f->layout.count

@@ -4,30 +4,35 @@
 
 #include "run/metrics/rewards.h"
 
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "model/loss/pairs.h"
 #include "run/accounting.h"
 #include "run/setup/reference.h"
 
 #include <stdio.h>
 
+static void add_rewards(const void *context, void *to, const void *record)
+{
+    pair_rewards *sum = to;
+    const pair_rewards *r = record;
+
+    (void)context;
+    sum->chosen += r->chosen;
+    sum->rejected += r->rejected;
+    sum->correct += r->correct;
+    sum->count += r->count;
+}
+
 static tally_status log_means(tally_run *run, tally_split split, pair_rewards *own)
 {
     static const char *const splits[] = {
         [TALLY_TRAIN] = "train", [TALLY_VALIDATE] = "validate", [TALLY_TEST] = "test"};
     static const char *const names[] = {"chosen", "rejected", "margins", "accuracies"};
-    TALLY_SCOPED pair_rewards *all = NULL;
-    pair_rewards sum = {0};
+    pair_rewards sum = *own;
     char name[64];
 
-    TALLY_TRY(tally_gather_new(run->crew, own, sizeof *own, &all));
+    TALLY_TRY(tally_fold_record(run->crew, &sum, sizeof sum, add_rewards, NULL));
     *own = (pair_rewards){0};
-    for (int r = 0; r < run->crew->size; r++) {
-        sum.chosen += all[r].chosen;
-        sum.rejected += all[r].rejected;
-        sum.correct += all[r].correct;
-        sum.count += all[r].count;
-    }
     const double values[] = {sum.chosen, sum.rejected, sum.chosen - sum.rejected,
                              sum.correct};
 

@@ -10,7 +10,7 @@
 
 #include "base/scalar.h"
 #include "base/text.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "data/shards.h"
 #include "model/forward_gradient.h"
 #include "model/net.h"
@@ -127,16 +127,13 @@ tally_status run_count_classes(tally_run *run)
 
     if (!w->of_class || !tally_sampler_order(&sampler)) return TALLY_OK;
     TALLY_SCOPED double *own = tally_allocate(classes, sizeof *own);
-    TALLY_SCOPED double *all = NULL;
 
     sampler.size = c->size;
     TALLY_TRY(tally_agree(
         c, own ? tally_class_weights_count(&run->source, &sampler, c->rank, own)
                : TALLY_FAIL(MEMORY, "no memory for %zu classes", classes)));
-    TALLY_TRY(tally_gather_new(c, own, classes * sizeof *own, &all));
-    for (size_t i = classes; i < classes * (size_t)c->size; i++)
-        all[i % classes] += all[i];
-    TALLY_TRY(tally_class_weights_set(w, run->options->class_weights, classes, all));
+    TALLY_TRY(tally_fold_doubles(c, own, classes));
+    TALLY_TRY(tally_class_weights_set(w, run->options->class_weights, classes, own));
     report_class_weights(run, w);
     return TALLY_OK;
 }

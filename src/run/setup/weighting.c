@@ -2,7 +2,7 @@
 
 #include "run/setup/weighting.h"
 
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "data/sequences.h"
 #include "data/shards.h"
 #include "run/checkpoint/description.h"
@@ -20,16 +20,10 @@ typedef struct token_counts {
 static tally_status add_other_ranks(tally_comm *c, uint64_t share, token_counts *t)
 {
     const double scale = t->examples > 0 ? (double)share / t->examples : 0;
-    const token_counts own = {(double)share, scale * t->sum, scale * t->squares};
-    TALLY_SCOPED token_counts *all = NULL;
+    double sums[] = {(double)share, scale * t->sum, scale * t->squares};
 
-    TALLY_TRY(tally_gather_new(c, &own, sizeof own, &all));
-    *t = (token_counts){0};
-    for (int r = 0; r < c->size; r++) {
-        t->examples += all[r].examples;
-        t->sum += all[r].sum;
-        t->squares += all[r].squares;
-    }
+    TALLY_TRY(tally_fold_doubles(c, sums, 3));
+    *t = (token_counts){sums[0], sums[1], sums[2]};
     return TALLY_OK;
 }
 

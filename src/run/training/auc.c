@@ -9,7 +9,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/butterfly/merge.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -111,19 +111,34 @@ static void round_margins(auc_margins *m)
     if (m->count) qsort(m->at, m->count, sizeof *m->at, compare);
 }
 
+typedef struct class_counts {
+    uint64_t total[2], max[2]; /* over the ranks */
+} class_counts;
+
+static void merge_counts(void *left, const void *right)
+{
+    class_counts *a = left;
+    const class_counts *b = right;
+
+    for (size_t i = 0; i < 2; i++) {
+        a->total[i] += b->total[i];
+        a->max[i] = tally_max(a->max[i], b->max[i]);
+    }
+}
+
 tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples,
                          bool is_private, double *auc)
 {
     const uint64_t own[2] = {r->of_class[0].count, r->of_class[1].count};
-    uint64_t total[2] = {0}, max[2] = {0}, twice = 0, sum = 0;
-    TALLY_SCOPED uint64_t *all = NULL;
+    class_counts counts = {
+        {own[0], own[1]},
+        {own[0], own[1]}
+    };
+    const uint64_t *total = counts.total, *max = counts.max;
+    uint64_t twice = 0;
 
     *auc = (double)NAN;
-    TALLY_TRY(tally_gather_new(c, own, sizeof own, &all));
-    for (int i = 0; i < 2 * c->size; i++) {
-        total[i % 2] += all[i];
-        max[i % 2] = tally_max(max[i % 2], all[i]);
-    }
+    TALLY_TRY(tally_merge_record(c, &counts, sizeof counts, merge_counts));
     if (!total[0] || !total[1] || total[0] + total[1] != samples) return TALLY_OK;
     const bool rare = total[1] <= total[0];
 
@@ -131,10 +146,8 @@ tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples,
         round_margins(&r->of_class[i]);
     TALLY_TRY(
         count_pairs(c, &r->of_class[rare], max[rare], &r->of_class[!rare], &twice));
-    TALLY_TRY(tally_gather_all(c, &twice, sizeof twice, all));
-    for (int i = 0; i < c->size; i++)
-        sum += all[i];
-    const double share = (double)sum / (2 * (double)total[0] * (double)total[1]);
+    TALLY_TRY(tally_all_reduce(c, &twice, 1, TALLY_INT64, TALLY_ADD));
+    const double share = (double)twice / (2 * (double)total[0] * (double)total[1]);
 
     *auc = rare ? share : 1 - share;
     return TALLY_OK;

@@ -7,7 +7,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "comm/monitor/trace.h"
 #include "comm/transport/sim/sim.h"
 #include "data/holdout.h"
@@ -90,18 +90,19 @@ static tally_status score_locally(tally_run *run, tally_split split, uint64_t ma
     return status;
 }
 
+static void add_score(const void *context, void *sum, const void *record)
+{
+    (void)context;
+    tally_score_add(sum, record);
+}
+
 /* *score <- its sum over the ranks.  status: of computing it. */
 static tally_status add_scores(tally_comm *c, tally_status status, tally_score *score)
 {
-    TALLY_SCOPED tally_score *all = NULL;
-    const tally_score mine = *score;
-
-    *score = (tally_score){0};
-    if (status) return tally_agree(c, status); /* as the others do in the gather */
-    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
-    for (int r = 0; r < c->size; r++)
-        tally_score_add(score, &all[r]);
-    return TALLY_OK;
+    status = tally_agree(c, status);
+    if (!status) status = tally_fold_record(c, score, sizeof *score, add_score, NULL);
+    if (status) *score = (tally_score){0};
+    return status;
 }
 
 static bool has_two_classes(const tally_run *run)

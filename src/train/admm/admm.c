@@ -231,8 +231,8 @@ static void close(tally_run *run)
     admm_driver *l = run->held;
 
     if (!l) return;
-    tally_gather_close(&l->times);
     admm_close_reports(&l->reports);
+    tally_fold_close(&l->times);
     stage_evaluator_close(&l->evaluator);
     admm_close_team(&l->a);
     admm_close(&l->a);

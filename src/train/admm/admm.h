@@ -14,6 +14,7 @@
 #include "tally/run.h"
 
 #include "base/allocation.h"
+#include "comm/collective/records/fold.h"
 #include "train/admm/loops.h"
 #include "train/cost.h"
 #include "train/pipeline/message.h"
@@ -488,7 +489,7 @@ typedef struct admm_verdict {
 typedef struct admm_record admm_record;
 
 typedef struct admm_reports {
-    tally_gather all;
+    tally_record_fold all;
     admm_record *mine;  /* owned */
     uint64_t iteration; /* of the reports that were sent last */
 } admm_reports;

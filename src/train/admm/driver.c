@@ -4,7 +4,7 @@
 
 #include "base/status.h"
 #include "base/stop.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/monitor/trace.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"
@@ -113,6 +113,12 @@ static void account(const admm_driver *l, tally_run *run)
     trainer_pace_account(&l->pace, &run->spent);
 }
 
+static void keep_longer(const void *context, void *max, const void *seconds)
+{
+    (void)context;
+    *(double *)max = fmax(*(double *)max, *(const double *)seconds);
+}
+
 static tally_status wait_for_all(void *context)
 {
     tally_run *run = context;
@@ -122,12 +128,9 @@ static tally_status wait_for_all(void *context)
     if (l->a.method->settle) TALLY_TRY(l->a.method->settle(&l->a));
     const double own = l->pace.seconds + (tally_now(run->comm) - began);
 
-    TALLY_TRY(tally_gather_start(&l->times, &own));
-    TALLY_TRY(tally_gather_wait(&l->times));
-    const double *all = (const void *)l->times.all;
-
-    for (int r = 0; r < run->comm->size; r++)
-        l->pace.seconds = fmax(l->pace.seconds, all[r]);
+    TALLY_TRY(tally_fold_start(&l->times, &own));
+    TALLY_TRY(tally_fold_wait(&l->times));
+    l->pace.seconds = fmax(l->pace.seconds, *(const double *)l->times.sum);
     l->a.spent.wait += l->pace.seconds - own;
     account(l, run);
     return TALLY_OK;
@@ -241,8 +244,8 @@ static tally_status connect(admm_driver *l, tally_run *run)
             run,
             "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer%s",
             a->team_size, a->count, a->o->groups ? ", and --trainer.groups 0" : "");
-    TALLY_TRY(tally_gather_open(&l->times, run->comm, TALLY_CONTROL, TIMES_NUMBER,
-                                sizeof(double)));
+    TALLY_TRY(tally_fold_open(&l->times, run->comm, TIMES_NUMBER, sizeof(double),
+                              keep_longer, NULL));
     TALLY_TRY(admm_open_reports(&l->reports, a));
     l->stage = admm_stage_at(&l->plan, run->step);
     admm_link(a, l->plan.depth[l->stage]);
@@ -253,15 +256,13 @@ static tally_status connect(admm_driver *l, tally_run *run)
  * iteration. */
 static tally_status choose_lag(admm_driver *l, const tally_run *run)
 {
-    const int is_replaced = run->after_step != l->after_step;
-    TALLY_SCOPED int *all = NULL;
+    uint64_t is_replaced = run->after_step != l->after_step;
 
     l->may_lag =
         l->a.between_hosts && !l->options.check && l->options.variant == ADMM_SPEC;
     if (!l->may_lag) return TALLY_OK;
-    TALLY_TRY(tally_gather_new(run->comm, &is_replaced, sizeof is_replaced, &all));
-    for (int r = 0; r < run->comm->size; r++)
-        if (all[r]) l->may_lag = false;
+    TALLY_TRY(tally_merge_max(run->comm, &is_replaced));
+    l->may_lag = !is_replaced;
     return TALLY_OK;
 }
 

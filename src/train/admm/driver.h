@@ -15,7 +15,7 @@ typedef struct admm_driver {
     size_t stage; /* of the plan */
     admm_reports reports;
     trainer_pace pace;
-    tally_gather times; /* of all ranks at a barrier, which must not allocate */
+    tally_record_fold times; /* the maximum at a barrier, which must not allocate */
     /* The run's own, before a program may have replaced it. */
     tally_status (*after_step)(tally_run *, const tally_score *, double, bool);
     bool may_lag;      /* an iteration may be reported after the next */

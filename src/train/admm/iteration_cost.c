@@ -6,6 +6,7 @@
 
 #include "base/scalar.h"
 #include "comm/collective/choice.h"
+#include "comm/collective/records/fold.h"
 #include "train/admm/admm.h"
 #include "train/cost.h"
 
@@ -188,7 +189,7 @@ tally_status admm_cost_of_layers(const admm_options *o, const cost_job *job,
                              l.count, l.samples));
     admm_plan_growth(&l.growth, l.o, l.shapes, l.count);
     *cost =
-        (step_cost){.control = tally_cost_gather(
+        (step_cost){.control = tally_fold_cost(
                         &job->network, sizeof(double) + l.count * sizeof(admm_terms))};
     cost->control.seconds /= (double)l.o->every;
     for (size_t s = 0; s < l.growth.stages; s++)

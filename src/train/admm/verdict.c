@@ -1,11 +1,11 @@
 /* verdict.c — after an iteration every rank knows Lagrangian, objective and residual.
  *
  *     measure     each rank: the sums of its layers
- *     gather      all ranks: the sums of all layers
+ *     reduce      all ranks: the sums of all layers, added in the order of ranks
  *     verdict     added in the order of layers: the same bits for any pipeline
  *
  * 8 + 48 bytes a layer and rank, on the control channel.  No iteration needs the verdict
- * of the one before, so the gather may travel while the next is computed. */
+ * of the one before, so the records may travel while the next is computed. */
 
 #include "base/status.h"
 #include "train/admm/admm.h"
@@ -23,6 +23,33 @@ struct admm_record {
     admm_terms terms[];
 };
 
+/* Residuals of two layers, or of two parts of the rows. */
+static double join(const admm_method *method, double a, double b)
+{
+    return method->residual_is_most ? fmax(a, b) : a + b;
+}
+
+/* A rank's terms are zero for the layers of other ranks. */
+static void add_record(const void *context, void *to, const void *from)
+{
+    const admm *a = context;
+    admm_record *sum = to;
+    const admm_record *record = from;
+
+    sum->stop += record->stop;
+    for (size_t i = 0; i < a->count; i++) {
+        const admm_terms *more = &record->terms[i];
+        admm_terms *t = &sum->terms[i];
+
+        t->risk += more->risk;
+        t->fit += more->fit;
+        t->ridge += more->ridge;
+        t->activation += more->activation;
+        t->dual += more->dual;
+        t->residual = join(a->method, t->residual, more->residual);
+    }
+}
+
 tally_status admm_open_reports(admm_reports *r, const admm *a)
 {
     size_t bytes = sizeof *r->mine + a->count * sizeof(admm_terms);
@@ -30,12 +57,12 @@ tally_status admm_open_reports(admm_reports *r, const admm *a)
     r->mine = tally_allocate(1, bytes);
     if (!r->mine)
         return TALLY_FAIL(MEMORY, "no memory for the sums of %zu layers", a->count);
-    return tally_gather_open(&r->all, a->comm, TALLY_CONTROL, REPORT_NUMBER, bytes);
+    return tally_fold_open(&r->all, a->comm, REPORT_NUMBER, bytes, add_record, a);
 }
 
 void admm_close_reports(admm_reports *r)
 {
-    tally_gather_close(&r->all);
+    tally_fold_close(&r->all);
     free(r->mine);
     *r = (admm_reports){0};
 }
@@ -52,47 +79,13 @@ static tally_status not_finite(uint64_t iteration, size_t layer)
     return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", sentence), sentence);
 }
 
-/* Residuals of two layers, or of two parts of the rows. */
-static double join(const admm_method *method, double a, double b)
-{
-    return method->residual_is_most ? fmax(a, b) : a + b;
-}
-
-static void add_terms(const admm_method *method, const admm_terms *more, bool first,
-                      admm_terms *t)
-{
-    t->risk += more->risk;
-    t->fit += more->fit;
-    t->ridge += first ? more->ridge : 0; /* a team has one W */
-    t->activation += more->activation;
-    t->dual += more->dual;
-    t->residual = join(method, t->residual, more->residual);
-}
-
-static const admm_record *record_of(const admm_reports *r, int rank)
-{
-    return (const void *)(r->all.all + (size_t)rank * r->all.record);
-}
-
-/* One layer's sums over the ranks that share it. */
-static admm_terms terms_of(const admm_reports *r, const admm *a, const admm_layer *l)
-{
-    admm_terms t = {0};
-
-    for (int k = 0; k < a->team_size; k++)
-        add_terms(a->method,
-                  &record_of(r, l->owner * a->team_size + k)->terms[l->index - 1],
-                  k == 0, &t);
-    return t;
-}
-
 static tally_status read_reports(const admm_reports *r, const admm *a, admm_verdict *v)
 {
-    *v = (admm_verdict){0};
-    for (int rank = 0; rank < a->comm->size; rank++)
-        v->stop |= record_of(r, rank)->stop > 0;
+    const admm_record *sum = r->all.sum;
+
+    *v = (admm_verdict){.stop = sum->stop > 0};
     for (size_t i = 0; i < a->depth; i++) {
-        admm_terms t = terms_of(r, a, a->chain[i]);
+        admm_terms t = sum->terms[a->chain[i]->index - 1];
         double share = a->method->lagrangian(a, &t);
 
         if (!isfinite(share)) return not_finite(r->iteration, a->chain[i]->index);
@@ -125,16 +118,20 @@ tally_status admm_send_report(admm_reports *r, admm *a, bool stop)
 {
     memset(r->mine, 0, r->all.record);
     r->mine->stop = stop;
-    for (size_t i = a->first; i < a->end; i++)
-        a->method->measure(a, a->chain[i], &r->mine->terms[a->chain[i]->index - 1]);
+    for (size_t i = a->first; i < a->end; i++) {
+        admm_terms *t = &r->mine->terms[a->chain[i]->index - 1];
+
+        a->method->measure(a, a->chain[i], t);
+        if (a->comm->rank % a->team_size > 0) t->ridge = 0; /* a team has one W */
+    }
     r->iteration = a->iteration;
-    return tally_gather_start(&r->all, r->mine);
+    return tally_fold_start(&r->all, r->mine);
 }
 
 tally_status admm_judge(admm_reports *r, admm *a, admm_verdict *v)
 {
     double begin = tally_now(a->comm);
-    TALLY_TRY(tally_gather_wait(&r->all));
+    TALLY_TRY(tally_fold_wait(&r->all));
     a->spent.wait += tally_now(a->comm) - begin;
     TALLY_TRY(read_reports(r, a, v));
     return check_descent(a, v);

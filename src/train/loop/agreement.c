@@ -1,14 +1,15 @@
 /* agreement.c — all ranks agree on the status of a step before any of them applies it.
  *
  *     in each step                     an all-reduce of 56 bytes: train/synchronous/report.h
- *     beside it, every few seconds     an all-gather of the compute times, 8 bytes per rank
- *     after new non-finite values      an all-gather of the reports that locate them
+ *     beside it, every few seconds     a gather of the compute times to rank 0, 8 bytes per rank
+ *     after new non-finite values      a gather of the reports that locate them
  *
  * The summary is sent alongside the gradient.  A step that failed on one rank changes the
  * weights on none, and a stop request on one rank stops all after the same step. */
 
 #include "train/loop/agreement.h"
 
+#include "base/allocation.h"
 #include "base/status.h"
 #include "base/stop.h"
 #include "comm/monitor/mismatch.h"
@@ -21,24 +22,21 @@
 #include <xxhash.h>
 
 /* Message numbers of the control channel; the comm's own numbers start at 2000. */
-enum { SUMMARY_NUMBER = 1, REPORT_NUMBER = 41, TIMES_NUMBER = 42 };
+enum { SUMMARY_NUMBER = 1, TIMES_NUMBER = 42 };
 
 tally_status step_agreement_open(step_agreement *a)
 {
     TALLY_TRY(census_open(&a->census, a->comm->size));
     TALLY_TRY(tally_merge_open(&a->summaries, a->comm, TALLY_CONTROL, SUMMARY_NUMBER,
                                sizeof(step_summary), step_summary_merge));
-    TALLY_TRY(tally_gather_open(&a->times, a->comm, TALLY_CONTROL, TIMES_NUMBER,
-                                sizeof(compute_time)));
-    return tally_gather_open(&a->reports, a->comm, TALLY_CONTROL, REPORT_NUMBER,
-                             sizeof(step_report));
+    return tally_fold_open(&a->times, a->comm, TIMES_NUMBER, sizeof(compute_time), NULL,
+                           NULL);
 }
 
 void step_agreement_close(step_agreement *a)
 {
     tally_merge_close(&a->summaries);
-    tally_gather_close(&a->times);
-    tally_gather_close(&a->reports);
+    tally_fold_close(&a->times);
     census_close(&a->census);
 }
 
@@ -75,14 +73,7 @@ tally_status step_agreement_start(step_agreement *a, const tally_score *score,
     if (census_is_new(&a->census, &a->mine, a->comm->rank))
         s->flags |= STEP_NEW_NON_FINITE;
     TALLY_TRY(tally_merge_start(&a->summaries, s));
-    return a->gathers_times ? tally_gather_start(&a->times, &a->time) : TALLY_OK;
-}
-
-static tally_status gather_reports(step_agreement *a, const step_report **all)
-{
-    *all = (const void *)a->reports.all;
-    TALLY_TRY(tally_gather_start(&a->reports, &a->mine));
-    return tally_gather_wait(&a->reports);
+    return a->gathers_times ? tally_fold_start(&a->times, &a->time) : TALLY_OK;
 }
 
 /* A vote or a robust aggregate hides such values from the loss, so rank 0 warns, once for
@@ -91,12 +82,16 @@ static tally_status warn_of_non_finite(step_agreement *a)
 {
     const tally_observer *o = a->observer;
     char message[1024];
-    const step_report *all;
+    TALLY_SCOPED step_report *all = NULL;
 
-    TALLY_TRY(gather_reports(a, &all));
+    TALLY_TRY(tally_gather_to_root(a->comm, &a->mine, sizeof a->mine, &all));
+    if (!all) {
+        a->census.told[a->comm->rank] |= a->mine.lost_tensors;
+        return TALLY_OK;
+    }
     census_read(&a->census, all, a->comm->size, a->step + 1, a->layout, message,
                 sizeof message);
-    if (*message && o->warned && a->comm->rank == 0) o->warned(o->context, message);
+    if (*message && o->warned) o->warned(o->context, message);
     return TALLY_OK;
 }
 
@@ -121,26 +116,26 @@ void step_overflow_hint(const tally_exchange *x, char *text, size_t size)
 /* Only the last stage has a loss, so the others look at their weights once it is bad. */
 static tally_status fail_diverged(step_agreement *a)
 {
-    char message[TALLY_SENTENCE_MOST], hint[256];
-    const step_report *all;
+    char message[TALLY_SENTENCE_MOST] = "", hint[256];
+    TALLY_SCOPED step_report *all = NULL;
 
     if (a->has_stages && !a->mine.bad_loss) {
         a->mine.bad_tensor = first_bad_tensor(a->layout, a->w);
         a->mine.bad_weights = a->mine.bad_tensor > 0;
     }
-    TALLY_TRY(gather_reports(a, &all));
-    const tally_status status =
-        step_report_read(all, a->comm->size, a->step + 1, a->layout);
-
-    step_overflow_hint(a->exchange, hint, sizeof hint);
-    snprintf(message, sizeof message, "%.700s%s", tally_error_sentence(), hint);
-    return tally_error_adopt(status, message);
+    TALLY_TRY(tally_gather_to_root(a->comm, &a->mine, sizeof a->mine, &all));
+    if (all && step_report_read(all, a->comm->size, a->step + 1, a->layout)) {
+        step_overflow_hint(a->exchange, hint, sizeof hint);
+        snprintf(message, sizeof message, "%.700s%s", tally_error_sentence(), hint);
+    }
+    TALLY_TRY(tally_broadcast(a->comm, 0, message, sizeof message));
+    return tally_error_adopt(TALLY_FAIL(DIVERGED, "%s", message), message);
 }
 
 tally_status step_agreement_wait(step_agreement *a, step_summary *verdict)
 {
     TALLY_TRY(tally_merge_wait(&a->summaries, verdict));
-    if (a->gathers_times) TALLY_TRY(tally_gather_wait(&a->times));
+    if (a->gathers_times) TALLY_TRY(tally_fold_wait(&a->times));
     if (verdict->flags & STEP_MISMATCH) {
         a->comm->ragged = true; /* pending messages may never complete */
         return tally_mismatch_name(a->comm);
@@ -153,7 +148,8 @@ tally_status step_agreement_wait(step_agreement *a, step_summary *verdict)
 
 const compute_time *step_agreement_times(const step_agreement *a)
 {
-    return a->gathers_times ? (const void *)a->times.all : NULL;
+    return a->gathers_times && a->comm->rank == 0 ? (const void *)a->times.records
+                                                  : NULL;
 }
 
 tally_transfer step_agreement_cost(const tally_network *net, double waiting)

@@ -4,6 +4,7 @@
 #define TALLY_TRAIN_LOOP_AGREEMENT_H
 
 #include "comm/collective/butterfly/merge.h"
+#include "comm/collective/records/fold.h"
 #include "train/synchronous/census.h"
 #include "train/synchronous/straggler.h"
 
@@ -19,7 +20,7 @@ typedef struct step_agreement {
     uint64_t step; /* completed steps */
     uint64_t lost; /* values that were not finite, over all ranks and steps */
     tally_merge summaries;
-    tally_gather reports, times;
+    tally_record_fold times;
     step_summary summary; /* of this rank in the current step */
     step_report mine;     /* likewise */
     bool times_are_due;   /* in the next agreement */
@@ -50,7 +51,7 @@ tally_status step_agreement_start(step_agreement *a, const tally_score *score,
  * collectives.  Collective. */
 tally_status step_agreement_wait(step_agreement *a, step_summary *verdict);
 
-/* After the wait: the compute times of all ranks, or NULL if this step has not gathered them. */
+/* After the wait, on rank 0: the compute times of all ranks, if this step has them; else NULL. */
 const compute_time *step_agreement_times(const step_agreement *a);
 
 /* text <- a hint for a divergence message if the exchange's compressor has a limited range,

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "base/stop.h"
 #include "base/system/memory.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "train/learner/learner.h"
 #include "train/row_server/worker.h"
 #include "train/synchronous/report.h"
@@ -112,9 +112,9 @@ static tally_status hash_shards(served_model *m, tally_comm *c)
     const uint64_t own = XXH3_64bits(s->w, s->layout.length * sizeof *s->w);
     TALLY_SCOPED uint64_t *all = NULL;
 
-    TALLY_TRY(tally_gather_new(c, &own, sizeof own, &all));
-    m->hash = XXH3_64bits(all, (size_t)c->size * sizeof *all);
-    return TALLY_OK;
+    TALLY_TRY(tally_gather_to_root(c, &own, sizeof own, &all));
+    if (all) m->hash = XXH3_64bits(all, (size_t)c->size * sizeof *all);
+    return tally_broadcast(c, 0, &m->hash, sizeof m->hash);
 }
 
 static tally_status log_pushes(tally_run *run, const row_worker *w)
@@ -122,8 +122,8 @@ static tally_status log_pushes(tally_run *run, const row_worker *w)
     TALLY_SCOPED uint64_t *all = NULL;
     char name[32];
 
-    TALLY_TRY(tally_gather_new(run->comm, &w->pushes, sizeof w->pushes, &all));
-    for (int r = 0; r < run->comm->size; r++) {
+    TALLY_TRY(tally_gather_to_root(run->comm, &w->pushes, sizeof w->pushes, &all));
+    for (int r = 0; all && r < run->comm->size; r++) {
         snprintf(name, sizeof name, "server/pushes/%d", r);
         TALLY_TRY(run->metric(run, name, (double)all[r]));
     }

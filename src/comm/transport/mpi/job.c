@@ -9,6 +9,7 @@
 
 #include "base/allocation.h"
 #include "base/system/rank_report.h"
+#include "comm/collective/records/fold.h"
 #include "comm/monitor/alarm.h"
 #include "comm/polling.h"
 #include "comm/progress.h"
@@ -25,6 +26,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -164,19 +166,25 @@ static bool may_lose_ranks(void)
 
 /* Ranks may share their CPUs: under taskset, when bound to a socket, or in containers on
  * one machine.  Only the bindings of all ranks tell how many threads each may start. */
-static tally_status share_cpus(const mpi_state *s)
+static tally_status share_cpus(mpi_state *s)
 {
-    const tally_comm *c = &s->outer;
+    tally_comm *c = &s->outer;
     tally_cpu_place mine;
 
     if (SIMULATED || c->size == 1) return TALLY_OK;
     TALLY_SCOPED tally_cpu_place *all = tally_allocate((size_t)c->size, sizeof *all);
     if (!all) return TALLY_FAIL(MEMORY, "no memory for %d CPU bindings", c->size);
     tally_topology_place(&mine);
-    int code = MPI_Allgather(&mine, (int)sizeof mine, MPI_BYTE, all, (int)sizeof mine,
-                             MPI_BYTE, s->comm);
-    if (code != MPI_SUCCESS)
-        return mpi_failed(code, "querying the ranks' CPU bindings");
+    if (c->size > TALLY_MAX_ALL_GATHER_RANKS) { /* it sends only the differences */
+        TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, all));
+        c->traffic[TALLY_CONTROL] = (tally_traffic){0};
+    } else {
+        const int code = MPI_Allgather(&mine, (int)sizeof mine, MPI_BYTE, all,
+                                       (int)sizeof mine, MPI_BYTE, s->comm);
+
+        if (code != MPI_SUCCESS)
+            return mpi_failed(code, "querying the ranks' CPU bindings");
+    }
     tally_topology_share_with(all, c->size, c->node_size);
     tally_polling_set_cpus(tally_polling_cpus(&mine, all, c->size, c->node_size));
     return TALLY_OK;
@@ -220,6 +228,18 @@ static tally_status connection_failed(int code)
     return mpi_failed(code, what);
 }
 
+/* Over TCP each peer takes a descriptor for each interface, and a server talks to all ranks.  The
+ * usual soft limit of 1,024 serves only select().  tally doctor reports a hard limit that is too low. */
+static void raise_file_limit(int ranks)
+{
+    const rlim_t wanted = 128 + 8 * (rlim_t)ranks;
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= wanted) return;
+    files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+}
+
 /* Duplicates `from`, or MPI_COMM_WORLD.  That is the first step that has to reach every
  * rank: MPI_Init opens no connections.  There is no timeout if the host program
  * initialised MPI, since only it knows how late its ranks may be. */
@@ -237,6 +257,7 @@ static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
     if (code == MPI_SUCCESS) code = MPI_Comm_dup(parent, &s->comm);
     tally_status status =
         code == MPI_SUCCESS ? mpi_state_open(s) : connection_failed(code);
+    if (!status) raise_file_limit(c->size);
     if (!status) status = share_cpus(s);
     tally_alarm_close(a);
     c->ragged =

@@ -4,7 +4,8 @@
 
 #include "base/allocation.h"
 #include "base/text.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/butterfly/merge.h"
+#include "comm/collective/records/fold.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -68,6 +69,33 @@ static tally_status look(census *v, tally_arena *arena, const tally_checkpoint *
         v->exists[i] = there;
     }
     return tally_arrays_open(&v->own, what, TALLY_ARRAYS_OF_RANK);
+}
+
+/* Usually each file is on its reader's disk, and no table of all files has to be reduced. */
+static tally_status unite(census *v, tally_comm *c)
+{
+    const tally_manifest *m = v->folder.manifest;
+    char path[TALLY_PATH_MOST];
+    tally_status status = TALLY_OK;
+    uint64_t misses = 0;
+
+    for (size_t i = 0; i < m->count && !misses; i++) {
+        const tally_listed *file = &m->files[i];
+        bool there = v->exists[i];
+
+        if (!tally_listed_is_private(file) ||
+            file->first_reader % (uint64_t)c->size != (uint64_t)c->rank)
+            continue;
+        if (!there) status = split_file_look(v->folder, file, path, &there);
+        misses = status || !there;
+    }
+    if (status) tally_error_clear(); /* what the keepers have seen counts */
+    TALLY_TRY(tally_merge_max(c, &misses));
+    if (misses)
+        return tally_all_reduce(c, v->exists, m->count, TALLY_INT32, TALLY_LARGEST);
+    for (size_t i = 0; i < m->count; i++)
+        v->exists[i] = tally_listed_is_private(&m->files[i]);
+    return TALLY_OK;
 }
 
 static bool exists(const census *v, ptrdiff_t i)
@@ -162,9 +190,7 @@ tally_status rank_files_assign(rank_files *r, split_folder s, bool same_split,
     r->has_other_ranks = !same_split || r->stored_ranks != r->job_ranks;
     tally_status status = tally_agree(c, look(&v, &arena, what, f));
 
-    if (!status)
-        status = tally_all_reduce(c, v.exists, s.manifest->count, TALLY_INT32,
-                                  TALLY_LARGEST);
+    if (!status) status = unite(&v, c);
     if (!status) status = tally_agree(c, assign(r, &v, what, (size_t)c->rank));
     tally_arrays_close(&v.own);
     return status;
@@ -350,7 +376,7 @@ tally_status rank_files_select(const rank_files *r, const tally_safetensors *fil
 
         if (o != KEPT && o != COPIED) own->to[i] = NULL;
     }
-    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, &all));
+    TALLY_TRY(tally_gather_to_root(c, &mine, sizeof mine, &all));
     if (c->rank == 0)
         write_report(result->report, sizeof result->report, r, all, c->size);
     return TALLY_OK;

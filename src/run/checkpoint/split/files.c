@@ -113,9 +113,20 @@ static tally_status look_at_all(survey *v, tally_arena *arena, split_folder s,
 static tally_status open_survey(survey *v, tally_arena *arena, split_folder s,
                                 tally_comm *c, bool with_rank_files)
 {
+    const tally_manifest *m = s.manifest;
+    size_t count = 0;
+
     TALLY_TRY(tally_agree(c, look_at_all(v, arena, s, c, with_rank_files)));
-    return tally_all_reduce(c, v->holder, s.manifest->count, TALLY_INT32,
-                            TALLY_LARGEST);
+    /* Only the entries of the files that were looked for are sent. */
+    for (size_t i = 0; i < m->count; i++)
+        if (with_rank_files || !tally_listed_is_private(&m->files[i]))
+            v->holder[count++] = v->holder[i];
+    TALLY_TRY(tally_all_reduce(c, v->holder, count, TALLY_INT32, TALLY_LARGEST));
+    for (size_t i = m->count; i-- > 0;)
+        v->holder[i] = with_rank_files || !tally_listed_is_private(&m->files[i])
+                           ? v->holder[--count]
+                           : -1;
+    return TALLY_OK;
 }
 
 /* v->of_rank: the keepers. */
@@ -224,13 +235,17 @@ static tally_status fetch_file(transfer *t, const survey *v, size_t i, int keepe
     const tally_listed *listed = &t->from.manifest->files[i];
     tally_comm *c = t->comm;
     int *receives = v->of_rank;
-
-    memset(receives, 0, (size_t)c->size * sizeof *receives);
-    if (keeper >= 0 && !v->sees[i]) receives[keeper] = 1;
-    TALLY_TRY(
-        tally_all_reduce(c, receives, (size_t)c->size, TALLY_INT32, TALLY_LARGEST));
+    const int receiver = v->sees[i] ? -1 : keeper;
     bool verifies = false;
 
+    TALLY_TRY(tally_gather_all(c, &receiver, sizeof receiver, receives));
+    /* In place: a keeper is no higher than its ranks. */
+    for (int r = 0; r < c->size; r++) {
+        const int to = receives[r];
+
+        receives[r] = 0;
+        if (to >= 0) receives[to] = 1;
+    }
     for (int r = 0; r < c->size; r++)
         verifies |= receives[r] && c->rank == v->holder[i];
     TALLY_TRY(tally_agree(c, verifies ? split_file_verify(t->from, i) : TALLY_OK));

@@ -10,7 +10,7 @@
  * Memory: the weights after each inner step. */
 
 #include "base/scalar.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "optim/wrapper.h"
 #include "train/synchronous/lockstep.h"
 #include "train/task/meta/adapt.h"
@@ -210,17 +210,17 @@ static tally_status log_test(tally_objective *f, tally_comm *c, metric_writer ou
 {
     const meta_objective *m = f->inner;
     size_t points = m->adapter.steps + 1;
-    TALLY_SCOPED double *all = NULL;
+    TALLY_SCOPED double *sums = tally_allocate(points, sizeof *sums);
     char name[64];
 
-    TALLY_TRY(tally_gather_new(c, m->curve, points * sizeof *m->curve, &all));
+    if (!sums) return TALLY_FAIL(MEMORY, "no memory for %zu losses", points);
+    for (size_t k = 0; k < points; k++)
+        sums[k] = m->curve[k];
+    TALLY_TRY(tally_fold_doubles(c, sums, points));
     for (size_t k = 0; k < points; k++) {
-        double sum = 0;
-
-        for (size_t r = 0; r < (size_t)c->size; r++)
-            sum += all[r * points + k];
         snprintf(name, sizeof name, "adapted/loss/%zu", k);
-        TALLY_TRY(out.write(out.context, name, sum / (double)f->source->test_count));
+        TALLY_TRY(
+            out.write(out.context, name, sums[k] / (double)f->source->test_count));
     }
     return TALLY_OK;
 }
