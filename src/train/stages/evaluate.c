@@ -20,7 +20,7 @@ enum {
     BLOCK_ROWS = 256,
     VALUES_TAG = TALLY_TAG(TALLY_STATE, 20),
     LABELS_TAG = TALLY_TAG(TALLY_STATE, 21),
-    SCORES_NUMBER = 23
+    SCORES_NUMBER = 23 /* of the control channel */
 };
 
 /* A rank's part of one evaluation. */
@@ -171,30 +171,31 @@ static tally_status score_own_part(stage_evaluator *e, tally_split split,
     return run_pass(e, &p, score);
 }
 
+static void add_score(const void *context, void *sum, const void *record)
+{
+    (void)context;
+    tally_score_add(sum, record);
+}
+
 tally_status stage_evaluate(stage_evaluator *e, tally_split split, uint64_t max_rows,
                             tally_score *score)
 {
     tally_score mine = {0};
 
-    if (!e->scores.all) {
+    if (!e->scores.sum) {
         TALLY_TRY(tally_agree(e->comm, allocate(e)));
-        TALLY_TRY(tally_gather_open(&e->scores, e->comm, TALLY_STATE, SCORES_NUMBER,
-                                    sizeof mine));
+        TALLY_TRY(tally_fold_open(&e->scores, e->comm, SCORES_NUMBER, sizeof mine,
+                                  add_score, NULL));
     }
     TALLY_TRY(score_own_part(e, split, max_rows, &mine));
-    TALLY_TRY(tally_gather_start(&e->scores, &mine));
-    TALLY_TRY(tally_gather_wait(&e->scores));
-    const tally_score *all = (const void *)e->scores.all;
-
-    /* Rank order gives each rank the same bits. */
-    *score = (tally_score){0};
-    for (int r = 0; r < e->comm->size; r++)
-        tally_score_add(score, &all[r]);
+    TALLY_TRY(tally_fold_start(&e->scores, &mine));
+    TALLY_TRY(tally_fold_wait(&e->scores));
+    *score = *(const tally_score *)e->scores.sum;
     return TALLY_OK;
 }
 
 void stage_evaluator_close(stage_evaluator *e)
 {
-    tally_gather_close(&e->scores);
+    tally_fold_close(&e->scores);
     tally_arena_free(&e->arena);
 }

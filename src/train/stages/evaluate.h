@@ -7,6 +7,7 @@
 #include "tally/run.h"
 
 #include "base/allocation.h"
+#include "comm/collective/records/fold.h"
 
 /* Rank r belongs to stage r / replicas, if there is such a stage. */
 typedef struct stage_layout {
@@ -32,7 +33,7 @@ typedef struct stage_evaluator {
         tally_request sent[2];
     } messages[2];
 
-    tally_gather scores;
+    tally_record_fold scores;
 } stage_evaluator;
 
 /* Whether the activations of these samples are more bytes between hosts than the weights for all
