@@ -160,7 +160,7 @@ class Intervals(InFolder):
 
     def test_slow_checkpoints_are_rare(self):
         """The messages of a checkpoint take a minute or more."""
-        result, said = train(f"{ROWS} --epochs 8 --comm sim:ranks=2,alpha=3 --stall-timeout 1e5 --timeout 0 "
+        result, said = train(f"{ROWS} --epochs 8 --comm sim:ranks=2,alpha=8 --stall-timeout 1e5 --timeout 0 "
                              "--trainer.nap 60 --output run")
         self.assertEqual(said.count("saving is slow"), 1)
         self.assertGreater(min(series("run", "checkpoint/seconds").values()), 30)
