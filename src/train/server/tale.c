@@ -13,24 +13,12 @@
 #include "train/synchronous/straggler.h"
 
 #include <math.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { WORKERS_TOLD = 16, MIN_STEPS_FOR_SHARES = 50 };
 
-static void say(const tally_observer *o, const char *format, ...) TALLY_PRINTF(2, 3);
-
-static void say(const tally_observer *o, const char *format, ...)
-{
-    char sentence[512];
-    va_list arguments;
-
-    va_start(arguments, format);
-    vsnprintf(sentence, sizeof sentence, format, arguments);
-    va_end(arguments);
-    o->said(o->context, sentence);
-}
+#define say(o, ...) tally_server_tell(o, (o)->said, __VA_ARGS__)
 
 static double per_push(const tally_worker_tale *w, double seconds)
 {
@@ -102,13 +90,12 @@ static tally_status tell_of_straggler(const tally_observer *o, const tally_tale 
 static void warn_of_rejections(const tally_tale *t, const tally_observer *o)
 {
     const uint64_t all = t->refused + t->pushes;
-    char message[160];
 
-    if (t->refused <= t->pushes || !o->warned) return;
-    snprintf(message, sizeof message,
-             "%llu of %llu gradients were rejected, and their samples not trained on",
-             (unsigned long long)t->refused, (unsigned long long)all);
-    o->warned(o->context, message);
+    if (t->refused <= t->pushes) return;
+    tally_server_tell(
+        o, o->warned,
+        "%llu of %llu gradients were rejected, and their samples not trained on",
+        (unsigned long long)t->refused, (unsigned long long)all);
 }
 
 /* A step has a gradient of each worker, and so at least one update unless pushes are

@@ -29,16 +29,16 @@ double tally_store_now(const tally_store *s)
     return tally_now(s->job->comm);
 }
 
-void tally_store_warn(const tally_store *s, const char *format, ...)
+void tally_server_tell(const tally_observer *o, void (*callback)(void *, const char *),
+                       const char *format, ...)
 {
-    const tally_observer *o = s->job->observer;
     char message[512];
     va_list arguments;
 
     va_start(arguments, format);
     vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
-    if (o->warned) o->warned(o->context, message);
+    if (callback) callback(o->context, message);
 }
 
 bool tally_store_coordinates(const tally_store *s)

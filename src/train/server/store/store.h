@@ -78,7 +78,10 @@ struct tally_store {
 bool tally_store_shares_inbox(const tally_consistency_ops *c, const char *codec);
 
 double tally_store_now(const tally_store *s);
-void tally_store_warn(const tally_store *s, const char *format, ...) TALLY_PRINTF(2, 3);
+void tally_server_tell(const tally_observer *o, void (*callback)(void *, const char *),
+                       const char *format, ...) TALLY_PRINTF(3, 4);
+#define tally_store_warn(s, ...)                                                       \
+    tally_server_tell((s)->job->observer, (s)->job->observer->warned, __VA_ARGS__)
 
 /* Whether this is server 0, which deals tickets and reports steps. */
 bool tally_store_coordinates(const tally_store *s);
