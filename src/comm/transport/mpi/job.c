@@ -76,10 +76,15 @@ static bool is_fabric_requested(void)
 
 /* Open MPI's fabric components (psm, libfabric, UCX) probe for devices for 0.2 s, most
  * of its start-up time, even if there is none.  A job on one host without a device uses
- * shared memory in any case. */
+ * shared memory in any case.  Between hosts, UCX and libfabric may know devices that Tally does
+ * not, but PSM has only those of Omni-Path and TrueScale. */
 static void skip_absent_fabrics(void)
 {
-    if (!is_on_one_host() || tally_fabric_is_present() || is_fabric_requested()) return;
+    if (tally_fabric_is_present() || is_fabric_requested()) return;
+    if (!is_on_one_host()) {
+        tally_setting_exclude("mtl", "psm,psm2");
+        return;
+    }
     tally_setting_exclude("pml", "ucx,cm");
     tally_setting_exclude("osc", "ucx"); /* version 5 prints an error for each window */
     tally_setting_exclude("btl", "ofi"); /* it sleeps for a second when it is closed */
