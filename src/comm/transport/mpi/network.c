@@ -56,15 +56,46 @@ static void publish_address(const tally_interface *chosen)
     setenv(TALLY_INTERFACE_ADDRESS, address, 1);
 }
 
+/* The setting that selects a transport by name which no interface confines; else NULL. */
+static const char *find_rdma_setting(void)
+{
+    static const char *const providers[] = {"FI_PROVIDER", "I_MPI_OFI_PROVIDER"};
+    char value[256];
+
+    for (size_t k = 0; k < sizeof providers / sizeof *providers; k++) {
+        const char *name = getenv(providers[k]);
+
+        if (name && strcmp(name, "tcp") != 0 && strcmp(name, "tcp;ofi_rxm") != 0 &&
+            strcmp(name, "sockets") != 0)
+            return providers[k];
+    }
+    tally_setting_read("pml", value, sizeof value);
+    if (value[0] != '^' && strstr(value, "cm")) return "Open MPI's parameter pml";
+    tally_setting_read("btl", value, sizeof value);
+    return value[0] != '^' && (strstr(value, "openib") || strstr(value, "ofi") ||
+                               strstr(value, "uct") || strstr(value, "usnic"))
+               ? "Open MPI's parameter btl"
+               : NULL;
+}
+
 static void turn_rdma_off(const tally_interface *tunnel)
 {
+    static bool has_warned; /* a program may open many communicators */
+    const char *setting = find_rdma_setting();
     uint64_t rank = 0;
 
     tally_setting_exclude("pml", "ucx,cm");
     tally_setting_exclude("btl", "openib,ofi,uct,usnic");
     setenv("FI_PROVIDER", "tcp", 0);
     tally_launcher_rank(getenv, &rank);
-    if (rank == 0 && tally_fabric_is_present())
+    if (rank > 0 || has_warned || !tally_fabric_is_present()) return;
+    has_warned = true;
+    if (setting)
+        fprintf(stderr,
+                "tally: warning: the interface %s is a tunnel, but %s may select RDMA, "
+                "which would bypass it: remove that setting\n",
+                tunnel->name, setting);
+    else
         fprintf(
             stderr,
             "tally: warning: the interface %s is a tunnel, so RDMA is turned off: it "
