@@ -20,6 +20,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
+#include "comm/transport/mpi/rdma_use.h"
 #include "comm/transport/mpi/settings.h"
 
 #include <math.h>
@@ -252,17 +253,19 @@ static tally_status find_links(tally_comm *c, const tally_link_cost *expected)
 {
     struct {
         tally_network net;
-        bool given;
+        bool given, checks_rdma;
     } first = {.net = tally_network_of(c)};
 
     tally_status status = tally_comm_explore(c);
 
     first.net.known = true;
     first.net.eager_bytes = find_eager_bytes();
+    first.checks_rdma = c->rank == 0 && tally_rdma_wants_check(c);
     if (!status && c->rank == 0)
         status = tally_network_override(&first.net, &first.given);
     TALLY_TRY(tally_agree(c, status));
     TALLY_TRY(tally_broadcast(c, 0, &first, sizeof first));
+    if (first.checks_rdma) TALLY_TRY(tally_rdma_check(c));
     return first.given ? tally_network_set(c, &first.net, NULL)
                        : measure_links(c, expected, &first.net);
 }

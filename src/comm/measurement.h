@@ -7,7 +7,7 @@
 
 /* Makes the links of c known, unless they are or it has one node: from rank 0's
  * TALLY_LINK, or by a measurement of some tens of round trips.  Its messages do not count
- * as traffic.  Collective. */
+ * as traffic.  It warns if they leave rank 0's RDMA ports idle.  Collective. */
 tally_status tally_network_measure(tally_comm *c);
 
 /* Measures the links as tally_network_measure does, but needs only a few round trips for those

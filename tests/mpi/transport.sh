@@ -31,9 +31,10 @@ chmod +x shell
 if unshare -nu true 2>/dev/null; then
     TMPDIR=$work unshare -n sh -c 'ip link set lo up; exec "$@"' - "${mpirun[@]}" --mca plm_rsh_agent "$work/shell" \
         --mca oob_tcp_if_include lo --mca rtc ^hwloc --host tally-a,tally-b --mca btl self,vader \
-        "$TALLY" "${train[@]}" >out 2>err && fail "ranks without a transport have trained"
+        --mca mtl_base_verbose 10 "$TALLY" "${train[@]}" >out 2>err && fail "ranks without a transport have trained"
     grep -q "connecting tally-. to the other ranks with MPI's transport (pml ob1, btl .*self) failed" err ||
         fail "hosts without a transport: $(<err)"
+    compgen -G "/sys/class/infiniband/*" >/dev/null || ! grep -q "component psm" err || fail "MPI has probed for PSM"
 else
     skip_part "two hosts need namespaces"
 fi
@@ -63,4 +64,48 @@ OMPI_MCA_mca_base_param_files=$work/ucx.conf UCX_TLS=sm,self UCX_NET_DEVICES=all
     with_port "$TALLY" launch -n 2 --oversubscribe --bind-to none --interface lo "${two_hosts[@]}" "$TALLY" doctor >out 2>err
 grep -q "^warning *transport *pml ucx, UCX_TLS=sm,self, UCX_NET_DEVICES=all; RDMA port mlx5_0:1 of .* sends no RDMA" out ||
     fail "doctor with an idle port: $(cat out err)"
+grep -q "RDMA" err && fail "doctor warns twice: $(<err)"
+
+# on_ucx ARGUMENTS...: of tally, on two such hosts.
+on_ucx() {
+    OMPI_MCA_mca_base_param_files=$work/ucx.conf UCX_TLS=sm,self with_port "${mpirun[@]}" -n 2 "${two_hosts[@]}" \
+        "$TALLY" "$@" >out 2>err || fail "$*: $(<err)"
+}
+idle_warnings() { grep -c "^tally: warning: pml ucx.*; RDMA port mlx5_0:1 of .* sends no RDMA" err; }
+bench=(bench exchange --sizes 4 --repeats 1)
+
+on_ucx "${train[@]}" --ranks 4
+is "$(idle_warnings)" 1
+on_ucx "${bench[@]}"
+is "$(idle_warnings)" 1
+echo 4294967295 >$port/counters/port_xmit_packets # it has stopped at its maximum
+on_ucx "${train[@]}"
+is "$(idle_warnings)" 0
+
+# This counter grows with each reading.
+rm $port/counters/port_xmit_packets
+ln -s /proc/self/schedstat $port/counters/port_xmit_packets
+if [[ $(cut -d ' ' -f 1 /proc/self/schedstat) == [1-9]* ]]; then
+    on_ucx doctor
+    grep -q "^ok *transport *pml ucx.*; RDMA port mlx5_0:1 carries traffic" out || fail "a busy port: $(<out)"
+fi
+
+# in_tunnel WORDS...: before tally, on two hosts with a port that a tunnel joins.
+in_tunnel() {
+    OMPI_MCA_mca_base_param_files=$work/site.conf UCX_TLS=sm,self with_port unshare -n sh -ec \
+        'ip link set lo up; ip tuntap add tun0 mode tun; ip address add 10.9.0.1/24 dev tun0; ip link set tun0 up
+        exec "$@"' - "${mpirun[@]}" -n 2 "${two_hosts[@]}" TALLY_INTERFACE=tun0 "$@" \
+        "$TALLY" bench collective --op allreduce --sizes 4 --repeats 1 --json >out 2>err || fail "$*: $(<err)"
+    is "$(grep -c warning err)" 1
+}
+if unshare -n ip tuntap add tun0 mode tun 2>/dev/null; then
+    printf 'pml_ucx_tls = any\npml_ucx_devices = any\nbtl = self,vader\n' >site.conf # UCX would win
+    in_tunnel
+    is "$(nested transport <out | cut -d , -f 1)" "pml ob1"
+    grep -q "tun0 is a tunnel, so RDMA is turned off" err || fail "a tunnel: $(<err)"
+    in_tunnel FI_PROVIDER=verbs
+    grep -q "tun0 is a tunnel, but FI_PROVIDER may select RDMA" err || fail "a tunnel and verbs: $(<err)"
+else
+    skip_part "a tunnel needs /dev/net/tun and a network namespace"
+fi
 finish

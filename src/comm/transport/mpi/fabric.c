@@ -51,19 +51,27 @@ static int64_t read_number(const char *port, const char *name)
     return has_line && end != line ? number : -1;
 }
 
+/* An InfiniBand counter of 32 bits stops at its maximum. */
+static int64_t read_counter(const char *port, const char *name)
+{
+    const int64_t count = read_number(port, name);
+
+    return count == UINT32_MAX ? -1 : count;
+}
+
 static tally_fabric_port read_port(const char *path)
 {
     static const char *const packets[] = {
         "counters/port_xmit_packets", "hw_counters/sent_pkts", "hw_counters/tx_pkts"};
     const char *device = path + strlen(DEVICES);
-    const int64_t words = read_number(path, "counters/port_xmit_data");
+    const int64_t words = read_counter(path, "counters/port_xmit_data");
     tally_fabric_port port = {
         .packets = -1, .bytes = words < 0 || words > INT64_MAX / 4 ? -1 : 4 * words};
 
     snprintf(port.name, sizeof port.name, "%.*s:%s", (int)strcspn(device, "/"), device,
              strrchr(path, '/') + 1);
     for (size_t k = 0; port.packets < 0 && k < sizeof packets / sizeof *packets; k++)
-        port.packets = read_number(path, packets[k]);
+        port.packets = read_counter(path, packets[k]);
     return port;
 }
 
