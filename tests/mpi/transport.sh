@@ -28,12 +28,17 @@ host=$1; shift
 mkdir -p "$TMPDIR/$host"; TMPDIR=$TMPDIR/$host exec unshare -u sh -c "hostname $host; $*"
 END
 chmod +x shell
-if unshare -nu true 2>/dev/null; then
+# unconnected ARGUMENTS...: of tally, which must fail and say why.
+unconnected() {
     TMPDIR=$work unshare -n sh -c 'ip link set lo up; exec "$@"' - "${mpirun[@]}" --mca plm_rsh_agent "$work/shell" \
         --mca oob_tcp_if_include lo --mca rtc ^hwloc --host tally-a,tally-b --mca btl self,vader \
-        --mca mtl_base_verbose 10 "$TALLY" "${train[@]}" >out 2>err && fail "ranks without a transport have trained"
+        --mca mtl_base_verbose 10 "$TALLY" "$@" >err 2>&1 && fail "$1 has succeeded without a transport"
     grep -q "connecting tally-. to the other ranks with MPI's transport (pml ob1, btl .*self) failed" err ||
-        fail "hosts without a transport: $(<err)"
+        fail "$1 without a transport: $(<err)"
+}
+if unshare -nu true 2>/dev/null; then
+    unconnected doctor
+    unconnected "${train[@]}"
     compgen -G "/sys/class/infiniband/*" >/dev/null || ! grep -q "component psm" err || fail "MPI has probed for PSM"
 else
     skip_part "two hosts need namespaces"

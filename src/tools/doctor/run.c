@@ -164,13 +164,14 @@ static tally_status on_rank(tally_comm *c, void *context)
 }
 
 /* If the launch failed, the would-be rank 0 reports why.  The others exit with 0, or
- * the launcher would kill it. */
-static tally_status examine_alone(doctor_job *j)
+ * the launcher would kill it.  But rank 0 may never learn of another rank's failed connection. */
+static tally_status examine_alone(doctor_job *j, tally_status failure)
 {
     char why[768];
     uint64_t rank;
 
-    if (tally_launcher_rank(getenv, &rank) && rank != 0) return TALLY_OK;
+    if (tally_launcher_rank(getenv, &rank) && rank != 0)
+        return failure == TALLY_NETWORK ? failure : TALLY_OK;
     snprintf(why, sizeof why, "%s", tally_error_sentence());
     j->alone = why;
     return tally_launch_alone(on_rank, j);
@@ -180,7 +181,8 @@ tally_status doctor_run(doctor_job *j)
 {
     tally_status status = tally_launch(j->asked ? "auto" : j->comm, on_rank, j);
     bool asked_well = !j->asked && status != TALLY_OPTION;
-    return status && !j->failure->handled && asked_well ? examine_alone(j) : status;
+    return status && !j->failure->handled && asked_well ? examine_alone(j, status)
+                                                        : status;
 }
 
 void doctor_print_checks(void)
