@@ -44,6 +44,7 @@ static const double round_seconds = 1;    /* after the last new answer */
 static const double short_round_seconds =
     0.2; /* where a launcher is about to kill them */
 static const double retry_seconds = 0.1, batch_seconds = 0.002, exit_seconds = 0.01;
+static const double max_alarm_seconds = 5; /* between alarms beyond a timeout */
 static const double grace_seconds =
     3; /* of a rank that is cut off, times log2(1 + rank) */
 static const double stop_seconds =
@@ -523,11 +524,13 @@ static bool has_waited_too_long(stall_detector *d, double now)
                             now - d->progressed >= d->config.timeout;
 
     if (d->own.age < limit && !is_stalled) {
-        d->cut_off_since = (double)INFINITY;
+        /* A leader that does not wait itself counts on while others raise alarms. */
+        if (now - d->reported[TIMEOUT] > 3 * max_alarm_seconds)
+            d->cut_off_since = (double)INFINITY;
         return false;
     }
     if (now < d->next_timeout_alarm) return false;
-    d->next_timeout_alarm = now + fmin(limit / 20, 5);
+    d->next_timeout_alarm = now + fmin(limit / 20, max_alarm_seconds);
     return true;
 }
 

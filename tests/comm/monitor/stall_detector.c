@@ -551,6 +551,16 @@ Test(stall_detector, lost_datagrams_make_no_rank_unresponsive)
         check(&lossy, seed);
 }
 
+/* As when the first host takes the file server with it.  The only leader left does not wait itself. */
+Test(stall_detector, a_blocked_leader_that_is_cut_off_ends_the_run)
+{
+    static const scenario minority = {"a minority", 5, {{BARRIER, 0, 2}}, {{4, {{BLOCKS, 0, 1}}}}, .away = 3,
+        .timeout = 100, .seconds = 100, .delay = 20, .code = TALLY_NETWORK, .prints = 1,
+        .says = "tally: rank 0*not respond*the run ends*"};
+
+    check(&minority, 1);
+}
+
 /* Each of the ten passes of a round may ask all ranks.  A survey by each rank would be 4,096 times that. */
 Test(stall_detector, one_of_4096_ranks_reports_with_few_datagrams)
 {
