@@ -13,19 +13,22 @@
 [ $# -gt 0 ] || set -- --data digits --model mlp:hidden=64 --epochs 5 # a demonstration
 
 # The run folder is the one that the arguments or the run file name; else RUN, or one for this job.
-run='' previous=''
+run='' resume='' previous=''
 for word; do
     case $previous in
-    --output | --out | --resume) run=$word ;;
+    --output | --out) run=$word ;;
+    --resume) resume=$word ;;
     esac
     case $word in
-    --output=* | --out=* | --resume=*) run=${word#*=} ;;
+    --output=* | --out=*) run=${word#*=} ;;
+    --resume=*) resume=${word#*=} ;;
     -*) ;;
     *) [ -n "$run" ] || [[ ! -f $word || ($previous == --* && $word != *.ini) ]] ||
         run=$(sed -nE 's/^\s*out(put)?\s*[=:]\s*"?([^";#]*[^";#[:space:]]).*/\2/p' "$word") ;;
     esac
     previous=$word
 done
+run=${run:-$resume}
 [ -n "$run" ] || { run=${RUN:-runs/$SLURM_JOB_ID} && set -- "$@" --output "$run"; }
 
 # With --ranks, a run ends with the same weights on as many processes as there are nodes
