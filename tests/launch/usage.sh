@@ -44,6 +44,25 @@ done <<'END'
 0|train --output -n|^started
 END
 
+# Without a launcher, nothing tells its options from those of train.
+mkdir plain && ln -s /usr/bin/env plain/
+expect 0 "WARNING: .*--quiet is an option" env MPIEXEC= PATH="$work/plain" "$TALLY" launch -n 1 --quiet help
+
+# A program may be only on the hosts of an elastic job.  This one finds no host, and ends.
+expect 6 "WARNING: .*no command or program elsewhere" \
+    "$TALLY" launch --elastic --host-discovery-script /bin/true --host-wait 0.1 elsewhere
+
+# A stop must not wait for reports that srun's options hide.
+install /dev/stdin srun <<'END'
+#!/bin/sh
+[ "$1" = --version ] && exec echo slurm 23.11.4
+echo "reports $TALLY_REPORT_EVENTS" >&2
+END
+for option in "-o log" --export=NONE; do
+    # shellcheck disable=SC2086
+    expect 0 "^reports ___" env MPIEXEC="$work/srun" "$TALLY" launch -n 1 $option train
+done
+
 # follows WORDS ARGUMENTS...: each script gives train these words.
 ln -s /bin/echo bin/srun
 ln -sf /bin/echo bin/mpirun
@@ -60,4 +79,9 @@ follows "run.ini --threads 3 --output runs/7" run.ini --threads 3
 follows "named.ini" named.ini
 follows "--output=mine run.ini" --output=mine run.ini
 follows "--resume mine" --resume mine
+
+# After a requeue, a run that branched from another goes on in its own folder.
+mkdir new && : >new/manifest.json
+found=$(PATH=$work/bin:$PATH TALLY=echo SLURM_CPUS_PER_TASK=1 bash "$examples/train.sbatch" --output new --resume old)
+[[ $found == *" --resume new" ]] || fail "a requeued branch: $found"
 finish

@@ -184,9 +184,9 @@ static bool can_report(const launch_plan *p)
     const launch_request *r = p->request;
 
     return p->launcher.kind != LAUNCHER_OTHER &&
-           !request_option(
-               r,
-               "*output* xml* xterm merge-std* errfile* prepend-* l label e error *envnone *envlist") &&
+           !request_option(r,
+                           "*output* xml* xterm merge-std* errfile* prepend-* l label "
+                           "o e error *envnone *envlist export*") &&
            !launcher_parameter(
                &p->launcher,
                "orte_tag_output orte_timestamp_output orte_xml_output "

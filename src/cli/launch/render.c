@@ -5,6 +5,7 @@
 #include "base/scalar.h"
 
 #include <inttypes.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,6 +87,16 @@ static void default_parameter(const rendering *r, const char *name, const char *
         command_add(r->variables, "OMPI_MCA_%s=%s", name, value);
 }
 
+/* mpirun fails if it is told both to oversubscribe and not to. */
+static bool forbids_oversubscription(const mpi_launcher *l)
+{
+    char value[TALLY_PATH_MOST];
+
+    return request_option(l->request, "nooversubscribe") ||
+           (launcher_parameter(l, "rmaps_base_no_oversubscribe", value) &&
+            !word_matches(value, "0 f false no disabled"));
+}
+
 /* By default mpirun binds a rank to one core or socket, and leaves the others idle. */
 static void add_open_mpi_binding(const rendering *r)
 {
@@ -105,7 +116,8 @@ static void add_open_mpi_binding(const rendering *r)
         return;
     }
     /* The hosts have the cores for these ranks, whatever their slots are. */
-    command_add(r->options, "ppr:%zu:node:OVERSUBSCRIBE", p->placement.ranks);
+    command_add(r->options, "ppr:%zu:node%s", p->placement.ranks,
+                forbids_oversubscription(&p->launcher) ? "" : ":OVERSUBSCRIBE");
     default_parameter(r, "mpi_yield_when_idle", "0");
 }
 
@@ -257,6 +269,9 @@ static void render_hydra(const rendering *r)
         add_mpich_placement(r);
     if (p->request->sync) add_option(r, "-wdir", "/"); /* see sync_rank_command */
     if (p->network.address[0]) add_option(r, "-localhost", p->network.address);
+    /* Intel's proxies ignore that address.  An interface that the user names is on all hosts. */
+    if (p->launcher.kind == LAUNCHER_INTEL && if_nametoindex(p->network.selection))
+        add_option(r, "-iface", p->network.selection);
     for (size_t i = 0; i < p->variables.count; i++) {
         const char *word = p->variables.words[i], *equals = strchr(word, '=');
 

@@ -173,6 +173,26 @@ Test(plan, intel_mpi_gets_slots_and_the_remote_shell_in_its_own_forms)
     lacks("I_MPI_PIN");
 }
 
+Test(plan, intel_mpi_gets_an_interface_only_by_its_name)
+{
+    expect_ok(render(LAUNCHER_INTEL, "--host " A " --interface lo train"));
+    has("-iface lo ");
+    expect_ok(render(LAUNCHER_INTEL, "--host " A " --interface 127.0.0.0/8 train"));
+    lacks("-iface");
+}
+
+Test(plan, automatic_placement_does_not_contradict_a_ban_on_oversubscription)
+{
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "-n auto --nooversubscribe train"));
+    lacks("OVERSUBSCRIBE");
+    setenv("OMPI_MCA_rmaps_base_no_oversubscribe", "1", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "-n auto --host " A " train"));
+    lacks("OVERSUBSCRIBE");
+    setenv("OMPI_MCA_rmaps_base_no_oversubscribe", "0", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "-n auto --host " A " train"));
+    has(":node:OVERSUBSCRIBE");
+}
+
 Test(plan, srun_gets_the_host_of_each_task_and_no_remote_shell)
 {
     expect_ok(render(LAUNCHER_SRUN, "-n 4 --host " A ":2," B " train"));

@@ -114,8 +114,16 @@ static tally_status check_training_words(const launch_request *r)
 
 tally_status mistakes_check_options(const launch_plan *p)
 {
-    for (size_t i = 0; i < p->request->option_count; i++)
-        TALLY_TRY(check_option(p, &p->request->options[i]));
+    for (size_t i = 0; i < p->request->option_count; i++) {
+        const tally_status status = check_option(p, &p->request->options[i]);
+
+        if (!status) continue;
+        if (p->launcher.kind != LAUNCHER_NONE) return status;
+        /* It may be a launcher's option too, as --quiet is, and there is none to ask. */
+        fprintf(stderr, "tally launch: WARNING: an option is ignored: %s\n",
+                tally_error_sentence());
+        tally_error_clear();
+    }
     return check_training_words(p->request);
 }
 
@@ -193,9 +201,11 @@ tally_status mistakes_check_program(const launch_plan *p)
 
     if (exists && !explain_file(name, message)) return TALLY_OK;
     if (!exists) explain_missing(name, message);
-    /* An option may set PATH, and a site's mpirun may enter a container. */
-    if (p->has_remote || r->dry_run || p->launcher.kind == LAUNCHER_OTHER ||
-        request_option(r, "x genv env export") || (!exists && strchr(name, '/'))) {
+    /* An option may set PATH, and a site's mpirun may enter a container.  The hosts of an elastic job
+     * may change. */
+    if (p->has_remote || (r->elastic && p->hosts.source) || r->dry_run ||
+        p->launcher.kind == LAUNCHER_OTHER || request_option(r, "x genv env export") ||
+        (!exists && strchr(name, '/'))) {
         fprintf(stderr, "tally launch: WARNING: %s\n", message);
         return TALLY_OK;
     }
