@@ -31,9 +31,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <math.h>
 #include <poll.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -80,9 +82,15 @@ struct tally_watch {
 
 /* ---- the trail ---- */
 
+static atomic_int running_threads; /* of all watchdogs in this process */
+
 void tally_watch_step(tally_comm *c, uint64_t step)
 {
     if (!c->watch) return;
+    /* Without a thread, as on one rank, the next step answers a status request. */
+    if (c->rank == 0 && !running_threads && tally_report_requested() &&
+        !tally_stop_requested())
+        fprintf(stderr, "tally: the run is at step %" PRIu64 "\n", step);
     pthread_mutex_lock(&c->watch->trail.lock);
     c->watch->trail.step = step;
     pthread_mutex_unlock(&c->watch->trail.lock);
@@ -480,6 +488,7 @@ static tally_status start(tally_comm *c, tally_watch *w)
         return TALLY_FAIL(MEMORY, "cannot start the watchdog thread: %s",
                           strerror(code));
     w->has_thread = true;
+    running_threads++;
     return TALLY_OK;
 }
 
@@ -536,6 +545,7 @@ void tally_watch_close(tally_comm *c)
         atomic_store(&w->leaving, true);
         ring(w);
         pthread_join(w->thread, NULL);
+        running_threads--;
     }
     let_go(w);
 }
