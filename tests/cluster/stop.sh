@@ -3,6 +3,7 @@
 . "$(dirname "$0")/../program/lib.sh"
 
 [ -n "$MPIEXEC" ] || skip "needs MPI"
+export WRAPPED=${MPIEXEC%% *}
 unset MPIEXEC
 cd "$work" || exit 1
 training=(train --data digits --model softmax --threads 1 --steps 1000 --output "$work/run")
@@ -102,6 +103,18 @@ await grep -q ^status err
 kill -USR1 $job
 wait $job
 (($? == 75)) || fail "a launcher behind a script: $(<err)"
+
+# A site's own script around mpirun, which cleans up at its end.  One rank has no watchdog to answer for it.
+install /dev/stdin wrapper <<'END'
+#!/bin/bash
+trap : EXIT
+"$WRAPPED" "$@"
+END
+MPIEXEC=$work/wrapper start 0.1 -n 1
+kill -USR2 $job
+await grep -q "the run is at step" err
+kill -TERM $job
+ends 75 "a script with a trap on EXIT"
 
 wait $deadlocked
 (($? == 7)) || fail "an mpirun that deadlocks: $(<deadlocked.err)"

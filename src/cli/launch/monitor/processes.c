@@ -60,10 +60,18 @@ static bool has_signal(pid_t pid, const char *field, int number)
     return mask && (strtoull(mask, NULL, 16) >> (number - 1) & 1);
 }
 
+/* For a trap on EXIT, bash catches all fatal signals, even these two, and still dies of them. */
+static bool has_handler(pid_t pid, int number)
+{
+    return has_signal(pid, "SigCgt:", number) &&
+           !(has_signal(pid, "SigCgt:", SIGTRAP) &&
+             has_signal(pid, "SigCgt:", SIGVTALRM));
+}
+
 /* srun blocks the signals, and one of its threads waits for them. */
 bool processes_catches(pid_t pid, int number)
 {
-    return has_signal(pid, "SigCgt:", number) || has_signal(pid, "SigBlk:", number);
+    return has_handler(pid, number) || has_signal(pid, "SigBlk:", number);
 }
 
 pid_t processes_find_launcher(pid_t started)
@@ -92,7 +100,7 @@ bool processes_signal_ranks(const char *entry, int number)
         TALLY_SCOPED char *rank = find_record(pid, "environ", '\0', "MPI_LOCALRANKID=");
 
         found |= rank != NULL;
-        if (rank && has_signal(pid, "SigCgt:", number)) kill(pid, number);
+        if (rank && has_handler(pid, number)) kill(pid, number);
     }
     if (processes) closedir(processes);
     return found;
