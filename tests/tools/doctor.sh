@@ -62,6 +62,12 @@ fi
 
 [ -n "$MPIEXEC" ] || { finish; exit; }
 launcher=${MPIEXEC%% *}
+
+# A site that has only srun needs no mpirun.
+printf '#!/bin/sh\necho slurm 23.11.4\n' >"$work/empty/srun" && chmod +x "$work/empty/srun"
+examine 0 env MPIEXEC= PATH="$work/empty" "$TALLY" doctor
+grep -q "^ok  *mpi " "$work/out" || fail "a site with only srun: $(cat "$work/out")"
+
 mpi=$("$TALLY" info machine | sed -n 's/^MPI  *\(Open MPI\|MPICH\).*/\1/p')
 cores=$(nproc)
 ranks=$((cores < 2 ? 1 : 2))

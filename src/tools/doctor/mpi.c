@@ -52,17 +52,20 @@ static void name_starter(const doctor *d, char fix[160])
                  mine == TALLY_OPEN_MPI ? "mpirun.openmpi" : "mpiexec.mpich", n);
 }
 
-/* Of the launcher that MPIEXEC names, or else the mpirun that a shell finds. */
+/* Of the launcher that MPIEXEC names, or else the mpirun that a shell finds, or else srun. */
 static tally_launcher ask_mpirun(void)
 {
     char line[256] = "";
-    FILE *said = popen("\"${MPIEXEC:-mpirun}\" --version 2>&1", "r");
+    FILE *said =
+        popen("\"${MPIEXEC:-$(command -v mpirun || echo srun)}\" --version 2>&1", "r");
     tally_launcher kind = TALLY_NO_LAUNCHER;
 
     while (said && fgets(line, sizeof line, said)) {
         const tally_launcher named = tally_launcher_of_version(line);
 
         if (named != TALLY_OTHER_LAUNCHER) kind = named;
+        if (strncmp(line, "slurm", 5) == 0 && tally_library_kind() != TALLY_NO_LAUNCHER)
+            kind = TALLY_SRUN;
     }
     if (said) pclose(said);
     return kind;
