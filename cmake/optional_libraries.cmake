@@ -3,6 +3,10 @@
 
 set(TALLY_OPTIONAL_LIBRARIES AUTO CACHE STRING
   "AUTO: those that are found; ON: ICU, Oniguruma, libzip and libarchive are required; OFF: none, and no image codecs")
+string(TOUPPER "${TALLY_OPTIONAL_LIBRARIES}" TALLY_OPTIONAL_LIBRARIES)
+if(NOT TALLY_OPTIONAL_LIBRARIES MATCHES "^(AUTO|ON|OFF)$")
+  message(FATAL_ERROR "TALLY_OPTIONAL_LIBRARIES=${TALLY_OPTIONAL_LIBRARIES}: expected AUTO, ON or OFF")
+endif()
 set(unused_sources)
 set(missing_libraries)
 
