@@ -312,7 +312,7 @@ tally_status tally_sync_end(tally_sync *s)
     if (!s->options->out && !s->options->trace) return TALLY_OK;
     TALLY_TRY(log_totals(s));
     TALLY_TRY(tally_agree(s->comm, tally_metrics_check(s->metrics)));
-    return tally_timeline_write(s->timeline);
+    return tally_timeline_write(s->timeline, s->folder ? s->folder->lock : NULL);
 }
 
 void tally_sync_close(tally_sync *s)

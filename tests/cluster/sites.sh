@@ -26,7 +26,7 @@ done
 
 # A live run is refused by name, whatever flock says.
 "$TALLY" train "${tiny[@]}" --trainer.nap 0.01 --steps 1000000 --checkpoint-every 1000000 --log-every 1 \
-    --schedule constant --quiet --output "$work/run" 2>"$work/err-first" &
+    --schedule constant --quiet --output "$work/run" --trace "$work/trace.json" 2>"$work/err-first" &
 first=$!
 await grep -qs '^{"step":10,' "$work/run/metrics.jsonl"
 owner="another run is using .*process $first on host $(uname -n)"
@@ -36,7 +36,8 @@ expect 9 "$owner" with_flock 0 train --resume "$work/run" --steps 5
 # A suspended one is replaced; it then ends with code 9 and leaves no trace in the folder.
 kill -STOP $first
 FAST_SLEEP=1 expect 0 "no sign of life; taking it over after 10 s" \
-    with_flock 0 train --resume "$work/run" --steps 5 --timeout 20 --quiet
+    with_flock 0 train --resume "$work/run" --steps 5 --timeout 20 --quiet --trace "$work/trace.json"
+cp "$work/trace.json" "$work/trace-before.json"
 cp -r "$work/run" "$work/before"
 sleep 2 # a heartbeat is overdue, as after the real wait
 kill -CONT $first
@@ -48,6 +49,7 @@ fi
 sed -n 's|^{"step":\([0-9]*\),"name":"train/loss".*|\1|p' "$work/run/metrics.jsonl" | cmp - <(seq 5) ||
     fail "the metrics are not those of the second run alone"
 diff -r -x tensorboard "$work/before" "$work/run" || fail "the first run has written"
+cmp "$work/trace-before.json" "$work/trace.json" || fail "the first run has replaced the trace"
 [ ! -e "$work/run.rescued" ] || fail "the first run has saved itself beside the folder"
 
 # Two working directories stand for the local disks of two hosts, of which one lacks the run.

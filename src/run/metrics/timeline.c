@@ -117,7 +117,8 @@ void tally_timeline_close(tally_timeline *t)
 typedef struct teller {
     const job_outline *job;
     const tally_trace *trace;
-    chrome_file *to; /* NULL: they are sent to rank 0 */
+    chrome_file *to;  /* NULL: they are sent to rank 0 */
+    tally_lock *lock; /* of the run folder; may be NULL */
     look before, after;
     double from; /* common: what began before then is left out */
     uint32_t ready_step;
@@ -343,6 +344,7 @@ static tally_status write_file(teller *t, const char *fresh, const head *all)
         t->status = receive(t, r);
     }
     if (!w->status) w->status = t->status; /* then nothing is left of the file */
+    if (!w->status) w->status = tally_lock_confirm(t->lock);
     return chrome_publish(w, job->options->trace);
 }
 
@@ -361,7 +363,7 @@ static tally_status meet(teller *t, const char *fresh, head *all)
     return t->status;
 }
 
-tally_status tally_timeline_write(const tally_timeline *timeline)
+tally_status tally_timeline_write(const tally_timeline *timeline, tally_lock *lock)
 {
     if (!timeline) return TALLY_OK;
     const job_outline *job = &timeline->job;
@@ -378,8 +380,12 @@ tally_status tally_timeline_write(const tally_timeline *timeline)
         tally_arena_allocate(&arena, trace->collectives.room + 1, sizeof *ends);
 
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "writing a trace")));
-    *t = (teller){
-        .job = job, .trace = trace, .to = w, .before = timeline->before, .ends = ends};
+    *t = (teller){.job = job,
+                  .trace = trace,
+                  .to = w,
+                  .lock = lock,
+                  .before = timeline->before,
+                  .ends = ends};
     TALLY_TRY(look_at_clock(c, &t->after));
     return tally_agree(c, meet(t, timeline->fresh, all));
 }

@@ -9,6 +9,7 @@
 #include "comm/monitor/watch.h"
 #include "model/buffers.h"
 #include "run/accounting.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/policy.h"
 #include "run/checkpoint/rewind/healthy.h"
 #include "run/checkpoint/rollback.h"
@@ -179,8 +180,9 @@ tally_status tally_run_train(tally_run *run)
     if (!*reason) return status;
     if (status && run->crew && !run->crew->ragged)
         (void)tally_policy_flush(run); /* the first failure stays the error */
+    tally_lock *lock = run->folder ? run->folder->lock : NULL;
     const tally_status written =
-        run->comm->ragged ? TALLY_OK : tally_timeline_write(run->timeline);
+        run->comm->ragged ? TALLY_OK : tally_timeline_write(run->timeline, lock);
 
     if (!status) return written;
     tally_error_restore(&error);
