@@ -81,7 +81,8 @@ static bool is_same_setting(const char *saved, const char *now)
 static tally_status match_metadata(const char *const *metadata, const char *path,
                                    const tally_safetensors *file, uint64_t *step)
 {
-    for (const char *const *pair = metadata; strcmp(pair[0], "step") != 0; pair += 2) {
+    for (const char *const *pair = metadata; pair[1] && strcmp(pair[0], "step") != 0;
+         pair += 2) {
         const char *saved = tally_safetensors_metadata(file, pair[0]);
 
         if (!saved || !is_same_setting(saved, pair[1]))

@@ -43,8 +43,9 @@ tally_status tally_checked_json_write(const json_t *json, const char *folder)
     TALLY_SCOPED char *text = NULL;
 
     TALLY_TRY(tally_path(path, "%s/manifest.json", folder));
-    TALLY_TRY(tally_checked_json_print(json, &text));
-    return tally_file_replace(path, text, strlen(text));
+    const tally_status status = tally_checked_json_print(json, &text);
+
+    return text ? tally_file_replace(path, text, strlen(text)) : status;
 }
 
 bool tally_checked_json_verify(const char *text, size_t n)

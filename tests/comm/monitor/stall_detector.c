@@ -56,10 +56,10 @@ typedef struct scenario {
     double max_silence; /* 0: the timeout */
     double stall;       /* --stall-timeout; 0: no rank asks for warnings */
     bool heartbeats;    /* to rank 0 */
+    bool is_killed;     /* the launcher ends all ranks once one has exited */
     int loss_percent;
     int host_size; /* datagrams pass only within hosts of so many ranks; 0: everywhere */
     int away;      /* the first so many ranks are unreachable */
-    bool is_killed;            /* the launcher ends all ranks once one has exited */
     double stop_at, report_at; /* a signal to all ranks; 0: none */
 
     /* What is expected.  The run takes that many seconds, and if it has an exit code, less than
