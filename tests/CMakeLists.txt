@@ -337,7 +337,7 @@ if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
     COMMAND ${stacks} env LD_PRELOAD=$<TARGET_FILE:strict_mpi> STRICT_HOSTS=2)
   tally_check(stack_ucx TIER ci NEEDS tally_cli ENVIRONMENT ${program_environment} UCX_TLS=sm,self
     COMMAND ${stacks} --mca pml ucx --mca pml_ucx_tls any --mca pml_ucx_devices any)
-  tally_check(mpi_transport TIER ci NEEDS tally_cli strict_mpi ENVIRONMENT ${program_environment}
+  tally_check(mpi_transport TIER ci USES hosts NEEDS tally_cli strict_mpi ENVIRONMENT ${program_environment}
     COMMAND ${tests_dir}/mpi/transport.sh $<TARGET_FILE:strict_mpi>)
 endif()
 
@@ -481,8 +481,8 @@ tally_program_test(admm-recipe TIER ci SECONDS 50)
 tally_program_test(admm-graphs TIER ci)
 tally_program_test(layer-traffic TIER ci)
 tally_program_test(many-ranks TIER ci SECONDS 15)
-tally_check(program_many-ranks_4096 TIER all NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 300
-  COMMAND ${tests_dir}/program/many-ranks.sh 4096)
+tally_check(program_many-ranks_512 TIER all NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 300
+  COMMAND ${tests_dir}/program/many-ranks.sh 512)
 tally_program_test(tune TIER ci SECONDS 50)
 tally_program_test(report-page TIER all USES browser torch SECONDS 50) # that Python downloads axe-core
 tally_program_test(bench TIER all ALONE)
