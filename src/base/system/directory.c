@@ -132,9 +132,10 @@ static tally_status link_entry(const void *to, const char *from, const char *nam
 tally_status tally_directory_link(const char *from, const char *to)
 {
     tally_directory_remove(to);
-    if (mkdir(to, 0777) != 0)
+    if (mkdir(to, 0777) != 0 && errno != ENOENT) /* its parents may be missing */
         return TALLY_FAIL(FILE, "cannot make the directory %s: %s", to,
                           strerror(errno));
+    TALLY_TRY(tally_directory_make(to));
     TALLY_TRY(tally_directory_visit(from, "*", link_entry, to));
     return tally_directory_sync(to);
 }
