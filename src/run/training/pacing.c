@@ -4,9 +4,9 @@
  *     spacing = min(k cost, max(1 hour, 2 previous spacing))    k = 30 for saves, 100 for subsets
  *
  * A stalled file server or a suspended job only lengthens a duration, so the least one is the best
- * estimate.  The first alone sets no spacing, since it may be such an outlier.  An outage that
- * spans several saves delays the next by an hour, and saves that stay slow approach 1 / k of the
- * time. */
+ * estimate.  The first may be such an outlier, so it spaces the saves of short epochs, but by no more
+ * than the regular interval.  An outage that spans several saves delays the next by an hour, and
+ * saves that stay slow approach 1 / k of the time. */
 
 #include "run/training/pacing.h"
 
@@ -30,6 +30,8 @@ pacing_history pacing_record(pacing_history h, paced_work work, double seconds)
     if (h.count > 1)
         h.spacing = fmin(spacing_per_cost[work] * pacing_cost(&h),
                          fmax(first_max_spacing, 2 * h.spacing));
+    else if (work == PACED_SAVE)
+        h.spacing = fmin(spacing_per_cost[work] * seconds, PACING_SAVE_SECONDS);
     return h;
 }
 

@@ -40,6 +40,12 @@ Test(pacing, only_repeated_slow_saves_lengthen_the_interval)
     }
 }
 
+Test(pacing, the_first_save_spaces_short_epochs)
+{
+    cr_expect(pacing_record((pacing_history){0}, PACED_SAVE, 2).spacing == 60);
+    cr_expect(pacing_record((pacing_history){0}, PACED_SAVE, 900).spacing == 600);
+}
+
 Test(pacing, slow_steps_and_requests_only_shorten_the_interval)
 {
     /* The spacing, the step, the request, and the interval. */
