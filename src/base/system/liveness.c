@@ -1,4 +1,4 @@
-/* liveness.c — what the kernel can tell of whether the owner of a file lock is alive.
+/* liveness.c — asks the kernel whether the owner of a file lock is alive.
  *
  * flock succeeds on every host at once under NFS with nolock or local_lock (nfs(5)), Lustre with
  * localflock, and many FUSE file systems.  An NFS client turns it into a byte-range lock (flock(2)),

@@ -1,4 +1,4 @@
-/* liveness.h — what the kernel can tell of whether the owner of a file lock is alive. */
+/* liveness.h — asks the kernel whether the owner of a file lock is alive. */
 
 #ifndef TALLY_BASE_LIVENESS_H
 #define TALLY_BASE_LIVENESS_H

@@ -21,7 +21,7 @@ typedef bool tally_space_evictor(dev_t device, tally_space_level level);
 
 void tally_space_set_evictor(tally_space_evictor *evict);
 
-/* Whether status and this thread's error, which may be that of another rank, tell of ENOSPC or EDQUOT. */
+/* Whether status and this thread's error, which may be that of another rank, report ENOSPC or EDQUOT. */
 bool tally_space_is_lacking(tally_status status);
 
 /* Evicts from the file system that has or would have `path`.  Keeps the thread's error. */
