@@ -6,6 +6,7 @@
 #include "comm/nodes.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -35,6 +36,31 @@ tally_link_cost tally_network_slowest(const tally_network *net)
     return net->link[net->sites > 1   ? TALLY_BETWEEN_SITES
                      : net->nodes > 1 ? TALLY_BETWEEN_NODES
                                       : TALLY_WITHIN_NODE];
+}
+
+tally_network tally_network_healthy(const tally_network *net)
+{
+    tally_network healthy = *net;
+
+    if (net->slow.count) healthy.link[TALLY_BETWEEN_NODES] = net->slow.healthy;
+    healthy.slow = (tally_slow_hosts){0};
+    return healthy;
+}
+
+void tally_network_add_slow_host(tally_network *net, int node, const char *name,
+                                 tally_link_cost link)
+{
+    tally_slow_hosts *slow = &net->slow;
+    tally_link_cost *slowest = &net->link[TALLY_BETWEEN_NODES];
+    const bool is_first = slow->count++ == 0;
+
+    if (is_first) slow->healthy = *slowest;
+    if (is_first || node < slow->first) slow->first = node;
+    if (is_first || link.beta > slowest->beta)
+        snprintf(slow->name, sizeof slow->name, "%s", name);
+    *slowest = (tally_link_cost){fmax(slowest->alpha, link.alpha),
+                                 fmax(slowest->beta, link.beta),
+                                 fmax(slowest->gap, link.gap)};
 }
 
 tally_status tally_network_set(tally_comm *c, const tally_network *net, const int *site)
@@ -140,6 +166,7 @@ tally_status tally_network_override(tally_network *net, bool *given)
 
     *given = text && *text;
     if (!*given) return TALLY_OK;
+    net->slow = (tally_slow_hosts){0};
     TALLY_TRY(
         tally_link_cost_parse("TALLY_LINK", text, &net->link[TALLY_BETWEEN_NODES]));
     net->link[TALLY_BETWEEN_SITES] = net->link[TALLY_BETWEEN_NODES];

@@ -22,6 +22,14 @@ typedef enum tally_tier {
     TALLY_TIERS
 } tally_tier;
 
+/* Hosts whose own links are much slower than those of the others. */
+typedef struct tally_slow_hosts {
+    int count;               /* 0: there are none, and the other fields are not set */
+    int first;               /* the lowest of their nodes */
+    char name[64];           /* of the slowest */
+    tally_link_cost healthy; /* the link between two of the other hosts */
+} tally_slow_hosts;
+
 /* The network of a job, which is the same on all ranks.  It may also describe a cluster that
  * does not exist. */
 typedef struct tally_network {
@@ -34,6 +42,8 @@ typedef struct tally_network {
     size_t eager_bytes;
     /* The default all-reduce adds as in release 0.5, for a run that was started so. */
     bool adds_by_table;
+    /* A collective waits for the slowest host, so link[TALLY_BETWEEN_NODES] is that host's. */
+    tally_slow_hosts slow;
 } tally_network;
 
 /* Local, as is all below. */
@@ -41,6 +51,13 @@ tally_network tally_network_of(const tally_comm *c);
 
 /* The link of the outermost tier that the ranks span. */
 tally_link_cost tally_network_slowest(const tally_network *net);
+
+/* The same network if all its hosts had healthy links. */
+tally_network tally_network_healthy(const tally_network *net);
+
+/* Records that a node of net has this slow link. */
+void tally_network_add_slow_host(tally_network *net, int node, const char *name,
+                                 tally_link_cost link);
 
 /* Sets the links of c; its numbers of ranks, nodes and sites are not taken from net.
  * site[r]: any number that the ranks of a site have in common; NULL: one site. */

@@ -18,6 +18,8 @@ typedef struct sim {
     uint64_t seed, fault_rank;
     char *fault;
     double fault_seconds;
+    uint64_t slow_node;
+    double slow_factor;
 } sim;
 
 extern const tally_option sim_options[];
