@@ -17,7 +17,7 @@ typedef struct tally_link_cost {
 
 typedef enum tally_tier {
     TALLY_WITHIN_NODE,
-    TALLY_BETWEEN_NODES,
+    TALLY_BETWEEN_NODES, /* all ranks of a node share this link */
     TALLY_BETWEEN_SITES, /* all nodes of a site share this link */
     TALLY_TIERS
 } tally_tier;
@@ -35,8 +35,6 @@ typedef struct tally_slow_hosts {
 typedef struct tally_network {
     int ranks, nodes, sites;
     tally_link_cost link[TALLY_TIERS];
-    /* own_links: each rank has a link of its own; else those of a node share one. */
-    bool own_links;
     bool known; /* measured, given or simulated; else the links are a guess */
     /* The longest message that needs no handshake with its receiver; 0: any. */
     size_t eager_bytes;

@@ -88,7 +88,7 @@ static tally_link_cost link_after(const cost_job *job, int stage)
     tally_link_cost link =
         tally_link_at(net, first / site == last / site ? node : site);
 
-    if (!net->own_links) link.beta *= fmin(replicas, node);
+    link.beta *= fmin(replicas, node);
     return link;
 }
 

@@ -38,7 +38,7 @@ tally_link_cost tally_link_shared_at(const tally_network *net, int distance)
     const int node = tally_ranks_per_node(net);
     tally_link_cost link = tally_link_at(net, distance);
 
-    if (net->nodes > 1 && distance >= node && !net->own_links) link.beta *= node;
+    if (net->nodes > 1 && distance >= node) link.beta *= node;
     return link;
 }
 
@@ -69,9 +69,8 @@ tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double me
     const double leave_node = messages * share_beyond(inner, outer, node),
                  leave_site = messages * share_beyond(inner, outer, site);
     const tally_link_cost last = leave_site > 0 ? wide : leave_node > 0 ? far : near;
-    const double busy =
-        (messages - leave_node) * (bytes * near.beta + near.gap) +
-        leave_node * (net->own_links ? 1 : node) * (bytes * far.beta + far.gap);
+    const double busy = (messages - leave_node) * (bytes * near.beta + near.gap) +
+                        leave_node * node * (bytes * far.beta + far.gap);
 
     return (tally_hop){last.alpha - last.gap,
                        fmax(busy, leave_site * site * bytes * wide.beta)};
@@ -133,9 +132,12 @@ tally_transfer tally_cost_sharded(const tally_network *net, double up, double do
 tally_transfer tally_cost_rooted(const tally_network *net, double up, double down,
                                  size_t buckets)
 {
+    const int node = tally_ranks_per_node(net);
+    const tally_link_cost far = net->link[TALLY_BETWEEN_NODES];
     tally_network root = *net;
 
-    root.own_links = true;
+    root.link[TALLY_BETWEEN_NODES] = (tally_link_cost){
+        far.alpha - (far.gap - far.gap / node), far.beta / node, far.gap / node};
     tally_transfer t = tally_transfer_add(tally_cost_all_to_all(&root, up, buckets),
                                           tally_cost_all_to_all(&root, down, buckets));
 

@@ -123,7 +123,7 @@ static tally_transfer cut_cost(const layout *l, int group, size_t width)
     const double bytes = cut_bytes(l, width);
     tally_link_cost link = tally_link_at(net, leaves_node ? node : 0);
 
-    if (leaves_node && !net->own_links) link.beta *= fmin(team, node);
+    if (leaves_node) link.beta *= fmin(team, node);
     /* A stage begins with an unquantized q, which is accounted as state. */
     const double start =
         tally_message_seconds(link, (double)(l->samples * width * sizeof(tally_real)));

@@ -114,7 +114,7 @@ static double period_of_others(const traffic *t)
     const double node = tally_ranks_per_node(t->net);
     const double others = t->net->ranks - t->servers;
     const double local = fmax(node - t->servers, 0), remote = others - local;
-    const double sharers = t->net->own_links ? 1 : fmin(t->servers, node);
+    const double sharers = fmin(t->servers, node);
     const double near = dedicated_period(t, tally_link_at(t->net, 0), local);
     const double far =
         dedicated_period(t, tally_network_slowest(t->net), remote * sharers);

@@ -51,7 +51,8 @@ tally_status lockstep_cost(const void *chosen, const cost_job *job, step_cost *c
     across.network.sites = (int)tally_min((size_t)job->network.sites, groups);
     across.network.link[TALLY_BETWEEN_NODES] =
         tally_link_shared_at(&job->network, tally_ranks_per_node(&job->network));
-    across.network.own_links = true;
+    across.network.link[TALLY_BETWEEN_NODES].beta /=
+        tally_ranks_per_node(&across.network);
     TALLY_TRY(cost_of_mix(&across, cost));
     group.network = tally_network_block(&job->network, (int)groups);
     cost->exchange = tally_transfer_add(cost->exchange, cost_of_vector_sum(&group));

@@ -7,8 +7,8 @@
  * A message of n bytes occupies its sender's outgoing link and its receiver's incoming one
  * for n beta + gap, so many that go to one rank queue up there.  An incoming link gives a
  * message whatever time is free from its first byte on, also before messages that were sent
- * earlier and arrive later.  Between sites a message also occupies the links of both sites.
- * A message to oneself is free. */
+ * earlier and arrive later.  Between nodes a message also occupies the links of both nodes, which
+ * their ranks share, and between sites those of both sites.  A message to oneself is free. */
 
 #include "comm/transport/sim/links.h"
 
@@ -29,7 +29,7 @@ typedef struct timeline {
 
 typedef struct sim_port {
     double out_free; /* of a rank */
-    timeline out;    /* of a site */
+    timeline out;    /* of a node or a site */
     timeline in;
 } sim_port;
 
@@ -101,7 +101,6 @@ tally_network sim_network_of(const sim *o)
         .link = {{o->alpha_node, o->beta_node, fmin(o->gap_node, o->alpha_node)},
                  {o->alpha, framing * o->beta, fmin(o->gap, o->alpha)},
                  {o->alpha_site, framing * o->beta_site, fmin(o->gap, o->alpha_site)}},
-        .own_links = true,
         .known = true
     };
 }
@@ -118,8 +117,12 @@ sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double
     const bool near = sim_node_of(o, from) == sim_node_of(o, to);
     const tally_link_cost link =
         l->network.link[near ? TALLY_WITHIN_NODE : TALLY_BETWEEN_NODES];
-    const double length = (double)bytes * link.beta,
-                 start = fmax(now, l->ranks[from].out_free);
+    const double length = (double)bytes * link.beta, busy = length + link.gap;
+    const bool is_shared = !near && o->node > 1;
+    double start = fmax(now, l->ranks[from].out_free);
+
+    if (is_shared)
+        start = occupy(&l->nodes[sim_node_of(o, from)].out, now, start, busy) - busy;
     double first_byte = start + link.alpha;
 
     l->ranks[from].out_free = start + length + link.gap;
@@ -132,23 +135,27 @@ sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double
 
         first_byte = fmax(start + o->alpha_site, received - length);
     }
+    if (is_shared)
+        first_byte =
+            occupy(&l->nodes[sim_node_of(o, to)].in, now, first_byte, busy) - busy;
     return (sim_transfer){start + length,
-                          occupy(&l->ranks[to].in, now, first_byte, length + link.gap) -
-                              link.gap};
+                          occupy(&l->ranks[to].in, now, first_byte, busy) - link.gap};
 }
 
 tally_status sim_links_open(sim_links *l, const sim *options)
 {
     *l = (sim_links){.options = options, .network = sim_network_of(options)};
     l->ranks = calloc(options->ranks, sizeof *l->ranks);
+    l->nodes = calloc((size_t)l->network.nodes, sizeof *l->nodes);
     l->sites = calloc((size_t)l->network.sites, sizeof *l->sites);
-    if (l->ranks && l->sites) return TALLY_OK;
+    if (l->ranks && l->nodes && l->sites) return TALLY_OK;
     return TALLY_FAIL(MEMORY, "no memory for the links of %d ranks", l->network.ranks);
 }
 
 void sim_links_close(sim_links *l)
 {
     free(l->ranks);
+    free(l->nodes);
     free(l->sites);
     *l = (sim_links){0};
 }

@@ -9,7 +9,7 @@
 typedef struct sim_links {
     const sim *options;
     tally_network network;
-    struct sim_port *ranks, *sites; /* owned */
+    struct sim_port *ranks, *nodes, *sites; /* owned */
 } sim_links;
 
 typedef struct sim_transfer {

@@ -41,9 +41,7 @@ void bench_print_links(const bench_predictor *b)
     if (c->node)
         printf("%d rank%s per node%s\n\n", c->node,
                tally_text_plural((uint64_t)c->node),
-               c->node == 1   ? ""
-               : c->own_links ? ", each with its own link"
-                              : ", sharing one link");
+               c->node == 1 ? "" : ", sharing one link");
     else
         puts("all ranks on one node\n");
 }

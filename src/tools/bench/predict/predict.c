@@ -37,7 +37,6 @@ static tally_status measure_net(bench_predictor *b)
     bench_cluster *c = &b->cluster;
     bench_link links[BENCH_LINKS];
 
-    c->own_links = j->own_links;
     if (j->net_words) {
         c->node = (int)j->net.node;
         c->line[BENCH_NETWORK] =
@@ -266,7 +265,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
         {"factors",         &j.factor_words,           NULL,          "N",
          "rank of the PowerSGD approximation (4)"                                                                       },
         {"own-links",       NULL,                      &j.own_links,  NULL,
-         "each rank has its own network link, as in sim (one per node)"                                                 },
+         "obsolete: the ranks of a node share its link, also under sim"                                                 },
         {"bare",            NULL,                      &j.given.bare, NULL,
          "as in sim: no time for encoding, decoding or TCP"                                                             },
         {"failures",        &j.failure_flags.failures, NULL,          "HOURS",

@@ -10,7 +10,7 @@
 
 /* The command line, as text and parsed. */
 typedef struct bench_request {
-    bool own_links;
+    bool own_links; /* an obsolete flag */
     const char *rank_words, *net_words, *compute_words, *scaling, *factor_words;
     const char *product_words, *memory_words;
     bench_given given;

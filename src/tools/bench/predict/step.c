@@ -35,7 +35,6 @@ tally_network bench_network_of(const bench_cluster *c, int ranks)
         .nodes = c->node ? (ranks + c->node - 1) / c->node : 1,
         .sites = 1,
         .link = {within, between, between},
-        .own_links = c->own_links,
         .known = true
     };
 }

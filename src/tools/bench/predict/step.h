@@ -11,7 +11,6 @@
 typedef struct bench_cluster {
     int node;                     /* 0: all on one */
     bench_line line[BENCH_LINKS]; /* inside a node, between nodes */
-    bool own_links; /* as on sim; else the ranks of a node share one link */
 } bench_cluster;
 
 /* What a rank computes with: operations a second of large products, bytes a second from

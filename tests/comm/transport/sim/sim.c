@@ -142,6 +142,42 @@ Test(sim, every_run_is_the_same)
     cr_assert(memcmp(&first, &second, sizeof first) == 0);
 }
 
+typedef struct two_messages {
+    int from[2], to[2];
+    double last_arrival;
+} two_messages;
+
+static tally_status send_two(tally_comm *c, void *context)
+{
+    two_messages *m = context;
+
+    for (int i = 0; i < 2; i++)
+        if (c->rank == m->from[i]) TALLY_TRY(send(c, m->to[i], 4));
+    for (int i = 0; i < 2; i++)
+        if (c->rank == m->to[i]) TALLY_TRY(receive(c, m->from[i], NULL));
+    m->last_arrival = fmax(m->last_arrival, tally_now(c));
+    return TALLY_OK;
+}
+
+static double last_arrival(int from, int to, int other_from, int other_to)
+{
+    two_messages m = {
+        .from = {from, other_from},
+          .to = {to,   other_to  }
+    };
+
+    expect_ok(tally_launch("sim:ranks=6,node=2,alpha=1,beta=0.5,gap=0", send_two, &m));
+    return m.last_arrival;
+}
+
+/* A message takes 1 + 4/2 seconds, and 4/2 more behind another in the same direction. */
+Test(sim, the_ranks_of_a_node_share_its_link)
+{
+    cr_assert(eq(dbl, last_arrival(0, 2, 1, 4), 5.0));
+    cr_assert(eq(dbl, last_arrival(2, 0, 4, 1), 5.0));
+    cr_assert(eq(dbl, last_arrival(0, 2, 3, 1), 3.0));
+}
+
 static tally_status near_then_far(tally_comm *c, void *context)
 {
     double *times = context;

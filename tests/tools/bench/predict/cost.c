@@ -69,8 +69,7 @@ static tally_network cluster(int ranks, int node)
         .sites = 1,
         .known = true,
         .link = {{lines[NEAR_ALPHA], lines[NEAR_BETA], lines[NEAR_GAP]},
-                 {lines[ALPHA], lines[BETA], lines[GAP]}},
-        .own_links = true
+                 {lines[ALPHA], lines[BETA], lines[GAP]}}
     };
 }
 
@@ -213,22 +212,15 @@ Test(bench_cost, gathers_of_messages_that_add_up_are_sums)
     compare(cluster(4, 1), "gather", "randk:k=0.5", 8000, 0.05);
 }
 
-/* Ranks of a node that share its link: what leaves the node takes m times as long. */
+/* Each of a node's 4 ranks sends to 3 ranks within the node, and to 12 over its link. */
 Test(bench_cost, a_shared_link_carries_what_all_ranks_of_a_node_send)
 {
-    tally_network own = cluster(16, 4), shared = own, slower = own;
+    const tally_network shared = cluster(16, 4);
+    const double near = 1e6 * lines[NEAR_BETA] + lines[NEAR_GAP],
+                 far = 1e6 * lines[BETA] + lines[GAP];
 
-    shared.own_links = false;
-    slower.link[TALLY_BETWEEN_NODES].beta *= 4;
-    slower.link[TALLY_BETWEEN_NODES].gap *= 4;
-    slower.link[TALLY_BETWEEN_NODES].alpha += 3 * lines[GAP];
     cr_assert(epsilon_eq(dbl, tally_cost_all_to_all(&shared, 1e6, 1).seconds,
-                         tally_cost_all_to_all(&slower, 1e6, 1).seconds, 1e-12));
-    /* One rank of a node sends out of it in a ring, and in a tree. */
-    cr_assert(epsilon_eq(dbl, tally_cost_ring(&shared, 1 << 18, 1).seconds,
-                         tally_cost_ring(&own, 1 << 18, 1).seconds, 1e-12));
-    cr_assert(epsilon_eq(dbl, tally_cost_tree(&shared, 1 << 18, 1).seconds,
-                         tally_cost_tree(&own, 1 << 18, 1).seconds, 1e-12));
+                         3 * near + 4 * 12 * far + lines[ALPHA] - lines[GAP], 1e-12));
     cr_assert(tally_cost_hier(&shared, 1 << 18, 1).seconds <
               tally_cost_ring(&shared, 1 << 18, 1).seconds);
 }
