@@ -199,7 +199,7 @@ static bool has_alternatives(const tally_run *run, const auto_conditions *c)
            (c->facts && run->options->pipeline == 1 && auto_derives_recipe(run));
 }
 
-static bool keeps_server_defaults(const auto_conditions *c, const auto_choice *choice)
+bool auto_keeps_server_defaults(const auto_conditions *c, const auto_choice *choice)
 {
     const bool is_timed = c->timings.pass > 0 && c->job.network.nodes > 1;
 
@@ -245,7 +245,7 @@ static tally_status choose(const tally_run *run, step_source steps, auto_choice 
     }
     choice->seconds = tally_now(comm) - begin;
     auto_explain(&c, &plan, choice);
-    if (keeps_server_defaults(&c, choice)) *choice = (auto_choice){0};
+    if (auto_keeps_server_defaults(&c, choice)) *choice = (auto_choice){0};
     return TALLY_OK;
 }
 

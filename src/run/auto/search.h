@@ -26,4 +26,7 @@ void auto_write_flags(const auto_conditions *c, const auto_plan *plan,
 /* explanation.c: completes a choice that has its seconds. */
 void auto_explain(const auto_conditions *c, const auto_plan *plan, auto_choice *choice);
 
+/* auto.c: whether --strategy async leaves a run as it is, although the search has found this choice. */
+bool auto_keeps_server_defaults(const auto_conditions *c, const auto_choice *choice);
+
 #endif
