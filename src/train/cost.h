@@ -57,6 +57,7 @@ typedef struct step_cost {
     tally_transfer exchange, statistics, control;
     double hidden; /* seconds of the exchange that the backward pass can overlap */
     double first_compute; /* of rank 0, under admm and layerwise */
+    double mean_compute;  /* over the ranks, under admm */
     int workers;          /* batches of a step; 0: it takes all samples */
 } step_cost;
 

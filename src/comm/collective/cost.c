@@ -58,6 +58,12 @@ static double share_beyond(int inner, int outer, int unit)
     return fmax(outer - fmax(inner, unit), 0) / (outer - inner);
 }
 
+double tally_local_share(const tally_network *net, int inner, int outer)
+{
+    return outer > inner ? 1 - share_beyond(inner, outer, tally_ranks_per_node(net))
+                         : 1;
+}
+
 tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double messages,
                        double bytes)
 {
@@ -86,11 +92,11 @@ bool tally_cost_saves(double seconds, double usual)
 tally_transfer tally_cost_all_to_all(const tally_network *net, double bytes,
                                      size_t buckets)
 {
-    const double peers = net->ranks - 1;
+    const double peers = net->ranks - 1, sent = peers * bytes * (double)buckets;
 
     return (tally_transfer){
         tally_hop_seconds(tally_hop_of(net, 1, net->ranks, peers, bytes), buckets),
-        peers * bytes * (double)buckets};
+        sent, sent * tally_local_share(net, 1, net->ranks)};
 }
 
 static double relayed_seconds(const tally_network *net, double bytes, size_t buckets)
@@ -116,8 +122,12 @@ tally_transfer tally_cost_all_gather(const tally_network *net, double bytes,
 {
     tally_transfer t = tally_cost_all_to_all(net, bytes, buckets);
 
-    if (tally_cost_prefers_relays(net, bytes, buckets))
-        t.seconds = relayed_seconds(net, bytes, buckets);
+    if (!tally_cost_prefers_relays(net, bytes, buckets)) return t;
+    const int groups = net->sites > 1 ? net->sites : net->nodes;
+
+    t.seconds = relayed_seconds(net, bytes, buckets);
+    t.local = (t.bytes - (groups - 1) * bytes * (double)buckets) *
+              tally_local_share(net, 1, divide_up(net->ranks, groups));
     return t;
 }
 
@@ -142,6 +152,7 @@ tally_transfer tally_cost_rooted(const tally_network *net, double up, double dow
                                           tally_cost_all_to_all(&root, down, buckets));
 
     t.bytes /= net->ranks;
+    t.local /= net->ranks;
     return t;
 }
 
@@ -198,5 +209,6 @@ tally_transfer tally_cost_gather(const tally_network *net, size_t record)
     const int radix = tally_gather_radix(net, record, 2 * net->ranks);
 
     return (tally_transfer){gather_seconds(net, record, radix),
-                            (net->ranks - 1.0) * (double)record};
+                            (net->ranks - 1.0) * (double)record,
+                            (tally_ranks_per_node(net) - 1.0) * (double)record};
 }

@@ -14,18 +14,21 @@
 /* The cost of a collective.  bytes: sent by a rank, as a mean over the ranks. */
 typedef struct tally_transfer {
     double seconds, bytes;
+    double local; /* those of the bytes that stay within the rank's node */
 } tally_transfer;
 
 /* One after the other. */
 static inline tally_transfer tally_transfer_add(tally_transfer a, tally_transfer b)
 {
-    return (tally_transfer){a.seconds + b.seconds, a.bytes + b.bytes};
+    return (tally_transfer){a.seconds + b.seconds, a.bytes + b.bytes,
+                            a.local + b.local};
 }
 
 static inline tally_transfer tally_transfer_scale(tally_transfer t, double times)
 {
-    return times > 0 ? (tally_transfer){times * t.seconds, times * t.bytes}
-                     : (tally_transfer){0};
+    return times > 0
+               ? (tally_transfer){times * t.seconds, times * t.bytes, times * t.local}
+               : (tally_transfer){0};
 }
 
 static inline double tally_message_seconds(tally_link_cost link, double bytes)
@@ -51,6 +54,9 @@ typedef struct tally_hop {
  * block of `outer` neighbors that are not in its block of `inner`. */
 tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double messages,
                        double bytes);
+
+/* The share of those messages that stay within a node. */
+double tally_local_share(const tally_network *net, int inner, int outer);
 
 static inline double tally_hop_seconds(tally_hop hop, size_t buckets)
 {

@@ -196,6 +196,21 @@ static double count_copies(const search *s)
     return copies;
 }
 
+static double count_local_copies(const search *s)
+{
+    double copies = 0;
+
+    for (int l = 0; l < s->shape.levels; l++) {
+        const int inner = s->size[l], outer = s->size[l + 1];
+        const double sent = l < s->shape.sharding ? 2.0 / inner - 2.0 / outer
+                                                  : (ceil((double)outer / inner) - 1) /
+                                                        s->size[s->shape.sharding];
+
+        copies += sent * tally_local_share(s->net, inner, outer);
+    }
+    return copies;
+}
+
 /* ---- the candidates ---- */
 
 /* The workspace of a segment, in segments. */
@@ -232,6 +247,7 @@ static void visit_segments(search *s)
             (int)fmax(fmin(fmin(MAX_WINDOW, (double)count), budget / bytes), 1);
         s->shape.seconds = predict(s, bytes, count);
         s->shape.copies = count_copies(s);
+        s->shape.local_copies = count_local_copies(s);
         s->visit(s->context, &s->shape);
     }
 }
@@ -346,7 +362,8 @@ static tally_transfer cost_of(const tally_network *net, butterfly_family family,
     if (bytes == 0 || net->ranks == 1) return (tally_transfer){0};
     const butterfly_shape shape = butterfly_choose(net, family, bytes, buckets);
 
-    return (tally_transfer){shape.seconds, shape.copies * (double)(bytes * buckets)};
+    return (tally_transfer){shape.seconds, shape.copies * (double)(bytes * buckets),
+                            shape.local_copies * (double)(bytes * buckets)};
 }
 
 tally_transfer tally_cost_all_reduce(const tally_network *net, size_t bytes,

@@ -37,10 +37,11 @@ typedef struct butterfly_shape {
     bool merges_remainder;
     /* Boundaries of at least this height separate the groups of a level. */
     unsigned char height[BUTTERFLY_MAX_LEVELS];
-    size_t segment; /* values that go through the levels together */
-    int window;     /* segments under way */
-    double seconds; /* predicted */
-    double copies;  /* of the vector that a rank sends */
+    size_t segment;      /* values that go through the levels together */
+    int window;          /* segments under way */
+    double seconds;      /* predicted */
+    double copies;       /* of the vector that a rank sends */
+    double local_copies; /* those of them that stay within a node */
 } butterfly_shape;
 
 static inline bool butterfly_is_remainder(const butterfly_shape *shape, int64_t ranks,
