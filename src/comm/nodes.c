@@ -65,6 +65,7 @@ tally_status tally_nodes_open(tally_nodes **nodes, const int *host, int size)
 
 void tally_nodes_close(tally_nodes *nodes)
 {
+    if (nodes && nodes->reduce_cache) nodes->close_reduce_cache(nodes->reduce_cache);
     if (nodes) free(nodes->sites);
     free(nodes);
 }
