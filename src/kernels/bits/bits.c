@@ -71,7 +71,11 @@ void tally_bits_expand(const uint64_t *bits, const uint64_t *mask, tally_span s,
 
 /* ---- counting ---- */
 
-enum { MAX_SHARED_BALLOTS = 1024 };
+/* The cost of counting a word of n ballots or terms, in values of an elementwise loop. */
+static size_t word_cost(size_t n)
+{
+    return 16 + 8 * n;
+}
 
 typedef struct election {
     const uint64_t *const *ballots;
@@ -82,35 +86,32 @@ typedef struct election {
 static void count_words(const void *context, size_t first, size_t end)
 {
     const election *e = context;
-    const uint64_t *ballots[MAX_SHARED_BALLOTS];
 
-    for (size_t i = 0; i < e->n; i++)
-        ballots[i] = e->ballots[i] + first;
-    tables[tally_isa_used()]->majority(ballots, e->n, end - first, e->minus + first,
-                                       e->tie + first);
+    tables[tally_isa_used()]->majority(
+        e->ballots, e->n, (tally_span){first, end - first}, e->minus, e->tie);
 }
 
 void tally_bits_majority(const uint64_t *const *ballots, size_t n, size_t words,
                          uint64_t *minus, uint64_t *tie)
 {
     assert(n >= 1 && n <= (size_t)1 << 31);
-    if (n <= MAX_SHARED_BALLOTS)
-        tally_share_range(words, 16 + 4 * n, count_words,
-                          &(election){ballots, n, minus, tie});
-    else
-        tables[tally_isa_used()]->majority(ballots, n, words, minus, tie);
+    tally_share_range(words, word_cost(n), count_words,
+                      &(election){ballots, n, minus, tie});
 }
 
 void tally_bits_sum(const tally_bits_term *terms, size_t n, size_t words, size_t planes,
                     uint64_t *sums)
 {
     assert(planes <= TALLY_BITS_PLANES);
-    tables[tally_isa_used()]->sum(terms, n, words, planes, sums);
+    tally_share_range(words, word_cost(n), tables[tally_isa_used()]->count,
+                      &(tally_bits_count){terms, n, words, planes, sums});
 }
 
 void tally_bits_weigh(const tally_bits_term *terms, size_t n, size_t words,
                       uint64_t all, uint64_t *minus, uint64_t *tie)
 {
     assert(all >> TALLY_BITS_PLANES == 0);
-    tables[tally_isa_used()]->weigh(terms, n, words, all, minus, tie);
+    tally_share_range(words, word_cost(n), tables[tally_isa_used()]->count,
+                      &(tally_bits_count){terms, n, words, tally_bits_planes(all), NULL,
+                                          all, minus, tie});
 }

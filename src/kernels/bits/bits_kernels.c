@@ -182,17 +182,12 @@ INLINED void decide(const wide *plane, size_t planes, uint64_t all, size_t left,
     store(all % 2 ? (wide){0} : equal, left, tie);
 }
 
-/* The first part of `words` that is left at `at`: a register, or what there is. */
-INLINED size_t part(size_t words, size_t at)
-{
-    return words - at < WIDE ? words - at : WIDE;
-}
-
-INLINED void majority_in(const uint64_t *const *ballots, size_t n, size_t words,
+INLINED void majority_in(const uint64_t *const *ballots, size_t n, tally_span s,
                          size_t planes, uint64_t *minus, uint64_t *tie)
 {
     wide plane[PLANES_MOST];
-    size_t at = 0;
+    const size_t words = s.first + s.count;
+    size_t at = s.first;
 
     for (; at + WIDE <= words; at += WIDE) {
         add_ballots(ballots, n, at, WIDE, planes, plane);
@@ -204,7 +199,7 @@ INLINED void majority_in(const uint64_t *const *ballots, size_t n, size_t words,
 }
 
 /* The planes of up to 15 ballots stay in registers. */
-static void majority(const uint64_t *const *ballots, size_t n, size_t words,
+static void majority(const uint64_t *const *ballots, size_t n, tally_span words,
                      uint64_t *minus, uint64_t *tie)
 {
     size_t planes = tally_bits_planes(n);
@@ -215,28 +210,23 @@ static void majority(const uint64_t *const *ballots, size_t n, size_t words,
         majority_in(ballots, n, words, planes, minus, tie);
 }
 
-static void sum(const tally_bits_term *terms, size_t n, size_t words, size_t planes,
-                uint64_t *sums)
+INLINED void count_at(const tally_bits_count *c, size_t at, size_t left)
 {
     wide plane[PLANES_MOST];
 
-    for (size_t at = 0; at < words; at += WIDE) {
-        add_terms(terms, n, at, part(words, at), planes, plane);
-        for (size_t k = 0; k < planes; k++)
-            store(plane[k], part(words, at), sums + k * words + at);
-    }
+    add_terms(c->terms, c->n, at, left, c->planes, plane);
+    if (!c->sums) decide(plane, c->planes, c->all, left, c->minus + at, c->tie + at);
+    for (size_t k = 0; c->sums && k < c->planes; k++)
+        store(plane[k], left, c->sums + k * c->words + at);
 }
 
-static void weigh(const tally_bits_term *terms, size_t n, size_t words, uint64_t all,
-                  uint64_t *minus, uint64_t *tie)
+static void count(const void *context, size_t first, size_t end)
 {
-    size_t planes = tally_bits_planes(all);
-    wide plane[PLANES_MOST];
+    const tally_bits_count c = *(const tally_bits_count *)context;
 
-    for (size_t at = 0; at < words; at += WIDE) {
-        add_terms(terms, n, at, part(words, at), planes, plane);
-        decide(plane, planes, all, part(words, at), minus + at, tie + at);
-    }
+    for (; first + WIDE <= end; first += WIDE)
+        count_at(&c, first, WIDE);
+    if (first < end) count_at(&c, first, end - first);
 }
 
 const tally_bits_table tally_bits_kernels = {
@@ -244,6 +234,5 @@ const tally_bits_table tally_bits_kernels = {
     .pack_masked = pack_masked,
     .expand = expand,
     .majority = majority,
-    .sum = sum,
-    .weigh = weigh,
+    .count = count,
 };
