@@ -51,7 +51,12 @@ static inline void spread(uint64_t q, unsigned bits, uint16_t *code)
 static inline void pack_eights(const uint16_t *code, size_t eights, unsigned bits,
                                unsigned char *restrict to)
 {
-    if (bits == 4) { /* This loop vectorizes. */
+    if (bits == 8) { /* The loops for 8 and 4 bits vectorize. */
+        for (size_t j = 0; j < 8 * eights; j++)
+            to[j] = (unsigned char)code[j];
+        return;
+    }
+    if (bits == 4) {
         for (size_t j = 0; j < 4 * eights; j++) {
             uint32_t pair;
 
@@ -74,6 +79,11 @@ static inline void pack_eights(const uint16_t *code, size_t eights, unsigned bit
 static inline void unpack_eights(const unsigned char *from, size_t eights,
                                  unsigned bits, uint16_t *restrict code)
 {
+    if (bits == 8) {
+        for (size_t j = 0; j < 8 * eights; j++)
+            code[j] = from[j];
+        return;
+    }
     if (bits == 4) {
         for (size_t j = 0; j < 4 * eights; j++) {
             const uint32_t pair = (from[j] | (uint32_t)from[j] << 12) & 0x000f000f;
