@@ -46,16 +46,7 @@
 
 #include "parallel/exchange/gather.h"
 
-#include "base/scalar.h"
-#include "comm/collective/in_order.h"
-#include "kernels/vector/arrays.h"
-#include "parallel/aggregate/aggregate.h"
 #include "parallel/buckets/owner_exchange.h"
-#include "parallel/codec/memory.h"
-#include "parallel/plugin/context.h"
-
-#include <math.h>
-#include <string.h>
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, gather, form, "auto", "sharded|all|sum|auto|owner",
@@ -87,200 +78,15 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
-static tally_piece piece_of(const gather_bucket *p, tally_span part)
-{
-    return (tally_piece){
-        .step = p->step, .first = p->s.first + part.first, .count = part.count};
-}
-
-/* The codec's sentence says what is not finite. */
-static tally_status lost(const gather_bucket *p, const char *does)
-{
-    return TALLY_FAIL(DIVERGED,
-                      "step %llu: the vector that rank %d %s cannot be encoded: "
-                      "%s",
-                      (unsigned long long)p->step + 1, p->x->comm->rank, does,
-                      tally_error_sentence());
-}
-
-/* ---- memory ---- */
-
-/* v <- p. */
-static void add_memory(const tally_exchange *x, const gather_bucket *p)
-{
-    const gather_state *o = x->inner;
-    const tally_real beta = (tally_real)((const gather *)x->options)->beta;
-    const double decay = ((const gather *)x->options)->decay;
-
-    if (!o->error || p->up_codec == &o->plain) return;
-    if (o->velocity) {
-        tally_real *u = o->velocity + p->s.first;
-
-        tally_vector_scale(beta, u, p->s.count, u);
-        tally_vector_add(1, p->v, p->s.count, u);
-        tally_vector_copy(u, p->s.count, p->v);
-    }
-    tally_memory_add(o->error + p->s.first, isnan(decay) ? p->rate : p->rate / decay,
-                     p->s.count, p->v);
-}
-
-/* e <- what the message leaves out.  When that is not finite, a robust aggregate drops
- * or outvotes the message, so nothing of it is remembered; else it is the end. */
-static tally_status keep_memory(gather_bucket *p, tally_span part, const void *message,
-                                size_t bytes)
-{
-    const tally_exchange *x = p->x;
-    const gather_state *o = x->inner;
-    tally_piece piece = piece_of(p, part);
-    tally_real *error = o->error + piece.first;
-    tally_real *velocity = o->velocity ? o->velocity + piece.first : NULL;
-    tally_status status = tally_memory_keep(p->up_codec, piece, message, bytes, p->rate,
-                                            p->v + part.first, error, velocity);
-
-    if (status != TALLY_FORMAT) return status;
-    if (!x->aggregator.ops->robust) return lost(p, "sends");
-    tally_error_clear();
-    memset(error, 0, part.count * sizeof *error);
-    if (velocity) memset(velocity, 0, part.count * sizeof *velocity);
-    return TALLY_OK;
-}
-
-/* ---- out ---- */
-
-/* An empty message is not sent, so the other ranks would wait for it forever. */
-static tally_status encode(const tally_exchange *x, tally_codec *k, tally_piece piece,
-                           const tally_real *v, void *to, size_t *bytes)
-{
-    TALLY_TRY(tally_codec_encode(k, piece, v, to, bytes));
-    if (*bytes || x->comm->size == 1 || !tally_codec_bound(k, piece.count))
-        return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "compressor %s: encode must write at least one byte",
-                      k->ops->about.name);
-}
-
-/* Writes the message of one part of the span at `to`. */
-static tally_status write_message(gather_bucket *p, tally_span part, unsigned char *to,
-                                  size_t *bytes)
-{
-    tally_exchange *x = p->x;
-    gather_state *o = x->inner;
-    tally_piece piece = piece_of(p, part);
-
-    TALLY_TRY(encode(x, p->up_codec, piece, p->v + part.first, to, bytes));
-    if (o->error && p->up_codec != &o->plain)
-        TALLY_TRY(keep_memory(p, part, to, *bytes));
-    if (x->tamper && *bytes) x->tamper(x->tamper_context, p->step, to, *bytes);
-    return TALLY_OK;
-}
-
-static tally_status write_messages(gather_bucket *p)
-{
-    const tally_exchange *x = p->x;
-    const gather_state *o = x->inner;
-    tally_span my = mine(x, p->s.count);
-    unsigned char *to = p->out;
-
-    for (int q = 0; q < x->comm->size; q++) {
-        tally_span part = shard(x, q, p->s.count);
-
-        p->most[q] = tally_codec_bound(p->up_codec, my.count);
-        if (o->form == SHARDED) {
-            p->at[q] = to;
-            TALLY_TRY(write_message(p, part, to, &p->bytes[q]));
-            to += tally_round_up(tally_codec_bound(p->up_codec, part.count), 64);
-        } else if (q == 0) {
-            p->at[0] = to;
-            TALLY_TRY(write_message(p, (tally_span){0, p->s.count}, to, &p->bytes[0]));
-        } else {
-            p->at[q] = p->at[0];
-            p->bytes[q] = p->bytes[0];
-        }
-    }
-    return TALLY_OK;
-}
-
-/* ---- the aggregate ---- */
-
-/* In the order of the ranks, so that all get the same bits. */
-static tally_status add_sums(void *partial, double *v, size_t m)
-{
-    return tally_gather_sums(partial, v, m, v);
-}
-
-static bool is_finite(const gather_bucket *p)
-{
-    for (size_t i = 0; i < p->s.count; i++)
-        if (!isfinite(p->v[i])) return false;
-    return true;
-}
-
-/* row <- n q_r, an estimate of the whole gradient. */
-static tally_status read_row(gather_bucket *p, tally_span part, int r)
-{
-    tally_exchange *x = p->x;
-    gather_state *o = x->inner;
-    tally_real *row = o->row[r];
-    tally_status status = plugin_decode_from(r, p->up_codec, piece_of(p, part),
-                                             p->up.letter[r], p->up.bytes[r], row);
-
-    if (status == TALLY_FORMAT && x->aggregator.ops->robust) {
-        for (size_t i = 0; i < part.count; i++)
-            row[i] = (tally_real)INFINITY;
-        return TALLY_OK;
-    }
-    /* One that is lost itself says so, whosever message it reads first. */
-    if (status == TALLY_FORMAT && !is_finite(p)) return lost(p, "sends");
-    if (status)
-        return tally_fail(status, __FILE__, __LINE__, __func__,
-                          "message from rank %d: %s", r, tally_error_sentence());
-    if (x->comm->size > 1)
-        tally_vector_scale((tally_real)x->comm->size, row, part.count, row);
-    return TALLY_OK;
-}
-
-static tally_status combine(gather_bucket *p, tally_span part, tally_real *result)
-{
-    tally_exchange *x = p->x;
-    gather_state *o = x->inner;
-    tally_rows rows = {
-        .n = (size_t)x->comm->size,
-        .first = p->s.first + part.first,
-        .count = part.count,
-        .step = p->step,
-        .at = o->row,
-        .sum = o->form == SHARDED ? add_sums : tally_rows_unsharded,
-        .context = &o->partial,
-    };
-
-    for (int r = 0; r < x->comm->size; r++)
-        TALLY_TRY(read_row(p, part, r));
-    return tally_aggregate_combine(&x->aggregator, rows, result);
-}
-
 /* Answers everyone, and itself what the others will read. */
 static tally_status answer(gather_bucket *p)
 {
-    tally_exchange *x = p->x;
-    gather_state *o = x->inner;
-    tally_span part = mine(x, p->s.count);
-    tally_piece piece = piece_of(p, part);
-    size_t bytes;
+    const tally_exchange *x = p->x;
 
-    TALLY_TRY(combine(p, part, o->result));
-    bool remembers = o->owner && p->back_codec != &o->plain;
-    for (size_t i = 0; remembers && i < part.count; i++)
-        o->result[i] += o->owner[piece.first + i] / (tally_real)p->rate;
-    TALLY_TRY(encode(x, p->back_codec, piece, o->result, p->answer, &bytes));
-    if (remembers) { /* E <- what the answer leaves out */
-        tally_status status =
-            tally_memory_keep(p->back_codec, piece, p->answer, bytes, p->rate,
-                              o->result, o->owner + piece.first, NULL);
-
-        if (status) return status == TALLY_FORMAT ? lost(p, "returns") : status;
-    }
+    TALLY_TRY(gather_write_answer(p));
     for (int q = 0; q < x->comm->size; q++) {
         p->at[q] = p->answer;
-        p->bytes[q] = bytes;
+        p->bytes[q] = p->bytes[x->comm->rank];
         p->most[q] = tally_codec_bound(p->back_codec, shard(x, q, p->s.count).count);
     }
     return tally_alltoall_start(&p->back, &(tally_letters){p->at, p->bytes}, p->most);
@@ -292,7 +98,7 @@ static tally_status arrived(void *context)
     gather_bucket *p = context;
     const gather_state *o = p->x->inner;
 
-    if (o->form == ALL) return combine(p, (tally_span){0, p->s.count}, p->v);
+    if (o->form == ALL) return gather_combine_all(p);
     return p->x->aggregator.ops->sums ? TALLY_OK : answer(p);
 }
 
@@ -310,26 +116,11 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     p->back_codec = warm ? &o->plain : &o->back;
     p->v = v.values + p->s.first;
     p->up.arrived = arrived;
-    add_memory(x, p);
-    TALLY_TRY(write_messages(p));
+    TALLY_TRY(gather_write_messages(p));
     if (o->form != SUM)
         return tally_alltoall_start(&p->up, &(tally_letters){p->at, p->bytes}, p->most);
     return tally_sum_start(&p->sum, (tally_real *)(void *)p->out,
                            p->bytes[0] / sizeof(tally_real));
-}
-
-static tally_status read_answers(gather_bucket *p)
-{
-    tally_exchange *x = p->x;
-
-    for (int q = 0; q < x->comm->size; q++) {
-        tally_span part = shard(x, q, p->s.count);
-
-        TALLY_TRY(
-            plugin_decode_from(q, p->back_codec, piece_of(p, part), p->back.letter[q],
-                               part.count ? p->back.bytes[q] : 0, p->v + part.first));
-    }
-    return TALLY_OK;
 }
 
 static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
@@ -340,17 +131,16 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 
     *agreed = (tally_view){.values = p->v - p->s.first};
     if (o->form == SUM) {
-        tally_span all = {0, p->s.count};
+        const tally_piece all = {p->step, p->s.first, p->s.count};
 
         TALLY_TRY(tally_sum_wait(&p->sum));
-        return tally_codec_decode(&o->codec, piece_of(p, all), p->out, p->bytes[0],
-                                  p->v);
+        return tally_codec_decode(&o->codec, all, p->out, p->bytes[0], p->v);
     }
     TALLY_TRY(tally_alltoall_wait(&p->up));
     if (o->form == SHARDED) {
         if (a->ops->sums) TALLY_TRY(answer(p));
         TALLY_TRY(tally_alltoall_wait(&p->back));
-        TALLY_TRY(read_answers(p));
+        TALLY_TRY(gather_read_answers(p));
     }
     if (a->ops->remember) a->ops->remember(a, p->s, agreed->values);
     return TALLY_OK;

@@ -40,6 +40,7 @@ typedef struct gather_state {
     tally_arena arena; /* holds all that is owned here and by the buckets */
     tally_codec codec, back, plain; /* plain: floats, for the warm-up */
     int form, memory;
+    size_t block;         /* values that are coded at a time; 0: whole messages */
     tally_real **row;     /* owned: size rows, for one bucket at a time */
     tally_real *result;   /* owned: their aggregate */
     tally_gather partial; /* sums of distances; open when needed */
@@ -81,6 +82,18 @@ tally_status gather_open(tally_exchange *x);
 tally_status gather_open_state(tally_exchange *x, const tally_layout *layout);
 void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill);
 void gather_close(tally_exchange *x);
+
+/* ---- gather_coding.c; all are local, except for an aggregate's partial sums ---- */
+
+size_t gather_block_size(const tally_exchange *x);
+/* Encodes p->v, and sets p->at, p->bytes and p->most for each rank. */
+tally_status gather_write_messages(gather_bucket *p);
+/* p->v <- the aggregate of the messages in p->up. */
+tally_status gather_combine_all(gather_bucket *p);
+/* p->answer <- their encoded aggregate, whose size goes to this rank's entry of p->bytes. */
+tally_status gather_write_answer(gather_bucket *p);
+/* p->v <- the answers in p->back. */
+tally_status gather_read_answers(gather_bucket *p);
 
 /* The compressor of the results that ranks return; NULL: each computes them itself.  fp32 for another exchange. */
 const char *gather_reply_codec(const tally_exchange *x);

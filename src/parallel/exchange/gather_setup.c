@@ -405,7 +405,8 @@ tally_status gather_open(tally_exchange *x)
     if (o->codec.ops->variable) x->certainty = TALLY_AT_MOST;
     x->settled = g->warmup;
     TALLY_TRY(gather_open_state(x, x->layout));
-    TALLY_TRY(open_rows(x));
+    o->block = gather_block_size(x);
+    if (!o->block) TALLY_TRY(open_rows(x));
     for (size_t k = 0; k < x->plan_count; k++)
         TALLY_TRY(open_bucket(x, k));
     if (!x->aggregator.ops->sums || o->form != SHARDED) return TALLY_OK;
