@@ -19,6 +19,7 @@ enum { LINE = 64 }; /* each letter starts on a cache line */
 
 /* tally_alltoall is public and cannot grow, so its requests have a header. */
 typedef struct messages {
+    tally_group group;
     tally_relay relay;
     tally_request requests[];
 } messages;
@@ -40,13 +41,14 @@ static tally_request *receive(tally_alltoall *a, int peer)
 
 static tally_request *send(tally_alltoall *a, int peer)
 {
-    return &a->requests[a->task.comm->size + peer];
+    return &a->requests[messages_of(a)->group.size + peer];
 }
 
 static tally_status advance(tally_task *t)
 {
     tally_alltoall *a = (tally_alltoall *)t;
-    size_t size = (size_t)t->comm->size;
+    const tally_group *g = &messages_of(a)->group;
+    size_t size = (size_t)g->size;
     bool collecting, sending;
 
     if (tally_alltoall_relays(a)) {
@@ -57,27 +59,30 @@ static tally_status advance(tally_task *t)
     }
     if (!collecting && !a->read) {
         a->read = true;
-        for (int q = 0; q < t->comm->size; q++)
-            if (q != t->comm->rank) a->bytes[q] = receive(a, q)->bytes;
+        for (int q = 0; q < g->size; q++)
+            if (q != g->me) a->bytes[q] = receive(a, q)->bytes;
         if (a->arrived) TALLY_TRY(a->arrived(a->context));
     }
     t->done = !collecting && !sending;
     return TALLY_OK;
 }
 
-tally_status tally_alltoall_open_relayed(tally_alltoall *a, tally_comm *c,
-                                         tally_channel channel, int number, size_t most,
-                                         const tally_nodes *groups)
+tally_status tally_alltoall_open_among(tally_alltoall *a, tally_comm *c,
+                                       tally_group group, int tag, size_t max_bytes,
+                                       const tally_nodes *relays)
 {
-    const size_t size = (size_t)c->size,
-                 count = (groups ? TALLY_RELAY_REQUESTS : 2) * size;
+    const size_t size = (size_t)group.size,
+                 count = (relays ? TALLY_RELAY_REQUESTS : 2) * size;
     messages *m = calloc(1, sizeof *m + count * sizeof *m->requests);
 
-    if (m) m->relay = (tally_relay){.groups = groups, .task = &a->task};
+    if (m) {
+        m->group = group;
+        m->relay = (tally_relay){.groups = relays, .task = &a->task};
+    }
     *a = (tally_alltoall){
-        .most = most,
-        .tag = TALLY_TAG(channel, 2 * number),
-        .inbox = tally_allocate(size - 1, tally_round_up(most, LINE)),
+        .most = max_bytes,
+        .tag = tag,
+        .inbox = tally_allocate(size - 1, tally_round_up(max_bytes, LINE)),
         .letter = calloc(size, sizeof *a->letter),
         .bytes = calloc(size, sizeof *a->bytes),
         .requests = m ? m->requests : NULL,
@@ -91,42 +96,45 @@ tally_status tally_alltoall_open_relayed(tally_alltoall *a, tally_comm *c,
         .unit = "ranks", /* the longest letter may be another on each */
         .tag = a->tag,
         .amount = size,
+        .of_some = group.size < c->size,
         .done = true,
     };
     if (!a->inbox || !a->letter || !a->bytes || !a->requests)
         return TALLY_FAIL(MEMORY, "no memory for messages of %zu bytes from %d ranks",
-                          most, c->size);
+                          max_bytes, group.size);
     return tally_task_open(&a->task);
 }
 
 tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
                                  tally_channel channel, int number, size_t most)
 {
-    return tally_alltoall_open_relayed(a, c, channel, number, most, NULL);
+    return tally_alltoall_open_among(a, c, tally_group_all(c),
+                                     TALLY_TAG(channel, 2 * number), most, NULL);
 }
 
 /* a->bytes has the capacity for the letter of each other rank. */
 static tally_status start_directly(tally_alltoall *a, const tally_letters *out)
 {
     tally_comm *c = a->task.comm;
+    const tally_group *g = &messages_of(a)->group;
     const size_t piece = tally_network_piece(c);
     unsigned char *inbox = a->inbox;
 
-    for (int q = 0; q < c->size; q++) {
-        if (q == c->rank) continue;
+    for (int q = 0; q < g->size; q++) {
+        if (q == g->me) continue;
         *receive(a, q) = (tally_request){0};
         if (a->bytes[q])
-            TALLY_TRY(tally_irecv_pieces(c, q, a->tag, inbox, a->bytes[q], piece,
-                                         receive(a, q)));
+            TALLY_TRY(tally_irecv_pieces(c, tally_group_rank(g, q), a->tag, inbox,
+                                         a->bytes[q], piece, receive(a, q)));
         inbox += tally_round_up(a->most, LINE);
     }
     /* Nearest first, so that no rank is everyone's first. */
-    for (int k = 1; k < c->size; k++) {
-        int q = (c->rank + k) % c->size;
+    for (int k = 1; k < g->size; k++) {
+        int q = (g->me + k) % g->size;
 
         if (out->bytes[q])
-            TALLY_TRY(tally_isend_pieces(c, q, a->tag, out->at[q], out->bytes[q], piece,
-                                         send(a, q)));
+            TALLY_TRY(tally_isend_pieces(c, tally_group_rank(g, q), a->tag, out->at[q],
+                                         out->bytes[q], piece, send(a, q)));
     }
     return TALLY_OK;
 }
@@ -134,17 +142,17 @@ static tally_status start_directly(tally_alltoall *a, const tally_letters *out)
 tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
                                   const size_t *most)
 {
-    tally_comm *c = a->task.comm;
+    const tally_group *g = &messages_of(a)->group;
 
     assert(a->task.done);
     a->read = false;
-    a->letter[c->rank] = out->at[c->rank];
-    a->bytes[c->rank] = out->bytes[c->rank];
-    for (int q = 0; q < c->size; q++) {
-        if (q == c->rank) continue;
+    a->letter[g->me] = out->at[g->me];
+    a->bytes[g->me] = out->bytes[g->me];
+    for (int q = 0; q < g->size; q++) {
+        if (q == g->me) continue;
         assert(most[q] <= a->most);
         a->letter[q] =
-            a->inbox + (size_t)(q - (q > c->rank)) * tally_round_up(a->most, LINE);
+            a->inbox + (size_t)(q - (q > g->me)) * tally_round_up(a->most, LINE);
         a->bytes[q] = most[q];
     }
     TALLY_TRY(tally_alltoall_relays(a)

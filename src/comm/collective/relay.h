@@ -37,11 +37,16 @@ tally_status tally_relay_advance(tally_relay *relay, bool *receiving, bool *send
 /* Whether rank `from` sends the block of `origin` to rank `to`.  groups may be NULL. */
 bool tally_relay_sends(const tally_nodes *groups, int origin, int from, int to);
 
-/* Makes a tally_alltoall, whose letters are the same for all receivers, use relays.  As
- * tally_alltoall_open; groups may be NULL. */
-tally_status tally_alltoall_open_relayed(tally_alltoall *a, tally_comm *c,
-                                         tally_channel channel, int number, size_t most,
-                                         const tally_nodes *groups);
+static inline int tally_group_rank(const tally_group *g, int member)
+{
+    return g->ranks ? g->ranks[member] : member;
+}
+
+/* tally_alltoall_open within a group; its arrays then have an entry for each member.  relays: NULL,
+ * unless all ranks are members and a rank sends the same message to each. */
+tally_status tally_alltoall_open_among(tally_alltoall *a, tally_comm *c,
+                                       tally_group group, int tag, size_t max_bytes,
+                                       const tally_nodes *relays);
 const tally_nodes *tally_alltoall_relays(const tally_alltoall *a);
 
 #endif

@@ -15,69 +15,131 @@
 
 #include <stdlib.h>
 
+static size_t count_parts(const shard_layout *l)
+{
+    return l->parts ? l->part_count : (size_t)l->group.owners;
+}
+
+static shard_part part_at(const shard_layout *l, size_t i)
+{
+    if (l->parts) return l->parts[i];
+    return (shard_part){tally_sharded_shard((int)i, l->group.owners, l->n), (int)i};
+}
+
 static tally_span shard_of(const shard_transfer *t, int rank)
 {
-    return tally_sharded_shard(rank, t->task.comm->size, t->n);
+    return part_at(&t->layout, (size_t)rank).span;
 }
 
-/* The receives are the first `size` requests, and the sends the others. */
-static tally_status post_pair(shard_transfer *t, int from, int to)
+static tally_status post_message(shard_transfer *t, bool is_receive, int member,
+                                 tally_real *v, size_t count, tally_request *r)
 {
     tally_comm *c = t->task.comm;
-    tally_span in = shard_of(t, t->inbox ? c->rank : from);
-    tally_span out = shard_of(t, t->inbox ? to : c->rank);
-    const size_t piece = tally_network_piece(c);
-    size_t slot = (size_t)(from - (from > c->rank));
-    tally_real *into = t->inbox ? t->inbox + slot * in.count : t->v + in.first;
+    const int peer = tally_group_rank(&t->layout.group, member);
+    const size_t bytes = count * sizeof *v, piece = tally_network_piece(c);
 
-    t->terms[from] = into;
-    if (in.count)
-        TALLY_TRY(tally_irecv_pieces(c, from, t->task.tag, into,
-                                     in.count * sizeof *into, piece,
-                                     &t->task.requests[from]));
-    if (out.count == 0) return TALLY_OK;
-    return tally_isend_pieces(c, to, t->task.tag, t->v + out.first,
-                              out.count * sizeof *t->v, piece,
-                              &t->task.requests[c->size + to]);
+    if (count == 0) return TALLY_OK;
+    return is_receive ? tally_irecv_pieces(c, peer, t->task.tag, v, bytes, piece, r)
+                      : tally_isend_pieces(c, peer, t->task.tag, v, bytes, piece, r);
 }
 
-/* Nearest rank first, so that no rank is everyone's first. */
-static tally_status post(shard_transfer *t)
+/* Where the term of another member arrives, in the inbox of a part. */
+static size_t term_offset(const tally_group *g, int member, size_t count)
 {
-    const tally_comm *c = t->task.comm;
+    return (size_t)(member - (member > g->me)) * count;
+}
 
-    t->posted = true;
-    for (int k = 1; k < c->size; k++)
-        TALLY_TRY(
-            post_pair(t, (c->rank + c->size - k) % c->size, (c->rank + k) % c->size));
+/* The messages about this rank's parts.  Nearest member first, so that none is everyone's first. */
+static tally_status post_own_parts(shard_transfer *t, tally_request *r)
+{
+    const tally_group *g = &t->layout.group;
+
+    for (size_t i = 0, used = 0; i < count_parts(&t->layout); i++) {
+        const shard_part p = part_at(&t->layout, i);
+
+        if (p.owner != g->me || p.span.count == 0) continue;
+        for (int k = 1; k < g->size; k++) {
+            const int q = (g->me + (t->reduces ? g->size - k : k)) % g->size;
+            tally_real *v = t->reduces
+                                ? t->inbox + used + term_offset(g, q, p.span.count)
+                                : t->v + p.span.first;
+
+            TALLY_TRY(post_message(t, t->reduces, q, v, p.span.count, r++));
+        }
+        used += (size_t)(g->size - 1) * p.span.count;
+    }
     return TALLY_OK;
 }
 
-static tally_status add_terms(shard_transfer *t)
+/* Listed parts keep their order, because those of one owner share a tag. */
+static tally_status post_other_parts(shard_transfer *t, tally_request *r)
 {
-    tally_comm *c = t->task.comm;
-    tally_span mine = shard_of(t, c->rank);
+    const shard_layout *l = &t->layout;
+    const size_t count = count_parts(l), first = l->parts ? 0 : (size_t)l->group.me;
+
+    for (size_t i = 0; i < count; i++) {
+        const shard_part p = part_at(l, (first + i) % count);
+
+        if (p.owner == l->group.me) continue;
+        TALLY_TRY(post_message(t, !t->reduces, p.owner, t->v + p.span.first,
+                               p.span.count, r++));
+    }
+    return TALLY_OK;
+}
+
+static tally_status post(shard_transfer *t)
+{
+    tally_request *receives = t->task.requests, *sends = receives + t->receives;
+
+    t->posted = true;
+    TALLY_TRY(t->reduces ? post_own_parts(t, receives) : post_other_parts(t, receives));
+    return t->reduces ? post_other_parts(t, sends) : post_own_parts(t, sends);
+}
+
+static void add_terms(shard_transfer *t)
+{
+    const tally_group *g = &t->layout.group;
 
     t->summed = true;
-    t->terms[c->rank] = t->v + mine.first;
-    return tally_add_in_order(c, t->terms, mine.first, mine.count, t->v + mine.first);
+    for (size_t i = 0, used = 0; g->size > 1 && i < count_parts(&t->layout); i++) {
+        const shard_part p = part_at(&t->layout, i);
+        tally_real *v = t->v + p.span.first;
+
+        if (p.owner != g->me || p.span.count == 0) continue;
+        for (int q = 0; q < g->size; q++)
+            t->terms[q] =
+                q == g->me ? v : t->inbox + used + term_offset(g, q, p.span.count);
+        tally_sum_in_order(t->terms, g->size, p.span.count, v, NULL);
+        used += (size_t)(g->size - 1) * p.span.count;
+    }
+}
+
+static bool is_blocked(shard_transfer *t)
+{
+    t->task.follows = !t->posted && t->after && !t->after->done;
+    return t->task.follows;
+}
+
+static tally_status finish(shard_transfer *t)
+{
+    if (t->finished && !t->task.done) TALLY_TRY(t->finished(t->context));
+    t->task.done = true;
+    return TALLY_OK;
 }
 
 static tally_status advance(tally_task *task)
 {
     shard_transfer *t = (shard_transfer *)task;
-    size_t size = (size_t)task->comm->size;
     bool busy;
 
-    if (!t->posted && t->after && !t->after->done) return TALLY_OK;
+    if (is_blocked(t)) return TALLY_OK;
     if (!t->posted) TALLY_TRY(post(t));
-    task->follows = false;
-    TALLY_TRY(tally_requests_test(task->comm, task->requests, size, &busy));
+    TALLY_TRY(tally_requests_test(task->comm, task->requests, t->receives, &busy));
     if (busy) return TALLY_OK;
-    if (t->inbox && !t->summed) TALLY_TRY(add_terms(t));
-    TALLY_TRY(tally_requests_test(task->comm, task->requests + size, size, &busy));
-    task->done = !busy;
-    return TALLY_OK;
+    if (t->reduces && !t->summed) add_terms(t);
+    TALLY_TRY(tally_requests_test(task->comm, task->requests + t->receives,
+                                  task->request_count - t->receives, &busy));
+    return busy ? TALLY_OK : finish(t);
 }
 
 static tally_status advance_relayed(tally_task *task)
@@ -85,6 +147,7 @@ static tally_status advance_relayed(tally_task *task)
     shard_transfer *t = (shard_transfer *)task;
     bool receiving, sending;
 
+    if (is_blocked(t)) return TALLY_OK;
     for (int r = 0; !t->posted && r < task->comm->size; r++) {
         t->terms[r] = t->v + shard_of(t, r).first;
         t->bytes[r] = shard_of(t, r).count * sizeof *t->v;
@@ -92,17 +155,30 @@ static tally_status advance_relayed(tally_task *task)
     if (!t->posted) TALLY_TRY(tally_relay_start(&t->relay, t->terms, t->bytes));
     t->posted = true;
     TALLY_TRY(tally_relay_advance(&t->relay, &receiving, &sending));
-    task->done = !receiving && !sending;
-    return TALLY_OK;
+    return receiving || sending ? TALLY_OK : finish(t);
 }
 
-static tally_status open_transfer(shard_transfer *t, tally_comm *c, int tag,
-                                  const char *what)
+/* Sets t->receives, and returns the number of all requests. */
+static size_t count_requests(shard_transfer *t)
+{
+    const shard_layout *l = &t->layout;
+    size_t own = 0, other = 0;
+
+    for (size_t i = 0; i < count_parts(l); i++)
+        if (part_at(l, i).owner == l->group.me)
+            own += (size_t)l->group.size - 1;
+        else
+            other++;
+    t->receives = t->reduces ? own : other;
+    return own + other;
+}
+
+static tally_status open_transfer(shard_transfer *t, tally_comm *c, int tag)
 {
     const bool relays = t->relay.groups != NULL;
-    const size_t size = (size_t)c->size,
-                 count = (relays ? TALLY_RELAY_REQUESTS : 2) * size;
-    tally_request *requests = calloc(count, sizeof *requests);
+    const size_t size = (size_t)t->layout.group.size,
+                 count = relays ? TALLY_RELAY_REQUESTS * size : count_requests(t);
+    tally_request *requests = calloc(count + 1, sizeof *requests);
 
     t->terms = calloc(size, sizeof *t->terms);
     if (relays) t->bytes = calloc(size, sizeof *t->bytes);
@@ -111,10 +187,11 @@ static tally_status open_transfer(shard_transfer *t, tally_comm *c, int tag,
                            .requests = requests,
                            .request_count = requests ? count : 0,
                            .in_order = !relays && !tally_network_piece(c),
-                           .what = what,
+                           .what = t->reduces ? "reduce-scatter of" : "all-gather of",
                            .unit = "values",
                            .tag = tag,
-                           .amount = t->n,
+                           .amount = t->layout.n,
+                           .of_some = t->layout.group.size < c->size,
                            .done = true};
     if (!requests || !t->terms || (relays && !t->bytes))
         return TALLY_FAIL(MEMORY, "no memory for the messages of %zu ranks", size);
@@ -129,8 +206,11 @@ size_t reduce_scatter_inbox(const tally_comm *c, size_t n)
 tally_status reduce_scatter_open(shard_transfer *t, tally_comm *c, int tag, size_t n,
                                  tally_real *inbox, const shard_transfer *after)
 {
-    *t = (shard_transfer){.n = n, .inbox = inbox, .after = after ? &after->task : NULL};
-    return open_transfer(t, c, tag, "reduce-scatter of");
+    const tally_status status = reduce_scatter_open_among(
+        t, c, tag, &(shard_layout){tally_group_all(c), n}, inbox);
+
+    t->after = after ? &after->task : NULL;
+    return status;
 }
 
 tally_status all_gather_open(shard_transfer *t, tally_comm *c, int tag, size_t n,
@@ -139,22 +219,60 @@ tally_status all_gather_open(shard_transfer *t, tally_comm *c, int tag, size_t n
     const size_t bytes = tally_sharded_shard(0, c->size, n).count * sizeof(tally_real);
 
     *t = (shard_transfer){
-        .n = n, .relay = {tally_relay_groups(c, bytes, buckets), &t->task}
+        .layout = {tally_group_all(c), n},
+        .relay = { tally_relay_groups(c, bytes,   buckets), &t->task}
     };
-    return open_transfer(t, c, tag, "all-gather of");
+    return open_transfer(t, c, tag);
+}
+
+size_t reduce_scatter_inbox_among(const shard_layout *l)
+{
+    size_t values = 0;
+
+    for (size_t i = 0; i < count_parts(l); i++)
+        if (part_at(l, i).owner == l->group.me) values += part_at(l, i).span.count;
+    return (size_t)(l->group.size - 1) * values;
+}
+
+tally_status reduce_scatter_open_among(shard_transfer *t, tally_comm *c, int tag,
+                                       const shard_layout *layout, tally_real *inbox)
+{
+    *t = (shard_transfer){.layout = *layout, .inbox = inbox, .reduces = true};
+    return open_transfer(t, c, tag);
+}
+
+tally_status all_gather_open_among(shard_transfer *t, tally_comm *c, int tag,
+                                   const shard_layout *layout)
+{
+    *t = (shard_transfer){.layout = *layout};
+    return open_transfer(t, c, tag);
+}
+
+void reduce_scatter_tell(const shard_transfer *t, tally_teller tell, void *context)
+{
+    const tally_group *g = &t->layout.group;
+
+    for (size_t i = 0; i < count_parts(&t->layout); i++) {
+        const shard_part p = part_at(&t->layout, i);
+
+        if (p.span.count && p.owner != g->me)
+            tell(context, tally_group_rank(g, p.owner), p.span,
+                 p.span.count * sizeof(tally_real));
+    }
 }
 
 void all_gather_tell(const shard_transfer *t, tally_teller tell, void *context)
 {
-    const tally_comm *c = t->task.comm;
+    const tally_group *g = &t->layout.group;
 
-    for (int origin = 0; origin < c->size; origin++) {
-        const tally_span shard = shard_of(t, origin);
+    for (size_t i = 0; i < count_parts(&t->layout); i++) {
+        const shard_part p = part_at(&t->layout, i);
 
-        if (shard.count == 0 || (origin != c->rank && !t->relay.groups)) continue;
-        for (int to = 0; to < c->size; to++)
-            if (tally_relay_sends(t->relay.groups, origin, c->rank, to))
-                tell(context, to, shard, shard.count * sizeof(tally_real));
+        if (p.span.count == 0 || (p.owner != g->me && !t->relay.groups)) continue;
+        for (int to = 0; to < g->size; to++)
+            if (tally_relay_sends(t->relay.groups, p.owner, g->me, to))
+                tell(context, tally_group_rank(g, to), p.span,
+                     p.span.count * sizeof(tally_real));
     }
 }
 
@@ -162,7 +280,6 @@ tally_status shard_transfer_start(shard_transfer *t, tally_real *v)
 {
     t->v = v;
     t->posted = t->summed = false;
-    t->task.follows = t->after != NULL;
     return tally_task_start(&t->task);
 }
 

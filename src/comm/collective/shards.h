@@ -1,23 +1,42 @@
 /* shards.h — reduce-scatter and all-gather of a vector of tally_real, in place.
  *
- * Rank r owns the values tally_sharded_shard(r, size, n).  Both are split-phase, and
- * allocate only in open. */
+ * Rank r owns the values tally_sharded_shard(r, size, n), unless a layout says otherwise.  Both
+ * are split-phase, and allocate only in open. */
 
 #ifndef TALLY_COMM_COLLECTIVE_SHARDS_H
 #define TALLY_COMM_COLLECTIVE_SHARDS_H
 
 #include "comm/collective/relay.h"
 
+typedef struct shard_part {
+    tally_span span;
+    int owner; /* a member of the group */
+} shard_part;
+
+/* Who takes part, and who owns which of n values. */
+typedef struct shard_layout {
+    tally_group group;
+    size_t n;
+    /* Borrowed; each is a message.  NULL: one equal shard for each of the group's owners. */
+    const shard_part *parts;
+    size_t part_count;
+} shard_layout;
+
 typedef struct shard_transfer {
     tally_task task;
-    size_t n;
+    shard_layout layout;
     tally_real *v;
-    tally_real *inbox;       /* borrowed; NULL in an all-gather */
-    const tally_task *after; /* the previous user of the inbox; NULL: none */
-    const void **terms;      /* owned: of the sum, one per rank */
-    size_t *bytes;           /* owned: of each shard, if they go through relays */
+    /* The next four may be set before each start. */
+    tally_real *inbox;       /* borrowed; of a reduce-scatter */
+    const tally_task *after; /* started earlier, and must be done first; NULL: none */
+    /* Optional: called at the end, from start, poll or wait.  It may start other collectives. */
+    tally_status (*finished)(void *context);
+    void *context;
+    const void **terms; /* owned: of the sum, one per member */
+    size_t *bytes;      /* owned: of each shard, if they go through relays */
     tally_relay relay;
-    bool posted, summed;
+    size_t receives; /* the first so many requests; the others are sends */
+    bool reduces, posted, summed;
 } shard_transfer;
 
 /* Values of the inbox that a reduce-scatter of n values needs. */
@@ -32,7 +51,15 @@ tally_status reduce_scatter_open(shard_transfer *t, tally_comm *c, int tag, size
 tally_status all_gather_open(shard_transfer *t, tally_comm *c, int tag, size_t n,
                              size_t buckets);
 
-/* What this rank sends in an all-gather; units: values. */
+/* The same within a group.  Groups may use the same tag unless they share two ranks. */
+size_t reduce_scatter_inbox_among(const shard_layout *layout);
+tally_status reduce_scatter_open_among(shard_transfer *t, tally_comm *c, int tag,
+                                       const shard_layout *layout, tally_real *inbox);
+tally_status all_gather_open_among(shard_transfer *t, tally_comm *c, int tag,
+                                   const shard_layout *layout);
+
+/* What this rank sends; units: values. */
+void reduce_scatter_tell(const shard_transfer *t, tally_teller tell, void *context);
 void all_gather_tell(const shard_transfer *t, tally_teller tell, void *context);
 
 /* v stays untouched until tally_task_wait(&t->task).  Collective. */

@@ -320,14 +320,15 @@ static tally_status open_transport(tally_exchange *x, size_t k)
                                          : tally_codec_bound(&o->back, longest);
     const tally_nodes *relays = tally_relay_groups(x->comm, shared, x->plan_count);
 
-    TALLY_TRY(
-        tally_alltoall_open_relayed(&p->up, x->comm, x->channel, number,
-                                    most_bytes(x, &o->codec, mine(x, count).count),
-                                    o->form == ALL ? relays : NULL));
+    TALLY_TRY(tally_alltoall_open_among(&p->up, x->comm, tally_group_all(x->comm),
+                                        TALLY_TAG(x->channel, 2 * number),
+                                        most_bytes(x, &o->codec, mine(x, count).count),
+                                        o->form == ALL ? relays : NULL));
     p->up.context = p;
     if (o->form == ALL) return TALLY_OK;
-    return tally_alltoall_open_relayed(&p->back, x->comm, x->channel, back,
-                                       most_bytes(x, &o->back, longest), relays);
+    return tally_alltoall_open_among(&p->back, x->comm, tally_group_all(x->comm),
+                                     TALLY_TAG(x->channel, 2 * back),
+                                     most_bytes(x, &o->back, longest), relays);
 }
 
 static tally_status open_bucket(tally_exchange *x, size_t k)
