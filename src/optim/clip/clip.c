@@ -2,6 +2,9 @@
 
 #include "optim/clip/clip.h"
 
+#include "kernels/machine/team.h"
+#include "kernels/vector/ranges.h"
+
 #include <math.h>
 #include <string.h>
 
@@ -62,17 +65,34 @@ void tally_clip_size_add(tally_clip_size *size, tally_clip_size other)
         size->greatest = other.greatest;
 }
 
+typedef struct search {
+    const tally_real *v;
+    double *of_part;
+} search;
+
+static void search_part(const void *context, size_t part, size_t first, size_t end)
+{
+    const search *s = context;
+    double max = 0;
+
+    for (size_t i = first; i < end; i++) {
+        const double x = fabs((double)s->v[i]);
+
+        if (x > max || isnan(x)) max = x;
+    }
+    s->of_part[part] = max;
+}
+
 double tally_clip_greatest(const tally_real *v, size_t length)
 {
-    double most = 0;
+    const size_t parts = tally_range_parts(length, 1);
+    double of_part[TALLY_TEAM_MOST];
+    tally_clip_size size = {0};
 
-    for (size_t i = 0; i < length; i++) {
-        double x = fabs((double)v[i]);
-
-        if (isnan(x)) return x; /* it would lose every comparison */
-        if (x > most) most = x;
-    }
-    return most;
+    tally_share_parts(length, parts, search_part, &(search){v, of_part});
+    for (size_t p = 0; p < parts; p++)
+        tally_clip_size_add(&size, (tally_clip_size){.greatest = of_part[p]});
+    return size.greatest;
 }
 
 tally_clip_scope tally_clip_scope_of(const tally_clip *c)

@@ -30,6 +30,10 @@ const tally_clip_steps *tally_clip_steps_of(const tally_clip *c);
 #include "optim/clip/list.def"
 #undef CLIP
 
+/* Whether the clip only multiplies by tally_clip_factor of the norm that tally_long_dot gives. */
+bool tally_clip_is_euclidean(const tally_clip *c);
+tally_real tally_clip_factor(const tally_clip *c, double norm);
+
 /* The greatest absolute value of v; NAN when there is one in it. */
 double tally_clip_greatest(const tally_real *v, size_t length);
 

@@ -40,15 +40,26 @@ static tally_clip_size measure(const tally_clip *c, const tally_real *v, size_t 
     return (tally_clip_size){.greatest = tally_clip_greatest(v, length)};
 }
 
+bool tally_clip_is_euclidean(const tally_clip *c)
+{
+    return c->ops == &tally_clip_norm && ((const clip_norm *)c->options)->order == TWO;
+}
+
+tally_real tally_clip_factor(const tally_clip *c, double norm)
+{
+    const double factor = ((const clip_norm *)c->options)->max / (norm + 1e-6);
+
+    return isfinite(norm) && factor < 1 ? (tally_real)factor : 1;
+}
+
 static double limit(const tally_clip *c, tally_clip_size whole, tally_real *v,
                     size_t length)
 {
     const clip_norm *o = c->options;
     double norm = o->order == TWO ? sqrt(whole.squares) : whole.greatest;
-    double factor = o->max / (norm + 1e-6);
+    const tally_real factor = tally_clip_factor(c, norm);
 
-    if (!isfinite(norm) || factor >= 1) return norm;
-    tally_vector_scale((tally_real)factor, v, length, v);
+    if (factor < 1) tally_vector_scale(factor, v, length, v);
     return norm;
 }
 

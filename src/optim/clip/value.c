@@ -7,6 +7,7 @@
  * greatest absolute value.  When that is not finite nothing is bounded: a bound would
  * hide that the step has failed. */
 
+#include "kernels/vector/ranges.h"
 #include "optim/clip/clip.h"
 
 #include <math.h>
@@ -31,6 +32,21 @@ static tally_clip_size measure(const tally_clip *c, const tally_real *v, size_t 
     return (tally_clip_size){.greatest = tally_clip_greatest(v, length)};
 }
 
+typedef struct clamping {
+    tally_real *v, max;
+} clamping;
+
+static void clamp(const void *context, size_t first, size_t end)
+{
+    const clamping c = *(const clamping *)context;
+
+    for (size_t i = first; i < end; i++) {
+        const tally_real below = c.v[i] > c.max ? c.max : c.v[i];
+
+        c.v[i] = below < -c.max ? -c.max : below;
+    }
+}
+
 static double limit(const tally_clip *c, tally_clip_size whole, tally_real *v,
                     size_t length)
 {
@@ -38,11 +54,7 @@ static double limit(const tally_clip *c, tally_clip_size whole, tally_real *v,
     const tally_real most = (tally_real)o->max;
 
     if (!isfinite(whole.greatest) || whole.greatest <= o->max) return whole.greatest;
-    for (size_t i = 0; i < length; i++) {
-        tally_real below = v[i] > most ? most : v[i];
-
-        v[i] = below < -most ? -most : below;
-    }
+    tally_share_range(length, 1, clamp, &(clamping){v, most});
     return whole.greatest;
 }
 

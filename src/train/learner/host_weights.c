@@ -158,8 +158,8 @@ void host_weights_close(host_weights *h)
 }
 
 /* On one host this is nearly the part whose sum the rank has computed. */
-tally_status host_weights_apply(const host_weights *h, const tally_step *t,
-                                tally_span s, tally_view agreed, tally_real *workspace)
+tally_status host_weights_apply(const host_weights *h, const scaled_update *u,
+                                tally_span s)
 {
     for (size_t k = h->exchange->plan_count; k-- > 0;) {
         const tally_span bucket = h->exchange->plan[k];
@@ -171,9 +171,7 @@ tally_status host_weights_apply(const host_weights *h, const tally_step *t,
         const size_t end = tally_min(bucket.first + WORD * (words.first + words.count),
                                      s.first + s.count);
 
-        if (first < end)
-            TALLY_TRY(tally_rule_apply(h->rule, t, (tally_span){first, end - first},
-                                       *h->vectors[0].at, agreed, workspace));
+        if (first < end) TALLY_TRY(fused_apply(u, (tally_span){first, end - first}));
         if (bucket.first <= s.first) break;
     }
     return TALLY_OK;

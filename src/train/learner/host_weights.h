@@ -6,6 +6,8 @@
 #include "tally/exchange.h"
 #include "tally/rule.h"
 
+#include "train/learner/fused.h"
+
 typedef struct host_weights host_weights;
 
 /* Moves *w and the state that replicas of the elementwise `rule` have in common to shared memory.
@@ -17,10 +19,10 @@ tally_status host_weights_open(host_weights **h, const tally_exchange *x,
 /* Before the rule is closed; the pointers to what was moved become NULL.  h may be NULL. */
 void host_weights_close(host_weights *h);
 
-/* Updates this rank's part of s, as tally_rule_apply does.  No rank may be reading the
+/* Updates this rank's part of s, as fused_apply does.  No rank may be reading the
  * weights.  Local. */
-tally_status host_weights_apply(const host_weights *h, const tally_step *t,
-                                tally_span s, tally_view agreed, tally_real *workspace);
+tally_status host_weights_apply(const host_weights *h, const scaled_update *u,
+                                tally_span s);
 
 /* Waits until all parts are updated.  Collective. */
 tally_status host_weights_wait(const host_weights *h);

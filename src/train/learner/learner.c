@@ -13,8 +13,13 @@
 #include "tally/exchange.h"
 
 #include "base/declaration.h"
+#include "base/scalar.h"
+#include "kernels/vector/dot.h"
 #include "model/buffers.h"
+#include "optim/clip/clip.h"
+#include "optim/optimizer/rule.h"
 #include "train/learner/batch_statistics.h"
+#include "train/learner/fused.h"
 #include "train/learner/host_weights.h"
 #include "train/learner/shared_weights.h"
 
@@ -132,6 +137,12 @@ bool tally_learner_overlaps(const tally_learner *l)
     return !l->wrapper && !clips(l, TALLY_CLIP_LOCAL);
 }
 
+bool tally_learner_is_finite(const tally_learner *l)
+{
+    return !l->wrapper && clips(l, TALLY_CLIP_LOCAL) && tally_clip_steps_of(l->clip) &&
+           l->gradient_norm > 0 && isfinite(l->gradient_norm);
+}
+
 tally_status tally_learner_place(tally_learner *l, const tally_step *t,
                                  const tally_real **at)
 {
@@ -199,29 +210,70 @@ void tally_learner_prox(const tally_learner *l, const tally_step *t, tally_real 
 }
 
 static tally_status move(tally_learner *l, const tally_step *t, tally_span s,
-                         tally_view agreed)
+                         tally_view agreed, tally_real factor)
 {
     const tally_oracle oracle = learner_oracle_for_rules(&l->oracle);
     tally_step step = *t;
+    const scaled_update u = {l->rule, &step, l->w, agreed, factor, l->room};
 
-    if (l->host) return host_weights_apply(l->host, t, s, agreed, l->room);
+    if (l->host) return host_weights_apply(l->host, &u, s);
     step.oracle = &oracle;
     TALLY_TRY(l->zero ? learner_zero_apply(l->zero, t, s, l->w, agreed.values)
-                      : tally_rule_apply(l->rule, &step, s, l->w, agreed, l->room));
+                      : fused_apply(&u, s));
     if (s.first == 0) tally_learner_prox(l, t, l->w, l->room);
     return TALLY_OK;
+}
+
+typedef struct measurement {
+    tally_dot_job dot;
+    size_t first_block;
+} measurement;
+
+static void measure_blocks(const void *context, size_t first, size_t end)
+{
+    const measurement *m = context;
+
+    tally_dot_blocks(&m->dot, m->first_block + first, m->first_block + end);
+}
+
+/* Computes the norm with the bits of tally_long_dot while the buckets arrive: s is then in the
+ * cache, and the rank would wait for the next.  Blocks are held back until each thread has one. */
+static void measure_arrived(tally_learner *l, tally_span s)
+{
+    const size_t n = l->f->layout.length, blocks = tally_sum_blocks(n, 1);
+    const size_t first = s.first > 0 ? tally_divide_up(s.first * blocks, n) : 0;
+    double sum = 0;
+
+    if (s.first + s.count == n) l->measured = 0;
+    const size_t end = blocks - l->measured;
+
+    if (first > 0 && first + tally_range_parts(n, 1) > end) return;
+    tally_share_range(end - first, n / blocks, measure_blocks,
+                      &(measurement){
+                          {l->g, l->g, n, blocks, l->squares},
+                          first
+    });
+    l->measured = first > 0 ? blocks - first : 0;
+    if (first > 0) return;
+    for (size_t i = 0; i < blocks; i++)
+        sum += l->squares[i];
+    l->gradient_norm = sqrt(sum);
 }
 
 /* A norm is of all that was agreed on, so every rank bounds it alike. */
 static tally_status clip_then_apply(tally_learner *l, const tally_step *t, tally_span s,
                                     tally_view agreed)
 {
-    tally_span all = {0, l->f->layout.length};
+    const tally_span all = {0, l->f->layout.length};
+    const bool is_fused = !l->split_clip.clip && tally_clip_is_euclidean(l->clip) &&
+                          tally_rule_is_elementwise(l->rule);
 
     tally_view_numbers(agreed, s, l->g);
+    if (is_fused) measure_arrived(l, s);
     if (s.first > 0) return TALLY_OK;
-    TALLY_TRY(clip_gradient(l));
-    return move(l, t, all, (tally_view){.values = l->g});
+    if (!is_fused) TALLY_TRY(clip_gradient(l));
+    return move(l, t, all, (tally_view){.values = l->g},
+                is_fused ? tally_clip_factor(l->clip, l->gradient_norm) : 1);
 }
 
 tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_span s,
@@ -229,10 +281,10 @@ tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_sp
 {
     if (shared_weights_is_reader(l)) return TALLY_OK;
     if (clips(l, TALLY_CLIP_AGREED)) return clip_then_apply(l, t, s, agreed);
-    if (!l->rule->ops->whole) return move(l, t, s, agreed);
+    if (!l->rule->ops->whole) return move(l, t, s, agreed, 1);
     /* Such an optimizer gets several buckets only from owner_exchange.h, all in one vector. */
     return s.first > 0 ? TALLY_OK
-                       : move(l, t, (tally_span){0, l->f->layout.length}, agreed);
+                       : move(l, t, (tally_span){0, l->f->layout.length}, agreed, 1);
 }
 
 /* ---- snapshot and score ---- */

@@ -16,6 +16,7 @@
 #include "tally/rule.h"
 #include "tally/schedule.h"
 
+#include "kernels/vector/ranges.h"
 #include "train/control.h"
 #include "train/learner/oracle.h"
 #include "train/learner/rank_buffers.h"
@@ -67,6 +68,9 @@ struct tally_learner {
     struct host_weights *host; /* owned; NULL: no other process updates w */
     tally_layout dense;        /* owned, if it updates rows: the other tensors */
     split_clip split_clip;
+    /* The sums of squares of the last `measured` blocks of an arriving gradient. */
+    double squares[TALLY_SUM_BLOCKS_MOST];
+    size_t measured;
     learner_oracle oracle;
     rank_buffers buffers;
     trainer_control control; /* of the run's own learner */
@@ -93,6 +97,9 @@ bool tally_learner_waits(const tally_learner *l);
 
 /* Whether buckets may leave during the backward pass: it neither waits nor is wrapped. */
 bool tally_learner_overlaps(const tally_learner *l);
+
+/* Whether local clipping has found every value of l->g to be finite. */
+bool tally_learner_is_finite(const tally_learner *l);
 
 /* Seconds that an attack has delayed this rank so far. */
 static inline double tally_learner_delayed(const tally_learner *l)

@@ -10,7 +10,9 @@
 #include "comm/monitor/trace.h"
 #include "comm/usage.h"
 #include "model/buffers.h"
+#include "optim/optimizer/rule.h"
 #include "train/batch.h"
+#include "train/learner/fused.h"
 #include "train/local/mix.h"
 #include "train/pipeline/pipeline.h"
 #include "train/trainer.h"
@@ -124,12 +126,34 @@ tally_status train_loop_send_ready(void *loop, tally_span s)
     return gradient_sync_ready(&l->sync, s.first);
 }
 
+typedef struct proposal {
+    train_loop *l;
+    size_t first; /* of the bucket */
+    tally_view offered, *result;
+} proposal;
+
+static tally_status check_and_propose(const void *context, tally_span s)
+{
+    const proposal *p = context;
+    train_loop *l = p->l;
+    tally_view v = p->offered;
+
+    if (!tally_learner_is_finite(l->learner))
+        step_agreement_check(&l->agreement, s, l->learner->g);
+    TALLY_TRY(tally_learner_propose(l->learner, &l->t, s, &v));
+    if (s.first == p->first) *p->result = v;
+    return TALLY_OK;
+}
+
+/* If the optimizer reads the gradient here, the check for non-finite values shares its pass. */
 static tally_status propose(void *loop, tally_span bucket, tally_view *v)
 {
-    train_loop *l = loop;
+    const proposal p = {loop, bucket.first, *v, v};
+    const tally_rule *r = p.l->learner->rule;
 
-    step_agreement_check(&l->agreement, bucket, l->learner->g);
-    return tally_learner_propose(l->learner, &l->t, bucket, v);
+    if (r->ops->propose && bucket.count > 0 && tally_rule_is_elementwise(r))
+        return fused_each_block(r, bucket, check_and_propose, &p);
+    return check_and_propose(&p, bucket);
 }
 
 void train_loop_end_gradient(train_loop *l)

@@ -1,7 +1,7 @@
 /* census.c — counts the values that are not finite in what ranks say.
  *
  * Cost: a read of what is said, right after it was written; the counting by tensor
- * comes only where something was found. */
+ * comes only where something was found.  Threads may add to one report at the same time. */
 
 #include "train/synchronous/census.h"
 
@@ -43,8 +43,9 @@ void census_add(step_report *mine, const tally_layout *layout, tally_span s,
 
         for (size_t i = from; i < to; i++)
             found += isfinite(v[i]) ? 0u : 1u;
-        mine->lost += found;
-        if (found) mine->lost_tensors |= bit_of(t);
+        if (!found) continue;
+        __atomic_fetch_add(&mine->lost, found, __ATOMIC_RELAXED);
+        __atomic_fetch_or(&mine->lost_tensors, bit_of(t), __ATOMIC_RELAXED);
     }
 }
 
