@@ -40,6 +40,7 @@ static void scale(const void *context, size_t first, size_t end)
 {
     const operands o = *(const operands *)context;
 
+#pragma GCC unroll 4
     for (size_t i = first; i < end; i++)
         o.y[i] = o.factor * o.x[i];
 }
@@ -53,6 +54,7 @@ static void add(const void *context, size_t first, size_t end)
 {
     const operands o = *(const operands *)context;
 
+#pragma GCC unroll 4
     for (size_t i = first; i < end; i++)
         o.y[i] += o.factor * o.x[i];
 }

@@ -32,8 +32,10 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/codec/memory.h"
+#include "parallel/codec/separable.h"
 #include "parallel/plugin/context.h"
 
 #include <math.h>
@@ -56,16 +58,6 @@ const char *tally_coding_reply_codec(const char *codec)
                : codec;
 }
 
-/* Whether threads can code blocks independently: the codec has no workspace, and its size is
- * proportional to the number of blocks, so that no scale spans two of them. */
-static bool is_separable(const tally_codec *k)
-{
-    if (k->inner || k->ops->variable) return false;
-    const size_t each = tally_codec_bound(k, BLOCK);
-
-    return each % 8 == 0 && tally_codec_bound(k, (size_t)BLOCK * BLOCK) == BLOCK * each;
-}
-
 tally_status tally_coding_open(tally_coding *c, const server_job *job, size_t longest,
                                size_t slice)
 {
@@ -84,7 +76,7 @@ tally_status tally_coding_open(tally_coding *c, const server_job *job, size_t lo
         tally_provides(&c->down.ops->about, c->down.options, "low_distortion");
 
     c->undamped = is_accurate && job->consistency && job->consistency->reply;
-    if (is_accurate && is_separable(&c->down)) return TALLY_OK;
+    if (is_accurate && tally_codec_is_separable(&c->down, BLOCK)) return TALLY_OK;
     c->room = tally_allocate(slice + 1, sizeof *c->room);
     if (!c->room) return TALLY_FAIL(MEMORY, "no memory to encode %zu values", slice);
     return TALLY_OK;
@@ -153,14 +145,37 @@ static inline tally_real predict(tally_prediction p, size_t i)
     return p.previous ? p.w[i] + p.lead * (p.w[i] - p.previous[i]) : p.w[i];
 }
 
+typedef struct prediction_job {
+    tally_prediction target;
+    tally_real *to;
+    const tally_real *known;
+    size_t at; /* the coordinate of to[0] and known[0] in the target */
+} prediction_job;
+
+static void write_prediction(const void *context, size_t first, size_t end)
+{
+    const prediction_job c = *(const prediction_job *)context;
+
+#pragma GCC unroll 4
+    for (size_t i = first; i < end; i++)
+        c.to[i] = predict(c.target, i);
+}
+
+static void write_difference(const void *context, size_t first, size_t end)
+{
+    const prediction_job c = *(const prediction_job *)context;
+
+#pragma GCC unroll 4
+    for (size_t i = first; i < end; i++)
+        c.to[i] = predict(c.target, c.at + i) - c.known[i];
+}
+
 void tally_prediction_write(tally_prediction target, size_t count, tally_real *to)
 {
     if (target.previous)
-#pragma GCC unroll 4
-        for (size_t i = 0; i < count; i++)
-            to[i] = predict(target, i);
+        tally_share_range(count, 1, write_prediction, &(prediction_job){target, to});
     else if (target.w != to)
-        memcpy(to, target.w, count * sizeof *to);
+        tally_vector_copy(target.w, count, to);
 }
 
 /* A reply that a server writes, or that a worker reads. */
@@ -179,21 +194,16 @@ static tally_status code_values(const reply_job *r, size_t at, size_t n, size_t 
                                 size_t *bytes, tally_real *restrict difference)
 {
     const tally_piece piece = {r->piece.step, r->piece.first + at, n};
-    const tally_prediction target = r->target;
-    const tally_real share = r->share;
     tally_codec *k = &r->coding->down;
     tally_real *known = r->known + at;
 
     if (r->out) {
-#pragma GCC unroll 4
-        for (size_t i = 0; i < n; i++)
-            difference[i] = predict(target, at + i) - known[i];
+        tally_share_range(n, 1, write_difference,
+                          &(prediction_job){r->target, difference, known, at});
         TALLY_TRY(tally_codec_encode(k, piece, difference, r->out + offset, bytes));
     }
     TALLY_TRY(tally_codec_decode(k, piece, r->message + offset, *bytes, difference));
-#pragma GCC unroll 4
-    for (size_t i = 0; i < n; i++)
-        known[i] += share * difference[i];
+    tally_vector_add(r->share, difference, n, known);
     return TALLY_OK;
 }
 

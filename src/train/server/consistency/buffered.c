@@ -19,6 +19,8 @@
 
 #include "base/scalar.h"
 #include "base/text.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 #include "parallel/aggregate/aggregate.h"
 #include "parallel/plugin/context.h"
 #include "train/server/store/store.h"
@@ -125,7 +127,7 @@ static void begin_round(tally_store *s)
 {
     basgd *b = s->inner;
 
-    memset(b->values, 0, b->count * s->slice.count * sizeof *b->values);
+    tally_vector_zero(b->count * s->slice.count, b->values);
     for (size_t k = 0; k < b->count; k++)
         b->buffers[k].pushes = b->buffers[k].gradients = 0;
     for (int m = 0; m < s->count; m++) {
@@ -209,6 +211,19 @@ static tally_status count_push(tally_store *s, tally_client *p)
     return TALLY_OK;
 }
 
+typedef struct running_mean {
+    const tally_real *g;
+    tally_real *mean, share;
+} running_mean;
+
+static void update_mean(const void *context, size_t first, size_t end)
+{
+    const running_mean c = *(const running_mean *)context;
+
+    for (size_t i = first; i < end; i++)
+        c.mean[i] = (1 - c.share) * c.mean[i] + c.share * c.g[i];
+}
+
 static tally_status arrive(tally_store *s, tally_client *p)
 {
     basgd *b = s->inner;
@@ -216,8 +231,8 @@ static tally_status arrive(tally_store *s, tally_client *p)
     const tally_real share = 1 / (tally_real)++h->gradients;
 
     tally_store_count(s, p);
-    for (size_t i = 0; i < s->slice.count; i++)
-        h->mean[i] = (1 - share) * h->mean[i] + share * p->inbox[i];
+    tally_share_range(s->slice.count, 1, update_mean,
+                      &(running_mean){p->inbox, h->mean, share});
     return count_push(s, p);
 }
 

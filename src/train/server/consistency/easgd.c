@@ -15,6 +15,7 @@
  * for `every` gradients.  What the rule keeps is each worker's own, and starts anew
  * after a resume, at x_m = c. */
 
+#include "kernels/vector/ranges.h"
 #include "train/server/worker/local.h"
 
 #include <stddef.h>
@@ -37,18 +38,31 @@ static uint64_t turn(const void *chosen)
     return ((const easgd *)chosen)->every;
 }
 
+typedef struct elastic_step {
+    const tally_real *change;
+    tally_real *sent, *center, alpha;
+} elastic_step;
+
+static void move_both(const void *context, size_t first, size_t end)
+{
+    const elastic_step c = *(const elastic_step *)context;
+
+    for (size_t i = first; i < end; i++) {
+        const tally_real x = c.sent[i] + c.change[i], d = c.alpha * (x - c.center[i]);
+
+        c.sent[i] = x - d;
+        c.center[i] += d;
+    }
+}
+
 tally_status tally_elastic_arrive(tally_store *s, tally_client *p, double moving)
 {
     const tally_real alpha = (tally_real)(moving / s->count);
     tally_real *center = s->live + s->slice.first;
     tally_real *sent = tally_client_assignment(p, 0)->sent;
 
-    for (size_t i = 0; i < s->slice.count; i++) {
-        tally_real x = sent[i] + p->inbox[i], d = alpha * (x - center[i]);
-
-        sent[i] = x - d;
-        center[i] += d;
-    }
+    tally_share_range(s->slice.count, 1, move_both,
+                      &(elastic_step){p->inbox, sent, center, alpha});
     tally_store_count(s, p);
     s->version++;
     return TALLY_OK;

@@ -21,6 +21,7 @@
  * State: D and v, which checkpoints hold. */
 
 #include "base/scalar.h"
+#include "kernels/vector/ranges.h"
 #include "train/server/worker/local.h"
 
 #include <math.h>
@@ -69,42 +70,68 @@ static double measure_share(const tally_store *s, const tally_client *p, through
     return t->own / t->all;
 }
 
-static void apply_momentum(const local_sgd *o, outer_state *l, size_t d, tally_real *w)
-{
-    const tally_real rate = (tally_real)o->rate, momentum = (tally_real)o->momentum;
+typedef struct outer_step {
+    const tally_real *d;
+    tally_real *w, *v, *sum;
+    tally_real weight, rate, momentum;
+    tally_real *reply;
+} outer_step;
 
-    for (size_t i = 0; i < d; i++) {
-        l->velocity[i] = momentum * l->velocity[i] + l->sum[i];
-        w[i] += rate * momentum * l->velocity[i];
-        l->sum[i] = 0;
+static void apply_momentum(const void *context, size_t first, size_t end)
+{
+    const outer_step c = *(const outer_step *)context;
+
+    for (size_t i = first; i < end; i++) {
+        c.v[i] = c.momentum * c.v[i] + c.sum[i];
+        c.w[i] += c.rate * c.momentum * c.v[i];
+        c.sum[i] = 0;
     }
 }
 
-static void update_delayed(tally_store *s, const tally_real *d, double share)
+static void update_delayed(const void *context, size_t first, size_t end)
 {
-    const local_sgd *o = s->job->consistency_options;
-    const tally_real weight = (tally_real)share, rate = (tally_real)(o->rate * share);
-    outer_state *l = s->inner;
-    tally_real *w = s->live + s->slice.first;
+    const outer_step c = *(const outer_step *)context;
 
-    for (size_t i = 0; i < s->slice.count; i++) {
-        l->sum[i] += weight * d[i];
-        w[i] += rate * d[i];
+    for (size_t i = first; i < end; i++) {
+        c.sum[i] += c.weight * c.d[i];
+        c.w[i] += c.rate * c.d[i];
     }
-    if (s->version % (uint64_t)s->count == 0) apply_momentum(o, l, s->slice.count, w);
 }
 
-static void update_predicted(tally_store *s, const tally_real *d, double share)
+static void update_predicted(const void *context, size_t first, size_t end)
+{
+    const outer_step c = *(const outer_step *)context;
+
+    for (size_t i = first; i < end; i++) {
+        c.v[i] += c.weight * (c.d[i] - (1 - c.momentum) * c.v[i]);
+        c.w[i] += c.rate * (c.d[i] + c.momentum * c.v[i]);
+    }
+}
+
+static void predict(const void *context, size_t first, size_t end)
+{
+    const outer_step c = *(const outer_step *)context;
+
+    for (size_t i = first; i < end; i++)
+        c.reply[i] = c.w[i] + c.weight * (c.d[i] / 2 + c.momentum * c.v[i]);
+}
+
+/* Runs one of the loops above on the slice, for the push of p. */
+static void run_step(tally_store *s, const tally_client *p, tally_range_work *loop,
+                     double weight, tally_real *to)
 {
     const local_sgd *o = s->job->consistency_options;
-    const tally_real weight = (tally_real)share, rate = (tally_real)(o->rate * share),
-                     momentum = (tally_real)o->momentum;
-    tally_real *w = s->live + s->slice.first, *v = ((outer_state *)s->inner)->velocity;
+    const outer_state *l = s->inner;
+    const outer_step step = {.d = p->inbox,
+                             .w = s->live + s->slice.first,
+                             .v = l->velocity,
+                             .sum = l->sum,
+                             .weight = (tally_real)weight,
+                             .rate = (tally_real)(o->rate * weight),
+                             .momentum = (tally_real)o->momentum,
+                             .reply = to};
 
-    for (size_t i = 0; i < s->slice.count; i++) {
-        v[i] += weight * (d[i] - (1 - momentum) * v[i]);
-        w[i] += rate * (d[i] + momentum * v[i]);
-    }
+    tally_share_range(s->slice.count, 1, loop, &step);
 }
 
 static tally_status arrive(tally_store *s, tally_client *p)
@@ -118,13 +145,15 @@ static tally_status arrive(tally_store *s, tally_client *p)
 
     s->version++;
     if (o->form == PREDICTED) {
-        update_predicted(s, p->inbox, share);
+        run_step(s, p, update_predicted, share, NULL);
         own->lead = o->rate * (1 - share);
         /* Shorter turns at the end let all workers finish together. */
         steps =
             fmin(steps, ceil(share * (double)(s->tickets.end - s->tickets.settled)));
     } else {
-        update_delayed(s, p->inbox, share);
+        run_step(s, p, update_delayed, share, NULL);
+        if (s->version % (uint64_t)s->count == 0)
+            run_step(s, p, apply_momentum, 1, NULL);
     }
     p->turn_length = (uint64_t)fmax(1, fmin(steps, 2 * (double)p->turn_length));
     return TALLY_OK;
@@ -132,16 +161,11 @@ static tally_status arrive(tally_store *s, tally_client *p)
 
 static tally_prediction reply(tally_store *s, const tally_client *p, tally_real *to)
 {
-    const local_sgd *o = s->job->consistency_options;
-    const outer_state *l = s->inner;
-    throughput *own = &l->workers[p - s->clients];
-    const tally_real *w = s->live + s->slice.first;
-    const tally_real lead = (tally_real)own->lead, momentum = (tally_real)o->momentum;
+    throughput *own = &((const outer_state *)s->inner)->workers[p - s->clients];
 
-    if (!(lead > 0)) return (tally_prediction){w};
+    if (!(own->lead > 0)) return (tally_prediction){s->live + s->slice.first};
+    run_step(s, p, predict, own->lead, to);
     own->lead = 0; /* the next push may be rejected */
-    for (size_t i = 0; i < s->slice.count; i++)
-        to[i] = w[i] + lead * (p->inbox[i] / 2 + momentum * l->velocity[i]);
     return (tally_prediction){to};
 }
 

@@ -16,6 +16,8 @@
  * arXiv:2106.06639.  State: G and u.  A resume computes the batches of G again. */
 
 #include "base/scalar.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 #include "train/server/store/store.h"
 
 #include <math.h>
@@ -53,20 +55,30 @@ static double mean_staleness(const tally_store *s)
     return s->tale->staleness_sum / fmax(1, (double)s->tale->pushes);
 }
 
+typedef struct addition {
+    const tally_real *g;
+    tally_real *sum, share;
+    bool is_first;
+} addition;
+
+static void add_push(const void *context, size_t first, size_t end)
+{
+    const addition c = *(const addition *)context;
+
+#pragma GCC unroll 4
+    for (size_t i = first; i < end; i++)
+        c.sum[i] = (c.is_first ? 0 : c.sum[i]) + c.share * c.g[i];
+}
+
 /* Adds a push to G, and returns that.  With K = 1, G is the push itself. */
 static tally_real *accumulate(const predictor *l, tally_real share, size_t d,
                               tally_real *g)
 {
     if (l->pushes == 1) {
-        for (size_t i = 0; share < 1 && i < d; i++)
-            g[i] *= share;
+        if (share < 1) tally_vector_scale(share, g, d, g);
         return g;
     }
-    const bool is_first = l->count == 0;
-
-#pragma GCC unroll 4
-    for (size_t i = 0; i < d; i++)
-        l->sum[i] = (is_first ? 0 : l->sum[i]) + share * g[i];
+    tally_share_range(d, 1, add_push, &(addition){g, l->sum, share, l->count == 0});
     return l->sum;
 }
 

@@ -11,6 +11,7 @@
  * w_m is kept anyway, as what the reply to m holds: a slice for each batch in flight.
  * State: MS, when adaptive, one vector. */
 
+#include "kernels/vector/ranges.h"
 #include "train/server/store/store.h"
 
 #include <math.h>
@@ -44,17 +45,31 @@ static void adapt(const tally_server *o, size_t n, const tally_real *restrict w,
     }
 }
 
-void tally_compensate(tally_store *s, tally_client *p)
+typedef struct compensation {
+    const tally_store *s;
+    const tally_real *sent;
+    tally_real *g;
+} compensation;
+
+static void compensate_range(const void *context, size_t first, size_t end)
 {
-    const tally_server *o = s->job->options;
-    size_t n = s->slice.count;
-    const tally_real *w = s->live + s->slice.first;
-    const tally_real *sent = tally_client_assignment(p, 0)->sent;
-    const tally_state *state = s->state;
+    const compensation c = *(const compensation *)context;
+    const tally_server *o = c.s->job->options;
+    const tally_state *state = c.s->state;
+    const size_t at = c.s->slice.first + first, n = end - first;
 
     if (o->compensate == CONSTANT)
-        bring_forward((tally_real)o->lambda, n, w, sent, p->inbox);
-    if (o->compensate == ADAPTIVE)
-        adapt(o, n, w, sent, (tally_real *)state->at[state->count - 1] + s->slice.first,
-              p->inbox);
+        bring_forward((tally_real)o->lambda, n, c.s->live + at, c.sent + first,
+                      c.g + first);
+    else
+        adapt(o, n, c.s->live + at, c.sent + first,
+              (tally_real *)state->at[state->count - 1] + at, c.g + first);
+}
+
+void tally_compensate(tally_store *s, tally_client *p)
+{
+    const compensation c = {s, tally_client_assignment(p, 0)->sent, p->inbox};
+
+    if (s->job->options->compensate != NONE)
+        tally_share_range(s->slice.count, 1, compensate_range, &c);
 }

@@ -2,6 +2,7 @@
  *
  *     w <- optimizer(w, gain (g_0 + g_1 + ...)),   summed in the order of the parts */
 
+#include "kernels/vector/arrays.h"
 #include "model/score.h"
 #include "train/server/store/serve.h"
 
@@ -62,14 +63,9 @@ static tally_real *add_parts(tally_store *s, tally_real gain)
     while (!s->has[first])
         first++;
     tally_real *sum = s->part[first];
-    for (int k = first + 1; k < s->count; k++) {
-        const tally_real *g = s->part[k];
-
-        for (size_t i = 0; s->has[k] && i < s->slice.count; i++)
-            sum[i] += g[i];
-    }
-    for (size_t i = 0; gain > 1 && i < s->slice.count; i++)
-        sum[i] *= gain;
+    for (int k = first + 1; k < s->count; k++)
+        if (s->has[k]) tally_vector_add(1, s->part[k], s->slice.count, sum);
+    if (gain > 1) tally_vector_scale(gain, sum, s->slice.count, sum);
     return sum;
 }
 
@@ -99,7 +95,7 @@ static tally_status keep(tally_store *s, tally_client *p)
     tally_real *mine = p->inbox;
 
     if (p->near) {
-        memcpy(s->part[part], p->inbox, s->slice.count * sizeof *p->inbox);
+        tally_vector_copy(p->inbox, s->slice.count, s->part[part]);
     } else {
         p->inbox = s->part[part];
         s->part[part] = mine;

@@ -7,6 +7,7 @@
 
 #include "base/stop.h"
 #include "comm/comm.h"
+#include "kernels/vector/arrays.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
 
@@ -113,7 +114,7 @@ static tally_status assign(tally_store *s, tally_client *p, tally_assignment *a)
     const bool pulls = tally_reply_pulls(s->job, p->replies++);
 
     if (a != p->newest && (s->coding.coded || !pulls))
-        memcpy(a->sent, p->newest->sent, s->slice.count * sizeof *a->sent);
+        tally_vector_copy(p->newest->sent, s->slice.count, a->sent);
     p->newest = a;
     if (p->pending++ == 0) TALLY_TRY(tally_store_expect_push(s, p));
     TALLY_TRY(tally_store_send_buffers(s, p, a));

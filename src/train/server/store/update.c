@@ -7,13 +7,11 @@
  * A push updates its slice as a whole or not at all. */
 
 #include "base/scalar.h"
+#include "kernels/vector/arrays.h"
 #include "model/score.h"
+#include "train/learner/fused.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
-
-#include <string.h>
-
-enum { BLOCK = 8192 }; /* values; a multiple of 64 */
 
 static double rate_now(const tally_store *s)
 {
@@ -23,13 +21,32 @@ static double rate_now(const tally_store *s)
     return tally_schedule_rate(s->job->schedule, tally_min(tally_store_step(s), last));
 }
 
+typedef struct slice_update {
+    const tally_store *s;
+    const tally_step *t;
+    tally_real *g, *before, *copy;
+} slice_update;
+
+static tally_status move_block(const void *context, tally_span block)
+{
+    const slice_update *u = context;
+    const tally_store *s = u->s;
+    const tally_real *w = s->live + block.first;
+    const size_t at = block.first - s->slice.first;
+
+    if (u->before) tally_vector_copy(w, block.count, u->before + at);
+    TALLY_TRY(tally_rule_apply(s->job->learner->rule, u->t, block, s->live,
+                               (tally_view){.values = u->g - s->slice.first}, s->room));
+    if (u->copy) tally_vector_copy(w, block.count, u->copy + at);
+    return TALLY_OK;
+}
+
 /* Block by block, so that the weights are copied while they are in the cache.  g: of the slice.
  * before, copy: NULL, or where its old and its new weights go. */
 static tally_status move(tally_store *s, tally_step t, tally_real *g,
                          tally_real *before, tally_real *copy)
 {
     tally_learner *l = s->job->learner;
-    size_t most = l->rule->ops->whole ? s->slice.count : BLOCK;
 
     t.number = tally_store_optimizer_steps(s) + 1;
     s->rate_sum = 0;
@@ -37,18 +54,8 @@ static tally_status move(tally_store *s, tally_step t, tally_real *g,
     if (s->servers == 1 && l->clip->ops &&
         tally_clip_scope_of(l->clip) == TALLY_CLIP_AGREED)
         TALLY_TRY(l->clip->ops->bound(l->clip, g, s->slice.count, &l->gradient_norm));
-    for (size_t done = 0; done < s->slice.count; done += most) {
-        size_t left = s->slice.count - done;
-        tally_span block = {s->slice.first + done, left < most ? left : most};
-
-        if (before)
-            memcpy(before + done, s->live + block.first, block.count * sizeof *before);
-        TALLY_TRY(tally_rule_apply(l->rule, &t, block, s->live,
-                                   (tally_view){.values = g - s->slice.first},
-                                   s->room));
-        if (copy)
-            memcpy(copy + done, s->live + block.first, block.count * sizeof *copy);
-    }
+    TALLY_TRY(fused_each_block(l->rule, s->slice, move_block,
+                               &(slice_update){s, &t, g, before, copy}));
     tally_learner_prox(l, &t, s->live, s->room);
     return TALLY_OK;
 }

@@ -13,6 +13,7 @@
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
 #include "data/shards.h"
+#include "kernels/vector/arrays.h"
 #include "model/score.h"
 #include "train/batch.h"
 #include "train/nap.h"
@@ -166,7 +167,7 @@ static tally_status take_turn(worker *w, tally_score *sum)
     const server_job *job = w->job;
     tally_local *l = &w->local;
 
-    memcpy(l->start, l->w, job->f->layout.length * sizeof *l->w);
+    tally_vector_copy(l->w, job->f->layout.length, l->start);
     for (uint64_t k = 0; k < w->turn.count; k++) {
         const tally_real *at = l->w;
         tally_score score = {0};

@@ -2,6 +2,8 @@
 
 #include "train/server/worker/local.h"
 
+#include "kernels/vector/ranges.h"
+
 tally_status tally_local_place(tally_local *l, const tally_step *t,
                                const tally_real **at)
 {
@@ -18,8 +20,21 @@ tally_status tally_local_step(tally_local *l, const tally_step *t, tally_real *g
     return tally_rule_apply(rule, t, all, l->w, v, l->place);
 }
 
+typedef struct subtraction {
+    const tally_real *w, *start;
+    tally_real *change;
+} subtraction;
+
+static void subtract(const void *context, size_t first, size_t end)
+{
+    const subtraction c = *(const subtraction *)context;
+
+    for (size_t i = first; i < end; i++)
+        c.change[i] = c.w[i] - c.start[i];
+}
+
 void tally_local_change(const tally_local *l, tally_real *g)
 {
-    for (size_t i = 0; i < l->job->f->layout.length; i++)
-        g[i] = l->w[i] - l->start[i];
+    tally_share_range(l->job->f->layout.length, 1, subtract,
+                      &(subtraction){l->w, l->start, g});
 }

@@ -19,6 +19,7 @@
 #include "base/system/mapped_files.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
+#include "kernels/vector/arrays.h"
 #include "model/buffers.h"
 
 #include <math.h>
@@ -216,7 +217,7 @@ static tally_status read_replies(worker *w)
         TALLY_TRY(read_weights(w, s));
     }
     if (w->known && slot->with[0].pulled)
-        memcpy(slot->w, w->known, w->job->f->layout.length * sizeof *slot->w);
+        tally_vector_copy(w->known, w->job->f->layout.length, slot->w);
     if (slot->with[0].buffers_in.bytes) w->buffers = slot->buffers_replied;
     w->turn = tally_reply_turn(&slot->with[0].reply);
     w->step = slot->with[0].reply.step;
