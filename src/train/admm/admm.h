@@ -374,6 +374,14 @@ void admm_take_preconditioned_step(const admm *a, admm_layer *l, double fit);
 
 double admm_dot(const tally_real *a, const tally_real *b, size_t n);
 
+typedef struct admm_factors {
+    const tally_real *a, *b;
+    size_t n;
+} admm_factors;
+
+/* Two dot products.  Each is summed in order, so it has one thread. */
+void admm_two_dots(admm_factors first, admm_factors second, double sums[2]);
+
 /* The loops as compiled for the instruction set in use. */
 const admm_loops *admm_loops_used(void);
 
@@ -441,10 +449,10 @@ void admm_solve_rows(admm_layer *l, const tally_real *q, admm_prox prox,
 /* v <- the nearest levels of the grid. */
 tally_status admm_round(admm *a, tally_real *v, size_t count);
 
-/* v <- v + Q(a->trial - v); both point to the first of these rows.  The codes stay in the wire,
- * if one is given. */
+/* v <- v + Q(target - v); both point to the first of these rows.  The codes stay in the wire,
+ * if one is given.  Threads may take different rows. */
 void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
-                       tally_real *v);
+                       const tally_real *target, tally_real *v);
 
 /* |W p + b - z|^2, whose terms stay in a->r;  |v - f(z)|^2;  |W|^2, or 0 where mu is. */
 double admm_fit(admm *a, const admm_layer *l);

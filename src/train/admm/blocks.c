@@ -20,6 +20,7 @@
 
 #include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/vector/ranges.h"
 #include "train/admm/admm.h"
 
 #include <math.h>
@@ -50,14 +51,14 @@ tally_status admm_round(admm *a, tally_real *v, size_t count)
 }
 
 void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
-                       tally_real *v)
+                       const tally_real *target, tally_real *v)
 {
     const stage_quantizer q = admm_quantizer(a->o, rows.count, width),
                           before = admm_quantizer(a->o, rows.first, width);
     void *codes =
-        wire ? (char *)wire->codes + stage_quantizer_bytes(&before) : a->codes;
+        (char *)(wire ? wire->codes : a->codes) + stage_quantizer_bytes(&before);
 
-    stage_quantize(&q, a->iteration, a->trial, v, codes);
+    stage_quantize(&q, a->iteration, target, v, codes);
     stage_dequantize(&q, codes, v, v);
 }
 
@@ -96,26 +97,33 @@ static tally_status measure_move(admm *a, const admm_layer *l, const admm_bound 
 
     if (l->phase == ADMM_TRIAL) TALLY_TRY(try_bound(a, l, bound, l->tau));
     tally_gemm_nt((tally_product){a->n, l->out, l->in}, d, l->w, false, l->gw);
-    sums[0] = admm_dot(d, d, a->n * l->in);
-    sums[1] = admm_dot(l->gw, l->gw, a->n * l->out);
+    admm_two_dots((admm_factors){d, d, a->n * l->in},
+                  (admm_factors){l->gw, l->gw, a->n * l->out}, sums);
     return TALLY_OK;
 }
 
-/* p <- p + Q(-g / tau).  A step of length 0 has codes too. */
-static void take_quantized_step(admm *a, admm_layer *l)
+typedef struct layer_job {
+    admm *a;
+    const admm_layer *l;
+} layer_job;
+
+/* p <- p + Q(-g / tau) in these rows.  A step of length 0 has codes too. */
+static void take_quantized_step(const void *context, size_t first, size_t end)
 {
+    admm *a = ((const layer_job *)context)->a;
+    const admm_layer *l = ((const layer_job *)context)->l;
     const admm_wire *wire = a->first > 0 && l == a->chain[a->first] ? &a->p_down : NULL;
     const size_t each = admm_cached_rows(l->in);
+    tally_real *target = a->trial + first * l->in;
 
-    for (size_t i = 0; i < a->n; i += each) {
-        const tally_span rows = {i, tally_min(a->n - i, each)};
+    for (size_t i = first; i < end; i += each) {
+        const tally_span rows = {i, tally_min(end - i, each)};
         tally_real *p = l->p + i * l->in;
 
-        memcpy(a->trial, p, rows.count * l->in * sizeof *p);
-        add(rows.count * l->in, -1 / l->tau, l->g + i * l->in, a->trial);
-        admm_round_change(a, wire, l->in, rows, p);
+        memcpy(target, p, rows.count * l->in * sizeof *p);
+        add(rows.count * l->in, -1 / l->tau, l->g + i * l->in, target);
+        admm_round_change(a, wire, l->in, rows, target, p);
     }
-    admm_product(a, l);
 }
 
 /* square: |g|^2; curvature: Q(g).  With a bound, that step is the first trial. */
@@ -125,7 +133,8 @@ static void take_gradient_step(admm *a, admm_layer *l, bool bounded, double squa
     l->tau = admm_step(a, square > 0 ? curvature / square : 0);
     l->phase = bounded && !isinf(l->tau) ? ADMM_TRIAL : ADMM_MOVED;
     if (a->o->quantize == ADMM_CHANGE) {
-        take_quantized_step(a, l);
+        tally_share_range(a->n, l->in, take_quantized_step, &(layer_job){a, l});
+        admm_product(a, l);
         return;
     }
     if (bounded || isinf(l->tau)) return;

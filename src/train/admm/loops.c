@@ -5,7 +5,9 @@
 
 #include "train/admm/loops.h"
 
+#include "base/scalar.h"
 #include "kernels/vector/lanes.h"
+#include "kernels/vector/ranges.h"
 
 enum { SUM_LANES = 8 };
 
@@ -66,20 +68,20 @@ static double lean(size_t count, const tally_real *u, const tally_real *a,
 }
 
 /* Four rows a turn: a sum is read and written once for four additions in order. */
-static void add_columns(admm_size s, const tally_real *restrict r,
+static void add_columns(admm_size s, size_t columns, const tally_real *restrict r,
                         double *restrict sums)
 {
     size_t i = 0, w = s.width;
 
     for (; i + 4 <= s.rows; i += 4)
-        for (size_t j = 0; j < w; j++) {
+        for (size_t j = 0; j < columns; j++) {
             const tally_real *at = r + i * w + j;
 
             sums[j] = sums[j] + (double)at[0] + (double)at[w] + (double)at[2 * w] +
                       (double)at[3 * w];
         }
     for (; i < s.rows; i++)
-        for (size_t j = 0; j < w; j++)
+        for (size_t j = 0; j < columns; j++)
             sums[j] += (double)r[i * w + j];
 }
 
@@ -196,16 +198,98 @@ static void climb(size_t count, tally_real rho, const tally_real *restrict p,
         u[i] += rho * (p[i] - q[i]);
 }
 
+/* ---- on all threads: the loops that callers run on whole matrices ---- */
+
+enum { STRIP = 16 }; /* columns of one cache line */
+
+typedef struct operands {
+    tally_real *result;
+    const tally_real *x, *y, *z;
+    tally_real factor;
+    admm_size size;
+    double *sums;
+} operands;
+
+static void add_strips(const void *context, size_t first, size_t end)
+{
+    const operands c = *(const operands *)context;
+    const size_t at = first * STRIP;
+
+    add_columns(c.size, tally_min(end * STRIP, c.size.width) - at, c.x + at,
+                c.sums + at);
+}
+
+static void shared_add_columns(admm_size s, const tally_real *r, double *sums)
+{
+    tally_share_range(tally_divide_up(s.width, STRIP), STRIP * s.rows, add_strips,
+                      &(operands){.x = r, .size = s, .sums = sums});
+}
+
+static void add_range(const void *context, size_t first, size_t end)
+{
+    const operands c = *(const operands *)context;
+
+    add(end - first, c.factor, c.x + first, c.result + first);
+}
+
+static void shared_add(size_t count, tally_real factor, const tally_real *d,
+                       tally_real *x)
+{
+    tally_share_range(count, 1, add_range, &(operands){x, d, .factor = factor});
+}
+
+static void residual_rows(const void *context, size_t first, size_t end)
+{
+    const operands c = *(const operands *)context;
+    const size_t at = first * c.size.width;
+
+    residual((admm_size){end - first, c.size.width}, c.factor, c.x + at, c.y, c.z + at,
+             c.result + at);
+}
+
+static void shared_residual(admm_size s, tally_real scale, const tally_real *y,
+                            const tally_real *b, const tally_real *z, tally_real *r)
+{
+    tally_share_range(s.rows, s.width, residual_rows,
+                      &(operands){r, y, b, z, scale, s});
+}
+
+static void pull_range(const void *context, size_t first, size_t end)
+{
+    const operands c = *(const operands *)context;
+
+    pull(end - first, c.factor, (admm_cut){c.x + first, c.y + first, c.z + first},
+         c.result + first);
+}
+
+static void shared_pull(size_t count, tally_real rho, admm_cut c, tally_real *g)
+{
+    tally_share_range(count, 1, pull_range, &(operands){g, c.p, c.q, c.u, rho});
+}
+
+static void climb_range(const void *context, size_t first, size_t end)
+{
+    const operands c = *(const operands *)context;
+
+    climb(end - first, c.factor, c.x + first, c.y + first, c.result + first);
+}
+
+static void shared_climb(size_t count, tally_real rho, const tally_real *p,
+                         const tally_real *q, tally_real *u)
+{
+    tally_share_range(count, 1, climb_range, &(operands){u, p, q, .factor = rho});
+}
+
 const admm_loops admm_loops_table = {
     .dot = dot,
     .distance = distance,
     .lean = lean,
-    .add_columns = add_columns,
-    .add = add,
-    .residual = residual,
+    .add_columns = shared_add_columns,
+    .add = shared_add,
+    .residual = shared_residual,
     .activate = activate,
     .solve = solve,
-    .pull = pull,
+    .pull = shared_pull,
     .agree = agree,
-    .climb = climb,
+    .climb = shared_climb,
 };

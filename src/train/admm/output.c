@@ -14,6 +14,7 @@
  * twice the safe one, and stops when the objective of all rows changes by less than
  * 1e-3: Beck and Teboulle, A Fast Iterative Shrinkage-Thresholding Algorithm, 2009. */
 
+#include "kernels/vector/ranges.h"
 #include "model/loss/loss.h"
 #include "train/admm/admm.h"
 
@@ -22,7 +23,7 @@
 
 enum { NEWTON_MOST = 100, FISTA_MOST = 50 };
 
-/* A row's problem; all arrays of `classes` in a->column. */
+/* A row's problem; each array has `classes` values. */
 typedef struct row {
     size_t classes, label;
     double nu;
@@ -95,21 +96,47 @@ static void target(const admm_layer *l, size_t i, double scale, const tally_real
     }
 }
 
-static void solve_exactly(admm *a, admm_layer *l, double scale, const tally_real *minus)
-{
-    size_t c = l->out;
-    double *m = a->column, *z = m + c;
-    row r = {c, 0, scale, m, z, z + c, z + 2 * c, z + 3 * c};
+typedef struct output_job {
+    const admm *a;
+    const admm_layer *l;
+    double scale;
+    const tally_real *minus;
+} output_job;
 
-    for (size_t i = 0; i < a->n; i++) {
+/* With at most this many classes, each thread has a row's five arrays on its stack. */
+enum { MAX_STACK_CLASSES = 1024 };
+
+static void solve_rows(const void *context, size_t first, size_t end)
+{
+    const output_job *job = context;
+    const admm *a = job->a;
+    const admm_layer *l = job->l;
+    const size_t c = l->out;
+    double workspace[5 * MAX_STACK_CLASSES];
+    double *m = c <= MAX_STACK_CLASSES ? workspace : a->column, *z = m + c;
+    row r = {c, 0, job->scale, m, z, z + c, z + 2 * c, z + 3 * c};
+
+    for (size_t i = first; i < end; i++) {
         r.label = (size_t)a->label[i];
-        target(l, i, scale, minus, m);
+        target(l, i, job->scale, job->minus, m);
         for (size_t j = 0; j < c; j++)
             z[j] = (double)l->z[i * c + j];
         newton(&r);
         for (size_t j = 0; j < c; j++)
             l->z[i * c + j] = (tally_real)z[j];
     }
+}
+
+static void solve_exactly(admm *a, admm_layer *l, double scale, const tally_real *minus)
+{
+    enum { CLASS_COST = 256 }; /* in values of an elementwise loop */
+
+    const output_job job = {a, l, scale, minus};
+
+    if (l->out <= MAX_STACK_CLASSES)
+        tally_share_range(a->n, CLASS_COST * l->out, solve_rows, &job);
+    else
+        solve_rows(&job, 0, a->n);
 }
 
 /* ---- as released ---- */

@@ -28,6 +28,8 @@
  * of 2 n n_l n_{l-1} a layer, two in layer 1; 5 matrices of n n_l values, of which an
  * iteration reads or writes 35 beside the products. */
 
+#include "base/scalar.h"
+#include "kernels/vector/ranges.h"
 #include "train/admm/admm.h"
 
 #include <math.h>
@@ -143,13 +145,13 @@ static tally_status update_last_z(admm *a, admm_layer *l)
     return a->o->check ? admm_check_output(a, l, a->scalars->nu, NULL) : TALLY_OK;
 }
 
-/* t <- t + the terms of the Lagrangian of these rows. */
-static void measure_rows(admm *a, const admm_layer *l, tally_span rows, admm_terms *t)
+/* t <- t + the terms of the Lagrangian of these rows.  r: a workspace of their size. */
+static void measure_rows(const admm_layer *l, tally_span rows, tally_real *r,
+                         admm_terms *t)
 {
     const admm_loops *loops = admm_loops_used();
     size_t at = rows.first * l->out, n = rows.count * l->out;
     const tally_real *z = l->z + at, *p = l->p_above + at, *q = l->q + at;
-    tally_real *r = a->r;
 
     loops->residual((admm_size){rows.count, l->out}, 1, l->y + at, l->b, z, r);
     t->fit += loops->dot(n, r, r);
@@ -159,42 +161,78 @@ static void measure_rows(admm *a, const admm_layer *l, tally_span rows, admm_ter
     t->residual += loops->distance(n, p, q);
 }
 
-static tally_status update_rows(admm *a, admm_layer *l, tally_span rows)
+/* own: where this thread's workspace begins in a->r and a->trial.  The grid's codes need an
+ * even offset, and at most half of the space. */
+static tally_status update_rows(admm *a, admm_layer *l, tally_span rows, size_t own,
+                                admm_terms *t)
 {
     const admm_loops *loops = admm_loops_used();
     admm_prox prox = {1, a->o->variant == ADMM_RELEASED ? 0 : 1};
     admm_weights w = {(tally_real)a->scalars->nu, (tally_real)a->scalars->rho};
     size_t at = rows.first * l->out, n = rows.count * l->out;
     const tally_real *p = l->p_above + at;
-    tally_real *q = l->q + at, *u = l->u + at, *f = a->r;
+    tally_real *q = l->q + at, *u = l->u + at, *f = a->r + own,
+               *target = a->trial + own;
     const bool sends_change = a->o->quantize == ADMM_CHANGE;
 
     admm_solve_rows(l, l->q, prox, rows);
     TALLY_TRY(admm_check_step(a, l, 'z'));
     loops->activate(n, l->f, l->z + at, f);
-    loops->agree(n, w, (admm_sides){p, u, f}, sends_change ? a->trial : q);
+    loops->agree(n, w, (admm_sides){p, u, f}, sends_change ? target : q);
     if (sends_change)
-        admm_round_change(a, is_cut(a, l) ? &a->q_up : NULL, l->out, rows, q);
+        admm_round_change(a, is_cut(a, l) ? &a->q_up : NULL, l->out, rows, target, q);
     if (a->o->quantize == ADMM_Q || a->o->quantize == ADMM_PQ)
-        TALLY_TRY(admm_round(a, q, n));
+        TALLY_TRY(tally_codec_round(&a->grid, (tally_piece){.count = n}, q,
+                                    target - own % 2));
     loops->climb(n, w.rho, p, q, u); /* as the rank above does, with the same p and q */
-    measure_rows(a, l, rows, &l->terms);
+    *t = (admm_terms){0};
+    measure_rows(l, rows, f, t);
+    return TALLY_OK;
+}
+
+typedef struct row_blocks {
+    admm *a;
+    admm_layer *l;
+    size_t first_row, each;
+    admm_terms *terms; /* of each block */
+} row_blocks;
+
+static tally_status update_blocks(const void *context, size_t first, size_t end)
+{
+    const row_blocks c = *(const row_blocks *)context;
+
+    for (size_t k = first; k < end; k++) {
+        const size_t row = c.first_row + k * c.each;
+        const tally_span rows = {row, tally_min(c.a->n - row, c.each)};
+
+        TALLY_TRY(update_rows(c.a, c.l, rows, first * c.each * c.l->out, &c.terms[k]));
+    }
     return TALLY_OK;
 }
 
 /* So many rows at a time that a cache holds the six matrices' share; all of them when
- * each step is checked by itself. */
+ * each step is checked by itself.  The blocks' terms are added in order, for any number of threads. */
 static tally_status update_z_q_u(admm *a, admm_layer *l)
 {
+    enum { MAX_BLOCKS = 1024 };
+
+    admm_terms terms[MAX_BLOCKS];
     size_t each = a->o->check ? a->n : admm_cached_rows(l->out);
 
     admm_solve_for(a, "z, q, u", l);
     l->terms = (admm_terms){0};
     l->measured = true;
-    for (size_t i = 0; i < a->n; i += each) {
-        size_t left = a->n - i;
+    for (size_t i = 0; i < a->n; i += MAX_BLOCKS * each) {
+        const size_t blocks = tally_min(tally_divide_up(a->n - i, each), MAX_BLOCKS);
 
-        TALLY_TRY(update_rows(a, l, (tally_span){i, left < each ? left : each}));
+        TALLY_TRY(tally_try_range(blocks, each * l->out, update_blocks,
+                                  &(row_blocks){a, l, i, each, terms}));
+        for (size_t k = 0; k < blocks; k++) {
+            l->terms.fit += terms[k].fit;
+            l->terms.activation += terms[k].activation;
+            l->terms.dual += terms[k].dual;
+            l->terms.residual += terms[k].residual;
+        }
     }
     return TALLY_OK;
 }
@@ -312,7 +350,7 @@ static tally_status settle(admm *a)
 static void measure(admm *a, const admm_layer *l, admm_terms *t)
 {
     *t = l->measured ? l->terms : (admm_terms){0};
-    if (l->q && !l->measured) measure_rows(a, l, (tally_span){0, a->n}, t);
+    if (l->q && !l->measured) measure_rows(l, (tally_span){0, a->n}, a->r, t);
     if (!l->q) {
         t->fit = admm_fit(a, l);
         t->risk = admm_risk(a, l);

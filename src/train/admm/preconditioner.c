@@ -11,6 +11,8 @@
 #include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/linalg/symmetric.h"
+#include "kernels/vector/arrays.h"
+#include "kernels/vector/ranges.h"
 #include "train/admm/admm.h"
 
 #include <string.h>
@@ -38,13 +40,40 @@ void admm_open_preconditioners(admm *a)
     a->factor = admm_workspace(a, widest * widest, sizeof *a->factor);
 }
 
+/* The arguments of the loops that threads divide. */
+typedef struct layer_job {
+    const admm *a;
+    const admm_layer *l;
+    size_t first_row;
+    double *of_row;
+    double shift;
+} layer_job;
+
+static void average_columns(const void *context, size_t first, size_t end)
+{
+    const layer_job c = *(const layer_job *)context;
+
+    for (size_t i = 0; i < c.a->n; i++)
+        admm_loops_used()->add(end - first, 1 / (tally_real)c.a->total,
+                               c.l->p + i * c.l->in + first, c.l->mean + first);
+}
+
 static tally_status compute_mean(admm *a, const admm_layer *l)
 {
     memset(l->mean, 0, l->in * sizeof *l->mean);
-    for (size_t i = 0; i < a->n; i++)
-        admm_loops_used()->add(l->in, 1 / (tally_real)a->total, l->p + i * l->in,
-                               l->mean);
+    tally_share_range(l->in, a->n, average_columns, &(layer_job){a, l});
     return admm_sum_values(a, l->mean, l->in);
+}
+
+static void center_rows(const void *context, size_t first, size_t end)
+{
+    const layer_job c = *(const layer_job *)context;
+    const size_t in = c.l->in;
+
+    for (size_t i = first; i < end; i++)
+        for (size_t j = 0; j < in; j++)
+            c.a->centered[i * in + j] =
+                c.l->p[(c.first_row + i) * in + j] - c.l->mean[j];
 }
 
 /* l->inverse <- C */
@@ -53,13 +82,30 @@ static tally_status compute_covariance(admm *a, const admm_layer *l)
     for (size_t first = 0; first < a->n; first += BLOCK_ROWS) {
         const size_t rows = tally_min(a->n - first, BLOCK_ROWS);
 
-        memcpy(a->centered, l->p + first * l->in, rows * l->in * sizeof *l->p);
-        for (size_t i = 0; i < rows; i++)
-            admm_loops_used()->add(l->in, -1, l->mean, a->centered + i * l->in);
+        tally_share_range(rows, l->in, center_rows, &(layer_job){a, l, first});
         tally_gemm_tn((tally_product){l->in, l->in, rows}, a->centered, a->centered,
                       first > 0, l->inverse);
     }
     return admm_sum_values(a, l->inverse, l->in * l->in);
+}
+
+static void damp_rows(const void *context, size_t first, size_t end)
+{
+    const layer_job c = *(const layer_job *)context;
+    const size_t n = c.l->in;
+
+    for (size_t i = first; i < end; i++)
+        for (size_t j = 0; j < n; j++)
+            c.a->factor[i * n + j] =
+                (double)c.l->inverse[i * n + j] / c.shift + (i == j);
+}
+
+static void round_inverse(const void *context, size_t first, size_t end)
+{
+    const layer_job c = *(const layer_job *)context;
+
+    for (size_t i = first; i < end; i++)
+        c.l->inverse[i] = (tally_real)c.a->factor[i];
 }
 
 /* l->inverse <- H, up to a factor.  Inputs that are constant or not finite give the identity;
@@ -72,12 +118,16 @@ static void invert(const admm *a, const admm_layer *l)
 
     for (size_t i = 0; i < n; i++)
         shift += damping * (double)l->inverse[i * n + i] / (double)n;
-    for (size_t i = 0; shift > 0 && i < n * n; i++)
-        a->factor[i] = (double)l->inverse[i] / shift + (i % (n + 1) == 0);
+    if (shift > 0)
+        tally_share_range(n, n, damp_rows, &(layer_job){a, l, .shift = shift});
     if (shift > 0 && tally_cholesky(n, a->factor, &definite)) tally_error_clear();
-    if (definite) tally_invert_factored(n, a->factor);
+    if (definite) {
+        tally_invert_factored(n, a->factor);
+        tally_share_range(n * n, 1, round_inverse, &(layer_job){a, l});
+        return;
+    }
     for (size_t i = 0; i < n * n; i++)
-        l->inverse[i] = (tally_real)(definite ? a->factor[i] : i % (n + 1) == 0);
+        l->inverse[i] = (tally_real)(i % (n + 1) == 0);
 }
 
 tally_status admm_update_preconditioner(admm *a, const admm_layer *l)
@@ -89,23 +139,46 @@ tally_status admm_update_preconditioner(admm *a, const admm_layer *l)
     return TALLY_OK;
 }
 
+static void find_bias_direction(const void *context, size_t first, size_t end)
+{
+    const layer_job c = *(const layer_job *)context;
+
+    for (size_t i = first; i < end; i++)
+        c.l->bias_direction[i] =
+            (tally_real)admm_dot(c.l->direction + i * c.l->in, c.l->mean, c.l->in);
+}
+
+static void measure_fits(const void *context, size_t first, size_t end)
+{
+    const layer_job c = *(const layer_job *)context;
+
+    for (size_t i = first; i < end; i++)
+        c.of_row[i] = admm_loops_used()->distance(
+            c.l->out, c.l->gw + (c.first_row + i) * c.l->out, c.l->bias_direction);
+}
+
 double admm_precondition(const admm *a, const admm_layer *l)
 {
-    double fit = 0;
+    enum { MAX_ROWS = 4096 };
+
+    double fit = 0, of_row[MAX_ROWS];
 
     if (l->inverse)
         tally_gemm_nn((tally_product){l->out, l->in, l->in}, l->gradient, l->inverse,
                       false, l->direction);
     else
-        memcpy(l->direction, l->gradient, l->out * l->in * sizeof *l->gradient);
-    for (size_t j = 0; j < l->out; j++)
-        l->bias_direction[j] =
-            (tally_real)admm_dot(l->direction + j * l->in, l->mean, l->in);
+        tally_vector_copy(l->gradient, l->out * l->in, l->direction);
+    tally_share_range(l->out, l->in, find_bias_direction, &(layer_job){a, l});
     tally_gemm_nt((tally_product){a->n, l->out, l->in}, l->p, l->direction, false,
                   l->gw);
-    for (size_t i = 0; i < a->n; i++)
-        fit +=
-            admm_loops_used()->distance(l->out, l->gw + i * l->out, l->bias_direction);
+    for (size_t first = 0; first < a->n; first += MAX_ROWS) {
+        const size_t rows = tally_min(a->n - first, MAX_ROWS);
+
+        tally_share_range(rows, l->out, measure_fits,
+                          &(layer_job){a, l, first, of_row});
+        for (size_t i = 0; i < rows; i++)
+            fit += of_row[i];
+    }
     return fit;
 }
 
@@ -113,10 +186,12 @@ void admm_take_preconditioned_step(const admm *a, admm_layer *l, double fit)
 {
     const admm_loops *loops = admm_loops_used();
     const size_t length = l->out * l->in;
-    const double slope = admm_dot(l->gradient, l->direction, length);
-    const double curvature =
-        a->scalars->nu * fit +
-        admm_mu(a, l) * admm_dot(l->direction, l->direction, length);
+    double dots[2];
+
+    admm_two_dots((admm_factors){l->gradient, l->direction, length},
+                  (admm_factors){l->direction, l->direction, length}, dots);
+    const double slope = dots[0],
+                 curvature = a->scalars->nu * fit + admm_mu(a, l) * dots[1];
 
     l->theta = admm_step(a, slope > 0 ? curvature / slope : 0);
     l->moved = slope / (l->theta * l->theta); /* in the norm of H^-1 */
