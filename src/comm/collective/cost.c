@@ -58,7 +58,7 @@ static double share_beyond(int inner, int outer, int unit)
     return fmax(outer - fmax(inner, unit), 0) / (outer - inner);
 }
 
-double tally_local_share(const tally_network *net, int inner, int outer)
+double tally_local_fraction(const tally_network *net, int inner, int outer)
 {
     return outer > inner ? 1 - share_beyond(inner, outer, tally_ranks_per_node(net))
                          : 1;
@@ -96,7 +96,7 @@ tally_transfer tally_cost_all_to_all(const tally_network *net, double bytes,
 
     return (tally_transfer){
         tally_hop_seconds(tally_hop_of(net, 1, net->ranks, peers, bytes), buckets),
-        sent, sent * tally_local_share(net, 1, net->ranks)};
+        sent, sent * tally_local_fraction(net, 1, net->ranks)};
 }
 
 static double relayed_seconds(const tally_network *net, double bytes, size_t buckets)
@@ -127,7 +127,7 @@ tally_transfer tally_cost_all_gather(const tally_network *net, double bytes,
 
     t.seconds = relayed_seconds(net, bytes, buckets);
     t.local = (t.bytes - (groups - 1) * bytes * (double)buckets) *
-              tally_local_share(net, 1, divide_up(net->ranks, groups));
+              tally_local_fraction(net, 1, divide_up(net->ranks, groups));
     return t;
 }
 

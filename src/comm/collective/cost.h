@@ -56,7 +56,7 @@ tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double me
                        double bytes);
 
 /* The share of those messages that stay within a node. */
-double tally_local_share(const tally_network *net, int inner, int outer);
+double tally_local_fraction(const tally_network *net, int inner, int outer);
 
 static inline double tally_hop_seconds(tally_hop hop, size_t buckets)
 {

@@ -206,7 +206,7 @@ static double count_local_copies(const search *s)
                                                   : (ceil((double)outer / inner) - 1) /
                                                         s->size[s->shape.sharding];
 
-        copies += sent * tally_local_share(s->net, inner, outer);
+        copies += sent * tally_local_fraction(s->net, inner, outer);
     }
     return copies;
 }
