@@ -19,7 +19,8 @@
  *               ranks in a node.  Counts are whole numbers: the verdict is the same as
  *               that of the other forms, bit for bit
  *     all       every rank counts all, in one hop: 8 w (n-1) bytes
- *     auto      sharded, all, or hier over sites, nodes or blocks of ranks: vote_route.c
+ *     auto      sharded, all, or hier over sites, nodes or blocks of ranks, in two or
+ *               more levels: vote_route.c
  *
  * Bernstein, Zhao, Azizzadenesheli, Anandkumar, signSGD with Majority Vote is
  * Communication Efficient and Fault Tolerant, 2018, arXiv:1810.05291.  Departures:
@@ -87,16 +88,21 @@ static const tally_slot slots[] = {
     TALLY_END
 };
 
+/* The count of a span in one level of the route. */
+typedef struct stage {
+    struct ballot_box *box;
+    tally_sharded sharded;
+    tally_span words; /* of the vector */
+    uint64_t *counts; /* owned: what this rank contributes; NULL in the first level */
+} stage;
+
 /* One span under way. */
 typedef struct ballot_box {
     tally_exchange *x;
-    tally_sharded sharded; /* ballots to who counts them */
-    tally_sharded across;  /* hier: counts of nodes to who adds them */
-    tally_span span;       /* its words */
+    stage *stages;   /* owned: one for each level that this rank joins */
+    tally_span span; /* its words */
     uint64_t step;
     uint64_t *up, *down;   /* owned: what travels; NULL when a plane travels alone */
-    uint64_t *counts;      /* owned: hier, what this rank has counted */
-    size_t counted;        /* hier: the first word of that */
     uint64_t *minus, *tie; /* owned: the verdict on this rank's shard */
     const uint64_t **bits; /* owned: one pointer a rank */
     vote_terms terms;
@@ -110,10 +116,8 @@ typedef struct polls {
     uint64_t *live;      /* owned: set = the verdict has a sign; NULL: all have */
     uint64_t coins;      /* the seed of this rank's coins for zeros */
     tally_nodes *groups; /* owned: hier, the ranks that count together first */
-    tally_group here;    /* who sends ballots to whom */
-    tally_group there;   /* hier: who sends counts to whom; size 0: not this rank */
-    uint64_t all;  /* what a vote comes to at most: all weights, twice with masks */
-    size_t planes; /* hier: bits of the count of a node */
+    vote_levels levels;
+    uint64_t all; /* what a vote comes to at most: all weights, twice with masks */
     size_t up_unit, down_unit; /* bytes that a word takes on its way */
     ballot_box boxes[];
 } polls;
@@ -153,10 +157,11 @@ static void interleave(const tally_exchange *x, const ballot_box *box, size_t fi
                        size_t words)
 {
     const polls *p = x->inner;
+    const int owners = p->levels.at[0].group.owners;
     uint64_t *to = box->up;
 
-    for (int q = 0; q == 0 || q < p->here.owners; q++) {
-        tally_span s = tally_sharded_shard(q, p->here.owners, words);
+    for (int q = 0; q == 0 || q < owners; q++) {
+        tally_span s = tally_sharded_shard(q, owners, words);
 
         memcpy(to, p->bits + first + s.first, s.count * sizeof *to);
         memcpy(to + s.count, p->mask + first + s.first, s.count * sizeof *to);
@@ -178,7 +183,8 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     if (p->mask && ((const vote *)x->options)->zero != ZERO_SKIP)
         tally_share_range(words, COIN_COST, settle_zeros, box);
     if (box->up) interleave(x, box, first, words);
-    return tally_sharded_start(&box->sharded, box->up ? box->up : p->bits + first,
+    return tally_sharded_start(&box->stages[0].sharded,
+                               box->up ? box->up : p->bits + first,
                                box->down ? box->down : p->verdict + first, words);
 }
 
@@ -221,79 +227,69 @@ static void declare(const ballot_box *box, size_t first, size_t words, uint64_t 
     }
 }
 
-/* The ballots on words [s.first, s.first + s.count) of a shard of `units`. */
-static void list_ballots(ballot_box *box, const void *const *ballots, size_t units,
-                         tally_span s)
+/* The ballots or counts on words [s.first, s.first + s.count) of a shard of `units`. */
+static void list_terms(const stage *t, const void *const *inputs, size_t units,
+                       tally_span s)
 {
+    ballot_box *box = t->box;
     const polls *p = box->x->inner;
+    const vote_level *level = &p->levels.at[t - box->stages];
     const tally_sizes *weights = &((const vote *)box->x->options)->weights;
 
     box->terms.count = 0;
-    for (int q = 0; q < p->here.size; q++) {
-        const uint64_t *bits = (const uint64_t *)ballots[q] + s.first;
-        size_t rank = (size_t)(p->here.ranks ? p->here.ranks[q] : q);
+    for (int q = 0; q < level->group.size; q++) {
+        const uint64_t *bits = (const uint64_t *)inputs[q] + s.first;
+        size_t rank = (size_t)(level->group.ranks ? level->group.ranks[q] : q);
 
-        vote_terms_ballot(&box->terms, bits, box->up ? bits + units : NULL,
-                          weights->count ? weights->at[rank] : 1);
+        if (level->planes)
+            vote_terms_count(&box->terms, bits, units, level->planes);
+        else
+            vote_terms_ballot(&box->terms, bits, box->up ? bits + units : NULL,
+                              weights->count ? weights->at[rank] : 1);
     }
 }
 
-static tally_status count_votes(void *context, const void *const *ballots, size_t first,
+/* The last level decides. */
+static tally_status count_votes(void *context, const void *const *inputs, size_t first,
                                 size_t units, void *result)
 {
-    ballot_box *box = context;
+    const stage *t = context;
+    ballot_box *box = t->box;
     const polls *p = box->x->inner;
-    size_t n = (size_t)p->here.size;
-
+    const size_t n = (size_t)t->sharded.group.size;
     const bool is_weighted = ((const vote *)box->x->options)->weights.count > 0;
 
-    if (p->all == n && !is_weighted) { /* neither weights nor masks */
+    if (!t->counts && !box->up && !is_weighted) {
         for (size_t q = 0; q < n; q++)
-            box->bits[q] = ballots[q];
+            box->bits[q] = inputs[q];
         tally_bits_majority(box->bits, n, units, box->minus, box->tie);
     } else {
-        list_ballots(box, ballots, units, (tally_span){0, units});
+        list_terms(t, inputs, units, (tally_span){0, units});
         tally_bits_weigh(box->terms.at, box->terms.count, units, p->all, box->minus,
                          box->tie);
     }
-    declare(box, box->span.first + first, units, result);
+    declare(box, t->words.first + first, units, result);
     return TALLY_OK;
 }
 
-/* ---- the count of a node, and of all nodes ---- */
-
-/* Counts this node's votes, for each owner in turn all planes of its words, and sends
- * them across. */
-static tally_status count_node(void *context, const void *const *ballots, size_t first,
-                               size_t units, void *result)
+/* An earlier level passes its counts on: for each owner of the next, all planes of its words. */
+static tally_status count_group(void *context, const void *const *inputs, size_t first,
+                                size_t units, void *result)
 {
-    ballot_box *box = context;
-    const polls *p = box->x->inner;
+    stage *t = context, *next = t + 1;
+    const vote_terms *terms = &t->box->terms;
+    const int owners = next->sharded.group.owners;
+    const size_t planes = next->sharded.from_unit / 8;
 
-    for (int k = 0; k < p->there.owners; k++) {
-        tally_span s = tally_sharded_shard(k, p->there.owners, units);
+    (void)first;
+    for (int k = 0; k < owners; k++) {
+        tally_span s = tally_sharded_shard(k, owners, units);
 
-        list_ballots(box, ballots, units, s);
-        tally_bits_sum(box->terms.at, box->terms.count, s.count, p->planes,
-                       box->counts + s.first * p->planes);
+        list_terms(t, inputs, units, s);
+        tally_bits_sum(terms->at, terms->count, s.count, planes,
+                       next->counts + s.first * planes);
     }
-    box->counted = box->span.first + first;
-    return tally_sharded_start(&box->across, box->counts, result, units);
-}
-
-static tally_status add_nodes(void *context, const void *const *counts, size_t first,
-                              size_t units, void *result)
-{
-    ballot_box *box = context;
-    const polls *p = box->x->inner;
-
-    box->terms.count = 0;
-    for (int k = 0; k < p->there.size; k++)
-        vote_terms_count(&box->terms, counts[k], units, p->planes);
-    tally_bits_weigh(box->terms.at, box->terms.count, units, p->all, box->minus,
-                     box->tie);
-    declare(box, box->counted + first, units, result);
-    return TALLY_OK;
+    return tally_sharded_start(&next->sharded, next->counts, result, units);
 }
 
 /* ---- the verdict ---- */
@@ -304,7 +300,7 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
     ballot_box *box = &p->boxes[k];
     const tally_span words = box->span;
 
-    TALLY_TRY(tally_sharded_wait(&box->sharded));
+    TALLY_TRY(tally_sharded_wait(&box->stages[0].sharded));
     for (size_t i = 0; box->down && i < words.count; i++) {
         p->verdict[words.first + i] = box->down[2 * i];
         p->live[words.first + i] = box->down[2 * i + 1];
@@ -316,35 +312,54 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 
 /* ---- set-up ---- */
 
+/* *words: those of the level; then this rank's shard of them. */
+static tally_status open_stage(tally_exchange *x, size_t k, int l, tally_span *words)
+{
+    polls *p = x->inner;
+    const vote_level *level = &p->levels.at[l];
+    const tally_span mine =
+        tally_sharded_shard(level->group.me, level->group.owners, words->count);
+    stage *t = &p->boxes[k].stages[l];
+
+    *t = (stage){&p->boxes[k], .words = *words};
+    *words = (tally_span){words->first + mine.first, mine.count};
+    if (l > 0) {
+        t->counts = tally_arena_allocate(&p->arena, t->words.count, 8 * level->planes);
+        t[-1].sharded.after = &t->sharded.task;
+    }
+    return tally_sharded_open_among(
+        &t->sharded, x->comm, level->group, x->channel, l * (int)x->plan_count + (int)k,
+        l > 0 ? 8 * level->planes : p->up_unit, p->down_unit, t->words.count,
+        l + 1 < p->levels.count ? count_group : count_votes, t);
+}
+
 static tally_status open_box(tally_exchange *x, size_t k)
 {
     const vote *o = x->options;
     polls *p = x->inner;
     tally_arena *arena = &p->arena;
     ballot_box *box = &p->boxes[k];
-    size_t words = tally_bits_words(x->plan[k].count);
-    size_t mine = tally_sharded_shard(p->here.me, p->here.owners, words).count;
-    size_t terms = tally_max(vote_terms_most(&o->weights, p->here.size),
-                             (size_t)p->there.size * p->planes);
+    const vote_level *levels = p->levels.at;
+    const size_t words = tally_bits_words(x->plan[k].count);
+    tally_span mine = {x->plan[k].first / 64, words};
+    size_t terms = vote_terms_most(&o->weights, levels[0].group.size);
 
     box->x = x;
-    box->span = (tally_span){x->plan[k].first / 64, words};
+    box->span = mine;
+    box->stages =
+        tally_arena_allocate(arena, (size_t)p->levels.joined, sizeof *box->stages);
+    for (int l = 0; box->stages && l < p->levels.joined; l++) {
+        TALLY_TRY(open_stage(x, k, l, &mine));
+        terms = tally_max(terms, (size_t)levels[l].group.size * levels[l].planes);
+    }
     if (o->zero == ZERO_SKIP) box->up = tally_arena_allocate(arena, words, 16);
     if (o->tie == TIE_ZERO) box->down = tally_arena_allocate(arena, words, 16);
-    if (p->there.size) box->counts = tally_arena_allocate(arena, mine, 8 * p->planes);
-    box->minus = tally_arena_allocate(arena, mine, sizeof *box->minus);
-    box->tie = tally_arena_allocate(arena, mine, sizeof *box->tie);
-    box->bits = tally_arena_allocate(arena, (size_t)p->here.size, sizeof *box->bits);
+    box->minus = tally_arena_allocate(arena, mine.count, sizeof *box->minus);
+    box->tie = tally_arena_allocate(arena, mine.count, sizeof *box->tie);
+    box->bits =
+        tally_arena_allocate(arena, (size_t)levels[0].group.size, sizeof *box->bits);
     box->terms.at = tally_arena_allocate(arena, terms, sizeof *box->terms.at);
-    TALLY_TRY(tally_arena_check(arena, "%zu words of votes", words));
-    TALLY_TRY(tally_sharded_open_among(&box->sharded, x->comm, p->here, x->channel,
-                                       (int)k, p->up_unit, p->down_unit, words,
-                                       p->there.size ? count_node : count_votes, box));
-    if (!p->there.size) return TALLY_OK;
-    box->sharded.after = &box->across.task;
-    return tally_sharded_open_among(&box->across, x->comm, p->there, x->channel,
-                                    (int)(x->plan_count + k), 8 * p->planes,
-                                    p->down_unit, mine, add_nodes, box);
+    return tally_arena_check(arena, "%zu words of votes", words);
 }
 
 tally_status tally_vote_check_ranks(const void *chosen, size_t ranks)
@@ -383,28 +398,6 @@ static tally_status add_weights(const tally_exchange *x, uint64_t *total,
     return TALLY_OK;
 }
 
-/* Ranks at one place of their nodes have the same words to count; a place that a node
- * lacks has none. */
-static tally_status seat_nodes(tally_exchange *x)
-{
-    polls *p = x->inner;
-    const tally_nodes *t = p->groups;
-    int node = t->node[x->comm->rank], place = t->place[x->comm->rank];
-
-    p->here = (tally_group){.ranks = t->ranks + t->first[node],
-                            .size = tally_nodes_width(t, node),
-                            .me = place,
-                            .owners = t->least};
-    if (place >= t->least) return TALLY_OK;
-    int *peers = tally_arena_allocate(&p->arena, (size_t)t->count, sizeof *peers);
-    if (!peers) return TALLY_FAIL(MEMORY, "no memory for %d nodes", t->count);
-    for (int k = 0; k < t->count; k++)
-        peers[k] = tally_nodes_rank(t, k, place);
-    p->there =
-        (tally_group){.ranks = peers, .size = t->count, .me = node, .owners = t->count};
-    return TALLY_OK;
-}
-
 static vote_sizes sizes_of(const vote *o, size_t length, size_t buckets)
 {
     return (vote_sizes){(double)tally_bits_words(length) / (double)buckets,
@@ -427,20 +420,21 @@ static tally_status seat(tally_exchange *x, vote_sizes sizes)
     polls *p = x->inner;
     uint64_t node;
 
-    p->here = tally_group_all(x->comm);
-    if (o->form == SERVER) p->here.owners = 1;
-    if (route.one_hop) p->here.owners = 0;
+    p->levels = (vote_levels){1, 1, {{tally_group_all(x->comm)}}};
+    if (o->form == SERVER) p->levels.at[0].group.owners = 1;
+    if (route.one_hop) p->levels.at[0].group.owners = 0;
     if (route.groups) {
         TALLY_TRY(tally_comm_explore(x->comm));
         TALLY_TRY(vote_route_groups(x->comm, route.groups, &p->groups));
-        TALLY_TRY(seat_nodes(x));
     }
     TALLY_TRY(add_weights(x, &p->all, &node));
     if (o->zero == ZERO_SKIP) {
         p->all *= 2;
         node *= 2;
     }
-    p->planes = p->groups ? tally_bits_planes(node) : 0;
+    if (p->groups)
+        p->levels = vote_route_levels(route, p->groups, x->comm->rank,
+                                      (vote_totals){node, p->all}, &p->arena);
     return TALLY_OK;
 }
 
@@ -488,16 +482,18 @@ static void bill_words(void *context, int to, tally_span words, uint64_t bytes)
 static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
 {
     const polls *p = x->inner;
-    size_t words = tally_bits_words(x->plan[k].count);
-    tally_span mine = tally_sharded_shard(p->here.me, p->here.owners, words);
-    tally_billed span = {bill, x->plan[k], NULL}, shard = span;
 
     (void)step;
-    tally_sharded_tell(p->here, words, p->up_unit, p->down_unit, bill_words, &span);
-    if (!p->there.size) return;
-    shard.span.first += 64 * mine.first;
-    tally_sharded_tell(p->there, mine.count, 8 * p->planes, p->down_unit, bill_words,
-                       &shard);
+    for (int l = 0; l < p->levels.joined; l++) {
+        const stage *t = &p->boxes[k].stages[l];
+        tally_billed of = {
+            bill, {64 * t->words.first, 64 * t->words.count},
+             NULL
+        };
+
+        tally_sharded_tell(t->sharded.group, t->words.count, t->sharded.from_unit,
+                           p->down_unit, bill_words, &of);
+    }
 }
 
 static void close(tally_exchange *x)
@@ -505,10 +501,9 @@ static void close(tally_exchange *x)
     polls *p = x->inner;
 
     if (!p) return;
-    for (size_t k = 0; k < x->plan_count; k++) {
-        tally_sharded_close(&p->boxes[k].across);
-        tally_sharded_close(&p->boxes[k].sharded);
-    }
+    for (size_t k = 0; k < x->plan_count && p->boxes[k].stages; k++)
+        for (int l = p->levels.joined; l-- > 0;)
+            tally_sharded_close(&p->boxes[k].stages[l].sharded);
     tally_nodes_close(p->groups);
     tally_arena_free(&p->arena);
     free(p);

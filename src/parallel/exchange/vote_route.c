@@ -1,28 +1,52 @@
 /* vote_route.c — who counts the votes, chosen by the predicted time.
  *
  * The sharded form sends the fewest bytes, and stays unless another saves time: one hop for
- * few words, groups between sites, on nodes that share a link, or among many ranks. */
+ * few words, groups between sites, on nodes that share a link, or among many ranks.  Where
+ * the number of messages limits a link, fewer ranks of a node count, and the nodes add their
+ * counts in several levels. */
 
 #include "parallel/exchange/vote_route.h"
 
-#include "base/allocation.h"
 #include "base/status.h"
 #include "comm/collective/cost.h"
 #include "kernels/bits/bits.h"
 
 #include <math.h>
 
-/* Each rank sends `up` bytes to each other subgroup of `inner` ranks in its group of `outer`, and
- * gets `down` back. */
-static tally_transfer round_trip(const tally_network *net, int inner, int outer,
-                                 double up, double down, size_t buckets)
+/* Each bucket needs a pair of tags in each level. */
+enum { MAX_TAG_PAIRS = 1024 };
+
+/* The blocks of groups that a level leaves of `blocks`, if `later` levels follow it. */
+static int count_joined(int blocks, int later)
 {
-    const double messages = ceil((double)outer / inner) - 1;
+    int radix = 2;
+
+    while (later > 0 && pow(radix, later + 1) < blocks)
+        radix++;
+    return later > 0 ? (blocks + radix - 1) / radix : 1;
+}
+
+/* ---- time and bytes ---- */
+
+/* Blocks of `inner` ranks join to one of `outer`. */
+typedef struct round_trip {
+    int inner, outer;
+    double up, down; /* bytes of a message to an owner, and of its answer */
+    double owners;   /* as a share of the ranks */
+} round_trip;
+
+/* Fewer owners occupy the link of their node for less time. */
+static tally_transfer cost_of(const tally_network *net, round_trip t, size_t buckets)
+{
+    const double messages = ceil((double)t.outer / t.inner) - 1;
+    const double queued = messages * (t.inner > 1 ? t.owners : 1),
+                 bytes = messages * t.owners * (t.up + t.down) * (double)buckets;
 
     return (tally_transfer){
-        tally_hop_seconds(tally_hop_of(net, inner, outer, messages, up), buckets) +
-            tally_hop_seconds(tally_hop_of(net, inner, outer, messages, down), buckets),
-        messages * (up + down) * (double)buckets};
+        tally_hop_seconds(tally_hop_of(net, t.inner, t.outer, queued, t.up), buckets) +
+            tally_hop_seconds(tally_hop_of(net, t.inner, t.outer, queued, t.down),
+                              buckets),
+        bytes, bytes * tally_local_fraction(net, t.inner, t.outer)};
 }
 
 tally_transfer vote_route_cost(const tally_network *net, vote_route route,
@@ -30,37 +54,77 @@ tally_transfer vote_route_cost(const tally_network *net, vote_route route,
 {
     const int n = net->ranks,
               width = route.groups ? (n + route.groups - 1) / route.groups : n;
-    const double ballot = sizes.words * (double)sizes.up,
-                 verdict = sizes.words * (double)sizes.down;
-    const double counts =
-        8 * sizes.words * (double)tally_bits_planes((uint64_t)width * sizes.up / 8);
+    const double counters = route.counters ? route.counters : width;
+    double words = sizes.words / counters;
+    round_trip t = {1, width, words * (double)sizes.up, words * (double)sizes.down,
+                    counters / width};
 
-    if (route.one_hop) return tally_cost_all_to_all(net, ballot, sizes.buckets);
-    return tally_transfer_add(
-        round_trip(net, 1, width, ballot / width, verdict / width, sizes.buckets),
-        round_trip(net, width, n, counts / n, verdict / n, sizes.buckets));
+    if (route.one_hop)
+        return tally_cost_all_to_all(net, sizes.words * (double)sizes.up,
+                                     sizes.buckets);
+    tally_transfer cost = cost_of(net, t, sizes.buckets);
+
+    for (int later = route.middle_levels, blocks = route.groups; blocks > 1; later--) {
+        const int joined = count_joined(blocks, later), owners = blocks / joined;
+
+        words /= owners;
+        t.inner = t.outer;
+        t.outer = (n + joined - 1) / joined;
+        t.up = 8 * words * (double)tally_bits_planes((uint64_t)t.inner * sizes.up / 8);
+        t.down = words * (double)sizes.down;
+        cost = tally_transfer_add(cost, cost_of(net, t, sizes.buckets));
+        blocks = joined;
+    }
+    return cost;
+}
+
+/* ---- the choice ---- */
+
+typedef struct search {
+    const tally_network *net;
+    vote_sizes sizes;
+    vote_route best;
+    double seconds;
+} search;
+
+static void keep_faster(search *s, vote_route route)
+{
+    const double seconds = vote_route_cost(s->net, route, s->sizes).seconds;
+
+    if (!(seconds < s->seconds)) return;
+    s->best = route;
+    s->seconds = seconds;
+}
+
+static void search_within_nodes(search *s, int middle_levels)
+{
+    const int nodes = s->net->nodes, width = tally_ranks_per_node(s->net);
+
+    for (int counters = 0; counters < width; counters = counters ? 2 * counters : 1)
+        keep_faster(s, (vote_route){false, nodes, counters, middle_levels});
 }
 
 vote_route vote_route_choose(const tally_network *net, vote_sizes sizes)
 {
-    const int n = net->ranks, candidates[] = {net->sites, net->nodes, (int)sqrt(n)};
+    const int n = net->ranks, groups[] = {net->sites, (int)sqrt(n)};
     const vote_route sharded = {0};
-    vote_route best = {.one_hop = true};
-    double least = vote_route_cost(net, best, sizes).seconds;
+    search s = {net, sizes, sharded, (double)INFINITY};
 
-    for (size_t i = 0; i < sizeof candidates / sizeof *candidates; i++) {
-        const vote_route route = {.groups = candidates[i]};
-        const double seconds = vote_route_cost(net, route, sizes).seconds;
-
-        if (route.groups == 1 || route.groups == n || !(seconds < least)) continue;
-        best = route;
-        least = seconds;
-    }
-    return net->known &&
-                   tally_cost_saves(least, vote_route_cost(net, sharded, sizes).seconds)
-               ? best
+    if (!net->known) return sharded;
+    keep_faster(&s, (vote_route){.one_hop = true});
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
+        if (groups[i] > 1 && groups[i] < n)
+            keep_faster(&s, (vote_route){.groups = groups[i]});
+    for (int levels = 2; levels <= VOTE_MAX_LEVELS && net->nodes >> (levels - 1);
+         levels++)
+        if (levels == 2 || (size_t)levels * sizes.buckets <= MAX_TAG_PAIRS)
+            search_within_nodes(&s, levels - 2);
+    return tally_cost_saves(s.seconds, vote_route_cost(net, sharded, sizes).seconds)
+               ? s.best
                : sharded;
 }
+
+/* ---- the ranks of a route ---- */
 
 tally_status vote_route_groups(const tally_comm *c, int count, tally_nodes **groups)
 {
@@ -75,4 +139,50 @@ tally_status vote_route_groups(const tally_comm *c, int count, tally_nodes **gro
     for (int r = 0; r < c->size; r++)
         block[r] = (int)((int64_t)r * count / c->size);
     return tally_nodes_open(groups, block, c->size);
+}
+
+/* Where joined block j begins among the blocks. */
+static int first_block(int j, int blocks, int joined)
+{
+    return (int)(((int64_t)j * blocks + joined - 1) / joined);
+}
+
+/* Owners at the same place of their blocks have the same words.  A level has as many owners as
+ * its smallest block has members. */
+vote_levels vote_route_levels(vote_route route, const tally_nodes *groups, int rank,
+                              vote_totals totals, tally_arena *arena)
+{
+    int blocks = groups->count, block = groups->node[rank], earlier = 0;
+    const int *members = groups->ranks;
+    tally_group g = {.ranks = members + groups->first[block],
+                     .size = tally_nodes_width(groups, block),
+                     .me = groups->place[rank],
+                     .owners = route.counters && route.counters < groups->least
+                                   ? route.counters
+                                   : groups->least};
+    vote_levels levels = {route.middle_levels + 2, 1, {{g}}};
+
+    for (int later = route.middle_levels; later >= 0 && g.me < g.owners; later--) {
+        const int joined = count_joined(blocks, later),
+                  own = (int)((int64_t)block * joined / blocks),
+                  first = first_block(own, blocks, joined);
+        int *peers = tally_arena_allocate(arena, (size_t)blocks, sizeof *peers);
+
+        if (!peers) break;
+        for (int b = 0; b < blocks; b++)
+            peers[b] = members[g.me + (earlier ? first_block(b, earlier, blocks)
+                                               : groups->first[b])];
+        g = (tally_group){.ranks = peers + first,
+                          .size = first_block(own + 1, blocks, joined) - first,
+                          .me = block - first,
+                          .owners = blocks / joined};
+        levels.at[levels.joined++] = (vote_level){g, tally_bits_planes(totals.group)};
+        totals.group *= (uint64_t)first_block(1, blocks, joined);
+        if (totals.group > totals.all) totals.group = totals.all;
+        members = peers;
+        earlier = blocks;
+        blocks = joined;
+        block = own;
+    }
+    return levels;
 }

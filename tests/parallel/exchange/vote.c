@@ -4,6 +4,7 @@
 #include "tally/rule.h"
 
 #include "parallel/exchange/cases.h"
+#include "parallel/exchange/vote_route.h"
 #include "support/expect.h"
 #include "support/golden.h"
 
@@ -379,6 +380,30 @@ Test(many_ranks, forms_and_weights_of_the_vote_count_alike)
 {
     expect_forms_alike(8);
     expect_forms_alike(13);
+}
+
+static tally_status levels_body(tally_comm *c, void *context)
+{
+    const tally_network net = tally_network_of(c);
+    const vote_route route =
+        vote_route_choose(&net, (vote_sizes){2, 8, 8, LENGTH_MOST / SPAN + 1});
+    const poll plain = {"auto", "zero=plus,tie=plus", LENGTH_MOST},
+               masked = {"auto", "zero=skip,tie=zero", LENGTH_MOST, true, true};
+    tally_real v[LENGTH_MOST];
+
+    (void)context;
+    if (!route.middle_levels || (net.nodes < net.ranks && !route.counters))
+        return TALLY_FAIL(MISMATCH, "the route has %d middle levels and %d counters",
+                          route.middle_levels, route.counters);
+    TALLY_TRY(hold(c, &plain, v));
+    return hold(c, &masked, v);
+}
+
+Test(vote, counts_in_several_levels_where_messages_are_costly)
+{
+    expect_ok(tally_launch("sim:ranks=23,gap=50e-6", levels_body, NULL));
+    expect_ok(tally_launch("sim:ranks=32,node=3,gap=50e-6,rendezvous=true", levels_body,
+                           NULL));
 }
 
 static tally_status open_with(tally_comm *c, void *context)
