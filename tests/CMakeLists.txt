@@ -315,6 +315,7 @@ tally_test(run base/file.c model/weights/safetensors.c run/checkpoint/descriptio
 tally_test(memory_plan run/memory/components.c)
 tally_test(pacing run/training/pacing.c)
 tally_test(plan_continuity run/plan/continuity.c)
+tally_test(plan_buckets run/plan/buckets.c)
 tally_test(run_config run/config/config.c run/config/strategy.c run/config/validation.c IN nompi)
 tally_test(families run/families.c IN nompi)
 

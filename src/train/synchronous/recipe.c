@@ -7,6 +7,10 @@
 #include <math.h>
 #include <stdio.h>
 
+/* A message of the first size takes a gigabit link as long as it takes the CPU.  Beyond the second,
+ * the cost per message is negligible, and a larger bucket would only overlap less. */
+static const double MIN_MESSAGE_KIB = 1, MESSAGE_KIB = 256;
+
 void synchronous_adapt_to_signs(recipe *r, double growth)
 {
     const double factor = r->has(r, "annealing")
@@ -30,13 +34,20 @@ static bool averages_halves(const recipe *r)
     return r->has(r, "half_precision") && !r->has(r, "aggregate");
 }
 
-/* The recipe sizes the buckets only where no result depends on them. */
+/* Smaller buckets than the default are for runs whose result does not depend on them. */
+static bool may_shrink_buckets(const recipe *r)
+{
+    return (averages_halves(r) || r->has(r, "matrix_owners") ||
+            (!r->has(r, "exchange") && !r->has(r, "exchange.*"))) &&
+           !r->has(r, "zero");
+}
+
 bool synchronous_sizes_buckets(const recipe *r)
 {
     return sends_gradients(r) &&
-           (averages_halves(r) || r->has(r, "matrix_owners") ||
-            (!r->has(r, "exchange") && !r->has(r, "exchange.*"))) &&
-           !r->has(r, "zero") && !r->has(r, "pipeline") && !r->has(r, "attack");
+           (may_shrink_buckets(r) || r->has(r, "zero") || r->has(r, "signs_only") ||
+            r->has(r, "encoded_messages")) &&
+           !r->has(r, "pipeline") && !r->has(r, "attack");
 }
 
 bool synchronous_codes_replies(const recipe *r)
@@ -44,20 +55,52 @@ bool synchronous_codes_replies(const recipe *r)
     return sends_gradients(r) && averages_halves(r) && !r->has(r, "exchange.form");
 }
 
-/* A compressed bucket is a message to every rank, unless its matrices have owners. */
+/* About how much smaller than the gradient its messages are. */
+static double compression_ratio(const recipe *r)
+{
+    if (r->has(r, "half_precision")) return 2;
+    if (r->has(r, "low_distortion")) return 4;
+    return r->has(r, "signs_only") || r->has(r, "codec") ? 32 : 1;
+}
+
+/* The messages that a bucket must be cut into.  The all-reduce chooses fewer by itself, matrices
+ * go whole to their owners, and the vote can send one message from each host. */
+static double count_messages(const recipe *r)
+{
+    if (r->has(r, "signs_only")) return r->hosts;
+    return r->has(r, "zero") ||
+                   (r->has(r, "encoded_messages") && !r->has(r, "matrix_owners"))
+               ? r->workers
+               : 0;
+}
+
+static double min_bucket_kib(const recipe *r)
+{
+    const double usual = r->get(r, "bucket"), messages = count_messages(r);
+    const double small = fmax(MIN_BUCKET_KIB, MIN_BUCKET_KIB_PER_RANK * messages);
+
+    return fmax(may_shrink_buckets(r) ? fmin(small, usual) : usual,
+                fmin(MIN_MESSAGE_KIB * compression_ratio(r) * messages,
+                     r->weights * sizeof(tally_real) / 1024));
+}
+
+/* One host keeps the default, which fits the cache.  But a compressor's result depends on the
+ * buckets, and must not depend on the hosts. */
 static void set_bucket(recipe *r)
 {
-    const double min =
-        fmax(MIN_BUCKET_KIB, averages_halves(r) && !r->has(r, "matrix_owners")
-                                 ? MIN_BUCKET_KIB_PER_RANK * r->workers
-                                 : 0);
+    const bool changes_result = r->has(r, "codec") && !may_shrink_buckets(r);
+    const double usual = r->get(r, "bucket"), min = min_bucket_kib(r),
+                 max = fmax(MESSAGE_KIB * compression_ratio(r) * r->workers, usual);
     const double kib =
-        fmax(r->weights * sizeof(tally_real) / 1024 / MODEL_BUCKETS, min);
+        recipe_clamp(r->weights * sizeof(tally_real) / 1024 / MODEL_BUCKETS, min, max);
 
-    if (kib < r->get(r, "bucket"))
+    if ((changes_result ? r->workers : r->hosts) < 2 || kib == usual) return;
+    if (kib < max)
         recipe_set_count(r, "bucket", kib,
                          "1 / %.0f of the model, and at least %.0f KiB", MODEL_BUCKETS,
                          min);
+    else
+        recipe_set_count(r, "bucket", kib, "about %.0f KiB for each rank", MESSAGE_KIB);
 }
 
 static bool has_owner_obstacle(const recipe *r)
@@ -93,5 +136,5 @@ void synchronous_choose_messages(recipe *r)
 {
     if (r->workers > 2 && synchronous_codes_replies(r))
         r->choose(r, "exchange.back", "coded", "the sums return in 16 bits too");
-    if (r->hosts > 1 && synchronous_sizes_buckets(r)) set_bucket(r);
+    if (synchronous_sizes_buckets(r)) set_bucket(r);
 }

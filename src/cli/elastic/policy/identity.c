@@ -88,6 +88,10 @@ static bool may_differ(const comparison *c, const char *name)
     if (strcmp(name, "compute") == 0) return c->history->derives_precision;
     if (strcmp(name, "clip") == 0)
         return c->has_same_arguments && (c->is_earlier || c->history->derives_clip);
+    /* Release 0.8 derived the buckets of fewer methods. */
+    if (strcmp(name, "bucket") == 0 && json_is_null(json_object_get(c->ours, name)) &&
+        strcmp(value_of(c->theirs, name), tally_settings_option(name)->initial) == 0)
+        return true;
     if (!c->is_earlier) return false;
     if (json_is_null(json_object_get(c->ours, name)) &&
         !json_is_null(json_object_get(c->ours, "mix")) &&
