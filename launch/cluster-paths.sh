@@ -75,6 +75,11 @@ parse_links() {
             unused=${*:1:3}
             shift 3
             ;;
+        --link)
+            [[ ${2:-} == ?*,?* ]] || fail "--link ${2:-}: expected a bandwidth and a one-way latency, such as 100mbit,20ms"
+            value=${2,,}
+            set -- --rate "${value%%,*}" --latency "${value#*,}" "${@:3}"
+            ;;
         --latency | --jitter | --loss | --rate)
             (($# > 1)) || fail "$1 needs a value"
             setting=${1#--} unused=

@@ -31,6 +31,7 @@
 #include "tools/console/eval/evaluation.h"
 #include "tools/console/help.h"
 #include "tools/console/json.h"
+#include "tools/console/network/flags.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/progress.h"
 #include "tools/console/words.h"
@@ -48,6 +49,7 @@ typedef struct job {
     resumed_batch stored_batch;
     bool ranks_assumed; /* by a dry run */
     tally_status asked; /* of reading the words; agreed on once there are ranks */
+    cli_network network;
 } job;
 
 static tally_status read_manifest(job *j, tally_run *run)
@@ -248,6 +250,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
         return TALLY_OK;
     }
     elastic_warn_if_hidden();
+    if (!j->asked) j->asked = cli_network_apply(&j->network, &run);
     if (!j->asked) j->asked = resolve(j, &run);
     if (!j->asked) j->asked = check_outputs(j, run.options);
     if (!j->asked) j->asked = run_check_reproducible(&run);
@@ -270,6 +273,7 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
         {"json",     NULL,      &j.json,     NULL,
                                                         "print the result as one line of JSON on standard output"                  },
         {"quiet",    NULL,      &j.quiet,    NULL,  "print only errors and warnings"},
+        CLI_NETWORK_FLAGS(j.network),
         {"help-all", NULL,      &j.help_all, NULL,  "show all options"              },
         CLI_LAST_FLAGS(&j.help),
     };

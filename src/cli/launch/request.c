@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/system/interface.h"
 #include "base/text.h"
+#include "comm/network.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -210,10 +211,8 @@ static tally_status check_options(launch_request *r)
     if (restarts && r->elastic && !tally_text_count(restarts, &r->max_restarts))
         return TALLY_FAIL(OPTION, "--max-restarts %s: expected a whole number from 0",
                           restarts);
-    if (r->link && !word_matches(r->link, "[0-9.]*[[:alpha:]],[0-9.]*[[:alpha:]]"))
-        return TALLY_FAIL(
-            OPTION,
-            "--link needs a bandwidth and a one-way latency, such as 100mbit,20ms");
+    if (r->link)
+        TALLY_TRY(tally_link_cost_parse("--link", r->link, &(tally_link_cost){0}));
     r->sync = (r->sync || r->sync_list) && !r->sync_cache;
     if (!r->sync && r->sync_included.count + r->sync_excluded.count)
         return TALLY_FAIL(

@@ -8,11 +8,13 @@
 #include "run/health/reproducibility.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "tools/console/network/flags.h"
 #include "tools/console/plugin/flag.h"
 
 tally_status training_read(const launch_request *r, cli_run_file *file,
                            training_flags *flags, tally_run *request)
 {
+    cli_network network = {0};
     /* clang-format off */
     const cli_flag table[] = {
         {.name = "resume", .text = &flags->resume},
@@ -20,6 +22,7 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
         {.name = "json"},
         {.name = "quiet", .set = &flags->quiet},
         {.name = "help-all", .set = &flags->help},
+        CLI_NETWORK_FLAGS(network),
         CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&flags->help),
     };

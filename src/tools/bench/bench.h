@@ -7,6 +7,7 @@
 
 #include "tools/console/arguments.h"
 #include "tools/console/failure.h"
+#include "tools/console/network/flags.h"
 #include "tools/console/table.h"
 
 /* The last rows of every bench's flags. */
@@ -54,6 +55,7 @@ typedef struct bench_call {
     const char *timeout_words; /* NULL: 600 seconds */
     bool help, json, csv;
     cli_run_file *run_file; /* keeps its contents; NULL: the bench takes none */
+    cli_network network;
     /* Set by bench_launch. */
     cli_grammar grammar;
     cli_style style;

@@ -52,6 +52,7 @@ tally_status bench_candidate_read(bench_candidate *x, const bench_call *call,
         for (size_t i = 0; f->text && i < f->most; i++)
             f->text[i] = NULL;
     TALLY_TRY(cli_arguments_read(&call->grammar, call->count, call->words, &x->given));
+    TALLY_TRY(cli_network_simulate(&call->network, &x->given));
     x->entry.first = count_settings(&x->given);
     if (entry) TALLY_TRY(bench_compare_set(&x->given, entry));
     x->entry.count = count_settings(&x->given) - x->entry.first;

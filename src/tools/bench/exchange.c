@@ -17,10 +17,12 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
+#include "comm/subset.h"
 #include "comm/transport/mpi/transport.h"
 #include "run/setup/stages.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
+#include "tools/bench/scaling/subset.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"
@@ -47,6 +49,7 @@ typedef struct bench {
     const job *job;
     tally_comm *comm; /* all ranks; arena.comm: those that exchange */
     bool simulated;
+    cli_sizes ranks; /* of --ranks or --hosts */
     bench_entries entries;
     bench_contender contenders[BENCH_ENTRIES_MOST];
     bench_arena arena;  /* of the present size */
@@ -167,11 +170,17 @@ static void close_size(bench *b)
     bench_arena_close(&b->arena);
 }
 
+static bool exchanges(const bench *b, int ranks, int rank)
+{
+    return b->job->call.network.hosts ? subset_contains(b->comm, ranks, rank)
+                                      : rank < ranks;
+}
+
 /* By the first so many ranks, while the others sleep.  Collective over all. */
 static tally_status measure_among(bench *b, size_t bytes, int ranks)
 {
     tally_comm *all = b->comm, *crew = all;
-    bool some = ranks < all->size, works = all->rank < ranks;
+    bool some = ranks < all->size, works = exchanges(b, ranks, all->rank);
     tally_status status = TALLY_OK;
     char word = 0;
 
@@ -182,8 +191,9 @@ static tally_status measure_among(bench *b, size_t bytes, int ranks)
         close_size(b);
     }
     if (!some) return status;
-    for (int r = ranks; all->rank == 0 && r < all->size; r++)
-        TALLY_TRY(tally_send(all, r, BENCH_TAG, &word, sizeof word));
+    for (int r = 1; all->rank == 0 && r < all->size; r++)
+        if (!exchanges(b, ranks, r))
+            TALLY_TRY(tally_send(all, r, BENCH_TAG, &word, sizeof word));
     if (!works) status = bench_sleep_until_told(all, 0, &word, sizeof word);
     tally_comm_close(crew);
     return tally_agree(all, status);
@@ -248,10 +258,16 @@ static tally_status print_json(bench *b, const machine *m)
         &b->table);
 }
 
-static tally_status check_ranks(const bench *b)
+static tally_status choose_ranks(bench *b)
 {
-    const cli_sizes *ranks = &b->job->ranks;
+    cli_sizes *ranks = &b->ranks;
 
+    TALLY_TRY(cli_network_hosts(&b->job->call.network, ranks));
+    TALLY_TRY(bench_subset_check(b->comm, ranks));
+    if (ranks->count) TALLY_TRY(tally_comm_explore(b->comm));
+    for (size_t i = 0; i < ranks->count; i++)
+        ranks->at[i] = (size_t)subset_count_ranks(b->comm, (int)ranks->at[i]);
+    if (!ranks->count) *ranks = b->job->ranks;
     for (size_t i = 0; i < ranks->count; i++)
         if (ranks->at[i] > (size_t)b->comm->size)
             return TALLY_FAIL(OPTION, "ranks=%zu, but there are %d; launch more ranks",
@@ -293,7 +309,7 @@ static tally_status run(bench *b)
         tally_arena_allocate(&memory, (size_t)b->comm->size, sizeof *b->arena.records);
     TALLY_TRY(
         tally_agree(b->comm, tally_arena_check(&memory, "%d records", b->comm->size)));
-    TALLY_TRY(tally_agree(b->comm, check_ranks(b)));
+    TALLY_TRY(tally_agree(b->comm, choose_ranks(b)));
     TALLY_TRY(tally_agree(
         b->comm, bench_entries_choose(&b->entries, b->comm, j->given, j->codecs)));
     if (j->model || j->data) TALLY_TRY(open_model(b));
@@ -305,10 +321,10 @@ static tally_status run(bench *b)
         cli_table_open(&b->table, style, b->columns);
     }
     for (size_t i = 0; i < j->sweep.sizes.count; i++) {
-        if (j->ranks.count == 0)
+        if (b->ranks.count == 0)
             TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], b->comm->size));
-        for (size_t k = 0; k < j->ranks.count; k++)
-            TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], (int)j->ranks.at[k]));
+        for (size_t k = 0; k < b->ranks.count; k++)
+            TALLY_TRY(measure_among(b, j->sweep.sizes.at[i], (int)b->ranks.at[k]));
     }
     if (style != CLI_JSON || b->comm->rank != 0) return TALLY_OK;
     return print_json(b, &m);
@@ -335,6 +351,8 @@ static tally_status read_values(void *context, const tally_run *given)
     job *j = context;
 
     (void)given;
+    if (j->rank_words && j->call.network.hosts)
+        return TALLY_FAIL(OPTION, "give either --hosts or --ranks");
     if ((j->model || j->data) && (j->sweep.size_text || j->sweep.factor_text))
         return TALLY_FAIL(OPTION,
                           "the model decides the size; remove --sizes and --factor");
@@ -365,28 +383,33 @@ static const bench_topic topic = {
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
 {
     job j = {
-        .call = {&topic, failure, count, words, "auto"}
+        .call = {&topic, failure, count, words, "auto", .network.takes_counts = true}
     };
     const cli_flag flags[] = {
-        {"exchange",    j.given,            NULL,           "NAME",
-         "exchange to measure; repeatable (all, with each algorithm)",                               BENCH_ENTRIES_MOST},
-        {"codec",       j.codecs,           NULL,           "NAME",
-         "compressor for exchange gather, or all; repeatable (fp32)",                                BENCH_ENTRIES_MOST},
-        {"ranks",       &j.rank_words,      NULL,           "N,...",
-         "measure on the first N ranks only (all)",                                                  0                 },
-        {"sizes",       &j.sweep.size_text, NULL,           "SIZES",
-         "vector sizes: 32MiB, a range, or a list (4KiB..256MiB)",                                   0                 },
-        {"comm",        &j.call.comm,       NULL,           "NAME",  "communication backend (auto)", 0                 },
-        {"bucket",      &j.bucket_words,    NULL,           "N",
-         "bucket size in KiB, as in training; 0: whole vectors (0)",                                 0                 },
-        {"update",      NULL,               &j.update,      NULL,
-         "include the weight update, and compare with the memory traffic alone",                     0                 },
-        {"model",       &j.model,           NULL,           "SPEC",
-         "exchange the tensors and buckets of this model, in place of --sizes",                      0                 },
-        {"data",        &j.data,            NULL,           "SPEC",
-         "data set that gives the model its inputs and outputs",                                     0                 },
-        {"percentiles", NULL,               &j.percentiles, NULL,
-         "add the 90th and 99th percentile, which JSON always has",                                  0                 },
+        {"exchange",                                               j.given,      NULL,                                         "NAME",
+         "exchange to measure; repeatable (all, with each algorithm)", BENCH_ENTRIES_MOST},
+        {"codec",                                      j.codecs,                                                  NULL,                                                                                        "NAME",
+         "compressor for exchange gather, or all; repeatable (fp32)", BENCH_ENTRIES_MOST},
+        {"ranks",                                                  &j.rank_words,            NULL,                                      "N,...",
+         "measure on the first N ranks only (all)", 0},
+        {"sizes",&j.sweep.size_text,NULL,"SIZES",
+         "vector sizes: 32MiB, a range, or a list (4KiB..256MiB)", 0},
+        {"comm",                                                        &j.call.comm,                                                              NULL,                                                                                               "NAME",                                                                                                                                                                                          "communication backend (auto)", 0},
+        {"bucket", &j.bucket_words,            NULL,                                                        "N",
+         "bucket size in KiB, as in training; 0: whole vectors (0)", 0},
+        {"update",                                                    NULL,&j.update,NULL,
+         "include the weight update, and compare with the memory traffic alone", 0},
+        {"model",                                                 &j.model,                                              NULL,                                                                           "SPEC",
+         "exchange the tensors and buckets of this model, in place of --sizes", 0},
+        {"data",                                                       &j.data,                                                                   NULL,                                                                                                        "SPEC",
+         "data set that gives the model its inputs and outputs", 0},
+        {"percentiles",                                                    NULL, &j.percentiles,                                            NULL,
+         "add the 90th and 99th percentile, which JSON always has", 0},
+        {.name = "hosts",
+         .text = &j.call.network.hosts,
+         .value = "COUNTS",
+         .help = "numbers of hosts, as in 2..16; simulated without a launcher"                                                                                                                                      },
+        CLI_LINK_FLAGS(j.call.network),
         BENCH_SWEEP_FLAGS(j.sweep),
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
         CLI_PLUGIN_FLAG,

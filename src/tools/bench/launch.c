@@ -26,8 +26,9 @@ enum { TIMEOUT = 600 }; /* seconds in one wait: a repeat is shorter on any link 
 typedef struct launch {
     bench_call *call;
     void *job;
-    tally_status asked; /* of reading the words; agreed on once there are ranks */
-    double timeout;     /* seconds in one wait that end the bench; 0: never */
+    tally_status asked;  /* of reading the words; agreed on once there are ranks */
+    double timeout;      /* seconds in one wait that end the bench; 0: never */
+    tally_run simulator; /* owns the comm that the network flags describe */
 } launch;
 
 /* ---- on every rank ---- */
@@ -103,11 +104,25 @@ static bool takes_none(const char *name)
     return false;
 }
 
+/* For a bench whose --comm is not the option of a run. */
+static tally_status simulate_network(launch *l)
+{
+    bench_call *call = l->call;
+
+    TALLY_TRY(tally_run_set(&l->simulator, "comm", call->comm));
+    TALLY_TRY(cli_network_simulate(&call->network, &l->simulator));
+    TALLY_TRY(tally_config_resolve(&l->simulator));
+    call->comm = l->simulator.options->comm;
+    return TALLY_OK;
+}
+
 static tally_status read_values(launch *l, const tally_run *given)
 {
     bench_call *call = l->call;
 
     call->style = call->json ? CLI_JSON : call->csv ? CLI_CSV : CLI_TEXT;
+    if (!call->topic->takes && cli_network_is_given(&call->network))
+        TALLY_TRY(simulate_network(l));
     TALLY_TRY(call->topic->read(l->job, given));
     const char *text = call->timeout_words;
 
@@ -140,7 +155,11 @@ tally_status bench_launch(bench_call *call, const cli_flag *flags, void *job)
     l.asked = cli_arguments_read(&call->grammar, call->count, call->words, &given);
     if (!l.asked && !call->help) l.asked = read_values(&l, &given);
     tally_config_close(&given);
-    if (!call->help) return tally_launch(l.asked ? fallback : call->comm, on_rank, &l);
-    print_help(call);
-    return TALLY_OK;
+    if (call->help) print_help(call);
+    const tally_status status =
+        call->help ? TALLY_OK
+                   : tally_launch(l.asked ? fallback : call->comm, on_rank, &l);
+
+    tally_config_close(&l.simulator);
+    return status;
 }

@@ -398,6 +398,7 @@ tally_status bench_net(cli_failure *failure, int count, char *const *words)
          "measure every pair of hosts, also above 16 hosts"                                              },
         BENCH_FACTOR_FLAG(j.sweep),
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
+        CLI_NETWORK_FLAGS(j.call.network),
         BENCH_LAST_FLAGS(j.call),
     };
 

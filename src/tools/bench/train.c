@@ -464,6 +464,7 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
          "train to the end, for the final quality; the next two imply it"                                   },
         BENCH_FAIRNESS_FLAGS(j.fairness),
         CLI_PLUGIN_FLAG,
+        CLI_NETWORK_FLAGS(j.call.network),
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);

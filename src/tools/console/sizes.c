@@ -1,91 +1,64 @@
-/* sizes.c — bytes and counts as people write them for a bench. */
+/* sizes.c — bytes and counts on a command line: units, ranges and lists. */
 
 #include "tools/console/sizes.h"
 
 #include "base/text.h"
 
+#include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-static tally_status read_size(const char *text, size_t length, size_t *bytes)
+static const uint64_t max_size = UINT64_C(1) << 40;
+
+/* A letter alone is binary in a number of bytes, as in nccl-tests, and decimal in a number of parameters.
+ * A factor of 0 means that the unit does not apply. */
+/* clang-format off */
+static const struct unit {
+    const char *name;
+    double bytes, parameters;
+} units[] = {
+    {"", 1, 1}, {"k", 0, 1e3}, {"K", 0x1p10, 1e3}, {"M", 0x1p20, 1e6}, {"G", 0x1p30, 1e9},
+    {"B", 1, 1e9}, {"T", 0x1p40, 1e12},
+    {"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"TB", 1e12},
+    {"KiB", 0x1p10}, {"MiB", 0x1p20}, {"GiB", 0x1p30}, {"TiB", 0x1p40},
+};
+
+/* clang-format on */
+
+/* Returns the unit after the number, or NULL if the text is no such pair. */
+static const struct unit *read_quantity(const char *text, double *number)
 {
-    static const struct {
-        const char *word;
-        uint64_t factor;
-    } units[] = {
-        {"KiB", UINT64_C(1) << 10},
-        {"MiB", UINT64_C(1) << 20},
-        {"GiB", UINT64_C(1) << 30},
-        {"TiB", UINT64_C(1) << 40},
-        {"K",   UINT64_C(1) << 10},
-        {"M",   UINT64_C(1) << 20},
-        {"G",   UINT64_C(1) << 30},
-        {"",    1                }
-    };
+    const size_t length = strspn(text, "0123456789.e");
+    char *end;
 
-    char copy[32];
-    uint64_t n, factor = 0;
-
-    snprintf(copy, sizeof copy, "%.*s", (int)length, text);
-    char *unit = copy + strspn(copy, "0123456789");
-    for (size_t i = 0; i < sizeof units / sizeof *units && !factor; i++)
-        if (strcmp(unit, units[i].word) == 0) factor = units[i].factor;
-    *unit = '\0';
-    if (!factor || !tally_text_count(copy, &n) || n == 0 ||
-        n > ((uint64_t)1 << 40) / factor)
-        return TALLY_FAIL(OPTION,
-                          "sizes: %.*s is not a number of bytes such as 4096, 4KiB or "
-                          "32MiB, of at most 1TiB",
-                          (int)length, text);
-    *bytes = (size_t)(n * factor);
-    return TALLY_OK;
+    *number = strtod(text, &end);
+    if (!length || end != text + length) return NULL;
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+        if (strcmp(end, units[i].name) == 0) return &units[i];
+    return NULL;
 }
 
-static tally_status add(cli_sizes *sizes, size_t bytes)
+static bool to_size(double x, uint64_t *size)
 {
-    if (sizes->count == CLI_SIZES_MOST)
-        return TALLY_FAIL(OPTION, "sizes: more than %d sizes", CLI_SIZES_MOST);
-    sizes->at[sizes->count++] = bytes;
-    return TALLY_OK;
+    if (!(x >= 1 && x <= (double)max_size) || fabs(x - rint(x)) > 1e-3) return false;
+    *size = (uint64_t)rint(x);
+    return true;
 }
 
-/* "32MiB" or "4KiB..1MiB". */
-static tally_status read_range(const char *text, size_t length, size_t factor,
-                               cli_sizes *sizes)
+tally_status cli_sizes_parameters(const char *text, size_t bytes_each, uint64_t *count)
 {
-    const char *dots = strstr(text, "..");
-    size_t first, last;
+    double number;
+    const struct unit *u = read_quantity(text, &number);
 
-    if (!dots || dots >= text + length) {
-        TALLY_TRY(read_size(text, length, &first));
-        return add(sizes, first);
-    }
-    size_t before = (size_t)(dots - text);
-    TALLY_TRY(read_size(text, before, &first));
-    TALLY_TRY(read_size(dots + 2, length - before - 2, &last));
-    if (last < first)
-        return TALLY_FAIL(OPTION, "sizes: %.*s ends below its start", (int)length,
-                          text);
-    for (size_t at = first; at < last; at *= factor)
-        TALLY_TRY(add(sizes, at));
-    return add(sizes, last);
-}
-
-tally_status cli_sizes_read(const char *text, cli_sizes *sizes)
-{
-    return cli_sizes_read_by(text, 4, sizes);
-}
-
-tally_status cli_sizes_read_by(const char *text, size_t factor, cli_sizes *sizes)
-{
-    *sizes = (cli_sizes){0};
-    for (;;) {
-        size_t length = strcspn(text, ",");
-
-        TALLY_TRY(read_range(text, length, factor, sizes));
-        if (!text[length]) return TALLY_OK;
-        text += length + 1;
-    }
+    if (u && to_size(u->parameters > 0 ? number * u->parameters
+                                       : floor(number * u->bytes / (double)bytes_each),
+                     count))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "--parameters %s: expected a count of at most 1T, such as 25M or 7B, or a size such as 100MB",
+        text);
 }
 
 tally_status cli_sizes_count(const char *name, const char *text, uint64_t least,
@@ -99,20 +72,100 @@ tally_status cli_sizes_count(const char *name, const char *text, uint64_t least,
     return TALLY_OK;
 }
 
+/* ---- lists and ranges ---- */
+
+typedef struct list_format {
+    const char *name;
+    uint64_t factor;   /* between the values of a range */
+    uint64_t min, max; /* of a count; max is 0 for bytes */
+} list_format;
+
+static tally_status read_value(const list_format *f, const char *text, size_t length,
+                               uint64_t *value)
+{
+    char word[64];
+    double number;
+
+    snprintf(word, sizeof word, "%.*s", (int)length, text);
+    if (f->max) return cli_sizes_count(f->name, word, f->min, f->max, value);
+    const struct unit *u = read_quantity(word, &number);
+
+    if (u && to_size(number * u->bytes, value)) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "sizes: %s is not a number of bytes such as 4096, 4KiB or 100MB, of at most 1TiB",
+        word);
+}
+
+static tally_status add(const list_format *f, uint64_t value, cli_sizes *list)
+{
+    if (list->count == CLI_SIZES_MOST)
+        return TALLY_FAIL(OPTION, "%s: more than %d values", f->name, CLI_SIZES_MOST);
+    list->at[list->count++] = (size_t)value;
+    return TALLY_OK;
+}
+
+static tally_status read_range(const list_format *f, const char *text, size_t length,
+                               cli_sizes *list)
+{
+    const char *dots = strstr(text, "..");
+    const size_t before = dots && dots < text + length ? (size_t)(dots - text) : length;
+    uint64_t first = 0, last = 0;
+
+    TALLY_TRY(read_value(f, text, before, &first));
+    if (before == length) return add(f, first, list);
+    TALLY_TRY(read_value(f, text + before + 2, length - before - 2, &last));
+    if (last < first)
+        return TALLY_FAIL(OPTION, "%s: %.*s ends below its start", f->name, (int)length,
+                          text);
+    for (uint64_t at = first; at < last; at *= f->factor)
+        TALLY_TRY(add(f, at, list));
+    return add(f, last, list);
+}
+
+static tally_status read_list(list_format f, const char *text, cli_sizes *list)
+{
+    *list = (cli_sizes){0};
+    for (;;) {
+        const size_t length = strcspn(text, ",");
+
+        TALLY_TRY(read_range(&f, text, length, list));
+        if (!text[length]) return TALLY_OK;
+        text += length + 1;
+    }
+}
+
+tally_status cli_sizes_read_by(const char *text, size_t factor, cli_sizes *sizes)
+{
+    return read_list((list_format){"sizes", factor}, text, sizes);
+}
+
+tally_status cli_sizes_read(const char *text, cli_sizes *sizes)
+{
+    return cli_sizes_read_by(text, 4, sizes);
+}
+
 tally_status cli_sizes_counts(const char *name, const char *text, uint64_t least,
                               uint64_t most, cli_sizes *counts)
 {
-    while (text) {
-        size_t length = strcspn(text, ",");
-        char word[32];
-        uint64_t n;
+    return text ? read_list((list_format){name, 2, least, most}, text, counts)
+                : TALLY_OK;
+}
 
-        snprintf(word, sizeof word, "%.*s", (int)length, text);
-        TALLY_TRY(cli_sizes_count(name, word, least, most, &n));
-        if (counts->count == CLI_SIZES_MOST)
-            return TALLY_FAIL(OPTION, "%s: more than %d values", name, CLI_SIZES_MOST);
-        counts->at[counts->count++] = (size_t)n;
-        text = text[length] ? text + length + 1 : NULL;
-    }
-    return TALLY_OK;
+static int by_size(const void *a, const void *b)
+{
+    const size_t x = *(const size_t *)a, y = *(const size_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+void cli_sizes_sort(cli_sizes *sizes)
+{
+    size_t kept = 0;
+
+    qsort(sizes->at, sizes->count, sizeof *sizes->at, by_size);
+    for (size_t i = 0; i < sizes->count; i++)
+        if (i == 0 || sizes->at[i] != sizes->at[kept - 1])
+            sizes->at[kept++] = sizes->at[i];
+    sizes->count = kept;
 }

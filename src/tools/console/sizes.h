@@ -1,4 +1,4 @@
-/* sizes.h — bytes and counts as people write them for a bench. */
+/* sizes.h — bytes and counts on a command line: units, ranges and lists. */
 
 #ifndef TALLY_CLI_SIZES_H
 #define TALLY_CLI_SIZES_H
@@ -15,7 +15,7 @@ typedef struct cli_sizes {
 } cli_sizes;
 
 /* "32MiB", "4KiB..1MiB" (steps of 4, the end included), "4KiB,1MiB..64MiB".  Units:
- * none (bytes), KiB, MiB, GiB, TiB or K, M, G; at most 1TiB.  Returns TALLY_OPTION. */
+ * none (bytes), kB to TB, KiB to TiB, or the binary K, M, G; at most 1TiB.  Returns TALLY_OPTION. */
 tally_status cli_sizes_read(const char *text, cli_sizes *sizes);
 
 /* The same with another factor between the sizes of a range, in [2, 1024]. */
@@ -26,8 +26,14 @@ tally_status cli_sizes_read_by(const char *text, size_t factor, cli_sizes *sizes
 tally_status cli_sizes_count(const char *name, const char *text, uint64_t least,
                              uint64_t most, uint64_t *value);
 
-/* *counts <- "2,4,8", each in [least, most]; NULL leaves it.  Returns TALLY_OPTION. */
+/* *counts <- "2,4,8" or "2..8", each in [least, most]; NULL leaves it.  Returns TALLY_OPTION. */
 tally_status cli_sizes_counts(const char *name, const char *text, uint64_t least,
                               uint64_t most, cli_sizes *counts);
+
+/* *count <- "25M", "1.5B", or a size such as "100MB".  Returns TALLY_OPTION. */
+tally_status cli_sizes_parameters(const char *text, size_t bytes_each, uint64_t *count);
+
+/* Sorts the values, and removes repeated ones. */
+void cli_sizes_sort(cli_sizes *sizes);
 
 #endif

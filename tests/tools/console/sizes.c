@@ -34,8 +34,8 @@ Test(sizes, a_range_goes_by_four_and_ends_where_it_says)
 Test(sizes, what_is_no_size_gets_a_sentence)
 {
     static const char *const wrong[] = {
-        "",     "0",      "KiB",   "4kb",  "-1",      "1..", "..4",
-        "4,,5", "1.5MiB", "4 KiB", "2TiB", "1025GiB", "4,",  "99999999999999999999"};
+        "",     "0",   "KiB",   "4kb",  "-1",      "1..", "..4",
+        "4,,5", "1.5", "4 KiB", "2TiB", "1025GiB", "4,",  "99999999999999999999"};
     cli_sizes s;
 
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
@@ -43,6 +43,40 @@ Test(sizes, what_is_no_size_gets_a_sentence)
     expect_fail(cli_sizes_read("8..4", &s), OPTION, "8..4 ends below its start");
     expect_fail(cli_sizes_read("1..1GiB,1..1GiB,1..1GiB,1..1GiB,1..1GiB", &s), OPTION,
                 "more than 64");
+}
+
+Test(sizes, decimal_units_and_fractions)
+{
+    cli_sizes s;
+
+    expect_ok(cli_sizes_read("100MB,1.5MiB,25M", &s));
+    cr_assert(eq(sz, s.at[0], 100000000));
+    cr_assert(eq(sz, s.at[1], 3 << 19));
+    cr_assert(eq(sz, s.at[2], 25 << 20));
+}
+
+Test(sizes, parameters_are_a_count_or_a_size)
+{
+    static const char *const same[] = {"25M", "25e6", "0.025B", "25000k", "100MB"};
+    uint64_t n;
+
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
+        expect_ok(cli_sizes_parameters(same[i], 4, &n));
+        cr_assert(eq(u64, n, 25000000));
+    }
+    expect_fail(cli_sizes_parameters("2T", 4, &n), OPTION, "at most 1T");
+}
+
+Test(sizes, a_range_of_counts_doubles)
+{
+    const size_t want[] = {3, 8, 16, 20};
+    cli_sizes s;
+
+    expect_ok(cli_sizes_counts("hosts", "8..20,3,8", 1, 20, &s));
+    cli_sizes_sort(&s);
+    cr_assert(eq(sz, s.count, 4));
+    for (size_t i = 0; i < 4; i++)
+        cr_assert(eq(sz, s.at[i], want[i]));
 }
 
 Test(sizes, counts_have_limits)

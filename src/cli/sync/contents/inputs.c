@@ -156,6 +156,7 @@ static tally_status read_training(sync_inputs *in)
         {.name = "dry-run",  .set = &in->is_dry },
         {.name = "json",     .set = NULL        },
         {.name = "quiet",    .set = NULL        },
+        {.name = "link",     .value = "LINK"    },
         {.name = "help-all", .set = &help       },
         CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),

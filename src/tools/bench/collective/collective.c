@@ -243,6 +243,7 @@ tally_status bench_collective(cli_failure *failure, int count, char *const *word
          "vector sizes: 32MiB, a range, or a list (1KiB..4MiB)"                    },
         BENCH_SWEEP_FLAGS(j.sweep),
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
+        CLI_NETWORK_FLAGS(j.call.network),
         BENCH_LAST_FLAGS(j.call),
     };
 

@@ -9,7 +9,7 @@
 
 /* Shared by the ranks of a process. */
 typedef struct scaling_request {
-    const char *host_text, *link_text, *round_text, *baseline_text, *html;
+    const char *round_text, *baseline_text, *html;
     bool quiet;
     bench_fairness fairness;
     bench_call call;
@@ -17,7 +17,6 @@ typedef struct scaling_request {
     cli_sizes hosts; /* ascending, from 1; none: as the communicator allows */
     uint64_t rounds;
     bench_candidate job, baseline; /* on several hosts, and on one */
-    char comm[TALLY_SPEC_MOST];    /* of the simulator */
 } scaling_request;
 
 /* The callbacks for the fields of a bench_topic. */

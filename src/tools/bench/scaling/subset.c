@@ -20,6 +20,15 @@ const char *bench_subset_unit(const tally_comm *c)
     return c->nodes > 1 ? "host" : "rank";
 }
 
+tally_status bench_subset_check(const tally_comm *c, const cli_sizes *hosts)
+{
+    const int all = bench_subset_hosts(c);
+
+    if (!hosts->count || hosts->at[hosts->count - 1] <= (size_t)all) return TALLY_OK;
+    return TALLY_FAIL(OPTION, "--hosts %zu: the job has only %d %ss",
+                      hosts->at[hosts->count - 1], all, bench_subset_unit(c));
+}
+
 /* Ranks compare their collectives and steps, which differ after a run that only some took part in. */
 static tally_status restart_watch(tally_comm *c)
 {

@@ -6,12 +6,16 @@
 #include "tally/run.h"
 
 #include "tools/console/failure.h"
+#include "tools/console/sizes.h"
 
 /* The hosts of c.  If all ranks share one, each of them stands for a host. */
 int bench_subset_hosts(const tally_comm *c);
 
 /* What that counts: "host" or "rank". */
 const char *bench_subset_unit(const tally_comm *c);
+
+/* Returns TALLY_OPTION if c has fewer than the last of these counts. */
+tally_status bench_subset_check(const tally_comm *c, const cli_sizes *hosts);
 
 /* run: zeroed, for the body to open; it is closed afterwards. */
 typedef tally_status (*bench_subset_body)(tally_comm *subset, tally_run *run,

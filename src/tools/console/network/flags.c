@@ -1,0 +1,164 @@
+/* flags.c — --link, --hosts and --ranks-per-host, as all commands read them. */
+
+#include "tools/console/network/flags.h"
+
+#include "base/declaration.h"
+#include "base/spec/pairs.h"
+#include "comm/network.h"
+#include "comm/transport/mpi/launcher.h"
+#include "run/config/config.h"
+#include "run/config/precedence.h"
+
+#include <ctype.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { MAX_HOSTS = 1 << 20, MAX_RANKS_PER_HOST = 1024, MAX_SIMULATED_RANKS = 4096 };
+
+tally_status cli_network_hosts(const cli_network *n, cli_sizes *hosts)
+{
+    *hosts = (cli_sizes){0};
+    if (n->hosts && isalpha((unsigned char)*n->hosts))
+        return TALLY_FAIL(
+            OPTION,
+            "--hosts %s is not a count; to start on named hosts, use tally launch --host",
+            n->hosts);
+    TALLY_TRY(cli_sizes_counts("hosts", n->hosts, 1, MAX_HOSTS, hosts));
+    cli_sizes_sort(hosts);
+    if (hosts->count > 1 && !n->takes_counts)
+        return TALLY_FAIL(
+            OPTION,
+            "--hosts %s: this command takes one count; tally bench scaling compares several",
+            n->hosts);
+    return TALLY_OK;
+}
+
+tally_status cli_network_ranks_per_host(const cli_network *n, uint64_t *ranks)
+{
+    return cli_sizes_count("ranks-per-host", n->ranks_per_host, 1, MAX_RANKS_PER_HOST,
+                           ranks);
+}
+
+static const char *given_value(const tally_run *run, const char *name,
+                               const char *fallback)
+{
+    const setting *given =
+        run->config ? tally_settings_winner(run->config, name) : NULL;
+
+    return given ? given->value : fallback;
+}
+
+static const char *comm_of(const tally_run *run)
+{
+    return given_value(run, "comm", "auto");
+}
+
+bool cli_network_may_simulate(const tally_run *run)
+{
+    if (strcmp(comm_of(run), "auto") == 0) return !tally_launcher_present(getenv);
+    return tally_spec_provides(&tally_comm_family, comm_of(run), "simulated_ranks");
+}
+
+/* The text from which the key's value begins, or NULL. */
+static const char *value_of_key(const tally_run *run, const char *key)
+{
+    char name[32];
+
+    snprintf(name, sizeof name, "comm.%s", key);
+    return given_value(run, name, tally_spec_value(NULL, comm_of(run), key).at);
+}
+
+bool cli_network_gives_key(const tally_run *run, const char *key)
+{
+    return value_of_key(run, key) != NULL;
+}
+
+static tally_status select_simulator(tally_run *run)
+{
+    return strcmp(comm_of(run), "auto") == 0 ? tally_run_set(run, "comm", "sim")
+                                             : TALLY_OK;
+}
+
+static tally_status set_key(tally_run *run, const char *flag, const char *key, double x)
+{
+    char name[32], value[32];
+
+    if (cli_network_gives_key(run, key))
+        return TALLY_FAIL(OPTION, "give either --%s, or %s of --comm", flag, key);
+    snprintf(name, sizeof name, "comm.%s", key);
+    snprintf(value, sizeof value, "%.15g", x);
+    return tally_run_set(run, name, value);
+}
+
+static tally_status set_link(tally_run *run, const char *text)
+{
+    tally_link_cost link;
+
+    TALLY_TRY(tally_link_cost_parse("--link", text, &link));
+    TALLY_TRY(set_key(run, "link", "alpha", link.alpha));
+    return set_key(run, "link", "beta", link.beta);
+}
+
+static tally_status set_hosts(tally_run *run, size_t hosts)
+{
+    const char *node = value_of_key(run, "node");
+    const double ranks = (double)hosts * (node ? fmax(strtod(node, NULL), 1) : 1);
+
+    if (ranks > MAX_SIMULATED_RANKS)
+        return TALLY_FAIL(OPTION,
+                          "--hosts needs %.0f ranks, but the simulator has at most %d",
+                          ranks, MAX_SIMULATED_RANKS);
+    return set_key(run, "hosts", "ranks", ranks);
+}
+
+static tally_status check_real_ranks(const cli_network *n)
+{
+    if (n->link)
+        return TALLY_FAIL(OPTION,
+                          "--link describes simulated links, but these ranks are real");
+    if (n->ranks_per_host || !n->takes_counts)
+        return TALLY_FAIL(OPTION,
+                          "--%s describes simulated hosts, but these ranks are real",
+                          n->ranks_per_host ? "ranks-per-host" : "hosts");
+    return TALLY_OK;
+}
+
+tally_status cli_network_simulate(const cli_network *n, tally_run *run)
+{
+    cli_sizes hosts;
+    uint64_t node;
+
+    if (!cli_network_is_given(n)) return TALLY_OK;
+    TALLY_TRY(cli_network_hosts(n, &hosts));
+    TALLY_TRY(cli_network_ranks_per_host(n, &node));
+    if (!cli_network_may_simulate(run)) return check_real_ranks(n);
+    TALLY_TRY(select_simulator(run));
+    if (n->link) TALLY_TRY(set_link(run, n->link));
+    if (node) TALLY_TRY(set_key(run, "ranks-per-host", "node", (double)node));
+    if (!hosts.count || (n->takes_counts && cli_network_gives_key(run, "ranks")))
+        return TALLY_OK;
+    return set_hosts(run, hosts.at[hosts.count - 1]);
+}
+
+tally_status cli_network_apply(const cli_network *n, tally_run *run)
+{
+    cli_network rest = *n;
+
+    if (n->link && !cli_network_may_simulate(run)) {
+        TALLY_TRY(tally_link_cost_parse("--link", n->link, &(tally_link_cost){0}));
+        if (setenv("TALLY_LINK", n->link, 1))
+            return TALLY_FAIL(MEMORY, "no memory for --link");
+        rest.link = NULL;
+    }
+    return cli_network_simulate(&rest, run);
+}
+
+tally_status cli_network_use_cpu_clock(tally_run *run)
+{
+    TALLY_TRY(select_simulator(run));
+    return cli_network_gives_key(run, "clock")
+               ? TALLY_OK
+               : tally_run_set(run, "comm.clock", "cpu");
+}
