@@ -17,6 +17,7 @@
 typedef struct record {
     bench_account own;
     double measured; /* 1: its parts are */
+    double all_away; /* bytes to other hosts, since training began */
 } record;
 
 /* Seconds of all workers of a server, since `begun` of its steps. */
@@ -26,7 +27,7 @@ typedef struct toil {
 
 /* One rank's counters after a step. */
 typedef struct reading {
-    uint64_t step, samples;
+    uint64_t step, samples, away;
     bench_bytes bytes;
     tally_spent spent;
 } reading;
@@ -37,6 +38,7 @@ typedef struct meter {
     json_t *curve;
     bool is_whole, finishes;
     bench_rounds rounds;
+    uint64_t warmup;
     uint64_t stop; /* the last step to measure, without a target */
     reading start, first,
         last;  /* before training; after the first and the last round */
@@ -67,6 +69,7 @@ static reading read_counters(const tally_run *run)
     reading r = {
         .step = run->step, .samples = run->result.samples, .spent = run->spent};
 
+    r.away = counters.sent_away + own.away[COMM_CONTROL];
     r.bytes.training = (double)job_counters_sent(&counters);
     for (int k = 0; k < BENCH_PURPOSES; k++)
         r.bytes.purpose[k] = (double)own.sent[k];
@@ -117,7 +120,7 @@ static tally_status after_round(meter *m, tally_run *run)
     add_bytes(&m->arrival.bytes, &m->start.bytes, -1);
     if (m->target && m->curve && isfinite(value))
         TALLY_TRY(add_to_curve(m, &now, value));
-    if (!m->first.step) {
+    if (!m->first.step || now.step <= m->warmup) {
         m->last = m->first = now;
         m->toil = toil_before(run);
     } else if (bench_rounds_end_at(&m->rounds, run->step)) {
@@ -214,6 +217,8 @@ static record record_of(const tally_run *run, const meter *m)
         .measured = now->gradient + now->exchange > 0,
     };
 
+    r.own.away = (double)(to->away - from->away) / steps;
+    r.all_away = (double)(read_counters(run).away - m->start.away);
     /* With local steps, the samples are added up only now and then, and at the end. */
     if (tally_mix_apart(&run->mix))
         r.own.samples = (double)run->result.samples / (double)run->step;
@@ -250,6 +255,17 @@ static bench_arrival join_arrivals(const record *all, int size)
     sum.seconds = sum.steps = sum.bytes.training = (double)INFINITY;
     for (int k = 0; k < BENCH_PURPOSES; k++)
         sum.bytes.purpose[k] = (double)INFINITY;
+    return sum;
+}
+
+/* The workers of a server do not know the measured steps, so they get rank 0's share of its total. */
+static double join_away(const record *all, int size, bool has_server)
+{
+    const double share = all[0].all_away > 0 ? all[0].own.away / all[0].all_away : 0;
+    double sum = 0;
+
+    for (int r = 0; r < size; r++)
+        sum += has_server ? share * all[r].all_away : all[r].own.away;
     return sum;
 }
 
@@ -293,6 +309,7 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
 {
     meter m = {.target = extent.target,
                .curve = extent.curve,
+               .warmup = extent.warmup,
                .is_whole = extent.is_whole,
                .finishes = extent.finishes,
                .rounds = bench_rounds_of(run),
@@ -311,5 +328,6 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
 
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
     *account = join(all, run->comm->size);
+    account->away = join_away(all, run->comm->size, run->consistency != NULL);
     return TALLY_OK;
 }

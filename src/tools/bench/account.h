@@ -29,7 +29,8 @@ typedef struct bench_account {
     double samples;           /* a second, of all ranks */
     double
         busiest; /* the largest share of the samples that a worker computed; NAN: ranks divide layers */
-    bench_bytes bytes;     /* sent by a rank in a step, mean over all */
+    bench_bytes bytes; /* sent by a rank in a step, mean over all */
+    double away;       /* bytes that all ranks together send to other hosts in a step */
     bench_arrival arrival; /* not there: its numbers are INFINITY */
 } bench_account;
 
@@ -37,6 +38,8 @@ typedef struct bench_account {
 typedef struct bench_extent {
     const bench_target *target; /* NULL: none */
     uint64_t steps;             /* without a target; rounded up to whole rounds */
+    uint64_t
+        warmup;    /* those of the steps that are not measured, if more than a round */
     bool is_whole; /* instead of both: to its end, and the first round counts too */
     bool finishes; /* it goes on to its end, also after the target */
     json_t *curve; /* an array that gets each evaluation; may be NULL */

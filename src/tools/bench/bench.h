@@ -25,6 +25,7 @@
 
 /* `tally bench exchange` and so on; words: what follows. */
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words);
+tally_status bench_strategies(cli_failure *failure, int count, char *const *words);
 tally_status bench_collective(cli_failure *failure, int count, char *const *words);
 tally_status bench_kernel(cli_failure *failure, int count, char *const *words);
 tally_status bench_net(cli_failure *failure, int count, char *const *words);

@@ -15,6 +15,7 @@
  * machine. */
 
 #include "base/allocation.h"
+#include "base/declaration.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
@@ -370,18 +371,44 @@ static const bench_topic topic = {
     .about =
         "Measures gradient synchronization for each exchange and vector size: the minimum,\n"
         "median and maximum time of the slowest rank, the bandwidth, and the bytes that the\n"
-        "busiest rank sends. Every result is verified.\n",
+        "busiest rank sends. Every result is verified.\n\n"
+        "With --parameters 25M in place of --sizes, it measures the rows of tally bench predict:\n"
+        "allreduce, vote, async and pdadmm. See tally bench exchange --parameters 25M --help.\n",
     .examples =
         "  tally launch -n 2 bench exchange --sizes 1MiB..64MiB\n"
         "  tally launch -n 4 bench exchange --exchange allreduce --exchange vote\n"
         "  tally launch -n 8 bench exchange --exchange gather --compression all --ranks 2,4,8\n"
-        "  tally bench exchange --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --sizes 4KiB..4MiB\n",
+        "  tally bench exchange --hosts 16 --link 1gbit,50us --sizes 4KiB..4MiB\n",
     .read = read_values,
     .run = on_rank,
 };
 
+static bool has_flag(int count, char *const *words, const char *names)
+{
+    const tally_clause list = {
+        .words = {names, strlen(names)}
+    };
+
+    for (int i = 0; i < count; i++)
+        if (tally_clause_has(&list,
+                             (tally_substring){words[i], strcspn(words[i], "=")}))
+            return true;
+    return false;
+}
+
+/* The flags that make tally bench predict show the four strategies do so here too. */
+static bool compares_strategies(int count, char *const *words)
+{
+    return has_flag(count, words, "--parameters --strategy --html") ||
+           (has_flag(count, words, "--hosts --link") &&
+            !has_flag(count, words,
+                      "--sizes --exchange --ranks --factor --update --percentiles"));
+}
+
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
 {
+    if (compares_strategies(count, words))
+        return bench_strategies(failure, count, words);
     job j = {
         .call = {&topic, failure, count, words, "auto", .network.takes_counts = true}
     };
@@ -393,7 +420,7 @@ tally_status bench_exchange(cli_failure *failure, int count, char *const *words)
         {"ranks",                                                  &j.rank_words,            NULL,                                      "N,...",
          "measure on the first N ranks only (all)", 0},
         {"sizes",&j.sweep.size_text,NULL,"SIZES",
-         "vector sizes: 32MiB, a range, or a list (4KiB..256MiB)", 0},
+         "vector sizes: 100MB, a range, or a list (4KiB..256MiB)", 0},
         {"comm",                                                        &j.call.comm,                                                              NULL,                                                                                               "NAME",                                                                                                                                                                                          "communication backend (auto)", 0},
         {"bucket", &j.bucket_words,            NULL,                                                        "N",
          "bucket size in KiB, as in training; 0: whole vectors (0)", 0},

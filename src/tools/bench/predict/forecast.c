@@ -111,7 +111,11 @@ static void note_batch_norm(bench_predictor *b, int ranks, const bench_step *row
 static void note_meaning(bench_predictor *b)
 {
     const bench_method *given = bench_methods_given(&b->plan.methods);
+    const tally_network net = bench_largest_network(b);
 
+    if (net.slow.count)
+        note(b, "warning: host %s has a slow link, which these times include",
+             net.slow.name);
     if (given)
         note(b, "the row \"%s\" has the given options; the others are presets",
              given->name);
@@ -125,18 +129,21 @@ static void note_meaning(bench_predictor *b)
 
 static void write_rows(bench_predictor *b)
 {
-    const bench_request *j = b->job;
     double best = 0;
     int best_ranks = 0;
 
-    for (size_t i = 0; i < j->ranks.count; i++) {
-        int ranks = (int)j->ranks.at[i];
+    for (size_t i = 0; i < b->ranks.count; i++) {
+        int ranks = (int)b->ranks.at[i];
         bench_step rows[BENCH_METHODS_MAX];
         int count = bench_steps(&b->plan, &b->cluster, ranks, rows);
 
         for (int k = 0; k < count; k++)
             write_row(b, ranks, &rows[k], rows[0].samples);
         if (ranks > 1) note_speedup(b, ranks, rows, count, &best, &best_ranks);
+        for (const bench_step *s = rows; s < rows + count; s++)
+            if (s->choice.flags[0])
+                note(b, "the row %s of %d ranks trains on %d, with %s", s->name, ranks,
+                     s->choice.ranks, s->choice.flags);
         note_batch_norm(b, ranks, rows, count);
         bench_note_best_plan(b, ranks);
     }
@@ -148,9 +155,9 @@ static void write_goodput(bench_predictor *b)
 {
     const bench_request *j = b->job;
 
-    for (size_t i = 0; i < j->ranks.count; i++)
+    for (size_t i = 0; i < b->ranks.count; i++)
         bench_goodput_write(&b->table, &j->failure_model, &b->plan, &b->cluster,
-                            (int)j->ranks.at[i]);
+                            (int)b->ranks.at[i]);
     note(b,
          "each process fails every %g hours; recovery takes %g s from a "
          "snapshot, %g s from a checkpoint",

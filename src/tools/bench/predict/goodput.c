@@ -96,12 +96,14 @@ const cli_column bench_goodput_columns[] = {
 };
 
 /* A snapshot copies the weights and sends a state of the same size to a neighbor. */
-static double snapshot_seconds(const bench_plan *p, const bench_cluster *c)
+static double snapshot_seconds(const bench_plan *p, const bench_cluster *c, int ranks)
 {
-    const bench_line *line = &c->line[c->node ? BENCH_NETWORK : BENCH_NODE];
+    const tally_network net = bench_network_of(c, ranks);
     double bytes = (double)p->job.sizes.weights * sizeof(tally_real);
 
-    return 2 * bytes / p->core.memory + line->alpha + line->beta * bytes;
+    return 2 * bytes / p->core.memory +
+           tally_message_seconds(
+               net.link[c->node ? TALLY_BETWEEN_NODES : TALLY_WITHIN_NODE], bytes);
 }
 
 static void write_share(cli_table *t, double share, double steps)
@@ -117,7 +119,7 @@ static const bench_step *choose_row(const bench_step *rows, int count)
 
     for (int k = count; k-- > 0;) {
         if (rows[k].is_given) return &rows[k];
-        if (!rows[k].has_local_steps) best = &rows[k];
+        if (!rows[k].has_local_steps && !rows[k].choice.flags[0]) best = &rows[k];
     }
     return best;
 }
@@ -126,7 +128,7 @@ void bench_goodput_write(cli_table *t, const bench_failures *l, const bench_plan
                          const bench_cluster *c, int ranks)
 {
     bench_step rows[BENCH_METHODS_MAX];
-    double rate = ranks / l->between, copy = snapshot_seconds(p, c);
+    double rate = ranks / l->between, copy = snapshot_seconds(p, c, ranks);
     double guard = (double)l->guard_steps, save = (double)l->save_steps, local = guard;
 
     const bench_step *row = choose_row(rows, bench_steps(p, c, ranks, rows));

@@ -7,6 +7,14 @@
 #include <math.h>
 #include <stdio.h>
 
+static const char *const link_names[TALLY_TIERS] = {"same node", "other node",
+                                                    "other site"};
+
+tally_network bench_largest_network(const bench_predictor *b)
+{
+    return bench_network_of(&b->cluster, (int)b->ranks.at[b->ranks.count - 1]);
+}
+
 static const char *measured(double given)
 {
     return isnan(given) ? " (measured)" : "";
@@ -15,7 +23,8 @@ static const char *measured(double given)
 /* Whether any two ranks are so far apart. */
 static bool has_link(const bench_predictor *b, int k)
 {
-    return b->cluster.node != (k == BENCH_NODE ? 1 : 0);
+    if (k == TALLY_BETWEEN_SITES) return bench_largest_network(b).sites > 1;
+    return b->cluster.node != (k == TALLY_WITHIN_NODE ? 1 : 0);
 }
 
 void bench_print_core(const bench_predictor *b)
@@ -30,14 +39,14 @@ void bench_print_core(const bench_predictor *b)
 void bench_print_links(const bench_predictor *b)
 {
     const bench_cluster *c = &b->cluster;
+    const tally_network net = bench_largest_network(b);
     char time[CLI_QUANTITY_MOST];
 
-    for (int k = 0; k < BENCH_LINKS; k++)
+    for (int k = 0; k < TALLY_TIERS; k++)
         if (has_link(b, k))
-            printf("%s: alpha %s, beta %.4f ns per byte%s\n",
-                   bench_link_name((bench_link_class)k),
-                   cli_words_seconds(c->line[k].alpha, time), 1e9 * c->line[k].beta,
-                   b->job->net_words ? "" : " (measured)");
+            printf("%s: alpha %s, beta %.4f ns per byte%s\n", link_names[k],
+                   cli_words_seconds(net.link[k].alpha, time), 1e9 * net.link[k].beta,
+                   c->given ? "" : " (measured)");
     if (c->node)
         printf("%d rank%s per node%s\n\n", c->node,
                tally_text_plural((uint64_t)c->node),
@@ -48,14 +57,14 @@ void bench_print_links(const bench_predictor *b)
 
 json_t *bench_describe_links(const bench_predictor *b)
 {
+    const tally_network net = bench_largest_network(b);
     json_t *links = json_array();
 
-    for (int k = 0; k < BENCH_LINKS; k++) {
-        const bench_line *l = &b->cluster.line[k];
+    for (int k = 0; k < TALLY_TIERS; k++) {
+        const tally_link_cost *l = &net.link[k];
 
         if (!has_link(b, k)) continue;
-        json_array_append_new(links, json_pack("{s:s s:f s:f}", "link",
-                                               bench_link_name((bench_link_class)k),
+        json_array_append_new(links, json_pack("{s:s s:f s:f}", "link", link_names[k],
                                                "alpha_us", 1e6 * l->alpha,
                                                "beta_ns_per_byte", 1e9 * l->beta));
     }

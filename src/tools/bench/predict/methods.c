@@ -18,27 +18,26 @@ static const struct preset {
     const char *name, *option;
     const char *value; /* NULL: the name */
     bool is_hierarchical;
-    const char *consistency; /* that the derived recipe chooses; may be NULL */
 } presets[] = {
-    {"allreduce",                   "exchange", NULL,          false                           },
-    {"allreduce:algorithm=ring",    "exchange", NULL,          false                           },
-    {"allreduce:algorithm=halving", "exchange", NULL,          false                           },
-    {"allreduce:algorithm=tree",    "exchange", NULL,          false                           },
-    {"allreduce:algorithm=hier",    "exchange", NULL,          true                            },
-    {"vote",                        "exchange", NULL,          false                           },
-    {"vote:form=server",            "exchange", NULL,          false                           },
-    {"vote:form=hier",              "exchange", NULL,          true                            },
-    {"powersgd",                    "exchange", NULL,          false                           },
-    {"diloco",                      "strategy", NULL,          false                           },
-    {"sparseloco",                  "strategy", NULL,          false                           },
-    {"pdadmm",                      "strategy", NULL,          false                           },
-    {"dladmm",                      "strategy", NULL,          false                           },
-    {"mdlam",                       "strategy", NULL,          false                           },
-    {"altmin",                      "strategy", NULL,          false                           },
-    {"layerwise",                   "strategy", NULL,          false                           },
-    {"server:servers=all",          "trainer",  NULL,          false                           },
-    {"async",                       "strategy", NULL,          false,                            "lookahead"},
-    {default_server,                             "strategy",                          "async", false},
+    {"allreduce",                   "strategy", NULL,    false},
+    {"allreduce:algorithm=ring",    "exchange", NULL,    false},
+    {"allreduce:algorithm=halving", "exchange", NULL,    false},
+    {"allreduce:algorithm=tree",    "exchange", NULL,    false},
+    {"allreduce:algorithm=hier",    "exchange", NULL,    true },
+    {"vote",                        "strategy", NULL,    false},
+    {"vote:form=server",            "exchange", NULL,    false},
+    {"vote:form=hier",              "exchange", NULL,    true },
+    {"powersgd",                    "strategy", NULL,    false},
+    {"diloco",                      "strategy", NULL,    false},
+    {"sparseloco",                  "strategy", NULL,    false},
+    {"pdadmm",                      "strategy", NULL,    false},
+    {"dladmm",                      "strategy", NULL,    false},
+    {"mdlam",                       "strategy", NULL,    false},
+    {"altmin",                      "strategy", NULL,    false},
+    {"layerwise",                   "strategy", NULL,    false},
+    {"server:servers=all",          "trainer",  NULL,    false},
+    {"async",                       "strategy", NULL,    false},
+    {default_server,                "strategy", "async", false},
 };
 
 _Static_assert(sizeof presets / sizeof *presets + 2 <= BENCH_METHODS_MAX,
@@ -60,10 +59,11 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
                                        .option = p.option,
                                        .value = p.value ? p.value : p.name,
                                        .run = run,
+                                       .is_strategy = p.option && !p.value &&
+                                                      strcmp(p.option, "strategy") == 0,
                                        .is_hierarchical = p.is_hierarchical};
     TALLY_TRY(tally_config_take(run, options, p.option ? bench_methods_share : NULL));
     if (p.option) TALLY_TRY(tally_run_set(run, p.option, p.value ? p.value : p.name));
-    if (p.consistency) TALLY_TRY(tally_run_set(run, "consistency", p.consistency));
     return plan_resolve(run);
 }
 
@@ -135,16 +135,21 @@ tally_status bench_methods_open(bench_methods *m, const json_t *options,
     return status;
 }
 
+tally_status bench_method_request(const bench_methods *m, const bench_method *row,
+                                  tally_run *request)
+{
+    TALLY_TRY(tally_config_copy(request, m->request,
+                                row->option ? bench_methods_share : NULL));
+    return row->option ? tally_run_set(request, row->option, row->value) : TALLY_OK;
+}
+
 tally_status bench_method_plan(const bench_methods *m, const bench_method *row,
                                const plan_facts *facts, tally_run *plan)
 {
     tally_run request = {0};
+    tally_status status = bench_method_request(m, row, &request);
 
-    if (!row->option) return plan_compute(m->request, facts, NULL, plan);
     *plan = (tally_run){0};
-    tally_status status = tally_config_copy(&request, m->request, bench_methods_share);
-
-    if (!status) status = tally_run_set(&request, row->option, row->value);
     if (!status) status = plan_compute(&request, facts, NULL, plan);
     tally_config_close(&request);
     return status;

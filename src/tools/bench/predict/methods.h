@@ -17,7 +17,8 @@ typedef struct bench_method {
     tally_run *run;             /* owned; resolved, not open */
     double work, serve;         /* as in cost_job */
     bool is_given;              /* by the options */
-    bool is_hierarchical;       /* it needs several nodes of several ranks */
+    bool is_strategy;     /* it has the name of one, and predicts what that runs */
+    bool is_hierarchical; /* it needs several nodes of several ranks */
 } bench_method;
 
 typedef struct bench_methods {
@@ -31,6 +32,10 @@ typedef struct bench_methods {
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
                                 const tally_run *request);
 void bench_methods_close(bench_methods *m);
+
+/* Gives a zeroed run the settings of a row.  The caller closes its options. */
+tally_status bench_method_request(const bench_methods *m, const bench_method *row,
+                                  tally_run *request);
 
 /* *plan <- that of tally train for a row.  The caller closes its options, after a failure too. */
 tally_status bench_method_plan(const bench_methods *m, const bench_method *row,

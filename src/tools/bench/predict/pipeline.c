@@ -49,7 +49,7 @@ static tally_status describe(forecast *f)
     rank_memory m;
 
     o->pipeline = b->job->stages;
-    o->pipeline_compression = b->job->request.options->pipeline_compression;
+    o->pipeline_compression = b->job->strategies.request.options->pipeline_compression;
     const int hosts =
         b->cluster.node && (uint64_t)b->cluster.node < o->pipeline ? 2 : 1;
     const memory_job job = {*o, source, .replicas = 1, .sharers = 1, .hosts = hosts};
@@ -105,7 +105,7 @@ static tally_status simulate_stages(forecast *f, int ranks, bench_plan *stage)
     facts.max_micro_batch = 0; /* it is that of the whole model on this machine */
     facts.ranks = ranks;
     facts.workers = ranks / (int)f->options.pipeline;
-    TALLY_TRY(plan_compute(&f->b->job->request, &facts, NULL, &plan));
+    TALLY_TRY(plan_compute(&f->b->job->strategies.request, &facts, NULL, &plan));
     o.batch = plan.options->batch;
     o.accumulate = plan.options->accumulate;
     stage->batch = (double)(o.batch * o.accumulate);

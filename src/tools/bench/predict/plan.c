@@ -143,8 +143,8 @@ static tally_status open_run(const planner *m, tally_run *run)
     TALLY_TRY(copy_sparse_model(p, run));
     TALLY_TRY(tally_dry_run_open_data(run, p->alone));
     TALLY_TRY(cli_preview_size(run, &bytes, &is_small));
-    TALLY_TRY(is_small ? tally_dry_run_open_rest(run)
-                       : tally_dry_run_describe_rest(run));
+    TALLY_TRY(is_small && !m->given->estimates ? tally_dry_run_open_rest(run)
+                                               : tally_dry_run_describe_rest(run));
     p->is_estimated = run_internals_of(run)->is_described |=
         !trial_times_gradients(run);
     return TALLY_OK;

@@ -14,6 +14,7 @@ typedef struct bench_given {
     uint64_t factors; /* columns of powersgd's */
     bool strong;      /* the ranks share one batch */
     bool bare;        /* leave out what an exchange computes */
+    bool estimates;   /* the model is not built, even if it fits */
 } bench_given;
 
 /* options: of a run, resolved.  p has only its methods, and is closed by the

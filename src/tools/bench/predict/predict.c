@@ -13,13 +13,12 @@
 #include "base/digits.h"
 #include "base/text.h"
 #include "comm/measurement.h"
-#include "comm/nodes.h"
 #include "comm/transport/sim/sim.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
-#include "run/plan/request.h"
+#include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/words.h"
@@ -28,40 +27,26 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { ROUNDS = 3 };
-
 static tally_status measure_net(bench_predictor *b)
 {
-    cli_sizes sizes;
     const bench_request *j = b->job;
     bench_cluster *c = &b->cluster;
-    bench_link links[BENCH_LINKS];
 
     if (j->net_words) {
-        c->node = (int)j->net.node;
-        c->line[BENCH_NETWORK] =
-            (bench_line){j->net.alpha, j->net.beta, fmin(j->net.gap, j->net.alpha)};
-        c->line[BENCH_NODE] = (bench_line){j->net.alpha_node, j->net.beta_node,
-                                           fmin(j->net.gap_node, j->net.alpha_node)};
+        *c = (bench_cluster){(int)j->net.node, &j->net};
         return TALLY_OK;
     }
-    if (b->comm->size == 1)
-        return TALLY_FAIL(OPTION,
-                          "one rank has no links to measure; describe them with --net "
-                          "sim:alpha=50e-6,beta=8e-9, or start more ranks");
-    TALLY_TRY(cli_sizes_read("8,64KiB,256KiB,768KiB", &sizes));
-    TALLY_TRY(bench_links_measure(b->comm, &sizes, ROUNDS, links));
+    if (b->comm->nodes <= 1)
+        return TALLY_FAIL(
+            OPTION,
+            "%s; describe the links with --link 10gbit,25us, or start on several hosts",
+            b->comm->size == 1 ? "one rank has no links to measure"
+                               : "all ranks are on one node");
     TALLY_TRY(tally_network_measure(b->comm));
-    const tally_network net = tally_network_of(b->comm);
-
-    for (int k = 0; k < BENCH_LINKS; k++)
-        c->line[k] = (bench_line){links[k].alpha.median, links[k].beta.median,
-                                  fmin(net.link[k].gap, links[k].alpha.median)};
-    c->node = b->comm->topology->most;
-    if (links[BENCH_NETWORK].measured) return TALLY_OK;
-    return TALLY_FAIL(
-        OPTION, "all ranks are on one node; describe the links between nodes with "
-                "--net sim:alpha=50e-6,beta=8e-9");
+    c->measured = tally_network_of(b->comm);
+    c->node =
+        j->ranks_per_host ? (int)j->ranks_per_host : tally_ranks_per_node(&c->measured);
+    return TALLY_OK;
 }
 
 /* ---- what is printed ---- */
@@ -112,39 +97,70 @@ static tally_status report(bench_predictor *b)
 
 /* ---- the whole ---- */
 
-/* Formulas are for nodes that are all alike. */
-static tally_status check_ranks(const bench_predictor *b)
+static cli_sizes ranks_of(const bench_predictor *b)
 {
-    const cli_sizes *ranks = &b->job->ranks;
-    size_t node = (size_t)b->cluster.node;
+    const bench_request *j = b->job;
+    const bench_cluster *c = &b->cluster;
+    cli_sizes n = j->strategies.hosts;
 
-    for (size_t i = 0; i < ranks->count; i++)
-        if (node && ranks->at[i] > node && ranks->at[i] % node)
-            return TALLY_FAIL(OPTION,
-                              "ranks=%zu is not a multiple of %zu ranks per node",
-                              ranks->at[i], node);
+    if (j->ranks.count) return j->ranks;
+    if (!n.count && j->stages > 1) return (cli_sizes){1, {j->stages}};
+    if (!n.count && j->shows_all)
+        return (cli_sizes){
+            4, {8, 64, 512, 4096}
+        };
+    if (!n.count)
+        n = c->given ? (cli_sizes){3, {4, 16, 64}} : (cli_sizes){1, {(size_t)c->measured.nodes}};
+    for (size_t *count = n.at; count < n.at + n.count; count++)
+        *count = *count == (size_t)c->measured.nodes && !j->ranks_per_host
+                     ? (size_t)c->measured.ranks
+                     : *count * (size_t)(c->node ? c->node : 1);
+    return n;
+}
+
+/* Only the hosts of this job may have unequal numbers of ranks. */
+static tally_status choose_ranks(bench_predictor *b)
+{
+    const size_t node = (size_t)b->cluster.node, stages = b->job->stages;
+
+    b->ranks = ranks_of(b);
+    for (const size_t *n = b->ranks.at; n < b->ranks.at + b->ranks.count; n++) {
+        if (*n > BENCH_MAX_RANKS)
+            return TALLY_FAIL(OPTION, "%zu ranks are more than %d", *n,
+                              BENCH_MAX_RANKS);
+        if (*n % stages)
+            return TALLY_FAIL(OPTION, "ranks=%zu is not a multiple of --pipeline %zu",
+                              *n, stages);
+        if (node && *n > node && *n % node && *n != (size_t)b->cluster.measured.ranks)
+            return TALLY_FAIL(
+                OPTION, "ranks=%zu is not a multiple of %zu ranks per node", *n, node);
+    }
     return TALLY_OK;
 }
 
 static tally_status check_given_method(const bench_predictor *b)
 {
-    for (size_t i = 0; i < b->job->ranks.count; i++)
-        TALLY_TRY(bench_steps_check(&b->plan, &b->cluster, (int)b->job->ranks.at[i]));
+    for (size_t i = 0; i < b->ranks.count; i++)
+        TALLY_TRY(bench_steps_check(&b->plan, &b->cluster, (int)b->ranks.at[i]));
     return TALLY_OK;
 }
 
 static tally_status run(bench_predictor *b)
 {
+    const char *html = b->job->strategies.html;
     tally_comm *c = b->comm;
 
+    TALLY_TRY(tally_agree(c, html && c->rank == 0 ? html_check_path(html) : TALLY_OK));
     TALLY_TRY(tally_agree(c, measure_net(b)));
-    TALLY_TRY(tally_agree(c, check_ranks(b)));
-    TALLY_TRY(tally_agree(
-        c, bench_methods_open(&b->plan.methods, b->job->options, &b->job->request)));
+    TALLY_TRY(tally_agree(c, choose_ranks(b)));
+    TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
+                                                &b->job->strategies.request)));
     TALLY_TRY(bench_plan_measure(c, b->job->options, &b->job->given, &b->plan));
     if (b->job->stages > 1) return c->rank == 0 ? bench_predict_pipeline(b) : TALLY_OK;
     TALLY_TRY(tally_agree(
-        c, bench_plan_fix_batch(&b->plan, &b->cluster, (int)b->job->ranks.at[0])));
+        c, bench_plan_fix_batch(&b->plan, &b->cluster, (int)b->ranks.at[0])));
+    if (!b->job->shows_all)
+        return c->rank == 0 ? bench_predict_strategies(b) : TALLY_OK;
     TALLY_TRY(tally_agree(c, check_given_method(b)));
     return c->rank == 0 ? report(b) : TALLY_OK;
 }
@@ -187,7 +203,7 @@ static tally_status check_compression(const tally_run *run)
 
 static tally_status describe_measured_run(bench_request *j)
 {
-    const tally_run *request = &j->request;
+    const tally_run *request = &j->strategies.request;
     tally_config o = *request->options;
 
     o.warmup = 0; /* a derived one may exceed the steps of one rank */
@@ -206,8 +222,7 @@ static tally_status read_values(void *context, const tally_run *given)
     bench_request *j = context;
 
     TALLY_TRY(check_compression(given));
-    TALLY_TRY(tally_config_copy(&j->request, given, NULL));
-    TALLY_TRY(request_prepare(&j->request));
+    TALLY_TRY(strategies_job_read(&j->strategies, &j->call, given));
     TALLY_TRY(describe_measured_run(j));
     TALLY_TRY(bench_request_read(j));
     if (auto_is_requested(given) && (j->stages > 1 || j->failure_model.between > 0))
@@ -220,19 +235,19 @@ static tally_status read_values(void *context, const tally_run *given)
 static const bench_topic topic = {
     .command = "tally bench predict",
     .about =
-        "Predicts the time and the bytes of a step of every strategy on more ranks or on another\n"
-        "network, from the links' latency (alpha) and inverse bandwidth (beta), one rank's compute\n"
-        "time, and the cost of encoding. Takes the options of tally train: --compression adds the\n"
-        "row gather, and --strategy, --trainer, --mix, --aggregate or --zero a row of their own.\n"
-        "Without those it also shows the plan and the time of a run with --strategy auto.\n"
-        "With --pipeline it simulates the stages, also of a model that does not fit here.\n",
+        "Predicts the bytes and the time of a training step with allreduce, vote, async and pdadmm,\n"
+        "for each number of hosts. Without --link it measures the links between the hosts of its job.\n"
+        "Takes the options of tally train; --strategy selects one row. tally bench exchange measures\n"
+        "the same rows.\n\n"
+        "With --all, or without --parameters and --hosts, it lists every method and algorithm, and the\n"
+        "plan of --strategy auto. With --pipeline it simulates the stages of a model of any size.\n",
     .examples =
-        "  tally bench predict --ranks 8,64,512 --net sim:alpha=50e-6,beta=8e-9 --model.hidden 2048x2048\n"
-        "  tally cluster mpirun -n 4 tally bench predict --ranks 4,16,64 --compression topk:k=0.01\n"
-        "  tally bench predict --ranks 8 --net sim:alpha=20e-3,beta=8e-8 --strategy sparseloco --mix.every 20\n"
-        "  tally bench predict --pipeline 4 --ranks 4,8 --net sim:beta=8e-8 --model.hidden 512x512x512\n"
+        "  tally bench predict --parameters 25M --hosts 8..256 --link 10gbit,25us\n"
+        "  mpirun --hostfile hosts tally bench predict --parameters 25M --compute 0.2 --html costs.html\n"
+        "  tally bench predict --ranks 8 --link 100mbit,20ms --strategy sparseloco --mix.every 20\n"
+        "  tally bench predict --pipeline 4 --ranks 4,8 --link 100mbit,50us --model.hidden 512x512x512\n"
         "  tally bench predict --ranks 1200000 --failures 8760 --takeover "
-        "33 --net sim:alpha=5e-6,beta=2e-11\n",
+        "33 --link 400gbit,5us\n",
     .takes = takes,
     .read = read_values,
     .run = on_rank,
@@ -242,47 +257,49 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
 {
     bench_request j = {
         .scaling = "weak",
-        .factor_words = "4",
-        .call = {&topic, failure, count, words, "auto"}
+        .call = {&topic, failure, count, words, "auto", .network.takes_counts = true}
     };
     const cli_flag flags[] = {
-        {"ranks",           &j.rank_words,             NULL,          "COUNTS",
-         "numbers of ranks, separated by commas (8,64,512,4096, or one pipeline)"                                       },
-        {"net",             &j.net_words,              NULL,          "SIM",
-         "the links, as tally bench net prints them (measured here)"                                                    },
+        STRATEGIES_FLAGS(j.strategies, j.call),
+        {"all",             NULL,                      &j.shows_all,       NULL,
+                                "list every method and algorithm, with more columns"                                                                },
+        {"ranks",           &j.rank_words,             NULL,               "COUNTS",
+                                "numbers of ranks, in place of --hosts (8,64,512,4096, or one pipeline)"                                            },
+        {"net",             &j.net_words,              NULL,               "SIM",
+                                "the links, as tally bench net prints them (measured here)"                                                         },
         {.name = "compute",
-         .text = &j.compute_words,
-         .value = "X",
-         .unaliased = true,
-         .help = "compute time of a step on one rank, in seconds (measured here)"                                       },
-        {"products",        &j.product_words,          NULL,          "X",           "the same as --matmul"             },
-        {"matmul",          &j.product_words,          NULL,          "X",
-         "matmul GFLOP/s of a target core (measured here)"                                                              },
-        {"memory",          &j.memory_words,           NULL,          "X",
-         "memory GB/s of a target core (measured here)"                                                                 },
-        {"scaling",         &j.scaling,                NULL,          "weak|strong",
-         "the batch size per rank of tally train, or a fixed global one (weak)"                                         },
-        {"factors",         &j.factor_words,           NULL,          "N",
-         "rank of the PowerSGD approximation (4)"                                                                       },
-        {"own-links",       NULL,                      &j.own_links,  NULL,
-         "obsolete: the ranks of a node share its link, also under sim"                                                 },
-        {"bare",            NULL,                      &j.given.bare, NULL,
-         "as in sim: no time for encoding, decoding or TCP"                                                             },
-        {"failures",        &j.failure_flags.failures, NULL,          "HOURS",
-         "mean time between failures of a process; predicts goodput"                                                    },
-        {"takeover",        &j.failure_flags.takeover, NULL,          "X",
-         "seconds until the survivors take over a failed process's ranks (1)"                                           },
-        {"restart",         &j.failure_flags.restart,  NULL,          "X",
-         "seconds to restart a failed job (60)"                                                                         },
-        {"save",            &j.failure_flags.save,     NULL,          "X",           "seconds to save a checkpoint (10)"},
-        {"learners",        &j.failure_flags.learners, NULL,          "N",
-         "independent groups with local steps; a failure stops one (8)"                                                 },
+                                .text = &j.strategies.compute_text,
+                                .value = "X",
+                                .unaliased = true,
+                                .help = "compute time of a step on one rank, in seconds (measured here)"                                            },
+        {"products",        &j.product_words,          NULL,               "X",           "the same as --matmul"             },
+        {"matmul",          &j.product_words,          NULL,               "X",
+                                "matmul GFLOP/s of a target core (measured here)"                                                                   },
+        {"memory",          &j.memory_words,           NULL,               "X",
+                                "memory GB/s of a target core (measured here)"                                                                      },
+        {"scaling",         &j.scaling,                NULL,               "weak|strong",
+                                "the batch size per rank of tally train, or a fixed global one (weak)"                                              },
+        {"factors",         &j.factor_words,           NULL,               "N",
+                                "rank of the PowerSGD approximation (4)"                                                                            },
+        {"own-links",       NULL,                      &j.own_links,       NULL,
+                                "obsolete: the ranks of a node share its link, also under sim"                                                      },
+        {"bare",            NULL,                      &j.strategies.bare, NULL,
+                                "as in sim: no time for encoding, decoding or TCP"                                                                  },
+        {"failures",        &j.failure_flags.failures, NULL,               "HOURS",
+                                "mean time between failures of a process; predicts goodput"                                                         },
+        {"takeover",        &j.failure_flags.takeover, NULL,               "X",
+                                "seconds until the survivors take over a failed process's ranks (1)"                                                },
+        {"restart",         &j.failure_flags.restart,  NULL,               "X",
+                                "seconds to restart a failed job (60)"                                                                              },
+        {"save",            &j.failure_flags.save,     NULL,               "X",           "seconds to save a checkpoint (10)"},
+        {"learners",        &j.failure_flags.learners, NULL,               "N",
+                                "independent groups with local steps; a failure stops one (8)"                                                      },
         CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),
     };
     tally_status status = bench_launch(&j.call, flags, &j);
 
     json_decref(j.options);
-    tally_config_close(&j.request);
+    tally_config_close(&j.strategies.request);
     return status;
 }

@@ -6,22 +6,26 @@
 #include "comm/transport/sim/sim.h"
 #include "tools/bench/predict/goodput.h"
 #include "tools/bench/predict/plan.h"
-#include "tools/console/sizes.h"
+#include "tools/bench/strategies/job.h"
+
+enum { BENCH_MAX_RANKS = 1 << 24 };
 
 /* The command line, as text and parsed. */
 typedef struct bench_request {
     bool own_links; /* an obsolete flag */
-    const char *rank_words, *net_words, *compute_words, *scaling, *factor_words;
+    const char *rank_words, *net_words, *scaling, *factor_words;
     const char *product_words, *memory_words;
     bench_given given;
-    cli_sizes ranks; /* ascending */
-    uint64_t stages; /* of --pipeline */
-    sim net;         /* of --net */
+    cli_sizes ranks;         /* of --ranks, ascending */
+    uint64_t ranks_per_host; /* 0: not given */
+    uint64_t stages;         /* of --pipeline */
+    sim net;                 /* of --net or --link */
     bench_failure_flags failure_flags;
     bench_failures failure_model; /* between is 0 without --failures */
     json_t *options;              /* of the run that is measured; owned */
     bench_call call;
-    tally_run request; /* as tally train would prepare it */
+    strategies_job strategies;
+    bool shows_all; /* every method and column, in place of the four strategies */
 } bench_request;
 
 /* The state of `bench predict` on one rank. */
@@ -30,8 +34,9 @@ typedef struct bench_predictor {
     tally_comm *comm;
     bench_plan plan;
     bench_cluster cluster;
-    json_t *notes; /* owned: an array of strings */
-    json_t *plans; /* owned: an array of choices of --strategy auto */
+    cli_sizes ranks; /* for which it predicts, ascending */
+    json_t *notes;   /* owned: an array of strings */
+    json_t *plans;   /* owned: an array of choices of --strategy auto */
     cli_table table;
 } bench_predictor;
 
@@ -46,10 +51,14 @@ void bench_forecast_write(bench_predictor *b, cli_style style);
 /* best_plan.c: adds the choice of --strategy auto to b->plans and b->notes; or the time of a given method. */
 void bench_note_best_plan(bench_predictor *b, int ranks);
 
+/* strategies.c: prints the table of the four strategies, once b->plan is measured. */
+tally_status bench_predict_strategies(const bench_predictor *b);
+
 /* pipeline.c: prints all of a prediction with --pipeline, once b->plan is measured. */
 tally_status bench_predict_pipeline(bench_predictor *b);
 
 /* hardware.c: the rates of b->plan.core, and the links of b->cluster. */
+tally_network bench_largest_network(const bench_predictor *b);
 void bench_print_core(const bench_predictor *b);
 void bench_print_links(const bench_predictor *b);
 json_t *bench_describe_links(const bench_predictor *b);

@@ -6,38 +6,38 @@
 #include "run/config/names.h"
 #include "tools/bench/predict/predict.h"
 
+#include <ctype.h>
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
-static int by_count(const void *a, const void *b)
-{
-    size_t x = *(const size_t *)a, y = *(const size_t *)b;
+enum { MAX_BUILT_PARAMETERS = 4000000 };
 
-    return (x > y) - (x < y);
+/* A command without the flags of the four strategies shows all methods. */
+static tally_status choose_table(bench_request *j)
+{
+    const strategies_job *s = &j->strategies;
+
+    j->shows_all |= j->stages > 1 || j->failure_flags.failures ||
+                    !(s->parameters || s->hosts.count || s->html ||
+                      (j->call.network.link && !j->rank_words));
+    if (j->shows_all && s->html)
+        return TALLY_FAIL(OPTION,
+                          "--html has no page for --all, --pipeline or --failures");
+    if (!j->shows_all && j->factor_words)
+        return TALLY_FAIL(OPTION, "--factors is for the row powersgd; add --all");
+    if (!j->shows_all && strcmp(j->scaling, "strong") == 0)
+        return TALLY_FAIL(OPTION,
+                          "for strong scaling give --global-batch-size, or add --all");
+    return TALLY_OK;
 }
 
-/* Sorted and unique, because each number of ranks is compared with the smaller ones. */
 static tally_status read_ranks(bench_request *j)
 {
-    cli_sizes *ranks = &j->ranks;
-    size_t kept = 0;
-
-    const char *stages = json_string_value(json_object_get(j->options, "pipeline"));
-
-    if (!stages || !tally_text_count(stages, &j->stages)) j->stages = 1;
-    if (!j->rank_words) j->rank_words = j->stages > 1 ? stages : "8,64,512,4096";
-    TALLY_TRY(cli_sizes_counts("ranks", j->rank_words, 1, 1 << 24, ranks));
-    qsort(ranks->at, ranks->count, sizeof *ranks->at, by_count);
-    for (size_t i = 0; i < ranks->count; i++)
-        if (i == 0 || ranks->at[i] != ranks->at[kept - 1])
-            ranks->at[kept++] = ranks->at[i];
-    ranks->count = kept;
-    for (size_t i = 0; i < kept; i++)
-        if (ranks->at[i] % j->stages)
-            return TALLY_FAIL(OPTION, "ranks=%zu is not a multiple of --pipeline %s",
-                              ranks->at[i], stages);
-    return TALLY_OK;
+    if (j->rank_words && j->strategies.hosts.count)
+        return TALLY_FAIL(OPTION, "give either --hosts or --ranks");
+    TALLY_TRY(cli_sizes_counts("ranks", j->rank_words, 1, BENCH_MAX_RANKS, &j->ranks));
+    cli_sizes_sort(&j->ranks);
+    return cli_network_ranks_per_host(&j->call.network, &j->ranks_per_host);
 }
 
 /* What the simulator has and the cost model has not; NULL: nothing. */
@@ -48,7 +48,6 @@ static const char *unmodelled_feature(const sim *net)
     if (net->fault || net->fault_rank || net->fault_seconds > 0) return "faults";
     if (net->eval_seconds > 0 || net->save_seconds > 0)
         return "evaluations or checkpoints";
-    if (net->site) return "sites";
     if (net->speeds && strcmp(net->speeds, "1") != 0) return "unequal speeds";
     return net->rendezvous ? "rendezvous protocol" : NULL;
 }
@@ -75,6 +74,24 @@ static tally_status read_net(bench_request *j)
                       "net=%s is not a simulated network such as "
                       "sim:alpha=50e-6,beta=8e-9; tally bench net prints one",
                       j->net_words);
+}
+
+/* --link describes the same network as in tally train.  --net accepts its spelling too. */
+static tally_status read_links(bench_request *j)
+{
+    const char **text = &j->call.network.link;
+    tally_link_cost link;
+
+    if (*text && j->net_words) return TALLY_FAIL(OPTION, "give either --link or --net");
+    if (j->net_words && isdigit((unsigned char)*j->net_words)) *text = j->net_words;
+    if (*text) j->net_words = "sim";
+    TALLY_TRY(read_net(j));
+    if (j->ranks_per_host) j->net.node = j->ranks_per_host;
+    if (!*text) return TALLY_OK;
+    TALLY_TRY(tally_link_cost_parse("--link", *text, &link));
+    j->net.alpha = link.alpha;
+    j->net.beta = link.beta;
+    return TALLY_OK;
 }
 
 /* *rate <- the value times 1e9; NAN if it is not given. */
@@ -125,21 +142,21 @@ static tally_status refuse_unmodelled(const bench_request *j)
 
 tally_status bench_request_read(bench_request *j)
 {
+    j->stages = j->strategies.request.options->pipeline;
     TALLY_TRY(read_ranks(j));
-    TALLY_TRY(read_net(j));
+    TALLY_TRY(read_links(j));
+    TALLY_TRY(choose_table(j));
     TALLY_TRY(bench_failures_read(&j->failure_flags, &j->failure_model));
     take_interval(j, "guard", &j->failure_model.guard_steps);
     take_interval(j, "checkpoint_every", &j->failure_model.save_steps);
     TALLY_TRY(refuse_unmodelled(j));
     TALLY_TRY(read_rate("matmul", j->product_words, &j->given.core.products));
     TALLY_TRY(read_rate("memory", j->memory_words, &j->given.core.memory));
-    TALLY_TRY(cli_sizes_count("factors", j->factor_words, 1, 1024, &j->given.factors));
-    j->given.compute = (double)NAN;
-    if (j->compute_words && (!tally_text_real(j->compute_words, &j->given.compute) ||
-                             !(j->given.compute > 0 && j->given.compute < 1e6)))
-        return TALLY_FAIL(OPTION, "compute=%s is not in (0, 1e6) seconds",
-                          j->compute_words);
-    j->given.bare |= j->stages > 1;
+    TALLY_TRY(cli_sizes_count("factors", j->factor_words ? j->factor_words : "4", 1,
+                              1024, &j->given.factors));
+    j->given.compute = j->strategies.compute;
+    j->given.bare = j->strategies.bare || j->stages > 1;
+    j->given.estimates = j->strategies.parameters > MAX_BUILT_PARAMETERS;
     j->given.strong = strcmp(j->scaling, "strong") == 0;
     if (!j->given.strong && strcmp(j->scaling, "weak") != 0)
         return TALLY_FAIL(OPTION, "scaling=%s is neither weak nor strong", j->scaling);

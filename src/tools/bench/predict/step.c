@@ -16,27 +16,33 @@
 #include "tools/bench/predict/step.h"
 
 #include "base/declaration.h"
+#include "comm/transport/sim/links.h"
+#include "run/auto/timing.h"
 #include "run/config/config.h"
 #include "run/plan/plan.h"
 #include "run/step_cost.h"
+#include "tools/bench/predict/search.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 tally_network bench_network_of(const bench_cluster *c, int ranks)
 {
-    const bench_line near = c->line[BENCH_NODE], far = c->line[BENCH_NETWORK];
-    const tally_link_cost within = {near.alpha, near.beta, near.gap},
-                          between = {far.alpha, far.beta, far.gap};
+    tally_network net = c->measured;
 
-    return (tally_network){
-        .ranks = ranks,
-        .nodes = c->node ? (ranks + c->node - 1) / c->node : 1,
-        .sites = 1,
-        .link = {within, between, between},
-        .known = true
-    };
+    if (c->given) {
+        sim options = *c->given;
+
+        options.ranks = (uint64_t)ranks;
+        return sim_network_of(&options);
+    }
+    if (ranks == net.ranks && c->node == tally_ranks_per_node(&net)) return net;
+    net.ranks = ranks;
+    net.nodes = c->node ? (ranks + c->node - 1) / c->node : 1;
+    net.sites = (int)fmax(fmin(net.sites, net.nodes), 1);
+    return net.slow.first < net.nodes ? net : tally_network_healthy(&net);
 }
 
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share)
@@ -117,10 +123,10 @@ static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
     return TALLY_OK;
 }
 
-/* A preset keeps the rounds and the server that its name stands for. */
+/* A row that is no strategy keeps the server that its name stands for. */
 static tally_config options_of_row(const bench_method *m, const tally_config *planned)
 {
-    tally_config o = m->is_given ? *planned : *m->run->options;
+    tally_config o = m->is_given || m->is_strategy ? *planned : *m->run->options;
 
     o.batch = planned->batch;
     o.accumulate = planned->accumulate;
@@ -128,8 +134,7 @@ static tally_config options_of_row(const bench_method *m, const tally_config *pl
     o.exchange = planned->exchange;
     if (tally_spec_provides(&tally_rule_family, planned->rule, "row_updates"))
         o.rule = planned->rule;
-    if (tally_spec_provides(&tally_trainer_family, planned->trainer, "sharded_table") ||
-        tally_spec_provides(&tally_trainer_family, planned->trainer, "parallel_admm"))
+    if (tally_spec_provides(&tally_trainer_family, planned->trainer, "sharded_table"))
         o.trainer = planned->trainer;
     return o;
 }
@@ -144,6 +149,7 @@ static tally_status predict_planned(const bench_plan *p, const bench_cluster *c,
     bench_plan sized = *p;
 
     row.run = &run;
+    if (p->strong) return predict_as_is(p, c, ranks, &row, s);
     if (p->is_compute_given) {
         o.batch = (uint64_t)ceil(p->batch / fmax((double)o.accumulate, 1));
         return predict_as_is(p, c, ranks, &row, s);
@@ -180,10 +186,49 @@ tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ran
     return status;
 }
 
+static bool chooses_batch(const auto_choice *choice)
+{
+    return strstr(choice->flags, "--batch-size") ||
+           strstr(choice->flags, "--accumulate");
+}
+
+tally_status bench_step_of_run(const bench_plan *p, const bench_cluster *c, int ranks,
+                               const bench_method *m, tally_run *planned, bench_step *s)
+{
+    bench_method row = *m;
+    bench_plan plan = *p;
+    auto_choice choice;
+
+    TALLY_TRY(bench_plan_run(bench_conditions(p, m->run, bench_network_of(c, ranks)),
+                             p->clock, &choice, planned));
+    if (p->clock && (choice.flags[0] || !(m->work > 0)))
+        TALLY_TRY(timing_of_compression(p->clock, planned->options,
+                                        p->job.sizes.weights, &row.work, &row.serve));
+    row.is_strategy = true;
+    if (chooses_batch(&choice)) plan.is_compute_given = false;
+    TALLY_TRY(predict_planned(&plan, c, ranks - choice.idle_ranks, &row,
+                              planned->options, s));
+    s->choice = choice;
+    return TALLY_OK;
+}
+
+static tally_status predict_strategy(const bench_plan *p, const bench_cluster *c,
+                                     int ranks, bench_method row, bench_step *s)
+{
+    __attribute__((cleanup(tally_config_close))) tally_run request = {0}, planned = {0};
+
+    TALLY_TRY(bench_method_request(&p->methods, &row, &request));
+    TALLY_TRY(plan_resolve(&request));
+    row.run = &request;
+    return bench_step_of_run(p, c, ranks, &row, &planned, s);
+}
+
 /* With the options that tally train derives on so many ranks. */
 static tally_status predict(const bench_plan *p, const bench_cluster *c, int ranks,
                             const bench_method *m, bench_step *s)
 {
+    if (m->is_strategy && p->facts && !predict_strategy(p, c, ranks, *m, s))
+        return TALLY_OK;
     if (p->strong || !p->facts) return predict_as_is(p, c, ranks, m, s);
     const plan_facts facts = facts_on(p, c, ranks);
     tally_run plan;

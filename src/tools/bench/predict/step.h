@@ -3,14 +3,17 @@
 #ifndef TALLY_CLI_BENCH_STEP_H
 #define TALLY_CLI_BENCH_STEP_H
 
+#include "comm/transport/sim/sim.h"
+#include "run/auto/choice.h"
 #include "run/auto/workload.h"
-#include "tools/bench/links.h"
+#include "tools/bench/bench.h"
 #include "tools/bench/predict/methods.h"
 
 /* So many ranks on each node, and what a message costs between them. */
 typedef struct bench_cluster {
-    int node;                     /* 0: all on one */
-    bench_line line[BENCH_LINKS]; /* inside a node, between nodes */
+    int node;         /* 0: all on one */
+    const sim *given; /* borrowed; NULL: the links are measured */
+    tally_network measured;
 } bench_cluster;
 
 /* What a rank computes with: operations a second of large products, bytes a second from
@@ -50,6 +53,7 @@ typedef struct bench_step {
     double batch;   /* samples of a worker */
     double speedup; /* over one rank */
     step_cost cost;
+    auto_choice choice; /* of the strategy's search */
     bool is_given, has_local_steps, is_lockstep;
 } bench_step;
 
@@ -60,6 +64,12 @@ double bench_load_seconds(const bench_load *l, const bench_core *core, double sh
 
 /* A given compute time is that of the batch which tally train derives on so many ranks. */
 tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ranks);
+
+/* A step of the run that tally train makes of the request m->run.  *planned <- its options, which
+ * the caller closes, after a failure too. */
+tally_status bench_step_of_run(const bench_plan *p, const bench_cluster *c, int ranks,
+                               const bench_method *m, tally_run *planned,
+                               bench_step *s);
 
 /* All methods that suit so many ranks, fastest first, but full-batch trainers last: how many. */
 int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,

@@ -1,0 +1,64 @@
+/* search.c — the plan and the search of tally train, on the ranks of a prediction. */
+
+#include "tools/bench/predict/search.h"
+
+#include "run/auto/options.h"
+#include "run/config/config.h"
+
+#include <math.h>
+
+auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
+                                 tally_network network)
+{
+    auto_conditions c = {.request = request,
+                         .facts = p->facts,
+                         .job = p->job,
+                         .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
+                         .may_drop_hosts = auto_suits_fewer_hosts(request),
+                         .timings.load = p->work};
+    const double batches = fmax((double)p->run.options->accumulate, 1);
+
+    c.job.network = network;
+    /* A given compute time may be that of another batch size than the measured run's. */
+    workload_scale(&c.timings.load,
+                   p->compute / (1 + p->orthogonalization) /
+                       workload_step(&p->work, p->batch / batches, batches));
+    return c;
+}
+
+bool bench_searches(const auto_conditions *c)
+{
+    __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
+    char fixed[AUTO_FLAGS_MAX];
+
+    if (auto_is_async(c->request))
+        return c->job.network.ranks > 1 && !c->request->options->reproducible &&
+               !auto_options_on(c, auto_count_hosts(c), NULL, &planned) &&
+               auto_knows_server(&planned);
+    return auto_is_requested(c->request) &&
+           !auto_fixed_flags(c->request, fixed, sizeof fixed);
+}
+
+tally_status bench_search(auto_conditions *c, const tally_comm *clock,
+                          auto_choice *choice)
+{
+    TALLY_TRY(auto_assess_methods(c, clock));
+    const auto_plan plan = auto_best_plan(c);
+
+    if (isfinite(plan.cost)) auto_explain(c, &plan, choice);
+    return TALLY_OK;
+}
+
+tally_status bench_plan_run(auto_conditions c, const tally_comm *clock,
+                            auto_choice *choice, tally_run *plan)
+{
+    *choice = (auto_choice){0};
+    *plan = (tally_run){0};
+    if (bench_searches(&c)) TALLY_TRY(bench_search(&c, clock, choice));
+    if (choice->flags[0] && !auto_keeps_server_defaults(&c, choice))
+        return auto_options_on(&c,
+                               c.job.network.nodes > 1 ? choice->hosts : choice->ranks,
+                               choice->flags, plan);
+    *choice = (auto_choice){0};
+    return auto_options_on(&c, auto_count_hosts(&c), NULL, plan);
+}

@@ -1,0 +1,137 @@
+/* job.c — the job on which `bench predict` and `bench exchange` compare the four strategies.
+ *
+ * --parameters stands for an MLP on synthetic data, which all four can train.  Each rank keeps its
+ * batch size on any number of hosts.  A step of ADMM takes all samples, so its data set is one
+ * global batch: a step then has the same samples in every row. */
+
+#include "tools/bench/strategies/job.h"
+
+#include "base/declaration.h"
+#include "base/scalar.h"
+#include "base/text.h"
+#include "run/config/config.h"
+#include "run/config/names.h"
+#include "run/config/precedence.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { MIN_PARAMETERS = 1000, CLASSES = 10 };
+
+static const char *const strategies[STRATEGIES_MAX] = {"allreduce", "vote", "async",
+                                                       "pdadmm"};
+
+/* The hidden layers have equal widths, and the input makes up for their rounding. */
+static tally_status set_model(tally_run *request, double parameters)
+{
+    const double layers = STRATEGIES_HIDDEN_LAYERS, b = layers + CLASSES;
+    const double width =
+        floor((sqrt(b * b + 4 * layers * parameters) - b) / (2 * layers));
+    const double features =
+        rint((parameters - CLASSES) / width - (layers - 1) * width - b);
+    char spec[128];
+    size_t used = 0;
+
+    for (int i = 0; i < STRATEGIES_HIDDEN_LAYERS; i++)
+        tally_text_append(spec, sizeof spec, &used, "%s%.0f",
+                          i ? "x" : "mlp:hidden=", width);
+    TALLY_TRY(tally_run_set(request, "model", spec));
+    snprintf(spec, sizeof spec,
+             "synthetic:features=%.0f,classes=%d,train=1000000000,test=0", features,
+             CLASSES);
+    return tally_run_set(request, "data", spec);
+}
+
+static tally_status read_parameters(strategies_job *j)
+{
+    tally_run *request = &j->request;
+
+    TALLY_TRY(
+        cli_sizes_parameters(j->parameter_text, sizeof(tally_real), &j->parameters));
+    if (j->parameters < MIN_PARAMETERS)
+        return TALLY_FAIL(OPTION, "--parameters %s: expected at least %d, as in 25M",
+                          j->parameter_text, MIN_PARAMETERS);
+    if (tally_config_says(request, "model") || tally_config_says(request, "data") ||
+        tally_config_says(request, "epochs"))
+        return TALLY_FAIL(OPTION,
+                          "give either --parameters, or --model, --data and --epochs");
+    TALLY_TRY(set_model(request, (double)j->parameters));
+    if (!tally_config_says(request, "batch") &&
+        !tally_config_says(request, "global_batch"))
+        TALLY_TRY(tally_run_set(request, "batch", "128"));
+    return tally_config_says(request, "steps")
+               ? TALLY_OK
+               : tally_run_set(request, "steps", "1000");
+}
+
+tally_status strategies_job_read(strategies_job *j, const bench_call *call,
+                                 const tally_run *given)
+{
+    j->compute = (double)NAN;
+    if (j->compute_text && !(tally_text_real(j->compute_text, &j->compute) &&
+                             j->compute > 0 && j->compute < 1e6))
+        return TALLY_FAIL(OPTION, "compute=%s is not in (0, 1e6) seconds",
+                          j->compute_text);
+    TALLY_TRY(cli_network_hosts(&call->network, &j->hosts));
+    TALLY_TRY(tally_config_copy(&j->request, given, NULL));
+    if (j->parameter_text) TALLY_TRY(read_parameters(j));
+    TALLY_TRY(request_prepare(&j->request));
+    const setting *strategy = tally_settings_winner(j->request.config, "strategy");
+
+    if (strategy)
+        j->names[0] = tally_spec_member(&tally_strategy_family, strategy->value)->name;
+    else
+        memcpy(j->names, strategies, sizeof strategies);
+    return TALLY_OK;
+}
+
+static bool takes_all_samples(const char *trainer)
+{
+    return trainer && tally_spec_provides(&tally_trainer_family, trainer, "full_batch");
+}
+
+static bool suits_full_batch(const char *name)
+{
+    return strcmp(name, "trainer.nap") != 0 &&
+           !tally_config_field_is_of(name, "batch global_batch accumulate");
+}
+
+uint64_t strategies_job_samples(const strategies_job *j, const tally_run *request,
+                                int ranks)
+{
+    const tally_config *o = j->request.options;
+
+    if (!j->parameters || !takes_all_samples(request->options->trainer)) return 0;
+    return o->global_batch ? o->global_batch
+                           : o->batch * tally_max(o->accumulate, 1) * (uint64_t)ranks;
+}
+
+tally_status strategies_job_request(const strategies_job *j, const char *name,
+                                    int ranks, tally_run *request)
+{
+    const tally_strategy_ops *strategy =
+        (const void *)tally_spec_member(&tally_strategy_family, name);
+    char text[24];
+
+    TALLY_TRY(tally_config_copy(request, &j->request,
+                                takes_all_samples(strategy->trainer) ? suits_full_batch
+                                                                     : NULL));
+    if (!tally_config_says(request, "strategy"))
+        TALLY_TRY(tally_run_set(request, "strategy", name));
+    TALLY_TRY(plan_resolve(request));
+    const uint64_t samples = strategies_job_samples(j, request, ranks);
+
+    if (!samples) return TALLY_OK;
+    snprintf(text, sizeof text, "%llu", (unsigned long long)samples);
+    TALLY_TRY(tally_run_set(request, "data.train", text));
+    return plan_resolve(request);
+}
+
+/* An Ethernet frame of 1514 bytes carries 1448 of a TCP stream. */
+double strategies_header_factor(const strategies_job *j)
+{
+    return j->bare ? 1 : 1514.0 / 1448;
+}

@@ -1,0 +1,52 @@
+/* job.h — the job on which `bench predict` and `bench exchange` compare the four strategies. */
+
+#ifndef TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
+#define TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
+
+#include "tools/bench/bench.h"
+
+enum { STRATEGIES_MAX = 4, STRATEGIES_HIDDEN_LAYERS = 8 };
+
+typedef struct strategies_job {
+    const char *parameter_text, *compute_text, *html; /* as given, or NULL */
+    bool bare;
+    /* The other fields are set by strategies_job_read. */
+    uint64_t parameters; /* 0: the options name the model */
+    double compute;      /* seconds of a step on one rank; NAN: not given */
+    cli_sizes hosts;
+    const char *names[STRATEGIES_MAX + 1]; /* ends with NULL */
+    tally_run request;                     /* as tally train would prepare it */
+} strategies_job;
+
+#define STRATEGIES_FLAGS(job, call)                                                    \
+    {.name = "parameters",                                                             \
+     .text = &(job).parameter_text,                                                    \
+     .value = "N",                                                                     \
+     .help = "the size of the model, in place of --model and --data: 25M, 7B, 100MB"}, \
+        {.name = "hosts",                                                              \
+         .text = &(call).network.hosts,                                                \
+         .value = "COUNTS",                                                            \
+         .help = "numbers of hosts, as a list or a range that doubles: 8..256"},       \
+        CLI_LINK_FLAGS((call).network),                                                \
+    {                                                                                  \
+        .name = "html", .text = &(job).html, .value = "FILE",                          \
+        .help = "also write an HTML page with plots of the four strategies"            \
+    }
+
+/* The caller closes the options of j->request, after a failure too.  Returns TALLY_OPTION. */
+tally_status strategies_job_read(strategies_job *j, const bench_call *call,
+                                 const tally_run *given);
+
+/* *request <- that of `tally train --strategy NAME` on so many ranks.  It is zeroed before, and
+ * the caller closes its options. */
+tally_status strategies_job_request(const strategies_job *j, const char *name,
+                                    int ranks, tally_run *request);
+
+/* The size of the data set that the request has in place of the job's, or 0 if it has the same. */
+uint64_t strategies_job_samples(const strategies_job *j, const tally_run *request,
+                                int ranks);
+
+/* The bytes on a link for each byte of a long message. */
+double strategies_header_factor(const strategies_job *j);
+
+#endif

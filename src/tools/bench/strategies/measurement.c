@@ -1,0 +1,222 @@
+/* measurement.c — `tally bench exchange --parameters`: measures the rows of `tally bench predict`.
+ *
+ * The parameter server and pdADMM have no exchange apart from training.  So each row opens the run
+ * of tally train, and stops it after a few steps. */
+
+#include "comm/measurement.h"
+
+#include "base/declaration.h"
+#include "base/option.h"
+#include "base/scalar.h"
+#include "comm/collective/blocking.h"
+#include "comm/transport/sim/sim.h"
+#include "run/auto/auto.h"
+#include "run/auto/hosts.h"
+#include "run/config/config.h"
+#include "run/config/names.h"
+#include "run/config/validation.h"
+#include "run/plan/plan.h"
+#include "run/plan/request.h"
+#include "tools/bench/candidate.h"
+#include "tools/bench/html/html.h"
+#include "tools/bench/rounds.h"
+#include "tools/bench/scaling/subset.h"
+#include "tools/bench/strategies/table.h"
+#include "tools/console/plugin/flag.h"
+
+#include <math.h>
+#include <stdio.h>
+
+/* A worker's turns of local steps reach their full length within about two rounds. */
+enum { WARMUP_ROUNDS = 3, MAX_REPEATS = 10000 };
+
+typedef struct job {
+    strategies_job strategies;
+    const char *repeat_text;
+    uint64_t repeats;
+    bench_call call;
+} job;
+
+typedef struct bench {
+    const job *job;
+    tally_comm *comm;
+    strategies_table table; /* complete on rank 0 */
+    strategies_row row;     /* that is being measured */
+    size_t weights;
+} bench;
+
+/* A trainer that takes gradients sleeps for --compute.  The FLOP clock then charges nothing else. */
+static tally_status set_compute(const char *seconds, tally_run *request)
+{
+    if (!seconds ||
+        !tally_options_find(
+            tally_spec_member(&tally_trainer_family, request->options->trainer), "nap"))
+        return TALLY_OK;
+    TALLY_TRY(tally_run_set(request, "trainer.nap", seconds));
+    TALLY_TRY(tally_run_set(request, "trainer.flops", "1e18"));
+    return plan_resolve(request);
+}
+
+static tally_status set_options(const bench *b, int ranks, tally_run *run)
+{
+    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    const strategies_job *j = &b->job->strategies;
+
+    TALLY_TRY(strategies_job_request(j, b->row.strategy, ranks, &request));
+    TALLY_TRY(set_compute(j->compute_text, &request));
+    TALLY_TRY(tally_config_check(&request, ranks));
+    TALLY_TRY(request_hand_over(&request, run, NULL));
+    auto_allow_fewer_hosts(run);
+    return TALLY_OK;
+}
+
+static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
+{
+    bench *b = context;
+    strategies_row row = b->row;
+    bench_account a;
+
+    TALLY_TRY(tally_agree(c, set_options(b, c->size, run)));
+    TALLY_TRY(tally_run_open(run, c));
+    if (auto_is_idle(run)) return TALLY_OK;
+    const uint64_t round = bench_rounds_of(run).period;
+    const bench_extent extent = {
+        .warmup = tally_min(WARMUP_ROUNDS * round, run->steps / 2),
+        .steps = (WARMUP_ROUNDS + b->job->repeats - 1) * round + 1};
+
+    TALLY_TRY(bench_account_take(run, extent, &a));
+    if (c->rank != 0) return TALLY_OK;
+    row.ranks = c->size;
+    row.workers = run->result.tale ? (int)run->result.tale->count : run->comm->size;
+    row.payload = b->comm->nodes > 1 ? a.away / run->comm->nodes : a.bytes.training;
+    row.step = a.step;
+    row.compute = a.part[BENCH_COMPUTE] + fmax(a.part[BENCH_APPLY], 0);
+    row.options = run->options;
+    row.choice = auto_choice_of(run);
+    strategies_add(&b->table, &row);
+    b->weights = tally_max(b->weights, run->f->layout.length);
+    return TALLY_OK;
+}
+
+static tally_status measure_on(bench *b, int hosts)
+{
+    for (const char *const *name = b->job->strategies.names; *name; name++) {
+        b->row = (strategies_row){*name, hosts};
+        if (b->comm->rank == 0 && b->job->call.style == CLI_TEXT)
+            fprintf(stderr, "measuring %s on %d %ss\n", *name, hosts,
+                    bench_subset_unit(b->comm));
+        const tally_status status =
+            bench_subset_run(b->comm, hosts, b->job->call.failure, measure_row, b);
+        const char *outcome = bench_candidate_outcome(status);
+
+        if (!status) continue;
+        if (!outcome || !tally_error_agreed() || b->comm->ragged) return status;
+        strategies_add_failure(&b->table, &b->row, outcome);
+    }
+    return TALLY_OK;
+}
+
+static tally_status report(bench *b)
+{
+    const tally_network net = tally_network_of(b->comm);
+    const char *compute = b->job->strategies.compute_text;
+
+    strategies_assume_model(&b->table, b->weights);
+    strategies_assume(&b->table, "compute: %s%s%s%s",
+                      sim_counts_flops(b->comm) ? "counted in FLOPs" : "timed here",
+                      compute ? "; a gradient sleeps for " : "", compute ? compute : "",
+                      compute ? " s" : "");
+    if (net.nodes > 1)
+        strategies_assume_links(&b->table, &net, html_text(b->table.result, "basis"));
+    else
+        strategies_assume(
+            &b->table,
+            "links: none, since all ranks share one host; each rank stands for a host");
+    return strategies_report(&b->table);
+}
+
+static tally_status run(bench *b)
+{
+    const strategies_job *j = &b->job->strategies;
+    tally_comm *c = b->comm;
+
+    TALLY_TRY(tally_agree(c, bench_subset_check(c, &j->hosts)));
+    TALLY_TRY(
+        tally_agree(c, j->html && c->rank == 0 ? html_check_path(j->html) : TALLY_OK));
+    TALLY_TRY(tally_network_measure(c));
+    if (!j->hosts.count) TALLY_TRY(measure_on(b, bench_subset_hosts(c)));
+    for (size_t i = 0; i < j->hosts.count; i++)
+        TALLY_TRY(measure_on(b, (int)j->hosts.at[i]));
+    return tally_agree(c, c->rank == 0 ? report(b) : TALLY_OK);
+}
+
+static tally_status on_rank(tally_comm *c, const void *context)
+{
+    const job *j = context;
+    bench b = {j, c,
+               strategies_table_open(&j->strategies, &j->call,
+                                     c->ops->spend ? "simulated" : "measured")};
+    const tally_status status = run(&b);
+
+    strategies_table_close(&b.table);
+    return status;
+}
+
+static tally_status read_values(void *context, const tally_run *given)
+{
+    job *j = context;
+    tally_run *request = &j->strategies.request;
+
+    TALLY_TRY(cli_sizes_count("repeats", j->repeat_text, 1, MAX_REPEATS, &j->repeats));
+    TALLY_TRY(strategies_job_read(&j->strategies, &j->call, given));
+    TALLY_TRY(cli_network_simulate(&j->call.network, request));
+    if (cli_network_may_simulate(request) && !j->strategies.bare)
+        TALLY_TRY(cli_network_use_cpu_clock(request));
+    TALLY_TRY(plan_resolve(request));
+    j->call.comm = request->options->comm;
+    return bench_check_steps(request->options);
+}
+
+static bool takes(const char *option)
+{
+    return !tally_config_field_is_of(option, "out trace ranks guard");
+}
+
+static const bench_topic topic = {
+    .command = "tally bench exchange",
+    .about =
+        "Measures the rows of tally bench predict, by training for a few steps with each strategy.\n"
+        "Takes the options of tally train. Without a launcher, the hosts are simulated.\n",
+    .examples =
+        "  tally launch -n 4 bench exchange --parameters 1M\n"
+        "  tally bench exchange --parameters 100k --hosts 2..4 --link 1gbit,50us\n",
+    .takes = takes,
+    .read = read_values,
+    .run = on_rank,
+};
+
+tally_status bench_strategies(cli_failure *failure, int count, char *const *words)
+{
+    job j = {
+        .repeat_text = "10",
+        .call = {&topic, failure, count, words, "auto", .network.takes_counts = true}
+    };
+    /* clang-format off */
+    const cli_flag flags[] = {
+        STRATEGIES_FLAGS(j.strategies, j.call),
+        {.name = "compute", .text = &j.strategies.compute_text, .value = "X", .unaliased = true,
+         .help = "seconds for which a gradient sleeps, to stand for a slower model"},
+        {.name = "bare", .set = &j.strategies.bare,
+         .help = "add no packet headers; on simulated hosts, count FLOPs and not CPU time"},
+        {.name = "repeats", .text = &j.repeat_text, .value = "N",
+         .help = "timed steps, or rounds of local steps (10)"},
+        BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
+        CLI_PLUGIN_FLAG,
+        BENCH_LAST_FLAGS(j.call),
+    };
+    /* clang-format on */
+    const tally_status status = bench_launch(&j.call, flags, &j);
+
+    tally_config_close(&j.strategies.request);
+    return status;
+}

@@ -1,0 +1,300 @@
+/* table.c — the cost of each strategy on each number of hosts, as text, CSV and JSON.
+ *
+ *     exchange     = step - compute
+ *     efficiency   = workers compute / (ranks step)
+ *
+ * A prediction and a measurement can both tell these, so their tables compare cell by cell. */
+
+#include "tools/bench/strategies/table.h"
+
+#include "base/declaration.h"
+#include "base/digits.h"
+#include "base/spec/pairs.h"
+#include "base/status.h"
+#include "base/text.h"
+#include "comm/collective/cost.h"
+#include "tools/bench/html/html.h"
+#include "tools/console/json.h"
+#include "tools/console/words.h"
+
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { WIDTH = 100, METHOD_MAX = 96, LINK_MAX = 96 };
+
+static const char *const legend[] = {
+    "exchange: the time of a step in which a worker does not compute, but encodes or waits",
+    "efficiency: the share of all ranks' time in which they compute",
+    "The strategies learn differently from a step: compare that with tally bench train --target."};
+
+strategies_table strategies_table_open(const strategies_job *job,
+                                       const bench_call *call, const char *basis)
+{
+    return (strategies_table){job, call,
+                              json_pack("{s:s s:s s:[] s:[] s:[] s:[]}", "bench",
+                                        strrchr(call->topic->command, ' ') + 1, "basis",
+                                        basis, "assumptions", "rows", "failed",
+                                        "notes")};
+}
+
+void strategies_table_close(strategies_table *t)
+{
+    json_decref(t->result);
+}
+
+static void append(strategies_table *t, const char *list, json_t *item)
+{
+    json_array_append_new(json_object_get(t->result, list), item);
+}
+
+/* ---- assumptions ---- */
+
+void strategies_assume(strategies_table *t, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    append(t, "assumptions", json_vsprintf(format, arguments));
+    va_end(arguments);
+}
+
+void strategies_assume_model(strategies_table *t, size_t weights)
+{
+    const tally_config *o = t->job->request.options;
+    char size[CLI_SCALED_MAX];
+
+    json_object_set_new(t->result, "parameters", json_integer((json_int_t)weights));
+    cli_scaled((double)(weights * sizeof(tally_real)), "B", size);
+    if (!t->job->parameters) {
+        strategies_assume(t, "model: %.*s with %zu parameters (%s)",
+                          (int)strcspn(o->model, ":"), o->model, weights, size);
+        strategies_assume(
+            t,
+            "data: %.*s, in the batches of tally train; a step of pdadmm takes all samples",
+            (int)strcspn(o->data, ":"), o->data);
+        return;
+    }
+    strategies_assume(
+        t, "model: %s million parameters (%s), as an MLP with %d equal hidden layers",
+        TALLY_DIGITS((double)weights / 1e6, 3), size, STRATEGIES_HIDDEN_LAYERS);
+    strategies_assume(
+        t, "data: %.0f steps of %.0f samples%s; pdadmm's data set is one global batch",
+        (double)o->steps,
+        (double)(o->global_batch ? o->global_batch : o->batch * o->accumulate),
+        o->global_batch ? "" : " per rank");
+}
+
+static const char *describe_link(tally_link_cost link, char text[LINK_MAX])
+{
+    char rate[CLI_SCALED_MAX], time[CLI_QUANTITY_MOST];
+
+    snprintf(text, LINK_MAX, "%s and %s one way",
+             link.beta > 0 ? cli_scaled(8 / link.beta, "bit/s", rate) : "unlimited",
+             cli_words_seconds(link.alpha, time));
+    return text;
+}
+
+void strategies_assume_links(strategies_table *t, const tally_network *net,
+                             const char *basis)
+{
+    const int ranks = tally_ranks_per_node(net);
+    char text[LINK_MAX];
+
+    strategies_assume(
+        t, "links: %s (%s), with %d rank%s per host",
+        describe_link(tally_network_healthy(net).link[TALLY_BETWEEN_NODES], text),
+        basis, ranks, tally_text_plural((uint64_t)ranks));
+    if (net->slow.count)
+        strategies_assume(t, "slow link: host %s has %s%s", net->slow.name,
+                          describe_link(net->link[TALLY_BETWEEN_NODES], text),
+                          net->slow.count > 1 ? ", and is the slowest of several" : "");
+    if (net->sites > 1)
+        strategies_assume(t, "sites: %d, joined by %s", net->sites,
+                          describe_link(net->link[TALLY_BETWEEN_SITES], text));
+}
+
+/* ---- rows ---- */
+
+/* Appends the key of a spec between two texts, unless it is missing or 0. */
+static void append_key(char *text, size_t *used, const char *before,
+                       tally_substring value, const char *after)
+{
+    if (value.at && !tally_substring_is(value, "0"))
+        tally_text_append(text, METHOD_MAX, used, "%s%.*s%s", before, (int)value.length,
+                          value.at, after);
+}
+
+static tally_substring name_of(const char *spec)
+{
+    return (tally_substring){spec, strcspn(spec, ":")};
+}
+
+/* The few words in which the rows of a strategy may differ. */
+static const char *abbreviate_method(const strategies_row *row, char text[METHOD_MAX])
+{
+    const tally_config *o = row->options;
+    const tally_exchange_ops *exchange =
+        (const void *)tally_spec_member(&tally_exchange_family, o->exchange);
+    const tally_substring quantize = tally_spec_value(NULL, o->trainer, "quantize"),
+                          servers = tally_spec_value(NULL, o->trainer, "servers");
+    size_t used = 0;
+
+    if (quantize.at && !tally_substring_is(quantize, "none"))
+        append_key(text, &used, "", tally_spec_value(NULL, o->trainer, "bits"),
+                   "-bit boundaries");
+    else if (exchange->form == TALLY_BITS)
+        tally_text_append(text, METHOD_MAX, &used, "1-bit signs");
+    else
+        append_key(text, &used, "",
+                   name_of(tally_provides(&exchange->about, NULL, "own_compression")
+                               ? o->exchange
+                               : o->codec),
+                   "");
+    append_key(text, &used, ", ", tally_spec_value(NULL, o->trainer, "groups"),
+               " layer groups");
+    append_key(text, &used, ", ", servers,
+               tally_substring_is(servers, "all") ? " serve"
+               : tally_substring_is(servers, "1") ? " server"
+                                                  : " servers");
+    append_key(text, &used, ", ",
+               tally_spec_value(NULL, servers.at ? o->consistency : o->mix, "every"),
+               " local steps");
+    return text;
+}
+
+void strategies_add(strategies_table *t, const strategies_row *row)
+{
+    const double compute = fmin(row->compute, row->step);
+    char method[METHOD_MAX] = "";
+
+    append(t, "rows",
+           json_pack("{s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s}", "hosts", row->hosts,
+                     "ranks", row->ranks, "strategy", row->strategy, "bytes_per_host",
+                     cli_json_number(row->payload * strategies_header_factor(t->job)),
+                     "payload_per_host", cli_json_number(row->payload), "exchange_ms",
+                     cli_json_number(1e3 * (row->step - compute)), "step_ms",
+                     cli_json_number(1e3 * row->step), "efficiency",
+                     cli_json_number(row->workers * compute / (row->ranks * row->step)),
+                     "method", abbreviate_method(row, method), "flags",
+                     row->choice->flags));
+    if (row->choice->idle_ranks)
+        append(
+            t, "notes",
+            json_sprintf(
+                "On %d hosts, %s leaves %d ranks idle, since they would not make it faster.",
+                row->hosts, row->strategy, row->choice->idle_ranks));
+}
+
+void strategies_add_failure(strategies_table *t, const strategies_row *row,
+                            const char *outcome)
+{
+    json_t *failure =
+        json_pack("{s:i s:s s:s s:s}", "hosts", row->hosts, "strategy", row->strategy,
+                  "outcome", outcome, "reason", tally_error_sentence());
+    const json_t *failed = json_object_get(t->result, "failed");
+    bool is_new = true;
+
+    for (size_t i = 0; i < json_array_size(failed); i++)
+        is_new &= strcmp(html_text(json_array_get(failed, i), "reason"),
+                         tally_error_sentence()) != 0;
+    if (is_new)
+        append(t, "notes",
+               json_sprintf("%s has no row for %d hosts: %s", row->strategy, row->hosts,
+                            tally_error_sentence()));
+    append(t, "failed", failure);
+    tally_error_clear();
+}
+
+/* ---- output ---- */
+
+static void print_lines(FILE *to, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++)
+        for (const char *at = json_string_value(json_array_get(lines, i)); *at;) {
+            char line[WIDTH + 1];
+            char *space = snprintf(line, sizeof line, "%s", at) > WIDTH
+                              ? strrchr(line, ' ')
+                              : NULL;
+
+            if (space) *space = '\0';
+            cli_say(to, "", line);
+            at += strlen(line) + (space != NULL);
+        }
+}
+
+static void print_text(const json_t *result)
+{
+    const json_t *rows = json_object_get(result, "rows");
+    char bytes[CLI_SCALED_MAX];
+
+    printf("The %s cost of a training step\n", html_text(result, "basis"));
+    print_lines(stdout, json_object_get(result, "assumptions"));
+    puts("\nhosts  strategy   bytes/host  exchange ms    step ms  efficiency  method");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+
+        printf("%5.0f  %-10s %10s  %11.1f %10.1f  %10.2f  %s\n",
+               html_number(row, "hosts"), html_text(row, "strategy"),
+               cli_scaled(html_number(row, "bytes_per_host"), "B", bytes),
+               html_number(row, "exchange_ms"), html_number(row, "step_ms"),
+               html_number(row, "efficiency"), html_text(row, "method"));
+    }
+    putchar('\n');
+    print_lines(stdout, json_object_get(result, "notes"));
+}
+
+static void print_csv(const json_t *rows)
+{
+    static const cli_column columns[] = {{"hosts"},
+                                         {"ranks"},
+                                         {"strategy"},
+                                         {"bytes_per_host"},
+                                         {"payload_per_host"},
+                                         {"exchange_ms"},
+                                         {"step_ms"},
+                                         {"efficiency"},
+                                         {"method"},
+                                         {"flags"},
+                                         {NULL}};
+    cli_table table;
+
+    cli_table_open(&table, CLI_CSV, columns);
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        for (const cli_column *c = columns; c->key; c++) {
+            const json_t *row = json_array_get(rows, i);
+
+            if (json_is_string(json_object_get(row, c->key)))
+                cli_table_text(&table, html_text(row, c->key));
+            else
+                cli_table_number(&table, html_number(row, c->key));
+        }
+    cli_table_close(&table);
+}
+
+tally_status strategies_report(strategies_table *t)
+{
+    const json_t *rows = json_object_get(t->result, "rows");
+
+    if (!rows) return TALLY_FAIL(MEMORY, "no memory for the table");
+    if (json_array_size(rows) == 0)
+        return TALLY_FAIL(
+            OPTION, "%s",
+            html_text(json_array_get(json_object_get(t->result, "failed"), 0),
+                      "reason"));
+    if (t->call->style == CLI_CSV) {
+        print_csv(rows);
+        print_lines(stderr, json_object_get(t->result, "notes"));
+    }
+    append(
+        t, "notes",
+        json_sprintf(
+            "bytes/host: the mean that a host sends to the others in a step, plus %.2g %% for packet headers",
+            100 * (strategies_header_factor(t->job) - 1)));
+    for (size_t i = 0; i < sizeof legend / sizeof *legend; i++)
+        append(t, "notes", json_string(legend[i]));
+    if (t->call->style == CLI_TEXT) print_text(t->result);
+    if (t->call->style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(t->result)));
+    return t->job->html ? strategies_page_write(t) : TALLY_OK;
+}

@@ -1,0 +1,50 @@
+/* table.h — the cost of each strategy on each number of hosts, as text, CSV, JSON and HTML. */
+
+#ifndef TALLY_TOOLS_BENCH_STRATEGIES_TABLE_H
+#define TALLY_TOOLS_BENCH_STRATEGIES_TABLE_H
+
+#include "comm/network.h"
+#include "run/auto/choice.h"
+#include "tools/bench/strategies/job.h"
+
+typedef struct strategies_row {
+    const char *strategy;
+    int hosts, ranks;
+    int workers; /* the ranks that compute */
+    double
+        payload; /* bytes that a host sends to others in a step, as a mean over those that train */
+    double step, compute; /* seconds; the latter as a mean over the workers */
+    const tally_config *options;
+    const auto_choice *choice;
+} strategies_row;
+
+typedef struct strategies_table {
+    const strategies_job *job;
+    const bench_call *call;
+    json_t *result; /* owned */
+} strategies_table;
+
+/* basis: "predicted", "measured" or "simulated".  The caller closes the table. */
+strategies_table strategies_table_open(const strategies_job *job,
+                                       const bench_call *call, const char *basis);
+void strategies_table_close(strategies_table *t);
+
+/* These add to the assumptions, which stand above the rows. */
+void strategies_assume(strategies_table *t, const char *format, ...) TALLY_PRINTF(2, 3);
+void strategies_assume_model(strategies_table *t, size_t weights);
+void strategies_assume_links(strategies_table *t, const tally_network *net,
+                             const char *basis);
+
+void strategies_add(strategies_table *t, const strategies_row *row);
+
+/* Adds the current error as the reason why a strategy has no row, and clears it. */
+void strategies_add_failure(strategies_table *t, const strategies_row *row,
+                            const char *outcome);
+
+/* Prints the table and writes its page.  Returns TALLY_OPTION if it has no row. */
+tally_status strategies_report(strategies_table *t);
+
+/* page.c */
+tally_status strategies_page_write(const strategies_table *t);
+
+#endif
