@@ -66,14 +66,24 @@ static tally_status check_same_step(tally_comm *c, const char *what, uint64_t st
                                            what, step, first));
 }
 
+/* The key `levels` comes last.  It follows the hosts, and a state suits both of its values. */
+static size_t length_without_levels(const char *spec)
+{
+    const char *levels = strstr(spec, ",levels=");
+
+    return levels ? (size_t)(levels - spec) : strlen(spec);
+}
+
 /* Where votes are counted changes no state, and its default differs between releases. */
-static bool is_same_setting(const char *saved, const char *now)
+static bool is_same_setting(const char *key, const char *saved, const char *now)
 {
     static const char form[] = "vote:form=";
+    const size_t length = length_without_levels(saved);
 
+    if (strcmp(key, "exchange") != 0) return strcmp(saved, now) == 0;
     if (strncmp(saved, form, strlen(form)) != 0 ||
         strncmp(now, form, strlen(form)) != 0)
-        return strcmp(saved, now) == 0;
+        return length == length_without_levels(now) && strncmp(saved, now, length) == 0;
     return strcmp(saved + strcspn(saved, ","), now + strcspn(now, ",")) == 0;
 }
 
@@ -85,7 +95,7 @@ static tally_status match_metadata(const char *const *metadata, const char *path
          pair += 2) {
         const char *saved = tally_safetensors_metadata(file, pair[0]);
 
-        if (!saved || !is_same_setting(saved, pair[1]))
+        if (!saved || !is_same_setting(pair[0], saved, pair[1]))
             return TALLY_FAIL(MISMATCH,
                               "%s was saved with %s %.200s, but now it is %.200s", path,
                               pair[0], saved ? saved : "unknown", pair[1]);

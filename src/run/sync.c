@@ -16,6 +16,7 @@
 #include "run/accounting.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/manifest.h"
+#include "run/config/levels.h"
 #include "run/config/names.h"
 #include "run/health/identity.h"
 #include "run/health/stall.h"
@@ -87,6 +88,8 @@ static tally_status open_local(tally_sync *s)
     if (layout->length == 0)
         return TALLY_FAIL(OPTION,
                           "there is nothing to exchange: no tensor was declared");
+    TALLY_TRY(tally_config_resolve(&s->settings));
+    TALLY_TRY(levels_set_default(&s->settings, s->comm));
     TALLY_TRY(tally_config_resolve(&s->settings));
     const tally_config *o = s->options = s->settings.options;
 

@@ -26,18 +26,23 @@
 #include "comm/collective/sum.h"
 #include "parallel/exchange/cost.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
 #include "parallel/rows/used_rows.h"
 
 #include <stdlib.h>
 
 typedef struct allreduce {
     int algorithm;
+    double levels; /* read by run/setup/distribution.c */
 } allreduce;
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, allreduce, algorithm, "auto", tally_all_reduce_names + 1,
                  "all-reduce algorithm; native: that of MPI; auto: shm on one node, "
                  "else butterfly, which adapts to latency, bandwidth and size"),
+    TALLY_OPTION(
+        REAL, allreduce, levels, NULL, "[1, 2]",
+        "with --zero or --groups, 1: each rank sends its vector to other hosts; 2: each host sends one; default: 2 on hosts with several ranks"),
     TALLY_END,
 };
 
@@ -191,7 +196,7 @@ static void close(tally_exchange *x)
     free(s);
 }
 
-tally_status exchange_cost_allreduce(const void *chosen, const exchange_job *job,
+static tally_status cost_among_peers(const void *chosen, const exchange_job *job,
                                      exchange_cost *cost)
 {
     const allreduce *o = chosen;
@@ -201,15 +206,25 @@ tally_status exchange_cost_allreduce(const void *chosen, const exchange_job *job
     return TALLY_OK;
 }
 
+tally_status exchange_cost_allreduce(const void *chosen, const exchange_job *job,
+                                     exchange_cost *cost)
+{
+    return ((const allreduce *)chosen)->levels > 1
+               ? exchange_cost_in_two_levels(cost_among_peers, chosen, job, cost)
+               : cost_among_peers(chosen, job, cost);
+}
+
 const tally_exchange_ops tally_exchange_allreduce = {
     .about = {.name = "allreduce",
               .brief = "full-precision all-reduce",
               .paper = "Patarasuk and Yuan 2009; Rabenseifner 2004; Thakur et al. 2005",
               .options = options,
               .options_size = sizeof(allreduce),
-              .brings = "provides exact_mean in_place_reduction row_exchange\n"
-                        "if algorithm=auto provides used_rows\n"
-                        "if algorithm=native provides native_reduction"},
+              .brings = EXCHANGE_LEVELS_DECLARATION
+              "if !zero !groups ignores exchange.levels\n"
+              "provides exact_mean in_place_reduction row_exchange\n"
+              "if algorithm=auto provides used_rows\n"
+              "if algorithm=native provides native_reduction"},
     .bytes =
         "ring, halving   2 (n - 1) / n 4 d, in whole values; halving: n = 2^k\n"
         "tree            4 d to each child, and once to the parent\n"

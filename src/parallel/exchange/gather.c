@@ -32,6 +32,10 @@
  *                  u = a + E / rate, send Q(u), E <- rate (u - Q(u)).
  *                  Tang et al., 1-bit Adam, 2021, arXiv:2102.02888, Algorithm 1.
  *
+ *     levels=2     r and n count hosts: g_r is the sum of a host, and each of its ranks
+ *                  exchanges one slice of it (gather_host.c).  form=sum is linear, and
+ *                  its all-reduce adds within the hosts anyway.
+ *
  *     warmup=T     the first T steps send floats both ways; memories begin after them
  *
  * A message that is refused counts as infinite for a robust aggregate, which drops it;
@@ -42,11 +46,12 @@
  * assumed (docs/distributed/byzantine.md).
  *
  * State: e (u), E: a vector each, private to a rank.  Bit-reproducible for the same
- * ranks and plan. */
+ * ranks and plan, and with levels=2 the same hosts. */
 
 #include "parallel/exchange/gather.h"
 
 #include "parallel/buckets/owner_exchange.h"
+#include "parallel/exchange/levels.h"
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, gather, form, "auto", "sharded|all|sum|auto|owner",
@@ -68,6 +73,9 @@ static const tally_option options[] = {
     TALLY_OPTION(
         TEXT, gather, table, NULL, NULL,
         "what is sent of a table for sparse input: rows, or whole; default: rows"),
+    TALLY_OPTION(
+        REAL, gather, levels, NULL, "[1, 2]",
+        "1: compress the vector of each rank; 2: the sum of each host; default: 2 for the mean on hosts with several ranks"),
     TALLY_END,
 };
 
@@ -84,12 +92,17 @@ static tally_status answer(gather_bucket *p)
     const tally_exchange *x = p->x;
 
     TALLY_TRY(gather_write_answer(p));
-    for (int q = 0; q < x->comm->size; q++) {
+    for (int q = 0; q < peers_of(x)->size; q++) {
         p->at[q] = p->answer;
-        p->bytes[q] = p->bytes[x->comm->rank];
+        p->bytes[q] = p->bytes[peers_of(x)->me];
         p->most[q] = tally_codec_bound(p->back_codec, shard(x, q, p->s.count).count);
     }
     return tally_alltoall_start(&p->back, &(tally_letters){p->at, p->bytes}, p->most);
+}
+
+static bool is_flat(const gather_bucket *p)
+{
+    return two_level_is_flat(&((const gather_state *)p->x->inner)->levels);
 }
 
 /* Partial sums block: they wait for finish, where all ranks meet. */
@@ -98,29 +111,54 @@ static tally_status arrived(void *context)
     gather_bucket *p = context;
     const gather_state *o = p->x->inner;
 
-    if (o->form == ALL) return gather_combine_all(p);
-    return p->x->aggregator.ops->sums ? TALLY_OK : answer(p);
+    if (o->form != ALL) return p->x->aggregator.ops->sums ? TALLY_OK : answer(p);
+    TALLY_TRY(gather_combine_all(p));
+    return is_flat(p) ? TALLY_OK : gather_start_host_result(p);
 }
 
-/* ---- a step ---- */
-
-static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
+static tally_status forward_answers(void *bucket)
 {
-    gather_state *o = x->inner;
-    gather_bucket *p = &o->buckets[k];
+    TALLY_TRY(gather_read_answers(bucket));
+    return gather_start_host_result(bucket);
+}
 
-    p->step = step;
-    p->rate = x->rate > 0 ? x->rate : 1;
-    bool warm = step < ((const gather *)x->options)->warmup;
-    p->up_codec = warm ? &o->plain : &o->codec;
-    p->back_codec = warm ? &o->plain : &o->back;
-    p->v = v.values + p->s.first;
-    p->up.arrived = arrived;
+/* A rank with an empty slice passes through the same phases, without a message. */
+static tally_status send_to_peers(void *bucket)
+{
+    gather_bucket *p = bucket;
+    const gather_state *o = p->x->inner;
+
     TALLY_TRY(gather_write_messages(p));
+    if (o->shares_residuals) TALLY_TRY(gather_share_residual(p));
     if (o->form != SUM)
         return tally_alltoall_start(&p->up, &(tally_letters){p->at, p->bytes}, p->most);
     return tally_sum_start(&p->sum, (tally_real *)(void *)p->out,
                            p->bytes[0] / sizeof(tally_real));
+}
+
+/* ---- a step ---- */
+
+/* In two levels, each phase starts the next one, during any poll or wait. */
+static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
+{
+    gather_state *o = x->inner;
+    const gather *g = x->options;
+    gather_bucket *p = &o->buckets[k];
+    const bool may_be_restored = !p->v || step != p->step + 1;
+
+    p->step = step;
+    p->rate = x->rate > 0 ? x->rate : 1;
+    p->up_codec = step < g->warmup ? &o->plain : &o->codec;
+    p->back_codec = step < g->warmup ? &o->plain : &o->back;
+    p->v = v.values + p->s.first;
+    p->up.arrived = arrived;
+    if (o->shares_residuals || (may_be_restored && g->levels > 1))
+        gather_hand_over_memory(p);
+    if (is_flat(p)) return send_to_peers(p);
+    p->host_sum.finished = send_to_peers;
+    p->back.arrived = forward_answers;
+    p->host_sum.context = p->back.context = p;
+    return gather_start_host_sum(p);
 }
 
 static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
@@ -136,17 +174,23 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
         TALLY_TRY(tally_sum_wait(&p->sum));
         return tally_codec_decode(&o->codec, all, p->out, p->bytes[0], p->v);
     }
+    if (!is_flat(p)) TALLY_TRY(tally_task_wait(&p->host_sum.task));
     TALLY_TRY(tally_alltoall_wait(&p->up));
     if (o->form == SHARDED) {
         if (a->ops->sums) TALLY_TRY(answer(p));
         TALLY_TRY(tally_alltoall_wait(&p->back));
-        TALLY_TRY(gather_read_answers(p));
+        if (is_flat(p)) TALLY_TRY(gather_read_answers(p));
     }
+    if (o->shares_residuals) TALLY_TRY(tally_task_wait(&p->residual.task));
+    if (!is_flat(p)) TALLY_TRY(tally_task_wait(&p->host_result.task));
     if (a->ops->remember) a->ops->remember(a, p->s, agreed->values);
     return TALLY_OK;
 }
 
-static const char declaration[] =
+static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
+    "if levels=2 rejects aggregate attack .bucket per_tensor_messages per_sender_messages: it needs the message of each rank; use --exchange.levels 1\n"
+    "if levels=2 memory=dgc rejects local_steps: momentum correction needs the residual of each rank; use --exchange.levels 1\n"
+    "if levels=2 back=coded rejects groups: the ranks of a group need the same state; use --exchange.levels 1\n"
     "provides optional_state\n"
     "if !memory=dgc bucket=1 !table=whole provides row_exchange\n"
     "if memory=dgc provides momentum_correction\n"
@@ -176,7 +220,9 @@ const tally_exchange_ops tally_exchange_gather = {
         "form=sharded  sum over q != r of B(s(q)) + (n - 1) R(s(r)), and 8 bytes per\n"
         "              partial sum to each other rank if the aggregate has any\n"
         "form=all      (n - 1) B(d)\n"
-        "form=sum      an all-reduce of B(d) / 4 values",
+        "form=sum      an all-reduce of B(d) / 4 values\n"
+        "levels=2      n counts hosts, and each of a host's m ranks has d / m values;\n"
+        "              it also sends 2 (m - 1) / m 4 d within the host",
     .form = TALLY_NUMBERS,
     .codes = true,
     .open = gather_open,

@@ -4,12 +4,14 @@
 #define TALLY_PARALLEL_EXCHANGE_GATHER_H
 
 #include "base/allocation.h"
+#include "comm/collective/shards.h"
+#include "comm/two_level.h"
 #include "parallel/codec/memory.h"
 #include "parallel/exchange/exchange.h"
 
 typedef struct gather {
     int form, back, memory;
-    double beta, decay;
+    double beta, decay, levels;
     uint64_t bucket, warmup;
     char *table;
 } gather;
@@ -20,10 +22,13 @@ enum { FULL, CODED };
 
 enum { NONE, ERROR, DGC, AUTO_MEMORY };
 
+enum { GATHER_INBOXES = 4 }; /* buckets that a host sums at once */
+
 /* One bucket in progress. */
 typedef struct gather_bucket {
     tally_exchange *x;
-    tally_span s;
+    tally_span whole, s; /* s: the slice that this rank exchanges with its peers */
+    shard_transfer host_sum, host_result, residual; /* open in two levels */
     uint64_t step;
     double rate;
     tally_codec *up_codec, *back_codec;
@@ -40,6 +45,11 @@ typedef struct gather_state {
     tally_arena arena; /* holds all that is owned here and by the buckets */
     tally_codec codec, back, plain; /* plain: floats, for the warm-up */
     int form, memory;
+    two_level levels;
+    bool shares_residuals;
+    tally_real *inboxes[GATHER_INBOXES];
+    const tally_task *inbox_users[GATHER_INBOXES]; /* the last of each */
+    size_t next_inbox;
     size_t block;         /* values that are coded at a time; 0: whole messages */
     tally_real **row;     /* owned: size rows, for one bucket at a time */
     tally_real *result;   /* owned: their aggregate */
@@ -50,9 +60,15 @@ typedef struct gather_state {
     gather_bucket buckets[];
 } gather_state;
 
+/* The ranks that exchange compressed messages with this one.  Arrays have an entry for each. */
+static inline const tally_group *peers_of(const tally_exchange *x)
+{
+    return &((const gather_state *)x->inner)->levels.peers;
+}
+
 static inline tally_span shard(const tally_exchange *x, int rank, size_t count)
 {
-    return tally_sharded_shard(rank, x->comm->size, count);
+    return tally_sharded_shard(rank, peers_of(x)->size, count);
 }
 
 /* The coordinates that this rank aggregates, counted from the start of the span. */
@@ -60,7 +76,8 @@ static inline tally_span mine(const tally_exchange *x, size_t count)
 {
     const gather_state *o = x->inner;
 
-    return o->form == SHARDED ? shard(x, x->comm->rank, count) : (tally_span){0, count};
+    return o->form == SHARDED ? shard(x, peers_of(x)->me, count)
+                              : (tally_span){0, count};
 }
 
 /* Resolves memory=auto.  Under form=owner, error feedback lets the codec round to nearest. */
@@ -82,6 +99,17 @@ tally_status gather_open(tally_exchange *x);
 tally_status gather_open_state(tally_exchange *x, const tally_layout *layout);
 void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill);
 void gather_close(tally_exchange *x);
+
+/* ---- gather_host.c ---- */
+
+tally_status gather_open_host(tally_exchange *x);
+tally_status gather_open_shared_residuals(tally_exchange *x);
+/* Moves the error feedback that lies outside this rank's slice into its vector.  Local. */
+void gather_hand_over_memory(const gather_bucket *p);
+/* These start p->host_sum, p->residual and p->host_result. */
+tally_status gather_start_host_sum(gather_bucket *p);
+tally_status gather_share_residual(gather_bucket *p);
+tally_status gather_start_host_result(gather_bucket *p);
 
 /* ---- gather_coding.c; all are local, except for an aggregate's partial sums ---- */
 

@@ -121,7 +121,8 @@ static tally_status decode_block(const gather_bucket *p, const tally_alltoall *f
                              ? tally_max(from->bytes[sender], offset) - offset
                              : tally_codec_bound(k, b.part.count);
 
-    return plugin_decode_from(sender, k, piece_of(p, b.part),
+    return plugin_decode_from(tally_group_rank(peers_of(p->x), sender), k,
+                              piece_of(p, b.part),
                               (const char *)from->letter[sender] + offset, bytes, v);
 }
 
@@ -177,7 +178,7 @@ static tally_status encode(const tally_exchange *x, tally_codec *k, tally_piece 
                            const tally_real *v, void *to, size_t *bytes)
 {
     TALLY_TRY(tally_codec_encode(k, piece, v, to, bytes));
-    if (*bytes || x->comm->size == 1 || !tally_codec_bound(k, piece.count))
+    if (*bytes || peers_of(x)->size == 1 || !tally_codec_bound(k, piece.count))
         return TALLY_OK;
     return TALLY_FAIL(MISMATCH, "compressor %s: encode must write at least one byte",
                       k->ops->about.name);
@@ -208,11 +209,11 @@ tally_status gather_write_messages(gather_bucket *p)
 {
     const tally_exchange *x = p->x;
     const gather_state *o = x->inner;
-    const int messages = o->form == SHARDED ? x->comm->size : 1;
+    const int messages = o->form == SHARDED ? peers_of(x)->size : 1;
     const size_t expected = tally_codec_bound(p->up_codec, mine(x, p->s.count).count);
     const unsigned char *to = p->out;
 
-    for (int q = 0; q < x->comm->size; q++) {
+    for (int q = 0; q < peers_of(x)->size; q++) {
         p->most[q] = expected;
         p->at[q] = to;
         if (o->form == SHARDED)
@@ -224,7 +225,7 @@ tally_status gather_write_messages(gather_bucket *p)
     for (int q = 0; x->tamper && q < messages; q++)
         if (p->bytes[q])
             x->tamper(x->tamper_context, p->step, message_for(p, q), p->bytes[q]);
-    for (int q = messages; q < x->comm->size; q++)
+    for (int q = messages; q < peers_of(x)->size; q++)
         p->bytes[q] = p->bytes[0];
     return TALLY_OK;
 }
@@ -262,13 +263,13 @@ static tally_status read_row(const gather_bucket *p, block b, int r, tally_real 
     /* A rank whose own values are not finite reports that, whichever message it reads first. */
     if (status == TALLY_FORMAT && !is_finite(p, b)) return lost(p, "sends");
     return tally_fail(status, __FILE__, __LINE__, __func__, "message from rank %d: %s",
-                      r, tally_error_sentence());
+                      tally_group_rank(peers_of(p->x), r), tally_error_sentence());
 }
 
 /* Adds each row as it is decoded, with the roundings of aggregate/mean.c. */
 static tally_status average_block(const gather_bucket *p, block b, tally_real *result)
 {
-    const int ranks = p->x->comm->size;
+    const int ranks = peers_of(p->x)->size;
     const tally_real n = (tally_real)ranks;
     _Alignas(64) tally_real sum[MAX_BLOCK], row[MAX_BLOCK];
 
@@ -289,7 +290,7 @@ static tally_status combine(gather_bucket *p, block b, tally_real *result)
     tally_exchange *x = p->x;
     gather_state *o = x->inner;
     const tally_rows rows = {
-        .n = (size_t)x->comm->size,
+        .n = (size_t)peers_of(x)->size,
         .first = p->s.first + b.part.first,
         .count = b.part.count,
         .step = p->step,
@@ -299,7 +300,7 @@ static tally_status combine(gather_bucket *p, block b, tally_real *result)
     };
 
     if (o->block) return average_block(p, b, result);
-    for (int r = 0; r < x->comm->size; r++) {
+    for (int r = 0; r < peers_of(x)->size; r++) {
         TALLY_TRY(read_row(p, b, r, o->row[r]));
         if (rows.n > 1)
             tally_vector_scale((tally_real)rows.n, o->row[r], rows.count, o->row[r]);
@@ -314,7 +315,7 @@ static tally_status combine_in_place(gather_bucket *p, block b)
 
 tally_status gather_combine_all(gather_bucket *p)
 {
-    return each_block(p, 0, 1, p->x->comm->size, combine_in_place);
+    return each_block(p, 0, 1, peers_of(p->x)->size, combine_in_place);
 }
 
 /* ---- the owners' answers ---- */
@@ -358,7 +359,7 @@ static tally_status answer_block(gather_bucket *p, block b)
 
 tally_status gather_write_answer(gather_bucket *p)
 {
-    return each_block(p, p->x->comm->rank, 1, p->x->comm->size, answer_block);
+    return each_block(p, peers_of(p->x)->me, 1, peers_of(p->x)->size, answer_block);
 }
 
 static tally_status read_answer(gather_bucket *p, block b)
@@ -368,5 +369,5 @@ static tally_status read_answer(gather_bucket *p, block b)
 
 tally_status gather_read_answers(gather_bucket *p)
 {
-    return each_block(p, 0, p->x->comm->size, 1, read_answer);
+    return each_block(p, 0, peers_of(p->x)->size, 1, read_answer);
 }

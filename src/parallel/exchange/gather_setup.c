@@ -4,10 +4,12 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "comm/collective/relay.h"
+#include "comm/progress.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/codec/memory.h"
 #include "parallel/exchange/cost.h"
 #include "parallel/exchange/gather.h"
+#include "parallel/exchange/levels.h"
 #include "parallel/plugin/context.h"
 
 #include <stdlib.h>
@@ -52,7 +54,7 @@ static void bill_message(const tally_billed *of, const tally_codec *k, int q,
     uint64_t bytes = tally_codec_bound(k, part.count);
 
     part.first += of->span.first;
-    tally_bill_add(of->bill, q, part,
+    tally_bill_add(of->bill, tally_group_rank(peers_of(of->owner), q), part,
                    (tally_bytes){part.count * sizeof(tally_real), bytes, bytes});
 }
 
@@ -63,8 +65,8 @@ static void bill_shared(const tally_billed *of, const tally_codec *k, int form,
     const tally_exchange *x = of->owner;
     const size_t count = of->span.count;
 
-    for (int origin = 0; origin < x->comm->size; origin++)
-        for (int q = 0; (relays || origin == rank) && q < x->comm->size; q++)
+    for (int origin = 0; origin < peers_of(x)->size; origin++)
+        for (int q = 0; (relays || origin == rank) && q < peers_of(x)->size; q++)
             if (tally_relay_sends(relays, origin, rank, q))
                 bill_message(of, k, q,
                              form == ALL ? (tally_span){0, count}
@@ -80,7 +82,7 @@ static void bill_messages(const tally_exchange *x, int form, int rank, bool warm
     const tally_codec *back = warm ? &o->plain : &o->back;
     size_t count = of->span.count;
 
-    for (int q = 0; form == SHARDED && q < x->comm->size; q++)
+    for (int q = 0; form == SHARDED && q < peers_of(x)->size; q++)
         if (q != rank) bill_message(of, up, q, shard(x, q, count));
     bill_shared(of, form == ALL ? up : back, form, rank, relays);
     if (form != SHARDED || !a->ops->sums) return;
@@ -94,23 +96,31 @@ void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
 {
     const gather_state *o = x->inner;
     const gather_bucket *p = &o->buckets[k];
-    tally_billed of = {bill, x->plan[k], x};
+    tally_billed of = {bill, p->s, x}, host = {bill, p->whole, x};
     size_t values = summed_values(x, of.span.count);
 
     if (o->form != SUM)
-        bill_messages(x, o->form, x->comm->rank, step < x->settled,
+        bill_messages(x, o->form, peers_of(x)->me, step < x->settled,
                       tally_alltoall_relays(o->form == ALL ? &p->up : &p->back), &of);
     else
         tally_sum_tell_open(&p->sum, values, bill_sum, &of);
+    reduce_scatter_tell(&p->host_sum, tally_bill_values, &host);
+    all_gather_tell(&p->residual, tally_bill_values, &host);
+    all_gather_tell(&p->host_result, tally_bill_values, &host);
 }
 
 /* What rank 0 sends in a form, after the warm-up. */
 static uint64_t bytes_in(const tally_exchange *x, int form)
 {
+    const gather_state *o = x->inner;
     tally_bill bill = {.comm = x->comm, .layout = x->layout, .times = 1};
 
-    for (size_t k = 0; k < x->plan_count; k++)
-        bill_messages(x, form, 0, false, NULL, &(tally_billed){&bill, x->plan[k], x});
+    for (size_t k = 0; k < x->plan_count; k++) {
+        const tally_span slice =
+            tally_sharded_shard(0, o->levels.host.owners, x->plan[k].count);
+
+        bill_messages(x, form, 0, false, NULL, &(tally_billed){&bill, slice, x});
+    }
     return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent;
 }
 
@@ -139,6 +149,26 @@ static int choose_form(const gather *g, bool needs_all, bool can_sum, uint64_t a
     if (g->back == CODED) return SHARDED;
     if (can_sum && g->warmup == 0) return SUM;
     return all < sharded || needs_all ? ALL : SHARDED;
+}
+
+static bool wants_host_sums(const gather *g, const char *codec)
+{
+    const tally_codec_ops *ops =
+        (const void *)tally_spec_member(&tally_codec_family, codec);
+
+    return g->levels > 1 && choose_form(g, false, ops && ops->summable, 0, 0) != SUM;
+}
+
+bool exchange_compresses_host_sums(const tally_exchange *x)
+{
+    return x->ops->open == gather_open &&
+           !two_level_is_flat(&((const gather_state *)x->inner)->levels);
+}
+
+tally_status exchange_share_residuals(tally_exchange *x)
+{
+    return exchange_compresses_host_sums(x) ? gather_open_shared_residuals(x)
+                                            : TALLY_OK;
 }
 
 const char *gather_reply_codec(const tally_exchange *x)
@@ -182,8 +212,8 @@ static tally_status add_partial_sums(const gather *g, const exchange_job *job,
     return status;
 }
 
-tally_status exchange_cost_gather(const void *chosen, const exchange_job *job,
-                                  exchange_cost *cost)
+static tally_status cost_among_peers(const void *chosen, const exchange_job *job,
+                                     exchange_cost *cost)
 {
     const gather *g = chosen;
     const tally_network *net = job->network;
@@ -216,6 +246,14 @@ tally_status exchange_cost_gather(const void *chosen, const exchange_job *job,
     }
 }
 
+tally_status exchange_cost_gather(const void *chosen, const exchange_job *job,
+                                  exchange_cost *cost)
+{
+    return wants_host_sums(chosen, job->codec)
+               ? exchange_cost_in_two_levels(cost_among_peers, chosen, job, cost)
+               : cost_among_peers(chosen, job, cost);
+}
+
 /* ---- open and close ---- */
 
 static tally_status check_options(const tally_exchange *x)
@@ -226,6 +264,15 @@ static tally_status check_options(const tally_exchange *x)
     if (g->table && strcmp(g->table, "rows") != 0 && strcmp(g->table, "whole") != 0)
         return TALLY_FAIL(OPTION, "exchange gather: table=%s, expected rows or whole",
                           g->table);
+    if (g->levels > 1 && g->levels < 2)
+        return TALLY_FAIL(OPTION, "exchange gather: levels=%g, expected 1 or 2",
+                          g->levels);
+    if (g->levels > 1 &&
+        (!takes_mean(x) || g->bucket > 1 || needs_whole_tensors(x->codec) ||
+         tally_provides(&o->codec.ops->about, NULL, "per_sender_messages")))
+        return TALLY_FAIL(
+            OPTION,
+            "exchange gather: levels=2 needs the plain mean, and a compressor that needs neither whole tensors nor the sender");
     if (g->form == SUM && !o->codec.ops->summable)
         return TALLY_FAIL(
             OPTION,
@@ -301,7 +348,7 @@ static size_t out_bytes(const tally_exchange *x, size_t count)
     size_t bytes = 0;
 
     if (o->form != SHARDED) return tally_round_up(most_bytes(x, &o->codec, count), 64);
-    for (int q = 0; q < x->comm->size; q++)
+    for (int q = 0; q < peers_of(x)->size; q++)
         bytes += tally_round_up(most_bytes(x, &o->codec, shard(x, q, count).count), 64);
     return bytes;
 }
@@ -318,15 +365,17 @@ static tally_status open_transport(tally_exchange *x, size_t k)
             x, &p->sum, k, (tally_sum_choice){TALLY_SUM_AUTO}, summed_values(x, count));
     const size_t shared = o->form == ALL ? tally_codec_bound(&o->codec, count)
                                          : tally_codec_bound(&o->back, longest);
-    const tally_nodes *relays = tally_relay_groups(x->comm, shared, x->plan_count);
+    const tally_nodes *relays = two_level_is_flat(&o->levels)
+                                    ? tally_relay_groups(x->comm, shared, x->plan_count)
+                                    : NULL;
 
-    TALLY_TRY(tally_alltoall_open_among(&p->up, x->comm, tally_group_all(x->comm),
+    TALLY_TRY(tally_alltoall_open_among(&p->up, x->comm, *peers_of(x),
                                         TALLY_TAG(x->channel, 2 * number),
                                         most_bytes(x, &o->codec, mine(x, count).count),
                                         o->form == ALL ? relays : NULL));
     p->up.context = p;
     if (o->form == ALL) return TALLY_OK;
-    return tally_alltoall_open_among(&p->back, x->comm, tally_group_all(x->comm),
+    return tally_alltoall_open_among(&p->back, x->comm, *peers_of(x),
                                      TALLY_TAG(x->channel, 2 * back),
                                      most_bytes(x, &o->back, longest), relays);
 }
@@ -335,10 +384,12 @@ static tally_status open_bucket(tally_exchange *x, size_t k)
 {
     gather_state *o = x->inner;
     gather_bucket *p = &o->buckets[k];
-    size_t size = (size_t)x->comm->size, count = x->plan[k].count;
+    const tally_span slice = two_level_slice(&o->levels, x->plan[k]);
+    size_t size = (size_t)peers_of(x)->size, count = slice.count;
 
     p->x = x;
-    p->s = x->plan[k];
+    p->whole = x->plan[k];
+    p->s = slice;
     p->out = tally_arena_allocate(&o->arena, out_bytes(x, count), 1);
     p->answer = tally_arena_allocate(&o->arena,
                                      most_bytes(x, &o->back, mine(x, count).count), 1);
@@ -352,10 +403,11 @@ static tally_status open_bucket(tally_exchange *x, size_t k)
 static tally_status open_rows(tally_exchange *x)
 {
     gather_state *o = x->inner;
-    size_t size = (size_t)x->comm->size, count = 0;
+    size_t size = (size_t)peers_of(x)->size, count = 0;
 
     for (size_t k = 0; k < x->plan_count && o->form != SUM; k++)
-        count = tally_max(count, mine(x, x->plan[k].count).count);
+        count = tally_max(count,
+                          mine(x, two_level_slice(&o->levels, x->plan[k]).count).count);
     tally_real *rows = tally_arena_allocate(&o->arena, size * count, sizeof *rows);
 
     o->row = tally_arena_allocate(&o->arena, size, sizeof *o->row);
@@ -380,7 +432,8 @@ static tally_status open_codecs(tally_exchange *x)
                                x->seed, size + rank));
     TALLY_TRY(tally_codec_open(&o->plain, "fp32", most, x->seed, rank));
     TALLY_TRY(tally_aggregate_open(&x->aggregator, x->aggregate, x->layout,
-                                   (size_t)x->comm->size, (size_t)g->bucket, x->seed));
+                                   (size_t)peers_of(x)->size, (size_t)g->bucket,
+                                   x->seed));
     const plugin_context context = {x, x->comm, x->layout};
 
     TALLY_TRY(plugin_attach_codec(&o->codec, "messages", context));
@@ -395,6 +448,7 @@ tally_status gather_open(tally_exchange *x)
 
     x->inner = o;
     if (!o) return TALLY_FAIL(MEMORY, "no memory for exchange gather");
+    TALLY_TRY(two_level_open(&o->levels, x->comm, wants_host_sums(g, x->codec)));
     TALLY_TRY(open_codecs(x));
     o->form =
         choose_form(g, needs_all_values(x->aggregate) || needs_whole_tensors(x->codec),
@@ -410,6 +464,7 @@ tally_status gather_open(tally_exchange *x)
     if (!o->block) TALLY_TRY(open_rows(x));
     for (size_t k = 0; k < x->plan_count; k++)
         TALLY_TRY(open_bucket(x, k));
+    if (!two_level_is_flat(&o->levels)) return gather_open_host(x);
     if (!x->aggregator.ops->sums || o->form != SHARDED) return TALLY_OK;
     return tally_gather_open(&o->partial, x->comm, x->channel, (int)(2 * x->plan_count),
                              x->aggregator.ops->sums(&x->aggregator).length *
@@ -421,11 +476,17 @@ void gather_close(tally_exchange *x)
     gather_state *o = x->inner;
 
     if (!o) return;
+    tally_progress_enter(x->comm); /* a phase that ends would start a closed one */
     for (gather_bucket *p = o->buckets; p < o->buckets + x->plan_count; p++) {
         tally_alltoall_close(&p->up);
         tally_alltoall_close(&p->back);
         tally_sum_close(&p->sum);
+        shard_transfer_close(&p->host_sum);
+        shard_transfer_close(&p->residual);
+        shard_transfer_close(&p->host_result);
     }
+    tally_progress_leave(x->comm);
+    two_level_close(&o->levels);
     tally_gather_close(&o->partial);
     tally_codec_close(&o->codec);
     tally_codec_close(&o->back);

@@ -10,6 +10,7 @@
 #include "comm/progress_on_demand.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
+#include "run/config/levels.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
@@ -162,6 +163,7 @@ static tally_status choose_driver(tally_dist_optimizer *o, const dist_driver **d
     *driver = serves ? &dist_asynchronous : &dist_synchronous;
     snprintf(steps, sizeof steps, "%" PRIu64,
              serves ? most_updates / (uint64_t)o->comm->size : most_steps);
+    TALLY_TRY(levels_set_default(run, o->comm));
     TALLY_TRY(tally_run_set(run, "steps", steps));
     return serves ? tally_progress_ensure(o->comm) : TALLY_OK;
 }

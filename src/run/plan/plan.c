@@ -3,6 +3,7 @@
 #include "run/plan/plan.h"
 
 #include "base/option.h"
+#include "run/config/levels.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
 #include "run/plan/scaling.h"
@@ -73,6 +74,9 @@ static tally_status choose_numbers(plan_job *j)
 
     sparse_choose_model(j);
     TALLY_TRY(plan_choose_batch(j));
+    if (plan_is_new_command(j->settings) &&
+        levels_default_to_two(j->settings, j->facts->ranks, j->facts->hosts))
+        r->choose(r, "exchange.levels", "2", "each host sends the sum of its ranks");
     if (!(j->facts->rows > 0)) return TALLY_OK;
     plan_choose_rate(j);
     adapt_admm(j);

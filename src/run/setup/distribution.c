@@ -1,10 +1,13 @@
 /* distribution.c — opens what distributes a run over ranks. */
 
+#include "comm/nodes.h"
+#include "comm/two_level.h"
 #include "optim/optimizer/muon.h"
 #include "optim/penalty/penalty.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/buckets/sharded_exchange.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
 #include "parallel/partition/shards.h"
 #include "run/rows/exchange.h"
 #include "run/rows/sharded_table.h"
@@ -138,11 +141,34 @@ static tally_status open_owner_exchange(tally_run *run)
                                (owner_work){m->count, m->spans, m->update, &run->rule});
 }
 
+/* The ranks of a group have the same update, so each would send a copy of it between hosts.  In two
+ * levels all ranks share one exchange instead, provided that no group spans hosts: its ranks need
+ * the same residual. */
+static tally_status find_exchange_comm(const tally_run *run, tally_comm **c)
+{
+    tally_comm *all = run_replicas_of(run, run->comm);
+    two_level levels;
+
+    *c = run->mix.comm;
+    if (!run->mix.group) return TALLY_OK;
+    TALLY_TRY(two_level_open(&levels, all,
+                             exchange_wants_two_levels(run->options->exchange)));
+    bool is_shared = !two_level_is_flat(&levels);
+
+    two_level_close(&levels);
+    for (int r = 0; is_shared && r < all->size; r++)
+        is_shared =
+            all->topology->node[r] == all->topology->node[r - r % run->mix.group->size];
+    if (is_shared) *c = all;
+    return TALLY_OK;
+}
+
 static tally_status open_exchange(tally_run *run)
 {
     const tally_config *o = run->options;
     tally_exchange *x = &run->exchange;
     tally_attack *a = &run->attack;
+    tally_comm *c;
 
     *x = (tally_exchange){.codec = o->codec,
                           .aggregate = o->aggregate,
@@ -155,9 +181,10 @@ static tally_status open_exchange(tally_run *run)
     if (o->zero && run->mix.comm->size > 1) return open_sharded_exchange(run);
     if (owner_exchange_is_selected(o->exchange)) return open_owner_exchange(run);
     x->in_place = applies_in_place(run);
-    TALLY_TRY(tally_exchange_open(x, o->exchange, run->mix.comm,
-                                  run_exchanged_layout(run), x->plan, x->plan_count,
-                                  o->seed));
+    TALLY_TRY(find_exchange_comm(run, &c));
+    TALLY_TRY(tally_exchange_open(x, o->exchange, c, run_exchanged_layout(run), x->plan,
+                                  x->plan_count, o->seed));
+    if (tally_mix_apart(&run->mix)) TALLY_TRY(exchange_share_residuals(x));
     if (run->learner->updates_rows)
         TALLY_TRY(tally_exchange_keep_table_state(x, &run->f->layout));
     run->estimator.agrees = x->ops->keeps;

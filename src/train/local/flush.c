@@ -13,6 +13,8 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/collective/shards.h"
+#include "comm/two_level.h"
 
 enum { BLOCK = 256, ALIGNMENT = 8 };
 
@@ -21,6 +23,7 @@ enum { TO_OWNER, FROM_OWNER }; /* the steps that key the random rounding */
 typedef struct flush {
     tally_codec codec;
     tally_sharded collective;
+    two_level levels;
     size_t length, block_bytes;
 } flush;
 
@@ -79,8 +82,8 @@ static tally_status sum_blocks(flush *f, tally_comm *c, tally_real *v)
     for (size_t b = 0; b < blocks; b++)
         TALLY_TRY(encode(f, block_of(f, TO_OWNER, b), v + b * BLOCK, message, b));
     tally_status status =
-        tally_sharded_open(&f->collective, c, TALLY_MIX, 0, f->block_bytes,
-                           f->block_bytes, blocks, add_shard, f);
+        tally_sharded_open_among(&f->collective, c, f->levels.peers, TALLY_MIX, 0,
+                                 f->block_bytes, f->block_bytes, blocks, add_shard, f);
 
     if (!status) status = tally_sharded_start(&f->collective, message, message, blocks);
     if (!status) status = tally_sharded_wait(&f->collective);
@@ -90,13 +93,40 @@ static tally_status sum_blocks(flush *f, tally_comm *c, tally_real *v)
     return status;
 }
 
-tally_status mix_flush_sum(tally_comm *c, tally_real *v, size_t length)
+static tally_status run_transfer(shard_transfer *t, tally_status opened, tally_real *v)
 {
-    flush f = {.length = length};
+    tally_status status = opened ? opened : shard_transfer_start(t, v);
+
+    if (!status) status = tally_task_wait(&t->task);
+    shard_transfer_close(t);
+    return status;
+}
+
+static tally_status sum_slices(flush *f, tally_comm *c, tally_real *v, size_t length)
+{
+    const shard_layout host = {f->levels.host, length};
+    const tally_span slice = two_level_slice(&f->levels, (tally_span){0, length});
+    const int tag = TALLY_TAG(TALLY_MIX, 0);
+    TALLY_SCOPED tally_real *inbox =
+        tally_allocate(reduce_scatter_inbox_among(&host), sizeof *inbox);
+    shard_transfer t;
+
+    if (!inbox) return TALLY_FAIL(MEMORY, "no memory for the last round");
+    TALLY_TRY(run_transfer(&t, reduce_scatter_open_among(&t, c, tag, &host, inbox), v));
+    f->length = slice.count;
+    if (slice.count) TALLY_TRY(sum_blocks(f, c, v + slice.first));
+    return run_transfer(&t, all_gather_open_among(&t, c, tag + 1, &host), v);
+}
+
+tally_status mix_flush_sum(tally_comm *c, bool sums_hosts, tally_real *v, size_t length)
+{
+    flush f = {0};
 
     if (c->size == 1 || length == 0) return TALLY_OK;
-    const tally_status status = sum_blocks(&f, c, v);
+    TALLY_TRY(two_level_open(&f.levels, c, sums_hosts));
+    const tally_status status = sum_slices(&f, c, v, length);
 
     tally_codec_close(&f.codec);
+    two_level_close(&f.levels);
     return status;
 }

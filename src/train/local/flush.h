@@ -7,7 +7,8 @@
 #include "tally/layout.h"
 
 /* v <- the quantized sum of v over the ranks, with the same bits on each.  v must be finite.
- * Collective. */
-tally_status mix_flush_sum(tally_comm *c, tally_real *v, size_t length);
+ * sums_hosts: in two levels (comm/two_level.h).  Collective. */
+tally_status mix_flush_sum(tally_comm *c, bool sums_hosts, tally_real *v,
+                           size_t length);
 
 #endif

@@ -86,6 +86,7 @@ tally_status mix_fragment_receive(mix_fragment f)
         if (!has_bucket(f, k)) continue;
         TALLY_TRY(x->ops->finish(x, k, &agreed));
         tally_view_numbers(agreed, x->plan[k], f.rounds->v);
+        mix_rounds_remove_copies(f.rounds, x->plan[k]);
     }
     return TALLY_OK;
 }

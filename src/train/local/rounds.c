@@ -10,6 +10,7 @@
 #include "train/local/rounds.h"
 
 #include "base/declaration.h"
+#include "kernels/vector/arrays.h"
 #include "train/balance/batch_shares.h"
 #include "train/cost.h"
 #include "train/learner/byzantine.h"
@@ -54,6 +55,7 @@ tally_status mix_rounds_open(mix_rounds *r, tally_mix *m, tally_real *x, tally_r
                               .produce = propose,
                               .context = r};
     r->count = count;
+    r->members = m->comm->size;
     byzantine_wrap_rounds(&r->common, inner->attack);
     TALLY_TRY(tally_rule_open(&m->outer, m->terms.outer, m->layout));
     r->rate = isnan(rate) ? usual_rate(&m->outer) : rate;
@@ -122,9 +124,23 @@ tally_status mix_rounds_send(mix_rounds *r, double share)
     return gradient_sync_ready(&r->sync, 0);
 }
 
+void mix_rounds_remove_copies(mix_rounds *r, tally_span s)
+{
+    const int copies = r->sync.exchange->comm->size / r->members;
+
+    if (copies > 1)
+        tally_vector_scale(1 / (tally_real)copies, r->v + s.first, s.count,
+                           r->v + s.first);
+}
+
 tally_status mix_rounds_receive(mix_rounds *r)
 {
-    return gradient_sync_finish_into(&r->sync, r->v);
+    const bool is_pending = r->sync.unfinished > 0;
+
+    TALLY_TRY(gradient_sync_finish_into(&r->sync, r->v));
+    if (is_pending)
+        mix_rounds_remove_copies(r, (tally_span){0, r->sync.exchange->layout->length});
+    return TALLY_OK;
 }
 
 tally_status mix_rounds_apply(mix_rounds *r)

@@ -22,6 +22,7 @@ typedef struct mix_rounds {
     tally_real *v;   /* this rank's update, then the exchanged one */
     double *count;   /* of rounds sent: state of the mix */
     double rate;     /* of the outer optimizer */
+    int members;     /* the ranks or groups that have an update of their own */
     bool owns_v;
     /* Opened by a mix that needs them, and closed with the rest. */
     tally_sum sum;    /* of a vector beside the update */
@@ -53,6 +54,9 @@ tally_status mix_rounds_send(mix_rounds *r, double share);
 
 /* v <- what the ranks agree on, where something is under way. */
 tally_status mix_rounds_receive(mix_rounds *r);
+
+/* Corrects a span of the received v, if all ranks of each group have sent the group's update. */
+void mix_rounds_remove_copies(mix_rounds *r, tally_span s);
 
 /* Applies the received v to x. */
 tally_status mix_rounds_apply(mix_rounds *r);

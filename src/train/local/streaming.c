@@ -15,7 +15,8 @@
  *     y_r = x - residual e_r
  *
  * is where a rank continues, e_r being the part of its updates that error feedback has not sent
- * yet.  With P = 1, tau = 0, merge=carry, residual=0 and the compressor chunk_topk this is
+ * yet; in an exchange of two levels, the mean of that over its host.
+ * With P = 1, tau = 0, merge=carry, residual=0 and the compressor chunk_topk this is
  * SparseLoCo: Sarfi et al. 2025, arXiv:2508.15706.
  *
  * The last round of a run sends all fragments at its end, so that all ranks end with x.  With
@@ -27,6 +28,7 @@
  * merge=carry the weights that were sent. */
 
 #include "base/scalar.h"
+#include "parallel/exchange/levels.h"
 #include "train/cost.h"
 #include "train/local/flush.h"
 #include "train/local/fragments.h"
@@ -241,6 +243,7 @@ static bool is_due(const tally_mix *m, size_t p, uint64_t step)
 static tally_status flush(tally_mix *m, tally_real *w)
 {
     mix_rounds *r = m->inner;
+    const tally_exchange *x = m->terms.exchange;
     tally_real *unsent = mix_rounds_unsent(r);
     const fragment_state *f = state_of(m, 0);
     const tally_real share = f->all > 0 ? f->mine / f->all : 0;
@@ -254,7 +257,9 @@ static tally_status flush(tally_mix *m, tally_real *w)
 
         r->v[i] = isfinite(owed) ? owed : 0;
     }
-    TALLY_TRY(mix_flush_sum(m->comm, r->v, length));
+    TALLY_TRY(mix_flush_sum(
+        x->comm, x->comm != m->comm || exchange_compresses_host_sums(x), r->v, length));
+    mix_rounds_remove_copies(r, (tally_span){0, length});
     for (size_t i = 0; i < length; i++) {
         r->common.w[i] = y.x[i] - r->v[i];
         if (isfinite(w[i])) w[i] = r->common.w[i];

@@ -6,6 +6,7 @@
 #include "train/synchronous/lockstep.h"
 
 #include "base/scalar.h"
+#include "parallel/exchange/levels.h"
 #include "train/cost.h"
 #include "train/local/local.h"
 #include "train/synchronous/synchronous.h"
@@ -53,7 +54,11 @@ tally_status lockstep_cost(const void *chosen, const cost_job *job, step_cost *c
         tally_link_shared_at(&job->network, tally_ranks_per_node(&job->network));
     across.network.link[TALLY_BETWEEN_NODES].beta /=
         tally_ranks_per_node(&across.network);
-    TALLY_TRY(cost_of_mix(&across, cost));
+    /* In two levels, groups that lie within hosts share one exchange of all ranks. */
+    const bool is_shared = exchange_wants_two_levels(job->options->exchange) &&
+                           groups % (uint64_t)job->network.nodes == 0;
+
+    TALLY_TRY(cost_of_mix(is_shared ? job : &across, cost));
     group.network = tally_network_block(&job->network, (int)groups);
     cost->exchange = tally_transfer_add(cost->exchange, cost_of_vector_sum(&group));
     return TALLY_OK;
