@@ -208,7 +208,8 @@ tally_test(attack parallel/attack/attack.c parallel/attack/conformance.c IN doub
 
 # ---- exchange ----
 tally_test(exchange parallel/exchange/conformance.c parallel/exchange/exchange.c parallel/exchange/vote.c
-  parallel/exchange/gather.c parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c SLOW many_ranks IN double SECONDS 10)
+  parallel/exchange/gather.c parallel/exchange/levels.c
+  parallel/exchange/powersgd.c parallel/exchange/ledger.c parallel/exchange/cases.c SLOW many_ranks IN double SECONDS 10)
 if(MPI_C_FOUND)
   add_executable(mpi_exchange mpi/exchange.c parallel/exchange/cases.c)
   tally_test_options(mpi_exchange)
@@ -458,6 +459,7 @@ tally_program_test(collapse TIER ci SECONDS 10)
 tally_program_test(resume-flags TIER quick IN sanitize:all ${with_file_faults})
 tally_program_test(continuation TIER ci SECONDS 40 ${with_file_faults} PROPERTIES TIMEOUT 3000)
 tally_program_test(run-file-plan TIER ci SECONDS 10)
+tally_program_test(levels TIER ci SECONDS 5)
 tally_program_test(lost-rank TIER ci IN nompi SECONDS 20)
 tally_program_test(reproducible TIER quick IN sanitize SECONDS 5)
 tally_program_test(reproducible-sweep TIER all SECONDS 40)

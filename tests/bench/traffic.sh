@@ -39,6 +39,7 @@ why=$("$source/launch/cluster" can 2>&1) || skip "$why"
 says 0 "measured / reported" --steps 6 --rate none
 [ "$(grep -c "^| [a-z].* | 1\.0[0-9][0-9] |$" "$work/said")" -eq 11 ] ||
     fail "not a ratio for each strategy: $(cat "$work/said")"
+says 0 "^| bf16 |" --ranks-per-host 2 --hosts 2 --steps 4 --rate none --only bf16
 # Recorded runs are reused, and a mismatch is reported.
 sed -i 's/"reported": [0-9.]*/"reported": 1000/' "$work/runs.jsonl"
 says 1 "vote: 1000 bytes reported" --steps 6 --rate none --only vote

@@ -1,0 +1,153 @@
+/* levels.c — exchange gather in two levels: its sums, its bytes and its error feedback. */
+
+#include "parallel/exchange/levels.h"
+
+#include "parallel/exchange/cases.h"
+#include "support/expect.h"
+
+#include <math.h>
+
+enum {
+    RANKS = 6,
+    BUCKETS = 6,
+    BUCKET = 192,
+    LENGTH = BUCKETS * BUCKET,
+    SLOTS = 2,
+    STEPS = 3
+};
+
+/* The ranks of a host are not neighbors, and the hosts have 3, 2 and 2 of them. */
+static tally_status run_interleaved(tally_comm *c, void *context)
+{
+    tally_comm *mixed;
+
+    TALLY_TRY(tally_comm_split(c, c->rank == 5 || c->rank == 8, c->rank % 3, &mixed));
+    const tally_status status = exchange_case_run(mixed, context);
+
+    tally_comm_close(mixed);
+    return status;
+}
+
+Test(levels, conforms_on_equal_and_unequal_hosts)
+{
+    static const char *const specs[] = {
+        "gather:levels=2,form=sharded",
+        "gather:levels=2,form=all",
+        "gather:levels=2,back=coded,warmup=1 codec=sign",
+        "gather:levels=2,memory=dgc codec=topk:k=0.1",
+        "gather:levels=2 codec=threshold:threshold=0.3",
+        "gather:levels=2 codec=randk:k=0.3"};
+    static const size_t lengths[] = {1, 705};
+
+    for (size_t k = 0; k < sizeof specs / sizeof *specs; k++)
+        for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
+            exchange_case e = {specs[k], lengths[i], 64};
+
+            expect_ok(tally_launch("sim:ranks=6,node=3", exchange_case_run, &e));
+            expect_ok(tally_launch("sim:ranks=5,node=2", exchange_case_run, &e));
+            expect_ok(tally_launch("sim:ranks=9,node=3,rendezvous=true",
+                                   run_interleaved, &e));
+        }
+}
+
+/* What several launches pass on, as a checkpoint would. */
+typedef struct history {
+    const char *spec, *codec;
+    bool shares_residuals;
+    uint64_t step, bytes, bytes_away;
+    tally_network network;
+    tally_real state[RANKS][SLOTS][LENGTH];
+    double unsent[LENGTH]; /* all inputs minus all results */
+} history;
+
+static tally_status take_steps(tally_comm *c, void *context)
+{
+    history *h = context;
+    tally_layout layout = {0};
+    tally_span plan[BUCKETS];
+    tally_exchange x = {.codec = h->codec};
+    tally_real v[LENGTH];
+
+    for (size_t k = 0; k < BUCKETS; k++)
+        plan[k] = (tally_span){k * BUCKET, BUCKET};
+    TALLY_TRY(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
+    TALLY_TRY(tally_exchange_open(&x, h->spec, c, &layout, plan, BUCKETS, 1));
+    if (h->shares_residuals) TALLY_TRY(exchange_share_residuals(&x));
+    for (size_t k = 0; k < x.state.count; k++)
+        memcpy(x.state.at[k], h->state[c->rank][k], sizeof v);
+    for (uint64_t step = h->step; step < h->step + STEPS; step++) {
+        for (size_t i = 0; i < LENGTH; i++) {
+            v[i] = exchange_case_value(c->rank, step, i);
+            h->unsent[i] += (double)v[i];
+        }
+        TALLY_TRY(tally_exchange_all(&x, step, v));
+        for (size_t i = 0; c->rank == 0 && i < LENGTH; i++)
+            h->unsent[i] -= (double)v[i];
+    }
+    for (size_t k = 0; k < x.state.count; k++)
+        memcpy(h->state[c->rank][k], x.state.at[k], sizeof v);
+    h->bytes += c->traffic[TALLY_EXCHANGE].bytes_sent;
+    h->bytes_away += c->traffic[TALLY_EXCHANGE].sent_away;
+    h->network = tally_network_of(c);
+    tally_exchange_close(&x);
+    tally_layout_close(&layout);
+    return TALLY_OK;
+}
+
+/* A residual that stayed with its earlier owner would be one too many. */
+static void continue_on(history *h, const char *comm, int max_residuals)
+{
+    expect_ok(tally_launch(comm, take_steps, h));
+    h->step += STEPS;
+    for (size_t i = 0; i < LENGTH; i++) {
+        double held = 0;
+        int count[SLOTS] = {0};
+
+        for (int r = 0; r < RANKS; r++)
+            for (int k = 0; k < SLOTS; k++) {
+                held += (double)h->state[r][k][i];
+                count[k] += h->state[r][k][i] != 0;
+            }
+        /* Some hundred roundings of values below 8. */
+        if (!(fabs(held - h->unsent[i]) < 1e-4) || count[0] > max_residuals ||
+            count[1] > 1)
+            cr_assert_fail("%s, value %zu: %g of %g in %d and %d residuals", comm, i,
+                           held, h->unsent[i], count[0], count[1]);
+    }
+}
+
+Test(levels, residuals_follow_their_slices_to_another_placement)
+{
+    static history h = {"gather:levels=2,back=coded", "sign"};
+
+    continue_on(&h, "sim:ranks=6,node=3", 2);
+    continue_on(&h, "sim:ranks=6,node=2", 3);
+    continue_on(&h, "sim:ranks=6,node=0", RANKS);
+    continue_on(&h, "sim:ranks=6,node=4", 2);
+}
+
+Test(levels, for_local_steps_the_ranks_of_a_host_hold_equal_residuals)
+{
+    static history h = {"gather:levels=2", "topk:k=0.1", .shares_residuals = true};
+
+    continue_on(&h, "sim:ranks=6,node=2", RANKS);
+    continue_on(&h, "sim:ranks=6,node=4,rendezvous=true", RANKS);
+    for (int r = 1; r < RANKS; r++)
+        cr_assert_arr_eq(h.state[r][0], h.state[r / 4 * 4][0], sizeof h.state[r][0]);
+}
+
+Test(levels, a_host_sends_what_one_rank_would_as_the_cost_model_says)
+{
+    static history one = {"gather:levels=2,back=coded", "bf16"}, two;
+    const exchange_job job = {&two.network, one.codec, "mean", BUCKET, BUCKETS};
+    exchange_cost cost;
+
+    two = one;
+    expect_ok(tally_launch("sim:ranks=3", take_steps, &one));
+    expect_ok(tally_launch("sim:ranks=6,node=2", take_steps, &two));
+    cr_assert(two.bytes_away == one.bytes_away);
+    expect_ok(exchange_cost_of(two.spec, &job, &cost));
+    cr_assert(fabs(cost.transfer.bytes * RANKS * STEPS - (double)two.bytes) < 1);
+    cr_assert(fabs(cost.transfer.local * RANKS * STEPS -
+                   (double)(two.bytes - two.bytes_away)) < 1);
+}
