@@ -1,78 +1,136 @@
-/* critical_path.c — times the parts of a training step's parallel regions, one after the other.
+/* critical_path.c — a profile of the time that --comm sim:clock=cpu charges, by operation.
  *
- * Linked into `tally` with --wrap for each function below.  A step becomes a trace of
- * intervals: serial code, the parts of each region, and the tasks that parts take from a queue.
- * Steps with the same trace are merged by the minimum of each interval.  At exit, the trace is
- * written to the file $TALLY_TRACE_FILE, a line for each interval:
+ * Linked into `tally` with --wrap for each function below.  Each step of each rank, and each push
+ * that a server takes, adds lines to the file $TALLY_PROFILE_FILE.  Times are seconds:
  *
- *     serial|region|part|task  seconds  bytes  operation
+ *     step  number  duration (0 for a push)
+ *     -  path  serial  work  regions  bytes  operation
  *
- * A region's line has no time, and is followed by its parts and tasks.  Part p of n takes the
- * tasks p, p + n, ...; bench/critical-path schedules them again.  One rank only. */
+ * TALLY_PROFILE_GRADIENT    seconds that a gradient is charged in place of its CPU time
+ * TALLY_PROFILE_UNLIMITED   the first step whose memory bandwidth has no limit */
 
 #include "tally/rule.h"
 
-#include "base/allocation.h"
-#include "base/system/clock.h"
+#include "comm/transport/sim/cpu_clock.h"
 #include "data/loader.h"
 #include "graph/op/frozen.h"
 #include "graph/plan.h"
-#include "kernels/machine/team.h"
+#include "kernels/machine/simulated_team.h"
 #include "parallel/buckets/gradient_sync.h"
+#include "train/batch.h"
 #include "train/loop/loop.h"
+#include "train/pace.h"
+#include "train/server/consistency/consistency.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-typedef enum kind { SERIAL, REGION, PART, TASK } kind;
+/* From train/server/store/serve.h, whose type tally_turn conflicts with that of gemm.h. */
+tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_flight);
 
-typedef struct interval {
-    kind kind;
+/* NOLINTBEGIN(*reserved-identifier): the linker's names */
+#define WRAPS(name) __typeof__(name) __wrap_##name, __real_##name
+
+WRAPS(sim_cpu_lap);
+WRAPS(sim_cpu_message_cost);
+WRAPS(simulated_team_share);
+WRAPS(trainer_batch_seconds);
+WRAPS(tally_spend);
+WRAPS(train_loop_begin_step);
+WRAPS(train_loop_end_step);
+WRAPS(trainer_pace_begin);
+WRAPS(trainer_pace_end);
+WRAPS(tally_store_take_push);
+WRAPS(tally_graph_plan_run);
+WRAPS(tally_loader_load);
+WRAPS(tally_rule_propose);
+WRAPS(tally_rule_apply);
+WRAPS(gradient_sync_ready);
+WRAPS(gradient_sync_finish);
+
+enum { MAX_OPERATIONS = 256 };
+
+typedef struct entry {
     const char *operation;
-    double seconds;
-    size_t bytes; /* that the operation reads and writes; on its first interval */
-} interval;
+    double path, serial, work;
+    size_t regions, bytes;
+} entry;
 
-typedef struct trace {
-    interval *at;
-    size_t count, capacity;
-} trace;
+static const char uncharged[] = "gradient";
+static FILE *output;
+static double gradient_seconds, first_unlimited, read_cost;
 
-static trace current, best;
-static size_t merged_steps;
-static bool in_step;
-static double since;
-static const char *operation = "other";
+static _Thread_local struct {
+    entry entries[MAX_OPERATIONS];
+    const char *operation;
+    simulated_team_totals totals; /* at the last reading */
+    double pending;               /* seconds that the simulator has yet to charge */
+    double began;
+    int step, depth; /* the depth is that of parallel regions */
+} rank = {.operation = "other"};
 
-static struct {
-    size_t parts; /* 0 outside a region */
-    size_t next_task;
-} region;
-
-/* ---- the trace ---- */
-
-/* Ends the last interval and begins one. */
-static void begin(kind k, size_t bytes)
+static double read_setting(const char *name, double otherwise)
 {
-    if (!in_step) return;
-    if (current.count)
-        current.at[current.count - 1].seconds = tally_monotonic_seconds() - since;
-    if (tally_array_reserve(&current.at, &current.capacity, current.count + 1,
-                            sizeof *current.at))
-        abort();
-    current.at[current.count++] = (interval){k, operation, 0, bytes};
-    since = tally_monotonic_seconds();
+    const char *text = getenv(name);
+
+    return text ? strtod(text, NULL) : otherwise;
+}
+
+__attribute__((constructor)) static void read_settings(void)
+{
+    const char *path = getenv("TALLY_PROFILE_FILE");
+
+    output = path ? fopen(path, "we") : stderr;
+    if (!output) abort();
+    gradient_seconds = read_setting("TALLY_PROFILE_GRADIENT", 0);
+    first_unlimited = read_setting("TALLY_PROFILE_UNLIMITED", (double)INFINITY);
+    read_cost = sim_cpu_read_cost();
+}
+
+/* ---- the profile ---- */
+
+static entry *entry_of(const char *operation)
+{
+    entry *e = rank.entries;
+
+    while (e->operation && e->operation != operation)
+        if (++e == rank.entries + MAX_OPERATIONS) abort();
+    e->operation = operation;
+    return e;
+}
+
+/* Attributes the time since the last reading to the current operation. */
+static void read_clock(void)
+{
+    const double lap = __real_sim_cpu_lap(read_cost);
+    const simulated_team_totals before = rank.totals,
+                                now = simulated_team_read_totals();
+    const double serial = fmax(lap - (now.path - before.path), 0);
+    const double path =
+        lap - (rank.step >= first_unlimited ? now.stall - before.stall : 0);
+
+    rank.totals = now;
+    if (rank.operation == uncharged) return;
+    entry *e = entry_of(rank.operation);
+
+    rank.pending += path;
+    e->path += path;
+    e->serial += serial;
+    e->work += serial + now.work - before.work;
+    e->regions += now.regions - before.regions;
 }
 
 /* Returns the operation to go back to. */
 static const char *enter(const char *name, size_t bytes)
 {
-    const char *outer = operation;
+    const char *outer = rank.operation;
 
-    if (region.parts) return outer;
-    operation = name;
-    begin(SERIAL, bytes);
+    if (rank.depth > 0) return outer;
+    read_clock();
+    rank.operation = name;
+    entry_of(name)->bytes += bytes;
     return outer;
 }
 
@@ -82,42 +140,23 @@ static tally_status leave(const char *outer, tally_status status)
     return status;
 }
 
-static bool are_alike(const trace *a, const trace *b)
+static void begin_step(double now)
 {
-    for (size_t i = 0; a->count == b->count && i < a->count; i++)
-        if (a->at[i].kind != b->at[i].kind || a->at[i].operation != b->at[i].operation)
-            return false;
-    return a->count == b->count;
+    read_clock();
+    rank.began = now;
+    rank.step++;
+    memset(rank.entries, 0, sizeof rank.entries);
 }
 
-/* A step of another kind, such as the first, starts the merging again unless it has begun. */
-static void merge_step(void)
+static void end_step(double now)
 {
-    if (are_alike(&current, &best)) {
-        for (size_t i = 0; i < best.count; i++)
-            if (current.at[i].seconds < best.at[i].seconds) best.at[i] = current.at[i];
-        merged_steps++;
-    } else if (merged_steps < 2) {
-        const trace previous = best;
-
-        best = current;
-        current = previous;
-        merged_steps = 1;
-    }
-}
-
-__attribute__((destructor)) static void write_trace(void)
-{
-    static const char *const kinds[] = {"serial", "region", "part", "task"};
-    const char *path = getenv("TALLY_TRACE_FILE");
-    FILE *file = path ? fopen(path, "we") : NULL;
-
-    if (!file) return;
-    fprintf(file, "%zu steps\n", merged_steps);
-    for (const interval *i = best.at; i < best.at + best.count; i++)
-        fprintf(file, "%s %.9f %zu %s\n", kinds[i->kind], i->seconds, i->bytes,
-                i->operation);
-    fclose(file);
+    read_clock();
+    fprintf(output, "step %d %.9f\n", rank.step, now - rank.began);
+    for (const entry *e = rank.entries;
+         e < rank.entries + MAX_OPERATIONS && e->operation; e++)
+        fprintf(output, "- %.9f %.9f %.9f %zu %zu %s\n", e->path, e->serial, e->work,
+                e->regions, e->bytes, e->operation);
+    __real_sim_cpu_lap(0);
 }
 
 /* ---- the operations of a graph ---- */
@@ -147,15 +186,14 @@ static tally_status run_timed(const tally_call *c)
 {
     const plan_step *step = (const void *)((const char *)c - offsetof(plan_step, call));
     const tally_operation *op = ((const timed_operation *)step->op)->real;
-    const char *outer = enter(op->about.name, count_bytes(c, op));
+    const char *outer =
+        enter(gradient_seconds > 0 ? uncharged : op->about.name, count_bytes(c, op));
 
     return leave(outer, op->run(c));
 }
 
 static const tally_operation *timed_twin(const tally_operation *op)
 {
-    enum { MAX_OPERATIONS = 256 };
-
     static timed_operation all[MAX_OPERATIONS];
     timed_operation *t = all;
 
@@ -166,68 +204,84 @@ static const tally_operation *timed_twin(const tally_operation *op)
     return &t->timed;
 }
 
-/* ---- the wrapped functions ---- */
+/* ---- the simulator ---- */
 
-/* NOLINTBEGIN(*reserved-identifier): the linker's names */
-#define WRAPS(name) __typeof__(name) __wrap_##name, __real_##name
-
-WRAPS(tally_team_share);
-WRAPS(tally_team_take);
-WRAPS(train_loop_begin_step);
-WRAPS(train_loop_end_step);
-WRAPS(tally_graph_plan_run);
-WRAPS(tally_loader_load);
-WRAPS(tally_rule_propose);
-WRAPS(tally_rule_apply);
-WRAPS(gradient_sync_ready);
-WRAPS(gradient_sync_finish);
-
-/* A region within a part stays in that part, as with real threads. */
-void __wrap_tally_team_share(size_t parts, void (*work)(void *context, size_t part),
-                             void *context)
+/* The simulator passes 0 to skip its own time. */
+double __wrap_sim_cpu_lap(double cost)
 {
-    const bool is_region = parts > 1 && !region.parts;
+    if (!(cost > 0)) return __real_sim_cpu_lap(0);
+    read_clock();
+    const double seconds = rank.pending;
 
-    if (is_region) {
-        region.parts = parts;
-        begin(REGION, 0);
-    }
-    for (size_t part = 0; part < parts; part++) {
-        if (is_region) {
-            region.next_task = part;
-            begin(PART, 0);
-        }
-        work(context, part);
-    }
-    if (!is_region) return;
-    region.parts = 0;
-    begin(SERIAL, 0);
+    rank.pending = 0;
+    return seconds;
 }
 
-size_t __wrap_tally_team_take(atomic_size_t *queue)
+sim_message_cost __wrap_sim_cpu_message_cost(const sim *options, int from, int to,
+                                             size_t bytes)
 {
-    if (!region.parts) return __real_tally_team_take(queue);
-    const size_t task = region.next_task;
+    const sim_message_cost cost = __real_sim_cpu_message_cost(options, from, to, bytes);
+    entry *e = entry_of("TCP");
 
-    region.next_task += region.parts;
-    begin(TASK, 0);
-    return task;
+    e->work = e->serial = e->path += cost.fixed + cost.copy;
+    e->regions++;
+    e->bytes += bytes;
+    return cost;
 }
+
+void __wrap_simulated_team_share(size_t parts, void (*work)(void *context, size_t part),
+                                 void *context)
+{
+    rank.depth++;
+    __real_simulated_team_share(parts, work, context);
+    rank.depth--;
+}
+
+double __wrap_trainer_batch_seconds(const tally_objective *f, const tally_comm *c,
+                                    tally_samples s, double flops)
+{
+    return gradient_seconds + __real_trainer_batch_seconds(f, c, s, flops);
+}
+
+void __wrap_tally_spend(tally_comm *c, double seconds)
+{
+    if (gradient_seconds > 0) sim_delay(c, seconds);
+}
+
+/* ---- steps and their phases ---- */
 
 void __wrap_train_loop_begin_step(train_loop *l, bool agrees)
 {
-    in_step = true;
-    current.count = 0;
-    begin(SERIAL, 0);
+    begin_step(tally_now(l->comm));
     __real_train_loop_begin_step(l, agrees);
 }
 
 void __wrap_train_loop_end_step(train_loop *l)
 {
     __real_train_loop_end_step(l);
-    begin(SERIAL, 0);
-    in_step = false;
-    merge_step();
+    end_step(tally_now(l->comm));
+}
+
+double __wrap_trainer_pace_begin(tally_comm *c, uint64_t step)
+{
+    begin_step(tally_now(c));
+    return __real_trainer_pace_begin(c, step);
+}
+
+void __wrap_trainer_pace_end(trainer_pace *p, tally_comm *c, double begin)
+{
+    __real_trainer_pace_end(p, c, begin);
+    end_step(tally_now(c));
+}
+
+tally_status __wrap_tally_store_take_push(tally_store *s, tally_client *p,
+                                          uint32_t in_flight)
+{
+    begin_step(0);
+    const tally_status status = __real_tally_store_take_push(s, p, in_flight);
+
+    end_step(0);
+    return status;
 }
 
 tally_status __wrap_tally_graph_plan_run(tally_graph_plan *plan,
@@ -235,7 +289,8 @@ tally_status __wrap_tally_graph_plan_run(tally_graph_plan *plan,
 {
     for (plan_step *step = plan->steps; step < plan->steps + plan->step_count; step++)
         if (step->op && step->op->run != run_timed) step->op = timed_twin(step->op);
-    const char *outer = enter("between operations", 0);
+    const char *outer =
+        enter(gradient_seconds > 0 ? uncharged : "between operations", 0);
 
     return leave(outer, __real_tally_graph_plan_run(plan, pass));
 }

@@ -7,6 +7,7 @@
 #include "kernels/gemm/gemm.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/machine/isa.h"
+#include "kernels/machine/simulated_team.h"
 #include "kernels/machine/team.h"
 
 #include <stdatomic.h>
@@ -165,6 +166,7 @@ void tally_gemm_share(const tally_gemm *g)
     tally_way way = tally_gemm_way_of(g);
     size_t threads = atomic_load(&wanted), blocks = count_blocks(g, way, threads);
 
+    simulated_team_set_streaming(false);
     if (blocks == 1 || g->p.rows == 0 || g->p.columns == 0) {
         multiply(way, g);
         return;

@@ -15,6 +15,7 @@
 
 #include "base/system/clock.h"
 #include "base/system/thread.h"
+#include "kernels/machine/simulated_team.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -158,6 +159,10 @@ void tally_team_share(size_t parts, void (*work)(void *context, size_t part),
     size_t alone = 0; /* the first part that nobody else does */
 
     assert(parts <= TALLY_TEAM_MOST);
+    if (simulated_team_is_active()) {
+        simulated_team_share(parts, work, context);
+        return;
+    }
     if (parts > 1 && !is_in_part) {
         pthread_mutex_lock(&us.used);
         start_helpers(parts - 1);
@@ -176,5 +181,8 @@ void tally_team_share(size_t parts, void (*work)(void *context, size_t part),
 
 size_t tally_team_take(atomic_size_t *queue)
 {
+    size_t task;
+
+    if (simulated_team_take(&task)) return task;
     return atomic_fetch_add_explicit(queue, 1, memory_order_relaxed);
 }

@@ -15,8 +15,7 @@ enum { TALLY_TEAM_MOST = 256 };
 void tally_team_share(size_t parts, void (*work)(void *context, size_t part),
                       void *context);
 
-/* For parts that take tasks from one queue, which starts as 0: the number of the next task.
- * bench/critical_path.c replaces both functions. */
+/* For parts that take tasks from one queue, which starts as 0: the number of the next task. */
 size_t tally_team_take(atomic_size_t *queue);
 
 /* In a loop that waits for another thread: spins at first, then yields.  *spins starts at 0. */

@@ -5,6 +5,7 @@
 #include "base/scalar.h"
 #include "base/status.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/machine/simulated_team.h"
 #include "kernels/machine/stealing.h"
 #include "kernels/machine/team.h"
 
@@ -36,6 +37,7 @@ static void run_part(void *context, size_t part)
 {
     const job *j = context;
 
+    simulated_team_set_streaming(true);
     j->work(j->context, part, j->count * part / j->parts,
             j->count * (part + 1) / j->parts);
 }

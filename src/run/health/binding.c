@@ -243,7 +243,7 @@ size_t tally_run_threads(const tally_run *run)
 
     if (!asked && tally_provides(&run->comm->ops->about, NULL, "virtual_ranks"))
         return 1;
-    if (!asked && sim_uses_cpu_clock(run->comm)) return 1; /* it times one thread */
+    if (!asked && sim_uses_cpu_clock(run->comm)) return 1;
     return asked ? (size_t)asked
                  : tally_min(tally_topology_threads(run->comm->node_size),
                              blas_buffers_max_threads());

@@ -43,6 +43,9 @@ const tally_option sim_options[] = {
     TALLY_OPTION(REAL, sim, tcp_headers, "0.065", "[0, 1]",
                  "with clock=cpu: bytes of headers and ACKs per byte between nodes"),
     TALLY_OPTION(
+        REAL, sim, memory_bandwidth, NULL, "[0, inf)",
+        "with clock=cpu: bytes per second that the threads of a node share; 200e9 if not given; 0: no limit"),
+    TALLY_OPTION(
         REAL, sim, eval_seconds, NULL, "[0, 1e9]",
         "seconds charged for each evaluated sample, divided by the rank's speed"),
     TALLY_OPTION(REAL, sim, save_seconds, NULL, "[0, 1e9]",
@@ -59,6 +62,15 @@ const tally_option sim_options[] = {
                  "duration of a freeze; 30 if not given"),
     TALLY_END,
 };
+
+double sim_memory_bandwidth(const sim *options)
+{
+    const double node =
+        isnan(options->memory_bandwidth) ? 200e9 : options->memory_bandwidth;
+
+    if (!(node > 0)) return (double)INFINITY;
+    return node / (double)(options->node ? options->node : options->ranks);
+}
 
 /* The defaults give way to a smaller latency, so that alpha=0 makes messages free. */
 static tally_status check_gap(const char *suffix, double gap, double initial,

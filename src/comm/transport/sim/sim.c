@@ -15,7 +15,8 @@
  * so that a loop of them does not stop the time.
  *
  * With clock=cpu, work costs the CPU time between two operations instead (cpu_clock.c), and
- * runs differ in their times.
+ * runs differ in their times.  A rank with several threads is charged its critical path
+ * (kernels/machine/simulated_team.c).
  *
  * A seed delays messages, and a fault stops, freezes or kills a rank (faults.c).  The thread of a
  * killed rank sleeps until the others have ended, and then only frees its memory. */
@@ -33,6 +34,7 @@
 #include "comm/transport/sim/cpu_clock.h"
 #include "comm/transport/sim/faults.h"
 #include "comm/transport/sim/links.h"
+#include "kernels/machine/simulated_team.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -619,6 +621,16 @@ static void live(void *context, int me)
         end_all(w, me, "failed first", tally_error_sentence());
 }
 
+static tally_status run_ranks(world *w)
+{
+    if (w->options->clock != SIM_CLOCK_CPU) return tally_baton_run(&w->baton);
+    const double before = simulated_team_set(sim_memory_bandwidth(w->options));
+    const tally_status status = tally_baton_run(&w->baton);
+
+    simulated_team_set(before);
+    return status;
+}
+
 static tally_status launch(const void *options, tally_body body, void *context)
 {
     const sim *o = options;
@@ -639,7 +651,7 @@ static tally_status launch(const void *options, tally_body body, void *context)
     w.baton.stuck = report_deadlock;
     w.baton.context = &w;
     if (!status) status = sim_links_open(&w.links, o);
-    if (!status) status = tally_baton_run(&w.baton);
+    if (!status) status = run_ranks(&w);
     if (!status) status = tally_rank_failure_raise(&w.failure);
     if (!status && w.failed) status = TALLY_FAIL(ABORTED, "%s", w.reason);
     if (!status && is_killed(&w, 0)) /* it has the result */
@@ -654,14 +666,16 @@ static tally_status launch(const void *options, tally_body body, void *context)
 }
 
 const tally_comm_ops tally_comm_sim = {
-    .about = {.name = "sim",
-              .brief =
-                  "simulated ranks: threads with a virtual clock and a network model", .paper = "",
-              .options = sim_options,
-              .options_size = sizeof(sim),
-              .brings = "provides simulated_ranks\n"
-                        "if clock=cpu uses tcp_message tcp_byte tcp_headers\n"
-                        "if clock=cpu ignores trainer.flops: with clock=cpu"},
+    .about =
+        {.name = "sim",
+                .brief = "simulated ranks: threads with a virtual clock and a network model",
+                .paper = "",
+                .options = sim_options,
+                .options_size = sizeof(sim),
+                .brings =
+             "provides simulated_ranks\n"
+             "if clock=cpu uses tcp_message tcp_byte tcp_headers memory_bandwidth\n"
+             "if clock=cpu ignores trainer.flops: with clock=cpu"},
     .launch = launch,
     .isend = isend,
     .irecv = irecv,

@@ -13,7 +13,7 @@ typedef struct sim {
     bool rendezvous;
     char *speeds;
     int clock;
-    double tcp_message, tcp_byte, tcp_headers;
+    double tcp_message, tcp_byte, tcp_headers, memory_bandwidth;
     double eval_seconds, save_seconds;
     uint64_t seed, fault_rank;
     char *fault;
@@ -26,6 +26,9 @@ extern const tally_option sim_options[];
 
 /* Returns TALLY_OPTION if the options contradict each other. */
 tally_status sim_check_options(const sim *options);
+
+/* A rank's share of the memory bandwidth of its node, in bytes per second; may be INFINITY. */
+double sim_memory_bandwidth(const sim *options);
 
 /* speeds[r] <- the factor on the speed of rank r, for all ranks.  Returns TALLY_OPTION. */
 tally_status sim_parse_speeds(const sim *options, double *speeds);
