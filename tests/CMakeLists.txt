@@ -368,7 +368,7 @@ tally_test(probe train/probe/golden.c train/probe/quadratics.c train/probe/sampl
 
 # ---- cli ----
 tally_test(cli tools/console/arguments.c tools/console/help.c tools/console/json.c tools/console/progress.c tools/console/sizes.c tools/console/table.c
-  tools/bench/kernel/machine.c tools/bench/values.c tools/bench/exchange.c tools/bench/links.c tools/bench/predict/cost.c tools/bench/predict/step.c tools/bench/predict/goodput.c tools/bench/ranking.c tools/report/text.c
+  tools/bench/kernel/machine.c tools/bench/values.c tools/bench/exchange.c tools/bench/net/fit.c tools/bench/predict/cost.c tools/bench/predict/step.c tools/bench/predict/goodput.c tools/bench/ranking.c tools/report/text.c
   tools/doctor/conformance.c tools/report/metrics.c tools/report/options.c tools/report/sheet.c IN double)
 target_link_libraries(test_cli PRIVATE tally_cli_objects)
 tally_test(launcher cli/launch/plan.c cli/launch/reports.c cli/launch/words.c)

@@ -3,7 +3,7 @@
  *     tally bench exchange    how long ranks take to agree, by size: exchange.c
  *     tally bench collective  collectives beside those of MPI: collective.c
  *     tally bench kernel      what one core computes: kernel.c
- *     tally bench net         what a message costs, by where its ends are: net.c
+ *     tally bench net         what a message costs, by where its ends are: net/
  *     tally bench train       where the time of a step goes, by strategy: train.c
  *     tally bench scaling     how much sooner more hosts finish: scaling.c
  *     tally bench predict     steps on more ranks and other networks: predict.c */

@@ -1,240 +1,96 @@
-/* measurement.c — measures the links between the hosts of a communicator.
+/* measurement.c — makes the network of a communicator known, and describes its links.
  *
- * The first rank of each node sends trains of messages to that of the next node, which
- * acknowledges each train: the even nodes first, then the odd ones.
- *
- *     alpha   half the shortest round trip of an empty message
- *     gap     what each further empty message adds to it
- *     beta    what each byte adds, in the shortest train that takes long enough to tell;
- *             it is repeated while it gets faster, because TCP starts slowly
- *
- * If the caller expects a link and the latency agrees with it, the rest is not measured.
- * A link that is much slower than the best one separates two sites.  Noise only adds
- * time, so each figure is a minimum.  The results select algorithms, and never the order
- * of a sum. */
+ * The links come from TALLY_LINK or from a survey (links/survey.h).  They select algorithms, and
+ * never the order of a sum. */
 
 #include "comm/measurement.h"
 
-#include "base/allocation.h"
+#include "base/digits.h"
 #include "base/scalar.h"
+#include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "comm/transport/mpi/rdma_use.h"
 #include "comm/transport/mpi/settings.h"
+#include "comm/transport/sim/links.h"
 
-#include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
-enum {
-    TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_CLOCK + 1),
-    MESSAGE_BYTES = 32 << 10, /* below any eager limit */
-    FIRST_TRAIN_BYTES = 8 << 10,
-    LONG_TRAIN_BYTES = 512 << 10,
-    LAST_TRAIN_BYTES = 2 << 20,
-    EMPTY_MESSAGES = 32,
-    MAX_REPEATS = 4,
-    SITE_FACTOR = 4
-};
+/* ---- names and messages ---- */
 
-/* The first word of a message. */
-enum { MORE_FOLLOWS, ACKNOWLEDGE, FINISHED };
-
-typedef struct prober {
-    tally_comm *comm;
-    const tally_link_cost *expected; /* may be NULL */
-    int peer;
-    uint32_t message[MESSAGE_BYTES / sizeof(uint32_t)];
-} prober;
-
-/* ---- one link ---- */
-
-static tally_status respond(prober *p)
+tally_status tally_gather_host_names(tally_comm *c, tally_host_name **names)
 {
-    do {
-        TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->message, sizeof p->message));
-        if (p->message[0] == ACKNOWLEDGE)
-            TALLY_TRY(
-                tally_send(p->comm, p->peer, TAG, p->message, sizeof *p->message));
-    } while (p->message[0] != FINISHED);
-    return TALLY_OK;
-}
+    const tally_nodes *t = c->topology;
+    tally_host_name mine = {0};
 
-/* *shortest <- the seconds until a train is acknowledged, if they are fewer. */
-static tally_status time_train(prober *p, size_t messages, size_t bytes,
-                               double *shortest)
-{
-    const double start = tally_now(p->comm);
-
-    for (size_t i = 1; i <= messages; i++) {
-        p->message[0] = i < messages ? MORE_FOLLOWS : ACKNOWLEDGE;
-        TALLY_TRY(tally_send(p->comm, p->peer, TAG, p->message, bytes));
-    }
-    TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->message, sizeof *p->message));
-    *shortest = fmin(*shortest, tally_now(p->comm) - start);
-    return TALLY_OK;
-}
-
-/* At least so many times, of which the first may open the connection, and more while that is
- * cheap. */
-static tally_status time_empty(prober *p, size_t messages, int least, double *shortest)
-{
-    *shortest = (double)INFINITY;
-    for (int i = 0; i < least || (i < 8 * least && i * *shortest < 20e-3); i++)
-        TALLY_TRY(time_train(p, messages, sizeof *p->message, shortest));
-    return TALLY_OK;
-}
-
-static tally_status measure_beta(prober *p, double round_trip, double *beta)
-{
-    double previous = (double)NAN; /* what the last, shorter train added */
-
-    for (size_t bytes = FIRST_TRAIN_BYTES; bytes <= LAST_TRAIN_BYTES; bytes *= 4) {
-        const bool is_long = bytes == LONG_TRAIN_BYTES;
-        const double enough = fmax(round_trip / 4, is_long ? 2e-3 : 10e-3);
-        const size_t each = tally_min(bytes, MESSAGE_BYTES);
-        double shortest = (double)INFINITY, added = (double)INFINITY;
-
-        for (int i = 0; i < MAX_REPEATS && added >= enough; i++) {
-            const double before = added;
-
-            TALLY_TRY(time_train(p, bytes / each, each, &shortest));
-            added = shortest - round_trip;
-            if (added > 0.8 * before) break;
-        }
-        *beta = fmax(added / (double)bytes, 1e-11);
-        if (is_long && added >= enough) break;
-        /* Other pairs may have delayed a short train, so a longer one confirms it. */
-        if (added >= enough && previous >= enough) break;
-        if (added >= 4 * enough && !(added > 8 * previous)) break;
-        previous = added;
-    }
-    return TALLY_OK;
-}
-
-static tally_status measure_throughput(prober *p, double round_trip,
-                                       tally_link_cost *link)
-{
-    double train, beta = 0;
-
-    TALLY_TRY(time_empty(p, EMPTY_MESSAGES, 1, &train));
-    TALLY_TRY(measure_beta(p, round_trip, &beta));
-    /* Jitter would pass for a large gap, or none. */
-    const double gap =
-        fmin(fmax((train - round_trip) / (EMPTY_MESSAGES - 1), 1e-7), 50e-6);
-
-    *link = tally_link_cost_of(round_trip / 2, beta, gap);
-    return TALLY_OK;
-}
-
-static bool has_latency(const tally_link_cost *link, double round_trip)
-{
-    return fabs(round_trip / 2 - link->alpha) < link->alpha / 4;
-}
-
-static tally_status probe(prober *p, tally_link_cost *link)
-{
-    const tally_link_cost *expected = p->expected;
-    double round_trip = (double)INFINITY;
-
-    if (expected) TALLY_TRY(time_train(p, 1, sizeof *p->message, &round_trip));
-    if (!expected || !has_latency(expected, round_trip))
-        TALLY_TRY(time_empty(p, 1, 3, &round_trip));
-    if (expected && has_latency(expected, round_trip))
-        *link = *expected;
+    if (c->ops->spend)
+        snprintf(mine.text, sizeof mine.text, SIM_HOST_NAME, t->node[c->rank]);
     else
-        TALLY_TRY(measure_throughput(p, round_trip, link));
-    p->message[0] = FINISHED;
-    return tally_send(p->comm, p->peer, TAG, p->message, sizeof *p->message);
-}
-
-/* *link <- the link to the next node, on the first rank of a node that has one. */
-static tally_status measure_next_link(tally_comm *c, const tally_link_cost *expected,
-                                      tally_link_cost *link)
-{
-    const tally_nodes *t = c->topology;
-    const int node = t->node[c->rank];
-    prober p = {.comm = c, .expected = expected};
-
-    for (int turn = 0; turn < 2; turn++) {
-        const bool probes = node % 2 == turn;
-        const int other = probes ? node + 1 : node - 1;
-
-        /* An acknowledgment would wait behind the long trains of a pair that began earlier. */
-        if (turn > 0 && t->count > 3) TALLY_TRY(tally_barrier(c));
-        if (t->place[c->rank] > 0 || other < 0 || other == t->count) continue;
-        p.peer = tally_nodes_rank(t, other, 0);
-        TALLY_TRY(probes ? probe(&p, link) : respond(&p));
-    }
+        gethostname(mine.text, sizeof mine.text - 1);
+    TALLY_TRY(tally_gather_new(c, &mine, sizeof mine, names));
+    for (int k = 0; k < t->count; k++)
+        (*names)[k] = (*names)[tally_nodes_rank(t, k, 0)];
     return TALLY_OK;
 }
 
-/* ---- all links ---- */
-
-/* The margins keep noise on a fast network from making sites. */
-bool tally_link_separates_sites(tally_link_cost link, tally_link_cost best)
+const char *tally_link_text(tally_link_cost link, char text[TALLY_LINK_TEXT_MAX])
 {
-    return link.alpha > SITE_FACTOR * best.alpha + 1e-3 ||
-           link.beta > SITE_FACTOR * best.beta + 4e-9;
+    const bool in_ms = link.alpha >= 1e-3;
+
+    snprintf(text, TALLY_LINK_TEXT_MAX, "%s Mbit/s and %s %s",
+             TALLY_DIGITS(8e-6 / link.beta, 3),
+             TALLY_DIGITS(link.alpha * (in_ms ? 1e3 : 1e6), 2), in_ms ? "ms" : "us");
+    return text;
 }
 
-static double median(double *values, size_t count)
+const char *tally_describe_slow_host(const char *name, tally_link_cost link,
+                                     tally_link_cost healthy,
+                                     char text[TALLY_SLOW_TEXT_MAX])
 {
-    qsort(values, count, sizeof *values, tally_compare_doubles);
-    return values[(count - 1) / 2];
+    snprintf(text, TALLY_SLOW_TEXT_MAX,
+             "host %s has a slow link: %s, where the others have %s", name,
+             TALLY_LINK_TEXT(link), TALLY_LINK_TEXT(healthy));
+    return text;
 }
 
-/* next[r]: of measure_next_link.  values: workspace for three per node. */
-static void summarize(const tally_nodes *t, const tally_link_cost *next, double *values,
-                      tally_network *net, int *site_of_node)
+const char *tally_network_describe_slow(const tally_network *net,
+                                        char text[TALLY_SLOW_TEXT_MAX])
 {
-    double *alphas = values, *betas = alphas + t->count, *gaps = betas + t->count;
-    tally_link_cost best = next[0], worst = {0};
-    size_t inside = 0;
+    const tally_slow_hosts *slow = &net->slow;
 
-    for (int k = 0; k + 1 < t->count; k++) {
-        best.alpha = fmin(best.alpha, next[tally_nodes_rank(t, k, 0)].alpha);
-        best.beta = fmin(best.beta, next[tally_nodes_rank(t, k, 0)].beta);
+    if (slow->count == 0) return NULL;
+    size_t used = strlen(tally_describe_slow_host(
+        slow->name, net->link[TALLY_BETWEEN_NODES], slow->healthy, text));
+
+    if (slow->count > 1)
+        tally_text_append(text, TALLY_SLOW_TEXT_MAX, &used,
+                          "; tally doctor lists all %d slow hosts", slow->count);
+    return text;
+}
+
+/* ---- the network ---- */
+
+static tally_status set_links(tally_comm *c, const link_table *t, tally_network net)
+{
+    TALLY_SCOPED int *site = tally_allocate((size_t)c->size, sizeof *site);
+    TALLY_SCOPED tally_host_name *names = NULL;
+
+    if (!site)
+        return TALLY_FAIL(MEMORY, "no memory for the sites of %d ranks", c->size);
+    net.link[TALLY_BETWEEN_NODES] = t->within;
+    net.link[TALLY_BETWEEN_SITES] = t->between;
+    for (int k = 0; k < t->nodes; k++) {
+        if (!t->hosts[k].is_slow) continue;
+        if (!names) TALLY_TRY(tally_gather_host_names(c, &names));
+        tally_network_add_slow_host(&net, k, names[k].text, t->hosts[k].link);
     }
-    for (int k = 0; k + 1 < t->count; k++) {
-        const tally_link_cost link = next[tally_nodes_rank(t, k, 0)];
-        const bool separates = tally_link_separates_sites(link, best);
-
-        site_of_node[k + 1] = site_of_node[k] + separates;
-        worst =
-            tally_link_cost_of(fmax(worst.alpha, link.alpha),
-                               fmax(worst.beta, link.beta), fmax(worst.gap, link.gap));
-        if (separates) continue;
-        alphas[inside] = link.alpha;
-        betas[inside] = link.beta;
-        gaps[inside++] = link.gap;
-    }
-    net->link[TALLY_BETWEEN_SITES] = worst;
-    net->link[TALLY_BETWEEN_NODES] =
-        inside ? tally_link_cost_of(median(alphas, inside), median(betas, inside),
-                                    median(gaps, inside))
-               : worst;
-}
-
-static tally_status measure_links(tally_comm *c, const tally_link_cost *expected,
-                                  tally_network *net)
-{
-    const tally_nodes *t = c->topology;
-    const size_t ranks = (size_t)c->size, nodes = (size_t)t->count;
-    TALLY_SCOPED_ARENA arena = {0};
-    tally_link_cost mine = {0},
-                    *next = tally_arena_allocate(&arena, ranks, sizeof *next);
-    double *values = tally_arena_allocate(&arena, 3 * nodes, sizeof *values);
-    int *site_of_node = tally_arena_allocate(&arena, nodes, sizeof *site_of_node);
-    int *site = tally_arena_allocate(&arena, ranks, sizeof *site);
-
-    TALLY_TRY(tally_arena_check(&arena, "the links of %zu hosts", nodes));
-    TALLY_TRY(measure_next_link(c, expected, &mine));
-    TALLY_TRY(tally_gather_all(c, &mine, sizeof mine, next));
-    summarize(t, next, values, net, site_of_node);
-    for (size_t r = 0; r < ranks; r++)
-        site[r] = site_of_node[t->node[r]];
-    return tally_network_set(c, net, site);
+    for (int r = 0; r < c->size; r++)
+        site[r] = t->site[c->topology->node[r]];
+    return tally_network_set(c, &net, site);
 }
 
 /* Open MPI's limit over TCP, less its header.  If the program has initialized MPI, Tally
@@ -249,7 +105,12 @@ static size_t find_eager_bytes(void)
     return tally_max(limit, 64 << 10) - 256;
 }
 
-static tally_status find_links(tally_comm *c, const tally_link_cost *expected)
+static bool needs_links(const tally_comm *c)
+{
+    return c->nodes > 1 && !tally_network_of(c).known;
+}
+
+static tally_status find_links(tally_comm *c, link_survey *s)
 {
     struct {
         tally_network net;
@@ -266,16 +127,19 @@ static tally_status find_links(tally_comm *c, const tally_link_cost *expected)
     TALLY_TRY(tally_agree(c, status));
     TALLY_TRY(tally_broadcast(c, 0, &first, sizeof first));
     if (first.checks_rdma) TALLY_TRY(tally_rdma_check(c));
-    return first.given ? tally_network_set(c, &first.net, NULL)
-                       : measure_links(c, expected, &first.net);
+    if (first.given) return tally_network_set(c, &first.net, NULL);
+    TALLY_TRY(link_survey_open(s, c));
+    return set_links(c, &s->table, first.net);
 }
 
 tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expected)
 {
-    if (c->nodes <= 1 || tally_network_of(c).known) return TALLY_OK;
+    if (!needs_links(c)) return TALLY_OK;
     const tally_traffic before = c->traffic[TALLY_CONTROL];
-    const tally_status status = find_links(c, expected);
+    link_survey s = {.expected = expected};
+    const tally_status status = find_links(c, &s);
 
+    link_survey_close(&s);
     c->traffic[TALLY_CONTROL] = before;
     return status;
 }
@@ -283,4 +147,21 @@ tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expecte
 tally_status tally_network_measure(tally_comm *c)
 {
     return tally_network_confirm(c, NULL);
+}
+
+tally_status tally_network_survey(tally_comm *c, link_survey *s)
+{
+    if (needs_links(c)) TALLY_TRY(find_links(c, s));
+    return s->table.count ? TALLY_OK : link_survey_open(s, c);
+}
+
+tally_status tally_network_measure_all(tally_comm *c, tally_network *net)
+{
+    TALLY_TRY(tally_comm_explore(c));
+    TALLY_TRY(tally_network_measure(c));
+    *net = tally_network_of(c);
+    for (int k = 0; k < c->topology->count && !c->ops->spend; k++)
+        if (tally_nodes_width(c->topology, k) > 1)
+            return link_survey_within_node(c, k, &net->link[TALLY_WITHIN_NODE]);
+    return TALLY_OK;
 }

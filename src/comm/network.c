@@ -33,9 +33,13 @@ tally_network tally_network_of(const tally_comm *c)
 
 tally_link_cost tally_network_slowest(const tally_network *net)
 {
-    return net->link[net->sites > 1   ? TALLY_BETWEEN_SITES
-                     : net->nodes > 1 ? TALLY_BETWEEN_NODES
-                                      : TALLY_WITHIN_NODE];
+    tally_link_cost link = net->link[net->sites > 1   ? TALLY_BETWEEN_SITES
+                                     : net->nodes > 1 ? TALLY_BETWEEN_NODES
+                                                      : TALLY_WITHIN_NODE];
+
+    if (net->sites > 1 && net->slow.count)
+        link.beta = fmax(link.beta, net->link[TALLY_BETWEEN_NODES].beta);
+    return link;
 }
 
 tally_network tally_network_healthy(const tally_network *net)
@@ -58,9 +62,9 @@ void tally_network_add_slow_host(tally_network *net, int node, const char *name,
     if (is_first || node < slow->first) slow->first = node;
     if (is_first || link.beta > slowest->beta)
         snprintf(slow->name, sizeof slow->name, "%s", name);
-    *slowest = (tally_link_cost){fmax(slowest->alpha, link.alpha),
-                                 fmax(slowest->beta, link.beta),
-                                 fmax(slowest->gap, link.gap)};
+    *slowest =
+        (tally_link_cost){fmax(slowest->alpha, link.alpha),
+                          fmax(slowest->beta, link.beta), fmax(slowest->gap, link.gap)};
 }
 
 tally_status tally_network_set(tally_comm *c, const tally_network *net, const int *site)

@@ -1,6 +1,7 @@
 /* split.c — a communicator of some ranks of another, which inherits what that one knows. */
 
 #include "base/allocation.h"
+#include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
 #include "comm/progress.h"
@@ -8,11 +9,34 @@
 
 #include <assert.h>
 
+/* Of several slow hosts only the first is known, so any later host may be one of them. */
+static tally_status locate_slow_host(const tally_comm *c, tally_comm *sub,
+                                     tally_network *net)
+{
+    const int node = c->topology->node[c->rank];
+    const bool may_be_slow =
+        net->slow.count > 1 ? node >= net->slow.first : node == net->slow.first;
+    TALLY_SCOPED bool *all = NULL;
+    int rank = 0;
+
+    TALLY_TRY(tally_comm_explore(sub));
+    TALLY_TRY(tally_gather_new(sub, &may_be_slow, sizeof may_be_slow, &all));
+    sub->traffic[TALLY_CONTROL] = (tally_traffic){0};
+    while (rank < sub->size && !all[rank])
+        rank++;
+    if (rank < sub->size && sub->nodes > 1)
+        net->slow.first = sub->topology->node[rank];
+    else
+        *net = tally_network_healthy(net);
+    return TALLY_OK;
+}
+
 static tally_status inherit_network(const tally_comm *c, tally_comm *sub)
 {
-    const tally_network net = tally_network_of(c);
+    tally_network net = tally_network_of(c);
 
     if (!net.known && !net.adds_by_table) return TALLY_OK;
+    if (net.slow.count) TALLY_TRY(locate_slow_host(c, sub, &net));
     if (net.sites == 1) return tally_network_set(sub, &net, NULL);
     TALLY_SCOPED int *site = tally_allocate((size_t)sub->size, sizeof *site);
     if (!site)

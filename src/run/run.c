@@ -59,6 +59,7 @@
 #include "run/setup/weighting.h"
 #include "run/training/observe.h"
 #include "run/weights/base_model.h"
+#include "train/observer.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -364,6 +365,14 @@ static void close_monitors(tally_run *run)
         run->comm->limit = 0;
 }
 
+static void warn_of_slow_host(const tally_run *run)
+{
+    const tally_network net = tally_network_of(run->comm);
+    char text[TALLY_SLOW_TEXT_MAX];
+
+    if (tally_network_describe_slow(&net, text)) run_warn(run, "%s", text);
+}
+
 /* alone: how the setup of this rank has ended. */
 static tally_status open_together(tally_run *run, tally_status alone)
 {
@@ -379,6 +388,7 @@ static tally_status open_together(tally_run *run, tally_status alone)
     plan_warn(run);
     run_warn_of_method_limits(run);
     run_warn_of_dense_steps(run);
+    warn_of_slow_host(run);
     run_report_unequal_hosts(run);
     run_note_batch_norm(run);
     tally_warn_small_shared_memory(run);

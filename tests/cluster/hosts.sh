@@ -114,7 +114,7 @@ priority=(chrt --rr 1)
 "${priority[@]}" true 2>/dev/null || priority=(nice -n -20)
 "${priority[@]}" timeout 120 "$cluster" mpirun -n 3 "$TALLY" doctor --out "$work/runs" >"$work/out" 2>"$work/err"
 [ $? -eq 8 ] || fail "a slow link: $(cat "$work/out" "$work/err")"
-grep -q "^wrong  *links .*; so do all links of $CLUSTER-3" "$work/out" || fail "a slow link: $(cat "$work/out")"
+grep -q "^wrong  *links  *host $CLUSTER-3 has a slow link" "$work/out" || fail "a slow link: $(cat "$work/out")"
 grep -A 1 "^wrong  *links" "$work/out" | grep -q -- "-> exclude host $CLUSTER-3" || fail "its fix: $(cat "$work/out")"
 grep -q "^ok  *udp " "$work/out" || fail "datagrams between hosts: $(cat "$work/out")"
 grep -q "^ok  *folder .*shared by all hosts" "$work/out" || fail "a folder of all hosts: $(cat "$work/out")"

@@ -2,10 +2,12 @@
 
 #include "comm/measurement.h"
 
+#include "comm/collective/cost.h"
 #include "comm/comm.h"
 #include "support/expect.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 static tally_status forget_and_measure(tally_comm *c, void *found)
@@ -13,6 +15,7 @@ static tally_status forget_and_measure(tally_comm *c, void *found)
     tally_network net = tally_network_of(c);
 
     net.known = false;
+    net.slow = (tally_slow_hosts){0};
     net.link[TALLY_BETWEEN_NODES] = net.link[TALLY_BETWEEN_SITES] =
         (tally_link_cost){0};
     expect_ok(tally_network_set(c, &net, NULL));
@@ -48,6 +51,99 @@ Test(measurement, finds_sites)
     cr_assert(eq(int, net.sites, 3));
     expect_link(net.link[TALLY_BETWEEN_NODES], 50e-6, 8e-9);
     expect_link(net.link[TALLY_BETWEEN_SITES], 20e-3, 8e-8);
+}
+
+static void expect_slow_host(const char *layout, int node, double beta, int sites)
+{
+    char comm[128], name[16];
+    tally_network net;
+
+    snprintf(comm, sizeof comm, "sim:%s,beta=%g,gap=0,slow_node=%d,slow_factor=4",
+             layout, beta, node);
+    snprintf(name, sizeof name, "sim-%d", node);
+    expect_ok(tally_launch(comm, forget_and_measure, &net));
+    cr_assert(net.sites == sites && net.slow.count == 1 && net.slow.first == node, "%s",
+              comm);
+    cr_assert(eq(str, net.slow.name, name));
+    cr_assert(epsilon_eq(dbl, net.link[TALLY_BETWEEN_NODES].beta, 4 * beta, 0.2 * beta),
+              "%s", comm);
+    cr_assert(epsilon_eq(dbl, net.slow.healthy.beta, beta, 0.05 * beta), "%s", comm);
+}
+
+Test(measurement, names_the_slow_one_of_64_hosts_wherever_it_stands)
+{
+    /* The schedule differs only by parity and near the ends. */
+    static const int nodes[] = {0, 1, 2, 3, 31, 32, 60, 61, 62, 63};
+
+    for (size_t i = 0; i < sizeof nodes / sizeof *nodes; i++)
+        expect_slow_host("ranks=64", nodes[i], 8e-9, 1);
+}
+
+Test(measurement, names_a_slow_host_among_few_uneven_or_fast_ones)
+{
+    for (int node = 0; node < 3; node++) {
+        expect_slow_host("ranks=5,node=2", node, 8e-9, 1);
+        expect_slow_host("ranks=4", node, 8e-11, 1);
+    }
+}
+
+Test(measurement, tells_a_slow_host_from_a_site)
+{
+    tally_network net;
+
+    for (int node = 0; node < 8; node++) {
+        expect_slow_host("ranks=8,site=4,alpha_site=6e-3", node, 8e-9, 2);
+        expect_slow_host("ranks=8,site=4,alpha_site=5e-5", node, 8e-9, 2);
+    }
+    for (int node = 0; node < 6; node++)
+        expect_slow_host("ranks=6,site=3,alpha_site=6e-3", node, 8e-9, 2);
+    expect_ok(tally_launch("sim:ranks=4,site=3", forget_and_measure, &net));
+    cr_assert(net.sites == 2 && net.slow.count == 0);
+}
+
+static tally_status count_rounds(tally_comm *c, void *rounds)
+{
+    link_survey s = {0};
+
+    expect_ok(link_survey_open(&s, c));
+    if (c->rank == 0) *(int *)rounds = s.rounds;
+    link_survey_close(&s);
+    return TALLY_OK;
+}
+
+Test(measurement, many_hosts_take_few_rounds)
+{
+    int rounds;
+
+    expect_ok(tally_launch("sim:ranks=200", count_rounds, &rounds));
+    cr_assert(eq(int, rounds, 2));
+    expect_ok(tally_launch("sim:ranks=200,slow_node=77,slow_factor=10", count_rounds,
+                           &rounds));
+    cr_assert(le(int, rounds, 5));
+}
+
+static tally_status split_at_slow_host(tally_comm *c, void *context)
+{
+    const tally_network all = tally_network_of(c),
+                        healthy = tally_network_healthy(&all);
+    tally_comm *half;
+
+    (void)context;
+    cr_assert(gt(dbl, tally_cost_all_reduce(&all, 1 << 24, 1).seconds,
+                 3.9 * tally_cost_all_reduce(&healthy, 1 << 24, 1).seconds));
+    expect_ok(tally_comm_split(c, c->rank / 2, c->rank, &half));
+    const tally_network net = tally_network_of(half);
+
+    expect_link(tally_network_slowest(&net), 50e-6, c->rank < 2 ? 8e-9 : 32e-9);
+    cr_assert(c->rank < 2 ? net.slow.count == 0 : net.slow.first == 1);
+    tally_comm_close(half);
+    return TALLY_OK;
+}
+
+Test(measurement, a_slow_host_slows_only_the_collectives_that_include_it)
+{
+    expect_ok(tally_launch("sim:ranks=4,slow_node=3,slow_factor=4", split_at_slow_host,
+                           NULL));
 }
 
 static tally_status measure_briefly(tally_comm *c, void *found)

@@ -18,6 +18,15 @@ done
 holds "near(r['bisection_gb_per_s'], 0.0125)" "${net[@]}" sim:ranks=4,site=2 # one shared link
 holds "'and 4' in r['sim_mismatch']" "${net[@]}" sim:ranks=5,site=4,alpha_site=5e-4,beta_site=8e-9
 holds "len(r['pairs']) == 31 and max(r['site_of_node']) == 2" "${net[@]}" sim:ranks=17,site=6
+# A slow host is no site, and the simulation has it.
+holds "r['slow_hosts'] == ['sim-2'] and r['site_of_node'] == [0] * 4 and r['training_sites'] == 1 and
+    r['sim'].endswith('beta=8e-09,slow_node=2,slow_factor=5') and r['sim_mismatch'] is None and
+    near(r['training'][0]['gb_per_s'], 0.025)" "${net[@]}" sim:ranks=4,slow_node=2,slow_factor=5
+grep -q "warning: host sim-2 has a slow link: 200 Mbit/s" "$work/err" || fail "no warning: $(<"$work/err")"
+holds "r['slow_hosts'] == ['sim-3'] and r['training_sites'] == 1" "${net[@]}" sim:ranks=4,site=3,alpha_site=5e-5
+expect 0 "host sim-1 has a slow link: 250 Mbit/s" "$TALLY" train --steps 1 --comm sim:slow_node=1,slow_factor=4
+expect 2 "slow_node=4 needs at least 5 nodes" "$TALLY" bench net --comm sim:slow_node=4,slow_factor=4
+expect 2 "slow_node needs slow_factor" "$TALLY" bench net --comm sim:slow_node=1
 
 # ---- collective ----
 # Between two ranks, each operation fills the link; a push and its reply do so in turn.

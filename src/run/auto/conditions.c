@@ -87,7 +87,7 @@ tally_network auto_network_on(const auto_conditions *c, int hosts)
     net.ranks = c->comm ? subset_count_ranks(c->comm, hosts) : net.ranks / all * hosts;
     net.sites = (int)ceil((double)net.sites * hosts / all);
     if (net.nodes > 1) net.nodes = hosts;
-    return net;
+    return hosts == 1 || hosts <= net.slow.first ? tally_network_healthy(&net) : net;
 }
 
 tally_status auto_options_on(const auto_conditions *c, int hosts, const char *flags,

@@ -166,7 +166,8 @@ static void report_estimates(const elastic_run *e, const tally_run *run,
     const tally_network net = tally_network_of(run->comm);
     launch_estimates estimates = {interval};
 
-    if (net.known && net.nodes > net.sites)
+    /* A restart that expects a link measures no bandwidth, and would miss a slow host. */
+    if (net.known && net.nodes > net.sites && !net.slow.count)
         estimates.link = net.link[TALLY_BETWEEN_NODES];
     supervision_report_estimates(&e->supervisor, estimates);
 }

@@ -56,6 +56,8 @@ struct doctor {
 
     bool may_use_rdma; /* rank 0's, from the check `transport` on */
 
+    struct link_survey *links; /* of several hosts, from the check `links` on */
+
     cli_table findings; /* rank 0's */
     const doctor_check *check;
     int count[DOCTOR_LEVELS]; /* of findings; rank 0's */

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/links/survey.h"
 #include "comm/monitor/watch.h"
 #include "comm/nodes.h"
 #include "comm/transport/mpi/transport.h"
@@ -148,7 +149,9 @@ static tally_status sum_up(const doctor_job *j)
 static tally_status on_rank(tally_comm *c, void *context)
 {
     doctor_job *j = context;
+    link_survey links = {.is_thorough = true};
     doctor d = {.comm = c,
+                .links = &links,
                 .launcher = tally_launcher_kind(getenv),
                 .alone = j->alone,
                 .folder = j->folder};
@@ -158,6 +161,7 @@ static tally_status on_rank(tally_comm *c, void *context)
     status = cli_failure_on_rank(j->failure, c, status);
     tally_watch_close(c);
     cli_table_close(&d.findings);
+    link_survey_close(&links);
     free(d.places);
     free(d.bindings);
     return status;

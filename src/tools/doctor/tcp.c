@@ -1,13 +1,11 @@
 /* tcp.c — the settings of TCP and of MPI that cost time on links with latency.
  *
  * bench/results/tcp.md measures each.  They matter little within a data center, so the
- * check first measures the round trip between the first host and some others. */
+ * check needs the longest round trip of the check `links`. */
 
-#include "tally/collective.h"
-
+#include "comm/links/survey.h"
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/settings.h"
-#include "tools/bench/links.h"
 #include "tools/console/words.h"
 #include "tools/doctor/doctor.h"
 
@@ -16,12 +14,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MAX_PEERS = 8, EAGER_LIMIT = 1 << 20 };
+enum { EAGER_LIMIT = 1 << 20 };
 
 static const double long_round_trip = 5e-3, fast_link = 1e9 / 8;
 
 typedef struct record {
-    double round_trip;   /* the longest; rank 0's */
+    double round_trip;   /* the longest */
     char congestion[16]; /* "": /proc does not say */
     bool restarts_after_idle;
     double send_buffer, receive_buffer; /* their maximum, in bytes */
@@ -67,7 +65,7 @@ static double read_eager_limit(void)
 static tally_status look(const doctor *d, void *mine)
 {
     record *r = mine;
-    char word[16], ball[8] = "";
+    char word[16];
 
     if (d->comm->nodes == 1) return TALLY_OK;
     read_sysctl("tcp_congestion_control", r->congestion);
@@ -75,17 +73,9 @@ static tally_status look(const doctor *d, void *mine)
     r->send_buffer = parse_bytes(read_sysctl("tcp_wmem", word));
     r->receive_buffer = parse_bytes(read_sysctl("tcp_rmem", word));
     r->eager_limit = read_eager_limit();
-
-    int others = d->comm->topology->count - 1;
-    int peers = others < MAX_PEERS ? others : MAX_PEERS;
-    for (int k = 1; k <= peers; k++) {
-        bench_times times = {0};
-
-        TALLY_TRY(bench_links_ping(d->comm, 0, doctor_leader(d, k * others / peers),
-                                   ball, sizeof ball, &times));
-        r->round_trip = fmax(r->round_trip, 2 * times.least);
-        TALLY_TRY(tally_barrier(d->comm));
-    }
+    for (size_t i = 0; i < d->links->table.count; i++)
+        r->round_trip =
+            fmax(r->round_trip, 2 * d->links->table.pairs[i].figures.cost.alpha);
     return TALLY_OK;
 }
 

@@ -12,7 +12,10 @@
 
 #include "comm/transport/sim/links.h"
 
+#include "comm/links/table.h"
+
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -89,7 +92,7 @@ int sim_site_of(const sim *options, int rank)
     return options->site ? sim_node_of(options, rank) / (int)options->site : 0;
 }
 
-tally_network sim_network_of(const sim *o)
+static tally_network tiers_of(const sim *o)
 {
     const int last = (int)o->ranks - 1;
     const double framing = o->clock == SIM_CLOCK_CPU ? 1 + o->tcp_headers : 1;
@@ -105,6 +108,40 @@ tally_network sim_network_of(const sim *o)
     };
 }
 
+static void add_slow_host(tally_network *net, int node, tally_link_cost link)
+{
+    char name[sizeof net->slow.name];
+
+    snprintf(name, sizeof name, SIM_HOST_NAME, node);
+    tally_network_add_slow_host(net, node, name, link);
+}
+
+tally_network sim_network_of(const sim *o)
+{
+    tally_network net = tiers_of(o);
+    const tally_link_cost usual = net.link[TALLY_BETWEEN_NODES],
+                          wide = net.link[TALLY_BETWEEN_SITES];
+
+    /* A second site of one nearby node is a slow host. */
+    if (o->site > 1 && net.nodes == (int)o->site + 1 && link_is_slow(wide, usual) &&
+        !link_is_distant(wide, usual)) {
+        net.sites = 1;
+        add_slow_host(&net, net.nodes - 1, wide);
+    }
+    if (o->slow_factor > 1)
+        add_slow_host(&net, (int)o->slow_node,
+                      (tally_link_cost){.beta = o->slow_factor * usual.beta});
+    return net;
+}
+
+/* The time that the link of a rank's node adds to a transfer of `length` seconds. */
+static double slowdown(const sim *o, int rank, double length)
+{
+    return o->slow_factor > 1 && sim_node_of(o, rank) == (int)o->slow_node
+               ? (o->slow_factor - 1) * length
+               : 0;
+}
+
 void sim_links_stall(sim_links *l, int rank, double now, double seconds)
 {
     l->ranks[rank].out_free = fmax(now, l->ranks[rank].out_free) + seconds;
@@ -118,11 +155,13 @@ sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double
     const tally_link_cost link =
         l->network.link[near ? TALLY_WITHIN_NODE : TALLY_BETWEEN_NODES];
     const double length = (double)bytes * link.beta, busy = length + link.gap;
-    const bool is_shared = !near && o->node > 1;
+    const bool uses_node_links = !near && (o->node > 1 || o->slow_factor > 1);
     double start = fmax(now, l->ranks[from].out_free);
 
-    if (is_shared)
-        start = occupy(&l->nodes[sim_node_of(o, from)].out, now, start, busy) - busy;
+    if (uses_node_links)
+        start = occupy(&l->nodes[sim_node_of(o, from)].out, now, start,
+                       busy + slowdown(o, from, length)) -
+                busy;
     double first_byte = start + link.alpha;
 
     l->ranks[from].out_free = start + length + link.gap;
@@ -135,16 +174,17 @@ sim_transfer sim_links_send(sim_links *l, int from, int to, size_t bytes, double
 
         first_byte = fmax(start + o->alpha_site, received - length);
     }
-    if (is_shared)
-        first_byte =
-            occupy(&l->nodes[sim_node_of(o, to)].in, now, first_byte, busy) - busy;
+    if (uses_node_links)
+        first_byte = occupy(&l->nodes[sim_node_of(o, to)].in, now, first_byte,
+                            busy + slowdown(o, to, length)) -
+                     busy;
     return (sim_transfer){start + length,
                           occupy(&l->ranks[to].in, now, first_byte, busy) - link.gap};
 }
 
 tally_status sim_links_open(sim_links *l, const sim *options)
 {
-    *l = (sim_links){.options = options, .network = sim_network_of(options)};
+    *l = (sim_links){.options = options, .network = tiers_of(options)};
     l->ranks = calloc(options->ranks, sizeof *l->ranks);
     l->nodes = calloc((size_t)l->network.nodes, sizeof *l->nodes);
     l->sites = calloc((size_t)l->network.sites, sizeof *l->sites);

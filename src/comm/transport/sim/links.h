@@ -16,7 +16,10 @@ typedef struct sim_transfer {
     double left, arrival; /* of the last byte */
 } sim_transfer;
 
-/* The network that the options describe. */
+/* The printf format of the name of a node. */
+#define SIM_HOST_NAME "sim-%d"
+
+/* The network that the options describe, as a measurement would find it. */
 tally_network sim_network_of(const sim *options);
 
 int sim_node_of(const sim *options, int rank);

@@ -31,6 +31,10 @@ const tally_option sim_options[] = {
                  "latency between sites, in seconds"),
     TALLY_OPTION(REAL, sim, beta_site, "8e-8", "[0, inf)",
                  "seconds per byte on the link that the nodes of a site share"),
+    TALLY_OPTION(COUNT, sim, slow_node, "0", "[0, 4095]",
+                 "the node that has a slow link"),
+    TALLY_OPTION(REAL, sim, slow_factor, NULL, "[1, 1e6]",
+                 "divides the bandwidth of slow_node"),
     TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
                  "a send completes only when a receive matches it"),
     TALLY_OPTION(
@@ -83,8 +87,23 @@ static tally_status check_gap(const char *suffix, double gap, double initial,
                       suffix, gap, suffix, alpha, suffix);
 }
 
+static tally_status check_slow_node(const sim *o)
+{
+    const size_t nodes = o->node ? (o->ranks - 1) / o->node + 1 : 1;
+
+    if (o->slow_node && !(o->slow_factor >= 1))
+        return TALLY_FAIL(OPTION, "comm sim: slow_node needs slow_factor, such as 4");
+    if (o->slow_factor > 1 && (nodes == 1 || o->slow_node >= nodes))
+        return TALLY_FAIL(
+            OPTION,
+            "comm sim: slow_node=%zu needs at least %zu nodes, but there are %zu",
+            (size_t)o->slow_node, o->slow_node ? (size_t)o->slow_node + 1 : 2, nodes);
+    return TALLY_OK;
+}
+
 tally_status sim_check_options(const sim *options)
 {
+    TALLY_TRY(check_slow_node(options));
     TALLY_TRY(check_gap("", options->gap, 2e-6, options->alpha));
     return check_gap("_node", options->gap_node, 0.1e-6, options->alpha_node);
 }

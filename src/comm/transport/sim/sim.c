@@ -582,7 +582,7 @@ static void abort_all(tally_comm *c, int code)
 /* The ranks know the links without a measurement. */
 static tally_status describe_network(const world *w, tally_comm *c)
 {
-    tally_network net = w->links.network;
+    tally_network net = sim_network_of(w->options);
     bool given;
 
     TALLY_TRY(tally_network_override(&net, &given));

@@ -42,8 +42,7 @@ static tally_status measure_net(bench_predictor *b)
             "%s; describe the links with --link 10gbit,25us, or start on several hosts",
             b->comm->size == 1 ? "one rank has no links to measure"
                                : "all ranks are on one node");
-    TALLY_TRY(tally_network_measure(b->comm));
-    c->measured = tally_network_of(b->comm);
+    TALLY_TRY(tally_network_measure_all(b->comm, &c->measured));
     c->node =
         j->ranks_per_host ? (int)j->ranks_per_host : tally_ranks_per_node(&c->measured);
     return TALLY_OK;

@@ -8,12 +8,12 @@
  *
  * and the comm of `tally train --comm` that simulates these links. */
 
+#include "base/scalar.h"
 #include "base/text.h"
 #include "comm/measurement.h"
 #include "comm/nodes.h"
 #include "comm/transport/mpi/transport.h"
-#include "tools/bench/links.h"
-#include "tools/bench/pairs/pairs.h"
+#include "tools/bench/net/pairs.h"
 #include "tools/bench/sweep.h"
 #include "tools/console/json.h"
 #include "tools/console/places.h"
@@ -23,7 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ROUNDS_MOST = 1000 };
+enum { MAX_FULLY_PAIRED = 16 };
 
 typedef struct job {
     const char *round_words;
@@ -40,9 +40,10 @@ typedef struct net {
     bool simulated;
     cli_place *places; /* owned: one a rank */
     bench_link links[BENCH_LINKS];
-    bench_pairs pairs;
-    char sim[256];
-    char warning[200]; /* how that simulation differs; "": it does not */
+    link_survey survey;
+    tally_host_name *names; /* owned: one per node */
+    double bisection;       /* bytes per second */
+    bench_simulation sim;
     cli_table places_table, sizes_table, links_table, pairs_table, training_table;
 } net;
 
@@ -145,27 +146,29 @@ static void write_training(net *b, cli_style style)
 
 static void print_pairs(net *b)
 {
-    const bench_pairs *p = &b->pairs;
+    const link_table *p = &b->survey.table;
     char rate[CLI_SCALED_MAX];
 
     bench_pairs_write(p, &b->pairs_table, CLI_TEXT);
     printf("\nhalf of the ranks to the other half, at once: %s in total\n",
-           cli_scaled(8 * p->bisection, "bit/s", rate));
+           cli_scaled(8 * b->bisection, "bit/s", rate));
     for (int s = 0; s < p->sites && p->nodes > 1; s++) {
         printf("nodes of site %d:", s);
         for (int k = 0; k < p->nodes; k++)
-            if (p->site[k] == s) printf(" %d", k);
+            if (p->site[k] == s) printf(" %d (%s)", k, b->names[k].text);
         putchar('\n');
     }
 }
 
 static void print_training(net *b)
 {
-    const int sites = tally_network_of(b->comm).sites;
+    const tally_network n = tally_network_of(b->comm);
 
     printf("\ntraining would choose its algorithms for %d site%s and these links:\n",
-           sites, tally_text_plural((uint64_t)sites));
+           n.sites, tally_text_plural((uint64_t)n.sites));
     write_training(b, CLI_TEXT);
+    if (n.slow.count)
+        printf("a collective waits for the slowest host, %s\n", n.slow.name);
 }
 
 static void print_text(net *b)
@@ -188,8 +191,9 @@ static void print_text(net *b)
         (unsigned long long)b->job->rounds);
     print_pairs(b);
     print_training(b);
-    printf("\n%s links, simulated: --comm %s\n", *b->warning ? "similar" : "the same",
-           b->sim);
+    printf("\n%s links, simulated: --comm %s\n",
+           *b->sim.mismatch ? "similar" : "the same", b->sim.comm);
+    if (*b->sim.mismatch) puts(b->sim.mismatch);
     for (int k = 0; k < BENCH_LINKS; k++)
         if (!b->links[k].measured)
             printf(
@@ -206,7 +210,7 @@ static void print_csv(net *b)
     else if (table && strcmp(table, "sizes") == 0)
         write_sizes(b, CLI_CSV);
     else if (table && strcmp(table, "pairs") == 0)
-        bench_pairs_write(&b->pairs, &b->pairs_table, CLI_CSV);
+        bench_pairs_write(&b->survey.table, &b->pairs_table, CLI_CSV);
     else if (table && strcmp(table, "training") == 0)
         write_training(b, CLI_CSV);
     else
@@ -215,18 +219,22 @@ static void print_csv(net *b)
 
 static json_t *pairs_as_json(net *b)
 {
-    json_t *sites = json_array();
+    const link_table *t = &b->survey.table;
+    json_t *sites = json_array(), *slow = json_array();
 
-    for (int k = 0; k < b->pairs.nodes; k++)
-        json_array_append_new(sites, json_integer(b->pairs.site[k]));
-    bench_pairs_write(&b->pairs, &b->pairs_table, CLI_JSON);
+    for (int k = 0; k < t->nodes; k++) {
+        json_array_append_new(sites, json_integer(t->site[k]));
+        if (t->hosts[k].is_slow)
+            json_array_append_new(slow, json_string(b->names[k].text));
+    }
+    bench_pairs_write(t, &b->pairs_table, CLI_JSON);
     write_training(b, CLI_JSON);
-    return json_pack("{s:o s:o s:o s:o s:i s:s?}", "pairs",
+    return json_pack("{s:o s:o s:o s:o s:i s:s? s:o}", "pairs",
                      cli_table_take(&b->pairs_table), "site_of_node", sites,
-                     "bisection_gb_per_s", cli_json_number(b->pairs.bisection / 1e9),
+                     "bisection_gb_per_s", cli_json_number(b->bisection / 1e9),
                      "training", cli_table_take(&b->training_table), "training_sites",
                      tally_network_of(b->comm).sites, "sim_mismatch",
-                     *b->warning ? b->warning : NULL);
+                     *b->sim.mismatch ? b->sim.mismatch : NULL, "slow_hosts", slow);
 }
 
 static tally_status print_json(net *b)
@@ -239,7 +247,7 @@ static tally_status print_json(net *b)
     head = json_pack("{s:s s:i s:i s:s s:b s:I s:s s:o s:o s:s}", "bench", "net",
                      "ranks", b->comm->size, "hosts", b->comm->topology->count, "comm",
                      b->comm->ops->about.name, "simulated", (int)b->simulated, "rounds",
-                     (json_int_t)b->job->rounds, "sim", b->sim, "places",
+                     (json_int_t)b->job->rounds, "sim", b->sim.comm, "places",
                      cli_table_take(&b->places_table), "sizes",
                      cli_table_take(&b->sizes_table), "transport",
                      tally_transport_of(b->comm).name);
@@ -250,59 +258,50 @@ static tally_status print_json(net *b)
     return bench_print_json(head, &b->links_table);
 }
 
-/* ---- the simulation ---- */
-
-static bool describe_simulation(net *b)
-{
-    const bench_pairs *p = &b->pairs;
-
-    if (!bench_links_sim(b->comm, b->links, b->sim, sizeof b->sim)) return false;
-    size_t used = strlen(b->sim);
-
-    return p->sites == 1 ||
-           tally_text_append(b->sim, sizeof b->sim, &used,
-                             ",site=%d,alpha_site=%.3g,beta_site=%.3g",
-                             bench_sites_width(p), p->between.alpha, p->between.beta);
-}
-
-static void warn_of_simulation(net *b)
-{
-    const bench_pairs *p = &b->pairs;
-    const bench_pair *outlier = bench_sites_outlier(p);
-    const tally_nodes *t = b->comm->topology;
-
-    if (outlier)
-        snprintf(
-            b->warning, sizeof b->warning,
-            "the links differ, most of all between nodes %d and %d; the simulation "
-            "gives them all the median",
-            outlier->from, outlier->to);
-    else if (!bench_is_blocked(p->site, p->nodes, bench_sites_width(p)) ||
-             !bench_is_blocked(t->node, b->comm->size, t->most))
-        snprintf(
-            b->warning, sizeof b->warning,
-            "the hosts or sites are unequal or interleaved; the simulation has equal "
-            "ones of consecutive ranks");
-    if (*b->warning) fprintf(stderr, "tally: warning: %s\n", b->warning);
-}
-
 /* ---- the whole ---- */
+
+static void warn_of_slow_hosts(const net *b)
+{
+    const link_table *t = &b->survey.table;
+    char text[TALLY_SLOW_TEXT_MAX];
+
+    for (int k = 0; k < t->nodes; k++)
+        if (t->hosts[k].is_slow)
+            fprintf(stderr, "tally: warning: %s\n",
+                    tally_describe_slow_host(b->names[k].text, t->hosts[k].link,
+                                             t->within, text));
+}
+
+static tally_status measure(net *b)
+{
+    const job *j = b->job;
+    const link_table *t = &b->survey.table;
+    const size_t repeats =
+        b->simulated ? 1 : j->rounds; /* the simulator has no noise */
+    size_t bytes = SIZE_MAX;
+
+    TALLY_TRY(tally_network_survey(b->comm, &b->survey));
+    TALLY_TRY(link_survey_extend(
+        &b->survey, j->all_pairs || t->nodes <= MAX_FULLY_PAIRED, repeats));
+    for (size_t i = 0; i < t->count; i++)
+        bytes = tally_min(bytes, t->pairs[i].figures.burst_bytes);
+    TALLY_TRY(link_probe_bisection(&b->survey.probe, bytes, repeats, &b->bisection));
+    return bench_fit_links(b->comm, t, &j->sweep.sizes, j->rounds, b->links);
+}
 
 static tally_status run(net *b)
 {
     const job *j = b->job;
 
-    TALLY_TRY(bench_links_check(b->comm));
-    TALLY_TRY(tally_network_measure(b->comm));
-    TALLY_TRY(bench_pairs_measure(&b->pairs, b->comm, j->rounds, j->all_pairs));
-    TALLY_TRY(bench_links_measure_within(b->comm, b->pairs.site, &j->sweep.sizes,
-                                         j->rounds, b->links));
+    if (b->comm->size == 1)
+        return TALLY_FAIL(OPTION, "one rank has no links to measure; start more, as in "
+                                  "tally launch -n 2 bench net");
+    TALLY_TRY(measure(b));
     TALLY_TRY(cli_places_gather(b->comm, &b->places));
+    TALLY_TRY(tally_gather_host_names(b->comm, &b->names));
     if (b->comm->rank != 0) return TALLY_OK;
-    if (!describe_simulation(b))
-        return TALLY_FAIL(MEMORY,
-                          "the --comm value that simulates these links is too long");
-    warn_of_simulation(b);
+    b->sim = bench_simulation_of(b->comm, &b->survey.table, b->links, b->names);
+    warn_of_slow_hosts(b);
     if (j->call.json) return print_json(b);
     if (j->call.csv)
         print_csv(b);
@@ -321,7 +320,8 @@ static tally_status on_rank(tally_comm *c, const void *context)
     cli_table_close(&b.links_table);
     cli_table_close(&b.pairs_table);
     cli_table_close(&b.training_table);
-    tally_arena_free(&b.pairs.memory);
+    link_survey_close(&b.survey);
+    free(b.names);
     free(b.places);
     return status;
 }
@@ -361,7 +361,8 @@ static tally_status read_values(void *context, const tally_run *given)
             OPTION,
             "sizes=%s: the fit needs at least two different sizes, as in 8,1MiB",
             j->sweep.size_text);
-    TALLY_TRY(cli_sizes_count("rounds", j->round_words, 1, ROUNDS_MOST, &j->rounds));
+    TALLY_TRY(
+        cli_sizes_count("rounds", j->round_words, 1, LINK_MAX_REPEATS, &j->rounds));
     return check_table(j);
 }
 
@@ -371,8 +372,8 @@ static const bench_topic topic = {
         "Measures latency (alpha, seconds) and inverse bandwidth (beta, seconds per byte) by\n"
         "ping-pong, within a node and between nodes. For each pair of hosts it adds percentiles,\n"
         "one-way and two-way bandwidth and the message rate. Also prints the placement of each\n"
-        "rank, the sites, the links that training would assume, and the --comm value that\n"
-        "simulates these links.\n",
+        "rank, the sites, the slow hosts, the links that training would assume, and the --comm\n"
+        "value that simulates these links.\n",
     .examples = "  tally launch -n 2 bench net\n"
                 "  tally cluster mpirun -n 4 tally bench net --rounds 3\n"
                 "  tally bench net --comm sim:ranks=8,node=4,alpha=20e-6,beta=1e-9\n",

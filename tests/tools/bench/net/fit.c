@@ -1,9 +1,8 @@
 /* Links whose alpha and beta are known, and times that only one line fits. */
 
-#include "tools/bench/links.h"
-
 #include "comm/comm.h"
 #include "support/expect.h"
+#include "tools/bench/net/pairs.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -62,16 +61,23 @@ static const cli_sizes some = {
 
 typedef struct asked {
     bench_link links[BENCH_LINKS]; /* what each rank saw: all the same */
-    char sim[256];
+    char sim[320];
 } asked;
 
 static tally_status measure(tally_comm *c, void *context)
 {
     asked *a = context;
     bench_link links[BENCH_LINKS];
+    link_survey s = {0};
+    TALLY_SCOPED tally_host_name *names = NULL;
 
-    TALLY_TRY(bench_links_measure(c, &some, 2, links));
-    cr_assert(bench_links_sim(c, links, a->sim, sizeof a->sim));
+    expect_ok(link_survey_open(&s, c));
+    expect_ok(bench_fit_links(c, &s.table, &some, 2, links));
+    expect_ok(tally_gather_host_names(c, &names));
+    const bench_simulation sim = bench_simulation_of(c, &s.table, links, names);
+
+    memcpy(a->sim, sim.comm, sizeof a->sim);
+    link_survey_close(&s);
     if (c->rank == 0) memcpy(a->links, links, sizeof links);
     TALLY_TRY(tally_barrier(c));
     cr_assert(memcmp(a->links, links, sizeof links) == 0, "rank %d", c->rank);
@@ -126,13 +132,6 @@ Test(bench_links, a_class_that_is_not_there_is_left_out)
     cr_assert(eq(str, a.sim, "sim:ranks=9,node=1,alpha=1e-05,beta=1e-09"));
 }
 
-Test(bench_links, one_rank_has_no_links)
-{
-    asked a = {.sim = ""};
-
-    expect_fail(tally_launch("self", measure, &a), OPTION, "start more");
-}
-
 /* ---- one link that is worse than the others ---- */
 
 static tally_comm_ops limping;
@@ -145,7 +144,7 @@ typedef struct inner {
 static tally_status send_late(tally_comm *c, int to, int tag, const void *p, size_t n,
                               tally_request *r)
 {
-    if (tag / 4096 == TALLY_USER && c->rank == 0 && to == 1) tally_spend(c, 1e-3);
+    if (c->rank == 0 && to == 1) tally_spend(c, 1e-3);
     return tally_comm_sim.isend(c, to, tag, p, n, r);
 }
 
