@@ -12,7 +12,7 @@ newest() { # "": there is none
     echo "$last"
 }
 
-set -- --out "$run" "$@"
+set -- --output "$run" "$@"
 while :; do
     before=$(newest)
     [ ! -e "$run/manifest.json" ] || set -- --resume "$run"

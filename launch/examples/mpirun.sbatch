@@ -13,7 +13,7 @@
 run='' previous=''
 for word; do
     case $previous in
-    --output | --out | --resume) run=$word ;;
+    -o | --output | --out | --resume) run=$word ;;
     esac
     case $word in
     --output=* | --out=* | --resume=*) run=${word#*=} ;;

@@ -16,7 +16,7 @@
 run='' resume='' previous=''
 for word; do
     case $previous in
-    --output | --out) run=$word ;;
+    -o | --output | --out) run=$word ;;
     --resume) resume=$word ;;
     esac
     case $word in

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +14,12 @@ static const char use_lora[] = "use --adapter lora:rank=8,alpha=16";
 static const char cpu_only[] = "tally train runs on CPUs only";
 static const char no_loaders[] =
     "the data is in memory and needs no loader processes; --threads sets the compute threads";
+static const char use_allreduce[] =
+    "synchronous data parallelism is allreduce, the default";
+static const char use_vote[] = "signSGD with majority vote is --strategy vote";
+static const char use_server[] =
+    "the asynchronous parameter server is --strategy async";
+static const char use_admm[] = "layer-parallel ADMM is --strategy pdadmm";
 static const char use_lr[] = "set the learning rate with --lr";
 static const char use_betas[] = "use beta1=0.9,beta2=0.999";
 static const char use_local_sgd[] = "local SGD is --mix outer:every=10";
@@ -123,7 +130,30 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_MEMBER, false, "precision",   "fp32",        "float"},
     {TALLY_ALIAS_MEMBER, false, "precision",   "bfloat16",    .advice = "use bf16"},
     {TALLY_ALIAS_MEMBER, false, "precision",   "float16",     .advice = "use fp16"},
-    {TALLY_ALIAS_MEMBER, false, "strategy",    "ddp",         .advice = "synchronous data parallelism is allreduce, the default"},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "ddp",         .advice = use_allreduce},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "signsgd",     .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "sign_sgd",    .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "sign",        .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "signum",      .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "majority_vote", .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "majority",    .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "1bit",        .advice = use_vote},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "parameter_server", .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "param_server", .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "ps",          .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "server",      .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "asgd",        .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "async_sgd",   .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "asynchronous", .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "downpour",    .advice = use_server},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "admm",        .advice = use_admm},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "pdadmm_q",    .advice = use_admm},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "pdadmm_g_q",  .advice = use_admm},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "layer_parallel", .advice = use_admm},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "sync",        .advice = use_allreduce},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "synchronous", .advice = use_allreduce},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "data_parallel", .advice = use_allreduce},
+    {TALLY_ALIAS_MEMBER, false, "strategy",    "ring",        .advice = use_allreduce},
     {TALLY_ALIAS_MEMBER, false, "strategy",    "topk",        .advice = "use --compression topk:k=0.01"},
     {TALLY_ALIAS_MEMBER, false, "strategy",    "local",       .advice = use_local_sgd},
     {TALLY_ALIAS_MEMBER, false, "strategy",    "local_sgd",   .advice = use_local_sgd},
@@ -203,8 +233,14 @@ const char *tally_alias_resolve(tally_alias_kind kind, const char *owner,
 const char *tally_alias_advice(tally_alias_kind kind, const char *owner,
                                const char *typed)
 {
+    const size_t length = strlen(typed);
+    char lower[64] = ""; /* papers write signSGD and ADMM */
+
+    for (size_t i = 0; i < length && i + 1 < sizeof lower; i++)
+        lower[i] = (char)tolower((unsigned char)typed[i]);
     for (const tally_alias *a = NULL; (a = tally_alias_next(kind, owner, a));)
-        if (a->advice && tally_alias_matches(a->alias, typed, strlen(typed)))
+        if (a->advice && (tally_alias_matches(a->alias, typed, length) ||
+                          tally_alias_matches(a->alias, lower, strlen(lower))))
             return a->advice;
     return NULL;
 }

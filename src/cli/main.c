@@ -36,11 +36,16 @@ static void print_help(void)
         printf("  tally %-8s  %s\n", commands[i]->name, commands[i]->brief);
     puts(
         "  tally help      show this page, or the help of a command\n\n"
-        "  tally train --data digits --epochs 5\n"
-        "  tally train --data table.csv --label species --optimizer adamw --output runs/a\n"
+        "Test on one machine\n"
+        "  tally train --data digits --output runs/a\n"
         "  tally launch -n 4 train --data digits --strategy vote --output runs/b\n"
-        "  tally report runs/a runs/b -o report.html\n"
-        "  tally info optimizer adam\n\n"
+        "  tally report runs/a runs/b -o report.html\n\n"
+        "Train on a cluster\n"
+        "  tally launch -n 8 --hostfile hosts train --data table.csv --label species\n"
+        "  mpirun -n 8 --hostfile hosts tally train --data digits --strategy async\n\n"
+        "Compare the communication costs of the strategies\n"
+        "  tally bench predict --parameters 25M --hosts 8..256 --link 10gbit,25us\n"
+        "  mpirun -n 8 --hostfile hosts tally bench exchange --parameters 25M\n\n"
         "tally COMMAND --help describes a command; tally --version prints the version.");
 }
 

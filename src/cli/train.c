@@ -234,6 +234,21 @@ static tally_status launch(job *j, const tally_config *o)
     return tally_launch(spec, on_rank, j);
 }
 
+/* Slurm runs a batch script once, whatever the size of its job. */
+static void warn_of_unused_allocation(const tally_config *o)
+{
+    const char *text = getenv("SLURM_JOB_NUM_NODES");
+    const long nodes = text ? strtol(text, NULL, 10) : 0;
+
+    if (nodes > 1 && strcmp(o->comm, "auto") == 0 &&
+        tally_launcher_kind(getenv) == TALLY_NO_LAUNCHER)
+        fprintf(
+            stderr,
+            "tally: warning: the Slurm job has %ld nodes, but this command uses one; "
+            "write tally launch train to use them all\n",
+            nodes);
+}
+
 /* Reads the words and runs what they ask for. */
 static tally_status start(job *j, const cli_grammar *grammar, int count,
                           char *const *words)
@@ -256,6 +271,7 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     if (!j->asked) j->asked = run_check_reproducible(&run);
     if (!j->asked) j->asked = count_ranks(&run);
     if (!j->asked) j->asked = check_storable(run.options);
+    if (!j->asked && !j->dry) warn_of_unused_allocation(run.options);
     status = launch(j, run.options);
     tally_config_close(&run);
     return status;

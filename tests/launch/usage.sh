@@ -63,6 +63,9 @@ for option in "-o log" --export=NONE; do
     expect 0 "^reports ___" env MPIEXEC="$work/srun" "$TALLY" launch -n 1 $option train
 done
 
+expect 0 "has 2 nodes.*tally launch train" env SLURM_JOB_NUM_NODES=2 "$TALLY" train run.ini -o short
+[ -f short/manifest.json ] || fail "-o names no run folder"
+
 # follows WORDS ARGUMENTS...: each script gives train these words.
 ln -s /bin/echo bin/srun
 ln -sf /bin/echo bin/mpirun
@@ -78,6 +81,7 @@ printf '%s\n' "output = mine ; a comment" >named.ini
 follows "run.ini --threads 3 --output runs/7" run.ini --threads 3
 follows "named.ini" named.ini
 follows "--output=mine run.ini" --output=mine run.ini
+follows "-o mine" -o mine
 follows "--resume mine" --resume mine
 
 # After a requeue, a run that branched from another goes on in its own folder.

@@ -105,5 +105,16 @@ ranks 4 train --data photos/ --data.size 8 --model resnet --compression topk:k=0
 "$TALLY" info loss mse | grep -q '^loss mse' || fail "tally info loss mse"
 (($("$TALLY" train --help | grep -c '^  --') <= 28)) || fail "--help shows more than the common options"
 "$TALLY" train --help-all | grep -q -- '--snapshot-every .*also --guard' || fail "--help-all"
+for words in --help "train --help" "train --help-all"; do
+    # shellcheck disable=SC2086
+    ! "$TALLY" $words | grep '.\{101\}' || fail "tally $words is wider than 100 columns"
+done
+[ "$("$TALLY" train --help | grep -cE '^  (--(steps|seed|threads|comm)|allreduce|vote|async|pdadmm) ')" = 8 ] ||
+    fail "--help lacks a strategy or a common option"
+[ "$("$TALLY" --help | awk '/^  tally/ && n++ < 3 { print $2 }' | xargs)" = "train launch bench" ] || fail "the first commands"
+for pair in signSGD:vote majority-vote:vote parameter-server:async ps:async admm:pdadmm; do
+    expect 2 "is --strategy ${pair#*:}" "$TALLY" train --strategy "${pair%:*}"
+done
+"$TALLY" train --dry-run 2>/dev/null | grep -A 1 -x '# --compression' | grep -q '^codec = ' || fail "the flag of a key"
 "$TALLY" help --help | grep -q '^  tally train ' || fail "tally help --help"
 finish

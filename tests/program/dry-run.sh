@@ -97,7 +97,7 @@ grep -q -- '--optimizer  *adamw:.*beta2=0.9' summary || fail "no optimizer: $(ca
 grep -q -- '--epochs  *100 .*for about 3000 steps' summary || fail "not the table's epochs: $(cat summary)"
 if grep -qE 'rule|census|nap' summary || [ "$(wc -l <summary)" -gt 15 ]; then fail "no summary: $(cat summary)"; fi
 
-"$TALLY" train --help >help
+"$TALLY" train --help-all >help
 grep -q -- '--data.KEY' help || fail "the help lacks --data.KEY"
 grep -qE '^  text +transformer +adamw +\* +cosine ' help || fail "the help lacks the defaults for text"
 finish

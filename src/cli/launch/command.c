@@ -31,7 +31,7 @@ static const char usage[] =
     "unless OMP_NUM_THREADS or OPENBLAS_NUM_THREADS is set.  The mpirun command is printed on\n"
     "stderr.  PROGRAM may be a Tally command, such as train.\n"
     "\n"
-    "    tally launch -n 4 train --data digits --exchange vote\n"
+    "    tally launch -n 4 train --data digits --strategy vote\n"
     "    tally launch -n 8 --hostfile hosts train run.ini\n"
     "    tally launch -n 2 ./your-program\n"
     "\n"

@@ -253,7 +253,7 @@ static tally_status keep_text(const cli_flag *flag, const char *value)
     return TALLY_OK;
 }
 
-/* -h is --help; a command with options of a run has no other short flag. */
+/* -h is --help; the only other short flag is -o. */
 static bool asks_for_help(const cli_grammar *g, const char *word)
 {
     const cli_flag *flag = own_flag(g->flags, "help");
@@ -283,7 +283,8 @@ static tally_status read_flag(const cli_flag *flag, const char *name, bool any,
 static tally_status read_option(const cli_grammar *g, int count, char *const *words,
                                 int *at, tally_run *run)
 {
-    const char *word = words[*at] + 2, *nearest = NULL;
+    const char *word = strcmp(words[*at], "-o") == 0 ? "output" : words[*at] + 2,
+               *nearest = NULL;
     char name[64], field[TALLY_LABEL_MOST];
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
@@ -327,7 +328,8 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
 
     if (own_flag(grammar->flags, "plugin")) TALLY_TRY(cli_plugins_load(count, words));
     for (int i = 0; i < count; i++) {
-        if (strncmp(words[i], "--", 2) == 0 && words[i][2]) {
+        if ((strncmp(words[i], "--", 2) == 0 && words[i][2]) ||
+            strcmp(words[i], "-o") == 0) {
             TALLY_TRY(read_option(grammar, count, words, &i, run));
         } else if (asks_for_help(grammar, words[i])) {
             continue;

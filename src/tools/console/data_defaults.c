@@ -1,4 +1,4 @@
-/* data_defaults.c — the part of `tally train --help` on defaults that depend on the data.
+/* data_defaults.c — the part of `tally train --help-all` on defaults that depend on the data.
  *
  * Each row holds the resolved options of a run on that kind of data; no file is opened. */
 

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { COLUMN = 30, NAMES_MOST = 24 };
+enum { COLUMN = 30, WIDTH = 100, NAMES_MOST = 24 };
 
 /* clang-format off */
 static const struct {
@@ -41,19 +41,28 @@ static const struct {
 };
 
 static const char *const common[] = {
-    "data", "validate", "model", "adapter", "loss", "start", "rule", "rate", "schedule", "batch",
-    "epochs", "codec", "out", NULL};
+    "data", "model", "adapter", "start", "rule", "rate", "batch", "epochs", "steps", "seed",
+    "codec", "comm", "threads", "out", NULL};
+
+static const char main_strategies[] =
+    "\nStrategies (`tally info strategy` lists all)\n"
+    "  allreduce   synchronous data parallelism: the ranks average their gradients in every step\n"
+    "  vote        signSGD with majority vote: the ranks exchange 1 bit per parameter\n"
+    "  async       parameter server: workers push and pull without waiting for each other\n"
+    "  pdadmm      layer-parallel ADMM: the ranks divide the layers, and quantize between hosts\n"
+    "  auto        measures the links and a few steps, and chooses the method that ends soonest\n";
 
 /* Flags that are no option of their own, each shown after one. */
 static const struct {
     const char *after, *flag, *value, *help;
+    bool is_rare; /* only --help-all shows it */
 } extras[] = {
-    {"data", "data.KEY", "VALUE", "an option of the data source, as in --data.length 256; see `tally info data`"},
+    {"data", "data.KEY", "VALUE", "a data option, as in --data.length 256; see `tally info data`"},
     {"data", "label", "COLUMN", "the column of a table with the class to predict; with --edges PATH, its rows are the nodes of a graph"},
     {"data", "target", "COLUMN", "the column of a table with the number to predict"},
-    {"data", "test-data", "PATH", "test data: a table, a text or a folder of images"},
-    {"data", "validation-data", "PATH", "validation data: a table, examples or a folder of images"},
-    {"rate", "weight-decay", "X", "an L2 term as in PyTorch; decoupled for adamw; not on biases"},
+    {"data", "test-data", "PATH", "test data: a table, a text or a folder of images", true},
+    {"data", "validation-data", "PATH", "validation data: a table, examples or a folder of images", true},
+    {"rate", "weight-decay", "X", "an L2 term as in PyTorch; decoupled for adamw; not on biases", true},
 };
 
 /* clang-format on */
@@ -65,18 +74,37 @@ const char *cli_help_group(size_t i, const char *const **names)
     return groups[i].title;
 }
 
+/* Prints the right column, of which the first line starts at `column`.  A word that is too long
+ * for a line stays whole. */
+static void print_wrapped(FILE *to, const char *text, int column)
+{
+    for (const char *space = ""; *text; space = " ") {
+        const int length = (int)strcspn(text, " ");
+
+        if (column > COLUMN && column + 1 + length > WIDTH)
+            column = fprintf(to, "\n%*s%.*s", COLUMN, "", length, text) - 1;
+        else
+            column += fprintf(to, "%s%.*s", space, length, text);
+        text += length;
+        text += strspn(text, " ");
+    }
+    fputc('\n', to);
+}
+
 /* "  --checkpoint-every N         steps between ... (0)" */
 static void line(FILE *to, const char *name, const char *value, const char *help,
                  const char *initial)
 {
-    char flag[96];
+    char flag[96], text[1024];
 
     snprintf(flag, sizeof flag, "--%s%s%s", name, value ? " " : "", value ? value : "");
     for (char *p = flag; *p; p++)
         if (*p == '_') *p = '-';
-    fprintf(to, "  %-*s  %s", COLUMN - 4, flag, help);
-    if (initial && *initial) fprintf(to, " (%s)", initial);
-    fputc('\n', to);
+    if (initial && *initial) {
+        snprintf(text, sizeof text, "%s (%s)", help, initial);
+        help = text;
+    }
+    print_wrapped(to, help, fprintf(to, "  %-*s  ", COLUMN - 4, flag));
 }
 
 void cli_help_flags(FILE *to, const cli_flag *flags)
@@ -139,10 +167,14 @@ static void option_line(FILE *to, const char *name, bool all)
         snprintf(help + used, sizeof help - used, "; also --%s", name);
     for (char *p = help + strlen(o->help); *p; p++)
         if (*p == '_') *p = '-';
+    if (strcmp(name, "out") == 0) {
+        used = strlen(help);
+        snprintf(help + used, sizeof help - used, all ? " and -o" : "; also -o");
+    }
     line(to, label, value_word(o), help,
-         cli_data_defaults_has(name) ? "see below" : cli_words_default(o));
+         cli_data_defaults_has(name) ? "derived" : cli_words_default(o));
     for (size_t i = 0; i < sizeof extras / sizeof *extras; i++)
-        if (strcmp(extras[i].after, name) == 0)
+        if (strcmp(extras[i].after, name) == 0 && (all || !extras[i].is_rare))
             line(to, extras[i].flag, extras[i].value, extras[i].help, NULL);
 }
 
@@ -155,16 +187,8 @@ void cli_help_options(FILE *to, const tally_option *options)
 
 static void strategy_line(FILE *to)
 {
-    const tally_about *about;
-    char help[256];
-    size_t used =
-        (size_t)snprintf(help, sizeof help, "%s:", tally_strategy_family.brief);
-
-    for (size_t i = 0; (about = tally_family_at(&tally_strategy_family, i)); i++) {
-        if (used >= sizeof help) break;
-        used += (size_t)snprintf(help + used, sizeof help - used, " %s", about->name);
-    }
-    line(to, "strategy", "NAME", help, NULL);
+    line(to, "strategy", "NAME", "how the ranks train together; see Strategies",
+         "allreduce");
 }
 
 static void print_all(FILE *to)
@@ -195,10 +219,12 @@ void cli_help_train(FILE *to, const cli_flag *flags, bool all)
         "A NAME may have options, NAME:KEY=VALUE,KEY=VALUE; --optimizer.beta2 0.99 sets one.\n"
         "`tally info optimizer` lists the names, `tally info optimizer adam` the options of\n"
         "one, and likewise for the other flags.  FILE.ini holds lines `option = value`;\n"
-        "the command line overrides it.  Defaults are in parentheses.\n",
+        "the command line overrides it.  Defaults are in parentheses.  Derived ones depend on the\n"
+        "data, the model, the strategy and the ranks; --dry-run shows their values.\n",
         to);
     (all ? print_all : print_common)(to);
-    cli_data_defaults_print(to);
+    fputs(main_strategies, to);
+    if (all) cli_data_defaults_print(to);
     fputs("\nRunning\n", to);
     cli_help_flags(to, flags);
     fputs(
@@ -209,6 +235,8 @@ void cli_help_train(FILE *to, const cli_flag *flags, bool all)
         "  tally train --resume runs/a/best --lr 1e-4 --output runs/b\n"
         "  tally train --model SmolLM2-135M-Instruct/ --adapter lora --data chats.jsonl\n"
         "  tally launch -n 4 train --data photos/ --model resnet --compression topk:k=0.01\n"
-        "  tally launch -n 4 train --data digits --strategy vote\n",
+        "  tally launch -n 4 train --data digits --strategy vote\n"
+        "  mpirun -n 8 --hostfile hosts tally train run.ini --strategy async\n"
+        "  tally train --data digits --strategy pdadmm --comm sim:ranks=3\n",
         to);
 }

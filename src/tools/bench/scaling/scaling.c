@@ -274,7 +274,7 @@ static const bench_topic topic = {
         "Under tally launch it uses the job's first hosts while the others sleep; on a single host it\n"
         "counts ranks instead. Otherwise it simulates hosts with one core of this machine each, under\n"
         "--comm sim:clock=cpu. Takes a run file and the options of tally train except --output,\n"
-        "--trace, --ranks and --guard.\n",
+        "--trace, --ranks and --snapshot-every.\n",
     .examples =
         "  tally launch -n 2 bench scaling --data digits\n"
         "  tally bench scaling --data digits --hosts 2,4 --link 10gbit,25us --html scaling.html\n"

@@ -188,6 +188,16 @@ static void mention_keys(FILE *to, json_t *options, const char *option)
     }
 }
 
+/* The keys are those of the manifest, which programs read; the help has other names for some. */
+static void mention_flag(FILE *to, const char *name)
+{
+    char label[TALLY_LABEL_MOST];
+
+    tally_flag_label(name, label);
+    if (!strchr(name, '.') && !tally_alias_matches(name, label, strlen(label)))
+        fprintf(to, "# --%s\n", label);
+}
+
 /* Derived values are marked, so that the file suits other data and ranks too.  Under --recipe auto
  * an edited learning rate could select the fixed defaults. */
 void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *options,
@@ -203,6 +213,7 @@ void cli_summary_print_run_file(FILE *to, const tally_run *given, json_t *option
     {
         const tally_choice *c = tally_selection_option(&plan->selection, name);
 
+        mention_flag(to, name);
         if (strcmp(name, "recipe") == 0 && plan->mode.derives) {
             fputs("recipe = derived\n", to);
         } else if (strcmp(name, "compute") == 0 && early_reason(given, c)) {
