@@ -12,12 +12,13 @@ equal() { [[ -n $2 && $2 == "$3" ]] || fail "$1: \"$2\" and \"$3\""; }
 wide=(--data "synthetic:features=2500,train=60,test=20" --validate 20 --model mlp:hidden=16x16)
 tall=(--data "synthetic:features=8,classes=10,train=3000,test=600" --model mlp:hidden=16x16)
 
-# ---- many weights divide the layers, and many samples divide the samples ----
+# ---- the layers are divided, with many weights or many samples ----
 
 plans "quantize=change,bits=2,.*groups=0" 3 "${wide[@]}"
 plans "quantize=change,bits=4,.*groups=0" 3 "${wide[@]}" --trainer.bits 4
-plans "quantize=none,.*groups=1" 3 "${tall[@]}"
-plans "quantize=none,.*groups=1" 3,alpha=1 "${tall[@]}"
+plans "quantize=none,.*groups=1" 3 "${tall[@]}" --trainer.groups 1
+plans "quantize=change,bits=2,.*groups=0" 3 "${tall[@]}"
+plans "quantize=change,bits=2,.*groups=0" 3,alpha=1 "${tall[@]}"
 for flag in --trainer.groups=0 --balance --pipeline-shares=1x1x2; do
     plans "quantize=change,bits=2,.*groups=0" 3 "${tall[@]}" $flag
 done
@@ -35,7 +36,8 @@ resumes() { # FIRST_RANKS LATER_RANKS OPTIONS...
 }
 resumes 3 1 "${wide[@]}"
 resumes 1 3 "${tall[@]}"
-resumes 3 3 "${tall[@]}"
+resumes 3 3 "${tall[@]}" --trainer.groups 1
+resumes 5 5 "${tall[@]}"
 equal "virtual ranks" "$(weights 3 "${wide[@]}" --strategy pdadmm --steps 3)" \
     "$("$TALLY" train --ranks 3 "${wide[@]}" --strategy pdadmm --steps 3 --threads 1 --quiet --json | field final_weights_xxh3)"
 

@@ -7,6 +7,7 @@
 #include "run/config/names.h"
 #include "train/cost.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -187,6 +188,23 @@ plan_job plan_job_of(const tally_run *run, const plan_facts *facts)
     j.recipe.hosts = facts->hosts;
     j.recipe.weights = facts->model.weights;
     return j;
+}
+
+/* Each virtual rank counts as a host, so that their placement changes no bit. */
+admm_layout_job plan_admm_job(const plan_job *j)
+{
+    const plan_facts *f = j->facts;
+
+    return (admm_layout_job){
+        .keys = plan_choice(j, "trainer")->keys,
+        .model = j->settings->resolved->model,
+        .samples = (size_t)fmax(f->rows - f->held_out, 0),
+        .features = (size_t)f->features,
+        .classes = (size_t)f->classes,
+        .ranks = f->ranks,
+        .hosts = j->settings->resolved->ranks ? f->ranks : f->hosts,
+        .is_reproducible = j->settings->resolved->reproducible,
+    };
 }
 
 /* ---- the batch size of one rank ---- */

@@ -5,6 +5,7 @@
 
 #include "run/config/derived.h"
 #include "run/plan/facts.h"
+#include "train/admm/layout.h"
 #include "train/recipe.h"
 
 typedef enum recipe_kind {
@@ -58,6 +59,9 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 
 /* components.c: whether gradients go through a compressor whose default optimizer is plain SGD. */
 bool plan_compressor_needs_sgd(const plan_job *j);
+
+/* For a job with facts, whose trainer is pdADMM. */
+admm_layout_job plan_admm_job(const plan_job *j);
 
 /* components.c: whether the trainer is pdADMM, with derived keys. */
 bool plan_has_admm_recipe(const plan_job *j);

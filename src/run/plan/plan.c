@@ -46,20 +46,10 @@ static bool has_preset_rounds(const plan_job *j)
            (plan_choice(j, "mix")->strategy || plan_is_new_command(j->settings));
 }
 
-/* Each virtual rank counts as a host, so that their placement changes no bit. */
 static void adapt_admm(plan_job *j)
 {
     const plan_facts *f = j->facts;
-    const admm_layout_job job = {
-        .keys = plan_choice(j, "trainer")->keys,
-        .model = j->settings->resolved->model,
-        .samples = (size_t)fmax(f->rows - f->held_out, 0),
-        .features = (size_t)f->features,
-        .classes = (size_t)f->classes,
-        .ranks = f->ranks,
-        .hosts = j->settings->resolved->ranks ? f->ranks : f->hosts,
-        .is_reproducible = j->settings->resolved->reproducible,
-    };
+    const admm_layout_job job = plan_admm_job(j);
 
     if (f->ridge.penalty > 0 && tally_derived_find(j->settings, "trainer.input_norm"))
         admm_adapt_to_table(&j->recipe, f->features, f->ridge.penalty);

@@ -104,6 +104,32 @@ void plan_warn(const tally_run *run)
                  run->sampler.batch, useful * run->options->pipeline);
 }
 
+static void print_admm_alternatives(FILE *to, const tally_run *run)
+{
+    static const double min_speedup = 1.05;
+    const plan_job j = plan_job_of(run, &run_internals_of(run)->facts);
+    admm_layout_job job = plan_admm_job(&j);
+
+    job.keys = run->trainer_options; /* with the derived ones */
+    const admm_alternatives other = admm_find_alternatives(&job);
+
+    if (other.needs_uneven_groups)
+        fprintf(
+            to,
+            "%d ranks form no equal groups; --trainer.uneven true divides the layers\n",
+            job.ranks);
+    if (other.can_quantize && !j.recipe.given(&j.recipe, "trainer.quantize").at)
+        fprintf(
+            to,
+            "to quantize the messages between layers, add --trainer.quantize change --trainer.bits %d\n",
+            ADMM_DEFAULT_BITS);
+    if (isfinite(other.sample_speedup) && other.sample_speedup >= min_speedup)
+        fprintf(
+            to,
+            "--trainer.groups 1 divides only the samples, and is predicted to be %.1f times as fast%s\n",
+            other.sample_speedup, job.hosts > 1 ? " at 1 Gbit/s" : "");
+}
+
 void plan_print_notes(FILE *to, const tally_run *run)
 {
     const settings *s = run->config;
@@ -118,6 +144,8 @@ void plan_print_notes(FILE *to, const tally_run *run)
     if (s->mode.why_fixed)
         fprintf(to, "fixed defaults, since %s; --recipe derived derives the others\n",
                 s->mode.why_fixed);
+    if (run->trainer_options && tally_selection_has(&s->selection, "parallel_admm"))
+        print_admm_alternatives(to, run);
     if (s->warnings.higher_rate > 0)
         fprintf(
             to,

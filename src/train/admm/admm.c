@@ -93,6 +93,9 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, admm_options, flops, "1e11", "(0, inf)",
                  "speed of a rank in FLOP/s; used only with simulated ranks"),
     TALLY_OPTION(
+        FLAG, admm_options, uneven, "false", NULL,
+        "pdadmm: if equal groups of ranks cannot divide the layers, let their sizes differ by one; not with a fixed grid"),
+    TALLY_OPTION(
         COUNT, admm_options, groups, "0", "[0, 1024]",
         "pdadmm: at most so many groups of ranks divide the layers, and a group's ranks the samples; 0: no limit"),
     TALLY_END,
@@ -124,13 +127,18 @@ static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
     int size = run->comm->size;
 
     a->groups = admm_count_groups(a->o, size, layers);
-    a->team_size = size / a->groups;
-    a->group = run->comm->rank / a->team_size;
-    if ((uint64_t)a->team_size > run->sampler.train_count)
+    tally_span team = admm_group_ranks(size, a->groups, 0);
+    const size_t largest = team.count;
+
+    while (team.first + team.count <= (size_t)run->comm->rank)
+        team = admm_group_ranks(size, a->groups, ++a->group);
+    a->team_size = (int)team.count;
+    a->member = run->comm->rank - (int)team.first;
+    if (largest > run->sampler.train_count)
         return TALLY_FAIL(OPTION,
-                          "trainer admm: %d ranks share a layer, but there are only "
+                          "trainer admm: %zu ranks share a layer, but there are only "
                           "%llu training samples",
-                          a->team_size, (unsigned long long)run->sampler.train_count);
+                          largest, (unsigned long long)run->sampler.train_count);
     return TALLY_OK;
 }
 
@@ -156,12 +164,12 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
         tally_provides(&tally_net_loss(a->net)->ops->about, NULL, "squared_error");
     TALLY_TRY(deal_ranks(a, run, count));
     admm_plan_growth(&l->plan, a->o, shapes, count);
-    tally_span share = tally_shard(run->sampler.train_count,
-                                   run->comm->rank % a->team_size, a->team_size);
+    tally_span share = tally_shard(run->sampler.train_count, a->member, a->team_size);
 
     /* All ranks must cut for the same number of rows. */
-    TALLY_TRY(admm_partition(a, run->options->pipeline_shares, shapes, count,
-                             tally_shard(a->total, 0, a->team_size).count));
+    TALLY_TRY(
+        admm_partition(a, run->options->pipeline_shares, shapes, count,
+                       tally_shard(a->total, 0, run->comm->size / a->groups).count));
     int32_t *label = tally_arena_allocate(&a->arena, share.count, sizeof *label);
     if (!label) return TALLY_FAIL(MEMORY, "no memory for %zu labels", share.count);
     TALLY_TRY(admm_open(a, shapes, count, share.count, label));
@@ -176,7 +184,8 @@ static void open_evaluator(admm_driver *l)
         l->first_layer[a->layers[i].owner + 1] = i + 1;
     l->evaluator = (stage_evaluator){
         .comm = a->comm, .net = a->net, .sampler = a->sampler, .w = a->w};
-    l->evaluator.layout = (stage_layout){a->groups, a->team_size, l->first_layer};
+    l->evaluator.layout = (stage_layout){a->groups, a->comm->size / a->groups,
+                                         l->first_layer, a->comm->size % a->groups};
 }
 
 /* Weights that are drawn, or grow layer by layer, are not those of --start. */
@@ -254,7 +263,7 @@ static const char declaration[] =
     "if quantize=p|pq|q|change uses bits\n"
     "if quantize=p|pq|q uses levels low high\n"
     "if method=pdadmm|dladmm|mdlam uses rho\n"
-    "if method=pdadmm uses groups\n"
+    "if method=pdadmm uses groups uneven\n"
     "if method=mdlam uses eps eps_least\n"
     "rejects sequences: ADMM needs samples of one size\n"
     "rejects own_objective: ADMM solves for the layers of --model\n"

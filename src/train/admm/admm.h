@@ -49,7 +49,7 @@ typedef struct admm_options {
     double low, high;
     double eps, eps_least;
     uint64_t refresh, every, groups;
-    bool check, precondition;
+    bool check, precondition, uneven;
     double flops;
 } admm_options;
 
@@ -134,9 +134,12 @@ typedef struct admm_method {
 
 extern const admm_method admm_pdadmm, admm_dladmm, admm_mdlam, admm_altmin;
 
+/* The sizes of two groups differ by at most 1, so a rank's rows are on at most 3 ranks of the other. */
+enum { ADMM_PEERS_MAX = 3 };
+
 /* One direction of one cut: values, or the codes of values on the grid. */
 typedef struct admm_wire {
-    pipeline_message message;
+    pipeline_message messages[ADMM_PEERS_MAX];
     void *codes; /* NULL: the values themselves travel */
 } admm_wire;
 
@@ -161,9 +164,8 @@ struct admm {
     const admm_options *o;
     const admm_method *method;
     tally_comm *comm;
-    /* Rank r of comm is member r % team_size of group r / team_size; a group has a
-     * block of layers, and a member of it a share of the rows. */
-    int group, groups, team_size;
+    /* A group has a block of layers, and each of its team_size members a share of the rows. */
+    int group, groups, member, team_size;
     tally_comm *team; /* the ranks that share a block, each with rows of its own; NULL:
                          none */
     bool between_hosts;
@@ -220,8 +222,15 @@ struct admm {
 
 const admm_method *admm_method_of(const admm_options *o);
 
-/* The most equal groups of ranks that the layers and o->groups allow; a group has a block of layers. */
+/* The most equal groups of ranks that the layers and o->groups allow; a group has a block of layers.
+ * If that is one group, o->uneven allows groups of unequal sizes. */
 int admm_count_groups(const admm_options *o, int ranks, size_t layers);
+
+/* The ranks of a group, among so many.  The first groups may have one more than the others. */
+static inline tally_span admm_group_ranks(int ranks, int groups, int group)
+{
+    return tally_shard((uint64_t)ranks, group, groups);
+}
 
 /* ---- problem.c: memory ---- */
 
@@ -530,7 +539,7 @@ double admm_layer_flops(const admm_options *o, const admm_shape *shape, size_t i
 void admm_charge_sweeps(const admm *a);
 
 /* owner of each layer <- contiguous blocks for a->groups, the slowest as fast as can be.
- * shares: the speed of each rank, as in --pipeline-shares, or "none". */
+ * shares: the speed of each of a->comm's ranks, as in --pipeline-shares, or "none". */
 tally_status admm_partition(const admm *a, const char *shares, admm_shape *shapes,
                             size_t count, size_t n);
 
@@ -542,8 +551,15 @@ tally_status admm_cost_of_layers(const admm_options *o, const cost_job *job,
 
 /* ---- pipeline.c: what crosses the cuts ---- */
 
-/* The rank of a->comm in that group which has the rows of this rank. */
-int admm_peer(const admm *a, int group);
+typedef struct admm_peer {
+    int rank;            /* of a->comm */
+    size_t first, bytes; /* its part of this rank's message */
+} admm_peer;
+
+/* Divides a message about this rank's rows among the ranks of that group which have them, and
+ * returns the number of these. */
+size_t admm_find_peers(const admm *a, int group, size_t bytes,
+                       admm_peer peers[ADMM_PEERS_MAX]);
 
 /* A message has begun to leave, or to be awaited; v must stay as it is, and is written
  * by arrive. */

@@ -36,18 +36,25 @@ double admm_layer_flops(const admm_options *o, const admm_shape *s, size_t index
 /* The ranks of a team have equal shares of the rows, so the slowest decides. */
 static tally_status read_group_speeds(const admm *a, const char *shares, double *speeds)
 {
-    const size_t ranks = tally_shares_parse(shares, NULL), team = (size_t)a->team_size;
+    const size_t ranks = tally_shares_parse(shares, NULL);
     TALLY_SCOPED double *of_rank = tally_allocate(ranks, sizeof *of_rank);
 
     if (!of_rank) return TALLY_FAIL(MEMORY, "no memory for %zu speeds", ranks);
-    if (ranks != team * (size_t)a->groups)
+    if (ranks != (size_t)a->comm->size)
         return TALLY_FAIL(
             OPTION,
             "--pipeline-shares %.200s: expected a positive number for each of %d ranks, or none",
-            shares, a->team_size * a->groups);
+            shares, a->comm->size);
     tally_shares_parse(shares, of_rank);
-    for (size_t r = 0; r < ranks; r++)
-        speeds[r / team] = r % team ? fmin(speeds[r / team], of_rank[r]) : of_rank[r];
+    for (int group = 0; group < a->groups; group++) {
+        const tally_span team = admm_group_ranks(a->comm->size, a->groups, group);
+        const int min_size = a->comm->size / a->groups;
+
+        speeds[group] = of_rank[team.first];
+        for (size_t r = 1; r < team.count; r++)
+            speeds[group] = fmin(speeds[group], of_rank[team.first + r]);
+        speeds[group] *= (double)team.count / min_size;
+    }
     return TALLY_OK;
 }
 

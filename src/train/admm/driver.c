@@ -232,8 +232,13 @@ static tally_status connect(admm_driver *l, tally_run *run)
 {
     admm *a = &l->a;
 
-    if (a->team_size > 1) {
+    if (run->comm->size > a->groups)
         TALLY_TRY(tally_comm_split(run->comm, a->group, run->comm->rank, &a->team));
+    if (a->team && a->team_size == 1) { /* only other groups have several ranks */
+        tally_comm_close(a->team);
+        a->team = NULL;
+    }
+    if (a->team) {
         TALLY_TRY(admm_open_team(a));
         if (a->team->cramped)
             run_warn(run, "ranks that share a layer sum by messages: there is no "

@@ -146,23 +146,35 @@ static double share_of_stage(const layout *l, size_t s)
            (double)steps.count;
 }
 
+/* l->team is that of the first group, which may have one rank more than this one. */
+static layout layout_of_group(layout l, int group)
+{
+    l.team.ranks = (int)admm_group_ranks(l.job->network.ranks, l.groups, group).count;
+    if (l.team.nodes > l.team.ranks) l.team.nodes = l.team.ranks;
+    if (l.team.sites > l.team.nodes) l.team.sites = l.team.nodes;
+    l.samples = tally_divide_up(l.job->samples, (size_t)l.team.ranks);
+    return l;
+}
+
 /* share: of the iterations.  A quarter of a block's work lies between q and the next p. */
 static void add_stage(const layout *l, size_t depth, double share, step_cost *cost)
 {
     double compute = 0, seconds = 0;
 
     for (int group = 0; group < l->groups; group++) {
-        const block b = block_of(l, depth, group);
+        const layout own = layout_of_group(*l, group);
+        const block b = block_of(&own, depth, group);
 
         if (b.weights == 0) continue;
         const tally_transfer cut =
-            group ? cut_cost(l, group, b.inputs) : (tally_transfer){0};
+            group ? cut_cost(&own, group, b.inputs) : (tally_transfer){0};
         const double busy = b.compute + b.sums.seconds;
 
         if (group == 0) cost->first_compute += share * b.compute;
         compute = fmax(compute, b.compute);
         seconds = fmax(seconds, fmax(busy, cut.seconds + busy / 4));
-        cost->exchange.bytes += share * (b.sums.bytes + cut.bytes) / l->groups;
+        cost->exchange.bytes +=
+            share * (b.sums.bytes + cut.bytes) * own.team.ranks / l->job->network.ranks;
     }
     cost->compute += share * compute;
     cost->exchange.seconds += share * (seconds - compute);
@@ -186,7 +198,7 @@ tally_status admm_cost_of_layers(const admm_options *o, const cost_job *job,
     l.sum = choose_sum(&l);
     l.samples = tally_divide_up(job->samples, (size_t)l.team.ranks);
     TALLY_TRY(admm_partition(&(admm){.o = l.o, .groups = l.groups}, "none", l.shapes,
-                             l.count, l.samples));
+                             l.count, layout_of_group(l, l.groups - 1).samples));
     admm_plan_growth(&l.growth, l.o, l.shapes, l.count);
     *cost =
         (step_cost){.control = tally_fold_cost(

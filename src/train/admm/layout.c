@@ -1,7 +1,7 @@
 /* layout.c — chooses how pdADMM's ranks divide layers and samples, and whether they quantize.
  *
  * A boundary between layers costs bytes per sample, and divided samples cost bytes per weight.  The
- * cost model compares all divisors of the ranks.  The choice changes the rounding, so it assumes
+ * cost model compares the layouts that divide the layers.  The choice changes the rounding, so it assumes
  * fixed links and processors: no timing may change a run's bits. */
 
 #include "train/admm/layout.h"
@@ -10,8 +10,6 @@
 #include "train/admm/admm.h"
 
 #include <math.h>
-
-enum { DEFAULT_BITS = 2 };
 
 static const double assumed_flops = 5e10; /* per second, of one core */
 
@@ -53,7 +51,6 @@ static double iteration_seconds(const admm_layout_job *job, admm_options o,
                               .flops = assumed_flops};
     step_cost cost;
 
-    if (quantizes(job, &o, layers)) o.quantize = ADMM_CHANGE;
     if (!admm_cost_of_layers(&o, &cluster, shapes, layers, &cost))
         return step_cost_seconds(&cost);
     tally_error_clear();
@@ -64,10 +61,11 @@ static double iteration_seconds(const admm_layout_job *job, admm_options o,
 static uint64_t fastest_groups(const admm_layout_job *job, admm_options o,
                                admm_shape *shapes, size_t layers)
 {
+    if (quantizes(job, &o, layers)) o.quantize = ADMM_CHANGE;
     double best_seconds = iteration_seconds(job, o, shapes, layers);
     uint64_t best = 0;
 
-    for (int groups = admm_count_groups(&o, job->ranks, layers) - 1; groups > 0;
+    for (int groups = admm_count_groups(&o, job->ranks, layers) - 1; groups > 1;
          groups--) {
         if (job->ranks % groups) continue;
         o.groups = (uint64_t)groups;
@@ -83,7 +81,7 @@ static uint64_t fastest_groups(const admm_layout_job *job, admm_options o,
 static void choose_quantization(recipe *r, const char *reason)
 {
     r->choose(r, "trainer.quantize", "change", reason);
-    recipe_set_count(r, "trainer.bits", DEFAULT_BITS, "%s", reason);
+    recipe_set_count(r, "trainer.bits", ADMM_DEFAULT_BITS, "%s", reason);
 }
 
 /* Up to one rank per layer, the result does not depend on the ranks if they are on one host, if the run
@@ -94,12 +92,15 @@ void admm_choose_layout(recipe *r, const admm_layout_job *job)
     admm_shape shapes[ADMM_LAYERS_MOST];
     admm_options o = *(const admm_options *)job->keys;
 
+    r->choose(r, "trainer.uneven", "true",
+              "the layers are divided on any number of ranks");
+    o.uneven |= r->is_open(r, "trainer.uneven");
     if (o.check || !r->is_open(r, "trainer.quantize")) return;
     if (job->ranks == 1 && !job->is_reproducible) return;
     const size_t layers = read_sizes(job, shapes);
 
     if (layers == 0) return;
-    if (r->is_open(r, "trainer.bits")) o.bits = DEFAULT_BITS;
+    if (r->is_open(r, "trainer.bits")) o.bits = ADMM_DEFAULT_BITS;
     if ((size_t)job->ranks <= layers && (job->hosts <= 1 || job->is_reproducible)) {
         if (job->is_reproducible && can_quantize(&o))
             choose_quantization(r, "for the same result on one host and on several");
@@ -110,7 +111,31 @@ void admm_choose_layout(recipe *r, const admm_layout_job *job)
         o.groups = fastest_groups(job, o, shapes, layers);
     if (o.groups)
         recipe_set_count(r, "trainer.groups", (double)o.groups,
-                         "dividing the samples is predicted to be faster");
+                         "fewer, larger groups are predicted to be faster");
     if (quantizes(job, &o, layers))
         choose_quantization(r, "the layers are on several hosts");
+}
+
+/* ---- alternatives ---- */
+
+admm_alternatives admm_find_alternatives(const admm_layout_job *job)
+{
+    admm_shape shapes[ADMM_LAYERS_MOST];
+    admm_options o = *(const admm_options *)job->keys;
+    const size_t layers = job->ranks > 1 ? read_sizes(job, shapes) : 0;
+    admm_alternatives found = {0};
+
+    if (layers < 2) return found;
+    if (admm_count_groups(&o, job->ranks, layers) == 1) {
+        o.uneven = true;
+        found.needs_uneven_groups = admm_count_groups(&o, job->ranks, layers) > 1;
+        return found;
+    }
+    const double seconds = iteration_seconds(job, o, shapes, layers);
+
+    found.can_quantize = o.quantize == ADMM_NONE && !o.check;
+    o.groups = 1;
+    o.quantize = ADMM_NONE;
+    found.sample_speedup = seconds / iteration_seconds(job, o, shapes, layers);
+    return found;
 }

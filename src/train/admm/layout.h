@@ -5,6 +5,8 @@
 
 #include "train/recipe.h"
 
+enum { ADMM_DEFAULT_BITS = 2 };
+
 /* Pointers are borrowed. */
 typedef struct admm_layout_job {
     const void *keys; /* of the trainer */
@@ -14,8 +16,17 @@ typedef struct admm_layout_job {
     bool is_reproducible; /* the default of an elastic run */
 } admm_layout_job;
 
-/* Chooses trainer.groups, trainer.quantize and trainer.bits.  Local. */
+/* Chooses trainer.groups, trainer.uneven, trainer.quantize and trainer.bits.  Local. */
 void admm_choose_layout(recipe *r, const admm_layout_job *job);
+
+/* What other keys would change for a planned run. */
+typedef struct admm_alternatives {
+    double sample_speedup;    /* predicted for groups=1; 0 if the run has one group */
+    bool can_quantize;        /* it sends floats between layers */
+    bool needs_uneven_groups; /* to divide the layers */
+} admm_alternatives;
+
+admm_alternatives admm_find_alternatives(const admm_layout_job *job);
 
 /* recipe.c: raises the penalty of a very wide first layer.  Local. */
 void admm_adapt_to_graph(recipe *r, double features);

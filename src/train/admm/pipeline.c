@@ -10,22 +10,52 @@
  * A message is under way from its sending until its sender notices that it has left.
  * That time is hidden while this rank computes, and exposed while it waits. */
 
+#include "base/scalar.h"
 #include "comm/monitor/trace.h"
 #include "train/admm/admm.h"
 
+#include <assert.h>
 #include <math.h>
 
-int admm_peer(const admm *a, int group)
+size_t admm_find_peers(const admm *a, int group, size_t bytes,
+                       admm_peer peers[ADMM_PEERS_MAX])
 {
-    return group * a->team_size + a->comm->rank % a->team_size;
+    const tally_span team = admm_group_ranks(a->comm->size, a->groups, group);
+
+    if (team.count == (size_t)a->team_size) {
+        peers[0] = (admm_peer){(int)team.first + a->member, 0, bytes};
+        return 1;
+    }
+    const tally_span own = tally_shard(a->total, a->member, a->team_size);
+    const size_t row_bytes = bytes / own.count;
+    size_t count = 0;
+
+    for (int member = 0; member < (int)team.count; member++) {
+        const tally_span rows = tally_shard(a->total, member, (int)team.count);
+        const size_t first = tally_max(rows.first, own.first),
+                     end = tally_min(rows.first + rows.count, own.first + own.count);
+
+        if (first >= end) continue;
+        assert(count < ADMM_PEERS_MAX);
+        peers[count++] =
+            (admm_peer){(int)team.first + member, (first - own.first) * row_bytes,
+                        (end - first) * row_bytes};
+    }
+    return count;
+}
+
+static bool is_under_way(const admm_wire *wire)
+{
+    for (int i = 0; i < ADMM_PEERS_MAX; i++)
+        if (pipeline_message_is_under_way(&wire->messages[i])) return true;
+    return false;
 }
 
 /* Adds up the time since the last look. */
 static void look(admm *a, bool waited)
 {
     double now = tally_now(a->comm);
-    bool sending = pipeline_message_is_under_way(&a->p_down.message) ||
-                   pipeline_message_is_under_way(&a->q_up.message);
+    bool sending = is_under_way(&a->p_down) || is_under_way(&a->q_up);
 
     if (waited)
         a->exposed += now - a->seen;
@@ -38,7 +68,8 @@ static tally_status wait_for(admm *a, admm_wire *wire)
 {
     look(a, false);
     double begin = a->seen;
-    TALLY_TRY(pipeline_message_wait(&wire->message));
+    for (int i = 0; i < ADMM_PEERS_MAX; i++)
+        TALLY_TRY(pipeline_message_wait(&wire->messages[i]));
     look(a, true);
     tally_trace_interrupt(a->comm->trace, "wait", begin, a->seen);
     a->spent.wait += a->seen - begin;
@@ -85,8 +116,14 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
 
         TALLY_TRY(tally_codec_encode(&a->grid, piece, v, wire->codes, &bytes));
     }
-    TALLY_TRY(pipeline_message_send(&wire->message, a->comm, admm_peer(a, to), tag, p,
-                                    bytes, max_bytes(a, wire, count)));
+    admm_peer peers[ADMM_PEERS_MAX];
+    const size_t n = admm_find_peers(a, to, max_bytes(a, wire, count), peers);
+
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(pipeline_message_send(&wire->messages[i], a->comm, peers[i].rank, tag,
+                                        (const char *)p + peers[i].first,
+                                        tally_min(bytes, peers[i].bytes),
+                                        peers[i].bytes));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "encode", begin, end);
     a->spent.encode += end - begin;
@@ -96,15 +133,19 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
 tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real *v,
                         size_t count)
 {
-    size_t bytes = max_bytes(a, wire, count);
+    char *p = wire->codes ? wire->codes : v;
+    admm_peer peers[ADMM_PEERS_MAX];
+    const size_t n = admm_find_peers(a, from, max_bytes(a, wire, count), peers);
 
-    return pipeline_message_receive(&wire->message, a->comm, admm_peer(a, from), tag,
-                                    wire->codes ? (void *)wire->codes : v, bytes);
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(pipeline_message_receive(&wire->messages[i], a->comm, peers[i].rank,
+                                           tag, p + peers[i].first, peers[i].bytes));
+    return TALLY_OK;
 }
 
 tally_status admm_sent(admm *a, admm_wire *wire)
 {
-    return pipeline_message_is_under_way(&wire->message) ? wait_for(a, wire) : TALLY_OK;
+    return is_under_way(wire) ? wait_for(a, wire) : TALLY_OK;
 }
 
 tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
@@ -119,7 +160,7 @@ tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
     else
         TALLY_TRY(tally_codec_decode(&a->grid, (tally_piece){.count = count},
                                      wire->codes,
-                                     pipeline_message_bytes(&wire->message), v));
+                                     pipeline_message_bytes(wire->messages), v));
     double end = tally_now(a->comm);
     tally_trace_interrupt(a->comm->trace, "decode", begin, end);
     a->spent.decode += end - begin;

@@ -177,10 +177,13 @@ static tally_status open_wires(admm *a)
     if (a->counted || a->comm->size == 1) return TALLY_OK;
     a->weight_requests = tally_arena_allocate(&a->arena, 2 * (size_t)a->comm->size,
                                               sizeof(tally_request));
-    TALLY_TRY(pipeline_message_open(&a->p_down.message, a->comm));
-    TALLY_TRY(pipeline_message_open(&a->p_up.message, a->comm));
-    TALLY_TRY(pipeline_message_open(&a->q_up.message, a->comm));
-    return pipeline_message_open(&a->q_down.message, a->comm);
+    for (int i = 0; i < (a->comm->size % a->groups ? ADMM_PEERS_MAX : 1); i++) {
+        TALLY_TRY(pipeline_message_open(&a->p_down.messages[i], a->comm));
+        TALLY_TRY(pipeline_message_open(&a->p_up.messages[i], a->comm));
+        TALLY_TRY(pipeline_message_open(&a->q_up.messages[i], a->comm));
+        TALLY_TRY(pipeline_message_open(&a->q_down.messages[i], a->comm));
+    }
+    return TALLY_OK;
 }
 
 tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n,
@@ -233,10 +236,12 @@ tally_status admm_take_samples(admm *a)
 /* The state's arrays are freed by whoever lent it. */
 void admm_close(admm *a)
 {
-    pipeline_message_close(&a->p_down.message);
-    pipeline_message_close(&a->p_up.message);
-    pipeline_message_close(&a->q_up.message);
-    pipeline_message_close(&a->q_down.message);
+    for (int i = 0; i < ADMM_PEERS_MAX; i++) {
+        pipeline_message_close(&a->p_down.messages[i]);
+        pipeline_message_close(&a->p_up.messages[i]);
+        pipeline_message_close(&a->q_up.messages[i]);
+        pipeline_message_close(&a->q_down.messages[i]);
+    }
     tally_codec_close(&a->grid);
     tally_arena_free(&a->arena);
     *a = (admm){0};

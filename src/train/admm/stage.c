@@ -58,14 +58,24 @@ static bool remote_above(const admm *a, size_t i)
 
 static tally_status pass(admm *a, int to, int number, const tally_real *v, size_t count)
 {
-    return tally_send(a->comm, admm_peer(a, to), TALLY_TAG(TALLY_STATE, number), v,
-                      count * sizeof *v);
+    admm_peer peers[ADMM_PEERS_MAX];
+    const size_t n = admm_find_peers(a, to, count * sizeof *v, peers);
+
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(tally_send(a->comm, peers[i].rank, TALLY_TAG(TALLY_STATE, number),
+                             (const char *)v + peers[i].first, peers[i].bytes));
+    return TALLY_OK;
 }
 
 static tally_status take(admm *a, int from, int number, tally_real *v, size_t count)
 {
-    return tally_receive(a->comm, admm_peer(a, from), TALLY_TAG(TALLY_STATE, number), v,
-                         count * sizeof *v);
+    admm_peer peers[ADMM_PEERS_MAX];
+    const size_t n = admm_find_peers(a, from, count * sizeof *v, peers);
+
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(tally_receive(a->comm, peers[i].rank, TALLY_TAG(TALLY_STATE, number),
+                                (char *)v + peers[i].first, peers[i].bytes));
+    return TALLY_OK;
 }
 
 /* The changes of p are added to a copy in the layer below.  From layer `kept` on, p = q. */

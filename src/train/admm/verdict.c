@@ -122,7 +122,7 @@ tally_status admm_send_report(admm_reports *r, admm *a, bool stop)
         admm_terms *t = &r->mine->terms[a->chain[i]->index - 1];
 
         a->method->measure(a, a->chain[i], t);
-        if (a->comm->rank % a->team_size > 0) t->ridge = 0; /* a team has one W */
+        if (a->member > 0) t->ridge = 0; /* a team has one W */
     }
     r->iteration = a->iteration;
     return tally_fold_start(&r->all, r->mine);

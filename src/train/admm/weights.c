@@ -16,7 +16,7 @@ typedef struct block {
 
 static block block_of(const admm *a, int group)
 {
-    block b = {.root = group * a->team_size};
+    block b = {.root = (int)admm_group_ranks(a->comm->size, a->groups, group).first};
 
     for (const admm_layer *l = a->layers; l < a->layers + a->count; l++) {
         if (l->owner != group) continue;

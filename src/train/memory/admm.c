@@ -27,8 +27,10 @@ static tally_status plan(const trainer_memory_job *job, const admm_options *o,
     admm_shape shapes[ADMM_LAYERS_MOST];
     size_t count;
     const tally_layer *layers = tally_net_layers(job->net, &count);
-    admm a = {
-        .o = o, .method = admm_method_of(o), .between_hosts = !job->shares_memory};
+    admm a = {.o = o,
+              .comm = &(tally_comm){.size = job->ranks},
+              .method = admm_method_of(o),
+              .between_hosts = !job->shares_memory};
     double all = 0;
 
     count = admm_read_sizes(layers, count, shapes);
@@ -42,7 +44,10 @@ static tally_status plan(const trainer_memory_job *job, const admm_options *o,
     for (a.group = 0; a.group < a.groups; a.group++) {
         admm_bytes bytes = {0};
 
-        TALLY_TRY(count_group(a, shapes, count, samples, &bytes));
+        a.team_size = (int)admm_group_ranks(job->ranks, a.groups, a.group).count;
+        TALLY_TRY(count_group(
+            a, shapes, count,
+            tally_divide_up((size_t)job->samples, (size_t)a.team_size), &bytes));
         all += a.team_size * (bytes.state + bytes.workspace);
         if (bytes.state + bytes.workspace <= m->activations) continue;
         m->activations = bytes.state + bytes.workspace;

@@ -27,9 +27,14 @@ enum {
 typedef struct pass {
     tally_split split;
     uint64_t max_rows;
-    int stages, replicas, stage;
+    int stages, replicas, stage, replica;
     const tally_layer *begin, *end;
 } pass;
+
+static int first_rank(const stage_layout *l, int stage)
+{
+    return stage * l->replicas + (stage < l->larger ? stage : l->larger);
+}
 
 /* Returns the end of the layers if there is no such dense layer. */
 static const tally_layer *dense_layer(const stage_evaluator *e, size_t index)
@@ -61,7 +66,7 @@ static tally_status read_inputs(stage_evaluator *e, const pass *p, const uint64_
 {
     const tally_source *source = e->net->source;
     const bool is_held_out = p->split == TALLY_VALIDATE && source->validate_count == 0;
-    const int from = e->comm->rank - p->replicas;
+    const int from = first_rank(&e->layout, p->stage - 1) + p->replica;
     tally_request r[2] = {{0}};
 
     if (p->stage == 0)
@@ -90,7 +95,7 @@ static void forward(stage_evaluator *e, const pass *p, size_t n)
 static tally_status send_outputs(stage_evaluator *e, const pass *p, size_t n,
                                  struct stage_rows *m)
 {
-    const int to = e->comm->rank + p->replicas;
+    const int to = first_rank(&e->layout, p->stage + 1) + p->replica;
     const size_t bytes = n * p->end[-1].out * sizeof *e->x;
 
     memcpy(m->values, e->x, bytes);
@@ -109,7 +114,7 @@ static tally_status await_sent(tally_comm *c, struct stage_rows *m)
 static tally_status run_pass(stage_evaluator *e, const pass *p, tally_score *score)
 {
     const tally_loss *loss = tally_net_loss(e->net);
-    const int replicas = p->replicas, replica = e->comm->rank % replicas;
+    const int replicas = p->replicas, replica = p->replica;
     uint64_t rows[BLOCK_ROWS];
     tally_sampler sampler = *e->sampler;
 
@@ -162,10 +167,12 @@ static tally_status score_own_part(stage_evaluator *e, tally_split split,
     const stage_layout layout = stage_evaluation_needs_weights(e, split, max_rows)
                                     ? (stage_layout){1, e->layout.replicas, all_layers}
                                     : e->layout;
-    pass p = {split, max_rows, layout.stages, layout.replicas,
-              e->comm->rank / layout.replicas};
+    pass p = {split, max_rows, layout.stages, layout.replicas};
 
-    if (p.stage >= p.stages) return TALLY_OK;
+    while (first_rank(&layout, p.stage + 1) <= e->comm->rank)
+        p.stage++;
+    p.replica = e->comm->rank - first_rank(&layout, p.stage);
+    if (p.stage >= p.stages || p.replica == p.replicas) return TALLY_OK;
     p.begin = dense_layer(e, layout.first[p.stage]);
     p.end = dense_layer(e, layout.first[p.stage + 1]);
     return run_pass(e, &p, score);

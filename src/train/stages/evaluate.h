@@ -9,10 +9,11 @@
 #include "base/allocation.h"
 #include "comm/collective/records/fold.h"
 
-/* Rank r belongs to stage r / replicas, if there is such a stage. */
+/* Each stage has consecutive ranks.  Ranks after the last stage take no part. */
 typedef struct stage_layout {
     int stages, replicas;
     const size_t *first; /* stage s has the dense layers [first[s], first[s + 1]) */
+    int larger; /* the first so many stages end with one more rank, which takes no part */
 } stage_layout;
 
 typedef struct stage_evaluator {
