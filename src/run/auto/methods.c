@@ -46,7 +46,7 @@ const auto_method auto_methods[AUTO_METHODS] = {
     [AUTO_SERVER] = {"the parameter server", "", 0.03, .suits_one_host = true},
     {"bf16 pushes", HALF_BITS, 0.035, .sets_codec = true, .sends_rows = true},
     {"4-bit pushes", FOUR_BITS, 0.045, .sets_codec = true},
-    {"asynchronous local steps", PREDICTED, 0.08, 0.01, 4, .is_local = true, .suits_one_host = true},
+    {"asynchronous local steps", PREDICTED, 0.08, 0.01, 4, .is_local = true},
     {"local steps and bf16 pushes", PREDICTED HALF_BITS, 0.085, 0.01, 4, .is_local = true, .sets_codec = true},
     {"local steps and 4-bit pushes", PREDICTED FOUR_BITS, 0.095, 0.01, 4, .is_local = true, .sets_codec = true},
 };

@@ -5,7 +5,8 @@
  *
  * C: computation between two pushes; R: a push and its reply; k: batches in flight; L: the time
  * for which one message of each worker occupies the busiest link, or a server's processor.
- * Unless staleness is bounded, workers on the servers' node run at their own pace.
+ * Unless staleness is bounded, workers on the servers' node run at their own pace, up to the
+ * limit of store/fair_share.c.
  *
  * TCP connections share a link instead of taking turns as in the simulator, so messages delay each
  * other before the link is saturated. */
@@ -107,50 +108,47 @@ static double dedicated_period(const traffic *t, tally_link_cost link, double me
                             k);
 }
 
-/* Without the worker on the rank of a single server. */
-static double period_of_others(const traffic *t)
+/* Without the worker on the rank of a single server.  *slowest <- the period of other hosts. */
+static double period_of_others(const traffic *t, double *slowest)
 {
-    if (t->servers == t->net->ranks) return colocated_period(t);
+    if (t->servers == t->net->ranks) return *slowest = colocated_period(t);
     const double node = tally_ranks_per_node(t->net);
     const double others = t->net->ranks - t->servers;
     const double local = fmax(node - t->servers, 0), remote = others - local;
     const double sharers = fmin(t->servers, node);
-    const double near = dedicated_period(t, tally_link_at(t->net, 0), local);
+    double near = dedicated_period(t, tally_link_at(t->net, 0), local);
     const double far =
         dedicated_period(t, tally_network_slowest(t->net), remote * sharers);
 
+    *slowest = remote < 1 ? near : far;
     if (remote < 1) return near;
+    if (t->server_computes) near = fmax(near, far / SERVER_MAX_LEAD);
     return t->is_bounded || local < 1 ? far : others / (local / near + remote / far);
 }
 
-/* The pushes of the worker beside a single server, for each push of another.  It waits for no link.
- * Adapted turns give it more steps instead, until the others have one step each. */
-static double own_pushes(const traffic *t, double period)
+/* The pushes of the worker beside a single server, for each push of another.  It waits for no link. */
+static double own_pushes(const traffic *t, double period, double slowest)
 {
     if (!t->server_computes) return 0;
     if (t->is_bounded || !(t->compute > 0)) return 1;
     const double idle = fmax(period - (t->workers - 1) * t->service, 0);
+    const double limit =
+        SERVER_MAX_LEAD * fmax(t->compute / t->own_compute, 1) * period / slowest;
 
-    return fmax(fmin(idle / t->own_compute, 1), idle / (t->own_compute + t->service) /
-                                                    (t->adapts_turns ? t->workers : 1));
+    return fmin(limit, fmax(fmin(idle / t->own_compute, 1),
+                            idle / (t->own_compute + t->service)));
 }
 
-/* *remote <- the pushes that leave their rank, relative to one of each worker. */
+/* *remote <- the pushes that leave their rank, relative to one of each worker.  Adapted turns differ in
+ * their length, so that all workers push equally often. */
 static double mean_period(const traffic *t, double *remote)
 {
-    const double period = period_of_others(t), own = own_pushes(t, period);
+    double slowest;
+    const double period = period_of_others(t, &slowest);
     const double others = t->workers - t->server_computes;
+    const double own =
+        t->adapts_turns ? t->server_computes : own_pushes(t, period, slowest);
 
-    if (isinf(own)) { /* no other worker ever pushes */
-        *remote = 0;
-        return t->own_compute * t->workers;
-    }
-    if (t->adapts_turns && t->server_computes) {
-        const double turns = fmax(t->workers, own * t->workers + others / t->gradients);
-
-        *remote = others / turns;
-        return period * t->workers / turns;
-    }
     *remote = others / (others + own);
     return period * t->workers / (others + own);
 }

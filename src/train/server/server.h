@@ -51,10 +51,7 @@ static inline bool tally_server_overlap_pays(double period, double limit)
     return period > 1.25 * limit;
 }
 
-/* Whether one of equally fast workers computes so much that the others add little. */
-static inline bool tally_server_share_is_excessive(double share, int workers)
-{
-    return share > 0.7 || (share > 0.25 && share * workers > 2);
-}
+/* A worker beside a server that computes does at most so many times the mean work of the others. */
+enum { SERVER_MAX_LEAD = 2 };
 
 #endif

@@ -148,6 +148,7 @@ static void tell_of_own_samples(const tally_store *s)
 /* A fast rank 0 may rightly compute the most, but then the others do not wait. */
 static void warn_of_idle_workers(const tally_store *s)
 {
+    static const double min_lead = 0.9 * SERVER_MAX_LEAD;
     const tally_tale *t = s->tale;
     const double share = tally_server_stats_share(t, t->worker);
     double computing = 0, waiting = 0;
@@ -157,7 +158,7 @@ static void warn_of_idle_workers(const tally_store *s)
         waiting += t->worker[m].waiting;
     }
     if (t->worker->rank != 0 || s->job->comm->nodes < 2 || waiting <= computing ||
-        !tally_server_share_is_excessive(share, s->count))
+        share * (s->count - 1) < min_lead * (1 - share))
         return;
     tally_store_warn(
         s,

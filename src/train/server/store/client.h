@@ -22,6 +22,10 @@ typedef struct tally_assignment {
     tally_request sends[SENDS];
 } tally_assignment;
 
+typedef struct worker_work {
+    double batches, seconds;
+} worker_work;
+
 /* A worker as a server sees it. */
 struct tally_client {
     int rank; /* of the comm */
@@ -67,8 +71,10 @@ struct tally_client {
     plugin_message plugin;
     uint64_t plugin_pushes; /* after which its plug-in had that state */
     tally_request note;
-    double heard;     /* when it spoke last */
-    double max_quiet; /* seconds that it has worked without a message */
+    double heard;       /* when it spoke last */
+    double max_quiet;   /* seconds that it has worked without a message */
+    worker_work credit; /* what it may still compute under fair_share.c */
+    worker_work last_push;
     tally_worker_tale *tale;
 };
 

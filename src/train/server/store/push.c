@@ -78,6 +78,7 @@ tally_status tally_store_take_push(tally_store *s, tally_client *p, uint32_t in_
 
     TALLY_TRY(record(s, p, in_flight));
     TALLY_TRY(finish_round_trip(s, p));
+    fair_share_count(s, p, !fault);
     if (!(s->divergence[0] && tally_store_coordinates(s)))
         TALLY_TRY(tally_store_note_divergence(s, fault ? tally_store_refuse(s, p, fault)
                                                        : update(s, p)));

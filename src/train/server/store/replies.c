@@ -173,21 +173,27 @@ static bool deal(tally_store *s, tally_client *p)
 static bool may_start(tally_store *s, tally_client *p)
 {
     if (s->phase != RUNNING) return !tally_store_coordinates(s);
-    if (waits_for_checkpoint(s)) return false;
+    if (waits_for_checkpoint(s) || fair_share_is_exceeded(p)) return false;
     return (!s->consistency->may_start || s->consistency->may_start(s, p)) &&
            deal(s, p);
 }
 
 /* Workers that have nothing to do come first, then those with one batch, and so on. */
-tally_status tally_store_answer(tally_store *s)
+static tally_status start_workers(tally_store *s)
 {
-    if (!s->changed) return TALLY_OK;
-    s->changed = false;
-    TALLY_TRY(tally_store_end_workers(s));
     for (int held = 0; held < s->job->in_flight; held++)
         for (tally_client *p = s->clients; p < s->clients + s->count; p++)
             if (p->presence == (held ? WORKING : WAITING) && p->pending == held &&
                 held < p->in_flight && may_start(s, p))
                 TALLY_TRY(send_reply(s, p));
     return TALLY_OK;
+}
+
+tally_status tally_store_answer(tally_store *s)
+{
+    if (!s->changed) return TALLY_OK;
+    s->changed = false;
+    TALLY_TRY(tally_store_end_workers(s));
+    TALLY_TRY(start_workers(s));
+    return fair_share_release(s) ? start_workers(s) : TALLY_OK;
 }

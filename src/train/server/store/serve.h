@@ -2,6 +2,7 @@
  *
  *     serve.c      the loop: waits for what comes first
  *     replies.c    what workers are sent, and when
+ *     fair_share.c limits the share of the workers beside the server
  *     receive.c    the messages of a push
  *     push.c       a complete push, from validation to the reply
  *     wire.c       room for messages, and letting go of them
@@ -41,6 +42,17 @@ struct tally_wire {
 
 /* After a change of state: whoever waits and may start does, in the order of the workers. */
 tally_status tally_store_answer(tally_store *s);
+
+/* ---- fair_share.c ---- */
+
+/* Accounts for p's push, before its statistics are updated. */
+void fair_share_count(tally_store *s, tally_client *p, bool is_valid);
+
+/* Whether p has to wait for the pushes of others. */
+bool fair_share_is_exceeded(const tally_client *p);
+
+/* Lets all workers start if no such push will come.  Returns whether one had to wait. */
+bool fair_share_release(tally_store *s);
 
 /* ---- What follows changes the state, and says so in s->changed ---- */
 

@@ -1,0 +1,77 @@
+/* fair_share.c — keeps a server that also computes from taking most of the samples.
+ *
+ *     a push of another worker      credit += SERVER_MAX_LEAD work / number of other workers
+ *     a push of a limited worker    credit -= work
+ *
+ * The workers on the server's host wait for no link, so on a slow one they would train almost alone.
+ * They are limited; if there is only one host, rank 0 is.  Work counts both in batches and in seconds
+ * of computation, and either credit lets a worker start.  A slow worker earns seconds as quickly as a
+ * fast one, so it delays nobody after its first push. */
+
+#include "train/server/store/serve.h"
+
+#include <math.h>
+
+/* A replay cannot repeat decisions that depend on a clock, and a program sets its own pace. */
+static bool applies(const tally_store *s)
+{
+    const tally_server *o = s->job->options;
+
+    return s->servers == 1 && s->count > 1 && s->count == s->job->comm->size &&
+           !s->consistency->need && !s->consistency->may_start && !o->record &&
+           !o->replay && !o->program;
+}
+
+static bool is_limited(const tally_store *s, const tally_client *p)
+{
+    const tally_comm *c = s->job->comm;
+
+    return c->nodes > 1 ? tally_comm_link(c, p->rank) == TALLY_NEAR
+                        : p->rank == c->rank;
+}
+
+static void add(worker_work *sum, double factor, worker_work work)
+{
+    sum->batches += factor * work.batches;
+    sum->seconds += factor * work.seconds;
+}
+
+/* The others' present turns are not credited yet, so a push is charged only with the next one. */
+void fair_share_count(tally_store *s, tally_client *p, bool is_valid)
+{
+    const worker_work work = {(double)tally_client_assignment(p, 0)->reply.batches,
+                              is_valid ? fmax(p->push.computing - p->tale->computing, 0)
+                                       : 0};
+    int others = 1;
+
+    if (!applies(s)) return;
+    if (is_limited(s, p)) {
+        add(&p->credit, -1, p->last_push);
+        p->last_push = work;
+        return;
+    }
+    for (const tally_client *q = s->clients; q < s->clients + s->count; q++)
+        others += q != p && q->presence != LOST && !is_limited(s, q);
+    for (tally_client *q = s->clients; q < s->clients + s->count; q++)
+        if (is_limited(s, q)) add(&q->credit, (double)SERVER_MAX_LEAD / others, work);
+}
+
+bool fair_share_is_exceeded(const tally_client *p)
+{
+    return p->credit.batches < 0 && p->credit.seconds <= 0;
+}
+
+bool fair_share_release(tally_store *s)
+{
+    bool has_waited = false;
+
+    if (!applies(s)) return false;
+    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->presence == WORKING && !is_limited(s, p)) return false;
+    for (tally_client *p = s->clients; p < s->clients + s->count; p++) {
+        if (!fair_share_is_exceeded(p)) continue;
+        p->credit = (worker_work){0};
+        has_waited = true;
+    }
+    return has_waited;
+}
