@@ -7,6 +7,7 @@
 
 #include "run/config/config.h"
 #include "run/config/validation.h"
+#include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "tools/bench/compare.h"
@@ -98,6 +99,22 @@ static tally_status set_count(tally_run *run, const char *name, uint64_t count)
     return tally_run_set(run, name, text);
 }
 
+/* A benchmark on one host measures the pdADMM that a cluster runs. */
+static tally_status quantize_admm(const tally_run *given, const tally_comm *c,
+                                  tally_run *run)
+{
+    const plan_job j = plan_job_of(given, NULL);
+    const recipe *r = &j.recipe;
+
+    if (c->nodes > 1 || c->size == 1 || !plan_has_admm_recipe(&j) ||
+        r->given(r, "trainer.quantize").at || plan_has(&j, "trainer.check") ||
+        tally_substring_is(r->given(r, "trainer.groups"), "1"))
+        return TALLY_OK;
+    if (!r->given(r, "trainer.bits").at)
+        TALLY_TRY(set_count(run, "trainer.bits", ADMM_DEFAULT_BITS));
+    return tally_run_set(run, "trainer.quantize", "change");
+}
+
 /* steps 0: as the options say. */
 static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t round,
                              uint64_t steps, tally_run *run)
@@ -105,6 +122,7 @@ static tally_status open_run(const bench_candidate *x, tally_comm *c, uint64_t r
     TALLY_TRY(request_hand_over(&x->given, run, NULL));
     TALLY_TRY(set_count(run, "seed", x->given.options->seed + round));
     if (steps) TALLY_TRY(set_count(run, "steps", steps));
+    TALLY_TRY(quantize_admm(&x->given, c, run));
     return tally_run_open(run, c);
 }
 

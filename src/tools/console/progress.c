@@ -21,6 +21,7 @@
 #include "run/balance/global_batch.h"
 #include "run/evaluation.h"
 #include "run/internals.h"
+#include "run/method.h"
 #include "run/plan/report.h"
 #include "run/training/cycles.h"
 #include "run/training/score.h"
@@ -429,6 +430,7 @@ void cli_progress_begin(cli_progress *p, const tally_run *run, const cli_facts *
             tally_text_plural((uint64_t)facts->hosts), facts->threads,
             tally_text_plural((uint64_t)facts->threads));
     print_way(p->to, run);
+    fprintf(p->to, "method: %s\n", method_of_run(run, (char[METHOD_TEXT_MAX]){0}));
     print_recipe(p->to, run);
     print_what(p->to, run);
     cli_stages_print(p->to, run);

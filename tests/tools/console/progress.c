@@ -15,6 +15,9 @@ static tally_config config = {.rule = "momentum:beta=0.9",
                               .model = "mlp",
                               .data = "digits",
                               .exchange = "allreduce",
+                              .trainer = "lockstep",
+                              .mix = "none",
+                              .pipeline = 1,
                               .rate = 0.1};
 static tally_comm comm = {.size = 1};
 
@@ -77,6 +80,7 @@ Test(progress, a_file_gets_a_line_for_each_epoch)
     cr_assert(eq(
         str, text,
         "1 rank on 1 host, 2 threads each; exchange allreduce; optimizer momentum, learning rate 0.1\n"
+        "method: steps on one rank\n"
         "model mlp, 7 parameters; data digits, 100 training, 0 validation and 0 test samples\n"
         "epoch 1/2  training loss 0.5000  validation accuracy 87.50 %\n"
         "epoch 2/2  training loss 0.5000  validation accuracy 87.50 %\n"));

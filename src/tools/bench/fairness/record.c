@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "parallel/exchange/gather.h"
 #include "run/config/precedence.h"
+#include "run/method.h"
 #include "tools/bench/fairness/fairness.h"
 #include "tools/bench/scaling/measurement.h"
 #include "tools/console/json.h"
@@ -90,10 +91,11 @@ static int add_recipe(json_t *record, const tally_run *run)
 {
     const tally_selection *s = &((const settings *)run->config)->selection;
     json_auto_t *optimizer = describe_optimizer(run, s);
-    json_auto_t *rest = json_pack("{s:I s:s s:o s:[] s:[] s:[]}", "planned_steps",
-                                  (json_int_t)run->steps, "replies", replies_of(run, s),
-                                  "options", tally_config_json(run->options), "seeds",
-                                  "accuracy_by_seed", "loss_by_seed");
+    json_auto_t *rest = json_pack(
+        "{s:s s:I s:s s:o s:[] s:[] s:[]}", "method",
+        method_of_run(run, (char[METHOD_TEXT_MAX]){0}), "planned_steps",
+        (json_int_t)run->steps, "replies", replies_of(run, s), "options",
+        tally_config_json(run->options), "seeds", "accuracy_by_seed", "loss_by_seed");
 
     /* The option `comm` is the communicator of the whole job, not of this run. */
     json_object_del(json_object_get(rest, "options"), "comm");

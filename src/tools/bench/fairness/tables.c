@@ -111,6 +111,8 @@ static void print_recipes(const json_t *rows, const char *label)
         const json_t *row = json_array_get(rows, i);
 
         print_row(&table, row);
+        if (*html_text(row, "method"))
+            cli_say(stdout, "      ", html_text(row, "method"));
         print_flags(html_text(row, "recipe_flags"));
         if (*html_text(row, "tuned"))
             printf("      best of %.0f trials: %s%s\n", html_number(row, "trials"),
@@ -194,6 +196,10 @@ tally_status bench_html_records(html_page *p)
         {"recipe_flags",  "Other flags"  },
         {NULL,            NULL           },
     };
+    static const html_field method[] = {
+        {"method", "Method"},
+        {NULL,     NULL    },
+    };
     static const html_field tuning[] = {
         {"trials",  "Trials"     },
         {"ranges",  "Ranges"     },
@@ -202,6 +208,7 @@ tally_status bench_html_records(html_page *p)
         {NULL,      NULL         },
     };
 
+    html_table(p, "The method of each row", false, method);
     html_table(p, "The recipe of each row", false, recipe);
     if (find_number(p->rows, "trials"))
         html_table(p, "Tuning on validation data", false, tuning);

@@ -1,0 +1,170 @@
+/* method.c — a run's method of distributed training, in one line.
+ *
+ * The text follows from the resolved options and not from the name of a strategy, so training,
+ * benchmarks and reports all state what has run. */
+
+#include "run/method.h"
+
+#include "base/declaration.h"
+#include "base/option.h"
+#include "base/spec/pairs.h"
+#include "base/text.h"
+#include "model/net.h"
+#include "run/config/config.h"
+#include "run/config/precedence.h"
+#include "train/admm/admm.h"
+#include "train/server/server.h"
+#include "train/trainer.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+typedef struct line {
+    char *text;
+    size_t used;
+} line;
+
+#define APPEND(l, ...)                                                                 \
+    tally_text_append((l)->text, METHOD_TEXT_MAX, &(l)->used, __VA_ARGS__)
+
+/* A member's name, with the keys that decide how much it sends. */
+static void append_member(line *l, const char *prefix, const char *spec)
+{
+    static const char *const keys[] = {"every", "bound", "k", "rank", "bits", "levels"};
+    char separator = ':';
+
+    APPEND(l, "%s%.*s", prefix, (int)strcspn(spec, ":"), spec);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        const tally_substring value = tally_spec_value(NULL, spec, keys[i]);
+
+        if (!value.at) continue;
+        APPEND(l, "%c%s=%.*s", separator, keys[i], (int)value.length, value.at);
+        separator = ',';
+    }
+}
+
+static void append_messages(line *l, const tally_config *o)
+{
+    if (!tally_config_is_default("codec", o->codec))
+        append_member(l, ", compression ", o->codec);
+    if (!tally_config_is_default("aggregate", o->aggregate))
+        append_member(l, ", aggregate ", o->aggregate);
+}
+
+static void append_quantization(line *l, const admm_options *o)
+{
+    if (o->quantize == ADMM_NONE)
+        APPEND(l, ", not quantized");
+    else if (o->quantize == ADMM_CHANGE)
+        APPEND(l, ", quantized to %" PRIu64 "-bit changes", o->bits);
+    else
+        APPEND(l, ", %s quantized to %" PRIu64 " levels",
+               o->quantize == ADMM_PQ  ? "p and q"
+               : o->quantize == ADMM_P ? "p"
+                                       : "q",
+               o->levels ? o->levels : (uint64_t)1 << o->bits);
+}
+
+static void describe_admm(line *l, const admm_options *o, int ranks, size_t layers)
+{
+    const int groups = layers ? admm_count_groups(o, ranks, layers) : 0;
+
+    if (groups > 1) {
+        APPEND(l, "layer-parallel ADMM, %zu layers on ", layers);
+        if (groups < ranks) APPEND(l, "%d groups of ", groups);
+        if (ranks % groups) APPEND(l, "%d or ", ranks / groups);
+        APPEND(l, "%d ranks", groups < ranks ? (ranks + groups - 1) / groups : ranks);
+    } else {
+        APPEND(l, "ADMM (%s)", admm_method_of(o)->name);
+        if (ranks == 1)
+            APPEND(l, " on one rank");
+        else if (groups)
+            APPEND(l, ", %d ranks divide only the samples", ranks);
+    }
+    append_quantization(l, o);
+}
+
+static void describe_server(line *l, const tally_config *o, const tally_server *keys,
+                            int ranks)
+{
+    const int workers = server_count_workers(keys, o->consistency, ranks);
+
+    if (workers == 0) /* the consistency model has a trainer of its own */
+        APPEND(l, "shared weights");
+    else if (workers < ranks)
+        APPEND(l, "%d parameter server%s and %d worker%s", ranks - workers,
+               tally_text_plural((uint64_t)(ranks - workers)), workers,
+               tally_text_plural((uint64_t)workers));
+    else
+        APPEND(l, "parameter server on %s of %d worker%s",
+               strcmp(keys->servers, "all") == 0 ? "each" : "1", workers,
+               tally_text_plural((uint64_t)workers));
+    append_member(l, ", consistency ", o->consistency);
+    if (tally_config_is_default("codec", o->codec)) APPEND(l, ", uncompressed");
+    append_messages(l, o);
+}
+
+static void describe_exchange(line *l, const tally_config *o, int ranks)
+{
+    const tally_about *exchange =
+        tally_spec_member(&tally_exchange_family, o->exchange);
+    const tally_mix_ops *mix =
+        (const void *)tally_spec_member(&tally_mix_family, o->mix);
+    const bool mixes = !tally_config_is_default("mix", o->mix);
+
+    if (o->pipeline > 1) APPEND(l, "pipeline of %" PRIu64 " stages, ", o->pipeline);
+    if (mixes)
+        append_member(l, "local steps, mix ", o->mix);
+    else
+        APPEND(l, ranks > 1 ? "synchronous steps" : "steps on one rank");
+    if (o->zero) APPEND(l, ", sharded optimizer state");
+    if ((uint64_t)ranks <= o->pipeline || (mixes && mix && !mix->rounds)) return;
+    if (exchange && tally_config_is_default("codec", o->codec) &&
+        tally_config_is_default("aggregate", o->aggregate))
+        APPEND(l, ", %s", exchange->brief);
+    else
+        append_member(l, ", exchange ", o->exchange);
+    append_messages(l, o);
+}
+
+const char *method_describe(const tally_config *o, int ranks, size_t layers,
+                            char text[METHOD_TEXT_MAX])
+{
+    line l = {text};
+    const tally_about *trainer;
+    void *keys;
+
+    text[0] = '\0';
+    if (tally_family_open(&tally_trainer_family, o->trainer, &trainer, &keys)) {
+        tally_error_clear(); /* another program has registered it */
+        append_member(&l, "trainer ", o->trainer);
+        return text;
+    }
+    if (tally_provides(trainer, keys, "full_batch"))
+        describe_admm(&l, keys, ranks, layers);
+    else if (tally_provides(trainer, keys, "server_ranks"))
+        describe_server(&l, o, keys, ranks);
+    else if (tally_trainer_spec_has(o->trainer, TALLY_EXCHANGES))
+        describe_exchange(&l, o, ranks);
+    else {
+        APPEND(&l, "%s", trainer->brief);
+        append_messages(&l, o);
+    }
+    tally_options_close(trainer, keys);
+    return text;
+}
+
+size_t method_count_layers(const tally_objective *net)
+{
+    admm_shape shapes[ADMM_LAYERS_MOST];
+    size_t count = 0;
+    const tally_layer *layers = tally_net_layers(net, &count);
+
+    return admm_read_sizes(layers, count, shapes);
+}
+
+const char *method_of_run(const tally_run *run, char text[METHOD_TEXT_MAX])
+{
+    return method_describe(run->options, run->comm->size,
+                           method_count_layers(&run->net), text);
+}
