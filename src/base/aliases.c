@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+static const char use_quantization[] =
+    "to quantize pdADMM's messages use --trainer.quantize change --trainer.bits 4, and for gradients --compression";
 static const char use_launch[] = "ranks are started with tally launch -n 4 train ...";
 static const char use_length[] = "use --data.length";
 static const char use_lora[] = "use --adapter lora:rank=8,alpha=16";
@@ -91,6 +93,7 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_FLAG, false, NULL, "lora_rank",        .advice = use_lora},
     {TALLY_ALIAS_FLAG, false, NULL, "lora_alpha",       .advice = use_lora},
     {TALLY_ALIAS_FLAG, false, NULL, "use_peft",         .advice = use_lora},
+    {TALLY_ALIAS_FLAG, false, NULL, "bits",             .advice = use_quantization},
     {TALLY_ALIAS_FLAG, false, NULL, "load_in_8bit",     .advice = "use --quantize q8"},
     {TALLY_ALIAS_FLAG, false, NULL, "load_in_4bit",     .advice = "use --quantize q4"},
     {TALLY_ALIAS_FLAG, false, NULL, "model_name_or_path", .advice = "use --model DIR"},
@@ -187,6 +190,8 @@ static const tally_alias aliases[] = {
     {TALLY_ALIAS_KEY, false, "signum",      "momentum",       "beta"},
     {TALLY_ALIAS_KEY, false, "csv",         "file",           "train"},
     {TALLY_ALIAS_KEY, false, "libsvm",      "file",           "train"},
+    {TALLY_ALIAS_KEY, false, "mlp",         "quantize",       .advice = use_quantization},
+    {TALLY_ALIAS_KEY, false, "gamlp",       "quantize",       .advice = use_quantization},
     {TALLY_ALIAS_KEY, false, "text",        "train",          "file"},
     {TALLY_ALIAS_KEY, false, "text",        "tokenizer",      "tokens"},
     {TALLY_ALIAS_KEY, false, "transformer", "context_length", "block"},

@@ -145,6 +145,35 @@ static tally_status check_player(const char *spec)
     return check_member(&tally_model_family, inner);
 }
 
+/* Names the flag of the first key in "pdadmm:bits=4", if a component of the strategy has it. */
+static tally_status refuse_strategy_keys(const char *spec)
+{
+    const tally_about *strategy = tally_spec_member(&tally_strategy_family, spec);
+    const int name = (int)strcspn(spec, ":");
+    const char *pair = spec + name + 1, *value = pair + strcspn(pair, "=,");
+    char key[NAME_MOST], flag[TALLY_FLAG_MOST],
+        example[TALLY_CHOICE_TEXT_MOST] = "powersgd --exchange.rank 2";
+
+    snprintf(key, sizeof key, "%.*s", (int)(value - pair), pair);
+    for (const char *const *option = tally_strategy_options;
+         strategy && *value == '=' && *option; option++) {
+        const tally_family *family = tally_settings_family(*option);
+        const char *preset = tally_strategy_value(strategy, *option);
+        const tally_about *member =
+            family && preset ? tally_spec_member(family, preset) : NULL;
+
+        if (!member || !tally_options_find(member, key)) continue;
+        tally_text_append(example, sizeof example, &(size_t){0}, "%.*s %s.%s %.*s",
+                          name, spec, tally_option_flag(*option, flag), key,
+                          (int)strcspn(value + 1, ","), value + 1);
+        break;
+    }
+    return TALLY_FAIL(
+        OPTION,
+        "strategy %s: a strategy has no options; set those of its components, as in --strategy %s",
+        spec, example);
+}
+
 tally_status tally_setting_check(const char *field, const char *typed,
                                  const char *value)
 {
@@ -156,10 +185,7 @@ tally_status tally_setting_check(const char *field, const char *typed,
     if (strcmp(field, "validate") == 0) return tally_holdout_parse(value, &size);
     if (strchr(field, '.')) return check_key(field, value);
     if (strcmp(field, "strategy") == 0 && strchr(value, ':'))
-        return TALLY_FAIL(OPTION,
-                          "strategy %s: a strategy has no options; set those of its "
-                          "components, as in --strategy powersgd --exchange.rank 2",
-                          value);
+        return refuse_strategy_keys(value);
     if (strcmp(field, "strategy") == 0)
         return tally_family_find(&tally_strategy_family, value, &row);
     if (strcmp(field, "data") == 0 && tally_config_is_path(value)) return TALLY_OK;
