@@ -483,6 +483,7 @@ tally_program_test(admm TIER ci SECONDS 50)
 tally_program_test(admm-recipe TIER ci SECONDS 50)
 tally_program_test(admm-graphs TIER ci)
 tally_program_test(layer-traffic TIER ci)
+tally_program_test(strategy-names TIER ci)
 tally_program_test(many-ranks TIER ci SECONDS 15)
 tally_check(program_many-ranks_512 TIER all NEEDS tally_cli ENVIRONMENT ${program_environment} SECONDS 300
   COMMAND ${tests_dir}/program/many-ranks.sh 512)

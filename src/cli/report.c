@@ -12,6 +12,7 @@
 static const char usage[] =
     "tally report RUN... [--output FILE] [--format html|markdown] [--tensorboard DIR]\n\n"
     "Compares up to 64 run folders of tally train --output; unreadable ones are skipped.\n"
+    "A folder of runs stands for all of them.\n"
     "Writes one self-contained file: loss and accuracy against steps, time and bytes; time\n"
     "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
     "command lines. Plots other than learning curves need gnuplot.\n\n"

@@ -113,10 +113,16 @@ def cells(table):
                for h, c in zip(heads, row)}
 
 checked = 0
-renamed = {"seconds": "train/seconds", "bytes sent by rank 0": "exchange/bytes_sent"}
+renamed = {"seconds": "train/seconds", "bytes sent by all ranks": "all bytes"}
 commands = dict(zip(("sums", "votes", "served"), (words(n) for n in root.iter("code"))))
 for run in commands:
     rows, entries, last = read(run)
+    sent = sum(value for name, value in entries.items() if name.startswith("exchange/bytes_sent/"))
+    sent += sum(row.get("exchange/all_bytes_sent", 0) for row in rows.values())
+    assert sent > 1.5 * last["exchange/bytes_sent"], (run, sent)
+    for row in rows.values():
+        if "exchange/bytes_sent" in row:
+            row["all bytes"] = round(sent / last["exchange/bytes_sent"] * row["exchange/bytes_sent"])
     for title, metrics in ("Loss", ("train/current_loss", "validate/loss", "test/loss")), \
                           ("Accuracy", ("validate/accuracy", "test/epoch_accuracy", "test/accuracy")), ("rate", ("rate",)):
         shown = {row["step"]: row for row in cells(tables[f"{title} of {run}"])}
@@ -139,8 +145,8 @@ for run in commands:
     assert summary["ranks"] == manifest["ranks"] and summary["steps"] == max(rows)
     assert summary["training loss"] == final["train/current_loss"]
     assert summary["test accuracy"] == final["test/accuracy"]
-    assert summary["seconds"] == last["train/seconds"] and summary["bytes sent by rank 0"] == last["exchange/bytes_sent"]
-    assert math.isclose(summary["bytes/step"], last["exchange/bytes_sent"] / max(rows))
+    assert summary["seconds"] == last["train/seconds"] and summary["bytes sent by all ranks"] == sent
+    assert math.isclose(summary["bytes/step"], sent / max(rows))
     tensors = list(cells(tables[f"Tensors of {run}"]))
     assert sum(t["weights"] for t in tensors) == manifest["weights"]
     assert math.isclose(sum(t["percent of the weights"] for t in tensors), 100)

@@ -118,9 +118,14 @@ static double mean(double sum, double count)
 static tally_status log_test_accuracy(tally_run *run)
 {
     const tally_config *o = run->options;
+    /* A trainer that scores by itself takes all samples.  An epoch of ADMM has several full passes. */
+    const bool is_costly =
+        run->score && !(tally_provides(&run->trainer->about, NULL, "full_batch") &&
+                        run->sampler.test_count <=
+                            run->sampler.train_count * run->steps_per_epoch / 3);
     tally_score score;
 
-    if (!run->folder || o->recipe == RECIPE_FIXED || run->score ||
+    if (!run->folder || o->recipe == RECIPE_FIXED || is_costly ||
         run->trainer->objective || !run->sampler.test_count || !run->f->classifies ||
         !tally_source_has_classes(&run->source) ||
         !tally_config_is_default("task", o->task))

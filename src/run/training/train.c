@@ -74,9 +74,13 @@ static tally_status log_totals(tally_run *run, uint64_t steps)
 {
     const job_counters counters = job_counters_of(run);
 
-    if (tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
-        return job_counters_log_server(&counters, run->result.tale);
-    return job_counters_log_ranks(&counters, steps, &run->result);
+    if (!tally_trainer_has(run->trainer, TALLY_LOSES_RANKS))
+        return job_counters_log_ranks(&counters, steps, &run->result);
+    const double bytes =
+        run->result.bytes_sent_per_step * run->comm->size * (double)steps;
+
+    if (bytes > 0) TALLY_TRY(run_log(run, "exchange/all_bytes_sent", rint(bytes)));
+    return job_counters_log_server(&counters, run->result.tale);
 }
 
 /* A run that is resumed at its end has logged these results before, unless it was killed

@@ -4,6 +4,7 @@
 
 #include "tools/report/folder.h"
 
+#include "base/spec/pairs.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "model/weights/weight_files.h"
@@ -38,6 +39,41 @@ static tally_status read_metrics(report_run *r)
                 report_run_add_line(r, where, text + at, (size_t)(end - text) - at));
         at = (size_t)(end - text) + 1;
     }
+    return TALLY_OK;
+}
+
+/* The bytes of all ranks for each byte of rank 0, in a run without totals.  A reply is about as long as
+ * the push that it answers. */
+static double estimate_byte_ratio(const report_run *r)
+{
+    const char *text =
+        tally_spec_value(NULL, report_run_option(r, "trainer"), "servers").at;
+    const double servers = text ? strtod(text, NULL) : 0;
+
+    return servers > 0 ? 2 * servers : report_run_number(r, "ranks");
+}
+
+/* Only rank 0 logs during a run, so its curve is scaled to the total.  If it sent nothing, the steps are. */
+static tally_status scale_bytes(report_run *r)
+{
+    const report_column *own = report_run_column(r, "exchange/bytes_sent");
+
+    if (!own) return TALLY_OK;
+    double *values = tally_arena_allocate(&r->strings, own->count, sizeof *values);
+    const double ratio = r->counted_own_bytes > 0
+                             ? r->counted_bytes / r->counted_own_bytes
+                             : estimate_byte_ratio(r);
+    const double per_step =
+        r->counted_own_bytes > 0
+            ? 0
+            : r->counted_bytes / fmax((double)report_run_steps(r), 1);
+
+    TALLY_TRY(tally_arena_check(&r->strings, "the bytes of %s", r->path));
+    for (size_t i = 0; i < own->count; i++)
+        values[i] =
+            rint(ratio * own->value[i] + per_step * (double)r->steps[own->row[i]]);
+    r->bytes =
+        (report_column){REPORT_ALL_BYTES, own->count, .row = own->row, .value = values};
     return TALLY_OK;
 }
 
@@ -167,7 +203,11 @@ tally_status report_run_open(report_run *r, const char *path)
     r->name = slash && slash[1] ? slash + 1 : r->path;
     TALLY_TRY(tally_description_read(&r->manifest, r->path));
     r->options = json_object_get(r->manifest, "options");
+    r->used = report_used_options(r->options);
+    if (r->options && !r->used)
+        return TALLY_FAIL(MEMORY, "no memory for the options of %s", path);
     TALLY_TRY(read_metrics(r));
+    TALLY_TRY(scale_bytes(r));
     TALLY_TRY(read_verdict(r));
     return read_tensors(r);
 }
@@ -184,6 +224,7 @@ void report_run_close(report_run *r)
     free(r->steps);
     tally_arena_free(&r->strings);
     json_decref(r->manifest);
+    json_decref(r->used);
     json_decref(r->verdict);
     *r = (report_run){0};
 }
@@ -191,6 +232,13 @@ void report_run_close(report_run *r)
 const char *report_run_option(const report_run *r, const char *name)
 {
     const char *text = json_string_value(json_object_get(r->options, name));
+
+    return text ? text : "";
+}
+
+const char *report_run_used(const report_run *r, const char *name)
+{
+    const char *text = json_string_value(json_object_get(r->used, name));
 
     return text ? text : "";
 }

@@ -40,11 +40,16 @@ typedef struct report_run {
     const char *name; /* of the folder, the end of its path */
     json_t *manifest; /* run/checkpoint/description.h */
     json_t *options;  /* its object of texts */
+    json_t *used;     /* those of them that had an effect */
     json_t *verdict; /* what rows of each class were taken for; NULL: it does not say */
     size_t rows, rows_room;
     uint64_t *steps; /* of each row, rising */
     size_t column_count, column_room;
     report_column *columns;
+    report_column
+        bytes; /* sent by all ranks; it borrows its rows from those of rank 0 */
+    double counted_bytes,
+        counted_own_bytes; /* of all ranks and of rank 0, in the processes that ended */
     size_t entry_count, entry_room;
     report_entry *entries; /* by name, then index */
     uint64_t entries_step; /* of the last one */
@@ -62,6 +67,9 @@ void report_run_close(report_run *r);
 
 /* Whether a metric counts from where a process took over ("so far"). */
 bool report_is_count(const char *name);
+
+/* The name of the column `bytes`. */
+#define REPORT_ALL_BYTES "exchange/all_bytes_sent"
 
 /* NULL: the run has no such metric. */
 const report_column *report_run_column(const report_run *r, const char *name);
@@ -91,6 +99,12 @@ bool report_run_entry(const report_run *r, const char *name, uint64_t index,
 
 /* An option of the manifest as text; "" when there is none. */
 const char *report_run_option(const report_run *r, const char *name);
+
+/* The same without unused keys; "" if the run did not use the option. */
+const char *report_run_used(const report_run *r, const char *name);
+
+/* used_options.c: a copy without the options and keys that had no effect; NULL without memory. */
+json_t *report_used_options(json_t *options);
 
 /* A number of the manifest; 0 when there is none. */
 double report_run_number(const report_run *r, const char *name);

@@ -24,9 +24,9 @@ static const struct {
     const char *metric, *over, *label;
     line_unit unit;
 } axes[] = {
-    {NULL,                  "steps",      "steps",                LINE_COUNT },
-    {"train/seconds",       "time",       "training time (s)",    LINE_NUMBER},
-    {"exchange/bytes_sent", "bytes sent", "bytes sent by rank 0", LINE_BYTES },
+    {NULL,             "steps",      "steps",                   LINE_COUNT },
+    {"train/seconds",  "time",       "training time (s)",       LINE_NUMBER},
+    {REPORT_ALL_BYTES, "bytes sent", "bytes sent by all ranks", LINE_BYTES },
 };
 
 /* What a metric is called in a picture that says "loss" already. */

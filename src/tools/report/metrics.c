@@ -158,6 +158,16 @@ static bool read_value(const json_t *json, double *value)
     return true;
 }
 
+/* At its end, a process logs the bytes of each rank, or with a parameter server their sum. */
+static void add_counted_bytes(report_run *r, double bytes, bool includes_rank_0)
+{
+    const report_column *own = report_run_column(r, "exchange/bytes_sent");
+
+    r->counted_bytes += bytes;
+    if (own && includes_rank_0)
+        r->counted_own_bytes += own->value[own->count - 1] - own->before;
+}
+
 static tally_status add_metric(report_run *r, const char *where, const json_t *line)
 {
     const json_t *step = json_object_get(line, "step");
@@ -171,8 +181,14 @@ static tally_status add_metric(report_run *r, const char *where, const json_t *l
                           "%s: the line is not {\"step\":N,\"name\":\"...\","
                           "\"value\":X}",
                           where);
+    if (strcmp(name, REPORT_ALL_BYTES) == 0) {
+        add_counted_bytes(r, value, true);
+        return TALLY_OK;
+    }
     const char *slash = tally_metric_index(name, &index);
     if (slash) {
+        if (strstr(name, "exchange/bytes_sent/") == name)
+            add_counted_bytes(r, value, index == 0);
         r->entries_step = (uint64_t)json_integer_value(step);
         return add_to_entry(r, name, (size_t)(slash - name), index, value);
     }
@@ -195,6 +211,7 @@ tally_status report_run_add_line(report_run *r, const char *where, const char *l
 
 const report_column *report_run_column(const report_run *r, const char *name)
 {
+    if (r->bytes.count && strcmp(name, REPORT_ALL_BYTES) == 0) return &r->bytes;
     for (size_t i = 0; i < r->column_count; i++)
         if (strcmp(r->columns[i].name, name) == 0) return &r->columns[i];
     return NULL;

@@ -123,8 +123,8 @@ static tally_status write_loss(report_page *p)
 {
     TALLY_TRY(write_chart(
         p, &loss,
-        "Solid: training loss, averaged since the previous point (before 0.8, over the "
-        "epoch so far). Dashed: validation loss. Dotted: on a subset. Final dot: test loss."));
+        "Solid: mean training loss. "
+        "Dashed: validation loss. Dotted: on a subset. Final dot: test loss."));
     return report_write_adaptation(p);
 }
 

@@ -20,7 +20,9 @@
 #include "tools/report/page.h"
 #include "tools/report/plot.h"
 
+#include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -136,9 +138,50 @@ static void leave_out(report_page *p)
     tally_error_clear();
 }
 
-/* Skips unreadable folders; if none can be read, returns the last error. */
-static tally_status read_runs(const report_job *j, report_page *p)
+static bool has_manifest(const char *folder)
 {
+    char path[TALLY_PATH_MOST];
+
+    return !tally_path(path, "%s/manifest.json", folder) && access(path, F_OK) == 0;
+}
+
+static void add_folder(report_job *j, const char *path)
+{
+    if (j->count < REPORT_RUNS_MOST) j->folders[j->count] = path;
+    j->count++;
+}
+
+/* A folder that is no run stands for the runs directly in it, if it has any. */
+static void add_runs_in(report_job *j, report_page *p, const char *folder)
+{
+    struct dirent **entries = NULL;
+    const int count =
+        has_manifest(folder) ? 0 : scandir(folder, &entries, NULL, alphasort);
+    const size_t before = j->count;
+
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+        const char *path = report_format(
+            p, "%s%s%s", folder, folder[strlen(folder) - 1] == '/' ? "" : "/", name);
+
+        if (name[0] != '.' && has_manifest(path)) add_folder(j, path);
+        free(entries[i]);
+    }
+    free(entries);
+    if (j->count == before) add_folder(j, folder);
+}
+
+/* Skips unreadable folders; if none can be read, returns the last error. */
+static tally_status read_runs(const report_job *given, report_page *p)
+{
+    report_job found = {0}, *j = &found;
+
+    for (size_t i = 0; i < given->count; i++)
+        add_runs_in(j, p, given->folders[i]);
+    if (j->count > REPORT_RUNS_MOST)
+        return TALLY_FAIL(
+            OPTION, "tally report takes at most %d runs, and these folders have %zu",
+            REPORT_RUNS_MOST, j->count);
     for (size_t i = 0; i < j->count; i++) {
         tally_status status = report_run_open(&p->runs[p->count], j->folders[i]);
 
@@ -200,7 +243,7 @@ tally_status report_write(report_job *j)
     report_page page = {.runs = runs};
     tally_status status =
         j->tensorboard ? write_events(j, &page) : write_report(j, &page);
-    for (size_t i = 0; i < j->count; i++)
+    for (size_t i = 0; i < REPORT_RUNS_MOST; i++)
         report_run_close(&runs[i]);
     tally_strbuf_close(&page.sheet.text);
     tally_strbuf_close(&page.reasons);

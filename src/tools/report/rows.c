@@ -15,7 +15,7 @@ static rows choose(const report_run *r, const report_chart *chart)
 {
     rows t = {.run = r,
               .seconds = report_run_column(r, "train/seconds"),
-              .bytes = report_run_column(r, "exchange/bytes_sent")};
+              .bytes = report_run_column(r, REPORT_ALL_BYTES)};
 
     for (size_t m = 0; m < CHART_METRICS_MOST && chart->metrics[m]; m++) {
         const report_column *c = report_run_curve(r, chart->metrics[m]);
@@ -66,7 +66,7 @@ static void write_body(report_sheet *s, const rows *t, size_t stride, size_t las
 static void write_table(report_page *p, size_t k, const report_chart *chart)
 {
     rows t = choose(&p->runs[k], chart);
-    const char *heads[HEADS_MOST] = {"#step", "#seconds", "#bytes sent by rank 0"};
+    const char *heads[HEADS_MOST] = {"#step", "#seconds", "#bytes sent by all ranks"};
     const char *caption = report_format(p, "%s of %s", chart->title, p->label[k]);
     size_t all = 0, last = 0;
 

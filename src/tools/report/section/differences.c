@@ -39,7 +39,7 @@ static void shorten(const report_page *p, const char *option, const char *text,
         bool shared = true;
 
         for (size_t run = 0; run < p->count && shared; run++) {
-            const char *theirs = report_run_option(&p->runs[run], option);
+            const char *theirs = report_run_used(&p->runs[run], option);
 
             if (!option_same_member(text, theirs)) continue;
             option_value(theirs, pair.key, other);
@@ -54,7 +54,7 @@ static void shorten(const report_page *p, const char *option, const char *text,
 static const char *value_of(const differences *d, const difference *of, size_t run,
                             char room[DIFFERENCE_ROOM])
 {
-    const char *text = report_run_option(&d->page->runs[run], of->option);
+    const char *text = report_run_used(&d->page->runs[run], of->option);
 
     if (of->unshortened || !strchr(text, ':')) return text;
     if (!*of->key) {
@@ -85,17 +85,17 @@ static bool add(differences *d, const difference *of)
 
 static bool share_a_member(const differences *d, const char *option)
 {
-    const char *first = report_run_option(&d->page->runs[0], option);
+    const char *first = report_run_used(&d->page->runs[0], option);
 
     for (size_t run = 1; run < d->page->count; run++)
-        if (!option_same_member(first, report_run_option(&d->page->runs[run], option)))
+        if (!option_same_member(first, report_run_used(&d->page->runs[run], option)))
             return false;
     return strchr(first, ':') != NULL;
 }
 
 static void compare(differences *d, const char *option)
 {
-    const char *text = report_run_option(&d->page->runs[0], option);
+    const char *text = report_run_used(&d->page->runs[0], option);
     size_t before = d->count;
     difference whole = {.option = option};
     option_pair pair;
@@ -115,8 +115,18 @@ static void compare(differences *d, const char *option)
 static bool was_seen(const report_page *p, size_t run, const char *option)
 {
     for (size_t i = 0; i < run; i++)
-        if (json_object_get(p->runs[i].options, option)) return true;
+        if (json_object_get(p->runs[i].used, option)) return true;
     return false;
+}
+
+/* An option is not listed merely because some runs do not use it. */
+static bool is_stored_alike(const report_page *p, const char *option)
+{
+    for (size_t i = 1; i < p->count; i++)
+        if (strcmp(report_run_option(p->runs, option),
+                   report_run_option(&p->runs[i], option)) != 0)
+            return false;
+    return true;
 }
 
 static void collect(differences *d)
@@ -125,11 +135,11 @@ static void collect(differences *d)
     json_t *value;
 
     for (size_t run = 0; run < d->page->count; run++)
-        json_object_foreach(d->page->runs[run].options, name, value)
+        json_object_foreach(d->page->runs[run].used, name, value)
         {
             /* Where it was kept, and what was measured, changes no run. */
             if (strcmp(name, "out") != 0 && strcmp(name, "probe") != 0 &&
-                !was_seen(d->page, run, name))
+                !was_seen(d->page, run, name) && !is_stored_alike(d->page, name))
                 compare(d, name);
         }
 }
@@ -143,7 +153,7 @@ static const char *name_of(const differences *d, const difference *of)
 }
 
 static const char caption[] =
-    "Options that differ between the runs (shared settings are omitted)";
+    "Options that differ between the runs (shared settings are omitted; an empty cell was not used)";
 
 static void write_value(report_sheet *s, const differences *d, const difference *of,
                         size_t run)

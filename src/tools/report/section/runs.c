@@ -64,7 +64,7 @@ static void write_command(report_page *p, const report_run *r, const json_t *def
     if (ranks > 1 && !report_is_simulated(r))
         sheet_code_word(s, report_format(p, "mpirun -n %.0f", ranks));
     sheet_code_word(s, "tally train");
-    json_object_foreach(r->options, name, value)
+    json_object_foreach(r->used, name, value)
     {
         const char *text = json_string_value(value);
         const char *usual = json_string_value(json_object_get(defaults, name));
@@ -102,7 +102,7 @@ static void write_manifest(report_page *p, const report_run *r, const char *labe
         sheet_words(&p->sheet, name);
         write_value(p, "", value);
     }
-    json_object_foreach(r->options, name, value)
+    json_object_foreach(r->used, name, value)
     {
         sheet_words(&p->sheet, flag_of(p, name));
         write_value(p, name, value);

@@ -1,7 +1,10 @@
 /* summary.c — one line for each run; the numbers of one run alone in large. */
 
 #include "base/declaration.h"
+#include "base/scalar.h"
 #include "base/status.h"
+#include "run/config/precedence.h"
+#include "run/method.h"
 #include "tools/console/words.h"
 #include "tools/report/options.h"
 #include "tools/report/page.h"
@@ -9,6 +12,7 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* The mix by which ranks combine their weights; NULL: none, or a program's. */
@@ -121,8 +125,8 @@ static void write_facts(report_sheet *s, const report_run *r)
     if (isfinite(step))
         sheet_fact(s, report_is_simulated(r) ? "mean step, simulated" : "mean step",
                    cli_words_seconds(step, time));
-    add_bytes(s, "sent per step by rank 0",
-              report_run_per_step(r, "exchange/bytes_sent"));
+    add_bytes(s, "sent per step by all ranks",
+              report_run_per_step(r, REPORT_ALL_BYTES));
     sheet_facts_end(s);
 }
 
@@ -157,8 +161,8 @@ static void write_run(report_page *p, const report_run *r, const char *label)
     sheet_words(s, report_is_simulated(r) ? "simulated" : "measured");
     report_write_last(s, r, "train/seconds");
     per_step(s, r, "train/seconds", 1000);
-    report_write_last(s, r, "exchange/bytes_sent");
-    per_step(s, r, "exchange/bytes_sent", 1);
+    report_write_last(s, r, REPORT_ALL_BYTES);
+    per_step(s, r, REPORT_ALL_BYTES, 1);
 }
 
 static void write_table(report_page *p)
@@ -173,12 +177,58 @@ static void write_table(report_page *p)
                                         "clock",
                                         "#seconds",
                                         "#mean ms/step",
-                                        "#bytes sent by rank 0",
+                                        "#bytes sent by all ranks",
                                         "#bytes/step"};
 
     sheet_table_begin(&p->sheet, false, "Results", sizeof heads / sizeof *heads, heads);
     for (size_t k = 0; k < p->count; k++)
         write_run(p, &p->runs[k], p->label[k]);
+    sheet_table_end(&p->sheet);
+}
+
+/* Earlier releases stored fewer options. */
+static char *option_or_default(tally_arena *arena, const report_run *r,
+                               const char *name)
+{
+    const char *text = report_run_option(r, name);
+
+    return tally_arena_adopt(
+        arena, strdup(*text ? text : tally_settings_option(name)->initial));
+}
+
+static const char *describe_method(const report_run *r, char text[METHOD_TEXT_MAX])
+{
+    TALLY_SCOPED_ARENA arena = {0};
+    const tally_config options = {
+        .trainer = option_or_default(&arena, r, "trainer"),
+        .consistency = option_or_default(&arena, r, "consistency"),
+        .mix = option_or_default(&arena, r, "mix"),
+        .exchange = option_or_default(&arena, r, "exchange"),
+        .codec = option_or_default(&arena, r, "codec"),
+        .aggregate = option_or_default(&arena, r, "aggregate"),
+        .pipeline = tally_max(strtoull(report_run_option(r, "pipeline"), NULL, 10), 1),
+        .zero = strcmp(report_run_option(r, "zero"), "true") == 0,
+    };
+    size_t matrices = 0;
+
+    if (arena.failed) return "";
+    for (size_t i = 0; i < r->tensor_count; i++)
+        matrices += strchr(r->tensors[i].shape, 'x') != NULL;
+    return method_describe(&options,
+                           (int)fmin(fmax(report_run_number(r, "ranks"), 1), 1e9),
+                           matrices, text);
+}
+
+static void write_methods(report_page *p)
+{
+    static const char *const heads[] = {"run", "method"};
+    char text[METHOD_TEXT_MAX];
+
+    sheet_table_begin(&p->sheet, false, "Methods", 2, heads);
+    for (size_t k = 0; k < p->count; k++) {
+        sheet_words(&p->sheet, p->label[k]);
+        sheet_words(&p->sheet, describe_method(&p->runs[k], text));
+    }
     sheet_table_end(&p->sheet);
 }
 
@@ -248,6 +298,11 @@ static void say_unfinished(report_page *p, size_t k)
         sheet_say(&p->sheet,
                   "%s has not finished: it is still running, was stopped, or failed.",
                   p->label[k]);
+    if (report_run_last(r, "exchange/bytes_sent") > r->counted_own_bytes)
+        sheet_say(
+            &p->sheet,
+            "%s has not logged the bytes of all ranks for all steps, so they are estimated from those of rank 0.",
+            p->label[k]);
     if (!has_ended(r) && r->saved_step)
         sheet_say(&p->sheet, "The newest checkpoint of %s is that of step %llu.",
                   p->label[k], (unsigned long long)r->saved_step);
@@ -257,6 +312,7 @@ tally_status report_write_summary(report_page *p)
 {
     if (p->count == 1) write_facts(&p->sheet, &p->runs[0]);
     write_table(p);
+    write_methods(p);
     for (size_t k = 0; k < p->count; k++)
         say_simulated(p, k);
     for (size_t k = 0; k < p->count; k++)

@@ -127,7 +127,7 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
     static const char *const heads[] = {"tensor", "shape", "#weights",
                                         "#percent of the weights",
                                         "#estimated bytes/step"};
-    double bytes = report_run_per_step(r, "exchange/bytes_sent"), all = weights_of(r);
+    double bytes = report_run_per_step(r, REPORT_ALL_BYTES), all = weights_of(r);
     bool estimates = !has_ledger(r);
 
     sheet_table_begin(&p->sheet, true, report_format(p, "Tensors of %s", label),
@@ -172,7 +172,7 @@ tally_status report_write_tensors(report_page *p)
               "exited normally. Logical: size in memory. Encoded: size after "
               "compression. Predicted: what the exchange expected to send. Sent: "
               "what was counted. For a run without a ledger (another trainer, or "
-              "an unfinished run), the bytes per step of rank 0 are divided in "
+              "an unfinished run), the bytes per step of all ranks are divided in "
               "proportion to tensor size. Traffic per pair of ranks is not recorded.");
     for (size_t k = 0; k < p->count; k++)
         if (*p->runs[k].note)
