@@ -11,7 +11,9 @@
 
 #include <math.h>
 
-/* The time that a core needs to send a byte over TCP and receive one. */
+/* The time that a core needs to send a byte over TCP and receive one: in the copies alone, and while
+ * it also computes. */
+static const double tcp_seconds_per_byte = 6e-10;
 static const double host_seconds_per_byte = 6e-9;
 
 cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank)
@@ -46,7 +48,8 @@ double step_cost_seconds(const step_cost *cost)
            cost->hidden;
 }
 
-tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost)
+static tally_status exchange_on_links(const cost_job *job, size_t parts,
+                                      exchange_cost *cost)
 {
     const size_t buckets = tally_divide_up(job->buckets, parts);
     const exchange_job x = {.network = &job->network,
@@ -61,6 +64,33 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
     return exchange_cost_of(job->options->zero ? "allreduce:algorithm=direct"
                                                : job->options->exchange,
                             &x, cost);
+}
+
+/* TCP could not reach a lower latency than its own time for a message; such a link has RDMA. */
+static bool uses_tcp(const cost_job *job)
+{
+    return job->pass > 0 && job->network.nodes > 1 &&
+           job->network.link[TALLY_BETWEEN_NODES].alpha >= COST_MESSAGE_SECONDS / 2;
+}
+
+/* One thread of each rank does TCP's work, however many it has.  Those threads limit an exchange as
+ * a link of their speed would. */
+tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost)
+{
+    TALLY_TRY(exchange_on_links(job, parts, cost));
+    if (!uses_tcp(job)) return TALLY_OK;
+    const double ranks = tally_ranks_per_node(&job->network);
+    cost_job serial = *job;
+    exchange_cost tcp;
+
+    serial.network = tally_network_healthy(&job->network);
+    serial.network.sites = 1;
+    serial.network.link[TALLY_BETWEEN_NODES] =
+        (tally_link_cost){COST_MESSAGE_SECONDS / ranks, tcp_seconds_per_byte / ranks,
+                          COST_MESSAGE_SECONDS / ranks};
+    TALLY_TRY(exchange_on_links(&serial, parts, &tcp));
+    cost->transfer.seconds = fmax(cost->transfer.seconds, tcp.transfer.seconds);
+    return TALLY_OK;
 }
 
 double cost_host_seconds(const cost_job *job, tally_transfer transfer)

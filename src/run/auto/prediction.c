@@ -131,6 +131,17 @@ static double orthogonalization_seconds(const workload *w, double flop,
             tally_cost_all_to_all(net, weights * sizeof(tally_real), 1).seconds);
 }
 
+double auto_orthogonalization_seconds(const workload *w, double flop,
+                                      const cost_job *job, bool is_local)
+{
+    const char *rule = job->options->rule;
+
+    if (!tally_spec_provides(&tally_rule_family, rule, "orthogonal_updates")) return 0;
+    return is_local || tally_substring_is(tally_spec_value(NULL, rule, "signs"), "true")
+               ? w->matrix_flops * flop
+               : orthogonalization_seconds(w, flop, job);
+}
+
 /* Infinite for options without a cost. */
 static double step_seconds(cost_job job)
 {
@@ -182,12 +193,8 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
         job.work += 2 * (net.ranks - 1) * COST_MESSAGE_SECONDS;
     plan->compute = job.compute;
     plan->step_seconds = step_seconds(job);
-    if (tally_spec_provides(&tally_rule_family, o->rule, "orthogonal_updates"))
-        plan->step_seconds +=
-            method->is_local ||
-                    tally_substring_is(tally_spec_value(NULL, o->rule, "signs"), "true")
-                ? w.matrix_flops * time * c->timings.flop
-                : orthogonalization_seconds(&w, time * c->timings.flop, &job);
+    plan->step_seconds += auto_orthogonalization_seconds(&w, time * c->timings.flop,
+                                                         &job, method->is_local);
     if (isinf(plan->step_seconds)) return;
     plan->step_factor = auto_step_factor(method, workers, plan->rounds, planned);
     plan->extends = plan->step_factor > 1 && auto_may_extend(c, plan) && !has_servers;

@@ -47,6 +47,10 @@ tally_status auto_time_given(auto_conditions *c, const tally_config *o,
 /* The time of its computation, relative to that on the slowest rank of the job. */
 double auto_relative_time(const auto_conditions *c, const auto_plan *plan);
 
+/* The seconds that Muon adds to a step, local or synchronous, if a FLOP takes `flop` seconds. */
+double auto_orthogonalization_seconds(const workload *w, double flop,
+                                      const cost_job *job, bool is_local);
+
 /* The steps of a run with these options. */
 double auto_count_steps(const auto_conditions *c, const tally_config *o, int replicas);
 

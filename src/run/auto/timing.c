@@ -1,4 +1,7 @@
-/* timing.c — times the parts of a step besides the gradient, each in a few milliseconds. */
+/* timing.c — times the parts of a step besides the gradient, each in a few milliseconds.
+ *
+ * A trial grows with the rank's threads, so that they divide it as they divide a step.  Its time then
+ * includes the work that stays serial, and the limit that the memory bandwidth sets. */
 
 #include "run/auto/timing.h"
 
@@ -10,6 +13,7 @@
 #include "base/system/clock.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/gemm/gemm.h"
+#include "kernels/machine/simulated_team.h"
 #include "train/cost.h"
 #include "train/server/coding.h"
 #include "train/trainer.h"
@@ -20,8 +24,17 @@ enum { SIDE = 128, VALUES = SIDE * SIDE, MAX_UPDATED = 1 << 18, REPEATS = 3 };
 
 double timing_now(const tally_comm *c)
 {
-    return c->ops->spend ? tally_thread_seconds() / sim_speed_of(c)
-                         : tally_monotonic_seconds();
+    return c->ops->spend || simulated_team_is_active()
+               ? tally_thread_seconds() / sim_speed_of(c)
+               : tally_monotonic_seconds();
+}
+
+/* The side of a square matrix with about VALUES of the weights for each thread. */
+static size_t trial_side(size_t weights)
+{
+    const size_t values = tally_min(weights, VALUES * tally_gemm_thread_count());
+
+    return tally_max(tally_round_up((size_t)sqrt((double)values), SIDE / 2), SIDE);
 }
 
 static void fill(tally_real *v, size_t count)
@@ -41,12 +54,13 @@ static tally_status time_repeats(const tally_comm *c, operation *call, void *con
                                  size_t count, double *seconds)
 {
     TALLY_SCOPED tally_real *v = tally_allocate(count, sizeof *v);
+    const size_t side = trial_side(count);
 
     if (!v) return TALLY_FAIL(MEMORY, "no memory for %zu values", count);
     *seconds = (double)INFINITY;
     fill(v, count);
     for (uint64_t i = 0; i < REPEATS; i++) {
-        fill(v, tally_min(count, VALUES)); /* an exchange overwrites them */
+        fill(v, tally_min(count, side * side)); /* an exchange overwrites them */
         const double start = timing_now(c);
 
         TALLY_TRY(call(context, i, v));
@@ -67,7 +81,10 @@ static tally_status update(void *context, uint64_t repeat, tally_real *v)
 
 tally_status timing_of_update(const tally_comm *c, size_t weights, double *seconds)
 {
-    const size_t count = tally_min(weights, MAX_UPDATED);
+    enum { MAX_GROWTH = 8 };
+
+    const size_t count = tally_min(
+        weights, MAX_UPDATED * tally_min(tally_gemm_thread_count(), MAX_GROWTH));
     tally_layout layout = {0};
     tally_rule optimizer = {0};
 
@@ -104,7 +121,8 @@ static tally_status time_product(const tally_comm *c, size_t side, double *secon
 
 tally_status timing_of_flop(const tally_comm *c, double *seconds)
 {
-    return time_product(c, SIDE, seconds);
+    return time_product(
+        c, SIDE * (size_t)lround(cbrt((double)tally_gemm_thread_count())), seconds);
 }
 
 tally_status timing_of_layer_flop(const tally_comm *c, double *seconds)
@@ -124,6 +142,7 @@ tally_status timing_of_layer_flop(const tally_comm *c, double *seconds)
 typedef struct exchange_trial {
     const tally_comm *clock;
     const char *exchange, *codec;
+    size_t side;
     double *seconds;
 } exchange_trial;
 
@@ -134,15 +153,16 @@ static tally_status exchange_all(void *x, uint64_t repeat, tally_real *v)
 
 static tally_status time_exchange(tally_comm *c, void *context)
 {
-    static const size_t shape[] = {SIDE, SIDE};
-    static const tally_span all = {0, VALUES};
     const exchange_trial *t = context;
+    const size_t shape[] = {t->side, t->side};
+    const tally_span all = {0, t->side * t->side};
     tally_exchange x = {.codec = t->codec};
     tally_layout layout = {0};
     tally_status status = tally_layout_add(&layout, "w", TALLY_WEIGHT, 2, shape);
 
     if (!status) status = tally_exchange_open(&x, t->exchange, c, &layout, &all, 1, 1);
-    if (!status) status = time_repeats(t->clock, exchange_all, &x, VALUES, t->seconds);
+    if (!status)
+        status = time_repeats(t->clock, exchange_all, &x, all.count, t->seconds);
     tally_exchange_close(&x);
     tally_layout_close(&layout);
     return status;
@@ -152,11 +172,13 @@ tally_status timing_of_pass(const tally_comm *c, size_t weights, double *seconds
 {
     enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
 
+    const size_t side = trial_side(weights);
+
     *seconds = 0;
     if (sim_counts_flops(c)) return TALLY_OK;
-    TALLY_TRY(tally_launch_alone(time_exchange,
-                                 &(exchange_trial){c, "gather", "fp32", seconds}));
-    *seconds *= (double)weights / VALUES / GATHER_PASSES;
+    TALLY_TRY(tally_launch_alone(
+        time_exchange, &(exchange_trial){c, "gather", "fp32", side, seconds}));
+    *seconds *= (double)weights / (double)(side * side) / GATHER_PASSES;
     return TALLY_OK;
 }
 
@@ -166,16 +188,18 @@ tally_status timing_of_compression(const tally_comm *c, const tally_config *o,
 {
     const bool is_exact =
         tally_spec_provides(&tally_exchange_family, o->exchange, "exact_mean");
-    exchange_trial trial = {c, is_exact ? "gather" : o->exchange, o->codec, worker};
+    const size_t side = trial_side(weights), values = side * side;
+    exchange_trial trial = {c, is_exact ? "gather" : o->exchange, o->codec, side,
+                            worker};
 
     *worker = *server = 0;
     if (sim_counts_flops(c) || (is_exact && !tally_coding_wanted(o->codec)))
         return TALLY_OK;
     const bool pushes = tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY);
 
-    TALLY_TRY(pushes ? server_time_push(o->codec, VALUES, worker, server)
+    TALLY_TRY(pushes ? server_time_push(o->codec, values, worker, server)
                      : tally_launch_alone(time_exchange, &trial));
-    *worker *= (double)weights / VALUES / (pushes ? sim_speed_of(c) : 1);
-    *server *= (double)weights / VALUES / sim_speed_of(c);
+    *worker *= (double)weights / (double)values / (pushes ? sim_speed_of(c) : 1);
+    *server *= (double)weights / (double)values / sim_speed_of(c);
     return TALLY_OK;
 }

@@ -68,7 +68,7 @@ static tally_status add(bench_methods *m, const json_t *options, struct preset p
 }
 
 /* NULL if the presets cover these options. */
-static const char *name_of_given(const tally_config *o, bool has_strategy)
+static const char *name_of_given(const tally_config *o, bool names_method)
 {
     const tally_about *trainer = tally_spec_member(&tally_trainer_family, o->trainer);
 
@@ -78,7 +78,7 @@ static const char *name_of_given(const tally_config *o, bool has_strategy)
                                            "predicted_weights")
                    ? default_server
                    : "server, custom";
-    const bool differs = has_strategy ||
+    const bool differs = names_method ||
                          !tally_provides(trainer, NULL, "synchronous") || o->zero ||
                          !tally_config_is_default("mix", o->mix) ||
                          !tally_config_is_default("aggregate", o->aggregate);
@@ -99,13 +99,13 @@ static tally_status check_given(const tally_run *given)
     return tally_config_check(given, 2);
 }
 
-static tally_status add_all(bench_methods *m, const json_t *options, bool has_strategy,
+static tally_status add_all(bench_methods *m, const json_t *options, bool names_method,
                             tally_run *given)
 {
     TALLY_TRY(tally_config_take(given, options, NULL));
     TALLY_TRY(tally_config_resolve(given));
     TALLY_TRY(check_given(given));
-    const char *name = name_of_given(given->options, has_strategy),
+    const char *name = name_of_given(given->options, names_method),
                *codec = given->options->codec;
 
     if (name) {
@@ -128,8 +128,10 @@ tally_status bench_methods_open(bench_methods *m, const json_t *options,
     tally_run given = {0};
 
     m->request = request;
-    const tally_status status =
-        add_all(m, options, tally_config_says(request, "strategy"), &given);
+    const tally_status status = add_all(m, options,
+                                        tally_config_says(request, "strategy") ||
+                                            tally_config_says(request, "exchange.back"),
+                                        &given);
 
     tally_config_close(&given);
     return status;

@@ -17,6 +17,8 @@
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/transport/sim/sim.h"
+#include "kernels/gemm/gemm.h"
+#include "kernels/machine/simulated_team.h"
 #include "parallel/exchange/exchange.h"
 #include "run/auto/timing.h"
 #include "run/auto/trial.h"
@@ -101,7 +103,10 @@ static tally_status measure_core(planner *m)
 
     if (!m->comm->ops->spend || m->comm->rank == 0) {
         TALLY_TRY(bench_memory_measure(BYTES, &memory));
-        TALLY_TRY(bench_product_measure(1024, tally_monotonic_seconds, &products));
+        TALLY_TRY(bench_product_measure(
+            1024,
+            simulated_team_is_active() ? tally_thread_seconds : tally_monotonic_seconds,
+            &products));
     }
     m->plan->core = (bench_core){products, memory.read};
     return TALLY_OK;
@@ -238,10 +243,13 @@ tally_status bench_plan_measure(tally_comm *c, const json_t *options,
 
     if (!status) status = agree_on_least(c, p);
     if (!status) move_to_core(&m);
-    if (!status && !given->bare)
-        p->job.pass =
-            2 * (double)(p->job.sizes.weights * sizeof(tally_real)) / p->core.memory;
-    return status;
+    if (status || given->bare) return status;
+    if (tally_gemm_thread_count() > 1 && isnan(given->core.memory))
+        return tally_agree(
+            c, timing_of_pass(p->clock, p->job.sizes.weights, &p->job.pass));
+    p->job.pass =
+        2 * (double)(p->job.sizes.weights * sizeof(tally_real)) / p->core.memory;
+    return TALLY_OK;
 }
 
 void bench_plan_close(bench_plan *p)

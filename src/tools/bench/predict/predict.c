@@ -14,6 +14,8 @@
 #include "base/text.h"
 #include "comm/measurement.h"
 #include "comm/transport/sim/sim.h"
+#include "kernels/machine/simulated_team.h"
+#include "kernels/machine/topology.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
@@ -144,6 +146,20 @@ static tally_status check_given_method(const bench_predictor *b)
     return TALLY_OK;
 }
 
+/* Threads that this machine has no cores for are simulated, as is a given memory bandwidth. */
+static void simulate_threads(const bench_predictor *b)
+{
+    const bench_request *j = b->job;
+    const sim node = {.ranks = b->ranks.at[0],
+                      .node = (uint64_t)b->cluster.node,
+                      .memory_bandwidth =
+                          j->net_words ? j->net.memory_bandwidth : (double)NAN};
+
+    if (!isnan(node.memory_bandwidth) ||
+        j->strategies.request.options->threads > tally_topology_cpus(1))
+        simulated_team_set(sim_memory_bandwidth(&node));
+}
+
 static tally_status run(bench_predictor *b)
 {
     const char *html = b->job->strategies.html;
@@ -154,6 +170,7 @@ static tally_status run(bench_predictor *b)
     TALLY_TRY(tally_agree(c, choose_ranks(b)));
     TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
                                                 &b->job->strategies.request)));
+    simulate_threads(b);
     TALLY_TRY(bench_plan_measure(c, b->job->options, &b->job->given, &b->plan));
     if (b->job->stages > 1) return c->rank == 0 ? bench_predict_pipeline(b) : TALLY_OK;
     TALLY_TRY(tally_agree(
@@ -182,7 +199,8 @@ static tally_status on_rank(tally_comm *c, const void *context)
 /* It predicts every exchange, on equal hosts. */
 static bool takes(const char *name)
 {
-    if (strcmp(name, "strategy") == 0) return true;
+    if (strcmp(name, "strategy") == 0 || strcmp(name, "exchange.back") == 0)
+        return true;
     return bench_takes_run(name) && strncmp(name, "exchange", 8) != 0 &&
            !tally_config_field_is_of(name, "balance batch_shares pipeline_shares");
 }
@@ -298,6 +316,7 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
     };
     tally_status status = bench_launch(&j.call, flags, &j);
 
+    simulated_team_set(0);
     json_decref(j.options);
     tally_config_close(&j.strategies.request);
     return status;

@@ -17,6 +17,7 @@
 
 #include "base/declaration.h"
 #include "comm/transport/sim/links.h"
+#include "run/auto/prediction.h"
 #include "run/auto/timing.h"
 #include "run/config/config.h"
 #include "run/plan/plan.h"
@@ -71,6 +72,17 @@ static double samples_of(const bench_plan *p, int ranks)
     return p->strong ? p->batch : ranks * p->batch;
 }
 
+/* Synchronous ranks divide Muon's matrices, so one rank's time for all of them is taken out. */
+static tally_status synchronous_cost_of(const bench_plan *p, cost_job job,
+                                        step_cost *cost)
+{
+    job.compute /= 1 + p->orthogonalization;
+    TALLY_TRY(run_step_cost(job, cost));
+    cost->work +=
+        auto_orthogonalization_seconds(&p->work, p->work.per_flop, &job, false);
+    return TALLY_OK;
+}
+
 /* Ranks that only serve take no share of a batch. */
 static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ranks,
                             const bench_method *m, step_cost *cost)
@@ -83,6 +95,9 @@ static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ran
     job.work = m->work;
     job.serve = m->serve;
     job.flops = p->core.products;
+    if (p->clock && ranks > 1 && tally_config_is_default("mix", job.options->mix) &&
+        tally_spec_provides(&tally_trainer_family, job.options->trainer, "synchronous"))
+        return synchronous_cost_of(p, job, cost);
     TALLY_TRY(run_step_cost(job, cost));
     if (!p->strong || cost->workers == ranks || cost->workers == 0) return TALLY_OK;
     job.compute = compute_of(p, cost->workers);

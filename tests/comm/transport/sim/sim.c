@@ -6,6 +6,8 @@
 
 #include "base/stop.h"
 #include "base/system/clock.h"
+#include "kernels/machine/simulated_team.h"
+#include "kernels/machine/team.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -552,6 +554,75 @@ Test(sim, the_cpu_clock_charges_a_rank_its_own_time_and_no_declared_work)
     cr_assert(ge(dbl, times[0], 0.009));
     cr_assert(le(dbl, times[0], times[1] / 2));
     cr_assert(le(dbl, times[2], times[3]));
+}
+
+/* Part p declares 1000 (p + 1) seconds, which dwarf the real CPU time. */
+static void work_by_part(void *streams, size_t part)
+{
+    simulated_team_set_streaming(*(const bool *)streams);
+    tally_thread_seconds_add(1000 * (double)(part + 1));
+}
+
+static void work_nested(void *streams, size_t part)
+{
+    (void)part;
+    tally_team_share(2, work_by_part, streams);
+}
+
+static void work_from_queue(void *queue, size_t part)
+{
+    (void)part;
+    while (tally_team_take(queue) < 6)
+        tally_thread_seconds_add(1000);
+}
+
+typedef struct region {
+    void (*work)(void *context, size_t part);
+    void *context;
+    double seconds;
+} region;
+
+static tally_status run_region(tally_comm *c, void *context)
+{
+    region *r = context;
+
+    tally_team_share(4, r->work, r->context);
+    r->seconds = tally_now(c);
+    return TALLY_OK;
+}
+
+static double time_region(const char *spec, void (*work)(void *, size_t), void *context)
+{
+    region r = {work, context};
+
+    expect_ok(tally_launch(spec, run_region, &r));
+    cr_assert(!simulated_team_is_active());
+    return r.seconds;
+}
+
+Test(sim, a_parallel_region_is_charged_its_longest_part)
+{
+    const char *spec = "sim:clock=cpu,memory_bandwidth=0";
+    atomic_size_t queue = 0;
+    bool streams = true;
+
+    cr_assert(fabs(time_region(spec, work_by_part, &streams) - 4000) < 100);
+    cr_assert(fabs(time_region(spec, work_nested, &streams) - 3000) < 100);
+    cr_assert(fabs(time_region(spec, work_from_queue, &queue) - 2000) < 100);
+}
+
+/* Any core moves more than 1 kB/s, so the four parts take longer than they do in turn. */
+Test(sim, streaming_loops_share_the_memory_bandwidth_of_a_node)
+{
+    const char *one = "sim:clock=cpu,memory_bandwidth=1e3",
+               *two = "sim:clock=cpu,memory_bandwidth=1e3,node=2";
+    bool streams = true;
+    const double alone = time_region(one, work_by_part, &streams);
+
+    cr_assert(alone > 10000);
+    cr_assert(fabs(time_region(two, work_by_part, &streams) / alone - 2) < 0.01);
+    streams = false;
+    cr_assert(fabs(time_region(one, work_by_part, &streams) - 4000) < 100);
 }
 
 static tally_status receive_early_and_late(tally_comm *c, void *context)

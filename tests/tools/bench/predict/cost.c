@@ -7,6 +7,7 @@
 
 #include "comm/collective/choice.h"
 #include "support/expect.h"
+#include "train/cost.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -223,4 +224,29 @@ Test(bench_cost, a_shared_link_carries_what_all_ranks_of_a_node_send)
                          3 * near + 4 * 12 * far + lines[ALPHA] - lines[GAP], 1e-12));
     cr_assert(tally_cost_hier(&shared, 1 << 18, 1).seconds <
               tally_cost_ring(&shared, 1 << 18, 1).seconds);
+}
+
+/* Each of two ranks sends and receives 1 GB at 100 Gbit/s. */
+static double fast_exchange_seconds(double latency, double pass)
+{
+    char exchange[] = "allreduce:algorithm=halving";
+    const tally_config options = {.exchange = exchange};
+    cost_job job = {.options = &options,
+                    .network = cluster(2, 1),
+                    .sizes.weights = 1000000000 / sizeof(tally_real),
+                    .pass = pass,
+                    .buckets = 1};
+    exchange_cost cost;
+
+    job.network.link[TALLY_BETWEEN_NODES] = (tally_link_cost){latency, 8e-11, 0};
+    expect_ok(cost_of_exchange(&job, 1, &cost));
+    return cost.transfer.seconds;
+}
+
+/* TCP takes 0.6 ns per byte.  RDMA has no such cost, nor has a job whose CPU time does not count. */
+Test(bench_cost, the_serial_work_of_tcp_limits_a_fast_link)
+{
+    cr_assert(epsilon_eq(dbl, fast_exchange_seconds(25e-6, 1), 0.6, 1e-3));
+    cr_assert(epsilon_eq(dbl, fast_exchange_seconds(2e-6, 1), 0.08, 1e-3));
+    cr_assert(epsilon_eq(dbl, fast_exchange_seconds(25e-6, 0), 0.08, 1e-3));
 }
