@@ -17,6 +17,7 @@
 #include "graph/plan.h"
 #include "kernels/machine/simulated_team.h"
 #include "parallel/buckets/gradient_sync.h"
+#include "run/auto/forecast.h"
 #include "train/batch.h"
 #include "train/loop/loop.h"
 #include "train/pace.h"
@@ -38,6 +39,7 @@ WRAPS(sim_cpu_message_cost);
 WRAPS(simulated_team_share);
 WRAPS(trainer_batch_seconds);
 WRAPS(tally_spend);
+WRAPS(forecast_begin);
 WRAPS(train_loop_begin_step);
 WRAPS(train_loop_end_step);
 WRAPS(trainer_pace_begin);
@@ -249,6 +251,13 @@ void __wrap_tally_spend(tally_comm *c, double seconds)
 }
 
 /* ---- steps and their phases ---- */
+
+/* Rank 0 would compute the run's forecast after its second step, and delay the third. */
+void __wrap_forecast_begin(run_forecast *f, tally_run *run)
+{
+    (void)f;
+    (void)run;
+}
 
 void __wrap_train_loop_begin_step(train_loop *l, bool agrees)
 {
