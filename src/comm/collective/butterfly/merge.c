@@ -34,6 +34,16 @@ static int count_subtrees(int leaves, int width, int radix)
     return leaves / width < radix ? leaves / width : radix;
 }
 
+/* If the nodes are subtrees, the first rounds stay within them. */
+static tally_hop hop_of_round(const tally_network *net, int width, int subtrees,
+                              double messages, size_t record)
+{
+    if (net->nodes > 1 && net->nodes < net->ranks &&
+        net->ranks == count_leaves(net->ranks) && net->ranks % net->nodes == 0)
+        return tally_hop_of(net, width, width * subtrees, messages, (double)record);
+    return tally_hop_of(net, 1, net->ranks, messages, (double)record);
+}
+
 static tally_transfer cost_with(const tally_network *net, size_t record, int radix)
 {
     const int leaves = count_leaves(net->ranks);
@@ -41,11 +51,11 @@ static tally_transfer cost_with(const tally_network *net, size_t record, int rad
     tally_transfer t = {0};
 
     for (int width = 1; width < leaves; width *= radix) {
-        const double messages =
-            count_subtrees(leaves, width, radix) * (width == 1 ? filled : 1) - 1;
+        const int subtrees = count_subtrees(leaves, width, radix);
+        const double messages = subtrees * (width == 1 ? filled : 1) - 1;
 
-        t.seconds += tally_hop_seconds(
-            tally_hop_of(net, 1, net->ranks, messages, (double)record), 1);
+        t.seconds +=
+            tally_hop_seconds(hop_of_round(net, width, subtrees, messages, record), 1);
         t.bytes += messages * (double)record;
     }
     return t;
