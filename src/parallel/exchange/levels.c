@@ -5,6 +5,18 @@
 #include "base/scalar.h"
 #include "comm/two_level.h"
 
+/* Summable messages take an all-reduce by default, and each rank compresses its whole vector. */
+double exchange_coding_fraction(const char *spec, const char *codec,
+                                const tally_network *net)
+{
+    const tally_codec_ops *ops =
+        (const void *)tally_spec_member(&tally_codec_family, codec);
+    const bool is_divided = exchange_wants_two_levels(spec) &&
+                            two_level_applies(net->ranks, net->nodes) && !ops->summable;
+
+    return is_divided ? 1.0 / tally_ranks_per_node(net) : 1;
+}
+
 tally_status exchange_cost_in_two_levels(exchange_cost_function *among_peers,
                                          const void *chosen, const exchange_job *job,
                                          exchange_cost *cost)

@@ -34,4 +34,8 @@ tally_status exchange_cost_in_two_levels(exchange_cost_function *among_peers,
                                          const void *chosen, const exchange_job *job,
                                          exchange_cost *cost);
 
+/* The fraction of the vector that one rank compresses. */
+double exchange_coding_fraction(const char *spec, const char *codec,
+                                const tally_network *net);
+
 #endif

@@ -11,6 +11,7 @@
 
 #include "base/declaration.h"
 #include "kernels/vector/arrays.h"
+#include "parallel/exchange/levels.h"
 #include "train/balance/batch_shares.h"
 #include "train/cost.h"
 #include "train/learner/byzantine.h"
@@ -171,11 +172,14 @@ tally_status mix_rounds_cost(const cost_job *job, round_schedule schedule,
     const tally_transfer updates = {
         fmax(waiting * fragments / in_flight,
              all.transfer.seconds - schedule.steps * job->compute),
-        one.transfer.bytes * fragments};
+        one.transfer.bytes * fragments, one.transfer.local * fragments};
     const tally_transfer state =
         tally_transfer_scale(cost_of_vector_sum(job), schedule.vector_sums);
+    const double coding =
+        job->work * exchange_coding_fraction(job->options->exchange,
+                                             job->options->codec, &job->network);
 
-    cost->work = (job->work + (all.passes + ROUND_PASSES) * job->pass) / schedule.steps;
+    cost->work = (coding + (all.passes + ROUND_PASSES) * job->pass) / schedule.steps;
     cost->exchange =
         tally_transfer_scale(tally_transfer_add(updates, state), 1 / schedule.steps);
     cost->control = tally_transfer_scale(step_agreement_cost(&job->network, waiting),

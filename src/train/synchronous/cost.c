@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
 
 #include <math.h>
 
@@ -20,8 +21,11 @@ static tally_status dense_cost(const cost_job *job, step_cost *cost)
     TALLY_TRY(cost_of_exchange(job, job->buckets, &last));
     const double overlap = fmin(backward * (1 - 1 / (double)job->buckets),
                                 all.transfer.seconds - last.transfer.seconds);
+    const double coding =
+        job->work * exchange_coding_fraction(job->options->exchange,
+                                             job->options->codec, &job->network);
 
-    cost->work = job->work + all.passes * job->pass;
+    cost->work = coding + all.passes * job->pass;
     cost->exchange = all.transfer;
     cost->hidden = fmax(overlap - cost_host_seconds(job, all.transfer), 0);
     cost->statistics = batch_statistics_cost(job);
