@@ -2,10 +2,15 @@
 
 #include "parallel/exchange/levels.h"
 
+#include "tally/dist_optimizer.h"
+#include "tally/sync.h"
+
+#include "parallel/codec/codec.h"
 #include "parallel/exchange/cases.h"
 #include "support/expect.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 enum {
     RANKS = 6,
@@ -109,10 +114,11 @@ static void continue_on(history *h, const char *comm, int max_residuals)
                 count[k] += h->state[r][k][i] != 0;
             }
         /* Some hundred roundings of values below 8. */
-        if (!(fabs(held - h->unsent[i]) < 1e-4) || count[0] > max_residuals ||
-            count[1] > 1)
-            cr_assert_fail("%s, value %zu: %g of %g in %d and %d residuals", comm, i,
-                           held, h->unsent[i], count[0], count[1]);
+        const bool is_kept = fabs(held - h->unsent[i]) < 1e-4 &&
+                             count[0] <= max_residuals && count[1] <= 1;
+
+        cr_assert(is_kept, "%s, value %zu: %g of %g in %d and %d residuals", comm, i,
+                  held, h->unsent[i], count[0], count[1]);
     }
 }
 
@@ -150,4 +156,84 @@ Test(levels, a_host_sends_what_one_rank_would_as_the_cost_model_says)
     cr_assert(fabs(cost.transfer.bytes * RANKS * STEPS - (double)two.bytes) < 1);
     cr_assert(fabs(cost.transfer.local * RANKS * STEPS -
                    (double)(two.bytes - two.bytes_away)) < 1);
+}
+
+/* ---- programs with their own loop, on two hosts ---- */
+
+typedef struct program {
+    const char *codec, *levels;
+    void *state[RANKS];
+    size_t state_bytes[RANKS];
+    uint64_t bytes_away;
+} program;
+
+static tally_status step_with_sync(tally_comm *c, void *context)
+{
+    program *p = context;
+    void **state = &p->state[c->rank];
+    tally_sync *s;
+    tally_real *g;
+
+    TALLY_TRY(tally_sync_new(&s));
+    TALLY_TRY(tally_sync_set(s, "compression", p->codec));
+    if (p->levels) TALLY_TRY(tally_sync_set(s, "exchange.levels", p->levels));
+    TALLY_TRY(tally_sync_add(s, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
+    TALLY_TRY(tally_sync_open(s, c));
+    if (*state) TALLY_TRY(tally_sync_restore(s, *state, p->state_bytes[c->rank]));
+    TALLY_TRY(tally_sync_begin(s, 1, &g));
+    TALLY_TRY(tally_sync_finish(s, &g));
+    free(*state);
+    *state = NULL;
+    if (p->levels) TALLY_TRY(tally_sync_save(s, state, &p->state_bytes[c->rank]));
+    p->bytes_away += c->traffic[TALLY_EXCHANGE].sent_away;
+    tally_sync_close(s);
+    return TALLY_OK;
+}
+
+static tally_status step_with_optimizer(tally_comm *c, void *context)
+{
+    program *p = context;
+    tally_dist_optimizer *o;
+    tally_real w[LENGTH] = {0}, g[LENGTH] = {1};
+
+    TALLY_TRY(tally_dist_optimizer_new(&o));
+    TALLY_TRY(tally_dist_optimizer_set(o, "compression", p->codec));
+    TALLY_TRY(tally_dist_optimizer_add(o, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
+    TALLY_TRY(tally_dist_optimizer_open(o, c, w));
+    TALLY_TRY(tally_dist_optimizer_step(o, 1, g, w));
+    p->bytes_away += c->traffic[TALLY_EXCHANGE].sent_away;
+    TALLY_TRY(tally_dist_optimizer_finish(o, w));
+    tally_dist_optimizer_close(o);
+    return TALLY_OK;
+}
+
+static bool sends_16_bits_per_host(tally_body step, program *p)
+{
+    p->bytes_away = 0;
+    expect_ok(tally_launch("sim:ranks=6,node=3", step, p));
+    return p->bytes_away == 2 * sizeof(uint16_t) * LENGTH;
+}
+
+Test(levels, programs_get_two_levels_and_restore_a_flat_state)
+{
+    program p = {"bf16", "1"};
+
+    cr_assert(not(sends_16_bits_per_host(step_with_sync, &p)));
+    p.levels = NULL;
+    cr_assert(sends_16_bits_per_host(step_with_sync, &p));
+    cr_assert(sends_16_bits_per_host(step_with_optimizer, &p));
+}
+
+Test(levels, a_registered_compressor_must_ask_for_them)
+{
+    static tally_codec_ops silent, asking;
+
+    silent = asking = tally_codec_bf16;
+    silent.about.name = "silent";
+    asking.about.name = "asking";
+    asking.about.brings = "provides accepts_host_sums";
+    expect_ok(tally_register_codec(&silent));
+    expect_ok(tally_register_codec(&asking));
+    cr_assert(not(sends_16_bits_per_host(step_with_sync, &(program){"silent"})));
+    cr_assert(sends_16_bits_per_host(step_with_sync, &(program){"asking"}));
 }
