@@ -13,6 +13,7 @@
 #include "kernels/gemm/gemm.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/dot.h"
+#include "kernels/vector/ranges.h"
 
 #include <math.h>
 
@@ -20,6 +21,8 @@
 enum { MAX_FUSED = 3 };
 
 enum { MIN_STRIPE = 128, MAX_STRIPES = 8, SQUARES = 4 };
+
+enum { TILE = 8 }; /* rows that may share a cache set; it divides MIN_STRIPE */
 
 static size_t short_side(newton_schulz n)
 {
@@ -39,15 +42,21 @@ static size_t stripe_rows(size_t side)
     return tally_round_up(tally_divide_up(side, MAX_STRIPES), MIN_STRIPE);
 }
 
-/* Copies the rows [first, end) of c, right of their diagonal block, into those columns. */
-static void mirror(tally_real *c, size_t side, size_t first, size_t end)
-{
-    enum { TILE = 8 }; /* rows that may share a cache set; it divides MIN_STRIPE */
+typedef struct square {
+    tally_real *c;
+    size_t side;
+} square;
 
-    for (size_t top = first; top < end; top += TILE)
-        for (size_t j = end; j < side; j++)
+/* Copies these rows of c, right of their diagonal block, into the columns of the same numbers. */
+static void mirror(const void *context, size_t first_tile, size_t end_tile)
+{
+    const square s = *(const square *)context;
+    const size_t stripe = stripe_rows(s.side);
+
+    for (size_t top = first_tile * TILE; top < end_tile * TILE; top += TILE)
+        for (size_t j = tally_round_up(top + 1, stripe); j < s.side; j++)
             for (size_t i = top; i < top + TILE; i++)
-                c[j * side + i] = c[i * side + j];
+                s.c[j * s.side + i] = s.c[i * s.side + j];
 }
 
 /* c <- a b, which is known to be symmetric. */
@@ -64,8 +73,9 @@ static void symmetric_product(tally_turn turn, tally_product p, const tally_real
         g.a += i * (turn == TALLY_TN ? 1 : g.row_a);
         g.b += i * (turn == TALLY_NT ? g.row_b : 1);
         tally_gemm_share(&g);
-        mirror(c, side, i, i + g.p.rows);
     }
+    tally_share_range((side - 1) / stripe * stripe / TILE, TILE * side, mirror,
+                      &(square){c, side});
 }
 
 static void square_product(size_t side, const tally_real *a, const tally_real *b,

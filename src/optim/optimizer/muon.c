@@ -260,35 +260,55 @@ static tally_status apply(tally_rule *r, const tally_step *t, tally_span s,
 
 /* ---- signs=true ---- */
 
+static tally_status update_own_momentum(tally_rule *r, const tally_step *t,
+                                        tally_span s, tally_real *u, tally_view g)
+{
+    tally_signs_avoid_subnormals(t->number, ((const muon *)r->options)->beta, s,
+                                 r->state.at[0]);
+    return update_momentum(r, t, s, u, g);
+}
+
+/* Buckets come last first, and a tensor is processed with the one that holds its end. */
 static tally_status propose_signs(tally_rule *r, const tally_step *t, tally_span s,
                                   tally_real *g, tally_view *v)
 {
     const workspace *inner = r->inner;
 
-    tally_signs_avoid_subnormals(t->number, ((const muon *)r->options)->beta, s,
-                                 r->state.at[0]);
-    TALLY_TRY(tally_rule_share(update_momentum, r, t, s, g, *v));
-    for (size_t k = 0; k < inner->matrices.count; k++)
-        orthogonalize_in(r, k, g);
+    for (size_t k = 0; k < r->layout->count; k++) {
+        const tally_tensor *x = &r->layout->tensors[k];
+        const size_t end = x->span.first + x->span.count;
+
+        if (end <= s.first || end > s.first + s.count) continue;
+        TALLY_TRY(tally_rule_share(update_own_momentum, r, t, x->span, g, *v));
+        if (is_orthogonalized(r, k))
+            tally_newton_schulz(iteration_of(r, x), g + x->span.first, inner->scratch);
+    }
     return TALLY_OK;
 }
 
-/* An entry of Muon's step has the size 1 / sqrt(columns), and one of Adam's about 0.3. */
+/* Within one tensor.  An entry of Muon's step has the size 1 / sqrt(columns), and one of Adam's
+ * about 0.3. */
+static tally_status move_by_signs(tally_rule *r, const tally_step *t, tally_span s,
+                                  tally_real *w, tally_view agreed)
+{
+    const muon *o = r->options;
+    const tally_tensor *x = tally_layout_tensor(r->layout, s.first);
+    const bool is_hidden = is_orthogonalized(r, (size_t)(x - r->layout->tensors));
+    const double rate = t->rate * (is_hidden ? 1 : o->adamw_ratio);
+    const double size = is_hidden ? 1 / sqrt((double)columns_of(x)) : 0.3;
+
+    tally_signs_apply(tally_stretches_of(r->layout, s, 0, rate * o->decay), rate * size,
+                      &agreed, w);
+    return TALLY_OK;
+}
+
 static tally_status apply_signs(tally_rule *r, const tally_step *t, tally_span s,
                                 tally_real *w, tally_view agreed)
 {
-    const muon *o = r->options;
-
     (void)s;
-    for (size_t k = 0; k < r->layout->count; k++) {
-        const tally_tensor *x = &r->layout->tensors[k];
-        const bool is_hidden = is_orthogonalized(r, k);
-        const double rate = t->rate * (is_hidden ? 1 : o->adamw_ratio);
-        const double size = is_hidden ? 1 / sqrt((double)columns_of(x)) : 0.3;
-
-        tally_signs_apply(tally_stretches_of(r->layout, x->span, 0, rate * o->decay),
-                          rate * size, &agreed, w);
-    }
+    for (size_t k = 0; k < r->layout->count; k++)
+        TALLY_TRY(tally_rule_share(move_by_signs, r, t, r->layout->tensors[k].span, w,
+                                   agreed));
     return TALLY_OK;
 }
 

@@ -2,6 +2,7 @@
 
 #include "optim/optimizer/rule.h"
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "kernels/bits/bits.h"
 #include "kernels/vector/ranges.h"
@@ -114,7 +115,8 @@ tally_status tally_rule_propose(tally_rule *r, const tally_step *t, tally_span s
                                 tally_real *g, tally_view *v)
 {
     assert(!r->ops->whole || !r->ops->propose ||
-           (s.first == 0 && s.count == r->layout->length));
+           (s.first == 0 && s.count == r->layout->length) ||
+           tally_provides(&r->ops->about, NULL, "muon_matrices"));
     v->values = g;
     if (r->ops->propose && s.count > 0 && tally_rule_is_elementwise(r))
         tally_share_range(tally_bits_words(s.count), 64, propose_words,

@@ -5,7 +5,6 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "model/net.h"
-#include "parallel/buckets/plan.h"
 #include "run/balance/global_batch.h"
 #include "run/checkpoint/policy.h"
 #include "run/config/config.h"
@@ -129,14 +128,6 @@ static tally_status open_schedule(tally_run *run)
     return tally_schedule_open(&run->growth, o->batch_schedule, 1, 0, run->steps);
 }
 
-static tally_status open_buckets(tally_run *run)
-{
-    size_t bytes;
-
-    TALLY_TRY(run_bucket_bytes(run->options, &bytes));
-    return tally_plan(run_exchanged_layout(run), bytes, &run->plan, &run->plan_count);
-}
-
 /* What needs no weights.  rule <- the optimizer's spec. */
 static tally_status open_length(tally_run *run, char rule[TALLY_SPEC_MOST])
 {
@@ -165,7 +156,7 @@ tally_status run_open_optimization(tally_run *run)
     TALLY_TRY(open_learner(run, rule));
     TALLY_TRY(open_schedule(run));
     TALLY_TRY(run_choose_row_updates(run));
-    TALLY_TRY(open_buckets(run));
+    TALLY_TRY(run_open_buckets(run));
     TALLY_TRY(tally_state_open(&run->state, slots, &run->f->layout));
     TALLY_TRY(run_read_initial_weights(run));
     if (!run->options->zero) TALLY_TRY(tally_rule_start(&run->rule, run->w));

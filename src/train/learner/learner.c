@@ -282,7 +282,7 @@ tally_status tally_learner_apply(tally_learner *l, const tally_step *t, tally_sp
     if (shared_weights_is_reader(l)) return TALLY_OK;
     if (clips(l, TALLY_CLIP_AGREED)) return clip_then_apply(l, t, s, agreed);
     if (!l->rule->ops->whole) return move(l, t, s, agreed, 1);
-    /* Such an optimizer gets several buckets only from owner_exchange.h, all in one vector. */
+    /* Of such optimizers only Muon gets several buckets, which are all in one vector. */
     return s.first > 0 ? TALLY_OK
                        : move(l, t, (tally_span){0, l->f->layout.length}, agreed, 1);
 }
