@@ -9,20 +9,17 @@
  * decisions.  The objective's buffers keep the values that the step's gradient gave
  * them.  Memory is allocated at the first query, in the first step.
  *
- * Sent for a gradient or a product: 2(n-1)/n of the vector.  Each result of distributed
- * work goes to the n-1 other ranks. */
+ * Sent for a gradient or a product: 2(n-1)/n of the vector. */
 
 #include "train/learner/oracle.h"
 
-#include "base/scalar.h"
 #include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
 #include "comm/usage.h"
 #include "model/buffers.h"
+#include "train/learner/work_distribution.h"
 
-#include <string.h>
-
-enum { SUM_NUMBER = 6, WORK_NUMBER = 7 }; /* of the control channel, after peers.c */
+enum { SUM_NUMBER = 6 }; /* of the control channel, after peers.c */
 
 void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm)
 {
@@ -34,7 +31,7 @@ void learner_oracle_close(learner_oracle *o)
 {
     learner_peers_close(&o->peers);
     tally_sharded_close(&o->sum);
-    tally_alltoall_close(&o->work.alltoall);
+    work_distribution_close(o->work);
     work_replication_close(&o->replication);
     tally_arena_free(&o->memory);
     *o = (learner_oracle){0};
@@ -116,69 +113,6 @@ static tally_status hessian_product(void *context, const tally_real *at,
 
 /* ---- distributed work: the same items in every step ---- */
 
-/* Each item goes to the rank with the fewest result bytes so far. */
-static void choose_owners(learner_oracle *o, size_t count, const tally_span *spans)
-{
-    size_t *bytes = o->work.bytes;
-
-    for (size_t i = 0; i < count; i++) {
-        int least = 0;
-
-        for (int r = 1; r < o->comm->size; r++)
-            if (bytes[r] < bytes[least]) least = r;
-        o->work.owner[i] = least;
-        bytes[least] += spans[i].count * sizeof(tally_real);
-    }
-}
-
-static tally_status open_messages(learner_oracle *o, size_t count,
-                                  const tally_span *spans)
-{
-    size_t size = (size_t)o->comm->size, most = 0;
-
-    o->work.owner = tally_arena_allocate(&o->memory, count, sizeof *o->work.owner);
-    o->work.bytes = tally_arena_allocate(&o->memory, 2 * size, sizeof *o->work.bytes);
-    o->work.at = tally_arena_allocate(&o->memory, size, sizeof *o->work.at);
-    TALLY_TRY(tally_arena_check(&o->memory, "the owners of %zu work items", count));
-    choose_owners(o, count, spans);
-    size_t mine = o->work.bytes[o->comm->rank];
-    o->work.packed = tally_arena_allocate(&o->memory, mine, 1);
-    TALLY_TRY(tally_arena_check(&o->memory, "a message of %zu bytes", mine));
-    for (size_t r = 0; r < size; r++) {
-        most = tally_max(most, o->work.bytes[r]);
-        o->work.bytes[size + r] = mine;
-        o->work.at[r] = o->work.packed;
-    }
-    o->work.max_bytes = most;
-    return tally_alltoall_open(&o->work.alltoall, o->comm, TALLY_CONTROL, WORK_NUMBER,
-                               most);
-}
-
-/* A message holds its sender's results, one after another. */
-static void pack_results(const learner_oracle *o, size_t count, const tally_span *spans,
-                         const tally_real *v)
-{
-    tally_real *to = o->work.packed;
-
-    for (size_t i = 0; i < count; i++) {
-        if (o->work.owner[i] != o->comm->rank) continue;
-        memcpy(to, v + spans[i].first, spans[i].count * sizeof *v);
-        to += spans[i].count;
-    }
-}
-
-static void unpack_results(const learner_oracle *o, int rank, size_t count,
-                           const tally_span *spans, tally_real *v)
-{
-    const tally_real *from = o->work.alltoall.letter[rank];
-
-    for (size_t i = 0; i < count; i++) {
-        if (o->work.owner[i] != rank) continue;
-        memcpy(v + spans[i].first, from, spans[i].count * sizeof *v);
-        from += spans[i].count;
-    }
-}
-
 static tally_status distribute(void *context, tally_status (*work)(void *of, size_t i),
                                void *of, size_t count, const tally_span *spans,
                                tally_real *v)
@@ -190,21 +124,16 @@ static tally_status distribute(void *context, tally_status (*work)(void *of, siz
             TALLY_TRY(work(of, i));
         return TALLY_OK;
     }
-    if (!o->work.owner) TALLY_TRY(open_messages(o, count, spans));
+    if (!o->work) TALLY_TRY(work_distribution_open(&o->work, o->comm, count, spans));
     const work_items items = {
-        work, of, count, spans, v, o->work.owner, o->work.max_bytes};
+        work, of, count, spans, v, o->work->owners, o->work->seconds};
 
     TALLY_TRY(work_replication_compute(&o->replication, o->comm, &items));
     if (o->replication.is_on) return TALLY_OK;
-    pack_results(o, count, spans, v);
-    const tally_letters mine = {o->work.at, o->work.bytes + o->comm->size};
     const comm_purpose before = comm_usage_switch(o->comm, COMM_STATISTICS);
 
-    TALLY_TRY(tally_alltoall_start(&o->work.alltoall, &mine, o->work.bytes));
-    TALLY_TRY(tally_alltoall_wait(&o->work.alltoall));
+    TALLY_TRY(work_distribution_gather(o->work, v));
     comm_usage_switch(o->comm, before);
-    for (int r = 0; r < o->comm->size; r++)
-        if (r != o->comm->rank) unpack_results(o, r, count, spans, v);
     return TALLY_OK;
 }
 

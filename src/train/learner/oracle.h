@@ -21,16 +21,7 @@ typedef struct learner_oracle {
     tally_sharded sum;   /* of gradients and products */
     tally_arena memory;  /* owns the arrays below */
     tally_real *buffers; /* f's, saved during a query; NULL before the first */
-
-    struct {
-        int *owner;         /* of each item; NULL before the first use */
-        size_t *bytes;      /* received from each rank, then sent to each */
-        const void **at;    /* mine, once a rank */
-        tally_real *packed; /* its values */
-        tally_alltoall alltoall;
-        size_t max_bytes; /* from one rank */
-    } work;
-
+    struct work_distribution *work; /* owned; NULL before the first use */
     work_replication replication;
 } learner_oracle;
 

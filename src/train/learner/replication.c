@@ -7,7 +7,6 @@
 
 #include "train/learner/replication.h"
 
-#include "comm/collective/cost.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "kernels/machine/reproducible.h"
@@ -85,9 +84,7 @@ static tally_status compute_and_compare(work_replication *r, tally_comm *c,
 static tally_status run_trial(work_replication *r, tally_comm *c,
                               const work_items *items)
 {
-    const tally_network net = tally_network_of(c);
-    const double transfer =
-        tally_cost_all_to_all(&net, (double)items->max_bytes, 1).seconds;
+    const double transfer = items->transfer_seconds;
     timings own = {0}, others = {0};
 
     if (r->trials++ == 0) {

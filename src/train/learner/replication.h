@@ -12,8 +12,8 @@ typedef struct work_items {
     size_t count;
     const tally_span *spans;
     const tally_real *v;
-    const int *owner; /* of each item */
-    size_t max_bytes; /* of the results of one owner */
+    const int *owner;        /* of each item */
+    double transfer_seconds; /* predicted, for all results */
 } work_items;
 
 /* Zeroed, it distributes the work. */

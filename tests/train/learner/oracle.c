@@ -150,4 +150,5 @@ Test(oracle, deals_work_so_that_every_rank_has_all_of_it)
 {
     expect_ok(tally_launch("self", share, NULL));
     expect_ok(tally_launch("sim:ranks=3", share, NULL));
+    expect_ok(tally_launch("sim:ranks=8,node=3,rendezvous=true", share, NULL));
 }

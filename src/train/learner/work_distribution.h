@@ -1,0 +1,30 @@
+/* work_distribution.h — divides an optimizer's work items among the ranks, and gathers the results. */
+
+#ifndef TALLY_TRAIN_LEARNER_WORK_DISTRIBUTION_H
+#define TALLY_TRAIN_LEARNER_WORK_DISTRIBUTION_H
+
+#include "base/allocation.h"
+#include "comm/collective/shards.h"
+#include "comm/two_level.h"
+
+typedef struct work_distribution {
+    tally_arena arena;
+    int *owners;    /* the rank of each item */
+    double seconds; /* predicted for a gather */
+    two_level levels;
+    shard_transfer between_hosts, within_host;
+} work_distribution;
+
+/* spans: of the results.  Close *opened also after a failure.  Collective. */
+tally_status work_distribution_open(work_distribution **opened, tally_comm *c,
+                                    size_t count, const tally_span *spans);
+void work_distribution_close(work_distribution *d); /* NULL is fine */
+
+/* Each span of v <- that of its owner.  Collective. */
+tally_status work_distribution_gather(work_distribution *d, tally_real *v);
+
+/* The time of a gather of so many values, of which the largest item has `max_item`. */
+double work_distribution_seconds(const tally_network *net, double values,
+                                 double max_item);
+
+#endif
