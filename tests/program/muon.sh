@@ -25,6 +25,12 @@ for ranks in 1, 2, 7:
     assert exact["test_loss"] < 2
     assert abs(owned["test_loss"] / exact["test_loss"] - 1) < 2e-3, (ranks, owned["test_loss"], exact["test_loss"])
 
+# Buckets overlap the backward pass, and change no bit.
+for flags in "--clip 1", "--strategy vote", "--compression bf16 --exchange.form sharded":
+    cut, whole = (train(3, f"{JOB} --steps 4 --trainer.flops 1e8 {flags} {more}") for more in ("", "--bucket 1024"))
+    assert cut["final_model_xxh3"] == whole["final_model_xxh3"], flags
+    assert cut["step_ms_median"] < whole["step_ms_median"], flags
+
 SAVES = "--checkpoint-every 40 --keep 9 --output"
 exact_runs = [train(3, f"{JOB} --seed {seed}") for seed in SEEDS]
 coded_runs = [train(3, f"{FOUR_BITS} --seed {seed} {SAVES} run{seed}") for seed in SEEDS]

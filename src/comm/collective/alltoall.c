@@ -3,7 +3,8 @@
  *     send letter q to rank q, receive one from each; lengths come with the messages
  *
  * Each rank sends and receives size-1 messages at once; nothing is copied on the way
- * out.  The letters of the others wait in an inbox of size-1 times the bound.  Letters
+ * out.  The letters of the others wait in an inbox of size-1 times the bound, back to
+ * back in whole cache lines, so the bound need only hold for their mean.  Letters
  * that are the same for all may go through relays (relay.h). */
 
 #include "base/scalar.h"
@@ -126,7 +127,7 @@ static tally_status start_directly(tally_alltoall *a, const tally_letters *out)
         if (a->bytes[q])
             TALLY_TRY(tally_irecv_pieces(c, tally_group_rank(g, q), a->tag, inbox,
                                          a->bytes[q], piece, receive(a, q)));
-        inbox += tally_round_up(a->most, LINE);
+        inbox += tally_round_up(a->bytes[q], LINE);
     }
     /* Nearest first, so that no rank is everyone's first. */
     for (int k = 1; k < g->size; k++) {
@@ -143,6 +144,7 @@ tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
                                   const size_t *most)
 {
     const tally_group *g = &messages_of(a)->group;
+    size_t used = 0;
 
     assert(a->task.done);
     a->read = false;
@@ -150,11 +152,11 @@ tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
     a->bytes[g->me] = out->bytes[g->me];
     for (int q = 0; q < g->size; q++) {
         if (q == g->me) continue;
-        assert(most[q] <= a->most);
-        a->letter[q] =
-            a->inbox + (size_t)(q - (q > g->me)) * tally_round_up(a->most, LINE);
+        a->letter[q] = a->inbox + used;
         a->bytes[q] = most[q];
+        used += tally_round_up(most[q], LINE);
     }
+    assert(used <= (size_t)(g->size - 1) * tally_round_up(a->most, LINE));
     TALLY_TRY(tally_alltoall_relays(a)
                   ? tally_relay_start(&messages_of(a)->relay, a->letter, a->bytes)
                   : start_directly(a, out));

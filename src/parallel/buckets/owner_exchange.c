@@ -7,6 +7,9 @@
  * The other tensors return as sums, in the last round.  With back=coded an update has 4 bits per
  * value and a sum has 16.  An owner reads its own reply too, so all ranks get the same bits.
  *
+ * In two levels, each host first sums a part on one of its ranks: the owner, or else the rank that
+ * also relays the owner's replies (relay.h).  Only that rank compresses the part.
+ *
  * State, private to a rank: the momentum of its matrices, and the error feedback of what it sends. */
 
 #include "parallel/buckets/owner_exchange.h"
@@ -14,158 +17,78 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/spec/pairs.h"
+#include "comm/collective/shards.h"
+#include "comm/two_level.h"
 #include "kernels/vector/arrays.h"
+#include "parallel/buckets/owner_plan.h"
 #include "parallel/codec/memory.h"
+#include "parallel/exchange/exchange.h"
 #include "parallel/exchange/gather.h"
+#include "parallel/exchange/levels.h"
 
 #include <math.h>
 #include <stdlib.h>
 
-enum { MIN_PART = 2048 }; /* values that are worth a message */
-
-enum { UP, DOWN };
-
-/* A matrix, or a slice of another tensor. */
-typedef struct part {
-    tally_span span;
-    const tally_span *matrix; /* in owner_work; NULL: it is none */
-    int owner;
-    /* For each direction: the index of its transfer, and its place in the owner's message. */
-    size_t transfer[2], offset[2];
-} part;
-
 /* The messages of a bucket, or the replies of a round.  The arrays have an entry for each rank. */
 typedef struct transfer {
     tally_alltoall alltoall;
-    size_t *bytes;     /* of that rank's parts */
-    size_t *own_bytes; /* of this rank's parts, in each entry */
+    size_t *sent, *received; /* bytes */
     void **out;
+    shard_transfer host_sum; /* of a bucket, in two levels */
+    const tally_exchange *exchange;
 } transfer;
 
 typedef struct owners {
     tally_arena arena;
-    owner_work work;
+    owner_plan plan;
+    two_level levels;
+    const tally_nodes *hosts; /* NULL in the flat form */
     tally_codec gradient_codec, update_codec, sum_codec;
     tally_slot slots[3];
-    part *parts;
-    transfer *transfers; /* the buckets, then the rounds */
-    size_t part_count, transfer_count;
+    transfer *transfers;         /* the buckets, then the rounds */
     tally_real *decoded, *error; /* one part; a slot or NULL */
     tally_real *g;               /* of the current step */
     uint64_t step;
     bool is_finished;
 } owners;
 
-static tally_codec *codec_of(owners *o, const part *p, int direction)
+static tally_codec *codec_of(owners *o, const owner_part *p, int direction)
 {
-    if (direction == UP) return &o->gradient_codec;
+    if (direction == OWNER_UP) return &o->gradient_codec;
     return p->matrix ? &o->update_codec : &o->sum_codec;
 }
 
-static size_t bytes_of(owners *o, const part *p, int direction)
+static size_t bytes_of(owners *o, const owner_part *p, int direction)
 {
     return tally_codec_bound(codec_of(o, p, direction), p->span.count);
 }
 
-static size_t padded_bytes(owners *o, const part *p, int direction)
+static size_t padded_bytes(owners *o, const owner_part *p, int direction)
 {
     return tally_round_up(bytes_of(o, p, direction), 8);
 }
 
-/* ---- the parts and their owners ---- */
-
-/* A part leaves with the bucket of its first value, which the backward pass completes last. */
-static void cut_tensors(const tally_exchange *x, owners *o)
+/* Whether rank q sends gradients to an owner.  In two levels, the relays of its replies do. */
+static bool contributes(const owners *o, int q, int owner)
 {
-    size_t k = 0, bucket = 0;
-
-    for (size_t i = 0; i < x->layout->count; i++) {
-        const tally_span s = x->layout->tensors[i].span;
-        const tally_span *matrix = k < o->work.count &&
-                                           o->work.matrices[k].first == s.first &&
-                                           o->work.matrices[k].count == s.count
-                                       ? &o->work.matrices[k++]
-                                       : NULL;
-        const size_t size =
-            matrix
-                ? s.count
-                : tally_max(tally_divide_up(s.count, (size_t)x->comm->size), MIN_PART);
-
-        for (size_t first = s.first, end = first + s.count; first < end;
-             first += size) {
-            const tally_span span = {first, tally_min(size, end - first)};
-
-            while (first >= x->plan[bucket].first + x->plan[bucket].count)
-                bucket++;
-            o->parts[o->part_count++] =
-                (part){span, matrix, .owner = -1, .transfer[UP] = bucket};
-        }
-    }
-}
-
-static void assign_to_least_loaded(part *p, size_t *load, int ranks)
-{
-    p->owner = 0;
-    for (int q = 1; q < ranks; q++)
-        if (load[q] < load[p->owner]) p->owner = q;
-    load[p->owner] += p->span.count;
-}
-
-static part *largest_unassigned_matrix(const owners *o)
-{
-    part *largest = NULL;
-
-    for (part *p = o->parts; p < o->parts + o->part_count; p++)
-        if (p->matrix && p->owner < 0 &&
-            (!largest || p->span.count > largest->span.count))
-            largest = p;
-    return largest;
-}
-
-/* A small part shares the message of the one before it.  load: a zero for each rank. */
-static void assign_owners(owners *o, size_t *load, int ranks)
-{
-    for (part *p; (p = largest_unassigned_matrix(o));)
-        assign_to_least_loaded(p, load, ranks);
-    for (part *p = o->parts; p < o->parts + o->part_count; p++) {
-        if (p->matrix) continue;
-        if (p > o->parts && p->span.count < MIN_PART)
-            p->owner = p[-1].owner;
-        else
-            assign_to_least_loaded(p, load, ranks);
-    }
-}
-
-/* An owner takes its matrices in the order of their arrival.  taken: a zero for each rank. */
-static void assign_rounds(const tally_exchange *x, owners *o, size_t *taken)
-{
-    const size_t rounds =
-        tally_min(tally_max(o->work.count / (size_t)x->comm->size, 1), x->plan_count);
-
-    for (size_t i = o->part_count; i-- > 0;) {
-        part *p = &o->parts[i];
-
-        p->transfer[DOWN] =
-            x->plan_count +
-            tally_min(p->matrix ? taken[p->owner]++ : rounds, rounds - 1);
-    }
-    o->transfer_count = x->plan_count + rounds;
+    return tally_relay_sends(o->hosts, owner, owner, q) &&
+           (!o->hosts || o->hosts->node[q] != o->hosts->node[owner]);
 }
 
 /* ---- a step ---- */
 
-static tally_piece piece_of(const owners *o, const part *p)
+static tally_piece piece_of(const owners *o, const owner_part *p)
 {
     return (tally_piece){o->step, p->span.first, p->span.count};
 }
 
-static void *outgoing(const owners *o, const part *p, int direction)
+static void *outgoing(const owners *o, const owner_part *p, int direction)
 {
     return (char *)o->transfers[p->transfer[direction]].out[p->owner] +
            p->offset[direction];
 }
 
-static tally_status encode(owners *o, const part *p, int direction)
+static tally_status encode(owners *o, const owner_part *p, int direction)
 {
     size_t bytes;
 
@@ -173,7 +96,7 @@ static tally_status encode(owners *o, const part *p, int direction)
                               o->g + p->span.first, outgoing(o, p, direction), &bytes);
 }
 
-static tally_status decode(owners *o, const part *p, int direction, int sender,
+static tally_status decode(owners *o, const owner_part *p, int direction, int sender,
                            tally_real *v)
 {
     const char *message = o->transfers[p->transfer[direction]].alltoall.letter[sender];
@@ -195,24 +118,36 @@ static tally_status nan_if_refused(tally_status status, tally_real *v, size_t co
 }
 
 /* The residual stays in units of the gradient, which is what the momentum sums. */
-static tally_status encode_gradient(owners *o, const part *p)
+static tally_status encode_gradient(owners *o, const owner_part *p)
 {
-    if (!o->error) return encode(o, p, UP);
+    if (!o->error) return encode(o, p, OWNER_UP);
     tally_real *g = o->g + p->span.first, *error = o->error + p->span.first;
 
     tally_memory_add(error, 1, p->span.count, g);
-    TALLY_TRY(encode(o, p, UP));
-    return nan_if_refused(tally_memory_keep(&o->gradient_codec, piece_of(o, p),
-                                            outgoing(o, p, UP), bytes_of(o, p, UP), 1,
-                                            g, error, NULL),
-                          g, p->span.count);
+    TALLY_TRY(encode(o, p, OWNER_UP));
+    return nan_if_refused(
+        tally_memory_keep(&o->gradient_codec, piece_of(o, p), outgoing(o, p, OWNER_UP),
+                          bytes_of(o, p, OWNER_UP), 1, g, error, NULL),
+        g, p->span.count);
 }
 
-static tally_status start_transfer(transfer *t, const size_t *sent,
-                                   const size_t *received)
+static tally_status start_transfer(transfer *t)
 {
-    return tally_alltoall_start(
-        &t->alltoall, &(tally_letters){(const void *const *)t->out, sent}, received);
+    return tally_alltoall_start(&t->alltoall,
+                                &(tally_letters){(const void *const *)t->out, t->sent},
+                                t->received);
+}
+
+static tally_status send_bucket(void *context)
+{
+    transfer *t = context;
+    owners *o = t->exchange->inner;
+
+    for (const owner_part *p = o->plan.parts; p < o->plan.parts + o->plan.part_count;
+         p++)
+        if (&o->transfers[p->transfer[OWNER_UP]] == t && t->sent[p->owner])
+            TALLY_TRY(encode_gradient(o, p));
+    return start_transfer(t);
 }
 
 static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view v)
@@ -220,39 +155,39 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     owners *o = x->inner;
     transfer *t = &o->transfers[k];
 
-    o->g = v.values;
-    o->step = step;
-    o->is_finished = false;
-    for (const part *p = o->parts; p < o->parts + o->part_count; p++)
-        if (p->transfer[UP] == k && p->owner != x->comm->rank)
-            TALLY_TRY(encode_gradient(o, p));
-    return start_transfer(t, t->bytes, t->own_bytes);
+    if (k + 1 == x->plan_count) {
+        o->g = v.values;
+        o->step = step;
+        o->is_finished = false;
+    }
+    return o->hosts ? shard_transfer_start(&t->host_sum, o->g) : send_bucket(t);
 }
 
-static tally_status write_reply(const tally_exchange *x, owners *o, const part *p)
+static tally_status write_reply(const tally_exchange *x, owners *o, const owner_part *p)
 {
-    TALLY_TRY(tally_alltoall_wait(&o->transfers[p->transfer[UP]].alltoall));
+    TALLY_TRY(tally_alltoall_wait(&o->transfers[p->transfer[OWNER_UP]].alltoall));
     for (int q = 0; q < x->comm->size; q++) {
-        if (q == p->owner) continue;
-        TALLY_TRY(
-            nan_if_refused(decode(o, p, UP, q, o->decoded), o->decoded, p->span.count));
+        if (!contributes(o, q, p->owner)) continue;
+        TALLY_TRY(nan_if_refused(decode(o, p, OWNER_UP, q, o->decoded), o->decoded,
+                                 p->span.count));
         tally_vector_add(1, o->decoded, p->span.count, o->g + p->span.first);
     }
     if (p->matrix)
-        TALLY_TRY(o->work.update(o->work.context,
-                                 (size_t)(p->matrix - o->work.matrices), o->g,
-                                 x->state.at[0]));
-    return encode(o, p, DOWN);
+        TALLY_TRY(o->plan.work.update(o->plan.work.context,
+                                      (size_t)(p->matrix - o->plan.work.matrices), o->g,
+                                      x->state.at[0]));
+    return encode(o, p, OWNER_DOWN);
 }
 
 static tally_status send_round(const tally_exchange *x, owners *o, size_t k)
 {
     transfer *t = &o->transfers[k];
 
-    for (size_t i = o->part_count; i-- > 0;)
-        if (o->parts[i].transfer[DOWN] == k && o->parts[i].owner == x->comm->rank)
-            TALLY_TRY(write_reply(x, o, &o->parts[i]));
-    return start_transfer(t, t->own_bytes, t->bytes);
+    for (size_t i = o->plan.part_count; i-- > 0;)
+        if (o->plan.parts[i].transfer[OWNER_DOWN] == k &&
+            o->plan.parts[i].owner == x->comm->rank)
+            TALLY_TRY(write_reply(x, o, &o->plan.parts[i]));
+    return start_transfer(t);
 }
 
 /* The first call of a step finishes all buckets. */
@@ -264,90 +199,152 @@ static tally_status finish(tally_exchange *x, size_t bucket, tally_view *result)
     *result = (tally_view){.values = o->g};
     if (o->is_finished) return TALLY_OK;
     o->is_finished = true;
-    for (size_t k = x->plan_count; k < o->transfer_count; k++)
+    /* The progress thread may use the compressor until the last sum has been sent. */
+    if (o->hosts) TALLY_TRY(tally_task_wait(&o->transfers[0].host_sum.task));
+    for (size_t k = x->plan_count; k < o->plan.transfer_count; k++)
         TALLY_TRY(send_round(x, o, k));
-    for (size_t k = 0; k < o->transfer_count; k++) {
+    for (size_t k = 0; k < o->plan.transfer_count; k++) {
         TALLY_TRY(tally_alltoall_wait(&o->transfers[k].alltoall));
-        for (const part *p = o->parts; p < o->parts + o->part_count; p++) {
+        for (const owner_part *p = o->plan.parts;
+             p < o->plan.parts + o->plan.part_count; p++) {
             tally_real *v = o->g + p->span.first;
 
-            if (p->transfer[DOWN] == k)
-                TALLY_TRY(
-                    nan_if_refused(decode(o, p, DOWN, p->owner, v), v, p->span.count));
+            if (p->transfer[OWNER_DOWN] == k)
+                TALLY_TRY(nan_if_refused(decode(o, p, OWNER_DOWN, p->owner, v), v,
+                                         p->span.count));
         }
     }
     return TALLY_OK;
 }
 
+static void bill_part(const tally_exchange *x, const owner_part *p, int direction,
+                      tally_bill *bill)
+{
+    owners *o = x->inner;
+    const int me = x->comm->rank;
+    const tally_bytes bytes = {p->span.count * sizeof(tally_real),
+                               bytes_of(o, p, direction),
+                               padded_bytes(o, p, direction)};
+
+    if (direction == OWNER_UP && contributes(o, me, p->owner))
+        tally_bill_add(bill, p->owner, p->span, bytes);
+    for (int q = 0; direction == OWNER_DOWN && q < x->comm->size; q++)
+        if (tally_relay_sends(o->hosts, p->owner, me, q))
+            tally_bill_add(bill, q, p->span, bytes);
+}
+
 /* The bytes of round k are counted with those of bucket k. */
 static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
 {
-    owners *o = x->inner;
+    const owners *o = x->inner;
 
     (void)step;
-    for (const part *p = o->parts; p < o->parts + o->part_count; p++) {
-        const int direction = p->owner == x->comm->rank ? DOWN : UP;
-
-        if (p->transfer[direction] % x->plan_count != k) continue;
-        const tally_bytes bytes = {p->span.count * sizeof(tally_real),
-                                   bytes_of(o, p, direction),
-                                   padded_bytes(o, p, direction)};
-
-        for (int q = 0; q < x->comm->size; q++)
-            if ((q == p->owner) == (direction == UP))
-                tally_bill_add(bill, q, p->span, bytes);
-    }
+    for (const owner_part *p = o->plan.parts; p < o->plan.parts + o->plan.part_count;
+         p++)
+        for (int direction = OWNER_UP; direction <= OWNER_DOWN; direction++)
+            if (p->transfer[direction] % x->plan_count == k)
+                bill_part(x, p, direction, bill);
+    if (o->hosts)
+        reduce_scatter_tell(&o->transfers[k].host_sum, tally_bill_values,
+                            &(tally_billed){
+                                bill, {0, x->layout->length},
+                                 NULL
+        });
 }
 
 /* ---- open and close ---- */
 
 static tally_status open_transfer(const tally_exchange *x, owners *o, size_t k)
 {
-    const int direction = k < x->plan_count ? UP : DOWN;
+    enum { CACHE_LINE = 64 };
+
+    const int direction = k < x->plan_count ? OWNER_UP : OWNER_DOWN, me = x->comm->rank;
     const size_t ranks = (size_t)x->comm->size;
     transfer *t = &o->transfers[k];
-    size_t max = 0;
+    size_t inbox = 0;
 
-    t->bytes = tally_arena_allocate(&o->arena, ranks, sizeof *t->bytes);
-    t->own_bytes = tally_arena_allocate(&o->arena, ranks, sizeof *t->own_bytes);
+    t->exchange = x;
+    t->sent = tally_arena_allocate(&o->arena, ranks, sizeof *t->sent);
+    t->received = tally_arena_allocate(&o->arena, ranks, sizeof *t->received);
     t->out = tally_arena_allocate(&o->arena, ranks, sizeof *t->out);
     TALLY_TRY(tally_arena_check(&o->arena, "messages to %zu ranks", ranks));
-    for (part *p = o->parts; p < o->parts + o->part_count; p++) {
-        if (p->transfer[direction] != k) continue;
-        p->offset[direction] = t->bytes[p->owner];
-        t->bytes[p->owner] += padded_bytes(o, p, direction);
-    }
-    const size_t own = t->bytes[x->comm->rank];
-    void *reply = direction == DOWN ? tally_arena_allocate(&o->arena, own, 1) : NULL;
+    size_t *owned = direction == OWNER_UP ? t->sent : t->received;
 
-    for (size_t q = 0; q < ranks; q++) {
-        t->own_bytes[q] = own;
-        t->out[q] = direction == UP && t->bytes[q]
-                        ? tally_arena_allocate(&o->arena, t->bytes[q], 1)
-                        : reply;
-        max = tally_max(max, t->bytes[q]);
+    for (owner_part *p = o->plan.parts; p < o->plan.parts + o->plan.part_count; p++) {
+        if (p->transfer[direction] != k) continue;
+        p->offset[direction] = owned[p->owner];
+        owned[p->owner] += padded_bytes(o, p, direction);
     }
-    TALLY_TRY(tally_arena_check(&o->arena, "messages of %zu bytes", max));
-    return tally_alltoall_open(&t->alltoall, x->comm, x->channel, (int)k,
-                               direction == UP ? own : max);
+    const size_t own = owned[me];
+    void *reply =
+        direction == OWNER_DOWN ? tally_arena_allocate(&o->arena, own, 1) : NULL;
+
+    for (int q = 0; q < x->comm->size; q++) {
+        t->sent[q] = direction == OWNER_DOWN ? own
+                     : contributes(o, me, q) ? owned[q]
+                                             : 0;
+        if (direction == OWNER_UP && contributes(o, q, me)) t->received[q] = own;
+        t->out[q] = direction == OWNER_UP && t->sent[q]
+                        ? tally_arena_allocate(&o->arena, t->sent[q], 1)
+                        : reply;
+        if (q != me) inbox += tally_round_up(t->received[q], CACHE_LINE);
+    }
+    TALLY_TRY(tally_arena_check(&o->arena, "messages to %zu ranks", ranks));
+    return tally_alltoall_open_among(&t->alltoall, x->comm, tally_group_all(x->comm),
+                                     TALLY_TAG(x->channel, 2 * k),
+                                     tally_divide_up(inbox, tally_max(ranks - 1, 1)),
+                                     direction == OWNER_DOWN ? o->hosts : NULL);
 }
 
-static tally_status open_parts(const tally_exchange *x, owners *o)
+/* The member of this host that sums the parts of an owner. */
+static int summing_member(const owners *o, int owner)
 {
-    const size_t ranks = (size_t)x->comm->size;
-    const size_t max = x->layout->count + tally_min(x->layout->count * ranks,
-                                                    x->layout->length / MIN_PART);
-    size_t *counters = tally_arena_allocate(&o->arena, 2 * ranks, sizeof *counters);
+    const int *ranks = o->levels.host.ranks;
+    int member = 0;
 
-    o->parts = tally_arena_allocate(&o->arena, max, sizeof *o->parts);
+    while (ranks[member] != owner && !contributes(o, ranks[member], owner))
+        member++;
+    return member;
+}
+
+/* The buckets take turns in one inbox. */
+static tally_status open_host_sums(const tally_exchange *x, owners *o)
+{
+    shard_part *parts =
+        tally_arena_allocate(&o->arena, o->plan.part_count, sizeof *parts);
+    size_t max = 0;
+
+    TALLY_TRY(tally_arena_check(&o->arena, "%zu parts of tensors", o->plan.part_count));
+    for (size_t k = 0, i = 0; k < x->plan_count; k++) {
+        transfer *t = &o->transfers[k];
+        shard_layout layout = {o->levels.host, x->plan[k].count, parts + i};
+
+        for (; i < o->plan.part_count && o->plan.parts[i].transfer[OWNER_UP] == k;
+             i++, layout.part_count++)
+            parts[i] = (shard_part){o->plan.parts[i].span,
+                                    summing_member(o, o->plan.parts[i].owner)};
+        TALLY_TRY(reduce_scatter_open_among(
+            &t->host_sum, x->comm, TALLY_TAG(x->channel, 2 * k + 1), &layout, NULL));
+        t->host_sum.after = k + 1 < x->plan_count ? &t[1].host_sum.task : NULL;
+        t->host_sum.finished = send_bucket;
+        t->host_sum.context = t;
+        max = tally_max(max, reduce_scatter_inbox_among(&layout));
+    }
+    tally_real *inbox = tally_arena_allocate(&o->arena, max, sizeof *inbox);
+
+    for (size_t k = 0; k < x->plan_count; k++)
+        o->transfers[k].host_sum.inbox = inbox;
+    return tally_arena_check(&o->arena, "the sums of a host, of %zu values", max);
+}
+
+static tally_status open_plan(const tally_exchange *x, owners *o, owner_work work,
+                              bool wants_two_levels)
+{
+    TALLY_TRY(two_level_open(&o->levels, x->comm, wants_two_levels));
+    if (!two_level_is_flat(&o->levels)) o->hosts = x->comm->topology;
     o->transfers =
         tally_arena_allocate(&o->arena, 2 * x->plan_count, sizeof *o->transfers);
-    TALLY_TRY(
-        tally_arena_check(&o->arena, "the owners of %zu tensors", x->layout->count));
-    cut_tensors(x, o);
-    assign_owners(o, counters, x->comm->size);
-    assign_rounds(x, o, counters + ranks);
-    return TALLY_OK;
+    return owner_plan_make(&o->plan, x, work, wants_two_levels, &o->arena);
 }
 
 static tally_status open_compression(tally_exchange *x, owners *o, const gather *g)
@@ -356,8 +353,8 @@ static tally_status open_compression(tally_exchange *x, owners *o, const gather 
     const bool is_coded = g->back == CODED;
     size_t max = 1;
 
-    for (size_t i = 0; i < o->part_count; i++)
-        max = tally_max(max, o->parts[i].span.count);
+    for (size_t i = 0; i < o->plan.part_count; i++)
+        max = tally_max(max, o->plan.parts[i].span.count);
     TALLY_TRY(tally_codec_open(&o->gradient_codec, x->codec, max, x->seed, rank));
     TALLY_TRY(tally_codec_open(&o->update_codec, is_coded ? OWNER_UPDATE_CODEC : "fp32",
                                max, x->seed, rank));
@@ -382,8 +379,11 @@ static void close(tally_exchange *x)
     owners *o = x->inner;
 
     if (!o) return;
-    for (size_t k = 0; k < o->transfer_count; k++)
+    for (size_t k = 0; k < o->plan.transfer_count; k++) {
+        shard_transfer_close(&o->transfers[k].host_sum);
         tally_alltoall_close(&o->transfers[k].alltoall);
+    }
+    two_level_close(&o->levels);
     tally_codec_close(&o->gradient_codec);
     tally_codec_close(&o->update_codec);
     tally_codec_close(&o->sum_codec);
@@ -423,13 +423,12 @@ tally_status owner_exchange_open(tally_exchange *x, const char *spec, owner_work
     owners *o = x->inner = calloc(1, sizeof *o);
 
     if (!o) return TALLY_FAIL(MEMORY, "no memory for exchange gather");
-    o->work = work;
-    TALLY_TRY(open_parts(x, o));
+    TALLY_TRY(open_plan(x, o, work, exchange_wants_two_levels(spec)));
     TALLY_TRY(tally_family_open(&tally_exchange_family, spec, &about, &options));
     tally_status status = open_compression(x, o, options);
 
     tally_options_close(about, options);
-    for (size_t k = 0; k < o->transfer_count && !status; k++)
+    for (size_t k = 0; k < o->plan.transfer_count && !status; k++)
         status = open_transfer(x, o, k);
-    return status;
+    return status || !o->hosts ? status : open_host_sums(x, o);
 }

@@ -5,16 +5,10 @@
 
 #include "parallel/buckets/shard.h"
 
+#include "parallel/buckets/sharded_exchange.h"
+
 #include <stdlib.h>
 #include <string.h>
-
-tally_span bucket_shard_slice(const tally_exchange *x, size_t k)
-{
-    tally_span s = tally_sharded_shard(x->comm->rank, x->comm->size, x->plan[k].count);
-
-    s.first += x->plan[k].first;
-    return s;
-}
 
 static tally_status add_slice(bucket_shard *s, const tally_layout *whole,
                               tally_span slice)
@@ -42,7 +36,7 @@ tally_status bucket_shard_open(bucket_shard *s, const tally_exchange *x)
                           x->plan_count);
     for (size_t k = 0; k < x->plan_count; k++) {
         s->bucket_first[k] = s->layout.length;
-        TALLY_TRY(add_slice(s, x->layout, bucket_shard_slice(x, k)));
+        TALLY_TRY(add_slice(s, x->layout, sharded_exchange_slice(x, k)));
     }
     return TALLY_OK;
 }

@@ -19,9 +19,6 @@ typedef struct bucket_shard {
     size_t *bucket_first; /* owned: where the slice of each bucket begins in it */
 } bucket_shard;
 
-/* The slice of bucket k that this rank owns, in the whole vector. */
-tally_span bucket_shard_slice(const tally_exchange *x, size_t k);
-
 /* This rank's shard of the layout and the buckets of x.  Close it also after a failure. */
 tally_status bucket_shard_open(bucket_shard *s, const tally_exchange *x);
 void bucket_shard_close(bucket_shard *s);

@@ -8,8 +8,12 @@
 
 #include "tally/exchange.h"
 
-/* The table of this exchange, for tally_exchange_open_with. */
-extern const tally_exchange_ops tally_sharded_exchange;
+/* x has its comm, layout and plan.  Collective. */
+tally_status sharded_exchange_open(tally_exchange *x, bool wants_two_levels);
+
+/* The slice of bucket k that this rank owns, in the whole vector.  An x that is not open counts as
+ * flat. */
+tally_span sharded_exchange_slice(const tally_exchange *x, size_t k);
 
 /* The memory that it allocates.  Reads only the plan of x and the size of its comm. */
 size_t sharded_exchange_bytes(const tally_exchange *x);

@@ -11,9 +11,11 @@
 #include "base/status.h"
 #include "comm/subset.h"
 #include "parallel/buckets/owner_exchange.h"
+#include "parallel/exchange/levels.h"
 #include "run/auto/timing.h"
 #include "run/config/micro_batches.h"
 #include "run/step_cost.h"
+#include "train/learner/work_distribution.h"
 #include "train/trainer.h"
 
 #include <math.h>
@@ -101,17 +103,23 @@ static double owner_link_seconds(const tally_network *net, const char *codec,
     return tally_hop_of(net, 1, net->ranks, net->ranks - 1, bytes).busy;
 }
 
-/* The exchange's cost assumes equal shards, but the busiest owner has `owned` weights.  The backward
- * pass overlaps with their arrival, but not with that of the first matrix. */
-static double owner_imbalance_seconds(const cost_job *job, double owned, double first)
+/* The exchange's cost assumes equal shards, but the busiest link may carry the largest matrix.  The
+ * backward pass overlaps with the arrival of the matrices, but not with that of the first. */
+static double owner_imbalance_seconds(const workload *w, const cost_job *job)
 {
-    const tally_network *net = &job->network;
     const char *codec = job->options->codec;
-    const double excess = owned - (double)job->sizes.weights / net->ranks;
+    tally_network net = job->network;
 
-    return fmax(owner_link_seconds(net, codec, excess) - job->compute / 2,
-                owner_link_seconds(net, codec, fmin(first, excess))) +
-           owner_link_seconds(net, OWNER_UPDATE_CODEC, excess);
+    if (exchange_wants_two_levels(job->options->exchange) &&
+        two_level_applies(net.ranks, net.nodes))
+        net.ranks = net.nodes;
+    const double excess =
+        w->max_matrix_weights - (double)job->sizes.weights / net.ranks;
+
+    return fmax(
+               owner_link_seconds(&net, codec, excess) - job->compute / 2,
+               owner_link_seconds(&net, codec, fmin(w->first_matrix_weights, excess))) +
+           owner_link_seconds(&net, OWNER_UPDATE_CODEC, excess);
 }
 
 /* The ranks divide the matrices.  Without owners each computes all, if sending the results takes longer. */
@@ -120,15 +128,12 @@ static double orthogonalization_seconds(const workload *w, double flop,
 {
     const tally_network *net = &job->network;
     const double flops = fmax(w->matrix_flops / net->ranks, w->max_matrix_flops);
-    const double weights = fmax(w->matrix_weights / net->ranks, w->max_matrix_weights);
 
     if (owner_exchange_is_selected(job->options->exchange))
-        return flops * flop +
-               owner_imbalance_seconds(job, weights, w->first_matrix_weights);
-    return fmin(
-        w->matrix_flops * flop,
-        flops * flop +
-            tally_cost_all_to_all(net, weights * sizeof(tally_real), 1).seconds);
+        return flops * flop + owner_imbalance_seconds(w, job);
+    return fmin(w->matrix_flops * flop,
+                flops * flop + work_distribution_seconds(net, w->matrix_weights,
+                                                         w->max_matrix_weights));
 }
 
 double auto_orthogonalization_seconds(const workload *w, double flop,

@@ -127,7 +127,8 @@ static tally_status open_sharded_exchange(tally_run *run)
                                      .layout = &run->f->layout,
                                      .plan = run->plan,
                                      .plan_count = run->plan_count};
-    return tally_exchange_open_with(&run->exchange, &tally_sharded_exchange);
+    return sharded_exchange_open(&run->exchange,
+                                 exchange_wants_two_levels(run->options->exchange));
 }
 
 static tally_status open_owner_exchange(tally_run *run)

@@ -86,7 +86,7 @@ tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char
 void tally_learner_close(tally_learner *l);
 
 /* With l->shards: opens and starts the rule on this rank's shard of x, which is a
- * tally_sharded_exchange unless it has one rank.  Local. */
+ * sharded exchange unless it has one rank.  Local. */
 tally_status tally_learner_shard(tally_learner *l, tally_exchange *x, const char *rule);
 
 /* Takes memory for place and apply.  bits: what is agreed on comes as bits.  Local. */

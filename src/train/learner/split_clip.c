@@ -6,7 +6,7 @@
 #include "train/learner/split_clip.h"
 
 #include "optim/clip/clip.h"
-#include "parallel/buckets/shard.h"
+#include "parallel/buckets/sharded_exchange.h"
 
 enum { SHARDS_NUMBER = 30, STAGES_NUMBER = 31 }; /* of the control channel */
 
@@ -47,7 +47,7 @@ static size_t count_parts(const split_clip *s)
 
 static tally_span part(const split_clip *s, size_t k, size_t length)
 {
-    return s->shards ? bucket_shard_slice(s->shards, k) : (tally_span){0, length};
+    return s->shards ? sharded_exchange_slice(s->shards, k) : (tally_span){0, length};
 }
 
 /* *size <- that of this stage's gradient, which is then on its way to the others. */

@@ -81,7 +81,7 @@ void learner_zero_close(learner_zero *z)
 static tally_status apply_bucket(learner_zero *z, const tally_step *t, size_t k,
                                  tally_real *w, tally_real *g)
 {
-    const tally_span slice = bucket_shard_slice(z->exchange, k);
+    const tally_span slice = sharded_exchange_slice(z->exchange, k);
     const tally_span own = {z->shard.bucket_first[k], slice.count};
     const size_t skipped = slice.first - own.first;
 

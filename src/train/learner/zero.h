@@ -9,7 +9,7 @@
 #include "parallel/buckets/shard.h"
 
 typedef struct learner_zero {
-    tally_exchange *exchange; /* borrowed: a tally_sharded_exchange */
+    tally_exchange *exchange; /* borrowed: a sharded exchange */
     tally_rule *rule;         /* borrowed: open on shard.layout */
     bucket_shard shard;
     tally_slot *slots; /* owned: those of the rule, as TALLY_SHARDED */

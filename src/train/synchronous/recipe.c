@@ -117,10 +117,12 @@ static bool has_owner_obstacle(const recipe *r)
     return false;
 }
 
-/* With far more ranks than matrices, the links of the few owners would carry all messages. */
+/* With far more senders than matrices, the links of the few owners would carry all messages. */
 void synchronous_choose_owners(recipe *r, double matrices)
 {
-    if (r->workers < 2 || r->workers > 2 * matrices || matrices < 2 ||
+    const double senders = r->has(r, "host_sums") ? r->hosts : r->workers;
+
+    if (r->workers < 2 || senders > 2 * matrices || matrices < 2 ||
         !sends_gradients(r) || !r->has(r, "muon_matrices") ||
         !r->has(r, "low_distortion") || !r->has(r, "encoded_messages") ||
         has_owner_obstacle(r))
