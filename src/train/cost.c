@@ -8,6 +8,7 @@
 #include "base/scalar.h"
 #include "model/layer/norm.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
 
 #include <math.h>
 
@@ -61,9 +62,12 @@ static tally_status exchange_on_links(const cost_job *job, size_t parts,
                             .factors = job->sizes.factors};
 
     /* ZeRO's reduce-scatter and all-gather send the messages of that algorithm. */
-    return exchange_cost_of(job->options->zero ? "allreduce:algorithm=direct"
-                                               : job->options->exchange,
-                            &x, cost);
+    const char *spec = job->options->exchange,
+               *direct = exchange_wants_two_levels(spec)
+                             ? "allreduce:algorithm=direct,levels=2"
+                             : "allreduce:algorithm=direct";
+
+    return exchange_cost_of(job->options->zero ? direct : spec, &x, cost);
 }
 
 /* TCP could not reach a lower latency than its own time for a message; such a link has RDMA. */

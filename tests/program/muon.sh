@@ -27,7 +27,7 @@ for ranks in 1, 2, 7:
 
 # Buckets overlap the backward pass, and change no bit.
 for flags in "--clip 1", "--strategy vote", "--compression bf16 --exchange.form sharded":
-    cut, whole = (train(3, f"{JOB} --steps 4 --trainer.flops 1e8 {flags} {more}") for more in ("", "--bucket 1024"))
+    cut, whole = (train(3, f"{JOB} --steps 4 --trainer.flops 1e8 --comm sim:ranks=3,beta=8e-7 {flags} {more}") for more in ("", "--bucket 1024"))
     assert cut["final_model_xxh3"] == whole["final_model_xxh3"], flags
     assert cut["step_ms_median"] < whole["step_ms_median"], flags
 

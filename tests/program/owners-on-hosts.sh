@@ -32,5 +32,10 @@ for name, flags in {**EXACT, "coded": "--optimizer muon --compression qsgd:norm=
     if name in EXACT:
         for per_host in 5, 11, 12:
             expect_same_loss(train(12, per_host, f"{middle}-{per_host}"), four)
+
+unsharded = train(12, 4, "--resume zero/checkpoints/step-000000000004 --output unsharded --zero=false")
+flat = train(12, 4, f"{JOB} {EXACT['zero']} --exchange.levels 1")
+expect_same_loss(unsharded, flat)
+assert flat["bytes_away_per_rank_per_step"] > 2 * unsharded["bytes_away_per_rank_per_step"]
 PYTHON
 finish

@@ -338,7 +338,8 @@ static const option_terms terms[] = {
     {"zero",           TALLY_UNREAD_FAILS, NULL,
      "needs synchronous\n"
      "rejects local_steps: each rank has its own optimizer state\n"
-     "rejects codec aggregate exchange: the gradient is summed by reduce-scatter, in full precision"},
+     "rejects codec aggregate: the gradient is summed by reduce-scatter, in full precision\n"
+     "if !used_rows rejects exchange: the gradient is summed by reduce-scatter, in full precision"},
     {"pipeline",       TALLY_UNREAD_FAILS, NULL,
      "rejects task own_objective: only supervised training of --model is split into stages\n"
      "rejects estimator adversary probe: it needs the whole model on one rank\n"
