@@ -12,6 +12,7 @@
 #include "tools/bench/rounds.h"
 
 #include <math.h>
+#include <stdio.h>
 
 /* What one rank saw; bytes are per step. */
 typedef struct record {
@@ -38,6 +39,7 @@ typedef struct meter {
     json_t *curve;
     bool is_whole, finishes;
     bench_rounds rounds;
+    const char *label;
     uint64_t warmup;
     uint64_t stop; /* the last step to measure, without a target */
     reading start, first,
@@ -126,6 +128,9 @@ static tally_status after_round(meter *m, tally_run *run)
     } else if (bench_rounds_end_at(&m->rounds, run->step)) {
         m->last = now;
     }
+    if (m->label && (now.step == m->warmup || now.step == m->stop))
+        fprintf(stderr, "%s: step %.0f of %.0f\n", m->label, (double)now.step,
+                (double)m->stop);
     if (m->finishes)
         run->enough = false;
     else if (!m->target && run->step >= m->stop && run->step < run->steps)
@@ -310,6 +315,7 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
     meter m = {.target = extent.target,
                .curve = extent.curve,
                .warmup = extent.warmup,
+               .label = extent.label,
                .is_whole = extent.is_whole,
                .finishes = extent.finishes,
                .rounds = bench_rounds_of(run),

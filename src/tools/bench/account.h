@@ -43,6 +43,8 @@ typedef struct bench_extent {
     bool is_whole; /* instead of both: to its end, and the first round counts too */
     bool finishes; /* it goes on to its end, also after the target */
     json_t *curve; /* an array that gets each evaluation; may be NULL */
+    const char
+        *label; /* of lines that mark the measured steps; NULL: none are printed */
 } bench_extent;
 
 /* Trains an open run.  The ranks can go on after a failure if tally_error_agreed.  Collective. */

@@ -19,6 +19,9 @@ auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
     const double batches = fmax((double)p->run.options->accumulate, 1);
 
     c.job.network = network;
+    if (tally_config_says(request, "epochs") && !request->options->steps)
+        c.samples = (double)request->options->epochs *
+                    p->work.rows; /* lets the search skip few hosts */
     /* A given compute time may be that of another batch size than the measured run's. */
     workload_scale(&c.timings.load,
                    p->compute / (1 + p->orthogonalization) /

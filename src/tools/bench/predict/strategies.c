@@ -23,6 +23,7 @@ static tally_status add_row(const bench_predictor *b, const bench_cluster *c,
         facts.rows = facts.held_out + (double)samples;
         plan.facts = &facts;
         plan.job.samples = samples;
+        plan.work.rows = (double)samples;
     }
     TALLY_TRY(bench_step_of_run(&plan, c, row.ranks,
                                 &(bench_method){.name = row.strategy, .run = &request},
@@ -43,7 +44,6 @@ static tally_status add_row(const bench_predictor *b, const bench_cluster *c,
 static void add_assumptions(const bench_predictor *b, strategies_table *t)
 {
     const bench_plan *p = &b->plan;
-    const tally_network net = bench_largest_network(b);
     char time[CLI_QUANTITY_MOST];
 
     strategies_assume_model(t, p->job.sizes.weights);
@@ -52,7 +52,7 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
         cli_words_seconds(p->compute, time), p->batch, bench_compute_basis(p),
         p->is_compute_given ? "" : " here; see --compute",
         TALLY_DIGITS(p->core.products / 1e9, 3));
-    strategies_assume_links(t, &net, b->cluster.given ? "given" : "measured");
+    strategies_assume_links(t, b->cluster.given ? "given" : "measured");
     strategies_assume(
         t,
         "cluster: equally fast hosts with enough memory, on a switch that is not oversubscribed");
@@ -62,13 +62,13 @@ tally_status bench_predict_strategies(const bench_predictor *b)
 {
     const strategies_job *j = &b->job->strategies;
     __attribute__((cleanup(strategies_table_close))) strategies_table t =
-        strategies_table_open(j, &b->job->call, "predicted");
+        strategies_table_open(j, &b->job->call, "predicted", bench_largest_network(b));
     bench_cluster c = b->cluster;
     sim given = b->job->net;
 
     if (b->job->call.network
             .link) { /* a measured bandwidth is that of the payload already */
-        given.beta *= strategies_header_factor(j);
+        given.beta *= strategies_header_factor(j, given.beta);
         c.given = &given;
     }
     add_assumptions(b, &t);

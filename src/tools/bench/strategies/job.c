@@ -62,9 +62,8 @@ static tally_status read_parameters(strategies_job *j)
     if (!tally_config_says(request, "batch") &&
         !tally_config_says(request, "global_batch"))
         TALLY_TRY(tally_run_set(request, "batch", "128"));
-    return tally_config_says(request, "steps")
-               ? TALLY_OK
-               : tally_run_set(request, "steps", "1000");
+    return tally_config_says(request, "steps") ? TALLY_OK
+                                               : tally_run_set(request, "epochs", "1");
 }
 
 tally_status strategies_job_read(strategies_job *j, const bench_call *call,
@@ -104,9 +103,14 @@ uint64_t strategies_job_samples(const strategies_job *j, const tally_run *reques
 {
     const tally_config *o = j->request.options;
 
-    if (!j->parameters || !takes_all_samples(request->options->trainer)) return 0;
-    return o->global_batch ? o->global_batch
-                           : o->batch * tally_max(o->accumulate, 1) * (uint64_t)ranks;
+    if (!j->parameters) return 0;
+    const uint64_t batch =
+        o->global_batch ? o->global_batch
+                        : o->batch * tally_max(o->accumulate, 1) * (uint64_t)ranks;
+
+    return takes_all_samples(request->options->trainer)
+               ? batch
+               : batch * tally_max(STRATEGIES_STEPS, o->steps);
 }
 
 tally_status strategies_job_request(const strategies_job *j, const char *name,
@@ -127,11 +131,18 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
     if (!samples) return TALLY_OK;
     snprintf(text, sizeof text, "%llu", (unsigned long long)samples);
     TALLY_TRY(tally_run_set(request, "data.train", text));
+    if (takes_all_samples(strategy->trainer) && !request->options->steps)
+        TALLY_TRY(tally_run_set(request, "steps", "1000"));
     return plan_resolve(request);
 }
 
-/* An Ethernet frame of 1514 bytes carries 1448 of a TCP stream. */
-double strategies_header_factor(const strategies_job *j)
+/* Each frame has headers of Ethernet, IP and TCP.  An acknowledgement is as long, and follows every
+ * second frame, or on a faster link the frames of about a millisecond. */
+double strategies_header_factor(const strategies_job *j, double beta)
 {
-    return j->bare ? 1 : 1514.0 / 1448;
+    static const double header = 66, segment = 1448;
+
+    return j->bare
+               ? 1
+               : 1 + header / segment + header * fmin(1 / (2 * segment), beta / 1e-3);
 }

@@ -5,7 +5,7 @@
 
 #include "tools/bench/bench.h"
 
-enum { STRATEGIES_MAX = 4, STRATEGIES_HIDDEN_LAYERS = 8 };
+enum { STRATEGIES_MAX = 4, STRATEGIES_HIDDEN_LAYERS = 8, STRATEGIES_STEPS = 1000 };
 
 typedef struct strategies_job {
     const char *parameter_text, *compute_text, *html; /* as given, or NULL */
@@ -46,7 +46,7 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
 uint64_t strategies_job_samples(const strategies_job *j, const tally_run *request,
                                 int ranks);
 
-/* The bytes on a link for each byte of a long message. */
-double strategies_header_factor(const strategies_job *j);
+/* The bytes on a link of beta seconds per byte, for each byte of a long message. */
+double strategies_header_factor(const strategies_job *j, double beta);
 
 #endif

@@ -34,6 +34,7 @@ typedef struct job {
     strategies_job strategies;
     const char *repeat_text;
     uint64_t repeats;
+    bool quiet;
     bench_call call;
 } job;
 
@@ -75,15 +76,22 @@ static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
     bench *b = context;
     strategies_row row = b->row;
     bench_account a;
+    char label[96];
 
     TALLY_TRY(tally_agree(c, set_options(b, c->size, run)));
     TALLY_TRY(tally_run_open(run, c));
     if (auto_is_idle(run)) return TALLY_OK;
     const uint64_t round = bench_rounds_of(run).period;
-    const bench_extent extent = {
-        .warmup = tally_min(WARMUP_ROUNDS * round, run->steps / 2),
-        .steps = (WARMUP_ROUNDS + b->job->repeats - 1) * round + 1};
+    /* The last round is left out, since workers run out of batches in it. */
+    const uint64_t rounds = tally_min(WARMUP_ROUNDS + b->job->repeats,
+                                      tally_max(run->steps / round, 2) - 1);
+    const bench_extent extent = {.warmup = tally_min(WARMUP_ROUNDS, rounds / 2) * round,
+                                 .steps = (rounds - 1) * round + 1,
+                                 .label =
+                                     c->rank == 0 && !b->job->quiet ? label : NULL};
 
+    snprintf(label, sizeof label, "%s on %d %ss", row.strategy, row.hosts,
+             bench_subset_unit(b->comm));
     TALLY_TRY(bench_account_take(run, extent, &a));
     if (c->rank != 0) return TALLY_OK;
     row.ranks = c->size;
@@ -102,9 +110,6 @@ static tally_status measure_on(bench *b, int hosts)
 {
     for (const char *const *name = b->job->strategies.names; *name; name++) {
         b->row = (strategies_row){*name, hosts};
-        if (b->comm->rank == 0 && b->job->call.style == CLI_TEXT)
-            fprintf(stderr, "measuring %s on %d %ss\n", *name, hosts,
-                    bench_subset_unit(b->comm));
         const tally_status status =
             bench_subset_run(b->comm, hosts, b->job->call.failure, measure_row, b);
         const char *outcome = bench_candidate_outcome(status);
@@ -118,7 +123,6 @@ static tally_status measure_on(bench *b, int hosts)
 
 static tally_status report(bench *b)
 {
-    const tally_network net = tally_network_of(b->comm);
     const char *compute = b->job->strategies.compute_text;
 
     strategies_assume_model(&b->table, b->weights);
@@ -126,8 +130,8 @@ static tally_status report(bench *b)
                       sim_counts_flops(b->comm) ? "counted in FLOPs" : "timed here",
                       compute ? "; a gradient sleeps for " : "", compute ? compute : "",
                       compute ? " s" : "");
-    if (net.nodes > 1)
-        strategies_assume_links(&b->table, &net, html_text(b->table.result, "basis"));
+    if (b->comm->nodes > 1)
+        strategies_assume_links(&b->table, html_text(b->table.result, "basis"));
     else
         strategies_assume(
             &b->table,
@@ -143,7 +147,6 @@ static tally_status run(bench *b)
     TALLY_TRY(tally_agree(c, bench_subset_check(c, &j->hosts)));
     TALLY_TRY(
         tally_agree(c, j->html && c->rank == 0 ? html_check_path(j->html) : TALLY_OK));
-    TALLY_TRY(tally_network_measure(c));
     if (!j->hosts.count) TALLY_TRY(measure_on(b, bench_subset_hosts(c)));
     for (size_t i = 0; i < j->hosts.count; i++)
         TALLY_TRY(measure_on(b, (int)j->hosts.at[i]));
@@ -153,9 +156,12 @@ static tally_status run(bench *b)
 static tally_status on_rank(tally_comm *c, const void *context)
 {
     const job *j = context;
+
+    TALLY_TRY(tally_network_measure(c));
     bench b = {j, c,
                strategies_table_open(&j->strategies, &j->call,
-                                     c->ops->spend ? "simulated" : "measured")};
+                                     c->ops->spend ? "simulated" : "measured",
+                                     tally_network_of(c))};
     const tally_status status = run(&b);
 
     strategies_table_close(&b.table);
@@ -210,6 +216,7 @@ tally_status bench_strategies(cli_failure *failure, int count, char *const *word
          .help = "add no packet headers; on simulated hosts, count FLOPs and not CPU time"},
         {.name = "repeats", .text = &j.repeat_text, .value = "N",
          .help = "timed steps, or rounds of local steps (10)"},
+        {.name = "quiet", .set = &j.quiet, .help = "print no progress"},
         BENCH_TIMEOUT_FLAG(&j.call.timeout_words),
         CLI_PLUGIN_FLAG,
         BENCH_LAST_FLAGS(j.call),

@@ -30,9 +30,10 @@ static const char *const legend[] = {
     "The strategies learn differently from a step: compare that with tally bench train --target."};
 
 strategies_table strategies_table_open(const strategies_job *job,
-                                       const bench_call *call, const char *basis)
+                                       const bench_call *call, const char *basis,
+                                       tally_network network)
 {
-    return (strategies_table){job, call,
+    return (strategies_table){job, call, network,
                               json_pack("{s:s s:s s:[] s:[] s:[] s:[]}", "bench",
                                         strrchr(call->topic->command, ' ') + 1, "basis",
                                         basis, "assumptions", "rows", "failed",
@@ -63,6 +64,8 @@ void strategies_assume(strategies_table *t, const char *format, ...)
 void strategies_assume_model(strategies_table *t, size_t weights)
 {
     const tally_config *o = t->job->request.options;
+    static const char *const powers[] = {"", " thousand", " million", " billion"};
+    const int power = (weights >= 1000) + (weights >= 999500) + (weights >= 999500000);
     char size[CLI_SCALED_MAX];
 
     json_object_set_new(t->result, "parameters", json_integer((json_int_t)weights));
@@ -77,11 +80,12 @@ void strategies_assume_model(strategies_table *t, size_t weights)
         return;
     }
     strategies_assume(
-        t, "model: %s million parameters (%s), as an MLP with %d equal hidden layers",
-        TALLY_DIGITS((double)weights / 1e6, 3), size, STRATEGIES_HIDDEN_LAYERS);
+        t, "model: %s%s parameters (%s), as an MLP with %d equal hidden layers",
+        TALLY_DIGITS((double)weights / pow(1000, power), 3), powers[power], size,
+        STRATEGIES_HIDDEN_LAYERS);
     strategies_assume(
         t, "data: %.0f steps of %.0f samples%s; pdadmm's data set is one global batch",
-        (double)o->steps,
+        (double)(o->steps ? o->steps : STRATEGIES_STEPS),
         (double)(o->global_batch ? o->global_batch : o->batch * o->accumulate),
         o->global_batch ? "" : " per rank");
 }
@@ -96,9 +100,9 @@ static const char *describe_link(tally_link_cost link, char text[LINK_MAX])
     return text;
 }
 
-void strategies_assume_links(strategies_table *t, const tally_network *net,
-                             const char *basis)
+void strategies_assume_links(strategies_table *t, const char *basis)
 {
+    const tally_network *net = &t->network;
     const int ranks = tally_ranks_per_node(net);
     char text[LINK_MAX];
 
@@ -116,6 +120,13 @@ void strategies_assume_links(strategies_table *t, const tally_network *net,
 }
 
 /* ---- rows ---- */
+
+static double header_factor(const strategies_table *t)
+{
+    if (t->network.nodes == 1) return 1;
+    return strategies_header_factor(
+        t->job, tally_network_healthy(&t->network).link[TALLY_BETWEEN_NODES].beta);
+}
 
 /* Appends the key of a spec between two texts, unless it is missing or 0. */
 static void append_key(char *text, size_t *used, const char *before,
@@ -170,9 +181,11 @@ void strategies_add(strategies_table *t, const strategies_row *row)
     char method[METHOD_MAX] = "";
 
     append(t, "rows",
-           json_pack("{s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s}", "hosts", row->hosts,
-                     "ranks", row->ranks, "strategy", row->strategy, "bytes_per_host",
-                     cli_json_number(row->payload * strategies_header_factor(t->job)),
+           json_pack("{s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s}", "hosts",
+                     row->hosts, "ranks", row->ranks, "training_hosts",
+                     row->choice->idle_ranks ? row->choice->hosts : row->hosts,
+                     "strategy", row->strategy, "bytes_per_host",
+                     cli_json_number(row->payload * header_factor(t)),
                      "payload_per_host", cli_json_number(row->payload), "exchange_ms",
                      cli_json_number(1e3 * (row->step - compute)), "step_ms",
                      cli_json_number(1e3 * row->step), "efficiency",
@@ -247,17 +260,11 @@ static void print_text(const json_t *result)
 
 static void print_csv(const json_t *rows)
 {
-    static const cli_column columns[] = {{"hosts"},
-                                         {"ranks"},
-                                         {"strategy"},
-                                         {"bytes_per_host"},
-                                         {"payload_per_host"},
-                                         {"exchange_ms"},
-                                         {"step_ms"},
-                                         {"efficiency"},
-                                         {"method"},
-                                         {"flags"},
-                                         {NULL}};
+    static const cli_column columns[] = {
+        {"hosts"},       {"ranks"},          {"training_hosts"},
+        {"strategy"},    {"bytes_per_host"}, {"payload_per_host"},
+        {"exchange_ms"}, {"step_ms"},        {"efficiency"},
+        {"method"},      {"flags"},          {NULL}};
     cli_table table;
 
     cli_table_open(&table, CLI_CSV, columns);
@@ -291,7 +298,7 @@ tally_status strategies_report(strategies_table *t)
         t, "notes",
         json_sprintf(
             "bytes/host: the mean that a host sends to the others in a step, plus %.2g %% for packet headers",
-            100 * (strategies_header_factor(t->job) - 1)));
+            100 * (header_factor(t) - 1)));
     for (size_t i = 0; i < sizeof legend / sizeof *legend; i++)
         append(t, "notes", json_string(legend[i]));
     if (t->call->style == CLI_TEXT) print_text(t->result);

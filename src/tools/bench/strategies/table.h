@@ -21,19 +21,20 @@ typedef struct strategies_row {
 typedef struct strategies_table {
     const strategies_job *job;
     const bench_call *call;
-    json_t *result; /* owned */
+    tally_network network; /* of the most hosts */
+    json_t *result;        /* owned */
 } strategies_table;
 
 /* basis: "predicted", "measured" or "simulated".  The caller closes the table. */
 strategies_table strategies_table_open(const strategies_job *job,
-                                       const bench_call *call, const char *basis);
+                                       const bench_call *call, const char *basis,
+                                       tally_network network);
 void strategies_table_close(strategies_table *t);
 
 /* These add to the assumptions, which stand above the rows. */
 void strategies_assume(strategies_table *t, const char *format, ...) TALLY_PRINTF(2, 3);
 void strategies_assume_model(strategies_table *t, size_t weights);
-void strategies_assume_links(strategies_table *t, const tally_network *net,
-                             const char *basis);
+void strategies_assume_links(strategies_table *t, const char *basis);
 
 void strategies_add(strategies_table *t, const strategies_row *row);
 
