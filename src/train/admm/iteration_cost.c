@@ -113,23 +113,42 @@ static double cut_bytes(const layout *l, size_t width)
            (coded * bits / 8 + (2 - coded) * sizeof(tally_real));
 }
 
-/* Between a group and the one below it. */
-static tally_transfer cut_cost(const layout *l, int group, size_t width)
+/* The network for the ranks of the groups from `first` to `last`, which may have no slow host. */
+static tally_network network_of_groups(const layout *l, int first, int last)
 {
     const tally_network *net = &l->job->network;
-    const int node = tally_ranks_per_node(net), team = l->team.ranks;
-    const bool leaves_node =
-        (group - 1) * team / node != ((group + 1) * team - 1) / node;
-    const double bytes = cut_bytes(l, width);
-    tally_link_cost link = tally_link_at(net, leaves_node ? node : 0);
+    const size_t node = (size_t)tally_ranks_per_node(net),
+                 slow = (size_t)net->slow.first;
+    const tally_span end = admm_group_ranks(net->ranks, l->groups, last);
+    const bool is_healthy =
+        slow > (end.first + end.count - 1) / node ||
+        (net->slow.count == 1 &&
+         slow < admm_group_ranks(net->ranks, l->groups, first).first / node);
 
-    if (leaves_node) link.beta *= fmin(team, node);
+    return is_healthy ? tally_network_healthy(net) : *net;
+}
+
+/* Between a group and the one below it.  A rank's partner is one team away. */
+static tally_transfer cut_cost(const layout *l, int group, size_t width)
+{
+    const tally_network net = network_of_groups(l, group - 1, group);
+    const int node = tally_ranks_per_node(&net), team = l->team.ranks;
+    const int first = (int)admm_group_ranks(net.ranks, l->groups, group).first;
+    const double bytes = cut_bytes(l, width);
+    int local = 0;
+
+    for (int r = first; r < first + team && team < node; r++)
+        local += r % node >= team;
+    tally_link_cost link = tally_link_at(&net, local < team ? node : 0);
+
+    if (local < team) link.beta *= fmin(team - local, node);
     /* A stage begins with an unquantized q, which is accounted as state. */
     const double start =
         tally_message_seconds(link, (double)(l->samples * width * sizeof(tally_real)));
 
-    return (tally_transfer){
-        2 * tally_message_seconds(link, bytes / 2) + stage_frequency(l) * start, bytes};
+    return (tally_transfer){2 * tally_message_seconds(link, bytes / 2) +
+                                stage_frequency(l) * start,
+                            bytes, bytes * local / team};
 }
 
 /* The share of the job's iterations that are in a stage.  The last stage has no end. */
@@ -149,6 +168,9 @@ static double share_of_stage(const layout *l, size_t s)
 /* l->team is that of the first group, which may have one rank more than this one. */
 static layout layout_of_group(layout l, int group)
 {
+    const tally_network net = network_of_groups(&l, group, group);
+
+    l.team = tally_network_block(&net, l.groups);
     l.team.ranks = (int)admm_group_ranks(l.job->network.ranks, l.groups, group).count;
     if (l.team.nodes > l.team.ranks) l.team.nodes = l.team.ranks;
     if (l.team.sites > l.team.nodes) l.team.sites = l.team.nodes;
@@ -168,13 +190,15 @@ static void add_stage(const layout *l, size_t depth, double share, step_cost *co
         if (b.weights == 0) continue;
         const tally_transfer cut =
             group ? cut_cost(&own, group, b.inputs) : (tally_transfer){0};
+        const double weight = share * own.team.ranks / l->job->network.ranks;
         const double busy = b.compute + b.sums.seconds;
 
         if (group == 0) cost->first_compute += share * b.compute;
         compute = fmax(compute, b.compute);
         seconds = fmax(seconds, fmax(busy, cut.seconds + busy / 4));
-        cost->exchange.bytes +=
-            share * (b.sums.bytes + cut.bytes) * own.team.ranks / l->job->network.ranks;
+        cost->exchange.bytes += weight * (b.sums.bytes + cut.bytes);
+        cost->exchange.local += weight * (b.sums.local + cut.local);
+        cost->mean_compute += weight * b.compute;
     }
     cost->compute += share * compute;
     cost->exchange.seconds += share * (seconds - compute);

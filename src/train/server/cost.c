@@ -62,8 +62,13 @@ static double asynchronous_period(const traffic *t, double round_trip, double li
 static double queueing_cycle(double delay, double transfer, double service,
                              long customers)
 {
+    enum { MAX_CUSTOMERS = 4096 }; /* more are close to the asymptotic bounds */
+
     double on_link = 0, on_server = 0, cycle = delay;
 
+    if (customers > MAX_CUSTOMERS)
+        return fmax(delay + 2 * transfer + service,
+                    (double)customers * fmax(transfer, service));
     for (long n = 1; n <= customers; n++) {
         const double link = transfer * (1 + on_link),
                      server = service * (1 + on_server);
@@ -108,49 +113,121 @@ static double dedicated_period(const traffic *t, tally_link_cost link, double me
                             k);
 }
 
-/* Without the worker on the rank of a single server.  *slowest <- the period of other hosts. */
-static double period_of_others(const traffic *t, double *slowest)
-{
-    if (t->servers == t->net->ranks) return *slowest = colocated_period(t);
-    const double node = tally_ranks_per_node(t->net);
-    const double others = t->net->ranks - t->servers;
-    const double local = fmax(node - t->servers, 0), remote = others - local;
-    const double sharers = fmin(t->servers, node);
-    double near = dedicated_period(t, tally_link_at(t->net, 0), local);
-    const double far =
-        dedicated_period(t, tally_network_slowest(t->net), remote * sharers);
+/* ---- workers with unequal links ---- */
 
-    *slowest = remote < 1 ? near : far;
-    if (remote < 1) return near;
-    if (t->server_computes) near = fmax(near, far / SERVER_MAX_LEAD);
-    return t->is_bounded || local < 1 ? far : others / (local / near + remote / far);
+/* On the rank of a single server, on the servers' host, on another host, and on a slow one. */
+enum { OWN, NEAR, FAR, SLOW, PLACES };
+
+typedef struct worker_group {
+    double count;
+    double period; /* between two pushes, if turns have their mean length */
+    double pushes; /* of a worker, while all together compute one mean turn each */
+} worker_group;
+
+/* A slow host delays only its own workers, unless it serves or staleness is bounded.  Returns the
+ * seconds for which a push of each remote worker occupies the servers' link. */
+static double place_workers(const traffic *t, worker_group g[PLACES])
+{
+    enum { ITERATIONS = 3 };
+
+    const tally_slow_hosts *slow = &t->net->slow;
+    const double node = tally_ranks_per_node(t->net), sharers = fmin(t->servers, node);
+    const double near = fmax(node - t->servers, 0),
+                 remote = t->net->ranks - t->servers - near;
+    const double slowed = slow->first * node >= t->servers && !t->is_bounded
+                              ? fmin(slow->count * node, remote)
+                              : 0;
+    const tally_network others = slowed > 0 ? tally_network_healthy(t->net) : *t->net;
+    const tally_link_cost link = tally_network_slowest(&others);
+
+    g[OWN] = (worker_group){t->server_computes, t->own_compute + t->service};
+    g[NEAR] = (worker_group){near, dedicated_period(t, tally_link_at(t->net, 0), near)};
+    g[FAR] =
+        (worker_group){remote - slowed, dedicated_period(t, link, remote * sharers)};
+    g[SLOW] = (worker_group){slowed, g[FAR].period};
+    for (int i = 0; i < ITERATIONS && slowed > 0; i++) {
+        g[SLOW].period =
+            fmax(g[FAR].period, dedicated_period(t, t->net->link[TALLY_BETWEEN_NODES],
+                                                 node * t->servers));
+        g[FAR].period = dedicated_period(
+            t, link,
+            sharers * (g[FAR].count + slowed * g[FAR].period / g[SLOW].period));
+    }
+    return remote * sharers * (fmax(t->push, t->reply) * link.beta + link.gap);
 }
 
-/* The pushes of the worker beside a single server, for each push of another.  It waits for no link. */
-static double own_pushes(const traffic *t, double period, double slowest)
+/* The mean turns that all workers compute in so many seconds; it also sets their pushes.  Adapted turns
+ * fill the time that a push leaves, so that all push once, unless even one step takes longer. */
+static double turns_within(const traffic *t, double seconds, worker_group g[PLACES])
 {
-    if (!t->server_computes) return 0;
-    if (t->is_bounded || !(t->compute > 0)) return 1;
-    const double idle = fmax(period - (t->workers - 1) * t->service, 0);
-    const double limit =
-        SERVER_MAX_LEAD * fmax(t->compute / t->own_compute, 1) * period / slowest;
+    const int unlimited = g[FAR].count + g[SLOW].count > 0 ? FAR : NEAR;
+    double sum = 0, workers = 0, mean = 0;
 
-    return fmin(limit, fmax(fmin(idle / t->own_compute, 1),
-                            idle / (t->own_compute + t->service)));
+    for (int k = PLACES; k-- > 0;) {
+        if (!(g[k].count > 0)) continue;
+        const double waiting = g[k].period - t->compute;
+        double available = seconds;
+
+        for (int other = NEAR; k == OWN && other < PLACES; other++)
+            available -= g[other].count * g[other].pushes * t->service;
+        const double max_pushes =
+            fmin(seconds / (waiting + t->compute / t->gradients), 1);
+        double turns = t->adapts_turns ? fmax((available - waiting) / t->compute,
+                                              max_pushes / t->gradients)
+                                       : fmax(available, 0) / g[k].period;
+
+        if (k < unlimited && t->server_computes)
+            turns =
+                fmin(turns, SERVER_MAX_LEAD * mean *
+                                (k == OWN ? fmax(t->compute / t->own_compute, 1) : 1));
+        g[k].pushes = t->adapts_turns ? max_pushes : turns;
+        sum += g[k].count * turns;
+        workers += g[k].count;
+        if (k >= unlimited) mean = sum / workers;
+    }
+    return sum;
 }
 
-/* *remote <- the pushes that leave their rank, relative to one of each worker.  Adapted turns differ in
- * their length, so that all workers push equally often. */
-static double mean_period(const traffic *t, double *remote)
+/* The time in which the workers compute one mean turn each, by bisection. */
+static double mean_period(const traffic *t, worker_group g[PLACES])
 {
-    double slowest;
-    const double period = period_of_others(t, &slowest);
-    const double others = t->workers - t->server_computes;
-    const double own =
-        t->adapts_turns ? t->server_computes : own_pushes(t, period, slowest);
+    enum { BISECTIONS = 40 };
 
-    *remote = others / (others + own);
-    return period * t->workers / (others + own);
+    const double link = place_workers(t, g);
+    double slowest = 0;
+
+    for (int k = NEAR; k < PLACES; k++) {
+        g[k].pushes = 1;
+        if (g[k].count > 0) slowest = fmax(slowest, g[k].period);
+    }
+    if (t->is_bounded || !(t->compute > 0) || !isfinite(2 * slowest)) return slowest;
+    double low = t->adapts_turns ? link : 0, high = fmax(2 * slowest, low);
+
+    for (int i = 0; i < BISECTIONS; i++) {
+        const double middle = (low + high) / 2;
+
+        *(turns_within(t, middle, g) < t->workers ? &low : &high) = middle;
+    }
+    return high;
+}
+
+/* That time, with the pushes to a server of another rank in place of bytes. */
+static tally_transfer pushes_of_turn(const traffic *t)
+{
+    worker_group g[PLACES];
+
+    if (t->servers == t->net->ranks) {
+        const double pushes = t->workers * (t->servers - 1.0);
+
+        return (tally_transfer){colocated_period(t), pushes,
+                                pushes * tally_local_fraction(t->net, 1, t->servers)};
+    }
+    tally_transfer turn = {.seconds = mean_period(t, g)};
+
+    for (int k = NEAR; k < PLACES; k++)
+        turn.bytes += t->servers * g[k].count * g[k].pushes;
+    turn.local = t->servers * g[NEAR].count * g[NEAR].pushes;
+    return turn;
 }
 
 /* The worker beside a single server is the only one that waits for no link, so its speed counts apart from
@@ -297,7 +374,6 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
         TALLY_TRY(exchange_message_bytes(job->options->codec, slice, &t.push));
     TALLY_TRY(read_consistency(job->options->consistency, o, &t));
     const bool colocated = t.servers == t.net->ranks;
-    double remote;
 
     cost->workers = t.workers;
     const double tcp = job->pass > 0 && t.net->nodes > 1 ? 2 * COST_MESSAGE_SECONDS : 0;
@@ -311,15 +387,16 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     const double compute = t.gradients * (cost->compute + cost->work);
 
     divide_compute(&t, compute, job->first_rank_speed);
-    const double period = mean_period(&t, &remote);
-    const double pushes =
-        remote * t.workers / t.gradients / t.net->ranks; /* per rank and step */
-    const double messages = pushes * (t.servers - colocated);
+    const tally_transfer turn = pushes_of_turn(&t);
+    const tally_transfer messages = /* per rank and step */
+        tally_transfer_scale((tally_transfer){0, turn.bytes, turn.local},
+                             1 / t.gradients / t.net->ranks);
 
-    cost->exchange = (tally_transfer){fmax(period - compute, 0) / t.gradients,
-                                      messages * (t.push + t.reply)};
-    cost->control.bytes = messages * (double)(sizeof(tally_push) + sizeof(tally_reply));
-    cost->statistics.bytes =
-        2 * messages / t.servers * (double)(job->sizes.buffers * sizeof(tally_real));
+    cost->exchange = tally_transfer_scale(messages, t.push + t.reply);
+    cost->exchange.seconds = fmax(turn.seconds - compute, 0) / t.gradients;
+    cost->control =
+        tally_transfer_scale(messages, sizeof(tally_push) + sizeof(tally_reply));
+    cost->statistics = tally_transfer_scale(
+        messages, 2.0 / t.servers * (double)(job->sizes.buffers * sizeof(tally_real)));
     return TALLY_OK;
 }

@@ -57,6 +57,9 @@ static tally_transfer cost_with(const tally_network *net, size_t record, int rad
         t.seconds +=
             tally_hop_seconds(hop_of_round(net, width, subtrees, messages, record), 1);
         t.bytes += messages * (double)record;
+        t.local += messages * (double)record *
+                   tally_local_fraction(net, width,
+                                        width * count_subtrees(leaves, width, radix));
     }
     return t;
 }
