@@ -596,7 +596,7 @@ static double time_region(const char *spec, void (*work)(void *, size_t), void *
     region r = {work, context};
 
     expect_ok(tally_launch(spec, run_region, &r));
-    cr_assert(!simulated_team_is_active());
+    cr_assert(not(simulated_team_is_active()));
     return r.seconds;
 }
 
