@@ -4,7 +4,8 @@
  * barrier is a gathering of records of no bytes; broadcast goes down a binomial tree;
  * agreement reduces the statuses and, only when someone failed, broadcasts the
  * sentence of the rank that failed worst.  In a large job, small records are gathered to
- * rank 0, which broadcasts only their differences. */
+ * rank 0, which broadcasts only their differences.  Large records go straight into the
+ * callers' arrays. */
 
 #include "comm/collective/blocking.h"
 
@@ -65,10 +66,67 @@ static tally_status gather_deltas(tally_comm *c, const void *mine, size_t n, voi
     return TALLY_OK;
 }
 
+/* From this size on, copying the records costs more than a message for each. */
+enum { MIN_DIRECT_RECORD = 32 << 10 };
+
+static tally_status advance_direct(tally_task *t)
+{
+    for (bool done; t->oldest < t->request_count; t->oldest++) {
+        TALLY_TRY(tally_test(t->comm, &t->requests[t->oldest], &done, NULL));
+        if (!done) return TALLY_OK;
+    }
+    t->done = true;
+    return TALLY_OK;
+}
+
+static tally_status exchange_records(tally_task *t, const void *mine, size_t n,
+                                     char *all)
+{
+    tally_comm *c = t->comm;
+    tally_request *r = t->requests;
+    char *own = all + (size_t)c->rank * n;
+
+    if (own != mine) memmove(own, mine, n);
+    for (int k = 1; k < c->size; k++) {
+        const int from = (c->rank + k) % c->size,
+                  to = (c->rank + c->size - k) % c->size;
+
+        TALLY_TRY(tally_irecv(c, from, t->tag, all + (size_t)from * n, n, r++));
+        TALLY_TRY(tally_isend(c, to, t->tag, own, n, r++));
+    }
+    TALLY_TRY(tally_task_start(t));
+    return tally_task_wait(t);
+}
+
+static tally_status gather_directly(tally_comm *c, const void *mine, size_t n,
+                                    void *all)
+{
+    const size_t count = 2 * ((size_t)c->size - 1);
+    TALLY_SCOPED tally_request *requests = tally_allocate(count, sizeof *requests);
+    tally_task task = {.comm = c,
+                       .advance = advance_direct,
+                       .requests = requests,
+                       .request_count = count,
+                       .in_order = true,
+                       .what = "all-gather of",
+                       .unit = "bytes",
+                       .tag = TALLY_TAG(TALLY_CONTROL, 2 * TALLY_OWN_GATHER),
+                       .amount = n};
+
+    if (!requests) return TALLY_FAIL(MEMORY, "no memory for %zu messages", count);
+    tally_progress_enter(c);
+    const tally_status status = exchange_records(&task, mine, n, all);
+
+    tally_task_drop(&task);
+    tally_progress_leave(c);
+    return status;
+}
+
 tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *all)
 {
     if (c->size > TALLY_MAX_ALL_GATHER_RANKS && n > 0 && n <= MAX_DELTA_RECORD)
         return gather_deltas(c, mine, n, all);
+    if (n >= MIN_DIRECT_RECORD) return gather_directly(c, mine, n, all);
     tally_gather g;
     tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, n);
 
