@@ -292,6 +292,8 @@ static void rest(vigil *w, tally_comm *c, const tally_task *t)
     const double time = tally_monotonic_seconds();
 
     if (w->nap_from <= 0) w->nap_from = time + TALLY_POLL_LONG;
+    /* The awaited rank may first need a message that this one has started. */
+    if (time >= w->nap_from && c->ops->poll && !c->ops->spend) c->ops->poll(c);
     if (time < w->nap_from)
         sched_yield();
     else

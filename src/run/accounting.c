@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "comm/collective/records/fold.h"
+#include "comm/collective/reduce.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -136,7 +137,7 @@ tally_status job_counters_log_ranks(const job_counters *c, uint64_t steps,
     TALLY_SCOPED rank_totals *all = NULL;
     uint64_t sums[2] = {c->sent, c->sent_away};
 
-    TALLY_TRY(tally_all_reduce(c->comm, sums, 2, TALLY_INT64, TALLY_ADD));
+    TALLY_TRY(tally_all_reduce_once(c->comm, sums, 2, TALLY_INT64, TALLY_ADD));
     TALLY_TRY(tally_gather_to_root(c->comm, &mine, sizeof mine, &all));
     if (!steps) return TALLY_OK;
     for (int r = 0; all && r < size; r++)

@@ -36,26 +36,31 @@
  * The sums of a comm share one window, so that memory does not grow with the number of
  * spans of a plan, and take turns in the order in which all ranks start them (sum.c).
  *
+ * tally_all_reduce has a window of its own, and reduces any type in it (reduce.c).
+ *
  * It does not block: a task that waits for it polls (task.c).  It does not span nodes,
  * nor run under a virtual clock, which stands still while a rank polls. */
 
 #include "comm/collective/shm.h"
 
+#include "base/scalar.h"
 #include "comm/collective/in_order.h"
 #include "comm/comm.h"
+#include "comm/process_group/reduction.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    DONE = 0, /* the one counter of a rank */
+    DONE = 0,       /* the one counter of a rank */
+    SIGNATURES = 1, /* follow it: what the rank has started, by step mod ROOMS */
     ROOMS = 4,
     LINE = TALLY_SHM_LINE,
-    LINE_VALUES = LINE / sizeof(tally_real),
     ROOM = 1 << 20,       /* bytes of a chunk at most: few enough to meet seldom */
     ALL_ROOMS = 16 << 20, /* bytes of a window at most: it stays in the last cache */
-    SHORT = (64 << 10) / sizeof(tally_real), /* values that a rank may add by itself */
+    SHORT = 64 << 10,     /* bytes that a rank may add by itself */
+    PRIVATE_CHUNK = 64 << 10, /* bytes for each rank */
 };
 
 _Static_assert(ATOMIC_LLONG_LOCK_FREE == 2 && sizeof(atomic_ullong) == 8,
@@ -66,10 +71,12 @@ struct tally_shm {
     size_t users;         /* open sums of the comm, which take turns */
     tally_comm *comm;
     int rank, size;
-    size_t room;                    /* values: those of a chunk */
+    size_t room;                    /* bytes of a chunk */
     unsigned long long step, first; /* the next one; the first one of this sum */
-    tally_real *v;
-    size_t n, chunks;
+    const tally_pg_call *call;      /* NULL: a sum of tally_real */
+    int mismatch;
+    unsigned char *v;
+    size_t bytes, chunks;
     bool alone;         /* short: each rank sums all of it */
     const void *each[]; /* where the ranks have what is to be summed */
 };
@@ -90,34 +97,37 @@ static atomic_ullong *counter_of(const tally_window *w, int rank, int which)
 }
 
 /* Where rank keeps its part of the chunk that is published in a step. */
-static tally_real *room_of(const tally_shm *m, unsigned long long step, int rank)
+static unsigned char *room_of(const tally_shm *m, unsigned long long step, int rank)
 {
     size_t size = (size_t)m->size, place = (size_t)(step % ROOMS) * size + (size_t)rank;
-    void *rooms = (unsigned char *)m->window->base + size * LINE;
 
-    return (tally_real *)rooms + place * m->room;
+    return (unsigned char *)m->window->base + size * LINE + place * m->room;
 }
 
 static tally_span chunk_at(const tally_shm *m, size_t i)
 {
-    size_t first = i * m->room, left = m->n - first;
+    size_t first = i * m->room, left = m->bytes - first;
 
     return (tally_span){first, left < m->room ? left : m->room};
 }
 
-tally_span tally_shm_shard(int rank, int size, size_t n)
+static tally_span shard_in_lines(int rank, int size, size_t n, size_t line)
 {
-    tally_span lines =
-        tally_sharded_shard(rank, size, (n + LINE_VALUES - 1) / LINE_VALUES);
-    size_t first = lines.first * LINE_VALUES, count = lines.count * LINE_VALUES;
+    tally_span lines = tally_sharded_shard(rank, size, (n + line - 1) / line);
+    size_t first = lines.first * line, count = lines.count * line;
 
     if (first > n) first = n;
     return (tally_span){first, count < n - first ? count : n - first};
 }
 
+tally_span tally_shm_shard(int rank, int size, size_t n)
+{
+    return shard_in_lines(rank, size, n, LINE / sizeof(tally_real));
+}
+
 static tally_span shard_of(const tally_shm *m, int rank, size_t n)
 {
-    return m->alone ? (tally_span){0, n} : tally_shm_shard(rank, m->size, n);
+    return m->alone ? (tally_span){0, n} : shard_in_lines(rank, m->size, n, LINE);
 }
 
 /* ---- the three phases ---- */
@@ -126,26 +136,32 @@ static void publish(const tally_shm *m, unsigned long long step, size_t i)
 {
     tally_span chunk = chunk_at(m, i), mine = shard_of(m, m->rank, chunk.count);
     size_t after = mine.first + mine.count;
-    const tally_real *v = m->v + chunk.first;
-    tally_real *room = room_of(m, step, m->rank);
+    const unsigned char *v = m->v + chunk.first;
+    unsigned char *room = room_of(m, step, m->rank);
 
     if (m->alone) {
-        memcpy(room, v, chunk.count * sizeof *v);
+        memcpy(room, v, chunk.count);
         return;
     }
-    memcpy(room, v, mine.first * sizeof *v);
-    memcpy(room + after, v + after, (chunk.count - after) * sizeof *v);
+    memcpy(room, v, mine.first);
+    memcpy(room + after, v + after, chunk.count - after);
 }
 
 static void reduce(tally_shm *m, unsigned long long published, size_t i)
 {
     tally_span chunk = chunk_at(m, i), mine = shard_of(m, m->rank, chunk.count);
-    tally_real *v = m->v + chunk.first + mine.first;
+    void *v = m->v + chunk.first + mine.first;
+    void *shared = m->alone ? NULL : room_of(m, published, m->rank) + mine.first;
 
     for (int r = 0; r < m->size; r++)
         m->each[r] = r == m->rank ? v : room_of(m, published, r) + mine.first;
-    tally_sum_in_order(m->each, m->size, mine.count, v,
-                       m->alone ? NULL : room_of(m, published, m->rank) + mine.first);
+    if (!m->call || tally_pg_sums_reals(m->call)) {
+        tally_sum_in_order(m->each, m->size, mine.count / sizeof(tally_real), v,
+                           shared);
+        return;
+    }
+    tally_pg_reduce(m->call, m->each, m->size, mine.count, v);
+    if (shared) memcpy(shared, v, mine.count);
 }
 
 static void collect(const tally_shm *m, unsigned long long published, size_t i)
@@ -157,7 +173,7 @@ static void collect(const tally_shm *m, unsigned long long published, size_t i)
         tally_span theirs = shard_of(m, r, chunk.count);
 
         memcpy(m->v + chunk.first + theirs.first,
-               room_of(m, published, r) + theirs.first, theirs.count * sizeof *m->v);
+               room_of(m, published, r) + theirs.first, theirs.count);
     }
 }
 
@@ -181,30 +197,70 @@ int tally_shm_late(const tally_comm *c, const tally_window *w, int which,
     return -1;
 }
 
+static atomic_ullong *signature_at(const tally_shm *m, int rank)
+{
+    return counter_of(m->window, rank, SIGNATURES + (int)(m->first % ROOMS));
+}
+
+static unsigned long long signature_of(const tally_shm *m)
+{
+    return ((unsigned long long)m->bytes * TALLY_PG_DTYPES + m->call->dtype) *
+               TALLY_PG_REDUCTIONS +
+           m->call->reduction;
+}
+
+/* If two ranks differ, every rank finds one that differs from itself. */
+static int find_mismatch(const tally_shm *m)
+{
+    for (int r = 0; r < m->size; r++)
+        if (r != m->rank &&
+            atomic_load_explicit(signature_at(m, r), memory_order_relaxed) !=
+                signature_of(m))
+            return r;
+    return -1;
+}
+
 static void take_step(tally_shm *m)
 {
     size_t i = (size_t)(m->step - m->first);
 
     if (i < m->chunks) publish(m, m->step, i);
-    if (i >= 1 && i - 1 < m->chunks) reduce(m, m->step - 1, i - 1);
+    if (i == 0 && m->call)
+        atomic_store_explicit(signature_at(m, m->rank), signature_of(m),
+                              memory_order_relaxed);
+    if (i == 1 && m->call) m->mismatch = find_mismatch(m);
+    if (i >= 1 && i - 1 < m->chunks && m->mismatch < 0) reduce(m, m->step - 1, i - 1);
     if (i >= 2 && !m->alone) collect(m, m->step - 2, i - 2);
     tally_shm_count(m->comm, m->window, DONE, ++m->step);
 }
 
+void tally_shm_start_reduction(tally_shm *m, const tally_pg_call *call, void *v,
+                               size_t bytes)
+{
+    m->call = call;
+    m->mismatch = -1;
+    m->v = v;
+    m->bytes = bytes;
+    m->alone = bytes * (size_t)m->size <= SHORT && bytes <= m->room;
+    m->chunks = m->alone ? 1 : tally_divide_up(bytes, m->room);
+    m->first = m->step;
+}
+
 void tally_shm_start(tally_shm *m, tally_real *v, size_t n)
 {
-    m->v = v;
-    m->n = n;
-    m->alone = n * (size_t)m->size <= SHORT && n <= m->room;
-    m->chunks = (n + m->room - 1) / m->room;
-    m->first = m->step;
+    tally_shm_start_reduction(m, NULL, v, n * sizeof *v);
+}
+
+int tally_shm_mismatch(const tally_shm *m)
+{
+    return m->mismatch;
 }
 
 int tally_shm_advance(tally_shm *m)
 {
     unsigned long long end = m->first + m->chunks + (m->alone ? 1 : 2);
 
-    while (m->step < end) {
+    while (m->step < end && m->mismatch < 0) {
         int awaited = m->step == m->first
                           ? -1
                           : tally_shm_late(m->comm, m->window, DONE, m->step);
@@ -215,14 +271,11 @@ int tally_shm_advance(tally_shm *m)
     return -1;
 }
 
-static tally_status make(tally_shm **m, tally_comm *c)
+static tally_status make(tally_shm **m, tally_comm *c, size_t max_chunk)
 {
-    size_t line = LINE_VALUES, size = (size_t)c->size;
-    size_t room = ALL_ROOMS / (ROOMS * size * sizeof(tally_real));
-
-    if (room > ROOM / sizeof(tally_real)) room = ROOM / sizeof(tally_real);
-    room = (room / line + 1) * line;
-    size_t bytes = size * (LINE + ROOMS * room * sizeof(tally_real));
+    size_t size = (size_t)c->size;
+    size_t room = (tally_min(ALL_ROOMS / (ROOMS * size), max_chunk) / LINE + 1) * LINE;
+    size_t bytes = size * (LINE + ROOMS * room);
     tally_window *window;
     TALLY_TRY(tally_share(c, bytes, &window));
     *m = malloc(sizeof **m + size * sizeof *(*m)->each);
@@ -237,9 +290,16 @@ static tally_status make(tally_shm **m, tally_comm *c)
 
 tally_status tally_shm_open(tally_shm **m, tally_comm *c)
 {
-    if (!c->shm) TALLY_TRY(make(&c->shm, c));
+    if (!c->shm) TALLY_TRY(make(&c->shm, c, ROOM));
     c->shm->users++;
     *m = c->shm;
+    return TALLY_OK;
+}
+
+tally_status tally_shm_open_private(tally_shm **m, tally_comm *c)
+{
+    TALLY_TRY(make(m, c, (size_t)c->size * PRIVATE_CHUNK));
+    (*m)->users = 1;
     return TALLY_OK;
 }
 

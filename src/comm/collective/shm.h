@@ -17,6 +17,19 @@ bool tally_shm_works(const tally_comm *c);
 tally_status tally_shm_open(tally_shm **m, tally_comm *c);
 void tally_shm_close(tally_shm *m, bool under_way);
 
+/* A window for one user, whose reductions need not take turns with the sums of c.  It has
+ * smaller chunks, which suit a caller that waits for the result.  Collective. */
+tally_status tally_shm_open_private(tally_shm **m, tally_comm *c);
+
+/* tally_shm_start for any type and operator.  `call` is borrowed until the end. */
+struct tally_pg_call;
+void tally_shm_start_reduction(tally_shm *m, const struct tally_pg_call *call, void *v,
+                               size_t bytes);
+
+/* After such a reduction: a rank that passed another length, type or operator, or -1.  With
+ * such a rank, no vector has changed. */
+int tally_shm_mismatch(const tally_shm *m);
+
 /* Starts summing v; all ranks start the same sums in the same order, one at a time. */
 void tally_shm_start(tally_shm *m, tally_real *v, size_t n);
 

@@ -240,12 +240,9 @@ static bool is_butterfly(const tally_pg_work *w)
 {
     const tally_pg *g = w->group;
     const tally_comm *c = g->world->comm;
-    const tally_pg_dtype real =
-        sizeof(tally_real) == sizeof(float) ? TALLY_PG_FLOAT32 : TALLY_PG_FLOAT64;
 
     if (c->nodes == 1 || g->size != c->size || w->call.kind != TALLY_PG_ALL_REDUCE ||
-        w->call.reduction != TALLY_PG_SUM || w->call.dtype != real ||
-        w->outputs[0].bytes == 0)
+        !tally_pg_sums_reals(&w->call) || w->outputs[0].bytes == 0)
         return false;
     for (int r = 0; r < g->size; r++)
         if (g->ranks[r] != r) return false;

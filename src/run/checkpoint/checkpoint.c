@@ -19,6 +19,7 @@
 
 #include "base/allocation.h"
 #include "base/system/directory.h"
+#include "comm/collective/reduce.h"
 #include "run/checkpoint/checked_json.h"
 
 #include <errno.h>
@@ -69,7 +70,7 @@ tally_status tally_checkpoint_split_hash(const tally_checkpoint *what, tally_com
     *hash = tally_checkpoint_layout_hash(what);
     if (what->stages <= 1) return TALLY_OK;
     *hash = XXH3_64bits_withSeed(hash, sizeof *hash, (uint64_t)c->rank);
-    return tally_all_reduce(c, hash, 1, TALLY_INT64, TALLY_ADD);
+    return tally_all_reduce_once(c, hash, 1, TALLY_INT64, TALLY_ADD);
 }
 
 tally_status tally_checkpoint_path(char *to, const char *out, uint64_t step,

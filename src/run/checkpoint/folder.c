@@ -13,6 +13,7 @@
 #include "base/system/space.h"
 #include "base/writable.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/collective/reduce.h"
 #include "comm/monitor/watch.h"
 #include "comm/recovery/snapshots.h"
 #include "data/blocks/cache.h"
@@ -209,7 +210,7 @@ static tally_status recall_rewind(tally_folder *f, const json_t *mine)
     tally_comm *c = f->comm;
     int64_t longest = (int64_t)rewind_count(mine) * c->size + c->rank;
 
-    TALLY_TRY(tally_all_reduce(c, &longest, 1, TALLY_INT64, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(c, &longest, 1, TALLY_INT64, TALLY_LARGEST));
     if (longest < c->size) return TALLY_OK;
     TALLY_TRY(share_rewind(f, (int)(longest % c->size), mine));
     return tally_folder_rewind(f, false);

@@ -8,6 +8,7 @@
 
 #include "base/system/mapped_files.h"
 #include "base/text.h"
+#include "comm/collective/reduce.h"
 #include "parallel/plugin/state.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/description.h"
@@ -308,7 +309,7 @@ static tally_status compare_own(const loaded *l, const tally_arrays *own, tally_
 {
     *differs = match_own(l, own, c->rank) != TALLY_OK;
     tally_error_clear();
-    return tally_all_reduce(c, differs, 1, TALLY_INT32, TALLY_LARGEST);
+    return tally_all_reduce_once(c, differs, 1, TALLY_INT32, TALLY_LARGEST);
 }
 
 tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_folder *f)

@@ -16,6 +16,7 @@
 
 #include "base/digits.h"
 #include "base/status.h"
+#include "comm/collective/reduce.h"
 #include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "comm/recovery/snapshots.h"
@@ -178,7 +179,7 @@ static tally_status plan_copies(elastic_run *e, tally_run *run)
     uint64_t bytes;
 
     TALLY_TRY(copies_size(&e->copies, run->step, &bytes));
-    TALLY_TRY(tally_all_reduce(run->crew, &bytes, 1, TALLY_INT64, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(run->crew, &bytes, 1, TALLY_INT64, TALLY_LARGEST));
     e->link_seconds = (double)bytes * e->copies.byte_seconds;
     e->in_background = e->copies.to_worker || e->link_seconds > max_blocking_seconds;
     if (e->link_seconds > 1)
@@ -247,8 +248,8 @@ static tally_status after_checkpoint(elastic_run *e, tally_run *run)
                       tally_now(run->comm) - saved_at + run->folder->save_seconds);
     checkpoint_plan plan = propose(e, run);
 
-    TALLY_TRY(tally_all_reduce(run->crew, &plan, sizeof plan / sizeof(uint64_t),
-                               TALLY_INT64, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(run->crew, &plan, sizeof plan / sizeof(uint64_t),
+                                    TALLY_INT64, TALLY_LARGEST));
     if (e->copies.step && !plan.is_pending) confirm_copies(e, run);
     if (e->in_background && !plan.is_pending && !plan.is_early &&
         run->step < run->steps)

@@ -14,6 +14,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/collective/reduce.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/description.h"
 #include "run/elastic/inventory.h"
@@ -299,7 +300,7 @@ tally_status restore_disks(const disks *d, file_transfer *transfer, restore_goal
 {
     *step = -1;
     if (d->keepers) TALLY_TRY(restore_keeper(d, transfer, goal, step));
-    TALLY_TRY(tally_all_reduce(d->comm, step, 1, TALLY_INT64, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(d->comm, step, 1, TALLY_INT64, TALLY_LARGEST));
     if (*step >= 0 && d->keepers)
         tally_checkpoint_prune(d->path, (uint64_t)*step, keep);
     return TALLY_OK;

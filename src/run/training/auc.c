@@ -10,6 +10,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/butterfly/merge.h"
+#include "comm/collective/reduce.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -146,7 +147,7 @@ tally_status auc_compute(auc_recorder *r, tally_comm *c, uint64_t samples,
         round_margins(&r->of_class[i]);
     TALLY_TRY(
         count_pairs(c, &r->of_class[rare], max[rare], &r->of_class[!rare], &twice));
-    TALLY_TRY(tally_all_reduce(c, &twice, 1, TALLY_INT64, TALLY_ADD));
+    TALLY_TRY(tally_all_reduce_once(c, &twice, 1, TALLY_INT64, TALLY_ADD));
     const double share = (double)twice / (2 * (double)total[0] * (double)total[1]);
 
     *auc = rare ? share : 1 - share;

@@ -17,6 +17,7 @@
 #include "base/declaration.h"
 #include "base/option.h"
 #include "base/scalar.h"
+#include "comm/collective/reduce.h"
 #include "data/shards.h"
 #include "kernels/random/random.h"
 #include "model/buffers.h"
@@ -174,8 +175,8 @@ static tally_status fit_once(tally_run *run, const tally_real *w, tally_real *b,
     const pipeline *stage = run_pipeline_of(run);
 
     if (stage)
-        TALLY_TRY(tally_all_reduce(stage->stage_comm, &is_stale, 1, TALLY_INT32,
-                                   TALLY_LARGEST));
+        TALLY_TRY(tally_all_reduce_once(stage->stage_comm, &is_stale, 1, TALLY_INT32,
+                                        TALLY_LARGEST));
     if (!is_stale && last->buffers) {
         memcpy(b, last->buffers, bytes);
         return TALLY_OK;

@@ -10,6 +10,7 @@
 #include "base/stop.h"
 #include "base/system/memory.h"
 #include "comm/collective/records/fold.h"
+#include "comm/collective/reduce.h"
 #include "train/learner/learner.h"
 #include "train/row_server/worker.h"
 #include "train/synchronous/report.h"
@@ -96,7 +97,8 @@ static tally_status train_round(tally_run *run, row_worker *w, row_step_score *s
 
     TALLY_TRY(row_worker_train(w, run->step, end, scores));
     scores[steps].count = tally_stop_requested() || run->enough;
-    TALLY_TRY(tally_all_reduce(c, scores, 3 * (steps + 1), TALLY_FLOAT64, TALLY_ADD));
+    TALLY_TRY(
+        tally_all_reduce_once(c, scores, 3 * (steps + 1), TALLY_FLOAT64, TALLY_ADD));
     TALLY_TRY(served_model_read_dense(w->model, run->w));
     const tally_spent spent = {tally_now(c) - begin, w->gradient_seconds,
                                tally_blocked(c) - blocked};

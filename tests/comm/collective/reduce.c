@@ -1,7 +1,11 @@
 /* The general all-reduce: each type has its own arithmetic, and others are refused. */
 
+#include "comm/collective/reduce.h"
+
 #include "tally/collective.h"
 
+#include "base/allocation.h"
+#include "base/status.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -34,6 +38,53 @@ Test(reduce, integers_wrap_and_nan_stays)
         cr_assert(eq(flt, all[rank].product, 3.375F));
         cr_assert(isnan(all[rank].largest));
     }
+}
+
+static tally_status reduce_twice(tally_comm *c, size_t n, tally_operator how)
+{
+    TALLY_SCOPED float *v = tally_allocate(2 * n, sizeof *v);
+
+    if (!v) return TALLY_FAIL(MEMORY, "no memory for the vectors");
+    for (size_t i = 0; i < n; i++)
+        v[i] = v[n + i] = 1 / (float)(i % 101 + 7 * (size_t)c->rank + 1);
+    TALLY_TRY(tally_all_reduce(c, v, n, TALLY_FLOAT32, how));
+    TALLY_TRY(tally_all_reduce_once(c, v + n, n, TALLY_FLOAT32, how));
+    for (size_t i = 0; i < n; i++)
+        if (v[i] != v[n + i])
+            return TALLY_FAIL(MISMATCH, "value %zu of %zu differs", i, n);
+    const uint64_t messages = c->traffic[TALLY_CONTROL].messages_sent;
+
+    TALLY_TRY(tally_all_reduce(c, v, n, TALLY_FLOAT32, how));
+    if (c->traffic[TALLY_CONTROL].messages_sent == messages) return TALLY_OK;
+    return TALLY_FAIL(MISMATCH, "the ranks agreed on a second plan for %zu values", n);
+}
+
+static tally_status reduce_lengths(tally_comm *c, void *context)
+{
+    static const size_t lengths[] = {3, 70001, 1, 16384, 16383, 900, 100000, 4};
+
+    (void)context;
+    for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
+        TALLY_TRY(reduce_twice(c, lengths[i], TALLY_ADD));
+        TALLY_TRY(reduce_twice(c, lengths[i], TALLY_MULTIPLY));
+    }
+    return TALLY_OK;
+}
+
+Test(reduce, kept_plans_give_the_same_bits_without_setup)
+{
+    expect_ok(tally_launch("sim:ranks=5,node=2", reduce_lengths, NULL));
+}
+
+static tally_status reduce_long_vector(tally_comm *c, void *context)
+{
+    (void)context;
+    return reduce_twice(c, (1 << 23) + 3, TALLY_ADD);
+}
+
+Test(reduce, a_vector_may_exceed_the_largest_plan)
+{
+    expect_ok(tally_launch("sim:ranks=2", reduce_long_vector, NULL));
 }
 
 static tally_status reduce_unknown_type(tally_comm *c, void *context)

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/collective/records/fold.h"
+#include "comm/collective/reduce.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -92,7 +93,8 @@ static tally_status unite(census *v, tally_comm *c)
     if (status) tally_error_clear(); /* what the keepers have seen counts */
     TALLY_TRY(tally_merge_max(c, &misses));
     if (misses)
-        return tally_all_reduce(c, v->exists, m->count, TALLY_INT32, TALLY_LARGEST);
+        return tally_all_reduce_once(c, v->exists, m->count, TALLY_INT32,
+                                     TALLY_LARGEST);
     for (size_t i = 0; i < m->count; i++)
         v->exists[i] = tally_listed_is_private(&m->files[i]);
     return TALLY_OK;

@@ -10,6 +10,7 @@
 #include "base/scalar.h"
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/reduce.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -121,7 +122,7 @@ static tally_status open_survey(survey *v, tally_arena *arena, split_folder s,
     for (size_t i = 0; i < m->count; i++)
         if (with_rank_files || !tally_listed_is_private(&m->files[i]))
             v->holder[count++] = v->holder[i];
-    TALLY_TRY(tally_all_reduce(c, v->holder, count, TALLY_INT32, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(c, v->holder, count, TALLY_INT32, TALLY_LARGEST));
     for (size_t i = m->count; i-- > 0;)
         v->holder[i] = with_rank_files || !tally_listed_is_private(&m->files[i])
                            ? v->holder[--count]
@@ -264,7 +265,7 @@ tally_status split_files_fetch(split_folder s, const tally_folder *f, ptrdiff_t 
     int32_t somebody = wanted != SPLIT_NO_FILE;
     survey v;
 
-    TALLY_TRY(tally_all_reduce(f->comm, &somebody, 1, TALLY_INT32, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(f->comm, &somebody, 1, TALLY_INT32, TALLY_LARGEST));
     *any = somebody;
     if (!somebody) return TALLY_OK;
     TALLY_TRY(open_survey(&v, &arena, s, f->comm, true));

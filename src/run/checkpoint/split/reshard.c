@@ -8,6 +8,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/reduce.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -34,7 +35,7 @@ static tally_status locate(tally_comm *c, const tally_arrays *own, position *pos
     TALLY_SCOPED array_record *all = NULL;
     int32_t max_count = (int32_t)own->count;
 
-    TALLY_TRY(tally_all_reduce(c, &max_count, 1, TALLY_INT32, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(c, &max_count, 1, TALLY_INT32, TALLY_LARGEST));
     const size_t count = (size_t)max_count;
     array_record *mine = tally_arena_allocate(&arena, count, sizeof *mine);
 
@@ -85,7 +86,7 @@ static tally_status read_everywhere(split_folder s, size_t i, tally_comm *c,
     TALLY_TRY(tally_agree(c, read_if_visible(s, i, bytes, &visible)));
     int32_t found[] = {[READER] = visible ? c->rank : -1, [ANY_LACKS] = !visible};
 
-    TALLY_TRY(tally_all_reduce(c, found, 2, TALLY_INT32, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(c, found, 2, TALLY_INT32, TALLY_LARGEST));
     if (found[READER] < 0)
         return tally_agree(
             c, TALLY_FAIL(FILE, "%s/%s is missing: copy it to any host of this run",

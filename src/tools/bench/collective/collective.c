@@ -4,6 +4,7 @@
  * verified.  The two libraries take turns, so that both see the same machine. */
 
 #include "base/text.h"
+#include "comm/collective/reduce.h"
 #include "comm/measurement.h"
 #include "comm/transport/mpi/transport.h"
 #include "tools/bench/bench.h"
@@ -74,7 +75,7 @@ static tally_status time_once(bench *b, int library, double *seconds)
                   ? b->op->run(o)
                   : tally_native_run(c, b->op->native, o->v, o->out, (int)o->n));
     *seconds = tally_now(c) - start;
-    TALLY_TRY(tally_all_reduce(c, seconds, 1, TALLY_FLOAT64, TALLY_LARGEST));
+    TALLY_TRY(tally_all_reduce_once(c, seconds, 1, TALLY_FLOAT64, TALLY_LARGEST));
     return tally_agree(c, verify(b, library));
 }
 

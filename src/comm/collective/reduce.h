@@ -1,0 +1,12 @@
+/* reduce.h — the general all-reduce for a run's setup, checkpoints and reports. */
+
+#ifndef TALLY_COMM_COLLECTIVE_REDUCE_H
+#define TALLY_COMM_COLLECTIVE_REDUCE_H
+
+#include "tally/collective.h"
+
+/* The result of tally_all_reduce, but the communicator keeps no memory for later calls. */
+tally_status tally_all_reduce_once(tally_comm *c, void *v, size_t n, tally_kind kind,
+                                   tally_operator how);
+
+#endif

@@ -1,0 +1,157 @@
+/* reduce.c — the blocking collectives of real ranks on one node. */
+
+#include "tally/collective.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { MAX_VALUES = 300001, MAX_RANKS = 3 };
+
+static float floats[MAX_VALUES];
+static int64_t integers[MAX_VALUES];
+static const tally_comm_ops *transport;
+static int windows;
+
+static tally_status expect(bool holds, const char *what)
+{
+    return holds ? TALLY_OK : TALLY_FAIL(MISMATCH, "%s is wrong", what);
+}
+
+static float input(int rank, size_t i)
+{
+    return 1 / (float)(i % 101 + 7 * (size_t)rank + 1);
+}
+
+static tally_status reduce_integers(tally_comm *c, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        integers[i] = (int64_t)i + ((int64_t)i + c->rank) % c->size;
+    TALLY_TRY(tally_all_reduce(c, integers, n, TALLY_INT64, TALLY_LEAST));
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(expect(integers[i] == (int64_t)i, "a minimum"));
+    return TALLY_OK;
+}
+
+static tally_status reduce(tally_comm *c, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        floats[i] = input(c->rank, i);
+    TALLY_TRY(tally_all_reduce(c, floats, n, TALLY_FLOAT32, TALLY_ADD));
+    for (size_t i = 0; i < n; i++) {
+        float sum = 0;
+
+        for (int r = 0; r < c->size; r++)
+            sum += input(r, i);
+        TALLY_TRY(expect(floats[i] == sum, "a sum in rank order"));
+    }
+    return reduce_integers(c, n);
+}
+
+static tally_status count_window(tally_comm *c, size_t bytes, tally_window **w)
+{
+    windows++;
+    return transport->share(c, bytes, w);
+}
+
+static tally_status refuse_window(tally_comm *c, size_t bytes, tally_window **w)
+{
+    (void)w;
+    c->cramped = true;
+    return TALLY_FAIL(MEMORY, "no space for %zu bytes", bytes);
+}
+
+static tally_status one_window_serves_all_lengths(tally_comm *c)
+{
+    TALLY_TRY(reduce(c, 5));
+    TALLY_TRY(expect(windows == 0, "a window for two short vectors"));
+    for (size_t n = 1; n <= 20; n++)
+        TALLY_TRY(reduce(c, n));
+    TALLY_TRY(expect(windows == 1, "the number of windows for many short vectors"));
+    for (size_t n = MAX_VALUES; n > 0; n /= 3)
+        TALLY_TRY(reduce(c, n));
+    return expect(windows == 1, "the number of windows");
+}
+
+static tally_status different_calls_fail_on_all_ranks(tally_comm *c)
+{
+    TALLY_TRY(expect(tally_all_reduce(c, floats, c->rank ? 1 : MAX_VALUES,
+                                      TALLY_FLOAT32, TALLY_ADD) == TALLY_MISMATCH,
+                     "the status for different lengths"));
+    TALLY_TRY(
+        expect(tally_all_reduce(c, floats, 1, TALLY_FLOAT32,
+                                c->rank ? TALLY_ADD : TALLY_LEAST) == TALLY_MISMATCH,
+               "the status for different operators"));
+    return reduce(c, MAX_VALUES);
+}
+
+/* Rank 1 cannot enter the all-reduce before rank 0, which is in it, has taken its message. */
+static tally_status messages_advance_meanwhile(tally_comm *c)
+{
+    const int tag = TALLY_TAG(TALLY_USER, 0);
+    tally_request r = {0};
+
+    if (c->rank == 0) TALLY_TRY(tally_irecv(c, 1, tag, floats, sizeof floats, &r));
+    TALLY_TRY(reduce_integers(c, 1));
+    if (c->rank == 1) {
+        TALLY_TRY(tally_isend(c, 0, tag, floats, sizeof floats, &r));
+        TALLY_TRY(tally_wait(c, &r, NULL));
+    }
+    TALLY_TRY(reduce_integers(c, 1));
+    return tally_wait(c, &r, NULL);
+}
+
+static tally_status large_records_are_gathered(tally_comm *c)
+{
+    const size_t n = MAX_VALUES / MAX_RANKS;
+
+    for (size_t i = 0; i < n; i++)
+        floats[i] = input(c->rank, i);
+    TALLY_TRY(tally_gather_all(c, floats, n * sizeof *floats, floats));
+    for (size_t i = 0; i < n * (size_t)c->size; i++)
+        TALLY_TRY(expect(floats[i] == input((int)(i / n), i % n), "a gathered value"));
+    return TALLY_OK;
+}
+
+static tally_status an_absent_rank_times_out(tally_comm *c)
+{
+    if (c->rank > 0) return TALLY_OK;
+    c->limit = 0.01;
+    return expect(reduce(c, 1) == TALLY_NETWORK &&
+                      strstr(tally_error_sentence(), "rank 1"),
+                  "the error for an absent rank");
+}
+
+static tally_status run(tally_comm *job, void *context)
+{
+    static tally_comm_ops ops;
+    tally_comm *c;
+
+    (void)context;
+    transport = job->ops;
+    ops = *transport;
+    ops.share = count_window;
+    TALLY_TRY(tally_comm_split(job, 0, job->rank, &c));
+    c->ops = &ops;
+    TALLY_TRY(one_window_serves_all_lengths(c));
+    TALLY_TRY(different_calls_fail_on_all_ranks(c));
+    TALLY_TRY(messages_advance_meanwhile(c));
+    TALLY_TRY(large_records_are_gathered(c));
+    TALLY_TRY(an_absent_rank_times_out(c));
+    tally_comm_close(c);
+
+    ops.share = refuse_window;
+    TALLY_TRY(tally_comm_split(job, 0, job->rank, &c));
+    c->ops = &ops;
+    TALLY_TRY(reduce_integers(c, MAX_VALUES));
+    tally_comm_close(c);
+    return reduce(job, MAX_VALUES);
+}
+
+int main(void)
+{
+    const tally_status status = tally_launch("mpi", run, NULL);
+
+    if (status)
+        fprintf(stderr, "FAIL %s\n%s", tally_error_sentence(), tally_error_trace());
+    return (int)status;
+}
