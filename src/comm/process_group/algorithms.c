@@ -179,8 +179,8 @@ static bool reserve_scratch(const tally_pg_work *w, size_t bytes)
 
     if (scratch->at && bytes <= scratch->bytes) return true;
     free(scratch->at);
-    *scratch = (tally_pg_scratch){
-        aligned_alloc(ALIGNMENT, tally_round_up(bytes + 1, ALIGNMENT)), bytes};
+    scratch->at = aligned_alloc(ALIGNMENT, tally_round_up(bytes + 1, ALIGNMENT));
+    scratch->bytes = bytes;
     if (!scratch->at)
         tally_messenger_fail(&g->world->messenger, TALLY_MEMORY,
                              "rank %d has no memory to reduce %zu bytes",
@@ -259,13 +259,18 @@ static tally_status post_message(void *work, const butterfly_message *m)
 static bool plan_butterfly(tally_pg_work *w, size_t count)
 {
     tally_pg_world *world = w->group->world;
+    tally_pg_scratch *scratch = scratch_of(w);
+
+    if (scratch->planned_values == count) return true;
     const tally_network net = network_of(w->group);
     const butterfly_shape shape =
         butterfly_choose(&net, BUTTERFLY_ANY, w->outputs[0].bytes, 1);
 
-    if (butterfly_plan_open(&w->plan, world->comm, world->comm->rank, &shape) ==
+    butterfly_plan_close(&scratch->plan);
+    scratch->planned_values = count;
+    if (butterfly_plan_open(&scratch->plan, world->comm, world->comm->rank, &shape) ==
         TALLY_OK)
-        return reserve_scratch(w, butterfly_workspace_values(&w->plan, count) *
+        return reserve_scratch(w, butterfly_workspace_values(&scratch->plan, count) *
                                       sizeof(tally_real));
     tally_messenger_fail(&world->messenger, TALLY_MEMORY, "%s", tally_error_sentence());
     return false;
@@ -275,17 +280,15 @@ static bool plan_butterfly(tally_pg_work *w, size_t count)
 static bool next_stage(tally_pg_work *w, int stage)
 {
     const size_t count = w->outputs[0].bytes / sizeof(tally_real);
+    butterfly_plan *plan = &scratch_of(w)->plan;
 
     if (stage == 0 && !plan_butterfly(w, count)) return true; /* the world has failed */
     const butterfly_segment segment = {w->outputs[0].data, count,
                                        (void *)scratch_of(w)->at};
 
-    if (stage > 0) butterfly_stage_finish(&w->plan, stage - 1, segment);
-    if (stage < w->plan.stages)
-        return butterfly_stage_start(&w->plan, stage, segment, post_message, w) ==
-               TALLY_OK;
-    butterfly_plan_close(&w->plan);
-    return false;
+    if (stage > 0) butterfly_stage_finish(plan, stage - 1, segment);
+    return stage < plan->stages &&
+           butterfly_stage_start(plan, stage, segment, post_message, w) == TALLY_OK;
 }
 
 bool tally_pg_next_round(tally_pg_work *w)

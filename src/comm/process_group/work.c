@@ -171,6 +171,19 @@ static void record(tally_pg_work *w)
     hooks->begin(c, &w->record);
 }
 
+/* Within a node, a short collective takes less time than waking the progress thread. */
+static void try_to_finish(const tally_pg_work *w)
+{
+    const double max_seconds = 20e-6;
+    tally_pg_world *world = w->group->world;
+    tally_comm *c = world->comm;
+
+    if (world->unfinished != w || !c->progress || c->nodes > 1 || !is_collective(w))
+        return;
+    for (const double end = tally_now(c) + max_seconds; !w->done && tally_now(c) < end;)
+        tally_pg_advance(world);
+}
+
 static tally_status enqueue(tally_pg_work *w)
 {
     tally_pg_world *world = w->group->world;
@@ -183,6 +196,7 @@ static tally_status enqueue(tally_pg_work *w)
     *world->unfinished_end = w;
     world->unfinished_end = &w->next;
     tally_pg_advance(world);
+    try_to_finish(w);
     if (world->unfinished && world->task.done && tally_task_start(&world->task))
         tally_messenger_fail(&world->messenger, TALLY_MEMORY, "%s",
                              tally_error_sentence());

@@ -56,7 +56,6 @@ static void free_works(tally_pg_work *w)
 {
     for (tally_pg_work *next; w; w = next) {
         next = w->next;
-        butterfly_plan_close(&w->plan);
         free(w);
     }
 }
@@ -71,8 +70,10 @@ static void free_world(tally_pg_world *world)
     free_works(world->finished);
     for (tally_pg *g = world->groups, *next; g; g = next) {
         next = g->next;
-        for (int i = 0; i < TALLY_PG_CONCURRENT; i++)
+        for (int i = 0; i < TALLY_PG_CONCURRENT; i++) {
             free(g->scratch[i].at);
+            butterfly_plan_close(&g->scratch[i].plan);
+        }
         free(g->parts);
         free(g);
     }

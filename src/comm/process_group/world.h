@@ -13,6 +13,8 @@ enum { TALLY_PG_CONCURRENT = 4 }; /* all-reduces of a group that may run at once
 typedef struct tally_pg_scratch {
     char *at; /* owned */
     size_t bytes;
+    butterfly_plan plan; /* of the last all-reduce between hosts */
+    size_t planned_values;
 } tally_pg_scratch;
 
 struct tally_pg_work {
@@ -22,7 +24,6 @@ struct tally_pg_work {
     tally_pg_work *next;
     int round; /* the next one to start */
     bool done, released;
-    butterfly_plan plan;            /* of an all-reduce between hosts, while it runs */
     tally_task record;              /* its entry in the comm's flight recorder */
     double waited, report_after;    /* seconds in tally_pg_wait; of the next report */
     const tally_pg_buffer *outputs; /* follow the inputs */
