@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import ctypes
+import functools
 import io
 import os
 import pickle
@@ -19,6 +20,11 @@ from tally._world import World
 
 _KINDS = {"float32": 0, "float64": 1, "int32": 2, "int64": 3}
 _OPERATORS = {"sum": 0, "mean": 0, "product": 1, "min": 2, "max": 3}
+
+
+@functools.cache  # NumPy takes microseconds to build the name
+def _kind_of(dtype: np.dtype) -> int | None:
+    return _KINDS.get(dtype.name)
 
 
 def _writable(array: np.ndarray) -> np.ndarray:
@@ -103,7 +109,7 @@ class Comm:
         """Reduces `array` over all ranks in place, by sum, mean, product, min or max, and returns
         it.  The result is bit-identical on all ranks.  A read-only array, as in JAX, is copied."""
         array = _writable(array)
-        kind = _KINDS.get(array.dtype.name)
+        kind = _kind_of(array.dtype)
         if kind is None:
             raise TallyError(f"an array of {array.dtype.name} cannot be combined: only "
                              f"{', '.join(_KINDS)} can")
@@ -144,11 +150,9 @@ class Comm:
         must trust each other."""
         told = pickle.dumps(value) if self.rank == root else b""
         size = self.broadcast(np.array([len(told)], np.int64), root)
-        content = np.zeros(int(size[0]), np.uint8)
-        if self.rank == root:
-            content[:] = np.frombuffer(told, np.uint8)
-        self.broadcast(content, root)
-        return value if self.rank == root else pickle.loads(content.tobytes())
+        content = np.frombuffer(told, np.uint8) if self.rank == root else np.empty(int(size[0]), np.uint8)
+        self.broadcast_memory(content.ctypes.data, content.nbytes, root)
+        return value if self.rank == root else pickle.loads(content.data)
 
     def agree(self, complaint: str | None) -> None:
         """Raises TallyError on all ranks if any passes an error message.  Collective."""

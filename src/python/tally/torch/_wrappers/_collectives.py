@@ -131,9 +131,15 @@ def all_gather(tensor_list: MutableSequence[torch.Tensor], tensor: torch.Tensor,
     sizes = repr([(out.numel(), out.dtype) for out in tensor_list])
     if not compare(comm, "all_gather()", sizes.encode(), error).same:
         raise TallyError("all_gather() has different output sizes on different ranks")
-    for out, content in zip(tensor_list, gather_bytes(comm, bytes_of(_staging.to_host(tensor)))):
+    mine = bytes_of(_staging.to_host(tensor))
+    for rank, out in enumerate(tensor_list):
         with _staging.on_host(out, read=False) as host:
-            bytes_of(host)[:] = content
+            content = bytes_of(host)
+            if rank == comm.rank:
+                content[:] = mine
+            elif np.may_share_memory(content, mine):
+                mine = mine.copy()
+            comm.broadcast(content, rank)
     return Work() if async_op else None
 
 
@@ -142,7 +148,7 @@ def all_gather_object(object_list: MutableSequence[Any], obj: Any, group: Comm |
     comm = comm_of(group)
     compare(comm, "all_gather_object()")
     contents = gather_bytes(comm, np.frombuffer(pickle.dumps(obj), np.uint8))
-    object_list[:] = [pickle.loads(content.tobytes()) for content in contents]
+    object_list[:] = [pickle.loads(content.data) for content in contents]
 
 
 def broadcast_object(value: Any = None, root: int = 0, *, obj: Any = None, root_rank: int | None = None,
