@@ -3,10 +3,12 @@
 import copy
 import datetime
 import functools
+import os
 import pickle
 import threading
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
 
 import torch
 import torch.distributed as dist
@@ -241,6 +243,17 @@ def hook_state() -> None:
     assert not torch.equal(train(forgetful, range(3, 6)), expected)
 
 
+def gloo_groups() -> None:
+    """Precedes groups that only their members create, after which PyTorch's group names differ between ranks."""
+    with mock.patch.dict(os.environ, GLOO_SOCKET_IFNAME="lo"):
+        for ranks in list(RANKS), list(RANKS), list(RANKS)[-2:]:
+            group = dist.new_group(ranks, datetime.timedelta(seconds=60), "gloo")
+            if RANK in ranks:
+                total = torch.tensor(RANK + 1)
+                dist.all_reduce(total, group=group)
+                assert total == sum(ranks) + len(ranks) and dist.get_backend(group) == "gloo"
+
+
 def exit_before_barrier() -> None:
     dist.destroy_process_group()
     dist.init_process_group("tally")
@@ -254,7 +267,7 @@ unusual_reductions()
 for length in (3, 20001):
     rooted(length)
     unrooted(length)
-for check in (objects, point_to_point, subgroups, asynchronous, hooks, hook_state,
+for check in (objects, point_to_point, gloo_groups, subgroups, asynchronous, hooks, hook_state,
               exit_before_barrier):
     check()
 print(f"rank {RANK} passed")

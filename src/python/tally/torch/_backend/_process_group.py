@@ -11,7 +11,9 @@ Each method passes the addresses of its tensors to the library and returns at on
 
 from __future__ import annotations
 
+import inspect
 import itertools
+import json
 import os
 import threading
 import weakref
@@ -27,6 +29,7 @@ from torch.distributed.algorithms.join import Join
 from tally import _comm, _torchrun
 from tally._library import TallyError
 from tally.torch import _staging, _torch_internals
+from tally.torch._backend import _store
 from tally.torch._backend._pending import THREAD_NAME, pending
 from tally.torch._backend._work import Transfer, Work, is_in_backward
 
@@ -42,10 +45,11 @@ _REDUCTIONS = {name: code for code, name in enumerate(
     ("SUM", "AVG", "PRODUCT", "MIN", "MAX", "BAND", "BOR", "BXOR"))}
 _ANY_RANK = -1
 _ARRIVAL_TAG = -2**31
+_ENDPOINT_BYTES = 512  # a host name and a port
 
 
 def _listed(tensors: Tensor | Sequence[Tensor]) -> list[Tensor]:
-    return [tensors] if isinstance(tensors, Tensor) else list(tensors)
+    return list(tensors) if isinstance(tensors, list) or not isinstance(tensors, Tensor) else [tensors]
 
 
 def _only(tensors: Any) -> Any:
@@ -162,7 +166,11 @@ class ProcessGroup(dist.ProcessGroup):
     # ---- reductions ----
 
     def _reduce(self, kind: int, tensors: list[Tensor], options: Any, root: int) -> Work:
-        work, (reduction, factor) = self._work(tensors, waits=not getattr(options, "asyncOp", True)), _reduction(options)
+        waits = not getattr(options, "asyncOp", True)
+        work, (reduction, factor) = self._work(tensors, Work, waits), _reduction(options)
+        if (waits and len(tensors) == 1 and factor is None and (dtype := _DTYPES.get(tensors[0].dtype))
+                and work.run_in_place(kind, dtype, reduction, root)):
+            return work
         write = kind == _ALL_REDUCE or root == self._rank
         for tensor in tensors:
             if tensor.is_sparse and kind == _ALL_REDUCE and reduction == _REDUCTIONS["SUM"]:
@@ -237,9 +245,11 @@ class ProcessGroup(dist.ProcessGroup):
 
     def broadcast(self, tensors: Any, opts: Any = None, root: Any = None) -> Work:
         tensor, source = _only(tensors), _root(root if opts is None else opts)
-        work, sends = self._work([tensor], waits=not getattr(opts, "asyncOp", True)), source == self._rank
-        return work.start((_BROADCAST, _DTYPES.get(tensor.dtype, 0), 0, source, 0), (),
-                          (work.buffer(tensor, sends, not sends),))
+        waits, dtype = not getattr(opts, "asyncOp", True), _DTYPES.get(tensor.dtype, 0)
+        work, sends = self._work([tensor], Work, waits), source == self._rank
+        if waits and work.run_in_place(_BROADCAST, dtype, 0, source):
+            return work
+        return work.start((_BROADCAST, dtype, 0, source, 0), (), (work.buffer(tensor, sends, not sends),))
 
     def allgather(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
         pieces = _per_rank(outputs)
@@ -412,6 +422,49 @@ def check_rank(rank: int, size: int) -> None:
             f"torchrun: use `tally launch -n {size if size > 0 else 'N'} python3 ...`")
 
 
+_local_stores: list[Any] = []  # of the default groups
+# For each list of ranks: their store, and the numbers that keep the keys of their groups apart.
+_shared_stores: dict[tuple[int, ...], tuple[Any, Iterator[int]]] = {}
+
+
+def _shared_store(ranks: tuple[int, ...], timeout: timedelta) -> Any:
+    """Returns an empty store of these ranks.  Only they call it."""
+    comm = _comm.default()
+
+    def broadcast(endpoint: Any) -> Any:
+        text = bytearray(json.dumps(endpoint).ljust(_ENDPOINT_BYTES).encode())
+        group = ProcessGroup(ranks, ranks.index(comm.rank), "", timeout, is_default=False)
+        group.broadcast(torch.frombuffer(text, dtype=torch.uint8), 0).wait()
+        return json.loads(text)
+
+    if ranks not in _shared_stores:
+        _shared_stores[ranks] = _store.connect(comm.rank == ranks[0], comm.local_size == comm.size, broadcast), itertools.count()
+    store, numbers = _shared_stores[ranks]
+    store.set_timeout(timeout)
+    return dist.PrefixStore(str(next(numbers)), store)
+
+
+def _new_process_group(original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    """Replaces the store of one process for backends whose ranks meet in the store."""
+    arguments = inspect.signature(original).bind(*args, **kwargs).arguments
+    backends = {part.rpartition(":")[2] for part in str(arguments["backend"]).split(",")}
+    store = arguments["store"]
+    while isinstance(store, dist.PrefixStore):
+        store = store.underlying_store
+    if store in _local_stores and backends - {NAME, "fake"}:
+        ranks = tuple(arguments["global_ranks_in_group"] or range(_comm.default().size))
+        if _comm.default().rank in ranks:
+            arguments["store"] = _shared_store(ranks, arguments.get("timeout") or dist.default_pg_timeout)
+    return original(**arguments)
+
+
+def _local_store() -> Any:
+    if not _local_stores:
+        _torch_internals.patch_private("new_process_group", _new_process_group)
+    _local_stores.append(dist.HashStore())
+    return _local_stores[-1]
+
+
 def _rendezvous(original: Callable[..., Any], url: str, **options: Any) -> Iterator[tuple[Any, int, int]]:
     """Handles ``env://``.  MPI has connected the ranks, so this backend needs no master address."""
     if NAME not in _torch_internals.initializing_backend():
@@ -421,7 +474,7 @@ def _rendezvous(original: Callable[..., Any], url: str, **options: Any) -> Itera
     query = dict(pair.split("=", 1) for pair in url.partition("?")[2].split("&") if pair)
     check_rank(int(query.get("rank", os.environ.get("RANK", -1))),
                int(query.get("world_size", os.environ.get("WORLD_SIZE", -1))))
-    return iter([(dist.HashStore(), _comm.default().rank, _comm.default().size)])
+    return iter([(_local_store(), _comm.default().rank, _comm.default().size)])
 
 
 # DDP's reducer asks this operation for its future later, without keeping its Python half alive.

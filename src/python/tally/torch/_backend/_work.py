@@ -28,12 +28,14 @@ from tally.torch._backend._program_collectives import CallSite
 from tally.torch._torch_internals import private
 
 _SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait
+_FIRST_SLICE_SECONDS = 0.001
 # C++ code may block on a future before the backward pass ends.  The background thread takes over
 # after these delays; the second applies once callbacks, whose order matters, are attached.
 _TAKE_OVER_SECONDS, _TAKE_OVER_CALLBACKS_SECONDS = 0.1, 60.0
 _NETWORK = 6  # TALLY_NETWORK
 _KINDS = ("barrier", "broadcast", "all_reduce", "reduce", "reduce_scatter", "all_gather", "gather", "scatter",
           "all_to_all", "send", "recv")  # tally_pg_kind
+_CALL, _BUFFER = struct.Struct("7i"), struct.Struct("PN")  # tally_pg_call and tally_pg_buffer
 _UNPROFILED = contextlib.nullcontext()
 
 
@@ -91,11 +93,18 @@ class Work(dist.Work):
     """
 
     _is_collective = True
+    # Initial values.  Setting them on each instance would slow down short calls.
+    _handle: int | None = None
+    _requested = _started = 0  # operations
+    _future: _Future | None = None
+    _error: TallyError | None = None
+    _finished = False
+    _waited = 0.0
+    due: float | None = None
 
     def __init__(self, pending: Pending, group: int | None, timeout: float,
                  result: list[torch.Tensor], site: CallSite | None = None) -> None:
         super().__init__()
-        self._handle: int | None = None
         self._pending, self._world = pending, pending.world
         self._group, self._timeout, self._result = group, timeout, result
         self._tensors: list[torch.Tensor] = []
@@ -103,17 +112,11 @@ class Work(dist.Work):
         # Another thread may finish the call, and must use the caller's stream.
         self._stream = _staging.current_stream(result[0].device) if result and not result[0].is_cpu else None
         self._copies: list[Any] = []  # the events of copies to the host
-        self._requested = self._started = 0  # operations
         self._lock = threading.Lock()
-        self._future: _Future | None = None
-        self._error: TallyError | None = None
-        self._finished = False
-        self._waited = 0.0
-        self.due: float | None = None
         self.copy_backs: list[tuple[torch.Tensor, torch.Tensor]] = []
 
     def __del__(self) -> None:
-        if self._world.handle is not None:
+        if self._handle is not None and self._world.handle is not None:
             LIBRARY.tally_pg_release(self._handle)
 
     # ---- starting ----
@@ -152,7 +155,7 @@ class Work(dist.Work):
               outputs: Sequence[tuple[int, int]]) -> Work:
         """Starts an operation: ``call`` holds the first five fields of ``tally_pg_call``."""
         self._world.check_open()
-        packed = struct.pack("7i", *call, len(inputs), len(outputs)), _pack(inputs), _pack(outputs)
+        packed = _CALL.pack(*call, len(inputs), len(outputs)), _pack(inputs), _pack(outputs)
         if self._site is not None:
             self._site.kind = _KINDS[call[0]]
         with _profiled(_KINDS[call[0]]):
@@ -168,6 +171,26 @@ class Work(dist.Work):
         if self._requested == 1:
             self._pending.track(self)
         return self
+
+    def run_in_place(self, kind: int, dtype: int, reduction: int, root: int) -> bool:
+        """For a caller that waits at once: runs the only operation of this call on its only tensor.  Returns false,
+        and does nothing, if the call needs staging, profiling or ordering after others."""
+        tensor, pending = self._result[0], self._pending
+        if (pending.unfinished or self._site or type(tensor) is not torch.Tensor or self._world.handle is None
+                or private("profiler_enabled")() or not _staging.is_host_memory(tensor) or not (address := tensor.data_ptr())):
+            return False
+        handle, done = ctypes.c_void_p(), ctypes.c_bool()
+        LIBRARY.tally_pg_start(self._group, _CALL.pack(kind, dtype, reduction, root, 0, 0, 1), None,
+                               _BUFFER.pack(address, tensor.nbytes), ctypes.byref(handle))
+        self._handle = handle.value
+        try:
+            LIBRARY.tally_pg_wait(handle, _FIRST_SLICE_SECONDS, ctypes.byref(done))
+        finally:
+            self._finished = done.value
+            if not self._finished:
+                self._requested = self._started = 1
+                pending.track(self)
+        return True
 
     def _start(self, packed: tuple[bytes, bytes, bytes]) -> None:
         handle = ctypes.c_void_p()
@@ -241,6 +264,8 @@ class Work(dist.Work):
     def wait(self, timeout: timedelta | None = None) -> bool:
         """Blocks until the call has finished.  If ``timeout`` passes first, this raises and the
         call continues; if the group's timeout passes, the job fails on all ranks."""
+        if self._finished and not self._requested and not self._pending.unfinished:
+            return True
         left = timeout.total_seconds() if timeout and timeout > timedelta(0) else float("inf")
         begin = time.monotonic()
         with _profiled("wait"):
@@ -306,4 +331,4 @@ class Transfer(Work):
 
 
 def _pack(buffers: Sequence[tuple[int, int]]) -> bytes:
-    return b"".join([struct.pack("PN", *buffer) for buffer in buffers])
+    return b"".join([_BUFFER.pack(*buffer) for buffer in buffers])

@@ -17,11 +17,10 @@ import numpy as np
 import torch
 import torch.distributed as dist
 
-from tally import _torchrun
 from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch import _staging
-from tally.torch._backend import _process_group
+from tally.torch._backend import _process_group, _store
 from tally.torch._backend._pending import pending
 from tally.torch._consensus import compare
 from tally.torch._runner import _cuda_fallback
@@ -86,21 +85,9 @@ class Groups:
 
     def _connect(self, comm: Comm) -> Any:
         """Returns the store in which the backend of this group finds its ranks."""
-        interface = os.environ.get("TALLY_INTERFACE", "")
-        if not self._is_one_host and interface in (name for _, name in socket.if_nameindex()):
-            for variable in "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME":
-                os.environ.setdefault(variable, interface)
         inside = comm.split(self.index)
         try:
-            if self.position > 0:
-                return dist.TCPStore(*inside.broadcast_object(None))
-            address = "127.0.0.1" if self._is_one_host else _torchrun.interface_address()
-            listener = socket.create_server((address or "", 0))
-            endpoint = address or socket.gethostname(), listener.getsockname()[1]
-            store = dist.TCPStore(*endpoint, is_master=True, wait_for_workers=False,
-                                  master_listen_fd=listener.detach())
-            inside.broadcast_object(endpoint)
-            return store
+            return _store.connect(self.position == 0, self._is_one_host, inside.broadcast_object)
         finally:
             inside.close()
 

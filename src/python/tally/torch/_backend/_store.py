@@ -1,0 +1,28 @@
+"""The store in which the ranks of a gloo or NCCL group find each other."""
+
+from __future__ import annotations
+
+import os
+import socket
+from collections.abc import Callable
+from typing import Any
+
+import torch.distributed as dist
+
+from tally import _torchrun
+
+
+def connect(is_first: bool, is_one_host: bool, broadcast: Callable[[Any], Any]) -> Any:
+    """Returns a store that the first rank serves.  ``broadcast`` gives all ranks the value of that one."""
+    interface = os.environ.get("TALLY_INTERFACE", "")
+    if not is_one_host and interface in (name for _, name in socket.if_nameindex()):
+        for variable in "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME":
+            os.environ.setdefault(variable, interface)
+    if not is_first:
+        return dist.TCPStore(*broadcast(None))
+    address = "127.0.0.1" if is_one_host else _torchrun.interface_address()
+    listener = socket.create_server((address or "", 0))
+    endpoint = address or socket.gethostname(), listener.getsockname()[1]
+    store = dist.TCPStore(*endpoint, is_master=True, wait_for_workers=False, master_listen_fd=listener.detach())
+    broadcast(endpoint)
+    return store
