@@ -289,6 +289,7 @@ tally_status link_probe_bisection(link_probe *p, size_t bytes, size_t repeats,
     p->peer = c->rank + (c->rank < pairs ? pairs : -pairs);
     *rate = 0;
     for (size_t i = 0; i <= repeats; i++) { /* the first finds the round trips */
+        TALLY_SCOPED double *all = NULL;
         double seconds = 0;
 
         TALLY_TRY(tally_barrier(c));
@@ -299,7 +300,9 @@ tally_status link_probe_bisection(link_probe *p, size_t bytes, size_t repeats,
         } else if (c->rank < 2 * pairs) {
             TALLY_TRY(link_probe_respond(p));
         }
-        TALLY_TRY(tally_all_reduce(c, &seconds, 1, TALLY_FLOAT64, TALLY_LARGEST));
+        TALLY_TRY(tally_gather_new(c, &seconds, sizeof seconds, &all));
+        for (int r = 0; r < pairs; r++)
+            seconds = fmax(seconds, all[r]);
         if (i) *rate = fmax(*rate, pairs * (double)bytes / seconds);
     }
     return TALLY_OK;
