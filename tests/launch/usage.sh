@@ -33,6 +33,8 @@ done <<'END'
 2|--frobnicate train|neither tally launch nor mpirun has the option --frobnicate
 2|train --steps 1 --elastic|--elastic is an option of tally launch, and goes before train
 2|train run.ini -n 2|-n is an option of tally launch
+2|train run.ini --stepz 1|^tally launch: .*did you mean --steps?
+2|train --strategy ps|^tally launch: .*--strategy async
 2|trian|did you mean train?
 2|tally trian|did you mean train?
 2|4 train|did you mean -n 4?

@@ -79,6 +79,31 @@ bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *reque
     return is_resolved;
 }
 
+/* The ranks would refuse such words too, but mpirun's report would then hide the message.  The run
+ * file may be a pipe and plug-ins are processes, so both are left to the ranks.  So is a command
+ * with --json, whose caller may read the ranks' message. */
+static tally_status check_words(const launch_request *r)
+{
+    char nothing[] = "";
+    cli_run_file unread = {.bytes = nothing};
+    training_flags flags;
+    tally_run request = {0};
+
+    if (r->dry_run) return TALLY_OK;
+    for (size_t i = r->train_index; i < r->program.count; i++)
+        if (word_matches(r->program.words[i], ": --plugin* --json --help* -h"))
+            return TALLY_OK;
+    const tally_status status = training_read(r, &unread, &flags, &request);
+
+    tally_config_close(&request);
+    /* Other values may name files that only the ranks see, as in a container. */
+    if (status &&
+        word_matches(tally_error_sentence(), "tally?train?* there?is?no?strategy*"))
+        return status;
+    tally_error_clear();
+    return TALLY_OK;
+}
+
 tally_status training_check(const launch_plan *p)
 {
     const launch_request *r = p->request;
@@ -86,7 +111,8 @@ tally_status training_check(const launch_plan *p)
     tally_run request = {0};
     json_auto_t *description = NULL;
 
-    if (!p->has_remote || !r->is_tally || !r->train_index) return TALLY_OK;
+    if (!r->is_tally || !r->train_index) return TALLY_OK;
+    if (!p->has_remote) return check_words(r);
     if (training_resolve(p, NULL, &request, &description))
         status = training_check_options(
             &request, (p->ranks ? p->ranks : p->hosts.list.count) > 1);
