@@ -104,7 +104,7 @@ ranks 4 train --data photos/ --data.size 8 --model resnet --compression topk:k=0
 "$TALLY" info optimizer | grep -q '^  adamw ' || fail "tally info optimizer"
 "$TALLY" info loss mse | grep -q '^loss mse' || fail "tally info loss mse"
 (($("$TALLY" train --help | grep -c '^  --') <= 28)) || fail "--help shows more than the common options"
-"$TALLY" train --help-all | grep -q -- '--snapshot-every .*also --guard' || fail "--help-all"
+"$TALLY" train --help-all | grep -A 1 -- '^  --snapshot-every ' | grep -q 'also --guard' || fail "--help-all"
 for words in --help "train --help" "train --help-all"; do
     # shellcheck disable=SC2086
     ! "$TALLY" $words | grep '.\{101\}' || fail "tally $words is wider than 100 columns"

@@ -31,12 +31,12 @@ static const struct {
     int width;
 } columns[] = {
     {"model",    15},
-    {"rule",     10},
+    {"rule",     9 },
     {"rate",     7 },
     {"schedule", 9 },
     {"warmup",   7 },
     {"clip",     5 },
-    {"batch",    11},
+    {"batch",    10},
     {"epochs",   7 },
     {"validate", 0 },
 };
