@@ -3,6 +3,7 @@
 
 #include "tally/exchange.h"
 
+#include "kernels/gemm/gemm.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -422,4 +423,60 @@ Test(gather, options_that_make_no_sense_are_refused)
            "warmup=3 cannot be used with form=sum");
     refuse("gather", "sgin", "mean", "did you mean sign?");
     refuse("gather", "sign", "krum:f=1", "needs n > 2 f + 2");
+}
+
+/* ---- long messages ---- */
+
+enum { LONG = 3 * 13001 };
+
+/* sum <- sum + 3 Q(v) for the v of rank r, with each of the three shards as one message. */
+static void add_rounded(const char *codec, int r, tally_real *sum)
+{
+    tally_real v[LONG / 3];
+    uint64_t message[LONG / 3];
+    tally_codec k;
+
+    expect_ok(tally_codec_open(&k, codec, LONG, 1, (uint64_t)r));
+    for (size_t first = 0; first < LONG; first += LONG / 3) {
+        for (size_t i = 0; i < LONG / 3; i++)
+            v[i] = (tally_real)value(r, 0, first + i);
+        expect_ok(tally_codec_round(&k, (tally_piece){0, first, LONG / 3}, v, message));
+        for (size_t i = 0; i < LONG / 3; i++)
+            sum[first + i] += 3 * v[i];
+    }
+    tally_codec_close(&k);
+}
+
+static tally_status compare_with_whole_messages(tally_comm *c, void *context)
+{
+    const tally_span all = {0, LONG};
+    tally_layout layout = {0};
+    tally_exchange x = {.codec = *(const char **)context, .aggregate = "mean"};
+    tally_real v[LONG], sum[LONG] = {0};
+    size_t wrong = 0;
+
+    for (size_t i = 0; i < LONG; i++)
+        v[i] = (tally_real)value(c->rank, 0, i);
+    TALLY_TRY(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &all.count));
+    TALLY_TRY(tally_exchange_open(&x, "gather:form=sharded", c, &layout, &all, 1, 1));
+    TALLY_TRY(tally_exchange_all(&x, 0, v));
+    for (int r = 0; r < 3; r++)
+        add_rounded(x.codec, r, sum);
+    for (size_t i = 0; i < LONG; i++)
+        wrong += (float)v[i] != (float)(sum[i] / 3);
+    cr_expect(eq(sz, wrong, 0), "%s", x.codec);
+    tally_exchange_close(&x);
+    tally_layout_close(&layout);
+    return TALLY_OK;
+}
+
+Test(gather, blocks_on_several_threads_give_the_values_of_whole_messages)
+{
+    const char *codecs[] = {
+        "bf16",     "qsgd:levels=127", "qsgd:bucket=500", "sign",    "sign:block=8192",
+        "two_mean", "two_bit",         "natural",         "ternary", "randblock:k=0.5"};
+
+    tally_gemm_threads(4);
+    for (size_t k = 0; k < sizeof codecs / sizeof *codecs; k++)
+        expect_ok(tally_launch("sim:ranks=3", compare_with_whole_messages, &codecs[k]));
 }

@@ -2,6 +2,7 @@
 
 #include "train/learner/learner.h"
 
+#include "kernels/gemm/gemm.h"
 #include "support/expect.h"
 #include "train/learner/byzantine.h"
 
@@ -168,4 +169,45 @@ static tally_status lie(tally_comm *c, void *context)
 Test(learner, says_what_an_attack_makes_of_it)
 {
     expect_ok(tally_launch("sim:ranks=2", lie, NULL));
+}
+
+/* The buckets end inside the blocks of the norm. */
+Test(learner, fused_clipping_has_the_bits_of_separate_passes)
+{
+    enum { LENGTH = 150001, BUCKET = 64 * 311 };
+
+    static tally_real g[LENGTH], clipped[LENGTH], w[LENGTH];
+    const tally_step t = {.number = 1, .rate = 0.5};
+    const tally_span all = {0, LENGTH};
+    fixture x = {
+        .f = {.ops = &ops     },
+          .l = { .rule = &x.rule, .clip = &x.clip}
+    };
+
+    expect_ok(tally_layout_add(&x.f.layout, "w", TALLY_WEIGHT, 1, &all.count));
+    expect_ok(tally_learner_open(&x.l, &x.f, "sgd", "norm:max=1", 0));
+    memset(x.l.w, 0, sizeof w);
+    for (size_t threads = 1; threads <= 5; threads += 2) {
+        size_t wrong = 0;
+        double norm;
+
+        tally_gemm_threads(threads);
+        for (size_t i = 0; i < LENGTH; i++)
+            clipped[i] = (tally_real)sin((double)(i * threads));
+        expect_ok(tally_learner_submit(&x.l, &t, g));
+        for (size_t end = LENGTH, first; end > 0; end = first) {
+            first = (end - 1) / BUCKET * BUCKET;
+            expect_ok(tally_learner_apply(&x.l, &t, (tally_span){first, end - first},
+                                          (tally_view){.values = clipped}));
+        }
+        expect_ok(x.clip.ops->bound(&x.clip, clipped, LENGTH, &norm));
+        expect_ok(tally_rule_apply(&x.rule, &t, all, w, (tally_view){.values = clipped},
+                                   NULL));
+        for (size_t i = 0; i < LENGTH; i++)
+            wrong += x.l.w[i] != w[i];
+        cr_expect(eq(sz, wrong, 0));
+        cr_expect(eq(dbl, x.l.gradient_norm, norm));
+    }
+    tally_learner_close(&x.l);
+    tally_layout_close(&x.f.layout);
 }
