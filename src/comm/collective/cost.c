@@ -204,11 +204,27 @@ int tally_gather_radix(const tally_network *net, size_t record, int max_radix)
     return best;
 }
 
+/* In each round a rank sends to those at multiples of `reach`, around the ring of ranks. */
+static double local_records(const tally_network *net, int radix)
+{
+    const double node = tally_ranks_per_node(net), n = net->ranks;
+    double records = 0;
+
+    for (int64_t reach = 1; reach < net->ranks && node > 1; reach *= radix)
+        for (int64_t to = reach; to < reach * radix && to < net->ranks; to += reach) {
+            const double ahead = (double)to, behind = n - ahead;
+
+            records += fmin((double)reach, behind) *
+                       (fmax(node - ahead, 0) + fmax(node - behind, 0)) / node;
+        }
+    return records;
+}
+
 tally_transfer tally_cost_gather(const tally_network *net, size_t record)
 {
     const int radix = tally_gather_radix(net, record, 2 * net->ranks);
 
     return (tally_transfer){gather_seconds(net, record, radix),
                             (net->ranks - 1.0) * (double)record,
-                            (tally_ranks_per_node(net) - 1.0) * (double)record};
+                            local_records(net, radix) * (double)record};
 }

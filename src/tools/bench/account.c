@@ -4,6 +4,7 @@
 #include "tools/bench/account.h"
 
 #include "base/allocation.h"
+#include "base/spec/pairs.h"
 #include "comm/collective/blocking.h"
 #include "run/accounting.h"
 #include "run/internals.h"
@@ -13,12 +14,14 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* What one rank saw; bytes are per step. */
 typedef struct record {
     bench_account own;
-    double measured; /* 1: its parts are */
-    double all_away; /* bytes to other hosts, since training began */
+    double measured;       /* 1: its parts are */
+    double all_away;       /* bytes to other hosts, since training began */
+    double received_share; /* of all received bytes, in one measured step */
 } record;
 
 /* Seconds of all workers of a server, since `begun` of its steps. */
@@ -28,7 +31,7 @@ typedef struct toil {
 
 /* One rank's counters after a step. */
 typedef struct reading {
-    uint64_t step, samples, away;
+    uint64_t step, samples, away, received;
     bench_bytes bytes;
     tally_spent spent;
 } reading;
@@ -71,6 +74,7 @@ static reading read_counters(const tally_run *run)
     reading r = {
         .step = run->step, .samples = run->result.samples, .spent = run->spent};
 
+    r.received = run->comm->traffic[TALLY_EXCHANGE].received_away;
     r.away = counters.sent_away + own.away[COMM_CONTROL];
     r.bytes.training = (double)job_counters_sent(&counters);
     for (int k = 0; k < BENCH_PURPOSES; k++)
@@ -223,6 +227,9 @@ static record record_of(const tally_run *run, const meter *m)
     };
 
     r.own.away = (double)(to->away - from->away) / steps;
+    r.received_share =
+        (double)(to->received - from->received) / steps /
+        fmax((double)(read_counters(run).received - m->start.received), 1);
     r.all_away = (double)(read_counters(run).away - m->start.away);
     /* With local steps, the samples are added up only now and then, and at the end. */
     if (tally_mix_apart(&run->mix))
@@ -263,14 +270,21 @@ static bench_arrival join_arrivals(const record *all, int size)
     return sum;
 }
 
-/* The workers of a server do not know the measured steps, so they get rank 0's share of its total. */
-static double join_away(const record *all, int size, bool has_server)
+/* Only rank 0 knows the measured steps of a parameter server.  Another server sends the same share of its
+ * bytes in them as rank 0 does, and a worker the share that rank 0 receives. */
+static double join_away(const tally_run *run, const record *all)
 {
-    const double share = all[0].all_away > 0 ? all[0].own.away / all[0].all_away : 0;
+    const char *servers = tally_spec_value(NULL, run->options->trainer, "servers").at;
+    const double sent_share = all[0].own.away / fmax(all[0].all_away, 1);
     double sum = 0;
 
-    for (int r = 0; r < size; r++)
-        sum += has_server ? share * all[r].all_away : all[r].own.away;
+    for (int r = 0; r < run->comm->size; r++) {
+        const bool serves =
+            servers && (*servers == 'a' || r < strtol(servers, NULL, 10));
+
+        sum += servers ? all[r].all_away * (serves ? sent_share : all[0].received_share)
+                       : all[r].own.away;
+    }
     return sum;
 }
 
@@ -334,6 +348,6 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
 
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
     *account = join(all, run->comm->size);
-    account->away = join_away(all, run->comm->size, run->consistency != NULL);
+    account->away = join_away(run, all);
     return TALLY_OK;
 }

@@ -27,6 +27,7 @@ typedef struct layout {
 /* Consecutive layers of one group. */
 typedef struct block {
     size_t inputs, weights, outputs;
+    size_t cut_width; /* of its last layer, if another block follows; otherwise 0 */
     double compute;
     tally_transfer sums; /* over its team */
 } block;
@@ -89,6 +90,7 @@ static block block_of(const layout *l, size_t depth, int group)
             covariances = tally_transfer_add(covariances, preconditioner_sums(l, i));
         b.weights += s->in * s->out;
         b.outputs += s->out;
+        b.cut_width = s->last ? 0 : s->out;
         b.compute += l->method->sweeps * admm_layer_flops(l->o, s, i + 1, l->samples) /
                      l->job->flops;
         b.sums = tally_transfer_add(b.sums, team_sums(l, s->in * s->out, s->out));
@@ -151,6 +153,17 @@ static tally_transfer cut_cost(const layout *l, int group, size_t width)
                             bytes, bytes * local / team};
 }
 
+/* The sums of a team on several hosts queue behind p and q, which take the same links. */
+static double queueing_seconds(const layout *l, const block *b, int group)
+{
+    const int node = tally_ranks_per_node(&l->job->network);
+    const double bytes = (group ? cut_bytes(l, b->inputs) : 0) +
+                         (b->cut_width ? cut_bytes(l, b->cut_width) : 0);
+
+    return l->team.nodes > 1 ? bytes * l->team.link[TALLY_BETWEEN_NODES].beta * node
+                             : 0;
+}
+
 /* The share of the job's iterations that are in a stage.  The last stage has no end. */
 static double share_of_stage(const layout *l, size_t s)
 {
@@ -181,6 +194,10 @@ static layout layout_of_group(layout l, int group)
 /* share: of the iterations.  A quarter of a block's work lies between q and the next p. */
 static void add_stage(const layout *l, size_t depth, double share, step_cost *cost)
 {
+    const tally_network *net = &l->job->network;
+    const double reports = /* the seconds for which they occupy a host's link */
+        (cost->control.bytes - cost->control.local) * tally_ranks_per_node(net) *
+        tally_network_slowest(net).beta;
     double compute = 0, seconds = 0;
 
     for (int group = 0; group < l->groups; group++) {
@@ -195,7 +212,9 @@ static void add_stage(const layout *l, size_t depth, double share, step_cost *co
 
         if (group == 0) cost->first_compute += share * b.compute;
         compute = fmax(compute, b.compute);
-        seconds = fmax(seconds, fmax(busy, cut.seconds + busy / 4));
+        seconds = fmax(seconds, fmax(busy + (own.team.nodes > 1 ? reports : 0) +
+                                         queueing_seconds(&own, &b, group),
+                                     cut.seconds + reports + busy / 4));
         cost->exchange.bytes += weight * (b.sums.bytes + cut.bytes);
         cost->exchange.local += weight * (b.sums.local + cut.local);
         cost->mean_compute += weight * b.compute;
