@@ -31,14 +31,17 @@ def compare(row, options, bytes_error=0.05):
 
 # One epoch, so that no evaluation interrupts the rounds.
 RUN = f"{MLP} --recipe fixed --batch-size 1 --lr 1e-4 --steps 240 --trainer.nap 0.02"
-rows = predict(f"{MLP} --compression topk")
+rows = predict(f"{MLP} --recipe fixed --compression topk")
 for name in ("allreduce", "vote", "powersgd", "diloco"):
     compare(rows[name], f"{RUN} --strategy {name}")
 compare(rows["sparseloco"], f"{RUN} --strategy sparseloco", 0.15)  # its messages vary in length
 compare(rows["gather"], f"{RUN} --compression topk")
-compare(rows["async"], f"{MLP} --trainer server --batch-size 1 --steps 240 --trainer.nap 0.02")
+DERIVED = f"{MLP} --batch-size 1 --steps 240"
+compare(predict(f"{DERIVED} --trainer server")["server, asynchronous"], f"{DERIVED} --trainer server --trainer.nap 0.02")
+compare(rows["async"], f"{RUN} --strategy async")
 compare(rows["server, asynchronous"], f"{RUN} --strategy async")
 compare(rows["server:servers=all"], f"{RUN} --trainer server:servers=all")
+rows = predict(MLP)
 compare(rows["pdadmm"], f"{MLP} --strategy pdadmm")
 for name in ("dladmm", "mdlam", "altmin"):
     compare(rows[name], f"{MLP} --strategy {name} --steps 10")

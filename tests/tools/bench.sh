@@ -241,7 +241,7 @@ for name in ("pdadmm", "dladmm", "mdlam", "altmin"):   # a step takes all sample
     assert rows.pop(name)["behind"] is None
 row = rows.pop("layerwise")   # all ranks share one batch
 assert abs(row["samples_per_s"] * row["step_ms"] / (1e3 * formula["batch"]) - 1) < 1e-9, row
-for row in rows.values():
+for row in (row for name, row in rows.items() if name != "async"):   # which chooses its workers and batch size
     assert abs(row["step_ms"] - 1 - row["work_ms"] - row["exchange_ms"]) < 1e-9, row
     workers = 15 if row["exchange"] == "server, asynchronous" else 16
     assert abs(row["samples_per_s"] * row["step_ms"] / (1e3 * workers * formula["batch"]) - 1) < 1e-9, row
