@@ -37,6 +37,7 @@ enum {
     MAX_ONE_HOP_BYTES = 4 << 10, /* to all ranks together, on any link */
     /* Mapping a window takes milliseconds, which a few short vectors do not repay. */
     SHORT_CALLS_WITHOUT_WINDOW = 32,
+    POLLS_WITHOUT_TASK = 200,
 };
 
 static const tally_pg_dtype dtypes[] = {[TALLY_FLOAT32] = TALLY_PG_FLOAT32,
@@ -259,6 +260,20 @@ static tally_status open_window(reduce_cache *cache)
     return status;
 }
 
+/* A task reads the clock several times, which takes as long as a short reduction.  It is
+ * needed only to wait, to advance other tasks, and for the watchdog and the trace. */
+static tally_status finish_in_window(reduce_cache *cache)
+{
+    tally_task *t = &cache->task;
+    const tally_comm *c = t->comm;
+
+    if (t->amount < LONG_VALUES && !c->tasks && !c->watch && !c->trace)
+        for (int poll = 0; poll < POLLS_WITHOUT_TASK; poll++)
+            if (tally_shm_advance(cache->shm) < 0) return TALLY_OK;
+    TALLY_TRY(tally_task_start(t));
+    return tally_task_wait(t);
+}
+
 static tally_status reduce_in_window(reduce_cache *cache, const reduction *r, void *v,
                                      size_t n)
 {
@@ -268,10 +283,9 @@ static tally_status reduce_in_window(reduce_cache *cache, const reduction *r, vo
     t->amount = n;
     cache->waits_since = 0;
     tally_shm_start_reduction(cache->shm, &r->call, v, bytes);
-    tally_status status = tally_task_start(t);
+    const tally_status status = finish_in_window(cache);
 
     tally_count_modelled(t->comm, t->tag, tally_divide_up(bytes, sizeof(tally_real)));
-    if (!status && !t->done) status = tally_task_wait(t);
     if (status) {
         tally_task_drop(t);
         close_window(cache);

@@ -5,8 +5,8 @@
  *
  *     wait      until every rank has finished step i-1
  *     publish   room[r][shard k] <- v[shard k] of chunk i, for k != r
- *     reduce    room[r][shard r], v[shard r] <- ((v_0 + v_1) + v_2) + ... of chunk i-1
- *     collect   v[shard k] <- room[k][shard k] of chunk i-2, for k != r
+ *     reduce    room[r+1][shard r], v[shard r] <- ((v_0 + v_1) + v_2) + ... of chunk i-1
+ *     collect   v[shard k] <- room[k+1][shard k] of chunk i-2, for k != r
  *     done[r] <- i+1
  *
  * Each phase needs of the others only what they did in the step before, so one counter
@@ -147,11 +147,17 @@ static void publish(const tally_shm *m, unsigned long long step, size_t i)
     memcpy(room + after, v + after, chunk.count - after);
 }
 
+/* A rank's result replaces an input that only it reads, and that is in its cache by then. */
+static unsigned char *results_of(const tally_shm *m, unsigned long long step, int rank)
+{
+    return room_of(m, step, (rank + 1) % m->size);
+}
+
 static void reduce(tally_shm *m, unsigned long long published, size_t i)
 {
     tally_span chunk = chunk_at(m, i), mine = shard_of(m, m->rank, chunk.count);
     void *v = m->v + chunk.first + mine.first;
-    void *shared = m->alone ? NULL : room_of(m, published, m->rank) + mine.first;
+    void *shared = m->alone ? NULL : results_of(m, published, m->rank) + mine.first;
 
     for (int r = 0; r < m->size; r++)
         m->each[r] = r == m->rank ? v : room_of(m, published, r) + mine.first;
@@ -173,7 +179,7 @@ static void collect(const tally_shm *m, unsigned long long published, size_t i)
         tally_span theirs = shard_of(m, r, chunk.count);
 
         memcpy(m->v + chunk.first + theirs.first,
-               room_of(m, published, r) + theirs.first, theirs.count);
+               results_of(m, published, r) + theirs.first, theirs.count);
     }
 }
 
