@@ -84,6 +84,15 @@ static double min_bucket_kib(const recipe *r)
                      r->weights * sizeof(tally_real) / 1024));
 }
 
+/* The count of the weights includes frozen ones, and then says little about the gradient. */
+static double model_bucket_kib(const recipe *r)
+{
+    const double kib = r->weights * sizeof(tally_real) / 1024 / MODEL_BUCKETS;
+
+    return r->has(r, "adapter") || r->has(r, "freeze") ? fmin(kib, r->get(r, "bucket"))
+                                                       : kib;
+}
+
 /* One host keeps the default, which fits the cache.  But a compressor's result depends on the
  * buckets, and must not depend on the hosts. */
 static void set_bucket(recipe *r)
@@ -91,8 +100,7 @@ static void set_bucket(recipe *r)
     const bool changes_result = r->has(r, "codec") && !may_shrink_buckets(r);
     const double usual = r->get(r, "bucket"), min = min_bucket_kib(r),
                  max = fmax(MESSAGE_KIB * compression_ratio(r) * r->workers, usual);
-    const double kib =
-        recipe_clamp(r->weights * sizeof(tally_real) / 1024 / MODEL_BUCKETS, min, max);
+    const double kib = recipe_clamp(model_bucket_kib(r), min, max);
 
     if ((changes_result ? r->workers : r->hosts) < 2 || kib == usual) return;
     if (kib < max)
