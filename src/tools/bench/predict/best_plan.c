@@ -56,7 +56,7 @@ void bench_note_best_plan(bench_predictor *b, int ranks)
     auto_conditions c = conditions_on(b, ranks);
 
     if (leaves_method_open(c.request) || bench_searches(&c)
-            ? bench_search(&c, b->plan.clock, &choice)
+            ? bench_search(&c, &b->plan, &choice)
             : note_time(b, ranks))
         tally_error_clear();
     if (!choice.flags[0]) return;

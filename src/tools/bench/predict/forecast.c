@@ -63,7 +63,7 @@ static void note_speedup(bench_predictor *b, int ranks, const bench_step *rows,
     char slower[384] = "";
     size_t used = 0;
 
-    if (!isfinite(rows[0].samples / rows[1].samples)) {
+    if (!isfinite(1e3 * rows[1].step)) {
         note(b,
              "warning: %d ranks give no speedup: the predicted step time is infinite",
              ranks);

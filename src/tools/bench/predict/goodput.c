@@ -119,7 +119,7 @@ static const bench_step *choose_row(const bench_step *rows, int count)
 
     for (int k = count; k-- > 0;) {
         if (rows[k].is_given) return &rows[k];
-        if (!rows[k].has_local_steps && !rows[k].choice.flags[0]) best = &rows[k];
+        if (!rows[k].has_local_steps) best = &rows[k];
     }
     return best;
 }

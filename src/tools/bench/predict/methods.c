@@ -113,7 +113,9 @@ static tally_status add_all(bench_methods *m, const json_t *options, bool names_
         m->at[0].is_given = true;
     }
     for (size_t i = 0; i < sizeof presets / sizeof *presets; i++)
-        if (!name || strcmp(name, presets[i].name) != 0)
+        if ((!name || strcmp(name, presets[i].name) != 0) &&
+            !(m->skips_search && tally_spec_provides(&tally_strategy_family,
+                                                     presets[i].name, "fitted_server")))
             TALLY_TRY(add(m, options, presets[i]));
     if (tally_spec_provides(&tally_codec_family, codec, "uncompressed"))
         return TALLY_OK;

@@ -25,9 +25,10 @@ typedef struct bench_methods {
     bench_method at[BENCH_METHODS_MAX];
     size_t count;
     const tally_run *request; /* borrowed */
+    bool skips_search; /* no preset is a strategy that searches; set before opening */
 } bench_methods;
 
-/* options: of a run; borrowed.  request: that they come from.  *m is zeroed, and must be closed
+/* options: of a run; borrowed.  request: that they come from.  *m has no rows yet, and must be closed
  * after a failure too.  Returns TALLY_OPTION if they conflict or have no cost model. */
 tally_status bench_methods_open(bench_methods *m, const json_t *options,
                                 const tally_run *request);

@@ -168,6 +168,7 @@ static tally_status run(bench_predictor *b)
     TALLY_TRY(tally_agree(c, html && c->rank == 0 ? html_check_path(html) : TALLY_OK));
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, choose_ranks(b)));
+    b->plan.methods.skips_search = b->job->failure_model.between > 0;
     TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
                                                 &b->job->strategies.request)));
     simulate_threads(b);

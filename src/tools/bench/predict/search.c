@@ -42,26 +42,42 @@ bool bench_searches(const auto_conditions *c)
            !auto_fixed_flags(c->request, fixed, sizeof fixed);
 }
 
-tally_status bench_search(auto_conditions *c, const tally_comm *clock,
-                          auto_choice *choice)
+/* With new timings for each number of hosts, their noise would change the choice from row to row. */
+static void keep_first_timings(auto_timings *t, auto_timings *first)
 {
-    TALLY_TRY(auto_assess_methods(c, clock));
+    if (!(first->pass > 0)) *first = *t;
+    t->flop = first->flop;
+    t->pass = first->pass;
+    t->update = first->update;
+    for (size_t k = 0; k < AUTO_METHODS; k++) {
+        if (isinf(t->work[k]) || isinf(first->work[k])) continue;
+        t->work[k] = first->work[k];
+        t->serve[k] = first->serve[k];
+    }
+}
+
+tally_status bench_search(auto_conditions *c, const bench_plan *p, auto_choice *choice)
+{
+    TALLY_TRY(auto_assess_methods(c, p->clock));
+    if (p->first_timings) keep_first_timings(&c->timings, p->first_timings);
     const auto_plan plan = auto_best_plan(c);
 
     if (isfinite(plan.cost)) auto_explain(c, &plan, choice);
+    c->job.work = c->timings.work[plan.method];
+    c->job.serve = c->timings.serve[plan.method];
     return TALLY_OK;
 }
 
-tally_status bench_plan_run(auto_conditions c, const tally_comm *clock,
+tally_status bench_plan_run(auto_conditions *c, const bench_plan *p,
                             auto_choice *choice, tally_run *plan)
 {
     *choice = (auto_choice){0};
     *plan = (tally_run){0};
-    if (bench_searches(&c)) TALLY_TRY(bench_search(&c, clock, choice));
-    if (choice->flags[0] && !auto_keeps_server_defaults(&c, choice))
-        return auto_options_on(&c,
-                               c.job.network.nodes > 1 ? choice->hosts : choice->ranks,
+    if (bench_searches(c)) TALLY_TRY(bench_search(c, p, choice));
+    if (choice->flags[0] && !auto_keeps_server_defaults(c, choice))
+        return auto_options_on(c,
+                               c->job.network.nodes > 1 ? choice->hosts : choice->ranks,
                                choice->flags, plan);
     *choice = (auto_choice){0};
-    return auto_options_on(&c, auto_count_hosts(&c), NULL, plan);
+    return auto_options_on(c, auto_count_hosts(c), NULL, plan);
 }

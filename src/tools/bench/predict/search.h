@@ -12,12 +12,12 @@ auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
 /* Whether tally train would search among methods for the request. */
 bool bench_searches(const auto_conditions *c);
 
-/* Completes the conditions.  *choice stays as it is if no plan has a cost. */
-tally_status bench_search(auto_conditions *c, const tally_comm *clock,
-                          auto_choice *choice);
+/* Completes the conditions, and gives their job the chosen method's `work` and `serve`.
+ * *choice stays as it is if no plan has a cost. */
+tally_status bench_search(auto_conditions *c, const bench_plan *p, auto_choice *choice);
 
 /* *plan <- the options with which tally train would run; the caller closes them, after a failure too. */
-tally_status bench_plan_run(auto_conditions c, const tally_comm *clock,
+tally_status bench_plan_run(auto_conditions *c, const bench_plan *p,
                             auto_choice *choice, tally_run *plan);
 
 #endif

@@ -213,10 +213,15 @@ tally_status bench_step_of_run(const bench_plan *p, const bench_cluster *c, int 
     bench_method row = *m;
     bench_plan plan = *p;
     auto_choice choice;
+    auto_conditions conditions =
+        bench_conditions(p, m->run, bench_network_of(c, ranks));
 
-    TALLY_TRY(bench_plan_run(bench_conditions(p, m->run, bench_network_of(c, ranks)),
-                             p->clock, &choice, planned));
-    if (p->clock && (choice.flags[0] || !(m->work > 0)))
+    TALLY_TRY(bench_plan_run(&conditions, p, &choice, planned));
+    if (choice.flags[0]) {
+        row.work = conditions.job.work;
+        row.serve = conditions.job.serve;
+    }
+    if (p->clock && !(row.work > 0))
         TALLY_TRY(timing_of_compression(p->clock, planned->options,
                                         p->job.sizes.weights, &row.work, &row.serve));
     row.is_strategy = true;

@@ -44,6 +44,7 @@ typedef struct bench_plan {
     tally_run run;           /* that was measured; it owns job.net */
     tally_comm *alone;       /* of that run; owned */
     const tally_comm *clock; /* the same; NULL: only gradients take time */
+    struct auto_timings *first_timings; /* of a search, for later ones; may be NULL */
 } bench_plan;
 
 /* Seconds of a step by one exchange; samples a second, of all ranks. */

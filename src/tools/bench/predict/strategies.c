@@ -1,22 +1,37 @@
 /* strategies.c — the prediction of the four strategies for each number of hosts. */
 
 #include "base/digits.h"
+#include "run/auto/conditions.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/bench/strategies/table.h"
 #include "tools/console/words.h"
 
-static tally_status add_row(const bench_predictor *b, const bench_cluster *c,
-                            strategies_row row, strategies_table *t)
+#include <string.h>
+
+/* A preset of the same name has timed the exchange already. */
+static bench_method method_of_request(const bench_methods *all, const char *name,
+                                      tally_run *request)
+{
+    for (const bench_method *m = all->at; m < all->at + all->count; m++)
+        if (strcmp(m->name, name) == 0 && !tally_config_says(request, "codec"))
+            return (bench_method){
+                .name = name, .run = request, .work = m->work, .serve = m->serve};
+    return (bench_method){.name = name, .run = request};
+}
+
+static tally_status add_row(bench_plan plan, const bench_cluster *c, strategies_row row,
+                            strategies_table *t)
 {
     __attribute__((cleanup(tally_config_close))) tally_run request = {0}, planned = {0};
-    bench_plan plan = b->plan;
     plan_facts facts = *plan.facts;
     bench_step s;
 
     TALLY_TRY(strategies_job_request(t->job, row.strategy, row.ranks, &request));
     TALLY_TRY(tally_config_check(&request, row.ranks));
+    const bench_method method =
+        method_of_request(&plan.methods, row.strategy, &request);
     const uint64_t samples = strategies_job_samples(t->job, &request, row.ranks);
 
     if (samples) {
@@ -25,9 +40,7 @@ static tally_status add_row(const bench_predictor *b, const bench_cluster *c,
         plan.job.samples = samples;
         plan.work.rows = (double)samples;
     }
-    TALLY_TRY(bench_step_of_run(&plan, c, row.ranks,
-                                &(bench_method){.name = row.strategy, .run = &request},
-                                &planned, &s));
+    TALLY_TRY(bench_step_of_run(&plan, c, row.ranks, &method, &planned, &s));
     const tally_network net = bench_network_of(c, row.ranks - s.choice.idle_ranks);
     const tally_transfer sent = step_cost_communication(&s.cost);
 
@@ -65,7 +78,10 @@ tally_status bench_predict_strategies(const bench_predictor *b)
         strategies_table_open(j, &b->job->call, "predicted", bench_largest_network(b));
     bench_cluster c = b->cluster;
     sim given = b->job->net;
+    bench_plan plan = b->plan;
+    auto_timings timings = {0};
 
+    plan.first_timings = &timings;
     if (b->job->call.network
             .link) { /* a measured bandwidth is that of the payload already */
         given.beta *= strategies_header_factor(j, given.beta);
@@ -78,7 +94,7 @@ tally_status bench_predict_strategies(const bench_predictor *b)
             const strategies_row row = {*name, bench_network_of(&c, ranks).nodes,
                                         ranks};
 
-            if (add_row(b, &c, row, &t)) strategies_add_failure(&t, &row, "refused");
+            if (add_row(plan, &c, row, &t)) strategies_add_failure(&t, &row, "refused");
         }
     return strategies_report(&t);
 }
