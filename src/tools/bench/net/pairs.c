@@ -44,7 +44,7 @@ void bench_pairs_write(const link_table *links, cli_table *t, cli_style style)
 
 static int nodes_of_largest_site(const link_table *t)
 {
-    int max = 0;
+    int max = 1;
 
     for (int s = 0; s < t->sites; s++) {
         int width = 0;
