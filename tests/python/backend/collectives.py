@@ -243,6 +243,16 @@ def hook_state() -> None:
     assert not torch.equal(train(forgetful, range(3, 6)), expected)
 
 
+def blocking_call_returns_work() -> None:
+    options = dist.AllreduceOptions()
+    options.asyncOp = False
+    for group in dist.group.WORLD, dist.new_subgroups(1)[0]:  # one rank always finishes within the call
+        work = group.allreduce([torch.ones(2)], options)
+        assert work.wait() and work.is_completed() and work.exception() is None
+        for result in work.result(), work.get_future().wait():
+            same(result, [torch.ones(2) * group.size()])
+
+
 def gloo_groups() -> None:
     """Precedes groups that only their members create, after which PyTorch's group names differ between ranks."""
     with mock.patch.dict(os.environ, GLOO_SOCKET_IFNAME="lo"):
@@ -268,6 +278,6 @@ for length in (3, 20001):
     rooted(length)
     unrooted(length)
 for check in (objects, point_to_point, gloo_groups, subgroups, asynchronous, hooks, hook_state,
-              exit_before_barrier):
+              blocking_call_returns_work, exit_before_barrier):
     check()
 print(f"rank {RANK} passed")

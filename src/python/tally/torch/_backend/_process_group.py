@@ -31,7 +31,8 @@ from tally._library import TallyError
 from tally.torch import _staging, _torch_internals
 from tally.torch._backend import _store
 from tally.torch._backend._pending import THREAD_NAME, pending
-from tally.torch._backend._work import Transfer, Work, is_in_backward
+from tally.torch._backend._program_collectives import CallSite
+from tally.torch._backend._work import Transfer, Work, is_in_backward, run_in_place
 
 NAME = "tally"
 
@@ -43,6 +44,7 @@ _DTYPES = {getattr(torch, name): code for code, name in enumerate(
      "uint16", "uint32", "uint64", "bool"), start=1) if hasattr(torch, name)}
 _REDUCTIONS = {name: code for code, name in enumerate(
     ("SUM", "AVG", "PRODUCT", "MIN", "MAX", "BAND", "BOR", "BXOR"))}
+_SUM = dist.ReduceOp.SUM
 _ANY_RANK = -1
 _ARRIVAL_TAG = -2**31
 _ENDPOINT_BYTES = 512  # a host name and a port
@@ -72,7 +74,9 @@ def _root(options: Any) -> int:
 def _reduction(options: Any) -> tuple[int, Any]:
     """Returns the code of a reduction, and the factor of PREMUL_SUM or ``None``."""
     op = getattr(options, "reduceOp", options)
-    name = "SUM" if op is None else getattr(op, "op", op).name
+    if op is None or op == _SUM:  # faster than reading its name
+        return _REDUCTIONS["SUM"], None
+    name = getattr(op, "op", op).name
     if name == "PREMUL_SUM":
         return _REDUCTIONS["SUM"], op.__getstate__()[1]
     return _REDUCTIONS[name], None
@@ -133,6 +137,7 @@ class ProcessGroup(dist.ProcessGroup):
         self._background: int | None = None
         self._ranks, self._creator = ranks, threading.get_ident()
         self._rank, self._size, self._name, self._description = rank, len(ranks), name, ""
+        self._has_all_ranks = len(ranks) == _comm.default().size
         self._devices = [torch.device("cpu")]
         self.set_timeout(timeout)
 
@@ -157,21 +162,33 @@ class ProcessGroup(dist.ProcessGroup):
             return self._handle
         return self._background
 
-    def _work(self, result: list[Tensor], kind: type[Work] = Work, waits: bool = False) -> Work:
-        if kind is Work and self._size == _comm.default().size:
+    def _announce(self, has_tensors: bool, kind: type[Work], waits: bool) -> CallSite | None:
+        if kind is Work and self._has_all_ranks:
             self._pending.before_collective(waits, self._timeout)
-        self._pending.has_communicated |= bool(result)
-        return kind(self._pending, self._channel(kind), self._timeout, result, self._pending.collectives.count(self._ranks))
+        self._pending.has_communicated |= has_tensors
+        return self._pending.collectives.count(self._ranks)
+
+    def _work(self, result: list[Tensor], kind: type[Work] = Work, waits: bool = False) -> Work:
+        site = self._announce(bool(result), kind, waits)
+        return kind(self._pending, self._channel(kind), self._timeout, result, site)
+
+    def _in_place(self, tensor: Tensor, call: tuple[int, int, int, int], waits: bool, read: bool, write: bool) -> Work:
+        """Starts a collective of one tensor whose dtype needs no conversion."""
+        site, channel = self._announce(True, Work, waits), self._channel(Work)
+        work = run_in_place(self._pending, channel, self._timeout, tensor, call) if waits and site is None else None
+        if work is None:
+            work = Work(self._pending, channel, self._timeout, [tensor], site)
+            work.start((*call, 0), (), (work.buffer(tensor, read, write),))
+        return work
 
     # ---- reductions ----
 
     def _reduce(self, kind: int, tensors: list[Tensor], options: Any, root: int) -> Work:
-        waits = not getattr(options, "asyncOp", True)
-        work, (reduction, factor) = self._work(tensors, Work, waits), _reduction(options)
-        if (waits and len(tensors) == 1 and factor is None and (dtype := _DTYPES.get(tensors[0].dtype))
-                and work.run_in_place(kind, dtype, reduction, root)):
-            return work
+        waits, (reduction, factor) = not getattr(options, "asyncOp", True), _reduction(options)
         write = kind == _ALL_REDUCE or root == self._rank
+        if len(tensors) == 1 and factor is None and (dtype := _DTYPES.get(tensors[0].dtype)) and not tensors[0].is_sparse:
+            return self._in_place(tensors[0], (kind, dtype, reduction, root), waits, True, write)
+        work = self._work(tensors, waits=waits)
         for tensor in tensors:
             if tensor.is_sparse and kind == _ALL_REDUCE and reduction == _REDUCTIONS["SUM"]:
                 self._sum_sparse(tensor)
@@ -245,11 +262,8 @@ class ProcessGroup(dist.ProcessGroup):
 
     def broadcast(self, tensors: Any, opts: Any = None, root: Any = None) -> Work:
         tensor, source = _only(tensors), _root(root if opts is None else opts)
-        waits, dtype = not getattr(opts, "asyncOp", True), _DTYPES.get(tensor.dtype, 0)
-        work, sends = self._work([tensor], Work, waits), source == self._rank
-        if waits and work.run_in_place(_BROADCAST, dtype, 0, source):
-            return work
-        return work.start((_BROADCAST, dtype, 0, source, 0), (), (work.buffer(tensor, sends, not sends),))
+        waits, sends = not getattr(opts, "asyncOp", True), source == self._rank
+        return self._in_place(tensor, (_BROADCAST, _DTYPES.get(tensor.dtype, 0), 0, source), waits, sends, not sends)
 
     def allgather(self, outputs: Any, inputs: Any, opts: Any = None) -> Work:
         pieces = _per_rank(outputs)

@@ -15,20 +15,21 @@ import struct
 import threading
 import time
 from collections.abc import Callable, Sequence
+from ctypes import byref
 from datetime import timedelta
 from typing import Any
 
 import torch
 import torch.distributed as dist
 
-from tally._library import LIBRARY, TallyError
+from tally._library import LIBRARY, TallyError, _check
 from tally.torch import _staging
 from tally.torch._backend._pending import Pending
 from tally.torch._backend._program_collectives import CallSite
 from tally.torch._torch_internals import private
 
 _SLICE_SECONDS = 0.2  # Python handles signals between two slices of a wait
-_FIRST_SLICE_SECONDS = 0.001
+_FIRST_SLICE_SECONDS = ctypes.c_double(0.001)
 # C++ code may block on a future before the backward pass ends.  The background thread takes over
 # after these delays; the second applies once callbacks, whose order matters, are attached.
 _TAKE_OVER_SECONDS, _TAKE_OVER_CALLBACKS_SECONDS = 0.1, 60.0
@@ -37,6 +38,8 @@ _KINDS = ("barrier", "broadcast", "all_reduce", "reduce", "reduce_scatter", "all
           "all_to_all", "send", "recv")  # tally_pg_kind
 _CALL, _BUFFER = struct.Struct("7i"), struct.Struct("PN")  # tally_pg_call and tally_pg_buffer
 _UNPROFILED = contextlib.nullcontext()
+# Without declared argument types, which ctypes would check in each call.
+_start, _wait, _release = (LIBRARY[f"tally_pg_{name}"] for name in ("start", "wait", "release"))
 
 
 def is_in_backward() -> bool:
@@ -172,25 +175,12 @@ class Work(dist.Work):
             self._pending.track(self)
         return self
 
-    def run_in_place(self, kind: int, dtype: int, reduction: int, root: int) -> bool:
-        """For a caller that waits at once: runs the only operation of this call on its only tensor.  Returns false,
-        and does nothing, if the call needs staging, profiling or ordering after others."""
-        tensor, pending = self._result[0], self._pending
-        if (pending.unfinished or self._site or type(tensor) is not torch.Tensor or self._world.handle is None
-                or private("profiler_enabled")() or not _staging.is_host_memory(tensor) or not (address := tensor.data_ptr())):
-            return False
-        handle, done = ctypes.c_void_p(), ctypes.c_bool()
-        LIBRARY.tally_pg_start(self._group, _CALL.pack(kind, dtype, reduction, root, 0, 0, 1), None,
-                               _BUFFER.pack(address, tensor.nbytes), ctypes.byref(handle))
-        self._handle = handle.value
-        try:
-            LIBRARY.tally_pg_wait(handle, _FIRST_SLICE_SECONDS, ctypes.byref(done))
-        finally:
-            self._finished = done.value
-            if not self._finished:
-                self._requested = self._started = 1
-                pending.track(self)
-        return True
+    def adopt(self, handle: int | None) -> Work:
+        """Takes over the only operation of this call, which has been started."""
+        self._handle = handle
+        self._requested = self._started = 1
+        self._pending.track(self)
+        return self
 
     def _start(self, packed: tuple[bytes, bytes, bytes]) -> None:
         handle = ctypes.c_void_p()
@@ -264,8 +254,6 @@ class Work(dist.Work):
     def wait(self, timeout: timedelta | None = None) -> bool:
         """Blocks until the call has finished.  If ``timeout`` passes first, this raises and the
         call continues; if the group's timeout passes, the job fails on all ranks."""
-        if self._finished and not self._requested and not self._pending.unfinished:
-            return True
         left = timeout.total_seconds() if timeout and timeout > timedelta(0) else float("inf")
         begin = time.monotonic()
         with _profiled("wait"):
@@ -322,6 +310,55 @@ class Work(dist.Work):
         return int(LIBRARY.tally_pg_source(self._handle))
 
     _source_rank = source_rank
+
+
+class Finished(dist.Work):
+    """A call that had finished when it returned.  It is much cheaper to create than a :class:`Work`."""
+
+    tensors: list[torch.Tensor]
+
+    def wait(self, timeout: timedelta | None = None) -> bool:
+        return True
+
+    def is_completed(self) -> bool:
+        return True
+
+    is_success = is_completed
+
+    def synchronize(self) -> None:
+        pass
+
+    def exception(self) -> None:
+        return None
+
+    def result(self) -> list[torch.Tensor]:
+        return self.tensors
+
+    def get_future(self) -> Any:
+        future = _Future(None, [])
+        future.set_result(self.tensors)
+        return future
+
+
+def run_in_place(pending: Pending, group: int | None, timeout: float, tensor: torch.Tensor,
+                 call: tuple[int, int, int, int]) -> Any:
+    """Runs an operation for a caller that waits at once: ``call`` holds the first four fields of ``tally_pg_call``.
+    Returns its work, or does nothing and returns ``None`` if it needs staging, profiling or ordering after others."""
+    if (pending.unfinished or type(tensor) is not torch.Tensor or pending.world.handle is None
+            or private("profiler_enabled")() or not _staging.is_host_memory(tensor) or not (address := tensor.data_ptr())):
+        return None
+    handle, done = ctypes.c_void_p(), ctypes.c_bool()
+    try:
+        _check(_start(ctypes.c_void_p(group), _CALL.pack(*call, 0, 0, 1), None, _BUFFER.pack(address, tensor.nbytes), byref(handle)))
+        _check(_wait(handle, _FIRST_SLICE_SECONDS, byref(done)))
+    finally:  # after an error or a signal too, the library may still use the tensor
+        work = Work(pending, group, timeout, [tensor]).adopt(handle.value) if handle and not done else None
+    if work is not None:
+        return work
+    _release(handle)
+    finished = Finished()
+    finished.tensors = [tensor]
+    return finished
 
 
 class Transfer(Work):
