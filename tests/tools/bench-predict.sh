@@ -41,4 +41,5 @@ expect 2 "takes one count" "$TALLY" bench train --hosts 2..8
 expect 2 "these ranks are real" "$TALLY" train --comm self --hosts 2
 expect 2 "either --parameters" "$TALLY" bench exchange --parameters 1M --model mlp
 expect 2 "either --hosts or --ranks" "$TALLY" bench predict --hosts 2 --ranks 2
+expect 2 "did you mean --parameters" "$TALLY" bench predict --weights 25M
 finish

@@ -183,6 +183,23 @@ static const cli_flag *own_flag(const cli_flag *flags, const char *name)
     return NULL;
 }
 
+/* The command's own flag that has the meaning of `name`, or NULL. */
+static const char *find_synonym(const cli_flag *flags, const char *name)
+{
+    static const char *const synonyms[][2] = {
+        {"hosts",      "nodes"                        },
+        {"link",       "net network bandwidth latency"},
+        {"parameters", "params weights sizes"         },
+        {"all",        "compare"                      }
+    };
+
+    for (size_t i = 0; i < sizeof synonyms / sizeof *synonyms; i++)
+        if (tally_config_field_is_of(name, synonyms[i][1]) &&
+            own_flag(flags, synonyms[i][0]))
+            return synonyms[i][0];
+    return NULL;
+}
+
 /* No such flag: what it is called here, or the nearest of the command's own and of the run's options. */
 static tally_status unknown(const cli_grammar *g, const char *name, const char *nearest)
 {
@@ -194,6 +211,7 @@ static tally_status unknown(const cli_grammar *g, const char *name, const char *
                           advice);
     for (const cli_flag *f = g->flags; f->name; f++)
         tally_text_nearer(name, f->name, &nearest);
+    if (find_synonym(g->flags, name)) nearest = find_synonym(g->flags, name);
     if (!nearest) return TALLY_FAIL(OPTION, "%s has no option --%s", g->command, name);
     snprintf(near, sizeof near, "%s", nearest);
     for (char *p = near; *p; p++)

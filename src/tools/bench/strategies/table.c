@@ -214,8 +214,8 @@ void strategies_add_failure(strategies_table *t, const strategies_row *row,
                          tally_error_sentence()) != 0;
     if (is_new)
         append(t, "notes",
-               json_sprintf("%s has no row for %d hosts: %s", row->strategy, row->hosts,
-                            tally_error_sentence()));
+               json_sprintf("%s has no row at --hosts %d: %s", row->strategy,
+                            row->hosts, tally_error_sentence()));
     append(t, "failed", failure);
     tally_error_clear();
 }
