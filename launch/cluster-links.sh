@@ -28,7 +28,7 @@ connect_host() {
 # limit_end NAMESPACE DEVICE RATE BURST
 limit_end() {
     tc -n "$1" qdisc del dev "$2" root 2>/dev/null || true
-    (($3 == 0)) || tc -n "$1" qdisc add dev "$2" root tbf rate "$3bit" burst "$4" latency 50ms
+    (($3 == 0)) || tc -n "$1" qdisc add dev "$2" root tbf rate "$3bit" burst "$4" latency "${CLUSTER_QUEUE:-50ms}"
 }
 
 # set_host_link I RATE BURST SEGMENTS: a link that stays as it is keeps its queued packets.
