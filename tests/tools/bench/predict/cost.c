@@ -51,13 +51,15 @@ static trial on_sim(const tally_network *c, const char *spec, const char *codec,
                     size_t values)
 {
     trial t = {.spec = spec, .codec = codec, .values = values};
-    char sim[256];
+    const tally_link_cost near = c->link[TALLY_WITHIN_NODE],
+                          far = c->link[TALLY_BETWEEN_NODES];
+    char sim[320];
 
     snprintf(sim, sizeof sim,
-             "sim:ranks=%d,node=%d,alpha=%.17g,beta=%.17g,alpha_node=%.17g,beta_node=%."
-             "17g",
-             c->ranks, tally_ranks_per_node(c), lines[ALPHA], lines[BETA],
-             lines[NEAR_ALPHA], lines[NEAR_BETA]);
+             "sim:ranks=%d,node=%d,alpha=%.17g,beta=%.17g,gap=%.17g,"
+             "alpha_node=%.17g,beta_node=%.17g,gap_node=%.17g",
+             c->ranks, tally_ranks_per_node(c), far.alpha, far.beta, far.gap,
+             near.alpha, near.beta, near.gap);
     expect_ok(tally_launch(sim, exchange, &t));
     return t;
 }
@@ -101,13 +103,31 @@ static void compare(tally_network c, const char *spec, const char *codec, size_t
               cost.transfer.bytes, sim.bytes);
 }
 
+/* Ranks that take turns on a link hide some of each other's latency.  So a formula is exact where only
+ * the latency or only the bandwidth counts, and near in between. */
+static void compare_on_shared_links(tally_network c, const char *spec, size_t values)
+{
+    compare(c, spec, NULL, values, 0.25);
+    c.link[TALLY_WITHIN_NODE] = (tally_link_cost){.alpha = lines[NEAR_ALPHA]};
+    c.link[TALLY_BETWEEN_NODES] = (tally_link_cost){.alpha = lines[ALPHA]};
+    compare(c, spec, NULL, values, exact);
+    c.link[TALLY_WITHIN_NODE] = (tally_link_cost){0};
+    c.link[TALLY_BETWEEN_NODES] = (tally_link_cost){.beta = lines[BETA]};
+    /* Among more nodes, ranks in different rounds may send to the same one at once. */
+    compare(c, spec, NULL, values, c.nodes > 2 ? 0.05 : exact);
+}
+
 static void compare_sum(int k, int ranks, int node, size_t values, double share)
 {
     static const char *const sums[] = {
         "allreduce:algorithm=ring", "allreduce:algorithm=halving",
         "allreduce:algorithm=tree", "allreduce:algorithm=hier"};
 
-    compare(cluster(ranks, node), sums[k], NULL, values, share);
+    if (node > 1 &&
+        (k == 1 || k == 3)) /* in a ring or a tree, one rank of a node sends */
+        compare_on_shared_links(cluster(ranks, node), sums[k], values);
+    else
+        compare(cluster(ranks, node), sums[k], NULL, values, share);
 }
 
 Test(bench_cost, sums_of_a_rank_a_node_are_exact)
@@ -180,7 +200,7 @@ Test(bench_cost, votes_at_a_server_are_exact)
 /* Two nodes of two: nobody has two to send to. */
 Test(bench_cost, votes_by_node_are_exact)
 {
-    compare(cluster(4, 2), "vote:form=hier", NULL, 64 * 400, exact);
+    compare_on_shared_links(cluster(4, 2), "vote:form=hier", 64 * 400);
 }
 
 Test(bench_cost, votes_of_several_ranks_a_node_are_near)
