@@ -23,6 +23,7 @@
 #include "comm/collective/sum.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
+#include "comm/polling.h"
 #include "comm/process_group/reduction.h"
 #include "comm/progress.h"
 
@@ -37,7 +38,7 @@ enum {
     MAX_ONE_HOP_BYTES = 4 << 10, /* to all ranks together, on any link */
     /* Mapping a window takes milliseconds, which a few short vectors do not repay. */
     SHORT_CALLS_WITHOUT_WINDOW = 32,
-    POLLS_WITHOUT_TASK = 200,
+    MAX_POLLS = 1000,
 };
 
 static const tally_pg_dtype dtypes[] = {[TALLY_FLOAT32] = TALLY_PG_FLOAT32,
@@ -227,11 +228,23 @@ static tally_status reduce_by_plan(reduce_cache *cache, reduction *r, char *v, s
 
 /* ---- in shared memory ---- */
 
+/* Returns the rank that is still awaited, or -1.  A rank with its own CPU polls for some
+ * microseconds: if it yielded after each chunk, any other process would stall all ranks. */
+static int poll_window(const reduce_cache *cache)
+{
+    int awaited = tally_shm_advance(cache->shm);
+
+    if (awaited < 0 || tally_polling_seconds() < TALLY_POLL_LONG) return awaited;
+    for (int poll = 0; awaited >= 0 && poll < MAX_POLLS; poll++)
+        awaited = tally_shm_advance(cache->shm);
+    return awaited;
+}
+
 static tally_status advance_shm(tally_task *t)
 {
     reduce_cache *cache = (reduce_cache *)t;
 
-    cache->awaited.peer = tally_shm_advance(cache->shm);
+    cache->awaited.peer = poll_window(cache);
     t->done = cache->awaited.peer < 0;
     if (t->done || t->comm->limit <= 0) return TALLY_OK;
     if (cache->waits_since <= 0) cache->waits_since = tally_running_seconds();
@@ -267,9 +280,9 @@ static tally_status finish_in_window(reduce_cache *cache)
     tally_task *t = &cache->task;
     const tally_comm *c = t->comm;
 
-    if (t->amount < LONG_VALUES && !c->tasks && !c->watch && !c->trace)
-        for (int poll = 0; poll < POLLS_WITHOUT_TASK; poll++)
-            if (tally_shm_advance(cache->shm) < 0) return TALLY_OK;
+    if (t->amount < LONG_VALUES && !c->tasks && !c->watch && !c->trace &&
+        poll_window(cache) < 0)
+        return TALLY_OK;
     TALLY_TRY(tally_task_start(t));
     return tally_task_wait(t);
 }
