@@ -17,7 +17,7 @@ def train(ranks, per_host, flags):
     return json.loads(subprocess.run([sys.argv[1], *words], stdout=subprocess.PIPE, check=True, timeout=300).stdout)
 
 
-def expect_same_loss(a, b, tolerance=1e-3):
+def expect_same_loss(a, b, tolerance=2e-5):
     assert abs(a["test_loss"] / b["test_loss"] - 1) < tolerance, (a["test_loss"], b["test_loss"], a["options"])
 
 
@@ -32,6 +32,9 @@ for name, flags in {**EXACT, "coded": "--optimizer muon --compression qsgd:norm=
     if name in EXACT:
         for per_host in 5, 11, 12:
             expect_same_loss(train(12, per_host, f"{middle}-{per_host}"), four)
+        expect_same_loss(train(12, 4, f"{middle}-flat --exchange.levels 1"), four)
+    else:
+        expect_same_loss(train(12, 5, f"{middle}-moved"), four, 0.05)
 
 unsharded = train(12, 4, "--resume zero/checkpoints/step-000000000004 --output unsharded --zero=false")
 flat = train(12, 4, f"{JOB} {EXACT['zero']} --exchange.levels 1")

@@ -17,6 +17,7 @@
 #include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/spec/pairs.h"
+#include "comm/collective/reduce.h"
 #include "comm/collective/shards.h"
 #include "comm/two_level.h"
 #include "kernels/vector/arrays.h"
@@ -28,6 +29,9 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
+
+enum { MOMENTUM, RESIDUAL }; /* the slots */
 
 /* The messages of a bucket, or the replies of a round.  The arrays have an entry for each rank. */
 typedef struct transfer {
@@ -175,7 +179,7 @@ static tally_status write_reply(const tally_exchange *x, owners *o, const owner_
     if (p->matrix)
         TALLY_TRY(o->plan.work.update(o->plan.work.context,
                                       (size_t)(p->matrix - o->plan.work.matrices), o->g,
-                                      x->state.at[0]));
+                                      x->state.at[MOMENTUM]));
     return encode(o, p, OWNER_DOWN);
 }
 
@@ -250,6 +254,50 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
                                 bill, {0, x->layout->length},
                                  NULL
         });
+}
+
+/* ---- a resume with other levels or hosts ---- */
+
+static bool is_zero(const tally_real *v, tally_span s)
+{
+    for (size_t i = s.first; i < s.first + s.count; i++)
+        if (v[i] != 0) return false;
+    return true;
+}
+
+static bool uses_slot(const owners *o, size_t slot, int rank, const owner_part *p)
+{
+    return slot == MOMENTUM ? rank == p->owner : contributes(o, rank, p->owner);
+}
+
+/* Only the sum of a slot over the ranks matters.  If any of it is misplaced, the ranks that use a part
+ * get equal shares of its sum. */
+static tally_status redistribute(const tally_exchange *x, size_t slot)
+{
+    const owners *o = x->inner;
+    const owner_part *end = o->plan.parts + o->plan.part_count;
+    const int me = x->comm->rank,
+              users = slot == MOMENTUM ? 1 : o->levels.peers.size - 1;
+    tally_real *v = x->state.at[slot];
+    int32_t misplaced = 0;
+
+    for (const owner_part *p = o->plan.parts; p < end; p++)
+        if (!uses_slot(o, slot, me, p) && !is_zero(v, p->span)) misplaced = 1;
+    TALLY_TRY(
+        tally_all_reduce_once(x->comm, &misplaced, 1, TALLY_INT32, TALLY_LARGEST));
+    if (misplaced == 0) return TALLY_OK;
+    TALLY_TRY(tally_all_reduce_once(
+        x->comm, v, x->layout->length,
+        sizeof *v == sizeof(float) ? TALLY_FLOAT32 : TALLY_FLOAT64, TALLY_ADD));
+    for (const owner_part *p = o->plan.parts; p < end; p++) {
+        tally_real *part = v + p->span.first;
+
+        if (uses_slot(o, slot, me, p))
+            tally_vector_scale(1 / (tally_real)users, part, p->span.count, part);
+        else
+            memset(part, 0, p->span.count * sizeof *part);
+    }
+    return TALLY_OK;
 }
 
 /* ---- open and close ---- */
@@ -365,11 +413,11 @@ static tally_status open_compression(tally_exchange *x, owners *o, const gather 
             OPTION,
             "exchange gather: form=owner needs a compressor whose messages have a fixed size");
     tally_codec_allow_nearest(&o->update_codec);
-    o->slots[0] = (tally_slot){"momentum", TALLY_PRIVATE, TALLY_EACH_WEIGHT};
+    o->slots[MOMENTUM] = (tally_slot){"momentum", TALLY_PRIVATE, TALLY_EACH_WEIGHT};
     if (gather_choose_memory(g, &o->gradient_codec) == ERROR)
-        o->slots[1] = (tally_slot){"residual", TALLY_PRIVATE, TALLY_EACH_WEIGHT};
+        o->slots[RESIDUAL] = (tally_slot){"residual", TALLY_PRIVATE, TALLY_EACH_WEIGHT};
     TALLY_TRY(tally_state_open(&x->state, o->slots, x->layout));
-    if (o->slots[1].name) o->error = x->state.at[1];
+    if (o->slots[RESIDUAL].name) o->error = x->state.at[RESIDUAL];
     o->decoded = tally_arena_allocate(&o->arena, max, sizeof *o->decoded);
     return tally_arena_check(&o->arena, "a matrix of %zu values", max);
 }
@@ -406,6 +454,13 @@ const char *owner_exchange_update_codec(const tally_exchange *x)
 {
     return x->ops == &ops ? ((const owners *)x->inner)->update_codec.ops->about.name
                           : NULL;
+}
+
+tally_status owner_exchange_restore(tally_exchange *x)
+{
+    for (size_t slot = 0; x->ops == &ops && slot < x->state.count; slot++)
+        TALLY_TRY(redistribute(x, slot));
+    return TALLY_OK;
 }
 
 bool owner_exchange_is_selected(const char *spec)

@@ -31,4 +31,8 @@ const char *owner_exchange_update_codec(const tally_exchange *x);
 /* x has its comm, layout, plan, codec and seed.  spec: of exchange gather.  Collective. */
 tally_status owner_exchange_open(tally_exchange *x, const char *spec, owner_work work);
 
+/* After a checkpoint is loaded: moves the state to the ranks that use it now, which depend on the
+ * levels and the hosts.  Another exchange ignores it.  Collective. */
+tally_status owner_exchange_restore(tally_exchange *x);
+
 #endif

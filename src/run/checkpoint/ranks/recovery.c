@@ -130,6 +130,7 @@ tally_status recovery_complete(tally_run *run, const tally_checkpoint *what)
 
     if (r->report[0] && !has_snapshot) run_alarm(run, "%s", r->report);
     TALLY_TRY(restore_plugins(run));
+    TALLY_TRY(owner_exchange_restore(&run->exchange));
     if (!r->is_partial) return TALLY_OK;
     return tally_mix_recover(&run->mix, r->has_file && of_local_weights(&run->mix) ==
                                                            TALLY_FALLBACK_COPY);
