@@ -122,7 +122,7 @@ static double owner_imbalance_seconds(const workload *w, const cost_job *job)
            owner_link_seconds(&net, OWNER_UPDATE_CODEC, excess);
 }
 
-/* The ranks divide the matrices.  Without owners each computes all, if sending the results takes longer. */
+/* The ranks divide the matrices.  Without owners each host computes all, if sending takes longer. */
 static double orthogonalization_seconds(const workload *w, double flop,
                                         const cost_job *job)
 {
@@ -131,9 +131,13 @@ static double orthogonalization_seconds(const workload *w, double flop,
 
     if (owner_exchange_is_selected(job->options->exchange))
         return flops * flop + owner_imbalance_seconds(w, job);
-    return fmin(w->matrix_flops * flop,
-                flops * flop + work_distribution_seconds(net, w->matrix_weights,
-                                                         w->max_matrix_weights));
+    const gather_seconds gather =
+        work_distribution_seconds(net, w->matrix_weights, w->max_matrix_weights);
+    const int sharers = net->nodes > 1 ? tally_ranks_per_node(net) : 1;
+    const double replicated = fmax(w->matrix_flops / sharers, w->max_matrix_flops);
+
+    return gather.within_host +
+           fmin(replicated * flop, flops * flop + gather.between_hosts);
 }
 
 double auto_orthogonalization_seconds(const workload *w, double flop,

@@ -1,6 +1,8 @@
-/* replication.c — whether each rank does all of an optimizer's work itself, or receives most.
+/* replication.c — whether each host does all of an optimizer's work itself, or receives most.
  *
- *     replicate if    seconds of the other ranks' items < seconds to send the results
+ *     replicate if    seconds of the other hosts' items < seconds to send the results
+ *
+ * The ranks of a host have disjoint lists of items, and each has the list of its peers.
  *
  * The first steps are trials, which time the items.  The choice must not change a bit, so the
  * ranks need the same kernels, and the same results in each trial. */
@@ -20,8 +22,9 @@ enum { TRIALS = 3, SAMPLES_NUMBER = 43 /* of the control channel */ };
 typedef enum item_set { OWN, OTHERS } item_set;
 
 typedef struct sample {
-    double seconds;
+    double seconds; /* of all items that the rank has computed */
     uint64_t hash;
+    uint64_t list; /* identifies the items */
 } sample;
 
 typedef struct timings {
@@ -67,15 +70,20 @@ static tally_status compute_and_compare(work_replication *r, tally_comm *c,
 
     TALLY_TRY(compute(items, c->rank, set));
     r->seconds[set] = fmin(r->seconds[set], tally_now(c) - start);
-    const sample mine = {r->seconds[set],
-                         set == OWN ? hash_kernels() : hash_results(items)};
+    const sample mine = {r->seconds[OWN] + (set == OTHERS ? r->seconds[OTHERS] : 0),
+                         set == OWN ? hash_kernels() : hash_results(items),
+                         items->count ? items->spans[0].first : UINT64_MAX};
 
     TALLY_TRY(tally_gather_start(&r->samples, &mine));
     TALLY_TRY(tally_gather_wait(&r->samples));
     for (int k = 0; k < c->size; k++) {
         t->sum += all[k].seconds;
         t->max = fmax(t->max, all[k].seconds);
-        if (all[k].hash != mine.hash) r->is_allowed = false;
+        int first = 0;
+
+        while (all[first].list != all[k].list)
+            first++;
+        if (all[k].hash != all[first].hash) r->is_allowed = false;
     }
     return TALLY_OK;
 }
@@ -85,7 +93,7 @@ static tally_status run_trial(work_replication *r, tally_comm *c,
                               const work_items *items)
 {
     const double transfer = items->transfer_seconds;
-    timings own = {0}, others = {0};
+    timings own = {0}, all = {0};
 
     if (r->trials++ == 0) {
         r->seconds[OWN] = r->seconds[OTHERS] = (double)INFINITY;
@@ -94,9 +102,10 @@ static tally_status run_trial(work_replication *r, tally_comm *c,
     }
     r->is_on = false;
     TALLY_TRY(compute_and_compare(r, c, items, OWN, &own));
-    if (!r->is_allowed || own.sum - own.max >= transfer) return TALLY_OK;
-    TALLY_TRY(compute_and_compare(r, c, items, OTHERS, &others));
-    r->is_on = r->is_allowed && others.max - own.max < transfer;
+    if (!r->is_allowed || own.sum * c->nodes / c->size - own.max >= transfer)
+        return TALLY_OK;
+    TALLY_TRY(compute_and_compare(r, c, items, OTHERS, &all));
+    r->is_on = r->is_allowed && all.max - own.max < transfer;
     return TALLY_OK;
 }
 

@@ -13,8 +13,8 @@
 
 enum { WORK_NUMBER = 7 }; /* of the control channel, after oracle.c */
 
-double work_distribution_seconds(const tally_network *net, double values,
-                                 double max_item)
+gather_seconds work_distribution_seconds(const tally_network *net, double values,
+                                         double max_item)
 {
     tally_network senders = *net;
     double within_host = 0;
@@ -25,10 +25,11 @@ double work_distribution_seconds(const tally_network *net, double values,
         senders.ranks = net->nodes;
         within_host = two_level_host_cost(net, of_rank * sizeof(tally_real), 1).seconds;
     }
-    return within_host +
-           tally_cost_all_to_all(
-               &senders, fmax(values / senders.ranks, max_item) * sizeof(tally_real), 1)
-               .seconds;
+    return (gather_seconds){
+        tally_cost_all_to_all(
+            &senders, fmax(values / senders.ranks, max_item) * sizeof(tally_real), 1)
+            .seconds,
+        within_host};
 }
 
 /* Returns the first of the least loaded, counted from `start`. */
@@ -56,6 +57,8 @@ static tally_status open_transfers(work_distribution *d, tally_comm *c, size_t c
     shard_part *parts = tally_arena_allocate(&d->arena, 2 * count, sizeof *parts);
     shard_layout between = {l->peers, .parts = parts};
 
+    d->indices = tally_arena_allocate(&d->arena, count, sizeof *d->indices);
+    d->spans = tally_arena_allocate(&d->arena, count, sizeof *d->spans);
     d->owners = tally_arena_allocate(&d->arena, count, sizeof *d->owners);
     TALLY_TRY(tally_arena_check(&d->arena, "the owners of %zu work items", count));
     for (size_t i = 0; i < count; i++) {
@@ -63,13 +66,15 @@ static tally_status open_transfers(work_distribution *d, tally_comm *c, size_t c
         const int place = add_to_least_loaded(of_ranks + (size_t)host * (size_t)places,
                                               places, host, spans[i].count);
 
-        d->owners[i] =
-            two_level_is_flat(l) ? host : tally_nodes_rank(c->topology, host, place);
-        if (place == l->host.me)
-            parts[between.part_count++] = (shard_part){spans[i], host};
         parts[count + i] = (shard_part){spans[i], place};
         between.n += spans[i].count;
+        if (place != l->host.me) continue;
+        d->indices[d->count] = i;
+        d->spans[d->count] = spans[i];
+        d->owners[d->count] = tally_group_rank(&l->peers, host);
+        parts[d->count++] = (shard_part){spans[i], host};
     }
+    between.part_count = d->count;
     TALLY_TRY(all_gather_open_among(&d->between_hosts, c, tag, &between));
     return all_gather_open_among(
         &d->within_host, c, tag,
@@ -89,7 +94,8 @@ tally_status work_distribution_open(work_distribution **opened, tally_comm *c,
     for (size_t i = 0; i < count; i++)
         max = tally_max(max, spans[i].count);
     d->seconds =
-        work_distribution_seconds(&net, (double)d->within_host.layout.n, (double)max);
+        work_distribution_seconds(&net, (double)d->within_host.layout.n, (double)max)
+            .between_hosts;
     return TALLY_OK;
 }
 
@@ -103,10 +109,13 @@ void work_distribution_close(work_distribution *d)
     free(d);
 }
 
-tally_status work_distribution_gather(work_distribution *d, tally_real *v)
+tally_status work_distribution_gather(work_distribution *d, bool is_replicated,
+                                      tally_real *v)
 {
-    TALLY_TRY(shard_transfer_start(&d->between_hosts, v));
-    TALLY_TRY(tally_task_wait(&d->between_hosts.task));
+    if (!is_replicated) {
+        TALLY_TRY(shard_transfer_start(&d->between_hosts, v));
+        TALLY_TRY(tally_task_wait(&d->between_hosts.task));
+    }
     if (d->levels.host.size == 1) return TALLY_OK;
     TALLY_TRY(shard_transfer_start(&d->within_host, v));
     return tally_task_wait(&d->within_host.task);

@@ -9,8 +9,11 @@
 
 typedef struct work_distribution {
     tally_arena arena;
-    int *owners;    /* the rank of each item */
-    double seconds; /* predicted for a gather */
+    /* The items whose results this rank passes to its host: its own and those of its peers. */
+    size_t count, *indices;
+    tally_span *spans;
+    int *owners;
+    double seconds; /* predicted for the transfer between hosts */
     two_level levels;
     shard_transfer between_hosts, within_host;
 } work_distribution;
@@ -20,11 +23,16 @@ tally_status work_distribution_open(work_distribution **opened, tally_comm *c,
                                     size_t count, const tally_span *spans);
 void work_distribution_close(work_distribution *d); /* NULL is fine */
 
-/* Each span of v <- that of its owner.  Collective. */
-tally_status work_distribution_gather(work_distribution *d, tally_real *v);
+/* Gives each rank all results.  is_replicated: each has computed all of d->spans.  Collective. */
+tally_status work_distribution_gather(work_distribution *d, bool is_replicated,
+                                      tally_real *v);
+
+typedef struct gather_seconds {
+    double between_hosts, within_host;
+} gather_seconds;
 
 /* The time of a gather of so many values, of which the largest item has `max_item`. */
-double work_distribution_seconds(const tally_network *net, double values,
-                                 double max_item);
+gather_seconds work_distribution_seconds(const tally_network *net, double values,
+                                         double max_item);
 
 #endif

@@ -4,7 +4,7 @@
 enum { ITEMS = 3, LENGTH = 1000, STEPS = 6 };
 
 typedef struct job {
-    double seconds[ITEMS]; /* of an item, on each rank */
+    double seconds[ITEMS]; /* of an item, on each host */
     int drifts_from;       /* the step from which the ranks' results differ */
     bool is_allowed, replicates;
 } job;
@@ -12,7 +12,7 @@ typedef struct job {
 typedef struct worker {
     tally_comm *comm;
     const job *job;
-    int step, computed;
+    int host, step, computed;
     tally_real v[ITEMS][LENGTH];
 } worker;
 
@@ -20,16 +20,17 @@ static tally_status work(void *of, size_t i)
 {
     worker *w = of;
 
-    tally_spend(w->comm, w->job->seconds[w->comm->rank]);
-    w->v[i][0] += (tally_real)(1 + (w->step >= w->job->drifts_from &&
-                                    (size_t)w->comm->rank != i));
+    tally_spend(w->comm, w->job->seconds[w->host]);
+    w->v[i][0] +=
+        (tally_real)(1 + (w->step >= w->job->drifts_from && (size_t)w->host != i));
     w->computed++;
     return TALLY_OK;
 }
 
 static tally_status take_steps(tally_comm *c, void *context)
 {
-    worker w = {c, context};
+    worker w = {c, context, c->rank / ((c->size + ITEMS - 1) / ITEMS)};
+    int32_t of_hosts[ITEMS] = {0};
     tally_span spans[ITEMS];
     learner_oracle o;
 
@@ -44,7 +45,9 @@ static tally_status take_steps(tally_comm *c, void *context)
         for (size_t i = 0; i < ITEMS; i++)
             cr_assert(eq(int, (int)w.v[i][0], w.step + 1));
     }
-    cr_assert(eq(int, w.computed, w.job->replicates ? ITEMS : 1));
+    of_hosts[w.host] = w.computed;
+    expect_ok(tally_all_reduce(c, of_hosts, ITEMS, TALLY_INT32, TALLY_ADD));
+    cr_assert(eq(int, of_hosts[w.host], w.job->replicates ? ITEMS : 1));
     learner_oracle_close(&o);
     return TALLY_OK;
 }
@@ -52,6 +55,7 @@ static tally_status take_steps(tally_comm *c, void *context)
 static void check(job j)
 {
     expect_ok(tally_launch("sim:ranks=3,alpha=1", take_steps, &j));
+    expect_ok(tally_launch("sim:ranks=8,node=3,alpha=1", take_steps, &j));
 }
 
 Test(replication, replaces_a_transfer_that_takes_longer_than_the_work)
