@@ -17,8 +17,10 @@ static inline bool tally_codec_is_separable(const tally_codec *k, size_t block)
         !tally_family_has_built_in(&tally_codec_family, k->ops->about.name))
         return false;
     const size_t each = tally_codec_bound(k, block);
+    /* With this many, even one scale for every block + 1 values gives a smaller size. */
+    const size_t blocks = 2 * block;
 
-    return each % 8 == 0 && tally_codec_bound(k, block * block) == block * each;
+    return each % 8 == 0 && tally_codec_bound(k, blocks * block) == blocks * each;
 }
 
 #endif

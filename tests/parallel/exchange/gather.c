@@ -472,9 +472,17 @@ static tally_status compare_with_whole_messages(tally_comm *c, void *context)
 
 Test(gather, blocks_on_several_threads_give_the_values_of_whole_messages)
 {
-    const char *codecs[] = {
-        "bf16",     "qsgd:levels=127", "qsgd:bucket=500", "sign",    "sign:block=8192",
-        "two_mean", "two_bit",         "natural",         "ternary", "randblock:k=0.5"};
+    const char *codecs[] = {"bf16",
+                            "qsgd:levels=127",
+                            "qsgd:bucket=500",
+                            "sign",
+                            "sign:block=8192",
+                            "two_mean",
+                            "two_mean:block=2049",
+                            "two_bit",
+                            "natural",
+                            "ternary",
+                            "randblock:k=0.5"};
 
     tally_gemm_threads(4);
     for (size_t k = 0; k < sizeof codecs / sizeof *codecs; k++)
