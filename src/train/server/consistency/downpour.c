@@ -13,6 +13,7 @@
  * A push counts as old as the weights of the last pull.  Sent: d values up for `push`
  * gradients, and down for `pull`.  With push=1,pull=1 it is async. */
 
+#include "kernels/vector/arrays.h"
 #include "train/server/worker/local.h"
 
 #include <stddef.h>
@@ -56,21 +57,17 @@ static bool pulls(const void *chosen, uint64_t turns)
 
 static tally_status step(tally_local *l, const tally_step *t, tally_real *g)
 {
-    const tally_real rate = (tally_real)t->rate;
+    const size_t d = l->job->f->layout.length;
 
-    for (size_t i = 0; i < l->job->f->layout.length; i++) {
-        l->extra[i] += g[i];
-        l->w[i] -= rate * g[i];
-    }
+    tally_vector_add(1, g, d, l->extra);
+    tally_vector_add(-(tally_real)t->rate, g, d, l->w);
     return TALLY_OK;
 }
 
 static void say(const tally_local *l, tally_real *g)
 {
-    for (size_t i = 0; i < l->job->f->layout.length; i++) {
-        g[i] = l->extra[i];
-        l->extra[i] = 0;
-    }
+    tally_vector_copy(l->extra, l->job->f->layout.length, g);
+    tally_vector_zero(l->job->f->layout.length, l->extra);
 }
 
 static const tally_local_ops local = {

@@ -8,6 +8,7 @@
  * For --rule sgd: the momentum is this one.  v is each worker's own, is not averaged,
  * and starts anew after a resume.  Sent: as easgd. */
 
+#include "kernels/vector/ranges.h"
 #include "train/server/worker/local.h"
 
 #include <stddef.h>
@@ -42,28 +43,45 @@ static tally_status arrive(tally_store *s, tally_client *p)
     return tally_elastic_arrive(s, p, options_of(s->job)->moving);
 }
 
+typedef struct momentum_step {
+    const tally_local *l;
+    const tally_real *g;
+    tally_real rate;
+} momentum_step;
+
+static void look_ahead(const void *context, size_t first, size_t end)
+{
+    const tally_local *l = context;
+    const tally_real delta = (tally_real)options_of(l->job)->momentum;
+
+    for (size_t i = first; i < end; i++)
+        l->place[i] = l->w[i] + delta * l->extra[i];
+}
+
+static void update(const void *context, size_t first, size_t end)
+{
+    const momentum_step c = *(const momentum_step *)context;
+    const tally_real delta = (tally_real)options_of(c.l->job)->momentum;
+    tally_real *v = c.l->extra;
+
+    for (size_t i = first; i < end; i++) {
+        v[i] = delta * v[i] - c.rate * c.g[i];
+        c.l->w[i] += v[i];
+    }
+}
+
 static tally_status place(tally_local *l, const tally_step *t, const tally_real **at)
 {
-    const tally_real delta = (tally_real)options_of(l->job)->momentum;
-    const tally_real *v = l->extra;
-
     (void)t;
-    for (size_t i = 0; i < l->job->f->layout.length; i++)
-        l->place[i] = l->w[i] + delta * v[i];
+    tally_share_range(l->job->f->layout.length, 1, look_ahead, l);
     *at = l->place;
     return TALLY_OK;
 }
 
 static tally_status step(tally_local *l, const tally_step *t, tally_real *g)
 {
-    const tally_real delta = (tally_real)options_of(l->job)->momentum;
-    const tally_real rate = (tally_real)t->rate;
-    tally_real *v = l->extra;
-
-    for (size_t i = 0; i < l->job->f->layout.length; i++) {
-        v[i] = delta * v[i] - rate * g[i];
-        l->w[i] += v[i];
-    }
+    tally_share_range(l->job->f->layout.length, 1, update,
+                      &(momentum_step){l, g, (tally_real)t->rate});
     return TALLY_OK;
 }
 
