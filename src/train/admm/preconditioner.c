@@ -11,6 +11,7 @@
 #include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/linalg/symmetric.h"
+#include "kernels/linalg/tiled_inverse.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 #include "train/admm/admm.h"
@@ -108,21 +109,33 @@ static void round_inverse(const void *context, size_t first, size_t end)
         c.l->inverse[i] = (tally_real)c.a->factor[i];
 }
 
+/* Threads gain little for a narrow layer, or for the first, whose inputs are constant and need no
+ * refresh. */
+static bool invert_damped(const admm *a, const admm_layer *l)
+{
+    enum { MAX_SERIAL_INPUTS = 256 };
+
+    bool definite;
+
+    if (l->index > 1 && l->in > MAX_SERIAL_INPUTS)
+        return tally_tiled_inverse(l->in, a->factor);
+    if (tally_cholesky(l->in, a->factor, &definite)) tally_error_clear();
+    if (definite) tally_invert_factored(l->in, a->factor);
+    return definite;
+}
+
 /* l->inverse <- H, up to a factor.  Inputs that are constant or not finite give the identity;
  * all ranks learn of the latter from the Lagrangian. */
 static void invert(const admm *a, const admm_layer *l)
 {
     const size_t n = l->in;
     double shift = admm_mu(a, l) / a->scalars->nu;
-    bool definite = false;
 
     for (size_t i = 0; i < n; i++)
         shift += damping * (double)l->inverse[i * n + i] / (double)n;
     if (shift > 0)
         tally_share_range(n, n, damp_rows, &(layer_job){a, l, .shift = shift});
-    if (shift > 0 && tally_cholesky(n, a->factor, &definite)) tally_error_clear();
-    if (definite) {
-        tally_invert_factored(n, a->factor);
+    if (shift > 0 && invert_damped(a, l)) {
         tally_share_range(n * n, 1, round_inverse, &(layer_job){a, l});
         return;
     }
