@@ -10,10 +10,10 @@
 #include "comm/progress_on_demand.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
-#include "run/config/levels.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
+#include "run/levels.h"
 #include "run/plan/plan.h"
 #include "train/trainer.h"
 

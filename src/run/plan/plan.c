@@ -3,9 +3,9 @@
 #include "run/plan/plan.h"
 
 #include "base/option.h"
-#include "run/config/levels.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
+#include "run/levels.h"
 #include "run/plan/scaling.h"
 #include "run/plan/sparse.h"
 #include "run/plan/table/length.h"

@@ -1,6 +1,6 @@
 /* levels.c — whether a new run sums within each host first. */
 
-#include "run/config/levels.h"
+#include "run/levels.h"
 
 #include "comm/two_level.h"
 

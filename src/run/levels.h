@@ -1,7 +1,7 @@
 /* levels.h — whether a new run sums within each host first (parallel/exchange/levels.h).  Local. */
 
-#ifndef TALLY_RUN_CONFIG_LEVELS_H
-#define TALLY_RUN_CONFIG_LEVELS_H
+#ifndef TALLY_RUN_LEVELS_H
+#define TALLY_RUN_LEVELS_H
 
 #include "run/config/precedence.h"
 
