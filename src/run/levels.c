@@ -15,15 +15,6 @@ static bool has_any(const settings *s, const char *text)
     return false;
 }
 
-/* A plug-in may assume that it gets the vector of one rank. */
-static bool compressor_accepts_sums(const settings *s)
-{
-    const tally_about *codec = tally_selection_option(&s->selection, "codec")->member;
-
-    return tally_family_has_built_in(&tally_codec_family, codec->name) ||
-           has_any(s, "accepts_host_sums");
-}
-
 static bool needs_each_rank(const settings *s)
 {
     return has_any(s, "aggregate attack exchange.bucket sign_updates outer_proposal "
@@ -44,7 +35,8 @@ bool levels_default_to_two(const settings *s, int ranks, int hosts)
            has_any(s, "optional_levels") &&
            has_any(s, "encoded_messages zero groups") &&
            !has_any(s, "exchange.levels") && !needs_each_rank(s) &&
-           !promises_equal_bits(s) && compressor_accepts_sums(s);
+           !promises_equal_bits(s) &&
+           (has_any(s, "accepts_host_sums") || !has_any(s, "codec"));
 }
 
 tally_status levels_set_default(tally_run *run, const tally_comm *c)

@@ -196,6 +196,9 @@ static void of_codec(parts *p, const void *member)
     const tally_codec_ops *ops = member;
 
     add(p, ops->summable, "provides summable_messages");
+    /* A plug-in may assume that it gets the vector of one rank. */
+    add(p, tally_family_has_built_in(&tally_codec_family, ops->about.name),
+        "provides accepts_host_sums");
     add(p,
         tally_provides(&ops->about, NULL, "per_tensor_messages") ||
             tally_provides(&ops->about, NULL, "per_sender_messages"),
