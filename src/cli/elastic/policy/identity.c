@@ -5,6 +5,7 @@
 
 #include "cli/elastic/policy/identity.h"
 
+#include "base/option.h"
 #include "cli/elastic/channel.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
@@ -82,6 +83,23 @@ typedef struct comparison {
     bool is_earlier, has_same_arguments; /* the stored run */
 } comparison;
 
+/* Keys that a trainer has gained since the run was stored count with their defaults. */
+static bool has_same_trainer(const comparison *c)
+{
+    char spec[TALLY_SPEC_MOST];
+    const tally_about *about;
+    void *keys;
+    tally_status status = tally_family_open(
+        &tally_trainer_family, value_of(c->theirs, "trainer"), &about, &keys);
+
+    if (!status) {
+        status = tally_spec_print(about, keys, spec, sizeof spec);
+        tally_options_close(about, keys);
+    }
+    if (status) tally_error_clear();
+    return !status && strcmp(spec, value_of(c->ours, "trainer")) == 0;
+}
+
 /* Release 0.6 stored its own default of some values that are derived now. */
 static bool may_differ(const comparison *c, const char *name)
 {
@@ -92,6 +110,7 @@ static bool may_differ(const comparison *c, const char *name)
     if (strcmp(name, "bucket") == 0 && json_is_null(json_object_get(c->ours, name)) &&
         strcmp(value_of(c->theirs, name), tally_settings_option(name)->initial) == 0)
         return true;
+    if (strcmp(name, "trainer") == 0 && has_same_trainer(c)) return true;
     if (!c->is_earlier) return false;
     if (json_is_null(json_object_get(c->ours, name)) &&
         !json_is_null(json_object_get(c->ours, "mix")) &&
