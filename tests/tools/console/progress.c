@@ -106,7 +106,7 @@ Test(progress, a_terminal_has_a_bar_that_is_redrawn_at_most_ten_times_a_second)
     cr_assert(le(sz, count(text, "  ["), 9), "%s", text);
     cr_assert(ge(sz, count(text, "  ["), 5), "%s", text);
     cr_assert(strstr(text, "=>") != NULL, "%s", text);
-    cr_assert(eq(sz, count(text, "\n"), 4), "%s", text);
+    cr_assert(eq(sz, count(text, "\n"), 5), "%s", text);
     cr_assert(strstr(text, "\r\033[Kepoch 2/2  training loss 0.5000") != NULL, "%s",
               text);
     cr_assert(eq(sz, count(text, "\033[0m"), 0), "%s", text);
