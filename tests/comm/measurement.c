@@ -101,6 +101,65 @@ Test(measurement, tells_a_slow_host_from_a_site)
     cr_assert(net.sites == 2 && net.slow.count == 0);
 }
 
+/* Messages between two ranks, of which -1 is any, take ten times as long in the first rounds. */
+static struct fault {
+    int from, to, rounds;
+} fault;
+
+static _Thread_local const tally_comm_ops *simulator;
+static _Thread_local link_survey survey;
+
+static tally_status send_with_fault(tally_comm *c, int to, int tag, const void *p,
+                                    size_t n, tally_request *r)
+{
+    if ((fault.from < 0 || fault.from == c->rank) && (fault.to < 0 || fault.to == to) &&
+        survey.rounds < fault.rounds)
+        simulator->spend(c, 8e-8 * (double)n);
+    return simulator->isend(c, to, tag, p, n, r);
+}
+
+static void expect_only_slow_host(int node)
+{
+    for (int k = 0; k < survey.table.nodes; k++)
+        cr_assert(survey.table.hosts[k].is_slow == (k == node),
+                  "host %d, from %d to %d", k, fault.from, fault.to);
+    cr_assert(survey.table.sites == 1 && !link_table_slow_pair(&survey.table));
+}
+
+static tally_status survey_with_fault(tally_comm *c, void *slow_node)
+{
+    tally_comm_ops ops = *c->ops;
+
+    simulator = c->ops;
+    ops.isend = send_with_fault;
+    c->ops = &ops;
+    expect_ok(link_survey_open(&survey, c));
+    expect_only_slow_host(*(int *)slow_node);
+    expect_ok(link_survey_extend(&survey, true, 1));
+    expect_only_slow_host(*(int *)slow_node);
+    link_survey_close(&survey);
+    c->ops = simulator;
+    return TALLY_OK;
+}
+
+Test(measurement, names_a_host_that_is_slow_in_one_direction)
+{
+    for (int node = 0; node < 5; node++) {
+        fault = (struct fault){node, -1, 100};
+        expect_ok(tally_launch("sim:ranks=5", survey_with_fault, &node));
+        fault = (struct fault){-1, node, 100};
+        expect_ok(tally_launch("sim:ranks=5", survey_with_fault, &node));
+    }
+}
+
+Test(measurement, one_disturbed_pair_changes_no_finding)
+{
+    fault = (struct fault){0, 1, 1};
+    expect_ok(tally_launch("sim:ranks=4", survey_with_fault, &(int){-1}));
+    expect_ok(tally_launch("sim:ranks=4,slow_node=2,slow_factor=10", survey_with_fault,
+                           &(int){2}));
+}
+
 static tally_status count_rounds(tally_comm *c, void *rounds)
 {
     link_survey s = {0};

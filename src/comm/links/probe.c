@@ -1,7 +1,7 @@
 /* probe.c — times messages between two ranks.
  *
  *     prober      the description of a burst, and its messages
- *     responder   its own messages if the burst is two-way, and an acknowledgment
+ *     responder   its own messages if the burst is two-way or reverse, and an acknowledgment
  *
  *     alpha       half the round trip of a burst without messages
  *     gap         what each short message adds to that round trip
@@ -27,7 +27,7 @@ enum {
     MAX_IN_FLIGHT = 256
 };
 
-enum { FINISHED, ONE_WAY, TWO_WAY, PING_PONG };
+enum { FINISHED, ONE_WAY, REVERSE, TWO_WAY, PING_PONG };
 
 typedef struct burst {
     uint32_t kind, messages;
@@ -78,7 +78,8 @@ tally_status link_probe_respond(link_probe *p)
 
         TALLY_TRY(tally_receive(p->comm, p->peer, TAG, &b, sizeof b));
         if (b.kind == FINISHED) return TALLY_OK;
-        if (b.kind != PING_PONG) TALLY_TRY(transfer(p, b, b.kind == TWO_WAY, true));
+        if (b.kind != PING_PONG)
+            TALLY_TRY(transfer(p, b, b.kind != ONE_WAY, b.kind != REVERSE));
         TALLY_TRY(tally_send(p->comm, p->peer, TAG, p->out, 1));
         for (size_t i = 0; b.kind == PING_PONG && i < b.messages; i++) {
             TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->in, b.bytes));
@@ -98,7 +99,7 @@ static tally_status time_burst(link_probe *p, burst b, size_t repeats)
         const double start = tally_now(p->comm);
 
         TALLY_TRY(tally_send(p->comm, p->peer, TAG, &b, sizeof b));
-        TALLY_TRY(transfer(p, b, true, b.kind == TWO_WAY));
+        TALLY_TRY(transfer(p, b, b.kind != REVERSE, b.kind != ONE_WAY));
         TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->in, 1));
         p->seconds[i] = tally_now(p->comm) - start;
     }
@@ -137,6 +138,29 @@ static tally_status stream(link_probe *p, uint32_t kind, size_t bytes, size_t re
     return time_burst(p, (burst){kind, (uint32_t)(bytes / each), each}, repeats);
 }
 
+/* *beta was measured with bursts of `bytes`.  It becomes that of the reverse direction, if that takes
+ * more than twice as long in every attempt.  A shorter burst comes first, because a very slow
+ * direction would need seconds for the whole one.  On long links TCP's slow start costs too much. */
+static tally_status check_reverse(link_probe *p, size_t bytes, double *beta)
+{
+    enum { ATTEMPTS = 4 };
+
+    if (p->round_trip >= 2 * LINK_LONG_LATENCY) return TALLY_OK;
+    for (size_t n = bytes / 16; n <= bytes; n *= 16) {
+        const double tolerated = fmax(2 * *beta * (double)bytes, n < bytes ? 50e-3 : 0);
+        double seconds = (double)INFINITY;
+
+        for (int i = 0; i < ATTEMPTS && seconds > tolerated; i++) {
+            TALLY_TRY(stream(p, REVERSE, n, 1));
+            seconds = fmin(seconds, transfer_seconds(p));
+        }
+        if (seconds <= tolerated) continue;
+        *beta = seconds / (double)n;
+        break;
+    }
+    return TALLY_OK;
+}
+
 /* Jitter would pass for a large gap, or none. */
 static tally_link_cost cost_of(const link_probe *p, double beta, double gap)
 {
@@ -171,8 +195,9 @@ static tally_status estimate_beta(link_probe *p, double *beta)
     };
 
     double previous = (double)NAN; /* what the last, shorter burst added */
+    size_t bytes = FIRST_BYTES;
 
-    for (size_t bytes = FIRST_BYTES; bytes <= LAST_BYTES; bytes *= 4) {
+    for (;; bytes *= 4) {
         const bool is_long = bytes == LONG_BYTES;
         const double enough = fmax(p->round_trip / 4, is_long ? 2e-3 : 10e-3);
         double added = (double)INFINITY;
@@ -185,13 +210,13 @@ static tally_status estimate_beta(link_probe *p, double *beta)
             if (added > 0.8 * before) break;
         }
         *beta = fmax(added / (double)bytes, 1e-11);
-        if (is_long && added >= enough) break;
+        if (bytes == LAST_BYTES || (is_long && added >= enough)) break;
         /* Other pairs may have delayed a short burst, so a longer one confirms it. */
         if (added >= enough && previous >= enough) break;
         if (added >= 4 * enough && !(added > 8 * previous)) break;
         previous = added;
     }
-    return TALLY_OK;
+    return check_reverse(p, bytes, beta);
 }
 
 static bool has_latency_of(const link_probe *p, const tally_link_cost *link)
@@ -248,8 +273,10 @@ tally_status link_probe_benchmark(link_probe *p, size_t repeats, link_figures *f
     TALLY_TRY(time_burst(p, (burst){ONE_WAY, MAX_IN_FLIGHT, SHORT_BYTES}, repeats));
     f->message_rate = MAX_IN_FLIGHT / transfer_seconds(p);
     TALLY_TRY(stream(p, ONE_WAY, f->burst_bytes, repeats));
-    f->cost =
-        cost_of(p, transfer_seconds(p) / (double)f->burst_bytes, 1 / f->message_rate);
+    double beta = transfer_seconds(p) / (double)f->burst_bytes;
+
+    TALLY_TRY(check_reverse(p, f->burst_bytes, &beta));
+    f->cost = cost_of(p, beta, 1 / f->message_rate);
     return TALLY_OK;
 }
 

@@ -11,6 +11,9 @@
 
 enum { LINK_MAX_REPEATS = 1000 };
 
+/* Seconds one way.  Busy processors do not add so much, so such a link needs no second measurement. */
+#define LINK_LONG_LATENCY 5e-3
+
 typedef struct link_probe {
     tally_comm *comm;
     int peer;        /* set by the caller */

@@ -4,7 +4,7 @@
  * one pair uses the link that a site's hosts share.  Neighbors take two rounds, which is all that a
  * healthy network needs.  Otherwise two passes of a few rounds follow, whatever the number of hosts.
  * Each pairs a suspect with a cleared host, first before it and then after it, and the cleared hosts
- * on both sides of it with each other. */
+ * on both sides of it with each other.  A slow pair of cleared hosts is measured again. */
 
 #include "comm/links/survey.h"
 
@@ -14,15 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-
-    MAX_ESTIMATES = 4,
-    BURST_BYTES = 8 << 20,
-    SIMULATED_BURST_BYTES = 512 << 10
-};
-
-/* Busy processors do not add so much latency, so such a link needs no second measurement. */
-static const double certainly_distant = 5e-3;
+enum { MAX_ESTIMATES = 4, BURST_BYTES = 8 << 20, SIMULATED_BURST_BYTES = 512 << 10 };
 
 /* ---- rounds ---- */
 
@@ -130,7 +122,7 @@ static tally_status request_pair(link_survey *s, int a, int b)
     for (link_pair *x = t->pairs; x < t->pairs + t->count; x++)
         if (x->from == from && x->to == to) {
             x->is_pending =
-                x->measurements < 2 && x->figures.cost.alpha < certainly_distant;
+                x->measurements < 2 && x->figures.cost.alpha < LINK_LONG_LATENCY;
             return TALLY_OK;
         }
     return add_pair(s, from, to);
@@ -147,13 +139,13 @@ static int find_partner(const link_table *t, int suspect, int direction,
     return -1;
 }
 
-/* A region is a run of hosts without a certainly distant link between neighbors. */
+/* A region is a run of hosts without a long link between neighbors. */
 static void find_regions(const link_table *t, int *region)
 {
     for (const link_pair *x = t->pairs; x < t->pairs + t->count; x++)
         if (x->to == x->from + 1)
             region[x->to] =
-                region[x->from] + (x->figures.cost.alpha >= certainly_distant &&
+                region[x->from] + (x->figures.cost.alpha >= LINK_LONG_LATENCY &&
                                    link_is_distant(x->figures.cost, t->within));
 }
 
@@ -162,6 +154,8 @@ static tally_status request_checks(link_survey *s, int direction, const int *reg
 {
     const link_table *t = &s->table;
 
+    for (link_pair *x = t->pairs; x < t->pairs + t->count; x++)
+        if (link_pair_is_slow(t, x)) x->is_pending = true;
     for (int k = 0, cleared = -1; k < t->nodes; k++) {
         if (!t->hosts[k].is_suspect) {
             if (cleared >= 0 && t->site[cleared] != t->site[k])
@@ -192,9 +186,11 @@ static tally_status measure_and_check(link_survey *s)
     TALLY_TRY(tally_arena_check(&s->memory, "the links of %d hosts", t->nodes));
     if (t->nodes == 1) TALLY_TRY(add_pair(s, 0, 0));
     TALLY_TRY(measure_pending(s));
-    /* The middle one of three hosts is in both pairs.  Over long links a third round costs too much. */
-    if (t->count == 2 && t->between.alpha < certainly_distant) {
-        TALLY_TRY(add_pair(s, 0, 2));
+    /* Among three or four hosts, a slow one leaves at most one healthy pair of neighbors, which noise
+     * may hide.  Over long links a third round costs too much. */
+    if ((t->nodes == 3 || t->nodes == 4) && t->count < (size_t)t->nodes &&
+        t->between.alpha < LINK_LONG_LATENCY) {
+        TALLY_TRY(add_pair(s, 0, t->nodes - 1));
         TALLY_TRY(measure_pending(s));
     }
     find_regions(t, region);

@@ -192,15 +192,21 @@ int link_table_slowest_host(const link_table *t)
     return slowest;
 }
 
-const link_pair *link_table_slow_pair(const link_table *t)
+bool link_pair_is_slow(const link_table *t, const link_pair *x)
 {
     /* A single pair is less evidence than all pairs of a host. */
     const tally_link_cost tolerated = {2 * t->within.alpha, 2 * t->within.beta};
+
+    return t->site[x->from] == t->site[x->to] && !has_slow_end(t, x) &&
+           link_is_slow(x->figures.cost, tolerated);
+}
+
+const link_pair *link_table_slow_pair(const link_table *t)
+{
     const link_pair *slowest = NULL;
 
     for (const link_pair *x = t->pairs; x < t->pairs + t->count; x++)
-        if (t->site[x->from] == t->site[x->to] && !has_slow_end(t, x) &&
-            link_is_slow(x->figures.cost, tolerated) &&
+        if (link_pair_is_slow(t, x) &&
             (!slowest || x->figures.cost.beta > slowest->figures.cost.beta))
             slowest = x;
     return slowest;

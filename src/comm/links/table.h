@@ -38,7 +38,10 @@ tally_status link_table_classify(link_table *t);
 /* The node of the slow host with the lowest bandwidth; or -1. */
 int link_table_slowest_host(const link_table *t);
 
-/* The slowest pair that neither a slow host nor a second site explains; or NULL. */
+/* Whether a pair is slow, and neither a slow host nor a second site explains it. */
+bool link_pair_is_slow(const link_table *t, const link_pair *x);
+
+/* The slowest such pair; or NULL. */
 const link_pair *link_table_slow_pair(const link_table *t);
 
 /* Whether a link is clearly slower than the usual one. */
