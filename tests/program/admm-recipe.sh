@@ -21,7 +21,7 @@ above "mse of classes" "$(on 1 --strategy pdadmm --model mlp:hidden=65 --loss ms
 for method in dladmm mdlam altmin; do
     on 1 "${product[@]}" --strategy $method --steps 10 --trainer.check true >/dev/null || fail "mse with $method"
 done
-loss=$(on 2 "${small[@]}" --steps 12 --output loss | field train_loss)
+loss=$(on 2 "${small[@]}" --steps 12 --trainer.quantize none --output loss | field train_loss)
 near "the network's own loss" 1e-4 "$loss" "$("$TALLY" eval --checkpoint loss --split train --json | field loss)"
 near "the scale of the inputs" 0.01 "$loss" "$(on 1 "${small[@]}" --steps 12 --data digits:scale=none | field train_loss)"
 

@@ -103,7 +103,8 @@ class Server(unittest.TestCase):
         own, *others = result["workers"]
         size = result["parameters"] * (4 if result["precision"] == "F32" else 8)
         self.assertEqual(result["bytes_pushed"], size * sum(w["pushes"] for w in others))
-        self.assertGreater(result["staleness_mean_remote"], 5 * result["staleness_mean"])
+        self.assertAlmostEqual(own["share"], 0.4, delta=0.01)  # and its pushes are not stale
+        self.assertAlmostEqual(0.6 * result["staleness_mean_remote"], result["staleness_mean"], delta=0.05)
         self.assertIn(f"rank 0 computed {100 * own['share']:.0f} % of the samples", said)
 
     def assert_stopped(self, code, said):
