@@ -38,8 +38,7 @@ set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # who links a static Tally::tally link
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(TALLY_LAPACKE QUIET lapacke) # only for lapack.h, which is otherwise part of OpenBLAS
 list(TRANSFORM TALLY_LAPACKE_INCLUDE_DIRS PREPEND -isystem OUTPUT_VARIABLE includes)
-set_property(SOURCE src/kernels/linalg/symmetric.c src/kernels/linalg/tiled_inverse.c
-  PROPERTY COMPILE_OPTIONS ${includes})
+set_property(SOURCE src/kernels/linalg/symmetric.c PROPERTY COMPILE_OPTIONS ${includes})
 include(cmake/optional_libraries.cmake)
 pkg_check_modules(TALLY_NEEDS REQUIRED IMPORTED_TARGET GLOBAL ${modules})
 find_package(Threads REQUIRED)

@@ -14,6 +14,7 @@
 
 #include "kernels/gemm/gemm.h"
 
+#include "kernels/gemm/double_tiles.h"
 #include "kernels/gemm/onednn.h"
 #include "kernels/gemm/packed/packed.h"
 #include "kernels/gemm/row_sums.h"
@@ -371,6 +372,27 @@ bool tally_gemm_by(tally_way way, const tally_gemm *g)
         for (size_t j = 0; j < g->p.columns; j += SIDE)
             by_converting(g, i, j);
     return way == TALLY_BLAS;
+}
+
+void tally_tile_subtract(tally_product p, size_t stride, const double *a,
+                         const double *b, double *c)
+{
+    const int rows = (int)p.rows, inner = (int)p.inner, n = (int)stride;
+
+    if (a == b)
+        cblas_dsyrk(CblasRowMajor, CblasLower, CblasNoTrans, rows, inner, -1, a, n, 1,
+                    c, n);
+    else
+        cblas_dgemm(CblasRowMajor, CblasNoTrans, CblasTrans, rows, (int)p.columns,
+                    inner, -1, a, n, b, n, 1, c, n);
+}
+
+void tally_tile_multiply_lower(tally_product p, size_t stride, const double *l,
+                               bool transposed, double *c)
+{
+    cblas_dtrmm(CblasRowMajor, CblasRight, CblasLower,
+                transposed ? CblasTrans : CblasNoTrans, CblasNonUnit, (int)p.rows,
+                (int)p.columns, 1, l, (int)stride, c, (int)stride);
 }
 
 void tally_gemm_serialize_blas(void)

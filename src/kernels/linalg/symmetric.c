@@ -103,3 +103,22 @@ void tally_invert_factored(size_t n, double *l)
         for (size_t k = 0; k < i; k++)
             l[k * n + i] = l[i * n + k];
 }
+
+bool tally_tile_inverse_factor(size_t n, size_t stride, double *a)
+{
+    lapack_int size = (lapack_int)n, leading = (lapack_int)stride, info;
+
+    LAPACK_dpotrf("U", &size, a, &leading, &info);
+    if (info != 0) return false;
+    for (size_t i = 0; i < n; i++)
+        if (!isfinite(a[i * stride + i])) return false;
+    LAPACK_dtrtri("U", "N", &size, a, &leading, &info);
+    return true;
+}
+
+void tally_tile_gram(size_t n, size_t stride, double *m)
+{
+    lapack_int size = (lapack_int)n, leading = (lapack_int)stride, info;
+
+    LAPACK_dlauum("U", &size, m, &leading, &info);
+}

@@ -32,4 +32,10 @@ void tally_solve_lower(size_t n, const double *l, bool transposed, double *b);
 /* Replaces l, the result of tally_cholesky, by the whole inverse of a.  Local. */
 void tally_invert_factored(size_t n, double *l);
 
+/* For the lower triangle of an n x n tile whose rows are `stride` apart.  The first replaces
+ * a = L L^T by L^-1, and returns whether a is finite and positive definite.  The second replaces
+ * m by m^T m.  Local. */
+bool tally_tile_inverse_factor(size_t n, size_t stride, double *a);
+void tally_tile_gram(size_t n, size_t stride, double *m);
+
 #endif

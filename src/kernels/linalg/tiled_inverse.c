@@ -17,14 +17,10 @@
 #include "tally/layout.h"
 
 #include "base/scalar.h"
-#include "kernels/gemm/gemm.h"
+#include "kernels/gemm/double_tiles.h"
+#include "kernels/linalg/symmetric.h"
 #include "kernels/machine/openmp.h"
 #include "kernels/machine/team.h"
-
-#include <cblas.h>
-#include <lapack.h>
-
-#include <math.h>
 
 /* A task takes a tile of A, or a strip of rows.  OpenBLAS has buffers for a limited number of
  * concurrent callers. */
@@ -61,14 +57,12 @@ static void copy_transposed(const elimination *e, tally_span rows, tally_span co
                 *at(e, j, i) = *at(e, i, j);
 }
 
-static void multiply_by_pivot(const elimination *e, tally_span rows,
-                              enum CBLAS_TRANSPOSE transpose)
+static void multiply_by_pivot(const elimination *e, tally_span rows, bool transposed)
 {
     const size_t k = e->pivot.first;
 
-    cblas_dtrmm(CblasRowMajor, CblasRight, CblasLower, transpose, CblasNonUnit,
-                (int)rows.count, (int)e->pivot.count, 1, at(e, k, k), (int)e->n,
-                at(e, rows.first, k), (int)e->n);
+    tally_tile_multiply_lower((tally_product){rows.count, e->pivot.count}, e->n,
+                              at(e, k, k), transposed, at(e, rows.first, k));
 }
 
 /* ---- tasks ---- */
@@ -78,34 +72,28 @@ static void begin_strip(const elimination *e, size_t index)
     const tally_span rows = other_rows(e, index, STRIP);
 
     if (rows.first < e->pivot.first) copy_transposed(e, e->pivot, rows);
-    multiply_by_pivot(e, rows, CblasTrans);
+    multiply_by_pivot(e, rows, true);
 }
 
 /* The tiles of the lower triangle are numbered row by row. */
 static void update_tile(const elimination *e, size_t index)
 {
-    const int n = (int)e->n, inner = (int)e->pivot.count;
     size_t row = 0;
 
     while (index > row)
         index -= ++row;
     const tally_span i = other_rows(e, row, TILE), j = other_rows(e, index, TILE);
-    const double *v = at(e, i.first, e->pivot.first);
-    double *tile = at(e, i.first, j.first);
 
-    if (index == row)
-        cblas_dsyrk(CblasRowMajor, CblasLower, CblasNoTrans, (int)i.count, inner, -1, v,
-                    n, 1, tile, n);
-    else
-        cblas_dgemm(CblasRowMajor, CblasNoTrans, CblasTrans, (int)i.count, (int)j.count,
-                    inner, -1, v, n, at(e, j.first, e->pivot.first), n, 1, tile, n);
+    tally_tile_subtract((tally_product){i.count, j.count, e->pivot.count}, e->n,
+                        at(e, i.first, e->pivot.first), at(e, j.first, e->pivot.first),
+                        at(e, i.first, j.first));
 }
 
 static void finish_strip(const elimination *e, size_t index)
 {
     const tally_span rows = other_rows(e, index, STRIP);
 
-    multiply_by_pivot(e, rows, CblasNoTrans);
+    multiply_by_pivot(e, rows, false);
     if (rows.first < e->pivot.first) copy_transposed(e, rows, e->pivot);
 }
 
@@ -153,22 +141,17 @@ static void share(const elimination *e, size_t count, task *run)
 
 /* ---- steps ---- */
 
-/* LAPACK's upper triangle is our lower one.  Any non-finite value reaches a pivot's diagonal. */
+/* Any non-finite value reaches a pivot's diagonal. */
 static bool eliminate(const elimination *e)
 {
     const size_t others = e->n - e->pivot.count, tiles = tally_divide_up(others, TILE);
-    lapack_int size = (lapack_int)e->pivot.count, n = (lapack_int)e->n, info;
     double *pivot = at(e, e->pivot.first, e->pivot.first);
 
-    LAPACK_dpotrf("U", &size, pivot, &n, &info);
-    if (info != 0) return false;
-    for (size_t i = 0; i < e->pivot.count; i++)
-        if (!isfinite(pivot[i * e->n + i])) return false;
-    LAPACK_dtrtri("U", "N", &size, pivot, &n, &info);
+    if (!tally_tile_inverse_factor(e->pivot.count, e->n, pivot)) return false;
     share(e, tally_divide_up(others, STRIP), begin_strip);
     share(e, tiles * (tiles + 1) / 2, update_tile);
     share(e, tally_divide_up(others, STRIP), finish_strip);
-    LAPACK_dlauum("U", &size, pivot, &n, &info);
+    tally_tile_gram(e->pivot.count, e->n, pivot);
     for (size_t i = 0; i < e->pivot.count; i++)
         for (size_t j = 0; j <= i; j++)
             pivot[i * e->n + j] *= -1;
