@@ -93,16 +93,22 @@ static double model_bucket_kib(const recipe *r)
                                                        : kib;
 }
 
-/* One host keeps the default, which fits the cache.  But a compressor's result depends on the
- * buckets, and must not depend on the hosts. */
+/* A compressor works per bucket.  --zero sums a clipped norm per bucket, which matters only to the
+ * equal bits of virtual ranks. */
+static bool buckets_change_result(const recipe *r)
+{
+    if (r->has(r, "zero")) return r->has(r, "ranks") || r->has(r, "virtual_ranks");
+    return r->has(r, "codec") && !may_shrink_buckets(r);
+}
+
+/* One host keeps the default, which fits the cache, unless the result would then depend on the hosts. */
 static void set_bucket(recipe *r)
 {
-    const bool changes_result = r->has(r, "codec") && !may_shrink_buckets(r);
     const double usual = r->get(r, "bucket"), min = min_bucket_kib(r),
                  max = fmax(MESSAGE_KIB * compression_ratio(r) * r->workers, usual);
     const double kib = recipe_clamp(model_bucket_kib(r), min, max);
 
-    if ((changes_result ? r->workers : r->hosts) < 2 || kib == usual) return;
+    if ((buckets_change_result(r) ? r->workers : r->hosts) < 2 || kib == usual) return;
     if (kib < max)
         recipe_set_count(r, "bucket", kib,
                          "1 / %.0f of the model, and at least %.0f KiB", MODEL_BUCKETS,

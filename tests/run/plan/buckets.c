@@ -60,6 +60,12 @@ Test(buckets, of_a_compressor_depend_on_no_host_and_stay_for_a_small_model)
     cr_expect(eq(sz, bucket_kib(topk, 1 << 20, 32, 32), 1024));
 }
 
+Test(buckets, of_zero_on_virtual_ranks_depend_on_no_host)
+{
+    cr_expect(eq(sz, bucket_kib("--zero true --ranks 8", GPT_WEIGHTS, 8, 1), 2048));
+    cr_expect(eq(sz, bucket_kib("--zero true --ranks 8", GPT_WEIGHTS, 8, 3), 2048));
+}
+
 static double seconds_of(const char *exchange, const tally_network *net, size_t weights,
                          size_t kib)
 {
