@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from . import study
+from studies import study
 
 
 class Cost(NamedTuple):
