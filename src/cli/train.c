@@ -123,6 +123,9 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
 
     TALLY_TRY(cli_meet(c, j->asked));
     TALLY_TRY(tally_agree(c, tally_config_check(j->given, c->size)));
+    if (j->network.link && c->nodes <= 1 && c->rank == 0)
+        fputs("tally: warning: --link has no effect, since all ranks are on one host\n",
+              stderr);
     if (j->dry) return cli_dry_run(&dry, c);
     TALLY_TRY(request_hand_over(j->given, run, NULL));
     TALLY_TRY(request_fit_stored_batch(j->given, &j->stored_batch, c->size, run));

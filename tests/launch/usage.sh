@@ -35,6 +35,7 @@ done <<'END'
 2|train run.ini -n 2|-n is an option of tally launch
 2|train run.ini --stepz 1|^tally launch: .*did you mean --steps?
 2|train --strategy ps|^tally launch: .*--strategy async
+2|train --hosts 4|^tally launch: .*--hosts simulates hosts
 2|trian|did you mean train?
 2|tally trian|did you mean train?
 2|4 train|did you mean -n 4?

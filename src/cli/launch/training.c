@@ -32,8 +32,13 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
     const size_t first = r->train_index + 1;
 
     *flags = (training_flags){0};
-    return cli_arguments_read(&grammar, (int)(r->program.count - first),
-                              r->program.words + first, request);
+    TALLY_TRY(cli_arguments_read(&grammar, (int)(r->program.count - first),
+                                 r->program.words + first, request));
+    if (!network.hosts && !network.ranks_per_host) return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "tally train --%s simulates hosts; for real ones, give --host or --hostfile before train",
+        network.hosts ? "hosts" : "ranks-per-host");
 }
 
 tally_status training_check_options(const tally_run *request, bool has_several_ranks)

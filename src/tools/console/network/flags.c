@@ -15,6 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { DEFAULT_HOSTS = 4 };
+
 enum { MAX_HOSTS = 1 << 20, MAX_RANKS_PER_HOST = 1024, MAX_SIMULATED_RANKS = 4096 };
 
 tally_status cli_network_hosts(const cli_network *n, cli_sizes *hosts)
@@ -137,9 +139,13 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run)
     TALLY_TRY(select_simulator(run));
     if (n->link) TALLY_TRY(set_link(run, n->link));
     if (node) TALLY_TRY(set_key(run, "ranks-per-host", "node", (double)node));
-    if (!hosts.count || (n->takes_counts && cli_network_gives_key(run, "ranks")))
+    if ((!hosts.count || n->takes_counts) && cli_network_gives_key(run, "ranks"))
         return TALLY_OK;
-    return set_hosts(run, hosts.at[hosts.count - 1]);
+    if (hosts.count) return set_hosts(run, hosts.at[hosts.count - 1]);
+    const double ranks = strtod(given_value(run, "ranks", "0"), NULL);
+
+    if (ranks > 0) return set_key(run, "ranks", "ranks", ranks);
+    return node ? set_hosts(run, DEFAULT_HOSTS) : TALLY_OK;
 }
 
 tally_status cli_network_apply(const cli_network *n, tally_run *run)
