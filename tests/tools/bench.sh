@@ -246,6 +246,10 @@ for row in (row for name, row in rows.items() if name != "async"):   # which cho
     workers = 15 if row["exchange"] == "server, asynchronous" else 16
     assert abs(row["samples_per_s"] * row["step_ms"] / (1e3 * workers * formula["batch"]) - 1) < 1e-9, row
     assert abs(row["speedup"] * formula["batch"] / row["samples_per_s"] - 1e-3) < 1e-12, row   # of one rank's ms
+row = rows["async"]
+samples = row["samples_per_s"] * row["step_ms"] / 1e3
+assert abs(samples - round(samples)) < 1e-6 and row["step_ms"] > row["work_ms"] + row["exchange_ms"], row
+assert abs(row["speedup"] * formula["batch"] / row["samples_per_s"] - 1e-3) < 1e-12, row
 best = max(rows.values(), key=lambda row: row["samples_per_s"])
 assert best["behind"] == 1 and any(note.startswith("16 ranks: " + best["exchange"]) for note in formula["notes"])
 async_ms = rows["server, asynchronous"]["exchange_ms"] + 1
