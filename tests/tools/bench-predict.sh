@@ -15,6 +15,7 @@ holds "list(named) == ['allreduce', 'vote', 'async', 'pdadmm'] and near(r['param
     predict --parameters 7B --hosts 4 --ranks-per-host 2 --link 10gbit,25us --compute 1 --bare "${core[@]}"
 "$TALLY" bench predict "${job[@]}" "${core[@]}" --hosts 2..4 --net 10gbit,25us --html "$work/page.html" >"$work/out" || fail "predict"
 [[ $(grep -cE '^ +[24]  [a-z]' "$work/out") == 8 && $(wc -L <"$work/out") -le 100 ]] || fail "$(<"$work/out")"
+grep -q "2-bit boundaries, 4 layer groups" "$work/out" || fail "no layer groups: $(<"$work/out")"
 grep -q "links: 10 Gbit/s" "$work/page.html" || fail "the page lacks the assumptions"
 if command -v gnuplot >/dev/null; then grep -q "pdadmm on 4 hosts" "$work/page.html" || fail "the page has no plot"; fi
 
@@ -36,6 +37,10 @@ short=$(seconds --hosts 3 --ranks-per-host 2 --link 100mbit,20ms)
 [[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8)" ]] || fail "train --link differs from --comm"
 holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and rows[0]['median_us'] > 2e4" \
     exchange --hosts 2..4 --link 1gbit,20ms --sizes 8kB --exchange allreduce
+tiny=(train --data digits --model mlp:hidden=8 --steps 1 --threads 1 --link "1gbit,1ms")
+expect 0 "8 ranks on 4 hosts" "$TALLY" "${tiny[@]}" --ranks-per-host 2
+expect 0 "3 ranks on 3 hosts" "$TALLY" "${tiny[@]}" --ranks 3
+expect 0 "link has no effect" "$TALLY" "${tiny[@]}" --comm self
 expect 2 "such as 100mbit,20ms" "$TALLY" bench net --link 10
 expect 2 "takes one count" "$TALLY" bench train --hosts 2..8
 expect 2 "these ranks are real" "$TALLY" train --comm self --hosts 2

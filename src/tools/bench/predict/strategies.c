@@ -4,6 +4,7 @@
 #include "run/auto/conditions.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
+#include "run/method.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/bench/strategies/table.h"
 #include "tools/console/words.h"
@@ -48,6 +49,7 @@ static tally_status add_row(bench_plan plan, const bench_cluster *c, strategies_
     row.payload = net.nodes > 1 ? (sent.bytes - sent.local) * net.ranks / net.nodes : 0;
     row.step = s.overlapped;
     row.compute = s.cost.workers ? s.cost.compute : s.cost.mean_compute;
+    row.layers = method_count_layers(&plan.run.net);
     row.options = planned.options;
     row.choice = &s.choice;
     strategies_add(t, &row);

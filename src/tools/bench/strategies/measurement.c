@@ -15,6 +15,7 @@
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
+#include "run/method.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 #include "tools/bench/candidate.h"
@@ -99,6 +100,7 @@ static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
     row.payload = b->comm->nodes > 1 ? a.away / run->comm->nodes : a.bytes.training;
     row.step = a.step;
     row.compute = a.part[BENCH_COMPUTE] + fmax(a.part[BENCH_APPLY], 0);
+    row.layers = method_count_layers(&run->net);
     row.options = run->options;
     row.choice = auto_choice_of(run);
     strategies_add(&b->table, &row);

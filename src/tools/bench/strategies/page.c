@@ -40,7 +40,7 @@ static curves curves_of(const json_t *rows)
     return c;
 }
 
-/* A share has a linear axis up to 1, and any other value a logarithmic one. */
+/* A share has a linear axis up to 1, and values that differ tenfold have a logarithmic one. */
 static tally_status draw(html_page *p, const curves *c, html_field field, double scale,
                          bool is_share)
 {
@@ -72,6 +72,8 @@ static tally_status draw(html_page *p, const curves *c, html_field field, double
                0.9 * html_number(json_array_get(p->rows, 0), "hosts"), 1.1 * hosts);
     if (is_share || !(max > 0))
         report_add(&plot.script, "set yrange [0:1.05]\n");
+    else if (max < 10 * min)
+        report_add(&plot.script, "set yrange [0:%.10g]\n", 1.1 * max);
     else
         report_add(&plot.script, "set logscale y\nset yrange [1e%.0f:1e%.0f]\n",
                    floor(log10(min)), floor(log10(max)) + 1);

@@ -9,6 +9,7 @@
 
 #include "base/declaration.h"
 #include "base/digits.h"
+#include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -16,6 +17,8 @@
 #include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
+#include "train/admm/admm.h"
+#include "train/trainer.h"
 
 #include <math.h>
 #include <stdarg.h>
@@ -25,7 +28,7 @@
 enum { WIDTH = 100, METHOD_MAX = 96, LINK_MAX = 96 };
 
 static const char *const legend[] = {
-    "exchange: the time of a step in which a worker does not compute, but encodes or waits",
+    "exchange: the time of a step in which a worker does not compute, but encodes, serves or waits",
     "efficiency: the share of all ranks' time in which they compute",
     "The strategies learn differently from a step: compare that with tally bench train --target."};
 
@@ -142,6 +145,31 @@ static tally_substring name_of(const char *spec)
     return (tally_substring){spec, strcspn(spec, ":")};
 }
 
+/* The groups of ranks among which ADMM divides the layers; 0 for another trainer. */
+static int count_layer_groups(const strategies_row *row)
+{
+    const tally_about *trainer;
+    void *keys;
+
+    if (!row->layers || tally_family_open(&tally_trainer_family, row->options->trainer,
+                                          &trainer, &keys))
+        return 0;
+    const int groups = tally_provides(trainer, keys, "full_batch")
+                           ? admm_count_groups(keys, row->ranks, row->layers)
+                           : 0;
+
+    tally_options_close(trainer, keys);
+    return groups;
+}
+
+static bool has_sharded_server(const strategies_row *row)
+{
+    const tally_substring servers =
+        tally_spec_value(NULL, row->options->trainer, "servers");
+
+    return servers.at && tally_substring_is(servers, "all");
+}
+
 /* The few words in which the rows of a strategy may differ. */
 static const char *abbreviate_method(const strategies_row *row, char text[METHOD_MAX])
 {
@@ -150,6 +178,7 @@ static const char *abbreviate_method(const strategies_row *row, char text[METHOD
         (const void *)tally_spec_member(&tally_exchange_family, o->exchange);
     const tally_substring quantize = tally_spec_value(NULL, o->trainer, "quantize"),
                           servers = tally_spec_value(NULL, o->trainer, "servers");
+    const int groups = count_layer_groups(row);
     size_t used = 0;
 
     if (quantize.at && !tally_substring_is(quantize, "none"))
@@ -163,16 +192,40 @@ static const char *abbreviate_method(const strategies_row *row, char text[METHOD
                                ? o->exchange
                                : o->codec),
                    "");
-    append_key(text, &used, ", ", tally_spec_value(NULL, o->trainer, "groups"),
-               " layer groups");
-    append_key(text, &used, ", ", servers,
-               tally_substring_is(servers, "all") ? " serve"
-               : tally_substring_is(servers, "1") ? " server"
-                                                  : " servers");
+    if (groups)
+        tally_text_append(text, METHOD_MAX, &used, ", %d layer group%s", groups,
+                          tally_text_plural((uint64_t)groups));
+    if (has_sharded_server(row))
+        tally_text_append(text, METHOD_MAX, &used, ", sharded");
+    else
+        append_key(text, &used, ", ", servers,
+                   tally_substring_is(servers, "1") ? " server" : " servers");
     append_key(text, &used, ", ",
                tally_spec_value(NULL, servers.at ? o->consistency : o->mix, "every"),
                " local steps");
     return text;
+}
+
+static void note_once(strategies_table *t, const char *text)
+{
+    const json_t *notes = json_object_get(t->result, "notes");
+
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        if (strcmp(json_string_value(json_array_get(notes, i)), text) == 0) return;
+    append(t, "notes", json_string(text));
+}
+
+static void explain_method(strategies_table *t, const strategies_row *row)
+{
+    const int groups = count_layer_groups(row);
+
+    if (has_sharded_server(row))
+        note_once(t,
+                  "sharded: each worker is also the server of a part of the weights");
+    if (groups && groups < row->ranks)
+        note_once(
+            t,
+            "layer groups: several ranks in a group divide the samples, and also exchange unquantized sums");
 }
 
 void strategies_add(strategies_table *t, const strategies_row *row)
@@ -192,6 +245,7 @@ void strategies_add(strategies_table *t, const strategies_row *row)
                      cli_json_number(row->workers * compute / (row->ranks * row->step)),
                      "method", abbreviate_method(row, method), "flags",
                      row->choice->flags));
+    explain_method(t, row);
     if (row->choice->idle_ranks)
         append(
             t, "notes",

@@ -14,6 +14,7 @@ typedef struct strategies_row {
     double
         payload; /* bytes that a host sends to others in a step, as a mean over those that train */
     double step, compute; /* seconds; the latter as a mean over the workers */
+    size_t layers;        /* the dense layers of the model */
     const tally_config *options;
     const auto_choice *choice;
 } strategies_row;
