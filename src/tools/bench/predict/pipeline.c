@@ -161,15 +161,14 @@ static void print_head(const forecast *f)
 static tally_status report(forecast *f)
 {
     bench_predictor *b = f->b;
-    const bench_request *j = b->job;
-    const cli_style style = j->call.style;
+    const cli_style style = b->job->call.style;
 
     TALLY_TRY(describe(f));
     f->graphs = tally_net_graphs(&f->first);
     if (style == CLI_TEXT) print_head(f);
     cli_table_open(&b->table, style, columns);
-    for (size_t i = 0; i < j->ranks.count; i++)
-        TALLY_TRY(write_rows(f, (int)j->ranks.at[i]));
+    for (size_t i = 0; i < b->ranks.count; i++)
+        TALLY_TRY(write_rows(f, (int)b->ranks.at[i]));
     if (style != CLI_JSON) return TALLY_OK;
     return bench_print_json(
         json_pack("{s:s s:b s:I s:I s:I s:f s:f s:f s:s s:f s:o}", "bench", "predict",
