@@ -33,16 +33,23 @@ static _Thread_local struct {
     bool is_in_region, is_streaming;
     size_t next_task, stride; /* the stride is 0 where tasks come from the real queue */
     simulated_team_totals totals;
-} self;
+    double speed;
+} self = {.speed = 1};
 
 double simulated_team_set(double bandwidth)
 {
+    self.speed = 1;
     return atomic_exchange(&shared_bandwidth, bandwidth);
 }
 
 bool simulated_team_is_active(void)
 {
     return atomic_load_explicit(&shared_bandwidth, memory_order_relaxed) > 0;
+}
+
+void simulated_team_set_speed(double speed)
+{
+    self.speed = speed;
 }
 
 void simulated_team_set_streaming(bool is_streaming)
@@ -55,10 +62,11 @@ simulated_team_totals simulated_team_read_totals(void)
     return self.totals;
 }
 
-/* Reads and writes each cache line of an array that exceeds the caches. */
+/* Reads and writes each cache line of an array that exceeds the caches.  A core needs several
+ * streams to reach its bandwidth, as in an optimizer. */
 static double measure_bandwidth(void)
 {
-    enum { BYTES = 128 << 20, LINE = 64, PASSES = 3 };
+    enum { BYTES = 128 << 20, LINE = 64, STREAMS = 8, PASSES = 3 };
 
     static const double typical = 10e9;
     TALLY_SCOPED uint8_t *array = tally_allocate(BYTES, 1);
@@ -69,8 +77,9 @@ static double measure_bandwidth(void)
     for (int pass = 0; pass < PASSES; pass++) {
         const double start = tally_thread_seconds();
 
-        for (size_t i = 0; i < BYTES; i += LINE)
-            bytes[i] = 1;
+        for (size_t i = 0; i < BYTES / STREAMS; i += LINE)
+            for (size_t j = i; j < BYTES; j += BYTES / STREAMS)
+                bytes[j] = 1;
         seconds = fmin(seconds, tally_thread_seconds() - start);
     }
     return seconds > 0 ? 2.0 * BYTES / seconds : typical;
@@ -110,7 +119,7 @@ static void run_region(size_t parts, void (*work)(void *context, size_t part),
         sum += seconds;
     }
     const double memory =
-        self.is_streaming ? sum * core.bandwidth / shared_bandwidth : 0;
+        self.is_streaming ? sum * self.speed * core.bandwidth / shared_bandwidth : 0;
     const double path = fmax(longest, memory) + barrier_seconds;
 
     tally_thread_seconds_add(path - (now - start) - fmin(core.read_cost, path));

@@ -13,6 +13,9 @@
 double simulated_team_set(double bandwidth);
 bool simulated_team_is_active(void);
 
+/* Says that this thread's time will be divided by `speed`, which must not speed up the memory. */
+void simulated_team_set_speed(double speed);
+
 /* Says whether the current region of this thread streams its data from memory. */
 void simulated_team_set_streaming(bool is_streaming);
 

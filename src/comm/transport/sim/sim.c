@@ -106,7 +106,9 @@ static bool uses_cpu_clock(const seat *s)
 
 static void charge_cpu_time(const seat *s)
 {
-    if (uses_cpu_clock(s)) charge(s, sim_cpu_lap(world_of(s)->read_cost));
+    if (!uses_cpu_clock(s)) return;
+    simulated_team_set_speed(world_of(s)->speeds[s->me]);
+    charge(s, sim_cpu_lap(world_of(s)->read_cost));
 }
 
 static bool is_killed(const world *w, int rank)

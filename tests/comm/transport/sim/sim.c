@@ -585,9 +585,10 @@ typedef struct region {
 static tally_status run_region(tally_comm *c, void *context)
 {
     region *r = context;
+    const double start = tally_now(c);
 
     tally_team_share(4, r->work, r->context);
-    r->seconds = tally_now(c);
+    r->seconds = tally_now(c) - start;
     return TALLY_OK;
 }
 
@@ -623,6 +624,18 @@ Test(sim, streaming_loops_share_the_memory_bandwidth_of_a_node)
     cr_assert(fabs(time_region(two, work_by_part, &streams) / alone - 2) < 0.01);
     streams = false;
     cr_assert(fabs(time_region(one, work_by_part, &streams) - 4000) < 100);
+}
+
+Test(sim, faster_cores_have_the_same_memory_bandwidth)
+{
+    const char *usual = "sim:clock=cpu,memory_bandwidth=1e3",
+               *fast = "sim:clock=cpu,memory_bandwidth=1e3,speeds=4";
+    bool streams = true;
+    const double seconds = time_region(usual, work_by_part, &streams);
+
+    cr_assert(fabs(time_region(fast, work_by_part, &streams) / seconds - 1) < 0.01);
+    streams = false;
+    cr_assert(fabs(time_region(fast, work_by_part, &streams) - 1000) < 100);
 }
 
 static tally_status receive_early_and_late(tally_comm *c, void *context)
