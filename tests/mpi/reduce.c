@@ -2,7 +2,10 @@
 
 #include "tally/collective.h"
 
+#include "comm/transport/mpi/library.h"
+
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { MAX_VALUES = 300001, MAX_RANKS = 3 };
@@ -121,6 +124,41 @@ static tally_status an_absent_rank_times_out(tally_comm *c)
                   "the error for an absent rank");
 }
 
+/* The ranks also close them in different orders. */
+static tally_status many_communicators_have_few_windows(tally_comm *job,
+                                                        const tally_comm_ops *ops)
+{
+    enum { COUNT = 18 };
+
+    tally_comm *all[COUNT];
+
+    for (int i = 0; i < COUNT; i++) {
+        TALLY_TRY(tally_comm_split(job, 0, job->rank, &all[i]));
+        all[i]->ops = ops;
+        TALLY_TRY(reduce(all[i], 20001));
+    }
+    for (int i = 0; i < COUNT; i++)
+        tally_comm_close(all[job->rank ? i : COUNT - 1 - i]);
+    return expect(windows > 0 && windows <= 16,
+                  "the number of windows of many communicators");
+}
+
+static tally_status scarce_memory_is_left_to_mpi(tally_comm *job,
+                                                 const tally_comm_ops *ops)
+{
+    static const char variable[] = "OMPI_MCA_osc_sm_backing_directory";
+    tally_comm *c;
+
+    if (tally_library_kind() != TALLY_OPEN_MPI) return TALLY_OK;
+    TALLY_TRY(tally_comm_split(job, 0, job->rank, &c));
+    c->ops = ops;
+    setenv(variable, "/proc", 1); /* it has no free blocks */
+    TALLY_TRY(reduce(c, 20001));
+    unsetenv(variable);
+    tally_comm_close(c);
+    return expect(windows == 0, "a request for a window without space");
+}
+
 static tally_status run(tally_comm *job, void *context)
 {
     static tally_comm_ops ops;
@@ -130,6 +168,9 @@ static tally_status run(tally_comm *job, void *context)
     transport = job->ops;
     ops = *transport;
     ops.share = count_window;
+    TALLY_TRY(scarce_memory_is_left_to_mpi(job, &ops));
+    TALLY_TRY(many_communicators_have_few_windows(job, &ops));
+    windows = 0;
     TALLY_TRY(tally_comm_split(job, 0, job->rank, &c));
     c->ops = &ops;
     TALLY_TRY(one_window_serves_all_lengths(c));

@@ -17,6 +17,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "base/system/running_clock.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/collective/cost.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/shm.h"
@@ -27,17 +28,18 @@
 #include "comm/process_group/reduction.h"
 #include "comm/progress.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 enum {
     REDUCE_TAG = 1900,
     MAX_ROOT_BYTES = 256,
     LONG_VALUES = 1 << 14,
-    MAX_PLAN_VALUES =
-        1 << 23, /* longer vectors go in pieces, which bounds the workspace */
+    MAX_PLAN_VALUES = 1 << 23,   /* longer vectors go in pieces */
     MAX_ONE_HOP_BYTES = 4 << 10, /* to all ranks together, on any link */
     /* Mapping a window takes milliseconds, which a few short vectors do not repay. */
     SHORT_CALLS_WITHOUT_WINDOW = 32,
+    MAX_WINDOWS = 16, /* of a process, which may have hundreds of communicators */
     MAX_POLLS = 1000,
 };
 
@@ -74,6 +76,7 @@ typedef struct reduce_cache {
     tally_shm *shm;
     double waits_since; /* 0: the reduction has not had to wait yet */
     int short_calls;
+    bool is_window_denied;
     plan *plans;
 } reduce_cache;
 
@@ -121,10 +124,12 @@ static tally_status reduce_at_root(tally_comm *c, reduction *r, void *v, size_t 
     return tally_broadcast(c, 0, v, bytes);
 }
 
-static plan_key key_for(const tally_comm *c, const reduction *r, size_t n)
+static plan_key key_for(const tally_comm *c, const reduction *r, size_t n,
+                        bool may_use_sum)
 {
     const size_t size = tally_pg_dtype_size(r->call.dtype);
-    const bool is_sum = n >= LONG_VALUES && tally_pg_sums_reals(&r->call);
+    const bool is_sum =
+        may_use_sum && n >= LONG_VALUES && tally_pg_sums_reals(&r->call);
 
     return (plan_key){n, size, is_sum,
                       is_sum ? 0 : tally_group_for(c, n * size, 1).owners};
@@ -160,7 +165,7 @@ static void close_plan(plan *p)
 static tally_status reduce_once(tally_comm *c, reduction *r, void *v, size_t n)
 {
     if (is_for_root(r, n)) return reduce_at_root(c, r, v, n);
-    plan p = {.key = key_for(c, r, n)};
+    plan p = {.key = key_for(c, r, n, true)};
     tally_status status = tally_agree(c, open_plan(&p, c));
 
     if (!status) status = run_plan(&p, r, v, n);
@@ -203,7 +208,8 @@ static tally_status add_plan(reduce_cache *cache, plan_key key)
 static tally_status reduce_by_plan(reduce_cache *cache, reduction *r, char *v, size_t n)
 {
     tally_comm *c = cache->task.comm;
-    plan_key key = key_for(c, r, n);
+    /* On one node, sum.c would map a window of its own. */
+    plan_key key = key_for(c, r, n, !tally_shm_works(c));
     tally_status status = TALLY_OK;
 
     /* The order of an old run's sums depends on their exact length. */
@@ -227,6 +233,8 @@ static tally_status reduce_by_plan(reduce_cache *cache, reduction *r, char *v, s
 }
 
 /* ---- in shared memory ---- */
+
+static atomic_int window_count;
 
 /* Returns the rank that is still awaited, or -1.  A rank with its own CPU polls for some
  * microseconds: if it yielded after each chunk, any other process would stall all ranks. */
@@ -255,6 +263,7 @@ static tally_status advance_shm(tally_task *t)
 
 static void close_window(reduce_cache *cache)
 {
+    if (cache->shm) window_count--;
     tally_shm_close(cache->shm, false);
     cache->shm = NULL;
 }
@@ -263,11 +272,16 @@ static void close_window(reduce_cache *cache)
 static tally_status open_window(reduce_cache *cache)
 {
     tally_comm *c = cache->task.comm;
+    uint64_t is_denied =
+        window_count >= MAX_WINDOWS || (c->rank == 0 && !tally_shm_private_fits(c));
 
-    /* Unlike the mapping, a barrier advances other collectives and can time out. */
-    TALLY_TRY(tally_barrier(c));
+    /* Unlike the mapping, this advances other collectives and can time out. */
+    TALLY_TRY(tally_merge_max(c, &is_denied));
+    cache->is_window_denied = is_denied;
+    if (is_denied) return TALLY_OK;
     tally_status status = tally_shm_open_private(&cache->shm, c);
 
+    if (cache->shm) window_count++;
     status = tally_agree(c, c->cramped ? TALLY_OK : status);
     if (status) close_window(cache);
     return status;
@@ -352,7 +366,7 @@ static tally_status reduce_cached(tally_comm *c, reduction *r, void *v, size_t n
     if (!c->topology || !c->topology->reduce_cache) TALLY_TRY(open_cache(c));
     reduce_cache *cache = c->topology->reduce_cache;
 
-    if (!cache->shm && tally_shm_works(c) &&
+    if (!cache->shm && !cache->is_window_denied && tally_shm_works(c) &&
         (n >= LONG_VALUES || ++cache->short_calls > SHORT_CALLS_WITHOUT_WINDOW))
         TALLY_TRY(open_window(cache));
     return cache->shm ? reduce_in_window(cache, r, v, n)

@@ -26,6 +26,9 @@
  *
  * Read after write: a chunk is published in step i, reduced in i+1, collected in i+2.
  *
+ * Shard r of room[r+1] is written by rank r+1 in step i, used by rank r alone in i+1, and
+ * only read in i+2.
+ *
  * Write after read: rooms are taken in turn, step mod 4.  The room that is published in
  * step i was last in use for the chunk of step i-4, collected in step i-2.
  *
@@ -47,10 +50,12 @@
 #include "comm/collective/in_order.h"
 #include "comm/comm.h"
 #include "comm/process_group/reduction.h"
+#include "comm/transport/mpi/library.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 enum {
     DONE = 0,       /* the one counter of a rank */
@@ -61,6 +66,7 @@ enum {
     ALL_ROOMS = 16 << 20, /* bytes of a window at most: it stays in the last cache */
     SHORT = 64 << 10,     /* bytes that a rank may add by itself */
     PRIVATE_CHUNK = 64 << 10, /* bytes for each rank */
+    MIN_FREE_BYTES = 32 << 20,
 };
 
 _Static_assert(ATOMIC_LLONG_LOCK_FREE == 2 && sizeof(atomic_ullong) == 8,
@@ -277,10 +283,14 @@ int tally_shm_advance(tally_shm *m)
     return -1;
 }
 
+static size_t chunk_bytes(size_t ranks, size_t max_chunk)
+{
+    return (tally_min(ALL_ROOMS / (ROOMS * ranks), max_chunk) / LINE + 1) * LINE;
+}
+
 static tally_status make(tally_shm **m, tally_comm *c, size_t max_chunk)
 {
-    size_t size = (size_t)c->size;
-    size_t room = (tally_min(ALL_ROOMS / (ROOMS * size), max_chunk) / LINE + 1) * LINE;
+    size_t size = (size_t)c->size, room = chunk_bytes(size, max_chunk);
     size_t bytes = size * (LINE + ROOMS * room);
     tally_window *window;
     TALLY_TRY(tally_share(c, bytes, &window));
@@ -300,6 +310,17 @@ tally_status tally_shm_open(tally_shm **m, tally_comm *c)
     c->shm->users++;
     *m = c->shm;
     return TALLY_OK;
+}
+
+bool tally_shm_private_fits(const tally_comm *c)
+{
+    const size_t size = (size_t)c->size;
+    const size_t bytes = size * ROOMS * chunk_bytes(size, size * PRIVATE_CHUNK);
+    char path[TALLY_SHARED_MOST];
+    struct statvfs folder;
+
+    return statvfs(tally_library_shared(path), &folder) == 0 &&
+           (uint64_t)folder.f_bavail * folder.f_frsize >= 2 * bytes + MIN_FREE_BYTES;
 }
 
 tally_status tally_shm_open_private(tally_shm **m, tally_comm *c)

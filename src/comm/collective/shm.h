@@ -21,6 +21,10 @@ void tally_shm_close(tally_shm *m, bool under_way);
  * smaller chunks, which suit a caller that waits for the result.  Collective. */
 tally_status tally_shm_open_private(tally_shm **m, tally_comm *c);
 
+/* Whether such a window leaves ample shared memory.  MPI takes its pages on first use, and
+ * gets SIGBUS if there are none. */
+bool tally_shm_private_fits(const tally_comm *c);
+
 /* tally_shm_start for any type and operator.  `call` is borrowed until the end. */
 struct tally_pg_call;
 void tally_shm_start_reduction(tally_shm *m, const struct tally_pg_call *call, void *v,

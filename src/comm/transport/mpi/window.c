@@ -184,6 +184,7 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     if (code == MPI_SUCCESS)
         code = check_space(s, c->node_rank == 0, (MPI_Aint)file_bytes(w), &fits);
     if (code == MPI_SUCCESS && fits && is_large(w)) code = map_file(s, w, &error);
+    if (error == ENOSPC) fits = false; /* another communicator has taken the space */
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = allocate_window(s, w);
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = map_file(s, w, &error);
     if (code != MPI_SUCCESS)
