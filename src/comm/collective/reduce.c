@@ -28,6 +28,7 @@
 #include "comm/process_group/reduction.h"
 #include "comm/progress.h"
 
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -242,7 +243,11 @@ static int poll_window(const reduce_cache *cache)
 {
     int awaited = tally_shm_advance(cache->shm);
 
-    if (awaited < 0 || tally_polling_seconds() < TALLY_POLL_LONG) return awaited;
+    if (awaited < 0) return awaited;
+    if (tally_polling_seconds() < TALLY_POLL_LONG) {
+        sched_yield(); /* the awaited rank may need this CPU */
+        return tally_shm_advance(cache->shm);
+    }
     for (int poll = 0; awaited >= 0 && poll < MAX_POLLS; poll++)
         awaited = tally_shm_advance(cache->shm);
     return awaited;
