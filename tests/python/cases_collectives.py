@@ -18,6 +18,9 @@ def test_torch_distributed_calls():
         assert all((part == rank + 1).all() for rank, part in enumerate(parts))
         assert tally.broadcast(mine, SIZE - 1, async_op=True).wait() and (mine == SIZE).all()
     assert tally.all_reduce(torch.tensor(RANK == 1), tally.ReduceOp.MAX)
+    for length in 0, 2**21 + 5:  # widened in pieces
+        pattern = (torch.arange(length) % 7).bfloat16()
+        assert torch.equal(tally.all_reduce(pattern * (RANK + 1)), pattern * TOTAL)
     objects = [RANK]
     tally.broadcast_object_list(objects, src=1)
     assert objects == [1]

@@ -16,6 +16,8 @@ from tally._library import TallyError
 from tally.torch import _staging
 from tally.torch._consensus import compare
 
+_MAX_WIDENED_VALUES = 1 << 21
+
 
 class ReduceOp(str, enum.Enum):
     """The reduction of :func:`all_reduce`."""
@@ -71,6 +73,15 @@ def bytes_of(host: torch.Tensor) -> np.ndarray:
     return (torch.view_as_real(flat).view(-1) if flat.is_complex() else flat).view(torch.uint8).numpy()
 
 
+def _reduce_widened(comm: Comm, values: torch.Tensor, operator: str) -> None:
+    """Works in pieces, because the allocator would map a large copy anew in each call."""
+    workspace = np.empty(min(len(values), _MAX_WIDENED_VALUES), np.float32 if values.is_floating_point() else np.int64)
+    for piece in values.split(_MAX_WIDENED_VALUES):
+        wide = torch.from_numpy(workspace[:len(piece)]).copy_(piece)
+        comm.all_reduce(wide.numpy(), operator)
+        piece.copy_(wide)
+
+
 def all_reduce(tensor: torch.Tensor, operator: Any = ReduceOp.SUM, group: Comm | None = None,
                async_op: bool = False, *, op: Any = None) -> Any:
     """Reduces ``tensor`` over all ranks, in place.
@@ -87,13 +98,11 @@ def all_reduce(tensor: torch.Tensor, operator: Any = ReduceOp.SUM, group: Comm |
         raise TallyError(f"complex tensors support sum and mean, not {name}")
     _check_alike(comm, "all_reduce()", tensor, name)
     with _staging.on_host(tensor) as host:
-        values = torch.view_as_real(host) if host.is_complex() else host
-        wide = values
-        if values.dtype not in (torch.float32, torch.float64, torch.int32, torch.int64):
-            wide = values.to(torch.float32 if values.is_floating_point() else torch.int64)
-        comm.all_reduce(wide.view(-1).numpy(), name)
-        if wide is not values:
-            values.copy_(wide)
+        values = (torch.view_as_real(host) if host.is_complex() else host).view(-1)
+        if values.dtype in (torch.float32, torch.float64, torch.int32, torch.int64):
+            comm.all_reduce(values.numpy(), name)
+        else:
+            _reduce_widened(comm, values, name)
     return Work() if async_op else tensor
 
 
