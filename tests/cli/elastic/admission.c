@@ -7,6 +7,8 @@
 #include "run/config/config.h"
 #include "support/expect.h"
 
+#include <string.h>
+
 static elastic_job job = {.trains = true, .folder = "run", .ranks = 4};
 static history run_history = {.id = "ours"};
 static host hosts[3];
@@ -114,6 +116,39 @@ Test(admission, accepts_another_clip_only_as_the_default_of_a_server)
     cr_assert(accepts_other_clip("async", NULL));
     cr_assert(not(accepts_other_clip("async", "norm:max=5")));
     cr_assert(not(accepts_other_clip("allreduce", NULL)));
+}
+
+/* Release 0.8 stored no key uneven. */
+static bool accepts_admm_without_uneven(const char *trainer)
+{
+    elastic_job command = {.folder = "run"};
+    history h;
+    char difference[MAX_DIFFERENCE_BYTES];
+
+    history_open(&h, "any");
+    expect_ok(tally_run_set(&command.settings, "trainer", trainer));
+    expect_ok(tally_config_resolve(&command.settings));
+    expect_ok(identity_resolve(&h, &command));
+    json_auto_t *stored =
+        json_pack("{ssso}", "command", h.command, "options", json_copy(h.options));
+    const char *spec = json_string_value(json_object_get(h.options, "trainer"));
+    const char *key = strstr(spec, ",uneven=");
+
+    cr_assert(key != NULL);
+    json_object_set_new(json_object_get(stored, "options"), "trainer",
+                        json_sprintf("%.*s%s", (int)(key - spec), spec,
+                                     key + 1 + strcspn(key + 1, ",")));
+    const bool matches = identity_matches(&h, stored, difference);
+
+    history_close(&h);
+    tally_config_close(&command.settings);
+    return matches;
+}
+
+Test(admission, gives_a_new_key_of_a_stored_trainer_its_default)
+{
+    cr_assert(accepts_admm_without_uneven("admm:nu=0.02"));
+    cr_assert(not(accepts_admm_without_uneven("admm:nu=0.02,uneven=true")));
 }
 
 Test(admission, gives_faster_hosts_more_work)
