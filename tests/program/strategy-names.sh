@@ -59,6 +59,13 @@ holds "r['workers'][0]['share'] + r['workers'][1]['share'] < 0.72"
 on 2,speeds=1x0.1 "${server[@]}" --trainer.nap 0.01
 holds "r['workers'][0]['share'] > 0.8"
 
+# Rank 0 continues while its only peer stalls or is dead.  Alone it needs 7.2 simulated seconds.
+paced=(--trainer server --batch-size 16 --epochs 8 --trainer.nap 0.01)
+on 2,fault=freeze@60,fault_rank=1,fault_seconds=3 "${paced[@]}"
+holds "r['seconds'] < 5.5"
+on 2,fault=kill@60,fault_rank=1 "${paced[@]}"
+holds "r['seconds'] < 7.5"
+
 # ---- one host takes no local steps, however slow a rank or its messages are ----
 
 on 4,node=0,alpha_node=1e-2,speeds=0.01x1x1x1 --strategy async --trainer.flops 1e9 --epochs 4

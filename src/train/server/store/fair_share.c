@@ -6,7 +6,7 @@
  * The workers on the server's host wait for no link, so on a slow one they would train almost alone.
  * They are limited; if there is only one host, rank 0 is.  Work counts both in batches and in seconds
  * of computation, and either credit lets a worker start.  A slow worker earns seconds as quickly as a
- * fast one, so it delays nobody after its first push. */
+ * fast one, so it delays nobody after its first push.  Nobody waits for a worker whose push is overdue. */
 
 #include "train/server/store/serve.h"
 
@@ -30,6 +30,15 @@ static bool is_limited(const tally_store *s, const tally_client *p)
                         : p->rank == c->rank;
 }
 
+/* When p's next message is overdue.  Before its first push, the time of its link is unknown. */
+static double due_time(const tally_client *p)
+{
+    static const double factor = 4, margin_seconds = 0.25;
+
+    return p->received ? p->heard + factor * p->push_interval + margin_seconds
+                       : (double)INFINITY;
+}
+
 static void add(worker_work *sum, double factor, worker_work work)
 {
     sum->batches += factor * work.batches;
@@ -50,8 +59,13 @@ void fair_share_count(tally_store *s, tally_client *p, bool is_valid)
         p->last_push = work;
         return;
     }
+    /* Overlapped pushes may arrive together, so the estimate falls gradually. */
+    p->push_interval =
+        p->pushed > 0 ? fmax(p->heard - p->pushed, p->push_interval / 2) : p->max_quiet;
+    p->pushed = p->heard;
     for (const tally_client *q = s->clients; q < s->clients + s->count; q++)
-        others += q != p && q->presence != LOST && !is_limited(s, q);
+        others += q != p && q->presence != LOST && !is_limited(s, q) &&
+                  p->heard < due_time(q);
     for (tally_client *q = s->clients; q < s->clients + s->count; q++)
         if (is_limited(s, q)) add(&q->credit, (double)SERVER_MAX_LEAD / others, work);
 }
@@ -61,17 +75,26 @@ bool fair_share_is_exceeded(const tally_client *p)
     return p->credit.batches < 0 && p->credit.seconds <= 0;
 }
 
+double fair_share_deadline(const tally_store *s)
+{
+    bool is_any_waiting = false;
+    double deadline = 0;
+
+    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
+        is_any_waiting |= fair_share_is_exceeded(p);
+    if (!is_any_waiting) return (double)INFINITY;
+    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->presence == WORKING && !is_limited(s, p))
+            deadline = fmax(deadline, due_time(p));
+    return deadline;
+}
+
 bool fair_share_release(tally_store *s)
 {
-    bool has_waited = false;
+    const double deadline = fair_share_deadline(s);
 
-    if (!applies(s)) return false;
-    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
-        if (p->presence == WORKING && !is_limited(s, p)) return false;
-    for (tally_client *p = s->clients; p < s->clients + s->count; p++) {
-        if (!fair_share_is_exceeded(p)) continue;
-        p->credit = (worker_work){0};
-        has_waited = true;
-    }
-    return has_waited;
+    if (isinf(deadline) || tally_store_now(s) < deadline) return false;
+    for (tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (fair_share_is_exceeded(p)) p->credit = (worker_work){0};
+    return true;
 }

@@ -20,6 +20,7 @@ static const size_t STEP = SIZE_MAX, LOSS = SIZE_MAX - 1;
 
 tally_status tally_store_tick(tally_store *s, bool steps)
 {
+    if (fair_share_release(s)) s->changed = true;
     do { /* an answer after each loss, as in a replay */
         TALLY_TRY(tally_store_answer(s));
         TALLY_TRY(tally_store_look_for_silence(s));

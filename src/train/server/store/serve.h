@@ -51,7 +51,7 @@ void fair_share_count(tally_store *s, tally_client *p, bool is_valid);
 /* Whether p has to wait for the pushes of others. */
 bool fair_share_is_exceeded(const tally_client *p);
 
-/* Lets all workers start if no such push will come.  Returns whether one had to wait. */
+/* Lets all workers start if no such push is expected.  Returns whether one had to wait. */
 bool fair_share_release(tally_store *s);
 
 /* ---- What follows changes the state, and says so in s->changed ---- */

@@ -30,6 +30,9 @@ tally_status tally_store_take(tally_store *s, size_t which, const tally_note *wh
 tally_status tally_store_tick(tally_store *s, bool steps);
 tally_status tally_store_poll(tally_store *s);
 
+/* When a tick is due even without a message, because a worker stops waiting for others; or infinity. */
+double fair_share_deadline(const tally_store *s);
+
 /* Serves the requests that have arrived, without an entry in the trace, which the progress
  * thread must not write. */
 tally_status tally_store_drain(tally_store *s);

@@ -185,7 +185,9 @@ static tally_status wait_once(worker *w)
     int which;
 
     if (w->own) n += tally_store_watch(w->own, w->list + mine);
-    TALLY_TRY(tally_server_wait(w->job, w->list, n, (double)INFINITY, &which, &note));
+    const double deadline = w->own ? fair_share_deadline(w->own) : (double)INFINITY;
+
+    TALLY_TRY(tally_server_wait(w->job, w->list, n, deadline, &which, &note));
     if (which >= (int)mine) tally_trace_do(comm, "serve");
     if (which >= (int)mine)
         TALLY_TRY(tally_store_take(w->own, (size_t)which - mine, &note));
