@@ -71,6 +71,11 @@ holds "r['seconds'] < 7.5"
 on 4,node=0,alpha_node=1e-2,speeds=0.01x1x1x1 --strategy async --trainer.flops 1e9 --epochs 4
 has log "^method: .*consistency lookahead"
 
+# Nor do several hosts with a fast link, where local steps would relieve a slow server.
+"$TALLY" train --data digits --threads 1 --strategy async --dry-run \
+    --comm sim:clock=cpu,ranks=4,alpha=1e-7,beta=1e-12,speeds=0.3x1x1x1 >plan 2>log
+has plan "^consistency = lookahead"
+
 # ---- benchmarks and reports ----
 
 "$TALLY" bench train "${job[@]}" --comm sim:ranks=2,node=0 --compare pdadmm,pdadmm:trainer.quantize=none \

@@ -342,6 +342,27 @@ static int next_fewer(int hosts)
     return fewer;
 }
 
+/* Whether a server's uncompressed messages take less time than a step of the fastest rank, which the
+ * load of other hosts does not change.  plan: the default one on all hosts. */
+static bool has_fast_link(const auto_conditions *c, const auto_plan *plan)
+{
+    const tally_link_cost link = tally_network_slowest(&c->job.network);
+    const double bytes = (double)(c->job.sizes.weights * sizeof(tally_real));
+    const double mean = auto_relative_time(c, plan);
+    double fastest = mean;
+
+    for (int r = 0; c->times && c->comm && r < c->comm->size; r++)
+        fastest = fmin(fastest, c->times[r]);
+    return 2 * link.alpha + plan->workers * bytes * link.beta <
+           plan->compute * fastest / mean;
+}
+
+static void exclude_local_steps(auto_conditions *c)
+{
+    for (size_t m = 0; m < AUTO_METHODS; m++)
+        if (auto_methods[m].is_local) c->timings.work[m] = (double)INFINITY;
+}
+
 auto_plan auto_best_plan(const auto_conditions *given)
 {
     int hosts = auto_count_hosts(given);
@@ -350,6 +371,7 @@ auto_plan auto_best_plan(const auto_conditions *given)
 
     if (c->request->options->steps && !c->request->options->global_batch)
         c->step_samples = best.global_batch;
+    if (c->base == AUTO_SERVER && has_fast_link(c, &best)) exclude_local_steps(c);
     if (first_method(c) != c->base) best.cost = (double)INFINITY;
     try_methods(c, (auto_plan){.hosts = hosts}, &best);
     if (c->speeds.balanced > 0 && auto_may_follow_timings(c))
