@@ -188,8 +188,8 @@ static tally_status split_at_slow_host(tally_comm *c, void *context)
     tally_comm *half;
 
     (void)context;
-    cr_assert(gt(dbl, tally_cost_all_reduce(&all, 1 << 24, 1).seconds,
-                 3.9 * tally_cost_all_reduce(&healthy, 1 << 24, 1).seconds));
+    cr_assert(lt(dbl, 3.9 * tally_cost_all_reduce(&healthy, 1 << 24, 1).seconds,
+                 tally_cost_all_reduce(&all, 1 << 24, 1).seconds));
     expect_ok(tally_comm_split(c, c->rank / 2, c->rank, &half));
     const tally_network net = tally_network_of(half);
 
