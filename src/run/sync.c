@@ -11,6 +11,7 @@
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "parallel/buckets/plan.h"
+#include "parallel/exchange/levels.h"
 #include "parallel/exchange/powersgd.h"
 #include "parallel/plugin/state.h"
 #include "run/accounting.h"
@@ -374,5 +375,6 @@ tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
     tally_program_state state;
 
     TALLY_TRY(describe_state(s, &state));
+    exchange_note_restore(&s->exchange);
     return tally_program_state_restore(&state, NULL, bytes, size, &s->step);
 }

@@ -152,8 +152,7 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     p->back_codec = step < g->warmup ? &o->plain : &o->back;
     p->v = v.values + p->s.first;
     p->up.arrived = arrived;
-    if (o->shares_residuals || (may_be_restored && g->levels > 1))
-        gather_hand_over_memory(p);
+    if (o->shares_residuals || may_be_restored) gather_hand_over_memory(p);
     if (is_flat(p)) return send_to_peers(p);
     p->host_sum.finished = send_to_peers;
     p->back.arrived = forward_answers;

@@ -165,6 +165,12 @@ bool exchange_compresses_host_sums(const tally_exchange *x)
            !two_level_is_flat(&((const gather_state *)x->inner)->levels);
 }
 
+void exchange_note_restore(tally_exchange *x)
+{
+    for (size_t k = 0; x->ops->open == gather_open && k < x->plan_count; k++)
+        ((gather_state *)x->inner)->buckets[k].v = NULL;
+}
+
 tally_status exchange_share_residuals(tally_exchange *x)
 {
     return exchange_compresses_host_sums(x) ? gather_open_shared_residuals(x)

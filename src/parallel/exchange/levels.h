@@ -26,6 +26,9 @@ static inline bool exchange_wants_two_levels(const char *spec)
  * of a host holds an equal part of the host's residual.  A flat exchange ignores it.  Local. */
 tally_status exchange_share_residuals(tally_exchange *x);
 
+/* After its state was replaced: the next step moves each residual to its owner.  Local. */
+void exchange_note_restore(tally_exchange *x);
+
 /* Whether x compresses the sums of hosts. */
 bool exchange_compresses_host_sums(const tally_exchange *x);
 

@@ -130,6 +130,10 @@ Test(levels, residuals_follow_their_slices_to_another_placement)
     continue_on(&h, "sim:ranks=6,node=2", 3);
     continue_on(&h, "sim:ranks=6,node=0", RANKS);
     continue_on(&h, "sim:ranks=6,node=4", 2);
+    h.spec = "gather:back=coded";
+    continue_on(&h, "sim:ranks=6,node=4", RANKS);
+    h.spec = "gather:levels=2,back=coded";
+    continue_on(&h, "sim:ranks=6,node=3", 2);
 }
 
 Test(levels, for_local_steps_the_ranks_of_a_host_hold_equal_residuals)
@@ -222,6 +226,58 @@ Test(levels, programs_get_two_levels_and_restore_a_flat_state)
     p.levels = NULL;
     cr_assert(sends_16_bits_per_host(step_with_sync, &p));
     cr_assert(sends_16_bits_per_host(step_with_optimizer, &p));
+}
+
+static tally_status open_top_half(tally_sync **s, tally_comm *c, const char *levels)
+{
+    TALLY_TRY(tally_sync_new(s));
+    TALLY_TRY(tally_sync_set(*s, "compression", "topk:k=0.5"));
+    TALLY_TRY(tally_sync_set(*s, "exchange.levels", levels));
+    TALLY_TRY(tally_sync_add(*s, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
+    return tally_sync_open(*s, c);
+}
+
+/* Every element of the gradient is `value`.  Adds those of the result to *total. */
+static tally_status exchange_constant(tally_sync *s, tally_real value, double *total)
+{
+    tally_real *g;
+
+    TALLY_TRY(tally_sync_begin(s, 1, &g));
+    for (size_t i = 0; i < LENGTH; i++)
+        g[i] = value;
+    TALLY_TRY(tally_sync_finish(s, &g));
+    for (size_t i = 0; i < LENGTH; i++)
+        *total += (double)g[i];
+    return TALLY_OK;
+}
+
+static tally_status restore_at_same_step(tally_comm *c, void *totals)
+{
+    double *total = (double *)totals + c->rank;
+    tally_sync *s;
+    void *state;
+    size_t bytes;
+
+    TALLY_TRY(open_top_half(&s, c, "1"));
+    TALLY_TRY(exchange_constant(s, 1, total));
+    TALLY_TRY(tally_sync_save(s, &state, &bytes));
+    tally_sync_close(s);
+    TALLY_TRY(open_top_half(&s, c, "2"));
+    TALLY_TRY(exchange_constant(s, 0, total));
+    TALLY_TRY(tally_sync_restore(s, state, bytes));
+    free(state);
+    for (int step = 0; step < STEPS; step++)
+        TALLY_TRY(exchange_constant(s, 0, total));
+    tally_sync_close(s);
+    return TALLY_OK;
+}
+
+Test(levels, all_of_a_flat_residual_is_sent_after_a_restore_between_steps)
+{
+    double totals[RANKS] = {0};
+
+    expect_ok(tally_launch("sim:ranks=6,node=3", restore_at_same_step, totals));
+    cr_assert(fabs(totals[0] - RANKS * LENGTH) < 0.01, "%g was sent", totals[0]);
 }
 
 Test(levels, a_registered_compressor_must_ask_for_them)
