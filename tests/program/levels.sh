@@ -52,6 +52,10 @@ for option in "--exchange.levels 1" "--aggregate median" "--attack sign_flip:ran
     has_levels 1 ranks=4,node=2 --compression bf16 "${words[@]}"
 done
 
+# The slices of a sparse round are as long as the buckets of one rank.
+has_levels 2 ranks=4,node=2 --strategy sparseloco --model.hidden 4096 --batch-size 1
+grep -q '"bucket": "2048"' run/manifest.json || fail "SparseLoCo has $(grep '"bucket"' run/manifest.json)"
+
 # A run that was stored without the key stays flat.
 has_levels 1 ranks=4 --compression topk
 train ranks=4,node=2 --resume run --steps 2

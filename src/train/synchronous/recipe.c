@@ -42,8 +42,15 @@ static bool may_shrink_buckets(const recipe *r)
            !r->has(r, "zero");
 }
 
+static bool sends_short_round_slices(const recipe *r)
+{
+    return r->has(r, "mix") && r->has(r, "host_sums") && r->has(r, "codec") &&
+           !r->has(r, "half_precision") && !r->has(r, "low_distortion");
+}
+
 bool synchronous_sizes_buckets(const recipe *r)
 {
+    if (sends_short_round_slices(r)) return true;
     return sends_gradients(r) &&
            (may_shrink_buckets(r) || r->has(r, "zero") || r->has(r, "signs_only") ||
             r->has(r, "encoded_messages")) &&
@@ -117,6 +124,16 @@ static void set_bucket(recipe *r)
         recipe_set_count(r, "bucket", kib, "about %.0f KiB for each rank", MESSAGE_KIB);
 }
 
+/* A round has no backward pass to overlap, and its messages are so short that their headers count. */
+static void set_round_bucket(recipe *r)
+{
+    const double usual = r->get(r, "bucket"), slices = floor(r->workers / r->hosts);
+
+    if (r->hosts > 1 && slices > 1 && r->weights * sizeof(tally_real) / 1024 > usual)
+        recipe_set_count(r, "bucket", usual * slices,
+                         "%.0f KiB for each rank of a host", usual);
+}
+
 static bool has_owner_obstacle(const recipe *r)
 {
     static const char obstacles[] = OWNER_OBSTACLES
@@ -152,5 +169,8 @@ void synchronous_choose_messages(recipe *r)
 {
     if (r->workers > 2 && synchronous_codes_replies(r))
         r->choose(r, "exchange.back", "coded", "the sums return in 16 bits too");
-    if (synchronous_sizes_buckets(r)) set_bucket(r);
+    if (sends_short_round_slices(r))
+        set_round_bucket(r);
+    else if (synchronous_sizes_buckets(r))
+        set_bucket(r);
 }
