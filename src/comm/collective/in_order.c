@@ -10,6 +10,8 @@
 
 enum { BLOCK = 1024 }; /* values added at a time, in the first cache */
 
+enum { LINE_VALUES = 64 / sizeof(tally_real) };
+
 typedef struct terms {
     const void *const *each;
     int size;
@@ -21,9 +23,13 @@ static void add(const tally_real *a, const tally_real *b, size_t count, tally_re
 {
     size_t i = 0;
 
-    UNROLLED
-    for (; i + TALLY_LANES <= count; i += TALLY_LANES)
-        store(load(a + i) + load(b + i), to + i);
+    for (; i + LINE_VALUES <= count; i += LINE_VALUES) {
+        __builtin_prefetch(a + i + BLOCK); /* the hardware stops at each page */
+        __builtin_prefetch(b + i + BLOCK);
+        UNROLLED
+        for (size_t k = 0; k < LINE_VALUES; k += TALLY_LANES)
+            store(load(a + i + k) + load(b + i + k), to + i + k);
+    }
     for (; i < count; i++)
         to[i] = a[i] + b[i];
 }
