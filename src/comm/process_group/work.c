@@ -19,7 +19,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { DESCRIPTION_BYTES = 320, LISTED_RANKS = 8 };
+enum { DESCRIPTION_BYTES = 320, LISTED_RANKS = 8, SHORT_BYTES = 64 << 10 };
 
 void tally_pg_lock(tally_pg_world *world)
 {
@@ -174,13 +174,14 @@ static void record(tally_pg_work *w)
 /* Within a node, a short collective takes less time than waking the progress thread. */
 static void try_to_finish(const tally_pg_work *w)
 {
-    const double max_seconds = 20e-6;
     tally_pg_world *world = w->group->world;
     tally_comm *c = world->comm;
 
-    if (world->unfinished != w || !c->progress || c->nodes > 1 || !is_collective(w))
+    if (world->unfinished != w || !c->progress || c->nodes > 1 || !is_collective(w) ||
+        w->transfers.signature.bytes > SHORT_BYTES)
         return;
-    for (const double end = tally_now(c) + max_seconds; !w->done && tally_now(c) < end;)
+    for (const double end = tally_now(c) + TALLY_POLL_SHORT;
+         !w->done && tally_now(c) < end;)
         tally_pg_advance(world);
 }
 
