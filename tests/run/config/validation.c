@@ -243,6 +243,7 @@ static bool is_known(const tally_about *member, char *word)
     return tally_options_find(&tally_config_about, word) ||
            strcmp(word, "several_ranks") == 0 || strcmp(word, "own_objective") == 0 ||
            strcmp(word, "per_tensor_messages") == 0 /* only plug-ins provide it */ ||
+           strcmp(word, "per_sender_messages") == 0 /* likewise */ ||
            any_member(provides, word);
 }
 
