@@ -1,7 +1,9 @@
 /* timing.c — times the parts of a step besides the gradient, each in a few milliseconds.
  *
  * A trial grows with the rank's threads, so that they divide it as they divide a step.  Its time then
- * includes the work that stays serial, and the limit that the memory bandwidth sets. */
+ * includes the work that stays serial, and the limit that the memory bandwidth sets.  A thread that
+ * starts late can make so short a trial a hundred times as long, so the trial of an exchange also runs
+ * at a size that one thread does alone, and the lower time per value counts. */
 
 #include "run/auto/timing.h"
 
@@ -168,17 +170,46 @@ static tally_status time_exchange(tally_comm *c, void *context)
     return status;
 }
 
+/* Lowers *worker and *server to the seconds per value of one trial.  Without an exchange, it is a push. */
+static tally_status time_values(exchange_trial t, size_t side, double *worker,
+                                double *server)
+{
+    const double values = (double)(side * side), speed = sim_speed_of(t.clock);
+    double sending = 0, serving = 0;
+
+    t.side = side;
+    t.seconds = &sending;
+    TALLY_TRY(t.exchange ? tally_launch_alone(time_exchange, &t)
+                         : server_time_push(t.codec, side * side, &sending, &serving));
+    *worker = fmin(*worker, sending / values / (t.exchange ? 1 : speed));
+    *server = fmin(*server, serving / values / speed);
+    return TALLY_OK;
+}
+
+static tally_status time_weights(exchange_trial t, size_t weights, double *worker,
+                                 double *server)
+{
+    const size_t side = trial_side(weights);
+    double sending = (double)INFINITY, serving = (double)INFINITY;
+
+    TALLY_TRY(time_values(t, SIDE, &sending, &serving));
+    if (side > SIDE) TALLY_TRY(time_values(t, side, &sending, &serving));
+    *worker = sending * (double)weights;
+    *server = serving * (double)weights;
+    return TALLY_OK;
+}
+
 tally_status timing_of_pass(const tally_comm *c, size_t weights, double *seconds)
 {
     enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
 
-    const size_t side = trial_side(weights);
+    const exchange_trial trial = {.clock = c, .exchange = "gather", .codec = "fp32"};
+    double server;
 
     *seconds = 0;
     if (sim_counts_flops(c)) return TALLY_OK;
-    TALLY_TRY(tally_launch_alone(
-        time_exchange, &(exchange_trial){c, "gather", "fp32", side, seconds}));
-    *seconds *= (double)weights / (double)(side * side) / GATHER_PASSES;
+    TALLY_TRY(time_weights(trial, weights, seconds, &server));
+    *seconds /= GATHER_PASSES;
     return TALLY_OK;
 }
 
@@ -188,18 +219,12 @@ tally_status timing_of_compression(const tally_comm *c, const tally_config *o,
 {
     const bool is_exact =
         tally_spec_provides(&tally_exchange_family, o->exchange, "exact_mean");
-    const size_t side = trial_side(weights), values = side * side;
-    exchange_trial trial = {c, is_exact ? "gather" : o->exchange, o->codec, side,
-                            worker};
+    exchange_trial trial = {.clock = c, .codec = o->codec};
 
     *worker = *server = 0;
     if (sim_counts_flops(c) || (is_exact && !tally_coding_wanted(o->codec)))
         return TALLY_OK;
-    const bool pushes = tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY);
-
-    TALLY_TRY(pushes ? server_time_push(o->codec, values, worker, server)
-                     : tally_launch_alone(time_exchange, &trial));
-    *worker *= (double)weights / (double)values / (pushes ? sim_speed_of(c) : 1);
-    *server *= (double)weights / (double)values / sim_speed_of(c);
-    return TALLY_OK;
+    if (!tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
+        trial.exchange = is_exact ? "gather" : o->exchange;
+    return time_weights(trial, weights, worker, server);
 }
