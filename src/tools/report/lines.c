@@ -18,15 +18,16 @@ enum {
     CURVES_MOST = REPORT_RUNS_MOST * CHART_METRICS_MOST
 };
 
-typedef enum axis { BY_STEP, BY_SECONDS, BY_BYTES } axis;
+typedef enum axis { BY_STEP, BY_SECONDS, BY_BYTES, BY_RANK_0_BYTES } axis;
 
 static const struct {
     const char *metric, *over, *label;
     line_unit unit;
 } axes[] = {
-    {NULL,             "steps",      "steps",                   LINE_COUNT },
-    {"train/seconds",  "time",       "training time (s)",       LINE_NUMBER},
-    {REPORT_ALL_BYTES, "bytes sent", "bytes sent by all ranks", LINE_BYTES },
+    {NULL,                  "steps",      "steps",                   LINE_COUNT },
+    {"train/seconds",       "time",       "training time (s)",       LINE_NUMBER},
+    {REPORT_ALL_BYTES,      "bytes sent", "bytes sent by all ranks", LINE_BYTES },
+    {"exchange/bytes_sent", "bytes sent", "bytes sent by rank 0",    LINE_BYTES },
 };
 
 /* What a metric is called in a picture that says "loss" already. */
@@ -323,7 +324,7 @@ static void describe(const panel *p, tally_strbuf *text)
                    p->chart->metrics[c->metric]);
         if (c->count > 1) report_add(text, "from %.4g at %.4g ", c->y[0], c->x[0]);
         report_add(text, "to %.4g at %.4g%s. ", c->y[c->count - 1], c->x[c->count - 1],
-                   p->by == BY_BYTES ? " bytes" : "");
+                   axes[p->by].unit == LINE_BYTES ? " bytes" : "");
     }
 }
 
@@ -358,10 +359,14 @@ static tally_status draw_panel(report_page *page, const report_chart *chart, axi
 
 tally_status report_draw_lines(report_page *page, const report_chart *chart)
 {
-    axis last = chart->by_step_alone ? BY_STEP : BY_BYTES;
+    /* The curves of a benchmark have no run folder, and no totals. */
+    const axis drawn[] = {BY_STEP, BY_SECONDS,
+                          page->count && !page->runs->path ? BY_RANK_0_BYTES
+                                                           : BY_BYTES};
+    const size_t count = chart->by_step_alone ? 1 : sizeof drawn / sizeof *drawn;
 
     if (page->sheet.style != REPORT_HTML) return TALLY_OK;
-    for (axis by = BY_STEP; by <= last; by++)
-        TALLY_TRY(draw_panel(page, chart, by));
+    for (size_t i = 0; i < count; i++)
+        TALLY_TRY(draw_panel(page, chart, drawn[i]));
     return TALLY_OK;
 }
