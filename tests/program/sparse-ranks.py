@@ -174,7 +174,8 @@ class Rows(unittest.TestCase):
     def test_the_cost_model_counts_rows(self):
         flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8"
         table = subprocess.check_output(
-            [TALLY, "bench", "predict", *flags.split(), "--ranks", "4", "--compute", "1e-6", "--net", f"sim:{net}"], text=True)
+            [TALLY, "bench", "predict", *flags.split(), "--ranks", "4", "--compute", "1e-6", "--net", f"sim:{net}",
+             "--bare"], text=True)  # as under the FLOP clock, where so short a run is not compressed
         for strategy in "allreduce", "async":
             predicted = next(float(row[2]) for row in map(str.split, table.splitlines()) if row[:2] == ["4", strategy])
             simulated = run(f"{flags} --strategy {strategy} --steps 10 --comm sim:ranks=4,{net}")["seconds"] / 10
