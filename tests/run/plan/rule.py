@@ -89,10 +89,11 @@ class Rule(unittest.TestCase):
                          r"(?s)weight decay 0.002 \(L2\)\n.*meant for SGD; --recipe derived")
 
     def test_spellings(self):
+        """The ranks share a host, since --strategy async may compress between hosts."""
         for a, b in ("", "--model mlp:hidden=128x128"), ("--model.hidden 8", "--model mlp:hidden=8"), \
                 ("--model softmax", "--model.hidden none"), ("--strategy async", "--trainer server"), \
                 ("--strategy diloco", "--mix outer:every=30,lr=0.7 --outer nesterov"):
-            first, second = (dict(plan(f"{TABLE} --comm sim:ranks=2 {flags}"), model="") for flags in (a, b))
+            first, second = (dict(plan(f"{TABLE} --comm sim:ranks=2,node=0 {flags}"), model="") for flags in (a, b))
             self.assertIn("rate", first)
             self.assertEqual(first, second)
 
