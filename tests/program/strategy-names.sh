@@ -54,6 +54,10 @@ on 4 "${server[@]}" --output runs/server
 has log "^method: parameter server on 1 of 4 workers, consistency lookahead, uncompressed"
 holds "r['workers'][0]['share'] < 0.45"
 total=$(python3 -c "import json; r = json.load(open('result.json')); print(4 * r['steps'] * r['bytes_sent_per_rank_per_step'])")
+on 4 "${server[@]}" --trainer.max_lead 0
+holds "r['workers'][0]['share'] > 0.6"
+on 4 "${server[@]}" --trainer.max_lead 1
+holds "r['workers'][0]['share'] < 0.3"
 on 4,node=2 "${server[@]}"
 holds "r['workers'][0]['share'] + r['workers'][1]['share'] < 0.72"
 on 2,speeds=1x0.1 "${server[@]}" --trainer.nap 0.01

@@ -68,8 +68,9 @@ static const struct added_key {
     const char
         *since; /* for a key that is stored only if it is set: its first release */
 } added_keys[] = {
-    {"trainer", "server", "in_flight", "1"  },
-    { "exchange", "gather",  "table",     "whole", "0.8"},
+    {"trainer", "server",   "in_flight", "1"  },
+    { "trainer", "server", "max_lead",         "0", "0.9"},
+    { "exchange", "gather",    "table",     "whole", "0.8"},
 };
 
 static tally_status take_added_key(tally_run *run, const json_t *description,

@@ -325,6 +325,17 @@ static const tally_about *single_member(const tally_family *family, const char *
     return spec ? NULL : tally_spec_member(family, one);
 }
 
+/* The value that tally_config_read gave to a key that the stored trainer did not have yet, or NULL. */
+static const char *added_trainer_key(const settings *s, const char *option,
+                                     const tally_option *key)
+{
+    char name[2 * TALLY_LABEL_MOST];
+
+    if (strcmp(option, "trainer") != 0) return NULL;
+    snprintf(name, sizeof name, "trainer.%s", key->name);
+    return tally_settings_stored(s, name);
+}
+
 /* The stored keys go before those of the spec.  The keys of --data follow from its files. */
 static tally_status keep_stored_keys(settings *s, setting *x, const json_t *flags)
 {
@@ -341,12 +352,14 @@ static tally_status keep_stored_keys(settings *s, setting *x, const json_t *flag
     bool fits = tally_text_append(spec, sizeof spec, &used, "%s", member->name);
 
     for (const tally_option *key = member->options; key && key->name; key++) {
-        const tally_substring value = tally_spec_value(NULL, stored, key->name);
+        const char *added = added_trainer_key(s, x->name, key);
+        const tally_substring value = added ? (tally_substring){added, strlen(added)}
+                                            : tally_spec_value(NULL, stored, key->name);
 
         if (!value.at || tally_spec_value(member, x->value, key->name).at ||
-            !keeps_key(s, flags, x->name, member, key))
+            !(added || keeps_key(s, flags, x->name, member, key)))
             continue;
-        const int bracket = value.at[-1] == '(';
+        const int bracket = !added && value.at[-1] == '(';
 
         fits &= tally_text_append(spec, sizeof spec, &used, "%c%s=%.*s", separator,
                                   key->name, (int)value.length + 2 * bracket,

@@ -36,6 +36,7 @@ typedef struct traffic {
     double service;     /* seconds of a server's processor for a push and its reply */
     double updates;     /* of the server's optimizer, for each push */
     double in_flight;   /* 0: on demand */
+    double max_lead;    /* 0: no limit */
     bool is_synchronous, is_bounded, shares_links;
     bool server_computes; /* a single one, among several ranks */
     bool adapts_turns;
@@ -176,9 +177,9 @@ static double turns_within(const traffic *t, double seconds, worker_group g[PLAC
                                               max_pushes / t->gradients)
                                        : fmax(available, 0) / g[k].period;
 
-        if (k < unlimited && t->server_computes)
+        if (k < unlimited && t->server_computes && t->max_lead > 0)
             turns =
-                fmin(turns, SERVER_MAX_LEAD * mean *
+                fmin(turns, t->max_lead * mean *
                                 (k == OWN ? fmax(t->compute / t->own_compute, 1) : 1));
         g[k].pushes = t->adapts_turns ? max_pushes : turns;
         sum += g[k].count * turns;
@@ -364,6 +365,7 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     const tally_server *o = chosen;
     traffic t = {.net = &job->network,
                  .in_flight = (double)o->in_flight,
+                 .max_lead = server_max_lead(o),
                  .shares_links = job->pass > 0};
 
     TALLY_TRY(read_roles(o, &t));

@@ -13,10 +13,13 @@
 #ifndef TALLY_TRAIN_SERVER_SERVER_H
 #define TALLY_TRAIN_SERVER_SERVER_H
 
+#include <math.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 enum { COMPUTES_AUTO, COMPUTES_YES, COMPUTES_NO };
+
+enum { SERVER_DEFAULT_LEAD = 2 };
 
 /* A program that owns its loop, and leaves the optimizer to the servers.  An update has the mean
  * learning rate of its pushes, and a push without samples only asks for the weights. */
@@ -29,6 +32,7 @@ typedef struct server_program {
 typedef struct tally_server { /* options of the trainer */
     char *servers;            /* a number of ranks that only serve, or "all" */
     int computes;             /* whether a single server is also a worker */
+    double max_lead;          /* store/fair_share.c; NaN if it is not given */
     double flops, nap;
     uint64_t in_flight; /* worker/overlap.c */
     int near;           /* near.c */
@@ -51,7 +55,11 @@ static inline bool tally_server_overlap_pays(double period, double limit)
     return period > 1.25 * limit;
 }
 
-/* A worker beside a server that computes does at most so many times the mean work of the others. */
-enum { SERVER_MAX_LEAD = 2 };
+/* A worker beside a server that computes does at most so many times the mean work of the others.
+ * 0 means no limit. */
+static inline double server_max_lead(const tally_server *o)
+{
+    return isnan(o->max_lead) ? SERVER_DEFAULT_LEAD : o->max_lead;
+}
 
 #endif

@@ -148,7 +148,7 @@ static void tell_of_own_samples(const tally_store *s)
 /* A fast rank 0 may rightly compute the most, but then the others do not wait. */
 static void warn_of_idle_workers(const tally_store *s)
 {
-    static const double min_lead = 0.9 * SERVER_MAX_LEAD;
+    static const double min_lead = 0.9 * SERVER_DEFAULT_LEAD;
     const tally_tale *t = s->tale;
     const double share = tally_server_stats_share(t, t->worker);
     double computing = 0, waiting = 0;

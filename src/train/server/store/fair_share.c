@@ -1,6 +1,6 @@
 /* fair_share.c — keeps a server that also computes from taking most of the samples.
  *
- *     a push of another worker      credit += SERVER_MAX_LEAD work / number of other workers
+ *     a push of another worker      credit += max_lead work / number of other workers
  *     a push of a limited worker    credit -= work
  *
  * The workers on the server's host wait for no link, so on a slow one they would train almost alone.
@@ -19,7 +19,7 @@ static bool applies(const tally_store *s)
 
     return s->servers == 1 && s->count > 1 && s->count == s->job->comm->size &&
            !s->consistency->need && !s->consistency->may_start && !o->record &&
-           !o->replay && !o->program;
+           !o->replay && !o->program && server_max_lead(o) > 0;
 }
 
 static bool is_limited(const tally_store *s, const tally_client *p)
@@ -67,7 +67,8 @@ void fair_share_count(tally_store *s, tally_client *p, bool is_valid)
         others += q != p && q->presence != LOST && !is_limited(s, q) &&
                   p->heard < due_time(q);
     for (tally_client *q = s->clients; q < s->clients + s->count; q++)
-        if (is_limited(s, q)) add(&q->credit, (double)SERVER_MAX_LEAD / others, work);
+        if (is_limited(s, q))
+            add(&q->credit, server_max_lead(s->job->options) / others, work);
 }
 
 bool fair_share_is_exceeded(const tally_client *p)
