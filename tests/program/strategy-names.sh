@@ -54,6 +54,7 @@ on 4 "${server[@]}" --output runs/server
 has log "^method: parameter server on 1 of 4 workers, consistency lookahead, uncompressed"
 holds "r['workers'][0]['share'] < 0.45"
 total=$(python3 -c "import json; r = json.load(open('result.json')); print(4 * r['steps'] * r['bytes_sent_per_rank_per_step'])")
+expect 2 "limits a single server" "$TALLY" train --comm sim:ranks=4 --trainer server:servers=2,max_lead=3
 on 4 "${server[@]}" --trainer.max_lead 0
 holds "r['workers'][0]['share'] > 0.6"
 on 4 "${server[@]}" --trainer.max_lead 1

@@ -352,6 +352,7 @@ static const char declaration[] =
     "if damp=polynomial|hinge uses power\n"
     "if damp=hinge uses after\n"
     "if servers=1 uses computes\n"
+    "if !servers=1 !max_lead=0 rejects .max_lead: it limits a single server that also computes; use --trainer.servers 1\n"
     "if compensate=constant|adaptive uses lambda\n"
     "if compensate=adaptive uses keep\n"
     "if !shared_weights rejects shared_proposal: the optimizer needs its state on "
