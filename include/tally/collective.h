@@ -223,7 +223,9 @@ typedef enum tally_operator {
 } tally_operator;
 
 /* v[0..n) <- that of all ranks combined, the same bits on each.  What is not a number stays
- * so; integers wrap.  Allocates: for programs, not for the steps of a run. */
+ * so; integers wrap.  Allocates: for programs, not for the steps of a run.  The comm keeps
+ * the workspace until it is closed: up to 18 MiB of shared memory on one node, and otherwise
+ * a plan for each power of two up to 8 million values. */
 TALLY_API tally_status tally_all_reduce(tally_comm *c, void *v, size_t n,
                                         tally_kind kind, tally_operator how);
 

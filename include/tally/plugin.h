@@ -1,4 +1,13 @@
-/* plugin.h — compressors and aggregation rules from a file: see docs/reference/plugins.md. */
+/* plugin.h — compressors and aggregation rules from a file: see docs/plugins.md.
+ *
+ * A shared library registers its components (codec.h, aggregate.h) in a constructor.  A
+ * compressor may declare these in about.brings, each after "provides":
+ *
+ *     per_tensor_messages   a piece is the whole gradient, as tally_plugin_layout describes it
+ *     per_sender_messages   it calls tally_plugin_sender
+ *     accepts_host_sums     it may get slices of a host's sum instead of each rank's gradient
+ *
+ * Static variables are not saved, and simulated ranks share them: use tally_plugin_state. */
 
 #ifndef TALLY_PLUGIN_H
 #define TALLY_PLUGIN_H
@@ -29,7 +38,8 @@ TALLY_API tally_status tally_plugin_open(const void *component,
                                          tally_plugin_instance **instance);
 TALLY_API void tally_plugin_close(tally_plugin_instance *p);
 
-/* The names, shapes and offsets of the tensors; borrowed.  NULL if the values are not those of tensors. */
+/* The names, shapes and offsets of the tensors; borrowed.  NULL if the values are not those of tensors:
+ * for rows of an embedding table, pipeline links and some estimates of cost. */
 TALLY_API const tally_layout *tally_plugin_layout(const tally_plugin_instance *p);
 
 /* The number of ranks in the exchange; 1 outside of one. */

@@ -17,7 +17,36 @@
  *
  * run.h ties the five together; sync.h has the exchange alone, for programs with a loop of
  * their own.  environment.h is for those who learn by acting.  option.h says how a table becomes options, help and state;
- * layout.h what vectors, spans and views are; status.h how failures travel. */
+ * layout.h what vectors, spans and views are; status.h how failures travel.
+ *
+ * The interface has three tiers.  All keep working; new features appear in the first.
+ *
+ *     application  sync.h, dist_optimizer.h, process_group.h, inference.h, plugin.h and
+ *                  status.h; tally_launch and tally_abort; opening, splitting and closing
+ *                  a comm, and its ranks and sizes; tally_{barrier,broadcast,gather_all,
+ *                  all_reduce,agree}; tally_run_{set,open,train,score,close} with the
+ *                  run's inputs, options, w, step and result; the signal calls of run.h
+ *     component    the tally_*_ops tables, what their callbacks receive, and
+ *                  tally_register_*; graph.h, objective.h and layout.h; the declarations
+ *                  of option.h; tally_{layer,game,chance,surface,bill}_*, tally_decay*,
+ *                  tally_net_add and tally_tell; messages and nonblocking collectives
+ *     kept for compatibility
+ *                  the rest: driving one component by hand, as with tally_rule_open;
+ *                  tally_{family,options,sampler,ledger}_*; the other fields of tally_run
+ *                  and tally_comm
+ *
+ * Names that are kept for compatibility, and what the manual calls them:
+ *
+ *     rule, rate, codec, mix   optimizer, learning rate, compressor, model averaging
+ *     net, source, row         network, data set, sample
+ *     slope, curve             gradient or directional derivative, Hessian-vector product
+ *     most, room, span         maximum, workspace, slice of the flat weight vector
+ *     sentence, note           error or other message, status of a received message
+ *     about, brings            a component's description, its requirements and defaults
+ *     ops, inner, state        its functions, its private data, what checkpoints store
+ *     liar, lie, tamper        Byzantine rank, alter the gradient, corrupt the message
+ *
+ * The fields of tally_config have the flags' older names, which remain as aliases. */
 
 #ifndef TALLY_H
 #define TALLY_H
