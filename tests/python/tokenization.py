@@ -19,7 +19,8 @@ from transformers import AutoTokenizer
 
 PROGRAM, WORK = sys.argv[1], Path(sys.argv[2])
 PUBLISHED = Path(os.environ.get("TALLY_TEST_DATA", os.devnull), "lm")
-CORPUS = (Path(__file__).parents[2] / "docs/training/data.md").read_text().splitlines() + ["é ü 12345 日本語"] * 9
+# A fixed text with prose, tables, numbers and symbols.  It is no documentation, and its links lead nowhere.
+CORPUS = (Path(__file__).parents[1] / "golden/tokenizer-corpus.txt").read_text().splitlines() + ["é ü 12345 日本語"] * 9
 SPECIAL = ["<unk>", "<s>", "</s>", "<|im_start|>", "<|im_end|>", "<|start_header_id|>", "<|end_header_id|>",
            "<|eot_id|>"]
 LLAMA3 = (r"(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\r\n\p{L}\p{N}]?\p{L}+|\p{N}{1,3}| ?[^\s\p{L}\p{N}]+[\r\n]*|\s*[\r\n]+"
