@@ -1,4 +1,4 @@
-"""sample_data.py — writes the generated data that the tutorials use. It needs only Python.
+"""sample_data.py — writes the generated data for docs/examples.md. It needs only Python.
 
     python3 docs/example/sample_data.py table      fruit.csv, and new-fruit.csv without labels
     python3 docs/example/sample_data.py images     shapes/CLASS/N.png, 16 x 16 pixels

@@ -253,6 +253,9 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
 
 /* ---- a full disk or quota ---- */
 
+/* When another file finds no space, the cache drops its older half, then all that the run does not use,
+ * and then the run's own files.  The write is repeated after each. */
+
 static bool remove_file(const tally_cache *c, uint64_t key)
 {
     char path[TALLY_PATH_MOST];

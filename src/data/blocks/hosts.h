@@ -2,7 +2,7 @@
  *
  * The summaries of units stay on their host.  A source merges them, removes what describes a
  * single row or file, and exchanges the result through these functions.  The manual lists all that
- * is sent, in docs/distributed/large-data.md. */
+ * is sent, in docs/SECURITY.md. */
 
 #ifndef TALLY_DATA_BLOCKS_HOSTS_H
 #define TALLY_DATA_BLOCKS_HOSTS_H

@@ -7,7 +7,7 @@
  * label alone), write +1, end without a newline, and have empty lines and lines that
  * are comments, in any language: all that is read. Indices ascend.
  * qid:N after the label is checked and not
- * used.  Nothing else is read: see docs/reference/file-formats.md. */
+ * used.  Nothing else is read: see docs/reference/formats.md. */
 
 #include "data/tabular/libsvm_parse.h"
 

@@ -7,7 +7,7 @@ from nbclient import NotebookClient
 
 from common import Case
 
-NOTEBOOK = Path(__file__).parents[3] / "docs/tutorials/dataframe.ipynb"
+NOTEBOOK = Path(__file__).parents[3] / "docs/example/dataframe.ipynb"
 CHECKS = """
 assert model.metrics["ranks"] == 4 and model.metrics["options"]["exchange"].startswith("vote")
 accuracy = (model.predict_labels(test) == test["outcome"]).mean()

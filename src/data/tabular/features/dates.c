@@ -3,6 +3,9 @@
  *     2024-03-31   2024/3/31   31.03.2024   3/31/2024      then, optionally:
  *     T14:05:00.25+02:00   14:05 UTC   2:05 PM             an abbreviation such as CET is ignored
  *
+ * A later time with a zone is converted to the zone of training, or to its one UTC offset.  If training had
+ * several offsets, it keeps its own clock within their range, and otherwise gets the nearest.
+ *
  * strptime is not used, since it depends on the locale and accepts 31 February. */
 
 #include "data/tabular/features/dates.h"
