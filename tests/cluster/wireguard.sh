@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Two sites, one behind NAT, train through WireGuard as docs/tutorials/two-sites.md describes, and the switch between
+# Two sites, one behind NAT, train through WireGuard as docs/ssh-hosts.md describes, and the switch between
 # them sees only the tunnel.  Before that, tally doctor finds what is wrong without it.  All addresses exist only
 # in the cluster's namespaces.
 #
 #     host 1 (A) 203.0.113.1 --- switch, 20 ms --- 203.0.113.2 host 2 (NAT) 192.168.7.1 --- 192.168.7.2 host 3 (B)
 . "$(dirname "$0")/../program/lib.sh"
 
-tutorial=$(cd "$(dirname "$0")/../.." && pwd)/docs/tutorials/two-sites.md
+examples=$(cd "$(dirname "$0")/../.." && pwd)/docs/example/wireguard
 export CLUSTER=${CLUSTER:-w$$} CLUSTER_OWNER=$$ CLUSTER_SSH=yes
 cluster() { "$TALLY" cluster "$@"; }
 on() { cluster exec "$1" sh -ec "$2" || fail "on host $1: $2"; }
@@ -63,7 +63,7 @@ on 2 "nft 'add table ip hole; add chain ip hole in { type filter hook input prio
 expect 8 "packets of 1360 bytes reach host $CLUSTER-2, .* ip link set eth0 mtu 1360" launch --interface eth0 doctor
 on 2 "nft delete table ip hole; ip link set eth0 mtu 1500"
 
-# ---- site B moves behind NAT, and the tunnel is made from the tutorial's files ----
+# ---- site B moves behind NAT, and the tunnel is made from the manual's files ----
 
 ip -n "$CLUSTER-2" link add lan type veth peer name lan netns "$CLUSTER-3"
 on 2 "ip address add 192.168.7.1/24 dev lan; ip link set lan up; echo 1 >/proc/sys/net/ipv4/ip_forward
@@ -77,13 +77,13 @@ capture=$!
 await grep -q listening tcpdump
 
 umask 077
-key_a=$(wg genkey) key_b=$(wg genkey) block=0
+key_a=$(wg genkey) key_b=$(wg genkey)
+configurations=([1]=a.conf [3]=b.conf)
 for host in 1 3; do
     mkdir $host
-    block=$((block + 1))
-    awk -v n=$block '/^```/ { inside = $0 == "```ini" && ++seen == n; next } inside' "$tutorial" |
-        sed "s|PRIVATE_KEY_A|$key_a|; s|PRIVATE_KEY_B|$key_b|
-            s|PUBLIC_KEY_A|$(wg pubkey <<<"$key_a")|; s|PUBLIC_KEY_B|$(wg pubkey <<<"$key_b")|" >$host/wg0.conf
+    sed "s|PRIVATE_KEY_A|$key_a|; s|PRIVATE_KEY_B|$key_b|
+        s|PUBLIC_KEY_A|$(wg pubkey <<<"$key_a")|; s|PUBLIC_KEY_B|$(wg pubkey <<<"$key_b")|" \
+        "$examples/${configurations[host]}" >$host/wg0.conf
     on $host "wg-quick up $work/$host/wg0.conf >$work/err.$host 2>&1"
 done
 is_connected() { cluster exec 1 wg show wg0 endpoints | grep -q 203.0.113.2; }
