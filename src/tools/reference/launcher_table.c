@@ -70,7 +70,7 @@ tally_status launcher_table_print(FILE *to)
         "## By launcher\n\n"
         "`tally launch` refuses a `no` before it starts a host. `--sync` can be added to every column, and a\n"
         "`--plugin` counts as the compressor or aggregation rule that it adds. An elastic job has\n"
-        "[real or virtual ranks](../../distributed/elastic.md#ranks). With `--resume`, the early check needs the run folder on the\n"
+        "[real or virtual ranks](../../elastic.md#ranks). With `--resume`, the early check needs the run folder on the\n"
         "launching host, and either `--sync` or that host in the list; otherwise the refusal comes after the hosts answer.\n\n"
         "| | `--sync` | `--balance` | `--elastic` | `--elastic --balance` |\n|---|---|---|---|---|\n",
         to);
