@@ -13,7 +13,8 @@
  *
  * A survey thus costs O(n) datagrams, and one rank reports.  A rank that reaches no leader, or a leader
  * that reaches only a minority, is cut off: it leaves warnings to the others, and ends the run only if
- * no lower rank has done so some seconds later.
+ * no lower rank has done so some seconds later.  So where UDP is blocked only rank 0 warns, and two
+ * equal halves of a job both do.
  *
  * Between surveys nothing is sent, except the heartbeats of trainers that may lose ranks. */
 

@@ -2,7 +2,7 @@
  * not.
  *
  * A file is made there (or in the nearest folder that exists), the other ranks look for
- * it, and it goes again.  A run works either way: docs/training/checkpoints.md. */
+ * it, and it goes again.  A run works either way: docs/checkpoints.md. */
 
 #include "tally/collective.h"
 

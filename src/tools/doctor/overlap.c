@@ -5,8 +5,7 @@
  *     t   both: start the sum, compute without a look at it, wait for it
  *     hidden = (a + b - t) / min(a, b):   1: all of it, 0: one after the other
  *
- * Only a thread of the comm can move messages while its rank computes
- * (docs/clusters/launching.md, TCP networks). */
+ * Only a thread of the comm can move messages while its rank computes (comm/progress.c). */
 
 #include "tally/collective.h"
 

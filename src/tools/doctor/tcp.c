@@ -1,6 +1,6 @@
 /* tcp.c — the settings of TCP and of MPI that cost time on links with latency.
  *
- * bench/results/tcp.md measures each.  They matter little within a data center, so the
+ * bench/results/systems.md measures each.  They matter little within a data center, so the
  * check needs the longest round trip of the check `links`. */
 
 #include "comm/links/survey.h"

@@ -1,7 +1,6 @@
 /* yield.c — whether ranks that wait give up their processor where they share one.
  *
- * Between 4 ranks on 2 processors a sum of 4 bytes took 28 ms without, 0.04 ms with it
- * (docs/clusters/launching.md). */
+ * Between 4 ranks on 2 processors a sum of 4 bytes took 28 ms without, 0.04 ms with it. */
 
 #include "comm/transport/mpi/library.h"
 #include "tools/doctor/doctor.h"

@@ -160,6 +160,7 @@ void placement_choose(host_table *t, elastic_job *job)
 
 /* ---- speeds ---- */
 
+/* A host times a matrix product once, when it connects, so a later change of its load is missed. */
 void placement_compare_speeds(host_table *t)
 {
     double fastest = 0;

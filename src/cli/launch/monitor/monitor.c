@@ -2,7 +2,10 @@
  *
  * mpirun waits without a limit for a daemon that does not call back.  When a host is lost, it waits
  * for as long as TCP tries, 15 minutes, although the ranks have ended.  After a rank has failed, that
- * of Open MPI 4 sometimes deadlocks in PMIx_server_finalize. */
+ * of Open MPI 4 sometimes deadlocks in PMIx_server_finalize.
+ *
+ * Under a plain mpirun, the parameters oob_tcp_keepalive_time, _intvl and _probes shorten the wait
+ * for a lost host. */
 
 #include "cli/launch/monitor/monitor.h"
 

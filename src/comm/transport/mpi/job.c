@@ -274,6 +274,7 @@ static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
                : TALLY_OK;
 }
 
+/* Between hosts, MPICH 4.0 over UCX can deadlock here.  The run folder is complete by then. */
 static void finalize(double timeout)
 {
     tally_alarm *a;

@@ -184,7 +184,7 @@ static void exclude_local_bridges(void)
 
 /* UCX's rendezvous takes several round trips: 148 ms instead of 31 for 128 KiB at a
  * latency of 20 ms.  Above 128 KiB the copies of an eager send slow a fast link down
- * (bench/results/tcp.md).  RDMA and shared memory keep UCX's own choice. */
+ * (bench/results/systems.md).  RDMA and shared memory keep UCX's own choice. */
 static void raise_ucx_eager_limit(bool keeps_rdma)
 {
     const char *local = getenv("MPI_LOCALNRANKS");
