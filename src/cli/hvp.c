@@ -4,7 +4,8 @@
  *
  * Pearlmutter, Fast Exact Multiplication by the Hessian, 1994.  The model is in evaluation
  * mode, so the samples are independent, and neither the number of ranks nor the batch size
- * changes the result beyond rounding. */
+ * changes the result beyond rounding.  The loss is that of `tally eval`, without --penalty and
+ * --class-weights.  Unless the model is pretrained, v and H v include frozen parameters. */
 
 #include "base/allocation.h"
 #include "data/io/file_name.h"

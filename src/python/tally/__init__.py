@@ -1,5 +1,4 @@
-"""Training, collectives, gradient synchronization and inference for NumPy programs: see
-docs/reference/python-api.md.
+"""Training, collectives, gradient synchronization and inference for NumPy programs: see docs/libraries.md.
 
     import numpy, tally                              # tally launch -n 4 python3 program.py
 
@@ -11,6 +10,10 @@ docs/reference/python-api.md.
 
     model = tally.train(X, y, ranks=4)               # in a plain script or a notebook
     tally.load("runs/a").predict(samples)            # inference with a trained model
+
+The library's errors raise TallyError, and an uncaught exception ends all ranks.  A late rank is named after
+`stall_timeout` seconds (5) and awaited for up to `timeout` (600).  If a rank exits while others take another step,
+the job ends with code 8.
 
 For PyTorch: tally.torch.  For scikit-learn: tally.sklearn.
 """

@@ -266,7 +266,7 @@ class Model:
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Writes a copy for `tally.load` that needs no run folder: a safetensors file, or for a pretrained model a
-        folder.  A pickle holds the same.  Frozen tensors stay in the base model's files."""
+        folder.  A pickle holds the same.  Frozen tensors stay in the base model's files, which must still exist."""
         _copies.save(self, Path(path))
 
     def close(self) -> None:

@@ -108,6 +108,10 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
                 optimizer__beta2=0.99, hosts=["a", "b"], sync=True, quiet=True.  test_data and validation_data
                 also take (X, y), and init_from takes a Model.
 
+    A frame keeps its declared types.  Options number its columns from 1, so data__words=[1] makes the first one
+    categorical.  If the stored data cannot hold the labels, as with words beside a sparse matrix, commands and
+    exports show class numbers instead; `tally.load` restores the labels.
+
     `output` keeps the run with a copy of the data, so train(resume=output) continues it; `resume` also takes one of
     its checkpoints, and a new `output`.  Without either the run is deleted with the model.  An interrupt saves a
     checkpoint, ends all ranks and raises KeyboardInterrupt; a second one does not wait for the checkpoint.  A failed

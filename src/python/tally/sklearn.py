@@ -4,6 +4,9 @@
 
     search = GridSearchCV(TallyClassifier(epochs=20), {"lr": [0.01, 0.001], "optimizer__beta2": [0.99, 0.999]})
     search.fit(X, y).predict(X_test)
+
+With `n_jobs`, set `threads` so that the fits share the cores.  The estimators take no sample weights, predict one
+column, and do not support the array API.  NaN is a missing value, except in a sparse matrix.
 """
 
 from __future__ import annotations

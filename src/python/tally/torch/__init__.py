@@ -13,6 +13,19 @@ The common calls of ``torch.distributed`` and ``horovod.torch`` exist under thei
 With PyTorch 2, importing this package registers the ``torch.distributed`` backend ``"tally"``, and
 ``python3 -m tally.torch train.py`` runs an unedited torchrun program on it.
 
+The backend needs no master address.  It has every collective and point-to-point call, reduction and dtype:
+
+- A reduction has the same bits on all ranks.  8- and 16-bit floats are accumulated in float32.  Sparse
+  tensors have only ``all_reduce`` with SUM.
+- ``new_group`` sends no message, so it also works when only the members call it.
+- A thread advances asynchronous calls.  A group's collectives run in order, but on links with latency
+  up to 4 all-reduces of different tensors overlap.  ``torch.profiler`` shows waits as ``tally:wait``.
+- A rank that has exited is an error in every call that needs it, and the job cannot continue.
+- The default store is local to each process: to share keys, create a ``TCPStore``.
+- GPU tensors are staged through host memory on the stream of the call, so a CUDA graph cannot capture a
+  collective.  ``async_op=True`` returns before the copy, unless an unfinished collective writes to the
+  same storage or the values need a conversion.  ``barrier()`` waits for the current stream.
+
 ``_runner``, ``_backend`` and ``_wrappers`` are the three parts; the modules beside them are shared.
 """
 

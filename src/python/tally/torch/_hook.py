@@ -25,6 +25,7 @@ class Hook:
     With error feedback, nothing is sent before the last bucket.  If a gradient has overflowed on any
     rank, all gradients become NaN and the state is unchanged, so that ``GradScaler`` skips the step.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
+    The hook also works over gloo.  It cannot follow a loss scale that the program applies itself.
 
     Args:
         comm: The ranks, which must be those of DDP's process group.  Default: all.

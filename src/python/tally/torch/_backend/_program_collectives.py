@@ -77,6 +77,6 @@ class ProgramCollectives:
             setting = f"; use {_SETTINGS[function]}" if function in _SETTINGS else ""
             lines.append(f"{site.seconds:7.2f} s {site.calls:6} x {site.kind} at {path.rpartition('-packages/')[2]}:{line} "
                          f"in {function}{setting}")
-        lines.append("to remove them in Trainer, TRL and Lightning, see docs/distributed/pytorch-collectives.md")
+        lines.append("to remove them in Trainer, TRL and Lightning, see docs/pytorch.md")
         print("".join(f"tally: {line}\n" for line in lines), end="", file=sys.stderr, flush=True)
         self._has_reported = True

@@ -1,4 +1,10 @@
-"""Keeps the rounds of all trained parameters, whatever the program does with its optimizers, and merges them."""
+"""Keeps the rounds of all trained parameters, whatever the program does with its optimizers, and merges them.
+
+A merge on demand is skipped, with a message, if another rank trains on or is late by 10 s plus two rounds, if a backward
+pass is pending, if the program has changed the weights since the last step, or inside a forward pass or an optimizer step.
+A call that comes in every step or every other is skipped silently.  A round or merge that falls due while a backward pass
+needs a weight is added to that weight afterwards.
+"""
 
 from __future__ import annotations
 

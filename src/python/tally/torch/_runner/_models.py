@@ -1,4 +1,7 @@
-"""The hooks that the runner attaches to a program's DDP models, and their saved state."""
+"""The hooks that the runner attaches to a program's DDP models, and their saved state.
+
+A second model writes to DIR/model-2 and FILE-2.  If --resume and --output name one folder, new metrics go to DIR/resume-N.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Combines the gradient of a group with those of the other groups, in every step."""
+"""Combines the gradient of a group with those of the other groups, in every step.
+
+The vote, bf16, sign and topk run on the gradient's device, and only their messages reach the host.  Other methods copy
+the whole gradient to the host, as does a run with --bucket, --seed, --output, --trace or options of the exchange.
+"""
 
 from __future__ import annotations
 

@@ -30,7 +30,8 @@ def _to_device(value: Any, device: torch.device) -> Any:
 
 class DistributedDataParallel(torch.nn.Module):
     """Replaces ``torch.nn.parallel.DistributedDataParallel``: after each backward pass, every
-    ``.grad`` is reduced over all ranks.  Creation and backward passes are collective.
+    ``.grad`` is reduced over all ranks.  Creation and backward passes are collective.  A
+    ``DistributedSampler`` needs its ``num_replicas`` and ``rank`` explicitly.
 
     Args:
         module: The module.  All ranks start from the parameters and buffers of rank 0.

@@ -145,7 +145,12 @@ def LocalSGD(optimizer: torch.optim.Optimizer, model: Any = None, local_steps: i
     """Averages the weights of all ranks every ``local_steps`` steps (Stich 2018).  Collective.
 
     All ranks start from the model of rank 0, must take the same number of steps, and end with
-    ``optimizer.close()``.
+    ``optimizer.close()``, which ends the last round and averages the buffers.
+
+    ``.grad`` and clipping stay local.  Weights are kept as float32, and float64 models are refused.  To
+    freeze or unfreeze parameters, close and wrap again.  If each rank loads its own ``state_dict()``,
+    training resumes bit for bit.  All ranks may also load the state of one.  With another number of ranks
+    the strategy's state is reset.
 
     Args:
         optimizer: The optimizer of the local steps, which is modified and returned.
@@ -199,7 +204,8 @@ def ParameterServer(optimizer: torch.optim.Optimizer, model: Any = None, stalene
     """Trains asynchronously: each step pushes to the servers and pulls the current weights.
 
     Every rank is a worker and, in the background, the server of a slice of the weights.  Ranks may
-    take different numbers of steps; ``optimizer.close()`` serves until all have called it.
+    take different numbers of steps; ``optimizer.close()`` serves until all have called it.  Only
+    ``step()`` may change the weights.  A run resumes from the weights of rank 0, without error feedback.
 
     Args:
         staleness: Without ``lookahead``, by how many steps a rank may be ahead of the slowest (Ho et

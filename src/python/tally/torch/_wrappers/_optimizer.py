@@ -212,6 +212,17 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     All ranks start from the parameters and buffers of rank 0.  ``step()`` reduces whatever ``.grad``
     holds at that time, so any number of backward passes may precede it.
 
+    - To clip, call ``optimizer.synchronize()`` first, after ``scaler.unscale_(optimizer)`` if there is a
+      ``GradScaler``.  An earlier in-place change raises an error.  A change through ``.grad.data``, or a
+      new ``.grad``, counts as this rank's own gradient.  If one rank overflows, all skip the step.
+    - After ``exchange="vote"``, ``.grad`` holds signs, so use a learning rate as for signSGD.
+    - Parameters may be tied, unused, frozen or added at any time.  One that no rank used keeps ``.grad = None``.
+    - Gradients are sent as float32, or float64 with the plain all-reduce.  Sparse ones raise an error.
+    - With ``overlap``, a gradient that changes later is sent again, or raises an error under error feedback.
+    - ``state_dict()`` includes this rank's error feedback, so save one file per rank.  Another rank's state
+      loads without it.  A copy or pickle is distributed too, but writes no run folder.
+    - Buffers, such as batch-norm statistics, stay per rank.
+
     Args:
         optimizer: The optimizer, which is modified and returned.
         model: The module that owns the parameters, or its ``named_parameters()``.

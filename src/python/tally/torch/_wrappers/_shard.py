@@ -184,7 +184,8 @@ def shard(loader: Iterable[Any], comm: Comm | None = None) -> Shard:
     the round's samples, and a rank for which no batch is left gets a repeated one with weight zero.
     The weight applies to the backward passes that run before the next batch is requested.
 
-    Iterating is collective.  To iterate on one rank alone, use ``loader`` itself.
+    Iterating is collective.  To iterate on one rank alone, use ``loader`` itself.  Every rank reads all of
+    an ``IterableDataset``.
 
     Args:
         loader: A ``DataLoader`` or any iterable of batches, with the same data on all ranks.
