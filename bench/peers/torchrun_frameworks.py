@@ -1,5 +1,5 @@
 """torchrun_frameworks.py MODEL STEPS SECONDS — Trainer, TRL and Lightning, as they are and with the settings of
-docs/distributed/pytorch-collectives.md, under the runner's --strategy.
+docs/pytorch.md, under the runner's --strategy.
 
 Each forward pass sleeps for SECONDS, in place of a large model on a GPU.  Rank 0 prints the time of a step and the
 program's own collectives in it, over STEPS steps after the first five.

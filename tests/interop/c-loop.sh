@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The program of docs/reference/c-api.md: with strategy async it ends within 2 points of all-reduce.
+# docs/example/classifier.c: with strategy async it ends within 2 points of all-reduce.
 # It links LIBRARY, or without that uses the tally-config beside TALLY, as a wheel installs it.
 . "$(dirname "$0")/../program/lib.sh"
 
@@ -30,7 +30,7 @@ compare() {
     done
 }
 
-"$root/tests/docs/extract-code" "$root/docs/reference/c-api.md" 1 >"$work/products.c" || exit 1
+cp "$root/docs/example/classifier.c" "$work/products.c" || exit 1
 compare products 1 2 3 8
 sed 's/int label = .* ? /int label = x[1] * x[1] + x[2] * x[2] + x[3] * x[3] < 1 ? /' "$work/products.c" >"$work/sphere.c"
 cmp -s "$work/products.c" "$work/sphere.c" && fail "the second data set is the first"

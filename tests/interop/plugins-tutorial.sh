@@ -17,9 +17,9 @@ cd "$work" || exit 1
 
 python_block() { awk '/^```/ { inside = $0 == "```python"; next } inside' "$1"; }
 
-page=$root/docs/tutorials/own-compressor.md
+page=$root/docs/plugins.md
 python_block "$page" >int4.py
-awk '/^```/ { fenced = !fenced } !fenced && /^    /' "$page" | sed 's/--html/--json &/' >commands
+awk '/^```/ { fenced = !fenced } !fenced && /^    / && $1 != "cc"' "$page" | sed 's/--html/--json &/' >commands
 timeout 600 bash -eu commands >out 2>err || fail "the tutorial: $(<err)"
 python3 - <<'END' || fail "the tutorial's result: $(<out)"
 import json
@@ -39,7 +39,7 @@ learns() {
     within 0.2 "$(field test_accuracy <out)" 1 || fail "$*: accuracy $(field test_accuracy <out)"
 }
 
-python_block "$root/docs/reference/plugins.md" >shortest.py
+cp "$root/docs/example/shortest.py" .
 learns --plugin shortest.py --aggregate shortest:keep=3 --attack nan:ranks=1
 
 # compile NAME EDIT: NAME.so from the example, after an edit by sed.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The settings of docs/distributed/pytorch-collectives.md remove every collective from a step of Trainer, TRL and Lightning.
+# The settings of docs/pytorch.md remove every collective from a step of Trainer, TRL and Lightning.
 . "$(dirname "$0")/../program/lib.sh"
 . "$(dirname "$0")/python-lib.sh"
 
