@@ -2,6 +2,7 @@
 #
 # Frames of a path with latency, loss or a shared rate are redirected before they reach the bridge: to an ifb device
 # with netem, or to tally-switch (src/tools/switch) if the kernel has no netem.  Other paths stay in the kernel.
+# Only tally-switch has been tested with real traffic.  Under netem, a change of a link drops the packets in flight.
 # shellcheck shell=bash disable=SC2154 # launch/cluster sets self, state and switch
 
 mac_prefix=02:00:0a:4d:00

@@ -1,4 +1,11 @@
-/* usage.c — all bytes and all seconds of a run, by purpose. */
+/* usage.c — all bytes and all seconds of a run, by purpose.
+ *
+ * Before an evaluation or a checkpoint, the ranks finish their transfers and wait for the slowest,
+ * which counts as training.  So does the time in which a server evaluates while its workers continue.
+ *
+ * Apart from gradients, n ranks send O(n log n) bytes.  These still grow faster: the watchdog's table
+ * of ports, the list of a checkpoint's files on hosts with their own disks, and records that every rank
+ * uses (batch normalization, the sums of an ADMM team, measured speeds, and the margins of the AUC). */
 
 #include "run/usage.h"
 

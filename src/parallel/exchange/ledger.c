@@ -6,7 +6,9 @@
  *     ledger   predicted = the bills of all steps; counted = what a span's messages
  *              came to, in the proportions of the bill
  *
- * Nothing of this is done while a run computes, but for one addition a message. */
+ * Nothing of this is done while a run computes, but for one addition a message.
+ *
+ * A message that covers several tensors is divided by their numbers of coordinates, even if sparse. */
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"

@@ -1,5 +1,7 @@
 /* account.c — what a run cost: where the time of its steps went, what it sent, and when
- * it got where it should. */
+ * it got where it should.
+ *
+ * Without a target, the first step or round of local steps is not timed. */
 
 #include "tools/bench/account.h"
 

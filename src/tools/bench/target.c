@@ -1,5 +1,9 @@
 /* target.c — training until so much is right: when a run got there, and what it had
- * sent by then. */
+ * sent by then.
+ *
+ * A run is evaluated every --look-every steps, or at the next end of a round of local steps, so its
+ * time is late by half that interval on average.  Evaluation is not timed, except under the
+ * parameter server and Hogwild. */
 
 #include "tools/bench/target.h"
 

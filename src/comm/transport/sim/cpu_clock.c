@@ -1,7 +1,11 @@
 /* cpu_clock.c — what clock=cpu charges a simulated rank: its thread's CPU time, and its messages.
  *
  * The simulator's own work, such as copying messages and switching threads, is not charged.  A
- * model of the real transport takes its place: TCP between nodes, and a copy within one. */
+ * model of the real transport takes its place: TCP between nodes, and a copy within one.
+ *
+ * There is no congestion control, so a saturated link is too fast.  Waiting for a disk is free, and
+ * the ranks of a node do not divide the update among them as real ones do.  bench/cpu-clock compares
+ * this clock with real ranks. */
 
 #include "comm/transport/sim/cpu_clock.h"
 

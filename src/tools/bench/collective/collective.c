@@ -1,7 +1,9 @@
 /* collective.c — `tally bench collective`: Tally's collectives beside those of MPI, by size.
  *
  * A repetition lasts from a barrier until the slowest rank has its result, which is then
- * verified.  The two libraries take turns, so that both see the same machine. */
+ * verified.  The two libraries take turns, so that both see the same machine.
+ *
+ * Tally's all-to-all does not copy a rank's own block, while MPI's does. */
 
 #include "base/text.h"
 #include "comm/collective/reduce.h"

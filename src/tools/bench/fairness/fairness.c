@@ -1,4 +1,8 @@
-/* fairness.c — the flags that make rows comparable, and one recipe for all of them. */
+/* fairness.c — the flags that make rows comparable, and one recipe for all of them.
+ *
+ * With --same-recipe, every row gets the recipe of all-reduce on the job's ranks, or in bench scaling
+ * that of one host.  An entry's own options win.  The vote keeps its optimizer and learning rate, and
+ * ADMM and layerwise keep their whole recipe. */
 
 #include "tools/bench/fairness/fairness.h"
 

@@ -2,7 +2,10 @@
  *
  * Every row gets the same number of trials and the same validation set, and with a target the
  * fastest trial wins: Dahl et al., Benchmarking Neural Network Training Algorithms, 2023,
- * arXiv:2306.07179.  No measured run has the seed of the trials. */
+ * arXiv:2306.07179.  No measured run has the seed of the trials.
+ *
+ * By default the trials vary the learning rate, or ADMM's rho, from 1/16 to 16 times the row's value,
+ * which is the first trial.  Without a validation set, a tenth of the training set is held out. */
 
 #include "base/declaration.h"
 #include "base/option.h"

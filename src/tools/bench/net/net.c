@@ -6,7 +6,11 @@
  *     pairs    a row per pair of hosts: latency, bandwidths, message rate
  *     training the links by which a run chooses its algorithms (comm/measurement.c)
  *
- * and the comm of `tally train --comm` that simulates these links. */
+ * and the comm of `tally train --comm` that simulates these links.
+ *
+ * The fit leaves out slow hosts.  A pair's rate is the best of --rounds.  Above 16 hosts, each is
+ * paired only with the first and the next, unless --all-pairs is given.  At the end, half of the
+ * ranks send to the other half at once, which reveals a shared link. */
 
 #include "base/scalar.h"
 #include "base/text.h"

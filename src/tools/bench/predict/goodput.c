@@ -9,7 +9,9 @@
  *     synchronous, snapshots     c: copy the weights, send as much to a neighbor; R: takeover
  *     synchronous, checkpoints   c: save; R: restart
  *     local steps                as with snapshots, but r is the rate of one learner's
- *                                processes, and the other learners continue */
+ *                                processes, and the other learners continue
+ *
+ * The model assumes a spare for each lost process, and ignores simultaneous failures of neighbors. */
 
 #include "tools/bench/predict/goodput.h"
 

@@ -11,7 +11,9 @@
  *     work         what the exchange computes on one rank alone: coding, counting,
  *                  products.  Not the adding of sums
  *     exchange     all waiting for the network: train/cost.h
- */
+ *
+ * The figures are means over whole rounds of a long run, without SparseLoCo's last round.  A message
+ * of variable length counts with its upper bound, which for `threshold` can be far too high. */
 
 #include "tools/bench/predict/step.h"
 

@@ -7,7 +7,10 @@
  *     fixed           = work - ideal - extra samples
  *
  * So fixed work is what does not shrink with a rank's batch, such as updates and compression.  It
- * is negative where a sample costs less than in the baseline. */
+ * is negative where a sample costs less than in the baseline.
+ *
+ * With the parameter server and ADMM, all waiting counts as `link` and none as `imbalance`.  `start`
+ * covers reading cached data, building the model and measuring links, but not starting processes. */
 
 #include "tools/bench/scaling/measurement.h"
 
