@@ -97,7 +97,7 @@ loses_worker 4
 within 0.2 "$(field test_accuracy <"$work/out")" 0.9 || fail "a poor model: $(cat "$work/out")"
 
 # The manual's example survives its fault.
-read -ra example < <(sed -n 's/^    tally \(train .*fault=kill.*\)/\1/p' "$golden/../../docs/clusters/simulation.md")
+read -ra example < <(sed -n 's/^    tally \(train .*fault=kill.*\)/\1/p' "$golden/../../docs/communication-cost.md")
 expect 0 "worker rank 3 has been silent" "$TALLY" "${example[@]}" --threads 1 --precision float
 
 # Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.

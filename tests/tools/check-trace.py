@@ -1,5 +1,5 @@
 """check-trace.py FILE...: holds traces of tally train to Chrome's Trace Event Format, and to
-what docs/clusters/profiling.md promises.  read(FILE) for tests that look closer."""
+what docs/communication-cost.md promises.  read(FILE) for tests that look closer."""
 import json
 import sys
 
