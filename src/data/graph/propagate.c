@@ -5,7 +5,8 @@
  * Wang, Yu, Chai, Chen and Zhao, Toward Quantized Model Parallelism for Graph-Augmented
  * MLPs Based on Gradient-Free ADMM Framework, 2022, arXiv:2105.09837, section III,
  * where columns are nodes: H, H S, ..., H S^(K-1); Chen, Bian and Bruna, On Graph
- * Neural Networks versus Graph-Augmented MLPs, 2020, arXiv:2010.15116.
+ * Neural Networks versus Graph-Augmented MLPs, 2020, arXiv:2010.15116.  The default of five
+ * blocks follows the code of Wang et al.; their text has four.
  *
  * All nodes propagate, 64 columns of H at a time, and the rows of the samples are kept.  In
  * the cache of blocks such a slab is a unit, which has `count` rows for each hop.

@@ -6,7 +6,8 @@
  * 2023, arXiv:2305.14314, section 3.  Unlike NF4's they need no table and no search:
  * |q| = sqrt(16 + |level|) - 4.  The scale has a sign, so that the block's largest value gets
  * the side with the extra level.  A few scales are tried, each is refitted to its levels by
- * least squares, and the best is kept.
+ * least squares, and the best is kept.  Unlike in QLoRA, a block has 32 values, and the scales
+ * are not quantized again.
  *
  * It has the size of llama.cpp's Q4_0, and about 0.8 of its squared error on normal values. */
 

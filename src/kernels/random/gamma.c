@@ -4,7 +4,8 @@
  *                accepted if ln u < z^2/2 + d - d v + d ln v: 95 % are
  *     Gamma(a) = Gamma(a + 1) u^(1/a),  a < 1
  *
- * Marsaglia and Tsang, A Simple Method for Generating Gamma Variables, 2000. */
+ * Marsaglia and Tsang, A Simple Method for Generating Gamma Variables, 2000.  It works in
+ * logarithms, so that small shapes do not round to 0. */
 
 #include "kernels/random/gamma.h"
 

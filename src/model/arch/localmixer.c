@@ -6,7 +6,13 @@
  * Ren, Kornblith, Liao and Hinton, Scaling Forward Gradient With Local Losses, 2022,
  * arXiv:2210.03310.  Each block ends in an auxiliary classifier, which no later layer
  * reads: model/forward_gradient.c takes its local loss from it.  On MNIST the default is
- * the paper's S/1/1 with 272K weights, and channels=512,groups=16 its M/1/16. */
+ * the paper's S/1/1 with 272K weights, and channels=512,groups=16 its M/1/16.
+ *
+ * Departures: all blocks have one width, without downsampling.  The auxiliary classifiers
+ * normalize all channels after pooling, not each group before it.  Initial weights have the
+ * deviation 1 / sqrt(n), and classifiers half of that; the authors have min(2 / sqrt(n), 0.1), and
+ * a last classifier of 0.  A block's last layer is perturbed also where its ReLU is off.  The
+ * losses of patches and groups are averaged, not summed. */
 
 #include "model/model.h"
 #include "model/net.h"

@@ -9,7 +9,8 @@
  * Batch-Normalized Models, 2017, arXiv:1702.03275, algorithms 1 and 2.  No gradient
  * flows through r and d.  In the first `plain` batches r = 1 and d = 0, which is batch
  * norm.  Then both bounds grow linearly over `ramp` batches, as in section 4.  `sync`,
- * M and S are as in batch_norm.c; a third buffer counts the batches. */
+ * M and S are as in batch_norm.c; a third buffer counts the batches.  By default the bounds
+ * start to grow after 500 batches; the paper waits for 5,000. */
 
 #include "graph/op/op.h"
 #include "model/layer/norm.h"

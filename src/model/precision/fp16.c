@@ -4,7 +4,8 @@
  *
  * Values below 6e-8 underflow and values above 65504 overflow, so the loss is
  * multiplied by a dynamic scale S: see model/loss_scaling.c.  Micikevicius et al.,
- * Mixed Precision Training, 2017, arXiv:1710.03740. */
+ * Mixed Precision Training, 2017, arXiv:1710.03740.  Here weights, activations and sums stay
+ * in fp32. */
 
 #include "model/precision/narrow.h"
 #include "model/precision/precision.h"

@@ -5,7 +5,8 @@
  *     e4m3    4 bits of exponent, 3 of fraction: up to 448, without infinity
  *     e5m2    5 bits of exponent, 2 of fraction: up to 57344
  *
- * Micikevicius et al., FP8 Formats for Deep Learning, 2022, arXiv:2209.05433. */
+ * Micikevicius et al., FP8 Formats for Deep Learning, 2022, arXiv:2209.05433.  Unlike in the
+ * paper, both passes use the same format. */
 
 #include "model/precision/narrow.h"
 #include "model/precision/precision.h"

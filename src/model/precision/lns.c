@@ -4,7 +4,7 @@
  *
  * s: max |x|; 0 stays 0.  Zhao, Dai, Venkatesan, Liu, Khailany, Dally and Anandkumar,
  * Low-Precision Training in Logarithmic Number System using Multiplicative Weight Update,
- * 2021, arXiv:2106.13914, section 3. */
+ * 2021, arXiv:2106.13914, section 3.  Here sums stay in fp32. */
 
 #include "model/precision/narrow.h"
 #include "model/precision/precision.h"

@@ -10,7 +10,10 @@
  *
  * Silver, Goyal, Danihelka, Hessel and van Hasselt, Learning by Directional Gradient
  * Descent, 2022.  With one direction at the angle t from the gradient, the squared error is
- * |grad f|^2 sin^2 t, and g never ascends.  State: v, on each rank. */
+ * |grad f|^2 sin^2 t, and g never ascends.  State: v, on each rank.
+ *
+ * Departures: the networks are not recurrent, the learned direction is a vector and not the output
+ * of a network, and fixed directions are an addition. */
 
 #include "optim/estimator/blocks.h"
 #include "optim/estimator/directions.h"

@@ -11,7 +11,8 @@
  * first two are unbiased: the variance of `weight` grows with the number of weights, that
  * of `activity` with the outputs of a layer.  `activity` perturbs the output of a batch
  * norm instead of its input, and omits how a sample moves the losses of others through the
- * statistics of later batch norms.
+ * statistics of later batch norms.  Both papers draw u from a Gaussian.  Ren et al.'s
+ * contrastive loss is not implemented.
  *
  * State: none.  Derivatives are exact, not finite differences. */
 

@@ -5,7 +5,8 @@
  * Each rank stores the gradients of its own samples, which no other rank draws, and
  * their sum / n.  The ranks' parts add up, so the table needs no communication.  State:
  * one vector per sample.  A run that resumes on other ranks, or without a rank's file,
- * fills the table again. */
+ * fills the table again.
+ * Unlike in the papers, whole gradients are stored for linear models too. */
 
 #include "optim/estimator/table.h"
 

@@ -10,7 +10,8 @@
  * Luo et al., Adaptive Gradient Methods with Dynamic Bound of Learning Rate, 2019,
  * arXiv:1902.09843.  The corrections sit inside the clip, as in the authors' code: once
  * a bound holds they are gone.  final counts in rates, so that bounds follow the
- * schedule; the code's final_lr is final times the base rate. */
+ * schedule; the code's final_lr is final times the base rate.  The paper's factor 1 / sqrt(t)
+ * is left out, as in that code. */
 
 #include "optim/optimizer/bounds.h"
 

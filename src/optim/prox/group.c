@@ -4,7 +4,7 @@
  *     w_G <- max(1 - rate strength / ||w_G||, 0) w_G
  *
  * Yuan and Lin, Model Selection and Estimation in Regression with Grouped Variables,
- * 2006. */
+ * 2006.  Unlike in the paper, groups of different sizes cost the same. */
 
 #include "optim/prox/prox.h"
 

@@ -6,7 +6,8 @@
  * with f the best loss, m and s the mean and standard deviation at x.  Jones, Schonlau
  * and Welch 1998; Snoek et al. 2012, arXiv:1206.2944.  A running trial enters with the
  * mean of all losses, so that no other is placed at the same point (Ginsbourger et al.
- * 2010, the constant liar). */
+ * 2010, the constant liar).  Unlike in Snoek et al., length scales are fitted, not
+ * marginalized, and losses are log-transformed. */
 
 #include "kernels/random/random.h"
 #include "optim/search/gp.h"

@@ -5,7 +5,7 @@
  *
  * Jamieson and Talwalkar 2016, arXiv:1502.07943, without waiting for the others: Li et
  * al. 2020, arXiv:1810.05934.  A promoted trial is not restarted: it is trained once,
- * with the schedule of a whole run. */
+ * with the schedule of a whole run.  A stopped trial is never resumed. */
 
 #include "optim/search/search.h"
 

@@ -5,7 +5,8 @@
  *
  * Baruch, Baruch, Goldberg, A Little Is Enough: Circumventing Defenses For Distributed
  * Learning, 2019, arXiv:1902.06156, Algorithm 3.  All liars say the same; so near to
- * the mean, a liar is often nearer to it than most of the honest. */
+ * the mean, a liar is often nearer to it than most of the honest.  The paper estimates mu and
+ * sigma from the attackers' own data. */
 
 #include "kernels/vector/elementary.h"
 #include "parallel/attack/attack.h"

@@ -8,6 +8,9 @@
  * Pre-training with SparseLoCo, 2025, arXiv:2508.15706.  Every part of the model gets the same
  * density, whatever the scale of its values.  Biased: it needs error feedback.
  *
+ * Departures: a chunk is not a tile, and has its own levels.  The mean is over all ranks, where
+ * the authors' code divides by the senders.
+ *
  * Message: the size in bytes of every section but the last, then the sections, which threads
  * code independently.  A section is a stream of bits for consecutive chunks: each has its table
  * of levels, then c pairs of an index and a value.  NaN is larger than all values, and its

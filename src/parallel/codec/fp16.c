@@ -5,7 +5,8 @@
  * IEEE 754 binary16: 6.1e-5 to 65504 at 11 bits, below that in steps of 2^-24, above it
  * infinity.  Micikevicius et al., Mixed Precision Training, 2017, arXiv:1710.03740,
  * scale a loss into that range; `scale` multiplies before rounding and divides after.
- * 2 bytes a value.  An infinity or NaN stays one and is numbers to the receiver. */
+ * 2 bytes a value.  An infinity or NaN stays one and is numbers to the receiver.  Unlike
+ * theirs, the scale is fixed and applies only to messages. */
 
 #include "kernels/bits/half.h"
 #include "parallel/codec/elementwise.h"

@@ -7,7 +7,8 @@
  * Karimireddy, Rebjock, Stich, Jaggi, Error Feedback Fixes SignSGD and other Gradient
  * Compression Schemes, 2019, arXiv:1901.09847, section 3; scale=norm is what 1-bit Adam
  * sends (Tang et al. 2021, arXiv:2102.02888, as released).  sign(0) = +1, and so is
- * that of -0.0 and NaN.  Biased: wants error feedback.
+ * that of -0.0 and NaN.  Biased: wants error feedback.  The paper has one scale for each
+ * tensor.
  *
  * Message: the signs in words of 64 (set = negative, the rest of the last word clear),
  * then a float for each block.  In a block of n values the mean keeps |v|_1^2 / (n

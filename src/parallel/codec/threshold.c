@@ -10,7 +10,7 @@
  * DGC's released code adapts its own (Lin et al. 2017, arXiv:1712.01887); when a raise
  * leaves none at all, the first `most` from before it go.  Biased: wants error
  * feedback. NaN passes.  The level is found by bisection: each try counts all values,
- * and two passes collect.
+ * and two passes collect.  Strom sends the threshold in place of each value.
  *
  * Message: the number of entries (8 bytes), the values as floats, the indices of
  * ceil(log2 n) bits each, ascending.  What is dropped is at most all of v. */

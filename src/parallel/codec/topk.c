@@ -5,7 +5,9 @@
  * Aji, Heafield, Sparse Communication for Distributed Gradient Descent, 2017,
  * arXiv:1704.05021; Stich, Cordonnier, Jaggi, Sparsified SGD with Memory, 2018,
  * arXiv:1809.07599.  Biased: without error feedback most values would never be heard.
- * Of equals the first are taken.  NaN is greater than all.
+ * Of equals the first are taken.  NaN is greater than all.  Deep Gradient Compression
+ * (gather.c) uses this exact selection in place of its sampled threshold, and has no warm-up
+ * of the sparsity.
  *
  * The cut is found by radix selection on the bits of |v| as a float, whose order is that of the
  * values.  Threads count their parts of v until few candidates remain, usually after one pass,

@@ -12,7 +12,8 @@
  * Distributed Optimization, 2019, arXiv:1905.13727, Algorithms 1 and 2: one step of
  * subspace iteration a training step, from the Q of the step before (warm start), from
  * random normal numbers at first.  Linear, so messages are summed on their way.  A
- * matrix that factors would not shorten is sent as it is.
+ * matrix that factors would not shorten is sent as it is.  Departure: momentum is the
+ * optimizer's, after the exchange.
  *
  * A gradient of less rank, or none at all, leaves columns of Q zero.  They are drawn
  * anew: from nothing the iteration would never find them again.

@@ -4,7 +4,8 @@
  *
  * alpha 100 is nearly uniform and 1 is skewed; at 0.1 most ranks see two or three
  * classes. Hsu, Qi, Brown, Measuring the Effects of Non-Identical Data Distribution for
- * Federated Visual Classification, 2019, arXiv:1909.06335. */
+ * Federated Visual Classification, 2019, arXiv:1909.06335.  The paper draws the shares of the
+ * classes within each rank instead. */
 
 #include "parallel/partition/shards.h"
 

@@ -14,7 +14,8 @@
  * Learning, 2019, arXiv:1803.00225, in the three-splitting form.  z and b are exact
  * minimizers; a and W are minimized along their gradients, which needs no matrix
  * inverse.  No update raises F, for any nu.  dlADMM adds a dual variable and a forward
- * sweep to this, mDLAM momentum and box constraints.
+ * sweep to this, mDLAM momentum and box constraints.  Unlike the paper, it has biases and
+ * cross-entropy, and no proximal terms.
  *
  * Four products of 2 n n_l n_{l-1} a layer.  a_l is p of layer l + 1. */
 

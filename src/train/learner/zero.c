@@ -6,7 +6,9 @@
  *
  * Rajbhandari, Rasley, Ruwase and He, ZeRO: Memory Optimizations Toward Training Trillion
  * Parameter Models, 2020, arXiv:1910.02054, stage 1.  The optimizer is opened on the layout
- * of the shard, and does not know that there is more.  Weights and gradient stay whole. */
+ * of the shard, and does not know that there is more.  Weights and gradient stay whole.
+ *
+ * Departures: a rank owns a slice of every bucket, and all values have full precision. */
 
 #include "train/learner/zero.h"
 

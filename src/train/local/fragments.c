@@ -1,7 +1,9 @@
 /* fragments.c — the outer step of rounds.c, for one fragment of the weights at a time.
  *
  * Fragments are strided over the buckets, so each has parts from all depths of the model.
- * Bucket 0 is the last of the last fragment, because an optimizer ends its step with it. */
+ * Bucket 0 is the last of the last fragment, because an optimizer ends its step with it.  In
+ * Streaming DiLoCo a fragment consists of transformer blocks, and is sent in 4-bit floats;
+ * here any compressor applies. */
 
 #include "train/local/fragments.h"
 

@@ -6,7 +6,8 @@
  * in the order of schedule.h.  The last stage has the loss, and runs both as one pass.  Every
  * stage knows the samples of a request, so only activations and their gradients travel.
  * Receives are posted as soon as their buffer is free, and sends are waited for only at the
- * end.  Micro-batches add up in the same order as on one rank. */
+ * end.  Micro-batches add up in the same order as on one rank.  Megatron-LM's interleaving of
+ * stages is not implemented. */
 
 #include "comm/monitor/trace.h"
 #include "train/pipeline/pipeline.h"

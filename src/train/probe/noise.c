@@ -7,7 +7,8 @@
  *
  * McCandlish, Kaplan, Amodei et al., An Empirical Model of Large-Batch Training, 2018,
  * arXiv:1812.06162.  Near a minimum G vanishes and the scale is infinite.  Cost: one
- * gradient pass over the samples. */
+ * gradient pass over the samples.  The paper compares two batch sizes instead of the parts of
+ * one gradient. */
 
 #include "kernels/vector/dot.h"
 #include "train/probe/parts.h"

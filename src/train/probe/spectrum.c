@@ -7,7 +7,7 @@
  * t with its standard error.  Ghorbani, Krishnan and Xiao, An Investigation into Neural
  * Net Optimization via Hessian Eigenvalue Density, 2019, arXiv:1901.10159; Yao et al.,
  * PyHessian, 2019, arXiv:1912.07145.  Cost: `samples` times `steps` Hessian-vector
- * products. */
+ * products.  Ghorbani et al. start from Gaussian vectors. */
 
 #include "train/probe/lanczos.h"
 #include "train/probe/probe.h"

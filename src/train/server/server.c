@@ -7,7 +7,8 @@
  * Workers compute gradients of batches that server 0 deals; servers move the weights as
  * --consistency says.  A straggler slows down only itself.  Li et al., Scaling
  * Distributed Machine Learning with the Parameter Server, OSDI 2014; Dean et al., Large
- * Scale Distributed Deep Networks, NIPS 2012.  The parts: server/server.h.
+ * Scale Distributed Deep Networks, NIPS 2012.  The parts: server/server.h.  Unlike in Li et
+ * al., slices are contiguous and have no replicas, and every push goes to all.
  *
  * Sent: d values to and fro per gradient; a lone server moves 2 M d for M workers, with
  * servers=all each rank as much as in a ring.  Reproducible on simulated ranks; with

@@ -2,7 +2,8 @@
  *
  *     W = [U -U; -U U],  U orthogonal,  since f(z) - f(-z) = z
  *
- * Balduzzi et al., The Shattered Gradients Problem, 2017, arXiv:1702.08591. */
+ * Balduzzi et al., The Shattered Gradients Problem, 2017, arXiv:1702.08591.  Mirrored units
+ * replace the paper's concatenated ReLUs. */
 
 #include "train/stages/mirrored.h"
 

@@ -6,7 +6,8 @@
  * SGD with a push and a fetch each step); Recht, Re, Wright, Niu, Hogwild!, 2011, is
  * the same on shared memory.  With M workers of one speed a gradient is M - 1 updates
  * old on average, and those act as momentum 1 - 1/M (Mitliagkas et al., Asynchrony
- * begets Momentum, 2016): take less explicit momentum as M grows. */
+ * begets Momentum, 2016): take less explicit momentum as M grows.  Departure: the server
+ * assigns batches; the data is not split beforehand. */
 
 #include "train/server/store/store.h"
 

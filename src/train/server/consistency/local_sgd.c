@@ -10,7 +10,8 @@
  * algorithm 3 with c = 0, and equation 6.  The paper weights each push by 1 / M, which dilutes the
  * progress of a fast worker.  All workers push equally often.  The shares follow from the order of
  * arrival and not from a clock, so a replay repeats them.  H_m starts at 1 and at most doubles, so
- * that a slow worker is known before it gets a long turn.
+ * that a slow worker is known before it gets a long turn.  The paper's grace period is not
+ * implemented.
  *
  * form=predicted has Nesterov momentum in every push, and replies that predict the weights, as in
  * lookahead.c.  A worker's own d stands for the turns under way:

@@ -10,7 +10,8 @@
  * Ho et al., More
  * Effective Distributed ML via a Stale Synchronous Parallel Parameter Server, NIPS
  * 2013, section 3.  bound=0 is a barrier each step; its gradients are then taken at the
- * same weights, and are added and applied as one: that is bsp. */
+ * same weights, and are added and applied as one: that is bsp.  Departure: a worker reads all
+ * weights at once, and has no cache. */
 
 #include "train/server/store/store.h"
 

@@ -9,7 +9,8 @@
  * Compensation, 2017, arXiv:1609.08326, algorithm 2 and equation 10; there lambda is
  * 0.04 when constant and 2 when adaptive.
  * w_m is kept anyway, as what the reply to m holds: a slice for each batch in flight.
- * State: MS, when adaptive, one vector. */
+ * State: MS, when adaptive, one vector.  The paper has plain SGD; here any optimizer may
+ * follow. */
 
 #include "kernels/vector/ranges.h"
 #include "train/server/store/store.h"

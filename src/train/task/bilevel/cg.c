@@ -3,7 +3,8 @@
  *     dF/du = - (d2G/du dw) q,   (H + damping I) q = dF/dw,   H = d2G/dw2
  *
  * It assumes that dG/dw is nearly 0.  Pedregosa, Hyperparameter optimization with
- * approximate gradient, 2016, arXiv:1602.02355, algorithm 1.
+ * approximate gradient, 2016, arXiv:1602.02355, algorithm 1.  Departure: weights and
+ * hyperparameters are updated together.
  *
  * Damping bounds q while H is singular or indefinite, and negative curvature ends the
  * iterations.  Work: a gradient, and one Hessian-vector product per iteration plus one. */

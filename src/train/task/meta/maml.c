@@ -7,7 +7,8 @@
  * v is the gradient of the loss after learning by the weights before it: the chain rule
  * through K steps, whose Jacobians are I - a H.  Finn, Abbeel and Levine, Model-Agnostic
  * Meta-Learning for Fast Adaptation of Deep Networks, 2017, arXiv:1703.03400, algorithm 1.
- * fomaml leaves H out, as their section 5.2 does.
+ * fomaml leaves H out, as their section 5.2 does.  The gradient is the mean over tasks, where
+ * the paper has their sum.
  *
  * Work: K + 1 gradients; maml adds K Hessian-vector products of about two gradients
  * each. */

@@ -9,6 +9,7 @@
  * Chen, Badrinarayanan, Lee and Rabinovich, GradNorm: Gradient Normalization for Adaptive
  * Loss Balancing in Deep Multitask Networks, 2018, arXiv:1711.02257, algorithm 1.  A step
  * uses the weights from before its update.  They are kept positive, which the paper assumes.
+ * The paper's d is the sum over tasks, not their mean.
  *
  * State: w, L(0) and Adam's two moments for each task, and the number of updates. */
 

@@ -5,7 +5,7 @@
  * s[i] is the log variance of task i, so a noisy task counts less.  Kendall, Gal and
  * Cipolla, Multi-Task Learning Using Uncertainty to Weigh Losses for Scene Geometry and
  * Semantics, 2017, arXiv:1705.07115, equation 10 (for classification), with s = log
- * sigma^2.
+ * sigma^2.  The paper has the sum over tasks, not their mean.
  *
  * State: s, a weight of the run for each task. */
 

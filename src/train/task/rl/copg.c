@@ -9,7 +9,7 @@
  *
  * Prajapat et al. 2020, arXiv:2006.10611; Schaefer and Anandkumar, Competitive Gradient
  * Descent, 2019, arXiv:1905.12103.  It converges where independent policy gradients
- * circle around an equilibrium. */
+ * circle around an equilibrium.  The paper has two players; here there may be any number. */
 
 #include "kernels/linalg/solver.h"
 #include "train/task/rl/policy.h"

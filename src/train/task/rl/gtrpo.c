@@ -6,7 +6,8 @@
  * Azizzadenesheli, Yue and Anandkumar, Policy Gradient in Partially Observable
  * Environments, 2018, arXiv:1810.07900.  An observation does not determine the state,
  * so the value function also reads the previous observation and action.  The steps are
- * those of trpo.c; V is the regression in advantage.c. */
+ * those of trpo.c; V is the regression in advantage.c.  Departure: advantages span several
+ * steps, by lambda. */
 
 #include "train/task/rl/policy.h"
 

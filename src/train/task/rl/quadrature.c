@@ -8,7 +8,10 @@
  * Optimization, 2020, arXiv:2006.15637.  The integral over actions is in closed form: u has
  * mean 0 in every state, so the state kernel drops out of it, and acts as a learned
  * baseline.  `mean` is the posterior mean of the Fisher kernel's coefficients
- * (gaussian_process.c).  Each player has a process of its own. */
+ * (gaussian_process.c).  Each player has a process of its own.
+ *
+ * Departures: it is solved in weight space, with c_2 = 1.  The state kernel has 4 learned features
+ * instead of 10, shares none with the baseline, and is updated after the estimate. */
 
 #include "kernels/linalg/solver.h"
 #include "train/task/rl/gaussian_process.h"

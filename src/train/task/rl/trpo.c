@@ -5,7 +5,7 @@
  *     w <- w + d / 2^k,  for the least k with KL(now || moved) <= delta and a gain
  *
  * Schulman, Levine, Moritz, Jordan and Abbeel, Trust Region Policy Optimization, 2015,
- * arXiv:1502.05477, appendix C. */
+ * arXiv:1502.05477, appendix C.  The Fisher matrix is in closed form on the visited states. */
 
 #include "train/task/rl/policy.h"
 

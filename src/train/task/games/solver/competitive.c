@@ -9,7 +9,7 @@
  * since then D_yx = - D_xy': conjugate gradients solve it.  Else GMRES does.
  *
  * Two products with all ranks' samples an iteration, and two to begin.  The last solution
- * is where the next one starts. */
+ * is where the next one starts.  The system is always solved for the first player. */
 
 #include "train/task/games/solver/game.h"
 

@@ -4,7 +4,8 @@
  *     w <- w - rate xi(v)
  *
  * Korpelevich, The Extragradient Method for Finding Saddle Points and Other Problems, 1976.
- * Two gradients of the same samples a step.  State: none. */
+ * Two gradients of the same samples a step.  State: none.  Here and in optimistic.c, any
+ * optimizer steps along the direction. */
 
 #include "train/task/games/solver/game.h"
 
