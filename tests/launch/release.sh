@@ -11,9 +11,9 @@ mkdir "$work/clone" && cd "$work/clone" || exit 1
 (cd "$source" && cp --parents .gitignore CITATION.cff include/tally/tally.h launch/release \
     src/python/tally/_version.py "$work/clone")
 version=$(sed -n 's/^version: //p' CITATION.cff)
-mkdir -p docs/reference tests/install tests/compat/1/runs/a "tests/release/${version%.*}"
+mkdir -p docs tests/install tests/compat/1/runs/a "tests/release/${version%.*}"
 echo "{}" >"tests/release/${version%.*}/outputs.json"
-echo "### From 0.0 to ${version%.*}" >docs/reference/releases.md
+echo "### From 0.0 to ${version%.*}" >docs/upgrading.md
 echo "soname='libtally.so.${version%.*}'" | gzip >tests/install/abi.xml.gz
 echo "{\"version\": \"$version\"}" >tests/compat/1/runs/a/manifest.json
 export BUILT=build/release/dist/$version
@@ -56,7 +56,7 @@ for file in CITATION.cff src/python/tally/_version.py; do
 done
 sed -i "s/$version/$version-dev/" include/tally/tally.h
 refuses_commit "is not MAJOR.MINOR.PATCH"
-sed -i 's/$/1/' docs/reference/releases.md
+sed -i 's/$/1/' docs/upgrading.md
 refuses_commit "has no section"
 echo "soname='libtally.so.0.0'" | gzip >tests/install/abi.xml.gz
 refuses_commit "check-abi --renew"
