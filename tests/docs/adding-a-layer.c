@@ -1,4 +1,4 @@
-/* adding-a-layer.c — the layer of docs/developers/adding-a-layer.md is in the family, computes its
+/* adding-a-layer.c — the layer of docs/extending.md is in the family, computes its
  * equation, and its weights learn; a product with its Hessian is there, too. */
 
 #include "tally/model.h"

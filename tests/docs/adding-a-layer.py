@@ -1,4 +1,4 @@
-"""adding-a-layer.py TALLY — a language model with the layer of docs/developers/adding-a-layer.md trains, generates with
+"""adding-a-layer.py TALLY — a language model with the layer of docs/extending.md trains, generates with
 the KV cache, and exports.  Works in the current folder, with the library that has the layer."""
 
 import subprocess

@@ -1,4 +1,4 @@
-/* adding-a-rule.c — the rule of docs/developers/adding-an-optimizer.md is in the family, takes its
+/* adding-a-rule.c — the rule of docs/extending.md is in the family, takes its
  * options and moves weights as its equations say. */
 
 #include "tally/rule.h"

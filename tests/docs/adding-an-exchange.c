@@ -1,4 +1,4 @@
-/* adding-an-exchange.c — the exchange of docs/developers/adding-an-exchange.md is in the family,
+/* adding-an-exchange.c — the exchange of docs/extending.md is in the family,
  * keeps the promises of all exchanges, and agrees on medians. */
 
 #include "parallel/exchange/cases.h"

@@ -2,7 +2,7 @@
  *
  * An architecture is one file and one line of list.def.  Its parts name their modules, so
  * the tensors to import and export, the targets of an adapter and the hash of a model all
- * follow from the network that the parts build.  See docs/developers/adding-an-architecture.md. */
+ * follow from the network that the parts build.  See docs/extending.md. */
 
 #ifndef TALLY_MODEL_PRETRAINED_ARCHITECTURE_H
 #define TALLY_MODEL_PRETRAINED_ARCHITECTURE_H

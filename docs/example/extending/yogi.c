@@ -1,9 +1,3 @@
-# Adding an optimizer
-
-An optimizer, called a *rule* in the source, is one file and one line in a list. This page adds Yogi. Save the following
-as `src/optim/optimizer/yogi.c`:
-
-```c
 /* yogi.c — Adam with an additive update of the second moment.
  *
  *     m <- beta1 m + (1 - beta1) g
@@ -67,34 +61,3 @@ const tally_rule_ops tally_rule_yogi = {
               .brings = "rate=0.01"},
     .apply = apply,
 };
-```
-
-Add this line to `src/optim/optimizer/list.def`, next to related optimizers:
-
-```text
-RULE(yogi)
-```
-
-Then run `cmake --build --preset release`. In `build/release/tally`, and in an installed `tally` once you install again,
-`--optimizer yogi:beta2=0.99` now works, with checked options, checkpoints of `m` and `v`, and an entry in `tally info`.
-`--weight-decay` sets the option named `l2`, or else `decay`. `launch/test optim` runs the conformance tests on it. Add
-a test of its equations as `tests/optim/optimizer/yogi.c`, and
-[regenerate the reference](../CONTRIBUTING.md#documentation).
-
-- `apply` is called once per bucket. `w`, `agreed.values` and the state start at coordinate 0, so index from `s.first`.
-  Set `.whole = true` if you need the whole vector at once.
-- `t->number` is the step, from 1, and `t->rate` the scheduled learning rate. Derive bias corrections from the step
-  number instead of counting calls.
-- The file is compiled once per instruction set, so keep everything but the table `static`. Plain loops over `restrict`
-  pointers are vectorized.
-- `.brings` declares implied defaults and constraints, one clause per line, such as
-  `rejects local_steps: it needs equal weights on all ranks`. [option.h](../../include/tally/option.h) has the format.
-- `.propose` transforms the gradient before the exchange, with `TALLY_PRIVATE` state (see `signum.c`). `.place` moves
-  the point where the gradient is taken (`nesterov.c`), and `.start` sees the initial weights (`multiplicative.c`).
-- `t->oracle` evaluates further losses, gradients and Hessian-vector products, with the same result on all ranks
-  (`quasi_newton.c`, `muon.c`). Set `.asks = true` if you require it. With `provides repeatable_work`, each host may
-  compute all items of `deal` itself on a slow link.
-- `optim/optimizer/decay.h` fuses weight decay into your loop.
-
-A program that links the library can [register](../reference/c-api.md#custom-components) an optimizer instead, as
-[example.c](../example/example.c) does.

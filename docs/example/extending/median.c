@@ -1,9 +1,3 @@
-# Adding an exchange
-
-An exchange combines the ranks' gradients into one vector that all of them receive. This page adds a coordinate-wise
-median. Save the following as `src/parallel/exchange/median.c`:
-
-```c
 /* median.c — coordinate-wise median of the ranks' vectors, times the number of ranks.
  *
  *     g_i <- n median(g_0,i, ..., g_n-1,i)    (each g_r carries its share's weight 1/n)
@@ -115,25 +109,3 @@ const tally_exchange_ops tally_exchange_median = {
     .wire = wire,
     .close = close,
 };
-```
-
-Add `EXCHANGE(median)` to `src/parallel/exchange/list.def` and rebuild. `--exchange median` now works. The conformance
-tests run it on many rank counts, lengths and bucket sizes. They check that all ranks get the same bits and send exactly
-the bytes that `wire` announces to the [ledger](../clusters/profiling.md#the-ledger). Add a test of its result as
-`tests/parallel/exchange/median.c`.
-
-Declare state that must survive a restart in `.about.slots`; Tally allocates and checkpoints it. For an exchange of
-bits, set `.form = TALLY_BITS` and follow `vote.c`. An exchange that a preset or `--strategy auto` uses also states its
-time and bytes: see [cost.h](../../src/parallel/exchange/cost.h), and `ordered.c` for an example.
-
-## Compressors
-
-A compressor is added in the same way in `src/parallel/codec`, and then works with `gather`, local SGD and the parameter
-server. The conformance tests and the fuzzer require that:
-
-- the message size, or a bound on it, is known in advance, and the stated bias and distortion hold;
-- a message depends only on the seed, stream, step, coordinates and values, and decodes alike on every rank;
-- malformed messages are refused or decode to numbers, and non-finite values do not break the encoder;
-- encoding and decoding allocate no memory.
-
-Messages use the machine's byte order and do not include the step or the coordinates, which both sides know.
