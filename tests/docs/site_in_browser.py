@@ -43,11 +43,13 @@ site = f"http://127.0.0.1:{server.server_port}/"
 with browser.Browser() as chromium:
     home = chromium.open(site)
     found = search(home, "Krum")
-    assert any("distributed/byzantine/" in address for address in found), found
-    api = chromium.open(link(home, ".md-nav a", "C API"), width=390)
-    assert api.evaluate("document.documentElement.scrollWidth") <= 390
-    header = chromium.open(link(api, "article a", "tally_sync"))
-    assert "tally_sync_open" in header.evaluate("document.querySelector('article code').textContent")
-    for page in home, api, header:
+    assert any("other-methods/" in address for address in found), found
+    menu = home.evaluate("[...document.querySelectorAll('.md-nav a')].map(a => a.href)")
+    assert f"{site}architecture/" in menu, menu
+    article = chromium.open(f"{site}architecture/", width=390)
+    assert article.evaluate("document.documentElement.scrollWidth") <= 390
+    header = chromium.open(link(article, "article a", "layout"))
+    assert "tally_layout_add" in header.evaluate("document.querySelector('article code').textContent")
+    for page in home, article, header:
         complaints = [text for text in page.complaints() if not text.startswith((f"asks for {site}", "asks for data:"))]
         assert not complaints, complaints
