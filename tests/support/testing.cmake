@@ -1,4 +1,4 @@
-# testing.cmake — how a test is declared: docs/developers/testing.md.
+# testing.cmake — how a test is declared: tests/README.md.
 #
 # The ctest labels of a test are the folders of tests/ that its files are in, its steps, TIER-STEP for each
 # step, tier-TIER and uses-REQUIREMENT.  The target tests_LABEL builds what the tests of a folder or step
