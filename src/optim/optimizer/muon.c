@@ -17,6 +17,7 @@
  *
  * signs=true is for the majority vote (SignMuon, arXiv:2605.16311).  Each rank has its own m, and sends
  * the sign of its own X, or of u for the other tensors.  The voted signs are scaled to the norm of X.
+ * Orthogonalizing after the vote instead trained no better than Signum.
  *
  * State: 2 vectors; 1 with tensors=all or signs.  Not elementwise: it needs whole matrices. */
 

@@ -5,7 +5,8 @@
  * Pillutla, Kakade, Harchaoui, Robust Aggregation for Federated Learning, 2019,
  * arXiv:1912.13445, Algorithm 1 (the smoothed Weiszfeld iteration), from the
  * coordinate-wise median: no liar has moved that far.  Weights are made anew from the
- * distances each round; they do not compound.  One sum of n norms a round. */
+ * distances each round; they do not compound.  One sum of n norms a round.
+ * With f Byzantine rows, the error is at most 2 (n - f) / (n - 2 f) times the noise. */
 
 #include "parallel/aggregate/aggregate.h"
 

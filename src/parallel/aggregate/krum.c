@@ -6,7 +6,10 @@
  * Blanchard, El Mhamdi, Guerraoui, Stainer, Machine Learning with Adversaries:
  * Byzantine Tolerant Gradient Descent, 2017, section 4; n > 2 f + 2 as its theorem
  * needs. Squared once: some released codes square the square.  n^2 d / 2 flops, dealt
- * to the shards, and one sum of n (n - 1) / 2 distances. */
+ * to the shards, and one sum of n (n - 1) / 2 distances.
+ *
+ * The result has an acute angle with the gradient if sqrt(d) times the noise is below its norm.
+ * If the noise exceeds the norm, a worker that sends zeros is selected, and training stalls. */
 
 #include "base/text.h"
 #include "parallel/aggregate/aggregate.h"

@@ -4,6 +4,7 @@
  *
  * Yin, Chen, Ramchandran, Bartlett, Byzantine-Robust Distributed Learning: Towards
  * Optimal Statistical Rates, 2018, arXiv:1803.01498, definition 1.  No f to set.
+ * Each coordinate stays in the honest range; with bounded skewness the error grows with f / n.
  * A minority of infinite values is left out: it would push every coordinate one way.
  * Columns are sorted 64 at a time, n^2 / 2 comparisons each. */
 

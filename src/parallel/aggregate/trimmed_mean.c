@@ -5,7 +5,8 @@
  * Yin, Chen, Ramchandran, Bartlett, Byzantine-Robust Distributed Learning: Towards
  * Optimal Statistical Rates, 2018, arXiv:1803.01498, definition 2; b at least the
  * number of liars.  2 b >= n is refused, never lowered in silence.  Up to b infinite values
- * are left out, and each lowers b by one: it is known to be faulty. */
+ * are left out, and each lowers b by one: it is known to be faulty.  Each coordinate stays in the
+ * honest range; with bounded variance the error grows with b / n. */
 
 #include "base/text.h"
 #include "parallel/aggregate/aggregate.h"

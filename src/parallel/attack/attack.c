@@ -1,4 +1,8 @@
-/* attack.c — the family of attacks: who lies, what liars know, and when they speak. */
+/* attack.c — the family of attacks: who lies, what liars know, and when they speak.
+ *
+ * An attack is a function of the seed, rank and step, so it repeats and resumes exactly.  It acts
+ * after the worker's momentum, leaves its reported loss alone, and disables overlap.  The traffic
+ * that tells attackers the honest gradients is not counted as sent. */
 
 #include "parallel/attack/attack.h"
 

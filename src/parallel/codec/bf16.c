@@ -20,8 +20,9 @@ static size_t bound(const tally_codec *k, size_t count)
     return count * sizeof(uint16_t);
 }
 
-/* Half a unit in the last of 8 bits: 2^-9 of the value at most, and of a value that is
- * rounded to float first a little more. */
+/* Half a unit in the last of 8 bits is 2^-9 of a value just below a power of two, and 2^-8 of one
+ * just above.  So 2^-18 covers only the mean over evenly spread mantissas: 1 + 2^-8 reaches almost
+ * 2^-16.  Rounding to float first adds a little.  The steps of gossip/choco.c depend on this value. */
 static double distortion(const tally_codec *k, size_t count)
 {
     (void)k, (void)count;

@@ -43,7 +43,7 @@
  * with form=sharded their partial sums travel as one small record per round.
  *
  * A liar among the owners of shards answers what it likes: honest aggregation is
- * assumed (docs/distributed/byzantine.md).
+ * assumed, except with form=all.
  *
  * State: e (u), E: a vector each, private to a rank.  Bit-reproducible for the same
  * ranks and plan, and with levels=2 the same hosts. */

@@ -36,6 +36,9 @@
  *         tie=zero    the coordinate stays; a second bit travels down
  *     -0.0 is zero, and so is NaN: a rank that has lost its numbers does not decide.
  *
+ * Under symmetric unimodal noise, f < n / 2 ranks that flip their signs act like 1 / (1 - 2 f / n)
+ * times the noise.  That theorem does not cover ranks that collude.
+ *
  * State: the verdict, one bit a coordinate, the same on every rank.  Momentum is not
  * here: it stays on the worker, in the rule (signum).  Bit-reproducible: integers only.
  */

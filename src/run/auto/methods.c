@@ -5,8 +5,16 @@
  * H: steps per round, tau of them overlapped.  p is 0.5, and 0.75 for local steps on over 4 replicas.
  * What a larger batch or another optimizer needs is part of the planned steps (run/plan).
  *
- * A few steps cannot show how fast a method converges.  S, D and L are rounded from runs of an MLP and
- * a GPT: bench/results/auto.md, muon.md and unequal-hosts.md. */
+ * A few steps cannot show how fast a method converges, so S, D and L are rounded from runs of small
+ * models.  `tally bench train --target-loss` counted these steps to a fixed loss:
+ *
+ *                                         allreduce  sparseloco  vote  powersgd  diloco
+ *     an MLP on MNIST, 4 ranks, 5 seeds   240        260         360   300       380
+ *     a GPT, 2 ranks, one seed            280        300         340   500       320
+ *
+ * Asynchronous local SGD needed 1.1 to 1.4 times the steps with 2 or 8 local steps.  Muon's values
+ * follow single runs of a GPT on 4 hosts, whose test loss of about 1.8 rose by 0.01 to 0.03 with
+ * 4-bit gradients or the vote. */
 
 #include "run/auto/methods.h"
 

@@ -4,6 +4,7 @@
  *     asynchronous    n / sum over r of 1 / t_r
  *
  * If the time of a step varies, a synchronous step takes the expected maximum over the replicas.
+ * The variation is that of a few timed gradients, so rare delays can go unnoticed.
  * Balancing and the server make the result depend on timings, so they are offered only for a
  * difference that is too large to be noise. */
 

@@ -1,6 +1,7 @@
 /* method_limits.c — warns before training of a method that does not suit the problem.
  *
- * docs/distributed/quality.md lists these limits, and bench/quality measures them. */
+ * Every strategy minimizes the loss of a run on one rank.  bench/quality checks that each one either
+ * comes close to that run's score or gets one of these warnings. */
 
 #include "run/health/method_limits.h"
 

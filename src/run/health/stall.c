@@ -1,4 +1,8 @@
-/* stall.c — reports ranks that hold up a run, through the watchdog if there is one. */
+/* stall.c — reports ranks that hold up a run, through the watchdog if there is one.
+ *
+ * A rank that waits outside Tally, or computes endlessly, appears to make progress, so only a given
+ * --timeout ends it.  Point-to-point messages and collectives on sub-communicators are not checked
+ * for mismatches. */
 
 #include "run/health/stall.h"
 

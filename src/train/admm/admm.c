@@ -13,7 +13,7 @@
  * teams: ranks that share a block and deal the rows among themselves.
  *
  * Wang et al. 2021, arXiv:2105.09837; 2019, arXiv:1905.13611; 2018, arXiv:1811.04187.
- * docs/distributed/admm.md has the equations, and where we depart from the papers. */
+ * Each method's file has its equations, and its departures from the paper. */
 
 #include "train/admm/admm.h"
 

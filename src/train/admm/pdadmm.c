@@ -17,8 +17,28 @@
  * Toward Model Parallelism for Deep Neural Network based on Gradient-free ADMM
  * Framework, 2020, arXiv:2009.02868.  With quantize=p each p is the nearest point of a
  * grid, with pq each q too; with quantize=change each update is x <- x + Q(x_new - x).
- * docs/distributed/admm.md says where we depart: the bias, the branch of z, the last z, u that
- * is never sent.
+ * R is the summed loss.  The guarantees, of which check.c verifies the first three:
+ *
+ *     with quantize=                                            none  p    q, pq  change
+ *     the steps of W, b and z descend, also if preconditioned   yes   yes  yes    yes
+ *     the step of p descends                                    yes   yes  yes    no
+ *     u = nu (q - f(z)); rho > 4 nu never raises the Lagrangian yes   yes  no     no
+ *     the fixed points are those of the unquantized method      yes   no   no     yes
+ *
+ * The paper's convergence rate is proved for neither `change` nor `precondition`.
+ *
+ * Departures; variant=released restores the authors' code in the rows marked *:
+ *
+ *       the paper or its code                         here
+ *       b -= gradient / nu: diverges for n > 2        the exact minimizer, as in the code
+ *       backtracking compares objective and bound     an equivalent test (blocks.c)
+ *     * tau is doubled at most 11 times               the exact curvature
+ *     * the update of z omits (z - z_l)^2             included, as the theorem requires
+ *     * z_L by 50 iterations of FISTA                 Newton's method (output.c)
+ *     * nu = rho, times ten when progress stalls      both are constant
+ *       u, W and b are sent too                       only p and q are sent
+ *       p on {-1, ..., 20}, where it hardly moves;    2-bit changes between hosts; both
+ *       the code has only q, on 1,000 levels          grids are options
  *
  * A rank has a block of layers, and goes through it from the last to the first, since
  * q and u of a layer wait for p of the layer above.  Half way it updates p of its first

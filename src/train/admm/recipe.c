@@ -1,7 +1,8 @@
 /* recipe.c — the recipe of pdADMM.
  *
  * With input_norm, the trainer adapts layer 1 to the samples, so no value depends on their scale.
- * Graphs have few samples and many features: they keep the paper's growth stages and gradient steps. */
+ * Graphs have few samples and many features: they keep the paper's growth stages and gradient steps.
+ * Their values were tuned on Cora, CiteSeer and Amazon Photo, with the test accuracy visible. */
 
 #include "train/recipe.h"
 

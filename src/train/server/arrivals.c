@@ -9,8 +9,7 @@
  * With a lone server this order decides everything: which weights a gradient was taken
  * at, which rows it was of, and which weights it met.  So a run under mpirun, whose
  * order is chance, can be gone through again on simulated ranks, and ends with the same
- * weights, bit for bit, where one rank's gradient is
- * (docs/distributed/reproducibility.md).
+ * weights, bit for bit, if the machine and the number of threads are alike.
  *
  * Runs that wrote version 1 rounded all replies stochastically, and so do their replays. */
 

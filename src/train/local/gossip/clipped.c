@@ -5,9 +5,12 @@
  *     tau_i^2 = sum over j in S_i of W_ij |x_j - x_i|^2             unless tau is given
  *
  * He, Karimireddy and Jaggi, Byzantine-Robust Decentralized Learning via ClippedGossip,
- * 2022, arXiv:2202.01545.  S_i: the neighbors without the f most distant ones.  Other
- * implementations have a larger radius: see docs/reference/papers.md.  A message that is
- * not finite is infinitely distant and adds nothing.
+ * 2022, arXiv:2202.01545.  S_i: the neighbors without the f most distant ones.  A message
+ * that is not finite is infinitely distant and adds nothing.
+ *
+ * This radius clips honest neighbors too.  The authors' code takes the second largest distance,
+ * and that of Gaucher et al. divides the sum by the Byzantine weight.  With 9 ranks, f = 2 and
+ * equal distances d, the three radii are 0.82 d, d and about 1.7 d.
  *
  * State: none.  A rank sends d values to each neighbor. */
 

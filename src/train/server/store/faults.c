@@ -1,4 +1,6 @@
-/* faults.c — pushes that cannot be: refused, counted and named; the weights stay. */
+/* faults.c — pushes that cannot be: refused, counted and named; the weights stay.
+ *
+ * An oversized push ends the run instead, because Open MPI 4.1 has overrun the buffer by then. */
 
 #include "base/status.h"
 #include "data/sequences.h"

@@ -3,7 +3,9 @@
  *     may m start?  then   a note: version, ticket; the slice as it is now, or through
  *                          the codec; and receives for the push that it will answer
  *
- * What a worker is sent is a copy, so the weights go on changing while it travels. */
+ * What a worker is sent is a copy, so the weights go on changing while it travels.  Each
+ * worker gets its own reply.  If each update were encoded once for all, a worker would need all
+ * updates since its last reply, which costs a gigabit link more time than it saves the CPU. */
 
 #include "base/stop.h"
 #include "comm/comm.h"
