@@ -1,7 +1,7 @@
 /* recipe.h — how a method of distributed training changes the recipe of one rank.
  *
- * Each method has its rules in a recipe.c beside its cost.  run/plan calls them, and
- * docs/training/defaults.md states them.  All functions are local. */
+ * Each method has its rules in a recipe.c beside its cost.  run/plan calls them.
+ * All functions are local. */
 
 #ifndef TALLY_TRAIN_RECIPE_H
 #define TALLY_TRAIN_RECIPE_H

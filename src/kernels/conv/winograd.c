@@ -14,6 +14,7 @@
  *
  * Threads share U and split the tiles; their dw are added in a fixed order.  In reproducible mode
  * the parts of dw follow from the shape, and the threads take them in rounds.
+ * Results differ from the direct sum by about 1e-6, relative.
  * A non-finite value spreads to all outputs of its tile. */
 
 #include "kernels/conv/winograd.h"

@@ -4,8 +4,10 @@
  *
  * q scales each block of up to 768 values along the sum by its Euclidean norm and rounds
  * it (kernels/gemm/packed/pack.c), so that integer sums are exact and no loss scaling is
- * needed.  Small multiplications, attention scores and convolutions stay in tally_real.
- * The method is Tally's own. */
+ * needed.  Small multiplications and attention scores stay in tally_real, and so do all
+ * convolutions but those of kernels/conv/lowered.c.  A block whose norm is below 1e-17 loses
+ * precision, and one above 1.8e19 gives NaN.  A weight gradient is scaled per micro-batch, so
+ * it depends on how the global batch is divided.  The method is Tally's own. */
 
 #include "model/precision/precision.h"
 

@@ -80,8 +80,7 @@ double scaling_max_batch(const plan_job *j, double samples)
 }
 
 /* Muon gains less on a transformer with many tokens per weight, whose size limits its loss.  A run of
- * few steps needs most of them, and the gain of a long run is not known.  bench/results/muon.md has
- * the measurements. */
+ * few steps needs most of them, and the gain of a long run is not known. */
 double scaling_optimizer_factor(const plan_job *j, double samples)
 {
     const model_facts *model = &j->facts->model;
