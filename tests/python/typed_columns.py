@@ -288,9 +288,8 @@ def check_onnx_recipes(rng):
     frame = pd.concat([frame, frame[:9000]]).sample(frac=1, random_state=0).reset_index(drop=True)
     for name in frame.columns[:-1]:
         frame.loc[rng.random(len(frame)) < 0.15, name] = None
-    page = (ROOT / "docs/training/export.md").read_text()
-    recipes = [code for code in re.findall(r"```python\n(.*?)```", page, re.S) if '"columns"' in code]
-    assert len(recipes) == 2
+    page = (ROOT / "docs/export.md").read_text()
+    recipe, = (code for code in re.findall(r"```python\n(.*?)```", page, re.S) if '"columns"' in code)
     for i, columns in enumerate([list(frame), ["shop_id", "x", "y"]]):
         shutil.rmtree("runs", ignore_errors=True)
         model = tally.train(frame[columns], "y", output="runs/a", data__embed=True,
@@ -301,10 +300,12 @@ def check_onnx_recipes(rng):
         new.loc[0, ["shop_id", "item_id"]] = 777
         new.to_csv("new.csv", index=False)
         wanted = predict_file(model, "new.csv")[1]
-        for code in recipes:
-            names = {"session": onnxruntime.InferenceSession("model.onnx"), "frame": new}
-            warning_of(exec, code, names)
-            np.testing.assert_allclose(names["probabilities"][:, 1], wanted, atol=1e-5)
+        names = {"frame": new}
+        warning_of(exec, recipe, names)
+        np.testing.assert_allclose(names["probabilities"][:, 1], wanted, atol=1e-5)
+        example = ROOT / "docs/example/onnx_table.py"
+        printed = subprocess.check_output([sys.executable, example, "model.onnx", "new.csv"])
+        np.testing.assert_allclose(np.loadtxt(io.BytesIO(printed), delimiter=",")[:, 1], wanted, atol=1e-5)
 
 
 def check_stored_runs(_):

@@ -280,7 +280,7 @@ void cli_markdown_train(FILE *to)
     fputs(
         "# train\n\nThe options of a run, as flags (`--batch-size 64`) or as lines of a run "
         "file\n(`batch-size = 64`). The defaults are those of the library; `tally train` "
-        "[derives](../../training/defaults.md) many of them.\n\n",
+        "[derives](../../training.md) many of them.\n\n",
         to);
     fputs(option_header, to);
     for (const tally_option *o = tally_config_about.options; o->name; o++)

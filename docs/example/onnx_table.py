@@ -1,0 +1,60 @@
+"""onnx_table.py MODEL.onnx FILE.csv: predicts the rows of a table with an exported model, without Tally.
+
+The file has ISO dates, durations in seconds, and empty cells for missing values. The model's schema says what each
+column takes:
+
+    a number      its value, also if the column has `levels`; the model finds the category
+    `words`       the index of the word, or -1 for an unknown one. If some words are numbers, the list has all
+                  of them a second time as strings, as in [3.0, 7.0, "3", "7"], and either index works
+    `buckets`     above 1: a hash of the text
+    `date`        hours since 1970
+
+In a column with an `indicator`, a missing number is NaN or the column's `empty`, and a missing category NaN or -1.
+The export warns of a column in which -1 stands only for unknown categories.
+"""
+import json
+import sys
+
+import numpy
+import onnxruntime
+import pandas
+import xxhash
+
+
+def hours(date, text):
+    """Hours since 1970, in the time zone of the training data."""
+    time, offset = pandas.Timestamp(text), 0
+    if time.tz:
+        offset = time.tz_convert(date.get("zone", time.tz)).utcoffset().total_seconds()
+        offset = numpy.clip(offset, *date.get("offsets", [offset, offset]))
+    return (time.timestamp() + offset) // 3600
+
+
+def encode(column, cells):
+    """Yields the model's input for each cell of one column of the schema."""
+    index = {str(word).removesuffix(".0"): i for i, word in enumerate(column.get("words", []))}
+    for text in cells.str.removesuffix(".0"):
+        if not text:
+            yield numpy.nan if "indicator" in column else column.get("empty", -1)
+        elif column.get("buckets", 0) > 1:
+            yield xxhash.xxh3_64_intdigest(text.encode()) % 0x3f800000 % column["buckets"]
+        elif "words" in column:
+            yield index.get(text, -1)
+        else:
+            yield hours(column["date"], text) if "date" in column else float(text)
+
+
+def main(model, table):
+    """Prints a line for each row: the probabilities of the classes, or the predicted number."""
+    session = onnxruntime.InferenceSession(model)
+    schema = json.loads(session.get_modelmeta().custom_metadata_map["schema"])
+    rows = pandas.read_csv(table, dtype=str, keep_default_na=False)
+    inputs = [list(encode(column, rows[column["name"]])) for column in schema["columns"] if "ignored" not in column]
+    outputs = session.run(None, {"columns": numpy.array(inputs, "float32").T})[0]
+    numpy.savetxt(sys.stdout, outputs, fmt="%.7g", delimiter=",")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    main(*sys.argv[1:])
