@@ -227,6 +227,31 @@ Test(run, a_rank_that_lost_its_numbers_is_named)
     errand_close(&e);
 }
 
+Test(run, a_rank_is_named_once_before_its_gradient_is_summed)
+{
+    static const char *const settings[] = {
+        "batch=2 steps=2 rule=adam bucket=1", "batch=2 steps=2 rule=sgd",
+        "batch=2 steps=2 rule=adam clip=norm",
+        "batch=2 steps=2 exchange=vote rule=signum bucket=1"};
+
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+        char sentence[512] = "";
+        errand e = {
+            .settings = settings[i],
+            .rows = 20,
+            .observer = {.warned = keep_sentence, .context = sentence},
+            .bad_rank = 1,
+            .bad_step = 2,
+            .has_finite_loss = true
+        };
+
+        (void)errand_run(&e, "sim:ranks=3"); /* a sum leaves a weight that is NaN */
+        cr_assert(eq(str, sentence, "not finite in step 2: rank 1, 1 value (b)"), "%s",
+                  settings[i]);
+        errand_close(&e);
+    }
+}
+
 /* ---- scores ---- */
 
 /* Every split, before and after a step.  Sums of at most 64 losses in double, in

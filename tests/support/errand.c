@@ -152,8 +152,10 @@ static tally_status gradient(tally_objective *f, const tally_real *w, tally_samp
     for (size_t r = 0; r < s.count; r++)
         score->loss_sum += errand_loss(w, rows[r]);
     score->count += s.count;
-    if (o->rank == o->e->bad_rank && s.step + 1 == o->e->bad_step)
-        score->loss_sum = (double)(g[250] = (tally_real)NAN);
+    if (o->rank == o->e->bad_rank && s.step + 1 == o->e->bad_step) {
+        g[250] = (tally_real)NAN;
+        if (!o->e->has_finite_loss) score->loss_sum = (double)NAN;
+    }
     return announce(f, l);
 }
 

@@ -56,6 +56,7 @@ typedef struct errand {
      * nowhere. */
     int bad_rank;
     uint64_t bad_step;
+    bool has_finite_loss; /* only the gradient does */
     bool keeps; /* the objective has a buffer: each gradient moves it half way to the
                    mean of its rows' errand_y */
 

@@ -5,6 +5,7 @@
 
 #include "train/loop/loop.h"
 
+#include "base/scalar.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/monitor/trace.h"
@@ -95,6 +96,7 @@ void train_loop_begin_step(train_loop *l, bool agrees)
         step_agreement_begin(&l->agreement, l->step,
                              trainer_straggler_wants_times(&l->timing.straggler));
     l->agrees = agrees;
+    l->unchecked = l->learner->f->layout.length;
     l->verdict = (step_summary){0};
     l->merged = merged_steps(l, l->step, &rate_factor);
     l->t = (tally_step){.number = (updates ? (uint64_t)*updates : l->step) + 1,
@@ -116,10 +118,27 @@ tally_status train_loop_begin_gradient(train_loop *l, tally_samples s, bool over
     return TALLY_OK;
 }
 
+/* Whether the optimizer reads this rank's gradient block by block before it is sent. */
+static bool proposes_blocks(const tally_rule *r)
+{
+    return r->ops->propose && tally_rule_is_elementwise(r);
+}
+
+/* AdamW and SGD read only the sum, which cannot tell whose values were not finite.  Their check
+ * therefore shares the backward pass, and reads each layer's gradient while it is in the cache. */
+static void check_written(train_loop *l, size_t first)
+{
+    if (first >= l->unchecked || proposes_blocks(l->learner->rule)) return;
+    step_agreement_check(&l->agreement, (tally_span){first, l->unchecked - first},
+                         l->learner->g);
+    l->unchecked = first;
+}
+
 tally_status train_loop_send_ready(void *loop, tally_span s)
 {
     train_loop *l = loop;
 
+    check_written(l, s.first);
     step_timing_backward(&l->timing,
                          (double)s.count / (double)l->learner->f->layout.length);
     tally_trace_about(l->comm->trace, s.first);
@@ -138,8 +157,11 @@ static tally_status check_and_propose(const void *context, tally_span s)
     train_loop *l = p->l;
     tally_view v = p->offered;
 
-    if (!tally_learner_is_finite(l->learner))
-        step_agreement_check(&l->agreement, s, l->learner->g);
+    if (s.first < l->unchecked && !tally_learner_is_finite(l->learner))
+        step_agreement_check(
+            &l->agreement,
+            (tally_span){s.first, tally_min(s.count, l->unchecked - s.first)},
+            l->learner->g);
     TALLY_TRY(tally_learner_propose(l->learner, &l->t, s, &v));
     if (s.first == p->first) *p->result = v;
     return TALLY_OK;
@@ -151,7 +173,7 @@ static tally_status propose(void *loop, tally_span bucket, tally_view *v)
     const proposal p = {loop, bucket.first, *v, v};
     const tally_rule *r = p.l->learner->rule;
 
-    if (r->ops->propose && bucket.count > 0 && tally_rule_is_elementwise(r))
+    if (proposes_blocks(r) && bucket.count > 0)
         return fused_each_block(r, bucket, check_and_propose, &p);
     return check_and_propose(&p, bucket);
 }
