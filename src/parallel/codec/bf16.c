@@ -20,13 +20,11 @@ static size_t bound(const tally_codec *k, size_t count)
     return count * sizeof(uint16_t);
 }
 
-/* Half a unit in the last of 8 bits is 2^-9 of a value just below a power of two, and 2^-8 of one
- * just above.  So 2^-18 covers only the mean over evenly spread mantissas: 1 + 2^-8 reaches almost
- * 2^-16.  Rounding to float first adds a little.  The steps of gossip/choco.c depend on this value. */
+/* The relative error is below 2^-8, and largest at 1 + 2^-8. */
 static double distortion(const tally_codec *k, size_t count)
 {
     (void)k, (void)count;
-    return sizeof(tally_real) == sizeof(float) ? 0x1p-18 : 0x1.00001p-18;
+    return 0x1p-16;
 }
 
 static tally_status encode_run(const tally_coding *c, size_t at, size_t n)

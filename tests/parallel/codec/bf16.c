@@ -48,3 +48,13 @@ Test(bf16, specials_stay_what_they_are)
     cr_assert(isinf(there_and_back(3.4e38)) != 0); /* above the greatest bf16 */
     cr_assert(signbit(there_and_back(-0.0)) != 0);
 }
+
+Test(bf16, the_stated_distortion_covers_the_worst_value)
+{
+    const double x = 1 + 0x1p-8, error = (there_and_back(x) - x) / x;
+    tally_codec k;
+
+    expect_ok(tally_codec_open(&k, "bf16", 1, 1, 0));
+    cr_assert(le(dbl, error * error, k.ops->distortion(&k, 1)));
+    tally_codec_close(&k);
+}
