@@ -19,6 +19,8 @@
  * the sign of its own X, or of u for the other tensors.  The voted signs are scaled to the norm of X.
  * Orthogonalizing after the vote instead trained no better than Signum.
  *
+ * Departures: the iteration is not in bfloat16, and signs=true has step sizes of our own.
+ *
  * State: 2 vectors; 1 with tensors=all or signs.  Not elementwise: it needs whole matrices. */
 
 #include "optim/optimizer/muon.h"
