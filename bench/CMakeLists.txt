@@ -8,10 +8,6 @@ if(TARGET MPI::MPI_C)
   add_executable(bench_tcp EXCLUDE_FROM_ALL tcp.c)
   tally_warnings(bench_tcp)
   target_link_libraries(bench_tcp PRIVATE MPI::MPI_C)
-
-  add_executable(bench_restart EXCLUDE_FROM_ALL restart.c)
-  tally_warnings(bench_restart)
-  target_link_libraries(bench_restart PRIVATE MPI::MPI_C m)
 endif()
 
 add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)

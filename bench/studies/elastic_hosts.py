@@ -21,11 +21,11 @@ PATIENCE = 180  # seconds without the expected event that count as a hang
 class Hosts:
     """A cluster.  `work` is seen by all hosts, and `disk` is private to each unless it is shared."""
 
-    def __init__(self, tally: str, count: int, latency: str, shared: bool = False, slots: int = 1) -> None:
+    def __init__(self, tally: str, count: int, latency: str, shared: bool = False) -> None:
         self.tally = os.path.realpath(tally)
         self.name = os.environ.get("CLUSTER", f"e{os.getpid()}")
         self.environment = dict(os.environ, CLUSTER=self.name, CLUSTER_OWNER=str(os.getpid()), CLUSTER_SSH="yes",
-                                CLUSTER_SLOTS=str(slots), OMPI_MCA_mpi_yield_when_idle="1")
+                                CLUSTER_SLOTS="1", OMPI_MCA_mpi_yield_when_idle="1")
         self.state = pathlib.Path(f"/tmp/cluster-{self.name}")
         self.work = pathlib.Path(tempfile.mkdtemp())
         self.disk = self.work / "disk"
@@ -50,15 +50,15 @@ class Hosts:
         self.command("destroy", host)
         self.alive.remove(host)
 
-    def add(self, *number: int) -> int:
-        self.alive.append(int(self.command("add", *number).rpartition(".")[2]))
+    def add(self) -> int:
+        self.alive.append(int(self.command("add").rpartition(".")[2]))
         return self.alive[-1]
 
-    def start(self, host: int, words: Sequence[object], log: str, **variables: str) -> subprocess.Popen[bytes]:
+    def start(self, host: int, words: Sequence[object], log: str) -> subprocess.Popen[bytes]:
         """Starts a command on a host; its messages are appended to work/log, and its output to work/out."""
         with open(self.work / log, "ab") as messages, open(self.work / "out", "ab") as output:
             return subprocess.Popen([self.tally, "cluster", "exec", str(host), *map(str, words)], cwd=self.work,
-                                    env=dict(self.environment, **variables), stdin=subprocess.DEVNULL, stdout=output,
+                                    env=self.environment, stdin=subprocess.DEVNULL, stdout=output,
                                     stderr=messages)
 
     def keeper(self, host: int) -> pathlib.Path:
@@ -119,8 +119,8 @@ class Job:
                 self.fail(f"no {what}; the supervisor's exit code is {self.process.poll()}")
             time.sleep(0.05)
 
-    def wait_for_launch(self, earlier: int, hosts: int | None = None) -> float:
-        return self.wait("new launch", lambda: [n for n, _ in self.launches()[earlier:] if hosts in (None, n)])
+    def wait_for_launch(self, earlier: int) -> float:
+        return self.wait("new launch", lambda: self.launches()[earlier:])
 
     def steps(self, host: int) -> list[int]:
         """The steps that have a training loss in the metrics on that host."""
