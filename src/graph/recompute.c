@@ -6,8 +6,8 @@
  * Chen, Xu, Zhang and Guestrin, Training Deep Nets with Sublinear Memory Cost, 2016,
  * arXiv:1604.06174.  The nodes of the backward pass are made to read copies of the forward
  * nodes.  Only what they read is copied, so the last matrix multiplication of a residual
- * block runs once, and the planner frees the originals by itself.  Departure: LEAST_SAVING
- * ends a segment, without a search over memory budgets.
+ * block runs once, and the planner frees the originals by itself.  Departure: segments end by
+ * a fixed rule, without a search over memory budgets.
  *
  * A copy has the options and operands of its original, hence the same bits: a dropout
  * mask is a function of its options.  Values without a batch dimension, such as the

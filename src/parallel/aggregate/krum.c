@@ -8,8 +8,9 @@
  * needs. Squared once: some released codes square the square.  n^2 d / 2 flops, dealt
  * to the shards, and one sum of n (n - 1) / 2 distances.
  *
- * The result has an acute angle with the gradient if sqrt(d) times the noise is below its norm.
- * If the noise exceeds the norm, a worker that sends zeros is selected, and training stalls. */
+ * The expected result has an acute angle with the gradient if eta sqrt(d) sigma is below its norm,
+ * where sigma is the noise of a coordinate, and eta is of the order sqrt(n) to n.
+ * If the whole noise exceeds the norm, a worker that sends zeros is selected, and training stalls. */
 
 #include "base/text.h"
 #include "parallel/aggregate/aggregate.h"

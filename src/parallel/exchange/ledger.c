@@ -8,7 +8,7 @@
  *
  * Nothing of this is done while a run computes, but for one addition a message.
  *
- * A message that covers several tensors is divided by their numbers of coordinates, even if sparse. */
+ * The bytes of a message are attributed to its tensors in proportion to their sizes, even if it is sparse. */
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"

@@ -63,8 +63,8 @@ struct train_loop {
     uint64_t *rows;  /* indices of a batch */
     uint64_t merged; /* steps that the current one stands for, by the batch schedule */
     bool agrees;     /* in the current step */
-    size_t
-        unchecked; /* the backward pass has checked the gradient from this index on */
+    /* The backward pass has checked the gradient from this index on. */
+    size_t unchecked;
     step_summary verdict;
     step_timing timing;
     step_agreement agreement;

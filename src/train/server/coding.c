@@ -90,7 +90,6 @@ void tally_coding_close(tally_coding *c)
     *c = (tally_coding){0};
 }
 
-/* The next reply corrects the error, so a reply need not be unbiased as a push must be. */
 void tally_coding_prefer_nearest(tally_coding *c)
 {
     if (c->undamped) tally_codec_allow_nearest(&c->down);

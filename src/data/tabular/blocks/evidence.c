@@ -3,8 +3,7 @@
 #include "data/blocks/hosts.h"
 #include "data/tabular/blocks/merger.h"
 
-/* A table of more rows does not overfit a feature for each category or period.  In a smaller one, a category
- * needs two rows for its own embedding if its column has an effect on the label, and otherwise far more. */
+/* A table of more rows does not overfit a feature for each category or period. */
 enum { NOISE_ROWS_MAX = 50000 };
 
 enum { FEW_CLASSES = 20 };

@@ -9,7 +9,7 @@
  * Di Lorenzo, Scutari, NEXT, 2016, arXiv:1602.00591; Nedic, Olshevsky, Shi, Achieving
  * Geometric Convergence for Distributed Optimization over Time-Varying Graphs, 2016,
  * arXiv:1607.03218.  State: y and the last gradient.  A rank sends 2 d values to each
- * neighbor.  Unlike in Nedic et al., the steps rate y are mixed too. */
+ * neighbor.  Unlike in Nedic et al., a rank steps before it mixes. */
 
 #include "train/local/gossip/method.h"
 

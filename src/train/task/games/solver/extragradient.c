@@ -4,8 +4,7 @@
  *     w <- w - rate xi(v)
  *
  * Korpelevich, The Extragradient Method for Finding Saddle Points and Other Problems, 1976.
- * Two gradients of the same samples a step.  State: none.  Here and in optimistic.c, any
- * optimizer steps along the direction. */
+ * Two gradients of the same samples a step.  State: none. */
 
 #include "train/task/games/solver/game.h"
 
