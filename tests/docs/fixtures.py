@@ -7,7 +7,6 @@ import re
 import shutil
 import struct
 import subprocess
-import zipfile
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
@@ -16,32 +15,23 @@ LANGUAGE_MODEL = "SmolLM2-135M-Instruct"
 
 # The runs that a page reads without training them.  The first pattern that matches the command decides.
 RUNS = {
-    r"runs/dpo": f"--model {LANGUAGE_MODEL} --adapter lora --data pairs.jsonl --loss dpo",
     r"--chat|gguf|--format (hf|peft)|runs/tuned": f"--model {LANGUAGE_MODEL} --adapter lora --data chats.jsonl",
     r"runs/gpt": "--data book.txt --model transformer:layers=1,width=16,heads=2",
     r"runs/photos": "--data photos --model softmax",
-    r"runs/cnn": "--data mnist1k --model cnn",
     r"\.csv|--probabilities": "--data penguins.csv --label species --model softmax",
-    r"synthetic": "--data synthetic --model softmax",
     r"": "--data digits --model mlp:hidden=32",
 }
 # Likewise for safetensors files.
 WEIGHTS = {
-    r"resnet": "--data mnist1k --model resnet",
     r"hidden=128": "--data digits --model mlp:hidden=128",
     **RUNS,
 }
 # In the runs that a page trains and then reads.
-SMALLER = {"idx:dir=data/mnist": "mnist1k", "mlp:hidden=512x512": "mlp:hidden=4"}
+SMALLER = {"idx:dir=data/mnist": "mnist1k"}
 
 
 def first_match(table, command):
     return next(options for pattern, options in table.items() if re.search(pattern, command)).split()
-
-
-def npy(shape, values):
-    header = str({"descr": "|u1", "fortran_order": False, "shape": shape}).encode() + b"\n"
-    return b"\x93NUMPY\1\0" + struct.pack("<H", len(header)) + header + bytes(values)
 
 
 class Fixtures:
@@ -101,20 +91,14 @@ class Fixtures:
         self.write("id,size,topic\n" + "".join(f"n{i},{i % 5},{'ab'[i % 2]}\n" for i in range(200)), "nodes.csv")
         self.write("source,target\nn0,n2\nn1,n3\n", "edges.csv")
         self.write("review,sentiment\n" + "a good film,yes\na bad book,no\n" * 100, "reviews.csv")
-        self.write("sentence\tlabel\na good film\t1\na bad book\t0\n", "dev.tsv")
         self.write("".join(f"The sea is {i * i} m deep.\n" for i in range(1000)),
-                   "book.txt", "t.txt", "shakespeare.txt", "tinyshakespeare.txt")
+                   "book.txt", "shakespeare.txt", "tinyshakespeare.txt")
         self.write('{"prompt": "The sea", "completion": " is deep."}\n' * 1000, "chats.jsonl")
         self.write('{"prompt": "The sea", "completion": " is wide."}\n', "test.jsonl")
-        self.write('{"prompt": "The sea", "chosen": " is deep.", "rejected": " is dry."}\n' * 100,
-                   "pairs.jsonl", "other-pairs.jsonl")
-        self.write('[{"type": "function", "function": {"name": "weather"}}]', "tools.json")
-        self.link(IMAGES, "photos", "new-photos")
+        self.write('{"prompt": "The sea", "chosen": " is deep.", "rejected": " is dry."}\n' * 100, "pairs.jsonl")
+        self.link(IMAGES, "photos")
         self.link(IMAGES / "across/0.png", "holiday/1.jpg")
         self.link(TESTS.parent / "docs", "docs")
-        with zipfile.ZipFile(self.inputs / "mnist.npz", "w") as archive:
-            archive.writestr("x.npy", npy((100, 2), range(200)))
-            archive.writestr("y.npy", npy((100,), [0, 1] * 50))
         subprocess.run([TESTS / "data/graph/cora-or-alike", self.root / "graph"], check=True)
         for name in "cora.npz", "cora_split.npz":
             self.link(self.root / "graph" / name, name)
@@ -124,21 +108,15 @@ class Fixtures:
         run = self.trained(["--data", "text:train=book.txt,tokens=bpe,vocabulary=300", "--batch-size", "1", "--model",
                             "transformer:width=32,hidden=32,heads=2,block=256,norm=rms,ffn=swiglu,positions=rotary,bias=false"])
         self.tally("export", run, "--format", "hf", "-o", model)
-        template = "{{ tools or '' }}{% for m in messages %}{{ m.role }}:{{ m.content }}~{% endfor %}" \
+        template = "{% for m in messages %}{{ m.role }}:{{ m.content }}~{% endfor %}" \
                    "{% if add_generation_prompt %}assistant:{% endif %}"
         self.write(json.dumps({"eos_token": "~", "chat_template": template}), model / "tokenizer_config.json")
         self.link(model, "SmolLM2-360M")
-        self.link(TESTS / "golden/lm/gpt2", "gpt2")
         self.publish(model, f"HuggingFaceTB/{LANGUAGE_MODEL}")
-        self.tally("export", self.trained(first_match(RUNS, "runs/tuned")), "--format", "peft", "-o", "my-adapter")
-        self.link("my-adapter", "tuned-adapter")
         self.publish(TESTS / "golden/classifiers/bert", "distilbert/distilbert-base-uncased")
-        for base, data, name in [
-                ("bert", ["reviews.csv", "--label", "sentiment"], "distilbert/distilbert-base-uncased-finetuned-sst-2-english"),
-                ("vit", ["photos"], "microsoft/resnet-50")]:
-            run = self.trained(["--model", TESTS / "golden/classifiers" / base, "--data", *data])
-            self.tally("export", run, "--format", "hf", "-o", self.root / base)
-            self.publish(self.root / base, name)
+        run = self.trained(["--model", TESTS / "golden/classifiers/vit", "--data", "photos"])
+        self.tally("export", run, "--format", "hf", "-o", self.root / "vit")
+        self.publish(self.root / "vit", "microsoft/resnet-50")
 
     def folder_for(self, words, page_runs):
         """A new folder with what this command reads.  page_runs: the options of the runs that its page has trained."""
