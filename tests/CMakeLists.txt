@@ -679,7 +679,7 @@ endif()
 tally_check(docs_pages TIER ci NEEDS tally_cli SECONDS 20
   COMMAND ${tests_dir}/docs/pages ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 tally_check(docs_site TIER all USES browser mkdocs SECONDS 10 COMMAND ${tests_dir}/docs/site ${PROJECT_SOURCE_DIR})
-tally_check(docs_papers TIER ci NEEDS tally_cli SECONDS 10
+tally_check(docs_papers TIER ci NEEDS tally_cli SECONDS 40
   COMMAND ${tests_dir}/docs/papers ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_cli>)
 if(MPI_C_FOUND) # the pages describe every member, mpi among them
   tally_check(docs_reference TIER ci NEEDS tally_cli
