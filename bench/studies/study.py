@@ -275,18 +275,6 @@ def choose_rate(score, start, ratio, extensions=5):
     return start * ratio ** max(tried, key=tried.get)
 
 
-def search(cost, start, moves, trials):
-    """The point of least cost among exactly so many, so that all contenders get the same budget.
-
-    Points are tuples of integers.  Each trial makes the first untried move from the best point that has one."""
-    tried = {start: cost(start)}
-    while len(tried) < trials:
-        near = (tuple(map(sum, zip(point, move))) for point in sorted(tried, key=tried.get) for move in moves)
-        point = next(point for point in near if point not in tried)
-        tried[point] = cost(point)
-    return min(tried, key=tried.get)
-
-
 def probe(tally, run, *probes):
     """What `tally probe` finds at the newest weights of a run: {"sharpness/lower_bound": 1.5}."""
     words = [word for name in probes for word in ("--probe", name)]
