@@ -116,6 +116,20 @@ await grep -q "the run is at step" err
 kill -TERM $job
 ends 75 "a script with a trap on EXIT"
 
+# Like Open MPI's mpirun in a job on other hosts, this one catches nearly all signals, and has no ranks as children.
+install /dev/stdin catches <<'END'
+#!/bin/bash
+[ "$1" = --version ] && { echo "Intel(R) MPI Library"; exit; }
+trap : TRAP VTALRM CONT
+trap 'exit 75' USR1
+echo " parameters" >&2
+for _ in {1..300}; do sleep 0.1; done
+END
+MPIEXEC=$work/catches start 0 -n 1
+kill -USR1 $job
+wait $job
+(($? == 75)) || fail "a launcher that catches all signals: $(<err)"
+
 wait $deadlocked
 (($? == 7)) || fail "an mpirun that deadlocks: $(<deadlocked.err)"
 finish

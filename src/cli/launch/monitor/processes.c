@@ -60,12 +60,18 @@ static bool has_signal(pid_t pid, const char *field, int number)
     return mask && (strtoull(mask, NULL, 16) >> (number - 1) & 1);
 }
 
-/* For a trap on EXIT, bash catches all fatal signals, even these two, and still dies of them. */
+/* For a trap on EXIT, bash catches all fatal signals, even the first two here, and still dies of
+ * them.  Open MPI's mpirun may catch those as well, but it also forwards SIGCONT. */
+static bool is_shell_with_exit_trap(pid_t pid)
+{
+    return has_signal(pid, "SigCgt:", SIGTRAP) &&
+           has_signal(pid, "SigCgt:", SIGVTALRM) &&
+           !has_signal(pid, "SigCgt:", SIGCONT);
+}
+
 static bool has_handler(pid_t pid, int number)
 {
-    return has_signal(pid, "SigCgt:", number) &&
-           !(has_signal(pid, "SigCgt:", SIGTRAP) &&
-             has_signal(pid, "SigCgt:", SIGVTALRM));
+    return has_signal(pid, "SigCgt:", number) && !is_shell_with_exit_trap(pid);
 }
 
 /* srun blocks the signals, and one of its threads waits for them. */
