@@ -13,23 +13,14 @@ static const char *const chosen[] = {"exchange", "codec", "mix", "outer"};
 
 enum { CHOSEN = sizeof chosen / sizeof *chosen };
 
-static bool has_strategy(const tally_run *run, const char *word)
-{
-    const setting *strategy =
-        run->config ? tally_settings_winner(run->config, "strategy") : NULL;
-
-    return strategy &&
-           tally_spec_provides(&tally_strategy_family, strategy->value, word);
-}
-
 bool auto_is_requested(const tally_run *run)
 {
-    return has_strategy(run, "automatic_strategy");
+    return run->config && plan_strategy_has(run->config, "automatic_strategy");
 }
 
 bool auto_is_async(const tally_run *run)
 {
-    return has_strategy(run, "fitted_server") && plan_is_new_command(run->config);
+    return run->config && plan_fits_server(run->config);
 }
 
 bool auto_sets(const char *name)

@@ -38,6 +38,19 @@ bool plan_is_new_command(const settings *s)
     return s->request.is_command && !s->request.is_resumed;
 }
 
+bool plan_strategy_has(const settings *s, const char *word)
+{
+    const setting *strategy = tally_settings_winner(s, "strategy");
+
+    return strategy &&
+           tally_spec_provides(&tally_strategy_family, strategy->value, word);
+}
+
+bool plan_fits_server(const settings *s)
+{
+    return plan_strategy_has(s, "fitted_server") && plan_is_new_command(s);
+}
+
 bool plan_chooses_messages(const plan_job *j)
 {
     return j->settings->mode.derives || j->settings->mode.limits_batch;

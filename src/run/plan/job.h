@@ -23,8 +23,9 @@ typedef struct plan_job {
     /* The facts are NULL while components are chosen, which are resolved afterwards. */
     const plan_facts *facts;
     recipe_kind kind;
-    bool keeps_steps;    /* the given learning rate is too low for a large batch */
-    tally_status status; /* of the first value that could not be set */
+    bool keeps_steps;        /* the given learning rate is too low for a large batch */
+    double synchronous_rate; /* the derived rate, before stale gradients lower it */
+    tally_status status;     /* of the first value that could not be set */
 } plan_job;
 
 /* The job of a resolved run. */
@@ -40,6 +41,12 @@ bool plan_is_given(const settings *s, const char *option);
 bool plan_chooses_messages(const plan_job *j);
 
 bool plan_is_new_command(const settings *s);
+
+/* Whether the --strategy that was asked for provides that capability. */
+bool plan_strategy_has(const settings *s, const char *word);
+
+/* Whether run/auto may choose the hosts, messages and local steps of a parameter server. */
+bool plan_fits_server(const settings *s);
 
 /* The steps of a round in the strategy whose local steps the run takes; 0 if there is none. */
 double plan_preset_round(const plan_job *j);

@@ -143,14 +143,26 @@ static tally_status choose_with(tally_run *plan, const plan_facts *facts,
     return choose_numbers(j);
 }
 
-/* A rate is meant for SGD if it is over twice the derived one. */
+/* A higher rate is meant for SGD.  By choosing fewer hosts or local steps, --strategy async may
+ * derive as much as the synchronous rate, and print it.  That choice follows timings, which must
+ * not decide the optimizer. */
+static double max_adaptive_rate(const plan_job *j)
+{
+    const double rounding = 1.05; /* to the two digits that are printed */
+    const bool may_rise =
+        plan_fits_server(j->settings) && j->facts->hosts > 1 &&
+        (plan_has(j, "predicted_weights") || plan_has(j, "predicted_rounds"));
+
+    return fmax(2 * j->recipe.rate, may_rise ? rounding * j->synchronous_rate : 0);
+}
+
 static tally_status choose_all(tally_run *plan, const plan_facts *facts)
 {
     plan_job j = {0};
     const tally_status status = choose_with(plan, facts, false, &j);
 
     if (!depends_on_rate(plan)) return status;
-    if (!status && !has_conflict(plan) && plan->options->rate <= 2 * j.recipe.rate)
+    if (!status && !has_conflict(plan) && plan->options->rate <= max_adaptive_rate(&j))
         return TALLY_OK;
     tally_error_clear();
     return choose_with(plan, facts, true, &j);

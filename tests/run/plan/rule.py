@@ -102,6 +102,15 @@ class Rule(unittest.TestCase):
         self.assertEqual(options["schedule"], "cosine:least=0.1,hold=0.6")
         self.assertRegex(options["consistency"], "lookahead:.*horizon=4")
 
+    def test_printed_rate_of_async(self):
+        job = "--data digits --model mlp:hidden=128x128 --comm sim:ranks=4"
+        chosen = plan(f"{job} --strategy async")
+        rate = f"--lr {chosen['rate']}"
+        self.assertGreater(float(chosen["rate"]), max(0.01, 2 * float(plan(f"{job} --trainer server")["rate"])))
+        self.assertEqual(plan(f"{job} --strategy async {rate}"), chosen)
+        for flags in "--strategy async --lr 0.03", f"--strategy async --comm.node 0 {rate}", f"--trainer server {rate}":
+            self.assertRegex(plan(f"{job} {flags}")["rule"], "^(sgd|momentum)", flags)
+
     def test_printed_sizes(self):
         job = f"{MLP} --comm sim:ranks=4"
         self.assertEqual(plan(f"{job} --global-batch-size 96"), dict(plan(job), global_batch="96"))
