@@ -1,6 +1,7 @@
 """simulated — jobs on simulated hosts of one core, which are charged their CPU time."""
 import argparse
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
@@ -24,7 +25,7 @@ class Cell(NamedTuple):
 def add_options(p: argparse.ArgumentParser) -> None:
     p.add_argument("--seeds", nargs="+", type=int, default=[31, 32, 33])
     p.add_argument("--results", default=os.path.join(study.TOP, "build/readme.jsonl"),
-                   help="finished runs, which are not repeated")
+                   help="finished runs, which are not repeated with the same program")
 
 
 @contextlib.contextmanager
@@ -43,10 +44,11 @@ def inputs(options: argparse.Namespace) -> Iterator[None]:
 def train(options: argparse.Namespace, job: str, cell: Cell, seed: int) -> Any:
     command = (f"{JOBS[job]} --strategy {cell.strategy} --seed {seed} "
                f"--comm sim:clock=cpu,ranks={cell.hosts},{LINK} {cell.options}").strip()
+    key = f"{hashlib.sha256(pathlib.Path(options.tally).read_bytes()).hexdigest()[:12]} {command}"
     with open(study.size(options.results, os.devnull), "a+", encoding="utf-8") as file:
         file.seek(0)
-        run = dict(map(json.loads, file)).get(command)
+        run = dict(map(json.loads, file)).get(key)
         if not run:
             run = study.train(options.tally, *command.split())
-            print(json.dumps([command, run]), file=file)
+            print(json.dumps([key, run]), file=file)
     return run
