@@ -186,14 +186,31 @@ static void print_shape(const tally_array *a, char *text, size_t most)
     tally_text_append(text, most, &used, "]");
 }
 
+/* The end of a message about an array that only the file or only the run has. */
+static const char *advice_on(const char *name)
+{
+    static const char *const slots[] = {"rule.",  "exchange.",  "mix.",
+                                        "outer.", "estimator.", "trainer."};
+
+    for (size_t i = 0; i < sizeof slots / sizeof *slots; i++)
+        if (strncmp(name, slots[i], strlen(slots[i])) == 0)
+            return "; --resume needs the strategy and the optimizer of the stored run, "
+                   "while --init-from starts a new run from its weights";
+    return "";
+}
+
+tally_status tally_array_refuse_missing(const char *path, const char *name)
+{
+    return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs%s", path, name,
+                      advice_on(name));
+}
+
 tally_status tally_array_match(const tally_array *a, const char *path,
                                const tally_array *found)
 {
     char shape[128], found_shape[128];
 
-    if (!found)
-        return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs", path,
-                          a->name);
+    if (!found) return tally_array_refuse_missing(path, a->name);
     if (strcmp(a->dtype, found->dtype) != 0)
         return TALLY_FAIL(MISMATCH, "%s: %s is %s in the file and %s in this run", path,
                           a->name, found->dtype, a->dtype);
@@ -258,8 +275,8 @@ tally_status tally_arrays_check_extra(const tally_arrays *a, const char *path,
     if (strcmp(name, "mix.change") == 0 || is_of_trainer(name) ||
         is_of_schedule(name) || (a->model_only && is_of_training(name)))
         return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have", path,
-                      name);
+    return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have%s", path,
+                      name, advice_on(name));
 }
 
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,

@@ -75,6 +75,7 @@ tally_status tally_arrays_match(const tally_arrays *a, const char *path,
 /* Parts of that check.  found: NULL if the file lacks a. */
 tally_status tally_array_match(const tally_array *a, const char *path,
                                const tally_array *found);
+tally_status tally_array_refuse_missing(const char *path, const char *name);
 size_t tally_arrays_index(const tally_arrays *a, const char *name); /* none: a->count */
 bool tally_arrays_may_lack(const tally_arrays *a, const char *name);
 tally_status tally_arrays_check_extra(

@@ -250,8 +250,7 @@ static bool find_lacking(reader *r)
 static tally_status check_complete(reader *r)
 {
     if (!find_lacking(r)) return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs", r->from.path,
-                      r->lacking);
+    return tally_array_refuse_missing(r->from.path, r->lacking);
 }
 
 /* A run that is still training may prune the checkpoint between the two passes. */
