@@ -1,4 +1,4 @@
-/* private.c — folders and files for copies of a user's data.
+/* private.c — folders for copies of a user's data.
  *
  * The originals may be readable by their owner alone, whatever the umask is now.  The XDG Base
  * Directory Specification asks for mode 0700 too. */
@@ -7,8 +7,6 @@
 
 #include "base/file.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -37,13 +35,4 @@ tally_status tally_private_folder_make(const char *path)
         *slash = '/';
     }
     return tally_directory_make(path); /* reports what has failed */
-}
-
-int tally_private_file_create(const char *path)
-{
-    if (forbidden) {
-        errno = EROFS;
-        return -1;
-    }
-    return open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
 }

@@ -1,4 +1,4 @@
-/* private.h — folders and files for copies of a user's data, which only that user can read. */
+/* private.h — folders for copies of a user's data, which only that user can read. */
 
 #ifndef TALLY_DATA_IO_PRIVATE_H
 #define TALLY_DATA_IO_PRIVATE_H
@@ -11,10 +11,7 @@
  * Returns TALLY_FILE. */
 tally_status tally_private_folder_make(const char *path);
 
-/* Creates a new file with mode 0600 for writing.  Returns its descriptor, or -1 and errno. */
-int tally_private_file_create(const char *path);
-
-/* From now on this process makes no such copies: both functions above fail. */
+/* From now on this process makes no such copies: the function above fails. */
 void tally_private_forbid(void);
 bool tally_private_is_forbidden(void);
 
