@@ -51,7 +51,9 @@ def check(command, done, rng):
     variants = [f"{command} --{name}={shlex.quote(value)}" for name, value in restatements(options, rng)
                 if not ("async" in command and name.startswith("codec."))]  # its search chooses the compressor that has the key
     printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
-    for variant in [*variants, "run.ini", shlex.join(f"--{name}={value}" for name, value in printed)]:
+    variants.append(shlex.join(f"--{name}={value}" for name, value in printed))
+    # No option can leave ranks idle, so the values of such a plan do not describe the job: its run file chooses again.
+    for variant in ["run.ini", *([] if "the others stay idle" in done.stderr else variants)]:
         changed = dict(plan(variant).items() - options.items())
         if changed:
             yield f"{variant}\n    changes {command} to {changed}"
