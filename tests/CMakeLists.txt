@@ -34,7 +34,7 @@ set_source_files_properties(comm/cases.c parallel/exchange/cases.c parallel/exch
   PROPERTIES COMPILE_OPTIONS "-O2;-ffp-contract=off;-Wno-null-dereference" SKIP_PRECOMPILE_HEADERS ON)
 
 # ---- base and num ----
-tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/lock_file.c base/system/memory.c base/system/running_clock.c base/status.c base/option.c base/text.c base/shares.c base/layout.c base/family.c)
+tally_test(base base/aliases.c base/allocation.c base/printable.c base/system/interface.c base/system/lock_file.c base/system/memory.c base/system/running_clock.c base/system/thread.c base/status.c base/option.c base/text.c base/shares.c base/layout.c base/family.c)
 tally_test(num kernels/machine/isa.c kernels/random/random.c kernels/bits/bits.c kernels/machine/team.c kernels/gemm/gemm.c kernels/gemm/bf16.c
   kernels/gemm/packed/packed.c kernels/machine/placement.c kernels/machine/topology.c kernels/machine/quota.c
   kernels/conv/im2col.c kernels/conv/conv.c kernels/conv/direct.c kernels/vector/exp_negative.c kernels/linalg/symmetric.c kernels/linalg/solver.c

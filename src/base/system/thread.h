@@ -5,8 +5,8 @@
 
 #include <pthread.h>
 
-/* pthread_create with every signal blocked in the new thread; its error number.  SIGBUS stays open: a
- * fault while it is blocked reaches no handler (sigprocmask(2)). */
+/* pthread_create with every signal blocked in the new thread; its error number.  Those of faults stay
+ * open: a blocked one reaches no handler (sigprocmask(2)), so neither MPI nor a sanitizer would report it. */
 int tally_thread_start(pthread_t *thread, const pthread_attr_t *attributes,
                        void *(*body)(void *context), void *context);
 
