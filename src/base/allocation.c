@@ -8,6 +8,8 @@
 
 #include "base/scalar.h"
 
+#include <malloc.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,4 +74,17 @@ void tally_arena_free(tally_arena *arena)
         free(arena->blocks[i]);
     free(arena->blocks);
     *arena = (tally_arena){0};
+}
+
+/* If another allocator replaces malloc, as jemalloc or a sanitizer does, the first call initializes
+ * glibc's own, and a second thread that calls it meanwhile crashes. */
+void tally_release_freed_memory(void)
+{
+#ifdef __GLIBC__
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+    pthread_mutex_lock(&lock);
+    malloc_trim(0);
+    pthread_mutex_unlock(&lock);
+#endif
 }

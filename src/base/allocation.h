@@ -38,6 +38,9 @@ tally_status tally_array_reserve(void *array, size_t *capacity, size_t needed,
 /* Frees a pointer, given its address. */
 void tally_free_at(void *pointer);
 
+/* Returns the pages of freed small blocks to the system, where the C library can. */
+void tally_release_freed_memory(void);
+
 /* Local variables that are freed on every return; they must be initialized:
  *
  *     TALLY_SCOPED char *copy = strdup(text);

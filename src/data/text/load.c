@@ -24,7 +24,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,9 +68,7 @@ static tally_status read_definition(tally_tokens *t, const char *path, json_t *s
     if (!status) t->tokenizer->hash = hash;
     if (!status && keeps) t->tokenizer->definition = json_incref(file);
     json_decref(file);
-#ifdef __GLIBC__
-    malloc_trim(0); /* the parsed file took ten times its size, in small blocks */
-#endif
+    tally_release_freed_memory(); /* the parsed file took ten times its size */
     return status;
 }
 
