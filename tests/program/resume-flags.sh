@@ -81,8 +81,8 @@ has batch 8 "the micro-batches of a repeated global batch size"
 refused() { expect 8 "$1" "$TALLY" train --resume run --threads 1 --quiet "${@:2}"; }
 begin --data digits --model mlp:hidden=8 --steps 2 --batch-size 16
 refused "global batch size" --batch-size 16 --accumulate 2
-refused "needs the strategy and the optimizer of the stored run" --optimizer sgd
-refused "needs the strategy and the optimizer of the stored run" --strategy powersgd
+refused "saved with another strategy, compression or optimizer" --optimizer sgd
+refused "saved with another strategy, compression or optimizer" --strategy powersgd
 mv run base
 mkdir -p old/parts/{train,test}
 for name in train/0 train/1 test/0; do

@@ -194,8 +194,8 @@ static const char *advice_on(const char *name)
 
     for (size_t i = 0; i < sizeof slots / sizeof *slots; i++)
         if (strncmp(name, slots[i], strlen(slots[i])) == 0)
-            return "; --resume needs the strategy and the optimizer of the stored run, "
-                   "while --init-from starts a new run from its weights";
+            return "; it was saved with another strategy, compression or optimizer: "
+                   "keep those, or start a new run from the same weights";
     return "";
 }
 
