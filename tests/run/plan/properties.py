@@ -51,9 +51,11 @@ def check(command, done, rng):
     variants = [f"{command} --{name}={shlex.quote(value)}" for name, value in restatements(options, rng)
                 if not ("async" in command and name.startswith("codec."))]  # its search chooses the compressor that has the key
     printed = [line.split(" = ", 1) for line in done.stdout.splitlines() if not line.startswith("#")]
-    variants.append(shlex.join(f"--{name}={value}" for name, value in printed))
-    # No option can leave ranks idle, so the values of such a plan do not describe the job: its run file chooses again.
-    for variant in ["run.ini", *([] if "the others stay idle" in done.stderr else variants)]:
+    if "the others stay idle" in done.stderr:  # no option says so, and the printed batch is that of fewer ranks
+        variants = [variant for variant in variants if not variant[len(command):].startswith((" --batch=", " --accumulate="))]
+    else:
+        variants.append(shlex.join(f"--{name}={value}" for name, value in printed))
+    for variant in [*variants, "run.ini"]:
         changed = dict(plan(variant).items() - options.items())
         if changed:
             yield f"{variant}\n    changes {command} to {changed}"
