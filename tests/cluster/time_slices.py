@@ -12,8 +12,10 @@ import sys
 import time
 from pathlib import Path
 
-SLICE_SECONDS = 0.0015
-TURNS_PER_SEARCH = 20
+# A stopped rank answers no message, so a round of all turns is also the latency between hosts.  It must be short
+# against a batch, or it limits the fast workers of a parameter server, whatever their speed.
+SLICE_SECONDS = 0.0005
+TURNS_PER_SEARCH = 60
 
 
 def find_ranks(speeds: dict[str, float]) -> dict[int, float]:
