@@ -76,6 +76,16 @@ begin --data digits --model mlp:hidden=8 --global-batch-size 32 --batch-size 8 -
 train --resume run --global-batch-size 32 --steps 4
 has batch 8 "the micro-batches of a repeated global batch size"
 
+# ---- the state of another optimizer, with the same names, gets one warning ----
+
+begin --data digits --model mlp:hidden=8x8 --optimizer muon --steps 2
+train --resume run --steps 3 --optimizer.beta 0.7
+! grep -q "continues with the state" err || fail "a warning for another option of the same optimizer: $(<err)"
+train --resume run --steps 4 --optimizer adamw
+grep -q "adamw continues with the state of muon.*--init-from" err || fail "no warning for another optimizer: $(<err)"
+train --resume run --steps 5
+! grep -q "continues with the state" err || fail "the warning is repeated: $(<err)"
+
 # ---- a flag that cannot take effect is refused ----
 
 refused() { expect 8 "$1" "$TALLY" train --resume run --threads 1 --quiet "${@:2}"; }

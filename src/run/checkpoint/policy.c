@@ -42,6 +42,7 @@
 #include "train/synchronous/report.h"
 
 #include <stdio.h>
+#include <string.h>
 
 enum {
     BUFFERS_PART = 10,
@@ -423,6 +424,22 @@ static tally_status check_recorded(const tally_run *run, uint64_t loaded)
                       checkpoint, metrics, (unsigned long long)loaded);
 }
 
+/* Many optimizers have slots of the same names, so the arrays match.  Some pairs, such as Adam and
+ * AdamW, also give them the same meaning. */
+static void warn_of_other_optimizer(const tally_run *run)
+{
+    const json_t *options = json_object_get(run->folder->loaded, "options");
+    const char *saved = tally_json_text_at(options, "rule"), *now = run->options->rule;
+    const int saved_length = (int)strcspn(saved, ":"), length = (int)strcspn(now, ":");
+
+    if (run->rule.state.count == 0 || saved_length == 0) return;
+    if (saved_length == length && strncmp(saved, now, (size_t)length) == 0) return;
+    run_alarm(run,
+              "the optimizer %.*s continues with the state of %.*s, which may make "
+              "training diverge; for a new state, start a new run with --init-from",
+              length, now, saved_length, saved);
+}
+
 tally_status tally_policy_resume(tally_run *run)
 {
     tally_part parts[TALLY_POLICY_PARTS];
@@ -453,6 +470,7 @@ tally_status tally_policy_resume(tally_run *run)
     run->step = what.step;
     cycles_resume(run);
     if (skipped) run_alarm(run, "skipped newer checkpoints: %s", why);
+    if (reports) warn_of_other_optimizer(run);
     if (reports)
         run_say(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
                 (unsigned long long)run->steps,
