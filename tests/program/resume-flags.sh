@@ -93,6 +93,7 @@ begin --data digits --model mlp:hidden=8 --steps 2 --batch-size 16
 refused "global batch size" --batch-size 16 --accumulate 2
 refused "saved with another strategy, compression or optimizer" --optimizer sgd
 refused "saved with another strategy, compression or optimizer" --strategy powersgd
+refused "saved with another strategy, compression or optimizer" --exchange gather --compression topk
 mv run base
 mkdir -p old/parts/{train,test}
 for name in train/0 train/1 test/0; do

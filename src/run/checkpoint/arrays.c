@@ -195,7 +195,8 @@ static const char *advice_on(const char *name)
     for (size_t i = 0; i < sizeof slots / sizeof *slots; i++)
         if (strncmp(name, slots[i], strlen(slots[i])) == 0)
             return "; it was saved with another strategy, compression or optimizer: "
-                   "keep those, or start a new run from the same weights";
+                   "keep those, or start a new run from the same weights (tally train "
+                   "--init-from)";
     return "";
 }
 

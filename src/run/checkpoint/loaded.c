@@ -18,6 +18,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -228,11 +229,13 @@ static tally_status match_ranks(const loaded *l, const tally_checkpoint *what,
 
 static tally_status match_own(const loaded *l, const tally_arrays *own, int rank)
 {
+    char name[80];
+
     if (l->own.stream) return tally_arrays_match(own, l->own.path, &l->own.tensors);
     if (own->count == 0) return TALLY_OK;
-    return TALLY_FAIL(MISMATCH,
-                      "the checkpoint of step %" PRIu64 " holds no %s of rank %d",
-                      l->manifest.step, own->at[0].name, rank);
+    snprintf(name, sizeof name, "rank %d's checkpoint of step %" PRIu64, rank,
+             l->manifest.step);
+    return tally_array_refuse_missing(name, own->at[0].name);
 }
 
 /* The arrays of a run, and whether a checkpoint fits them. */
