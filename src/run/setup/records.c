@@ -127,12 +127,6 @@ static tally_status open_folder(tally_run *run, const char *path)
     snprintf(metrics, sizeof metrics, "%s/metrics.jsonl", path);
     TALLY_TRY(begins_new_folder(run) ? tally_folder_take(&run->folder, run->crew, path)
                                      : tally_rollback_open_folder(run, path));
-    if (run->sampler.validate_count && location_has_foreign_best(path, &status) &&
-        !status)
-        run_warn(
-            run,
-            "%s/best is no checkpoint, so it stays as it is, and the best checkpoint is not kept",
-            path);
     if (run->resume) TALLY_TRY(choose_source(run));
     if (run->resume) TALLY_TRY(tally_policy_resume(run));
     if (!run->folder->source) TALLY_TRY(tally_best_resume(run));
@@ -146,6 +140,12 @@ static tally_status open_folder(tally_run *run, const char *path)
         TALLY_TRY(tally_best_resume(run)); /* the folder has only now got its files */
     }
     report_rewind(run);
+    if (run->sampler.validate_count && location_has_foreign_best(path, &status) &&
+        !status)
+        run_warn(
+            run,
+            "%s/best is no checkpoint, so it stays as it is, and the best checkpoint is not kept",
+            path);
     if (run->comm->rank == 0 && !status && tally_sampler_is_partitioned(&run->sampler))
         status = tally_shards_write(run->sampler.shards, path);
     if (run->comm->rank == 0 && !status && is_changed)
