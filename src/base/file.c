@@ -208,8 +208,10 @@ static tally_status make_one(const char *path)
 
     if (mkdir(path, 0777) == 0) {
         TALLY_TRY(find_above(above, path));
-        TALLY_TRY(tally_directory_sync(above));
-        return TALLY_OK;
+        const tally_status status = tally_directory_sync(above);
+
+        if (status) rmdir(path); /* so that a retry repeats the fsync */
+        return status;
     }
     int why = errno;
     if (stat(path, &facts) != 0) {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Trains with one fault of tests/support/file_faults.c at a file operation, and checks what becomes of the run.
 
-    file_faults.py saves        short writes in each job, and a failure of each step of one save
+    file_faults.py saves        short writes in each job, a failure of each step of one save, and OTHER_FAULTS
     file_faults.py sample       a fixed sample of all faults; with TALLY_TEST_FULL, every one
     file_faults.py JOB          every fault of a job
     file_faults.py JOB FAULT    one fault, such as eio@40 or full@12+
@@ -45,6 +45,12 @@ JOBS = {
     "back": ALLREDUCE,  # to best/, from the finished run
     "fork": ALLREDUCE,  # the same into a new folder
     "csv": "--data rows.csv --label y --model softmax --validate 50 --recipe fixed --batch-size 50 --epochs 1",
+}
+
+# A fault at every such call of a job, in the selection "saves": (fault, call, path).
+OTHER_FAULTS = {
+    "back": ("eio", "stat", "run/best"),  # its message must outlast the steps of going back
+    "csv": ("full", "fsync", ""),  # evicting the cache makes a retry possible
 }
 
 Call = collections.namedtuple("Call", "number name ok path target")
@@ -235,7 +241,10 @@ class Job:
             steps = {(call.name, call.path.endswith("safetensors"), call.path.endswith(".partial")): call.number
                      for call in self.calls[begin - 1:end] if call.name in NEEDS_SPACE}
             failures = [f"eio@{k}" for k in steps.values()] + [f"kill@{end}", f"full@{begin + 5}+"]
-            return ["short@1+", *(failures if self.name == "vote" else [])]
+            kind, *place = OTHER_FAULTS.get(self.name, [None])
+            others = [f"{kind}@{call.number}" for call in self.calls if [call.name, call.path] == place]
+            require(others or not kind, f"the job has no call {place}")
+            return ["short@1+", *(failures if self.name == "vote" else []), *others]
         faults = [fault for call in self.calls for fault in faults_at(call)]
         return random.Random(self.name).sample(faults, SAMPLE) if selection == "sample" else faults
 
