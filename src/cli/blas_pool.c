@@ -3,6 +3,8 @@
 #include <sched.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 static cpu_set_t original;
 static bool is_narrowed;
@@ -23,19 +25,21 @@ static bool lists_openmp_places(char *const *environment)
     return false;
 }
 
-/* The CPU that it runs on avoids a migration. */
+/* The CPU that it runs on avoids a migration.  sched_getcpu would crash in glibc 2.28, where it needs
+ * a constructor of the C library. */
 void blas_pool_narrow_affinity(int count, char **words, char **environment)
 {
-    const int cpu = sched_getcpu();
+    unsigned cpu = 0;
     cpu_set_t one;
 
     (void)count;
     (void)words;
-    if (cpu < 0 || lists_openmp_places(environment) ||
+    if (syscall(SYS_getcpu, &cpu, NULL, NULL) != 0 ||
+        lists_openmp_places(environment) ||
         sched_getaffinity(0, sizeof original, &original) != 0)
         return;
     CPU_ZERO(&one);
-    CPU_SET((size_t)cpu, &one);
+    CPU_SET(cpu, &one);
     is_narrowed = sched_setaffinity(0, sizeof one, &one) == 0;
 }
 
