@@ -81,6 +81,7 @@ static void choose_pairs(fitter *f, bench_link_class class, bench_link *link)
 {
     const tally_comm *c = f->probe.comm;
     const long all = link->pairs, wanted = all < MAX_PAIRS ? all : MAX_PAIRS;
+    int kept = 0;
 
     link->pairs = 0;
     for (int a = 0; a < c->size; a++)
@@ -88,13 +89,13 @@ static void choose_pairs(fitter *f, bench_link_class class, bench_link *link)
             if (!is_of_class(f->table, c->topology->node[a], c->topology->node[b],
                              class))
                 continue;
-            if (link->measured < wanted &&
-                link->pairs == link->measured * all / wanted) {
-                f->pairs[link->measured][0] = a;
-                f->pairs[link->measured++][1] = b;
+            if (kept < wanted && link->pairs == kept * all / wanted) {
+                f->pairs[kept][0] = a;
+                f->pairs[kept++][1] = b;
             }
             link->pairs++;
         }
+    link->measured = kept;
 }
 
 /* The other ranks sleep, and then receive the sample. */
