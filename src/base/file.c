@@ -179,6 +179,8 @@ tally_status tally_directory_sync(const char *path)
 {
     int descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
+    /* A directory may be writable but not readable; then it cannot be synced. */
+    if (descriptor < 0 && errno == EACCES) return TALLY_OK;
     if (descriptor < 0)
         return TALLY_FAIL(FILE, "cannot open the directory %s: %s", path,
                           strerror(errno));

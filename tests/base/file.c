@@ -140,6 +140,21 @@ Test(file, directories_are_made_with_those_above_them)
     example_remove(folder);
 }
 
+Test(file, a_directory_is_made_in_one_that_cannot_be_read)
+{
+    const uid_t user = geteuid(), nobody = 65534;
+
+    if (user == 0 && seteuid(nobody) != 0) cr_skip_test("root may read everything");
+    const char *folder = example_directory();
+
+    cr_assert(eq(int, chmod(folder, 0300), 0));
+    expect_ok(tally_directory_make(below(folder, "a")));
+    cr_assert(tally_file_exists(below(folder, "a")));
+    cr_assert(eq(int, seteuid(user), 0));
+    cr_assert(eq(int, chmod(folder, 0700), 0));
+    example_remove(folder);
+}
+
 Test(file, directories_are_removed_with_their_files)
 {
     const char *folder = example_directory();
