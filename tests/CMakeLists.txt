@@ -346,6 +346,11 @@ if(MPI_C_FOUND AND NOT TALLY_SANITIZE)
     COMMAND ${stacks} --mca pml ucx --mca pml_ucx_tls any --mca pml_ucx_devices any)
   tally_check(mpi_transport TIER ci USES hosts NEEDS tally_cli strict_mpi ENVIRONMENT ${program_environment}
     COMMAND ${tests_dir}/mpi/transport.sh $<TARGET_FILE:strict_mpi>)
+  add_executable(mpi_divergence mpi/divergence.c)
+  tally_test_options(mpi_divergence)
+  target_link_libraries(mpi_divergence PRIVATE test_support)
+  tally_check(mpi_divergence TIER ci NEEDS tally_cli strict_mpi mpi_divergence ENVIRONMENT ${program_environment}
+    COMMAND ${tests_dir}/mpi/divergence.sh $<TARGET_FILE:strict_mpi> $<TARGET_FILE:mpi_divergence>)
 endif()
 
 # ---- faults of file operations ----

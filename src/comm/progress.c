@@ -35,7 +35,7 @@ typedef struct tally_progress {
     int depth;                /* of nested enters */
     bool has_news;            /* a task was started since the outermost enter */
     bool leaving;
-    tally_status status; /* the first failure of the thread, and its words */
+    tally_status status; /* a failure that stops the thread until a caller has it */
     tally_error error;
 } tally_progress;
 
@@ -83,9 +83,14 @@ void tally_progress_wake(const tally_comm *c)
 
 tally_status tally_progress_status(const tally_comm *c)
 {
-    if (!c->progress || !c->progress->status) return TALLY_OK;
-    tally_error_restore(&c->progress->error);
-    return c->progress->status;
+    tally_progress *p = c->progress;
+    const tally_status status = p ? p->status : TALLY_OK;
+
+    if (!status) return TALLY_OK;
+    tally_error_restore(&p->error);
+    p->status = TALLY_OK;
+    p->has_news = true;
+    return status;
 }
 
 /* ---- the thread ---- */

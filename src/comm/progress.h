@@ -22,7 +22,7 @@ void tally_progress_part(tally_comm *sub);
 void tally_progress_enter(const tally_comm *c);
 void tally_progress_leave(const tally_comm *c);
 
-/* Says that a task was started; and what went wrong in the thread, if anything did.
+/* Says that a task was started; and what went wrong in the thread, once.
  * Between enter and leave.  The thread wakes at the outermost leave, so never for a task
  * that is started and waited for within one pair. */
 void tally_progress_wake(const tally_comm *c);

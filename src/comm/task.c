@@ -14,6 +14,9 @@
  * naps in between: a rank that only yields uses up the share of a busy core that the
  * one it waits for could have had.
  *
+ * A task that fails leaves the list without being done.  Its error goes to the call that
+ * advanced it, or from the progress thread to the next poll or wait.
+ *
  * Waiting for one task must move the others too: the peer may wait for another one
  * first, and would never reach ours.  Memory: one pointer per request of all open
  * collectives, grown as they open, so that starting them allocates nothing. */
@@ -79,13 +82,23 @@ static tally_status reserve_listed(tally_comm *c)
     return reserve(c, count);
 }
 
+/* The link to t, or the null link at the end of the list. */
+static tally_task **link_to(const tally_task *t)
+{
+    tally_task **at = &t->comm->tasks;
+
+    while (*at && *at != t)
+        at = &(*at)->next;
+    return at;
+}
+
 static void unlist(tally_task *t)
 {
-    for (tally_task **at = &t->comm->tasks; *at; at = &(*at)->next) {
-        if (*at != t) continue;
-        *at = t->next;
-        return;
-    }
+    tally_task **at = link_to(t);
+
+    if (*at) *at = t->next;
+    if (t->comm->watch) tally_hooks_of(t->comm)->done(t->comm, t);
+    tally_trace_end(t->comm->trace, t);
 }
 
 /* Tasks have been under way since the last look, as far as c->tasks says. */
@@ -121,11 +134,9 @@ static tally_status go_on(tally_task *t)
     c->advancing++;
     tally_status status = t->advance(t);
     c->advancing--;
+    if (status) t->done = false;
+    if (status || t->done) unlist(t);
     TALLY_TRY(status);
-    if (!t->done) return TALLY_OK;
-    unlist(t);
-    if (c->watch) tally_hooks_of(c)->done(c, t);
-    tally_trace_end(c->trace, t);
     return TALLY_OK;
 }
 
@@ -145,13 +156,10 @@ static tally_status advance(tally_task *t)
 
 static tally_status start(tally_task *t)
 {
-    tally_task **last = &t->comm->tasks;
+    tally_task **last = link_to(t);
 
     see(t->comm);
-    while (*last) {
-        assert(*last != t);
-        last = &(*last)->next;
-    }
+    assert(!*last);
     *last = t;
     t->next = NULL;
     t->done = false;
@@ -216,7 +224,6 @@ static tally_status advance_next(tally_comm *c, double deadline, bool *moved)
     size_t count = collect(c);
     int which;
 
-    assert(count > 0);
     double begin = deadline > 0 ? tally_now(c) : 0;
     TALLY_TRY(tally_wait_some(c, c->waited, count, deadline, &which, NULL));
     if (deadline > 0) count_blocked(c, begin);
@@ -314,13 +321,14 @@ static tally_status wait_for(tally_task *t)
 
     while (!t->done) {
         const tally_task *spinning = first_that_spins(c);
-        bool moved;
+        bool moved = *link_to(t) != NULL;
 
         TALLY_TRY(tally_progress_status(c));
-        if (!spinning) {
-            TALLY_TRY(advance_next(c, (double)INFINITY, &moved));
-            continue;
-        }
+        if (moved && !spinning) TALLY_TRY(advance_next(c, (double)INFINITY, &moved));
+        if (!moved)
+            return TALLY_FAIL(ABORTED,
+                              "a collective cannot finish after an earlier error");
+        if (!spinning) continue;
         double begin = tally_now(c);
         TALLY_TRY(advance_each(c));
         if (!t->done && first_that_spins(c)) rest(&w, c, spinning);
@@ -346,8 +354,6 @@ void tally_task_drop(tally_task *t)
     if (!c) return;
     tally_progress_enter(c);
     unlist(t);
-    if (c->watch) tally_hooks_of(c)->done(c, t);
-    tally_trace_end(c->trace, t);
     tally_trace_ended(c->trace, c->trace ? tally_now(c) : 0);
     if (t->counted) c->waited_most -= t->request_count;
     t->counted = false;

@@ -31,6 +31,7 @@ struct tally_sync {
     struct tally_timeline *timeline;
 
     /* The current step. */
+    tally_status failure; /* of a step, whose messages may still be pending */
     bool in_step;
     bool *ready;        /* of each tensor */
     size_t first_ready; /* tensors [first_ready, count) are all ready */
@@ -40,6 +41,9 @@ struct tally_sync {
     uint64_t taken; /* finished steps of this process */
     tally_spent spent;
 };
+
+/* Returns the status of a part of a step.  After a failure only close is left. */
+tally_status sync_check(tally_sync *s, tally_status status);
 
 /* Records a step whose last wait for the other ranks began at time `begin`. */
 tally_status sync_end_step(tally_sync *s, double begin);

@@ -108,7 +108,8 @@ tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *te
 {
     reduction r = {&s->layout, tensors, weights, .buffer = s->gradient.buffer};
 
-    if (s->in_step) return TALLY_FAIL(OPTION, "a step is in progress: finish it first");
+    if (s->in_step && !s->failure)
+        return TALLY_FAIL(OPTION, "a step is in progress: finish it first");
     TALLY_TRY(tally_sync_begin(s, rate, &r.vector));
     r.in_place = r.vector == r.buffer &&
                  tally_provides(&s->exchange.ops->about, NULL, "in_place_reduction");
@@ -117,6 +118,6 @@ tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *te
     tally_status status = reduce_buckets(s, &r);
     s->gradient.produce = NULL;
     s->gradient.context = NULL;
-    TALLY_TRY(status);
+    TALLY_TRY(sync_check(s, status));
     return sync_end_step(s, s->began);
 }

@@ -1,5 +1,6 @@
 #include "tally/collective.h"
 
+#include "comm/comm.h"
 #include "support/expect.h"
 
 #include <string.h>
@@ -132,4 +133,39 @@ static tally_status start_failing(tally_comm *c, void *context)
 Test(task, what_fails_to_advance_fails_to_start)
 {
     expect_fail(tally_launch("self", start_failing, NULL), NETWORK, "the wire is cut");
+}
+
+static tally_status fail_when_polled(tally_task *t)
+{
+    return t->amount++ ? fail(t) : TALLY_OK;
+}
+
+static tally_status wait_in_vain(tally_task *t)
+{
+    (void)t;
+    return TALLY_OK;
+}
+
+static tally_status go_on_after_failure(tally_comm *c, void *context)
+{
+    tally_request none = {.peer = TALLY_ANY};
+    tally_task failing = {c, fail_when_polled, &none, 1, .spins = true},
+               follower = {c, wait_in_vain, .follows = true};
+
+    (void)context;
+    expect_ok(tally_task_start(&failing));
+    expect_ok(tally_task_start(&follower));
+    expect_fail(tally_poll(c), NETWORK, "the wire is cut");
+    expect_ok(tally_poll(c));
+    expect_fail(tally_task_wait(&failing), ABORTED, "earlier error");
+    expect_fail(tally_task_wait(&follower), ABORTED, "earlier error");
+    const tally_status status = tally_barrier(c);
+
+    tally_task_drop(&follower);
+    return status;
+}
+
+Test(task, one_that_failed_is_not_advanced_or_awaited_again)
+{
+    expect_ok(tally_launch("sim:ranks=2", go_on_after_failure, NULL));
 }

@@ -9,6 +9,7 @@
  * Otherwise a message is a single block, and each pass over it is divided among the threads. */
 
 #include "base/scalar.h"
+#include "base/text.h"
 #include "comm/collective/in_order.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
@@ -29,14 +30,21 @@ static tally_piece piece_of(const gather_bucket *p, tally_span part)
         .step = p->step, .first = p->s.first + part.first, .count = part.count};
 }
 
-/* The codec's sentence says what is not finite. */
+/* The codec's sentence says what is not finite.  In two levels, any rank of the host may be
+ * the cause. */
 static tally_status lost(const gather_bucket *p, const char *does)
 {
-    return TALLY_FAIL(DIVERGED,
-                      "step %llu: the vector that rank %d %s cannot be encoded: "
-                      "%s",
-                      (unsigned long long)p->step + 1, p->x->comm->rank, does,
-                      tally_error_sentence());
+    const tally_group *host = &((const gather_state *)p->x->inner)->levels.host;
+    char ranks[400];
+    size_t used = 0;
+
+    for (int q = 0; q < host->size; q++)
+        tally_text_append(ranks, sizeof ranks, &used, q ? ", %d" : "%d",
+                          tally_group_rank(host, q));
+    return TALLY_FAIL(
+        DIVERGED, "step %llu: the vector that %s %s %s cannot be encoded: %s",
+        (unsigned long long)p->step + 1, host->size > 1 ? "the host of ranks" : "rank",
+        ranks, does, tally_error_sentence());
 }
 
 /* ---- blocks ---- */

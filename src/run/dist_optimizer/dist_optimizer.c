@@ -274,12 +274,17 @@ tally_status tally_dist_optimizer_finish(tally_dist_optimizer *o, tally_real *w)
 void tally_dist_optimizer_close(tally_dist_optimizer *o)
 {
     if (!o) return;
+    const bool has_failed_alone =
+        o->trainer.status && !o->trainer.error.agreed && o->comm->size > 1;
+
     coroutine_close(&o->trainer);
     if (o->arrivals.task.comm) tally_gather_close(&o->arrivals);
     bool shares_watch = o->split && o->run.watched;
 
     if (shares_watch) o->run.watched = false;
     tally_run_close(&o->run);
+    if (has_failed_alone)
+        o->comm->ragged = true; /* the others may wait for this rank */
     if (shares_watch) tally_watch_close(o->comm); /* which may be its last user */
     if (o->split) o->split->watch = NULL;
     tally_comm_close(o->split);

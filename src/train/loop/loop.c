@@ -202,7 +202,8 @@ static tally_status prefetch(train_loop *l)
 }
 
 /* Logs the loss of the step that failed, and leaves no message pending.  The divergence
- * stays the error, whatever fails here. */
+ * stays the error, whatever fails here.  But if the exchange fails on this rank, the others
+ * may still wait for its messages, so it must end the job. */
 static void end_diverged(train_loop *l)
 {
     const tally_score *score = &l->verdict.score;
@@ -218,7 +219,7 @@ static void end_diverged(train_loop *l)
     run->step++;
     run->metric(run, "train/loss", score->loss_sum / (double)score->count);
     run->step--;
-    if (l->ops->drain) l->ops->drain(l);
+    if (l->ops->drain && l->ops->drain(l)) error.agreed = false;
     tally_error_restore(&error);
 }
 
