@@ -28,5 +28,6 @@ culprit="host of ranks 2, 3 sends|rank 3"
 diverges "$culprit" "$program" mpi:progress=thread sync sign 3
 diverges "$culprit" "$program" mpi:progress=poll sync topk:k=0.01 3
 diverges "cannot be encoded" "$program" mpi:progress=thread sync qsgd all
+diverges "$culprit|message from rank 2" "$program" mpi:progress=thread sync qsgd 3
 diverges "$culprit" "$program" mpi:progress=thread optimizer sign 3
 finish

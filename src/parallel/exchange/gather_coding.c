@@ -270,7 +270,10 @@ static tally_status read_row(const gather_bucket *p, block b, int r, tally_real 
     }
     /* A rank whose own values are not finite reports that, whichever message it reads first. */
     if (status == TALLY_FORMAT && !is_finite(p, b)) return lost(p, "sends");
-    return tally_fail(status, __FILE__, __LINE__, __func__, "message from rank %d: %s",
+    /* A compressor refuses values that are not finite as it does any malformed message. */
+    return tally_fail(strstr(tally_error_sentence(), "finite") ? TALLY_DIVERGED
+                                                               : status,
+                      __FILE__, __LINE__, __func__, "message from rank %d: %s",
                       tally_group_rank(peers_of(p->x), r), tally_error_sentence());
 }
 

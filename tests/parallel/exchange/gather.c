@@ -314,7 +314,7 @@ Test(gather, a_refused_message_ends_a_mean)
                .tamper = spoil,
                .tampers = 1};
 
-    expect_fail(tally_launch("sim:ranks=3", take_steps, &y), FORMAT,
+    expect_fail(tally_launch("sim:ranks=3", take_steps, &y), DIVERGED,
                 "message from rank 1: compressor qsgd: scale 0 is");
 }
 
