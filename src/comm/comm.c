@@ -11,6 +11,7 @@
 #include "comm/nodes.h"
 #include "comm/pieces.h"
 #include "comm/progress.h"
+#include "comm/tags.h"
 #include "comm/usage.h"
 
 #include <assert.h>
@@ -21,8 +22,8 @@
 
 static tally_traffic *traffic_of(tally_comm *c, int tag)
 {
-    assert(tag >= 0 && tag < TALLY_TAG(TALLY_CHANNELS, 0));
-    return &c->traffic[tag / TALLY_TAG(1, 0)];
+    assert(tag >= 0 && tag < CALL_TAGS_END);
+    return &c->traffic[tag_channel(tag)];
 }
 
 tally_link tally_comm_link(const tally_comm *c, int rank)
@@ -35,7 +36,7 @@ tally_link tally_comm_link(const tally_comm *c, int rank)
 static void count_sent(tally_comm *c, int to, int tag, uint64_t bytes, bool is_modeled)
 {
     tally_traffic *traffic = traffic_of(c, tag);
-    const tally_meter *m = &c->meter[tag / TALLY_TAG(1, 0)];
+    const tally_meter *m = &c->meter[tag_channel(tag)];
     tally_link link = tally_comm_link(c, to);
 
     comm_usage_count(c, (comm_message){to, tag, bytes, link, is_modeled});

@@ -6,11 +6,10 @@
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
+#include "comm/tags.h"
 
 #include <stdio.h>
 #include <time.h>
-
-enum { TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_CLOCK + 2) };
 
 static const double poll_seconds = 0.02;
 
@@ -63,9 +62,9 @@ tally_status subset_share_status(tally_comm *c, int ranks, tally_status status,
 
     if (status) snprintf(o.message, sizeof o.message, "%s", tally_error_sentence());
     if (!subset_contains(c, ranks, c->rank))
-        TALLY_TRY(receive_asleep(c, 0, TAG, &o, sizeof o, poll_seconds, work));
+        TALLY_TRY(receive_asleep(c, 0, SUBSET_TAG, &o, sizeof o, poll_seconds, work));
     for (int r = 1; c->rank == 0 && r < c->size; r++)
         if (!subset_contains(c, ranks, r))
-            TALLY_TRY(tally_send(c, r, TAG, &o, sizeof o));
+            TALLY_TRY(tally_send(c, r, SUBSET_TAG, &o, sizeof o));
     return o.status ? tally_error_adopt(o.status, o.message) : TALLY_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "base/status.h"
 #include "comm/progress.h"
+#include "comm/tags.h"
 
 #include <stdlib.h>
 
@@ -114,8 +115,7 @@ static comm_purpose purpose_of(tally_channel channel, comm_purpose activity)
 
 static void add_message(comm_bytes *sum, comm_purpose activity, comm_message m)
 {
-    const comm_purpose purpose =
-        purpose_of((tally_channel)(m.tag / TALLY_TAG(1, 0)), activity);
+    const comm_purpose purpose = purpose_of(tag_channel(m.tag), activity);
 
     sum->sent[purpose] += m.bytes;
     if (m.link == TALLY_AWAY) sum->away[purpose] += m.bytes;

@@ -13,6 +13,7 @@
 #include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/tags.h"
 #include "data/blocks/group.h"
 #include "data/files/record.h"
 #include "data/json.h"
@@ -25,8 +26,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-enum { LOAN_TAG = TALLY_TAG(TALLY_CONTROL, 4) /* the ledger has 3 */ };
 
 /* ---- the data of --init-from ---- */
 

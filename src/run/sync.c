@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
+#include "comm/tags.h"
 #include "parallel/buckets/plan.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/exchange/powersgd.h"
@@ -28,9 +29,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* Not the number of a barrier, which would take a rank's farewell for its arrival. */
-enum { FAREWELL_NUMBER = TALLY_OWN_GATHER - 1 };
 
 tally_status tally_sync_new(tally_sync **s)
 {

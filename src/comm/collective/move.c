@@ -4,6 +4,7 @@
 
 #include "comm/collective/butterfly/butterfly.h"
 #include "comm/comm.h"
+#include "comm/tags.h"
 
 #include <assert.h>
 
@@ -59,7 +60,7 @@ uint64_t tally_sum_bytes(const tally_comm *c, tally_sum_algorithm algorithm, int
 /* In a ring, a rank sends to one neighbour and receives from the other. */
 void tally_count_modelled(tally_comm *c, int tag, size_t n)
 {
-    tally_traffic *traffic = &c->traffic[tag / TALLY_TAG(1, 0)];
+    tally_traffic *traffic = &c->traffic[tag_channel(tag)];
     uint64_t bytes = tally_sum_bytes(c, TALLY_SUM_RING, c->rank, n);
     uint64_t messages = 2 * ((uint64_t)c->size - 1);
 

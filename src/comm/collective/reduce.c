@@ -27,13 +27,13 @@
 #include "comm/polling.h"
 #include "comm/process_group/reduction.h"
 #include "comm/progress.h"
+#include "comm/tags.h"
 
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
 enum {
-    REDUCE_TAG = 1900,
     MAX_ROOT_BYTES = 256,
     LONG_VALUES = 1 << 14,
     MAX_PLAN_VALUES = 1 << 23,   /* longer vectors go in pieces */
@@ -142,11 +142,11 @@ static tally_status open_plan(plan *p, tally_comm *c)
     const tally_group group = {.size = c->size, .me = c->rank, .owners = k->owners};
 
     if (k->is_sum)
-        return tally_sum_open(&p->sum, c, TALLY_USER, REDUCE_TAG, TALLY_SUM_AUTO,
-                              k->capacity);
-    return tally_sharded_open_among(&p->sharded, c, group, TALLY_USER, REDUCE_TAG,
-                                    k->value_bytes, k->value_bytes, k->capacity,
-                                    combine, NULL);
+        return tally_sum_open(&p->sum, c, CALL_CHANNEL, ALL_REDUCE_NUMBER,
+                              TALLY_SUM_AUTO, k->capacity);
+    return tally_sharded_open_among(&p->sharded, c, group, CALL_CHANNEL,
+                                    ALL_REDUCE_NUMBER, k->value_bytes, k->value_bytes,
+                                    k->capacity, combine, NULL);
 }
 
 static tally_status run_plan(plan *p, reduction *r, void *v, size_t n)
@@ -351,7 +351,7 @@ static tally_status open_cache(tally_comm *c)
     reduce_cache *cache = calloc(1, sizeof *cache);
 
     if (!cache) return TALLY_FAIL(MEMORY, "no memory for an all-reduce");
-    cache->awaited.tag = TALLY_TAG(TALLY_USER, 2 * REDUCE_TAG);
+    cache->awaited.tag = TALLY_TAG(CALL_CHANNEL, 2 * ALL_REDUCE_NUMBER);
     cache->task = (tally_task){.comm = c,
                                .advance = advance_shm,
                                .requests = &cache->awaited,

@@ -15,12 +15,12 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/tags.h"
 
 #include <math.h>
 #include <stdlib.h>
 
 enum {
-    TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_CLOCK + 1),
     SHORT_BYTES = 8,
     EAGER_BYTES = 32 << 10, /* needs no handshake, which would queue behind the data */
     SHARED_MEMORY_BYTES = 1 << 20,
@@ -58,10 +58,11 @@ static tally_status transfer(link_probe *p, burst b, bool sends, bool receives)
             tally_min(left, tally_min(p->capacity / b.bytes, MAX_IN_FLIGHT));
 
         for (size_t i = 0; receives && i < n; i++)
-            TALLY_TRY(tally_irecv(c, p->peer, TAG, p->in + i * b.bytes, b.bytes,
-                                  &p->receives[i]));
+            TALLY_TRY(tally_irecv(c, p->peer, LINK_PROBE_TAG, p->in + i * b.bytes,
+                                  b.bytes, &p->receives[i]));
         for (size_t i = 0; sends && i < n; i++)
-            TALLY_TRY(tally_isend(c, p->peer, TAG, p->out, b.bytes, &p->sends[i]));
+            TALLY_TRY(
+                tally_isend(c, p->peer, LINK_PROBE_TAG, p->out, b.bytes, &p->sends[i]));
         for (size_t i = 0; receives && i < n; i++)
             TALLY_TRY(tally_wait(c, &p->receives[i], NULL));
         for (size_t i = 0; sends && i < n; i++)
@@ -76,21 +77,22 @@ tally_status link_probe_respond(link_probe *p)
     for (;;) {
         burst b;
 
-        TALLY_TRY(tally_receive(p->comm, p->peer, TAG, &b, sizeof b));
+        TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, &b, sizeof b));
         if (b.kind == FINISHED) return TALLY_OK;
         if (b.kind != PING_PONG)
             TALLY_TRY(transfer(p, b, b.kind != ONE_WAY, b.kind != REVERSE));
-        TALLY_TRY(tally_send(p->comm, p->peer, TAG, p->out, 1));
+        TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, p->out, 1));
         for (size_t i = 0; b.kind == PING_PONG && i < b.messages; i++) {
-            TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->in, b.bytes));
-            TALLY_TRY(tally_send(p->comm, p->peer, TAG, p->in, b.bytes));
+            TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, p->in, b.bytes));
+            TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, p->in, b.bytes));
         }
     }
 }
 
 tally_status link_probe_finish(link_probe *p)
 {
-    return tally_send(p->comm, p->peer, TAG, &(burst){FINISHED}, sizeof(burst));
+    return tally_send(p->comm, p->peer, LINK_PROBE_TAG, &(burst){FINISHED},
+                      sizeof(burst));
 }
 
 static tally_status time_burst(link_probe *p, burst b, size_t repeats)
@@ -98,9 +100,9 @@ static tally_status time_burst(link_probe *p, burst b, size_t repeats)
     for (size_t i = 0; i < repeats; i++) {
         const double start = tally_now(p->comm);
 
-        TALLY_TRY(tally_send(p->comm, p->peer, TAG, &b, sizeof b));
+        TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, &b, sizeof b));
         TALLY_TRY(transfer(p, b, b.kind != REVERSE, b.kind != ONE_WAY));
-        TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->in, 1));
+        TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, p->in, 1));
         p->seconds[i] = tally_now(p->comm) - start;
     }
     qsort(p->seconds, repeats, sizeof *p->seconds, tally_compare_doubles);
@@ -284,13 +286,13 @@ static tally_status time_ping_pongs(link_probe *p, size_t bytes, size_t repeats)
 {
     const burst b = {PING_PONG, (uint32_t)repeats, bytes};
 
-    TALLY_TRY(tally_send(p->comm, p->peer, TAG, &b, sizeof b));
-    TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->in, 1));
+    TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, &b, sizeof b));
+    TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, p->in, 1));
     for (size_t i = 0; i < repeats; i++) {
         const double start = tally_now(p->comm);
 
-        TALLY_TRY(tally_send(p->comm, p->peer, TAG, p->in, bytes));
-        TALLY_TRY(tally_receive(p->comm, p->peer, TAG, p->in, bytes));
+        TALLY_TRY(tally_send(p->comm, p->peer, LINK_PROBE_TAG, p->in, bytes));
+        TALLY_TRY(tally_receive(p->comm, p->peer, LINK_PROBE_TAG, p->in, bytes));
         p->seconds[i] = tally_now(p->comm) - start;
     }
     qsort(p->seconds, repeats, sizeof *p->seconds, tally_compare_doubles);

@@ -12,6 +12,7 @@
 #include "tally/comm.h"
 
 #include "base/system/running_clock.h"
+#include "comm/tags.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -134,7 +135,7 @@ void tally_tag_print(int tag, char *text, size_t most)
     static const char *const channels[TALLY_CHANNELS] = {"control", "exchange", "mix",
                                                          "state", "user"};
 
-    snprintf(text, most, "%s %d", channels[tag / TALLY_TAG(1, 0)],
+    snprintf(text, most, "%s %d", channels[tag_channel(tag)],
              tag % TALLY_TAG(1, 0) / 2);
 }
 

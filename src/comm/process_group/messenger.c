@@ -15,14 +15,13 @@
 #include "comm/process_group/messenger.h"
 
 #include "base/allocation.h"
+#include "comm/tags.h"
 
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { HEADER_TAG = TALLY_TAG(TALLY_USER, 0), PAYLOAD_TAG = TALLY_TAG(TALLY_USER, 1) };
 
 typedef enum purpose { DATA, FAILURE, GOODBYE } purpose;
 
@@ -133,10 +132,10 @@ static void post(tally_messenger *m, message *x)
     append(&m->sends, x);
     if (attached) memcpy(x->packet.payload, x->data, attached);
     if (check(m,
-              tally_isend(m->comm, x->peer, HEADER_TAG, &x->packet,
+              tally_isend(m->comm, x->peer, GROUP_HEADER_TAG, &x->packet,
                           offsetof(packet, payload) + attached, &x->header_request)) &&
         !is_inline(x))
-        check(m, tally_isend(m->comm, x->peer, PAYLOAD_TAG, x->data, bytes,
+        check(m, tally_isend(m->comm, x->peer, GROUP_PAYLOAD_TAG, x->data, bytes,
                              &x->payload_request));
 }
 
@@ -188,7 +187,7 @@ void tally_messenger_send(tally_messenger *m, tally_transfers *t, int to,
 static void accept_into(tally_messenger *m, message *x, void *data)
 {
     x->accepted = true;
-    check(m, tally_irecv(m->comm, x->peer, PAYLOAD_TAG, data, x->packet.bytes,
+    check(m, tally_irecv(m->comm, x->peer, GROUP_PAYLOAD_TAG, data, x->packet.bytes,
                          &x->payload_request));
 }
 
@@ -283,7 +282,7 @@ static void listen(tally_messenger *m)
     message *x = m->incoming = new_message(m, NULL, TALLY_ANY, (tally_pg_buffer){0});
 
     if (x)
-        check(m, tally_irecv(m->comm, TALLY_ANY, HEADER_TAG, &x->packet,
+        check(m, tally_irecv(m->comm, TALLY_ANY, GROUP_HEADER_TAG, &x->packet,
                              sizeof x->packet, &x->header_request));
 }
 

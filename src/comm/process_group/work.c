@@ -11,6 +11,7 @@
 #include "comm/polling.h"
 #include "comm/process_group/world.h"
 #include "comm/progress.h"
+#include "comm/tags.h"
 
 #include <math.h>
 #include <sched.h>
@@ -166,7 +167,7 @@ static void record(tally_pg_work *w)
     w->record = (tally_task){.comm = c,
                              .what = phrases[w->call.kind],
                              .unit = bytes ? "bytes" : "ranks",
-                             .tag = TALLY_TAG(TALLY_USER, 0),
+                             .tag = GROUP_HEADER_TAG,
                              .amount = bytes ? bytes : (uint64_t)c->size};
     hooks->begin(c, &w->record);
 }
@@ -352,7 +353,7 @@ static tally_status poll_once(tally_pg_work *w, wait_state *s)
     if (m->failure) return tally_pg_failure(world);
     if (!s->blocks) return TALLY_OK;
 
-    tally_tell_wait(world->comm, peer, TALLY_TAG(TALLY_USER, 0));
+    tally_tell_wait(world->comm, peer, GROUP_HEADER_TAG);
     s->now = waiting_time(world->comm);
     if (m->events != s->events) s->last_event = s->now;
     s->events = m->events;

@@ -11,11 +11,12 @@
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
 #include "comm/recovery/second_copy.h"
+#include "comm/tags.h"
 #include "comm/transport/virtual/hosted.h"
 
 #include <stdlib.h>
 
-enum { REPLICA_TAG = TALLY_TAG(TALLY_STATE, 110), MAX_REPLICATED_PROCESSES = 2 };
+enum { MAX_REPLICATED_PROCESSES = 2 };
 
 typedef struct outgoing {
     int to;

@@ -18,6 +18,7 @@
 #include "base/system/thread.h"
 #include "comm/collective/blocking.h"
 #include "comm/nodes.h"
+#include "comm/tags.h"
 #include "comm/transport/mpi/library.h"
 #include "data/blocks/hosts.h"
 #include "data/blocks/replay.h"
@@ -34,11 +35,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-enum {
-    HOST_TAG = TALLY_TAG(TALLY_CONTROL, 4), /* the ledger has 3 */
-    MESSAGE_SECONDS = 5,
-    STACK_BYTES = 1 << 20
-};
+enum { MESSAGE_SECONDS = 5, STACK_BYTES = 1 << 20 };
 
 typedef enum phase { BUSY, GATHERS, GATHERS_ON_HOST, FINISHED, ABORTED } phase;
 
@@ -244,10 +241,10 @@ static tally_status transfer(const loading *l, int from, char *at)
     const size_t bytes = l->reports[from].bytes;
 
     if (l->reports[from].phase == GATHERS) return tally_broadcast(c, from, at, bytes);
-    if (from != c->rank) return tally_receive(c, from, HOST_TAG, at, bytes);
+    if (from != c->rank) return tally_receive(c, from, LOADING_TAG, at, bytes);
     for (int to = 0; to < c->size; to++)
         if (to != from && reaches(l, from, to))
-            TALLY_TRY(tally_send(c, to, HOST_TAG, at, bytes));
+            TALLY_TRY(tally_send(c, to, LOADING_TAG, at, bytes));
     return TALLY_OK;
 }
 
@@ -316,7 +313,7 @@ static tally_status all_to_all(void *context, uint64_t topic, const tally_passag
         meet(l, (report){topic, sizeof sends, .phase = GATHERS},
              (tally_passage){(const char *)&sends, sizeof sends}, &senders);
 
-    if (!status) status = run_all_to_all(l->comm, HOST_TAG, &senders, to, from, any);
+    if (!status) status = run_all_to_all(l->comm, LOADING_TAG, &senders, to, from, any);
     keep_failure(l, status);
     pthread_mutex_unlock(&l->lock);
     return status;

@@ -8,6 +8,7 @@
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress_on_demand.h"
+#include "comm/tags.h"
 #include "run/auto/auto.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
@@ -24,9 +25,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-
-/* Not the number of a barrier, which would take a finished rank for one that arrives. */
-enum { ARRIVALS_NUMBER = TALLY_OWN_GATHER - 2 };
 
 /* The lengths of the runs, which end earlier.  A server has one bit for each update. */
 static const uint64_t most_steps = UINT64_C(1) << 50, most_updates = UINT64_C(1) << 30;

@@ -6,11 +6,12 @@
 #include "run/elastic/copies.h"
 
 #include "base/allocation.h"
+#include "comm/tags.h"
 
 #include <math.h>
 #include <stdlib.h>
 
-enum { TAG = TALLY_TAG(TALLY_STATE, 122), MIN_BLOCK_BYTES = 16 << 10 };
+enum { MIN_BLOCK_BYTES = 16 << 10 };
 
 static const double link_share = 0.5, block_seconds = 0.02;
 
@@ -30,9 +31,9 @@ tally_status copies_open(copies *c, const disks *d, int holders)
 
     if (!second) return TALLY_FAIL(MEMORY, "no memory for %d disks", d->count);
     TALLY_TRY(disks_choose_second(d, c->to_worker ? d->count : senders, second));
-    TALLY_TRY(
-        transfer_open(&c->transfer, (transfer_link){d->keepers, d->path, .tag = TAG,
-                                                    .window = TRANSFER_MAX_WINDOW}));
+    TALLY_TRY(transfer_open(&c->transfer,
+                            (transfer_link){d->keepers, d->path, .tag = DISK_COPY_TAG,
+                                            .window = TRANSFER_MAX_WINDOW}));
     for (int disk = 0; disk < senders; disk++)
         if (second[disk] == me) TALLY_TRY(transfer_receive_from(&c->transfer, disk));
     if (me >= senders) return TALLY_OK;

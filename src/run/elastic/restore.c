@@ -15,6 +15,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/reduce.h"
+#include "comm/tags.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/description.h"
 #include "run/elastic/inventory.h"
@@ -25,7 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TAG = TALLY_TAG(TALLY_STATE, 120), MIN_WINDOW = 4, TOTAL_WINDOW = 128 };
+enum { MIN_WINDOW = 4, TOTAL_WINDOW = 128 };
 
 static const char incomplete[] = ".incomplete";
 
@@ -183,9 +184,9 @@ static tally_status exchange(const restoration *r)
     const size_t window = tally_min(
         tally_max(TOTAL_WINDOW / (size_t)d->count, MIN_WINDOW), TRANSFER_MAX_WINDOW);
 
-    TALLY_TRY(
-        transfer_open(r->transfer, (transfer_link){d->keepers, d->path, .tag = TAG,
-                                                   .window = window}));
+    TALLY_TRY(transfer_open(r->transfer, (transfer_link){d->keepers, d->path,
+                                                         .tag = DISK_RESTORE_TAG,
+                                                         .window = window}));
     for (int disk = 0; disk < d->count; disk++) {
         if (disk == r->me) continue;
         transfer_send_to(r->transfer, disk);

@@ -22,6 +22,7 @@
 #include "comm/monitor/watch.h"
 #include "comm/network.h"
 #include "comm/progress_on_demand.h"
+#include "comm/tags.h"
 #include "comm/transport/sim/sim.h"
 #include "model/buffers.h"
 #include "model/graphs.h"
@@ -38,12 +39,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum {
-    ORDER_TAG = TALLY_TAG(TALLY_CONTROL, 110),
-    OUTCOME_TAG = TALLY_TAG(TALLY_CONTROL, 111), /* and of the receipt */
-    VALUES_TAG = TALLY_TAG(TALLY_STATE, 30)
-};
 
 enum { SCORE, CANCEL, RELEASE };
 
@@ -121,7 +116,7 @@ static tally_status send_cancel(tally_comm *c, helper *h)
     bool is_free;
 
     TALLY_TRY(tally_test(c, r, &is_free, NULL));
-    return is_free ? tally_isend(c, h->rank, ORDER_TAG, &cancel, sizeof cancel, r)
+    return is_free ? tally_isend(c, h->rank, TEAM_ORDER_TAG, &cancel, sizeof cancel, r)
                    : TALLY_OK;
 }
 
@@ -207,7 +202,7 @@ static tally_status receive_values(const tally_run *run, tally_real *values,
 {
     tally_request r = {0};
 
-    TALLY_TRY(tally_irecv(run->comm, holder_of(run), VALUES_TAG, values,
+    TALLY_TRY(tally_irecv(run->comm, holder_of(run), TEAM_VALUES_TAG, values,
                           count * sizeof *values, &r));
     return await_holder(run, &r);
 }
@@ -228,7 +223,7 @@ static tally_status send_result(const tally_run *run, tally_score score,
     if (m[0].count) memcpy(r->margins, m[0].at, m[0].count * sizeof(float));
     if (m[1].count)
         memcpy(r->margins + m[0].count, m[1].at, m[1].count * sizeof(float));
-    TALLY_TRY(tally_isend(run->comm, holder_of(run), ORDER_TAG, r, bytes, &sent));
+    TALLY_TRY(tally_isend(run->comm, holder_of(run), TEAM_ORDER_TAG, r, bytes, &sent));
     return await_holder(run, &sent);
 }
 
@@ -260,7 +255,7 @@ static tally_status assist(evaluation_team *t, const order *o)
 
 static tally_status expect_order(evaluation_team *t)
 {
-    return tally_irecv(t->run->comm, holder_of(t->run), ORDER_TAG, &t->order,
+    return tally_irecv(t->run->comm, holder_of(t->run), TEAM_ORDER_TAG, &t->order,
                        sizeof t->order, &t->incoming);
 }
 
@@ -294,8 +289,8 @@ static tally_status assist_until_released(evaluation_team *t)
         TALLY_TRY(take_orders(t));
     }
     if (!run->comm->ragged)
-        TALLY_TRY(
-            tally_isend(run->comm, holder_of(run), OUTCOME_TAG, NULL, 0, &receipt));
+        TALLY_TRY(tally_isend(run->comm, holder_of(run), TEAM_OUTCOME_TAG, NULL, 0,
+                              &receipt));
     const tally_status status = await_holder(run, &t->outcome_in);
 
     tally_abandon(run->comm, &receipt);
@@ -371,13 +366,13 @@ static tally_status send_order(const scoring *s, helper *h, tally_span part)
         SCORE,   s->samples.sampler.size, s->recorder != NULL, false, s->samples, part,
         s->chunk};
     h->order.samples.sampler = (tally_sampler){0};
-    TALLY_TRY(tally_irecv(c, h->rank, ORDER_TAG, h->result, bytes, &r[RESULT]));
-    TALLY_TRY(
-        tally_isend(c, h->rank, ORDER_TAG, &h->order, sizeof h->order, &r[SENT_ORDER]));
-    TALLY_TRY(tally_isend(c, h->rank, VALUES_TAG, s->w, f->layout.length * sizeof *s->w,
-                          &r[SENT_WEIGHTS]));
+    TALLY_TRY(tally_irecv(c, h->rank, TEAM_ORDER_TAG, h->result, bytes, &r[RESULT]));
+    TALLY_TRY(tally_isend(c, h->rank, TEAM_ORDER_TAG, &h->order, sizeof h->order,
+                          &r[SENT_ORDER]));
+    TALLY_TRY(tally_isend(c, h->rank, TEAM_VALUES_TAG, s->w,
+                          f->layout.length * sizeof *s->w, &r[SENT_WEIGHTS]));
     if (!f->kept.length) return TALLY_OK;
-    return tally_isend(c, h->rank, VALUES_TAG, f->buffers,
+    return tally_isend(c, h->rank, TEAM_VALUES_TAG, f->buffers,
                        f->kept.length * sizeof *f->buffers, &r[SENT_BUFFERS]);
 }
 
@@ -507,9 +502,9 @@ static tally_status release_helpers(evaluation_team *t, bool has_ended)
     t->order = (order){RELEASE, .is_ragged = c->ragged || !has_ended};
     for (helper *h = t->helpers; h < t->helpers + t->count; h++) {
         if (!t->order.is_ragged)
-            TALLY_TRY(
-                tally_irecv(c, h->rank, OUTCOME_TAG, NULL, 0, &h->requests[RESULT]));
-        TALLY_TRY(tally_isend(c, h->rank, ORDER_TAG, &t->order, sizeof t->order,
+            TALLY_TRY(tally_irecv(c, h->rank, TEAM_OUTCOME_TAG, NULL, 0,
+                                  &h->requests[RESULT]));
+        TALLY_TRY(tally_isend(c, h->rank, TEAM_ORDER_TAG, &t->order, sizeof t->order,
                               &h->requests[SENT_ORDER]));
     }
     return await_helpers(t);
@@ -531,7 +526,7 @@ static tally_status send_outcome(evaluation_team *t, tally_status status,
     c->ragged = is_ragged;
     o->is_ragged = c->ragged || !has_ended;
     for (helper *h = t->helpers; h < t->helpers + t->count; h++)
-        TALLY_TRY(tally_isend(c, h->rank, OUTCOME_TAG, o,
+        TALLY_TRY(tally_isend(c, h->rank, TEAM_OUTCOME_TAG, o,
                               offsetof(outcome, message) + strlen(o->message) + 1,
                               &h->requests[SENT_ORDER]));
     return await_helpers(t);
@@ -558,7 +553,7 @@ tally_status evaluation_team_open(tally_run *run)
     if (run->crew) return TALLY_OK;
     run->learner->control.interrupt = (trainer_interrupt){&t->incoming, take_orders, t};
     t->outcome.is_ragged = true; /* if it never arrives */
-    TALLY_TRY(tally_irecv(c, holder_of(run), OUTCOME_TAG, &t->outcome,
+    TALLY_TRY(tally_irecv(c, holder_of(run), TEAM_OUTCOME_TAG, &t->outcome,
                           sizeof t->outcome, &t->outcome_in));
     return expect_order(t);
 }

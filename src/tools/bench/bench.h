@@ -5,6 +5,7 @@
 
 #include "tally/exchange.h"
 
+#include "comm/tags.h"
 #include "tools/console/arguments.h"
 #include "tools/console/failure.h"
 #include "tools/console/network/flags.h"
@@ -81,9 +82,6 @@ tally_status bench_print_json(json_t *head, cli_table *table);
 
 /* Prints the line "transport: NAME", unless no messages go through MPI. */
 void bench_print_transport(const tally_comm *c);
-
-/* Of messages between ranks, outside what is measured. */
-enum { BENCH_TAG = TALLY_TAG(TALLY_USER, 1) };
 
 /* Receives such a message, but the core is left to those who are measured. */
 tally_status bench_sleep_until_told(tally_comm *c, int from, void *p, size_t n);

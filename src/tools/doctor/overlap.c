@@ -11,6 +11,7 @@
 
 #include "base/system/clock.h"
 #include "comm/progress.h"
+#include "comm/tags.h"
 #include "tools/bench/bench.h"
 #include "tools/console/words.h"
 #include "tools/doctor/doctor.h"
@@ -96,7 +97,8 @@ static tally_status look(const doctor *d, void *mine)
 
     r->has_thread = d->comm->progress != NULL;
     if (!status && d->comm->nodes > 1)
-        status = tally_sum_open(&t.sum, d->comm, TALLY_USER, 1, TALLY_SUM_AUTO, VALUES);
+        status = tally_sum_open(&t.sum, d->comm, TALLY_CONTROL, OVERLAP_NUMBER,
+                                TALLY_SUM_AUTO, VALUES);
     status = tally_agree(d->comm, status);
     if (!status && d->comm->nodes > 1) status = measure(&t, r);
     tally_sum_close(&t.sum);

@@ -7,6 +7,7 @@
 #include "tally/collective.h"
 
 #include "base/scalar.h"
+#include "comm/tags.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { MESSAGE_BYTES = 1 << 18, TAG = TALLY_TAG(TALLY_USER, 0) };
+enum { MESSAGE_BYTES = 1 << 18 };
 
 /* Unlike /tmp, /var/tmp is on disk. */
 static const char *spool_folder(void)
@@ -70,9 +71,9 @@ static tally_status send_output(predict_ranks *r, char *buffer)
 
         n = tally_min((size_t)r->bytes, MESSAGE_BYTES);
         if (n && fread(buffer, 1, n, r->spool) != n) return fail_spool();
-        TALLY_TRY(tally_irecv(r->comm, 0, TAG, buffer, 0, &request));
+        TALLY_TRY(tally_irecv(r->comm, 0, PREDICT_TAG, buffer, 0, &request));
         TALLY_TRY(tally_wait(r->comm, &request, NULL));
-        TALLY_TRY(tally_isend(r->comm, 0, TAG, buffer, n, &request));
+        TALLY_TRY(tally_isend(r->comm, 0, PREDICT_TAG, buffer, n, &request));
         TALLY_TRY(tally_wait(r->comm, &request, NULL));
     }
     if (r->spool) rewind(r->spool);
@@ -84,9 +85,10 @@ static tally_status receive_output(const predict_ranks *r, int from, char *buffe
     for (tally_note note = {.bytes = MESSAGE_BYTES}; note.bytes == MESSAGE_BYTES;) {
         tally_request request = {0};
 
-        TALLY_TRY(tally_isend(r->comm, from, TAG, buffer, 0, &request));
+        TALLY_TRY(tally_isend(r->comm, from, PREDICT_TAG, buffer, 0, &request));
         TALLY_TRY(tally_wait(r->comm, &request, NULL));
-        TALLY_TRY(tally_irecv(r->comm, from, TAG, buffer, MESSAGE_BYTES, &request));
+        TALLY_TRY(
+            tally_irecv(r->comm, from, PREDICT_TAG, buffer, MESSAGE_BYTES, &request));
         TALLY_TRY(tally_wait(r->comm, &request, &note));
         TALLY_TRY(predict_writer_write(r->writer, buffer, note.bytes));
     }

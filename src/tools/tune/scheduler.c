@@ -6,14 +6,13 @@
  * A finished trial is saved before the next one is assigned. */
 
 #include "comm/collective/blocking.h"
+#include "comm/tags.h"
 #include "run/checkpoint/lock.h"
 #include "tools/console/words.h"
 #include "tools/tune/tune.h"
 
 #include <math.h>
 #include <string.h>
-
-enum { TAG = TALLY_TAG(TALLY_USER, 1) };
 
 /* Rank 0's state for another group. */
 typedef struct tune_peer {
@@ -131,14 +130,14 @@ tally_status tune_scheduler_ask(tally_comm *all, const tune_report *report,
 {
     tally_request r = {0};
 
-    TALLY_TRY(tally_irecv(all, 0, TAG, reply, sizeof *reply, &r));
-    TALLY_TRY(tally_send(all, 0, TAG, report, sizeof *report));
+    TALLY_TRY(tally_irecv(all, 0, TUNE_TAG, reply, sizeof *reply, &r));
+    TALLY_TRY(tally_send(all, 0, TUNE_TAG, report, sizeof *report));
     return tally_wait(all, &r, NULL);
 }
 
 static tally_status post_receive(tune_scheduler *d, peer *from)
 {
-    return tally_irecv(d->all, from->rank, TAG, &from->report, sizeof from->report,
+    return tally_irecv(d->all, from->rank, TUNE_TAG, &from->report, sizeof from->report,
                        &from->request);
 }
 
@@ -148,7 +147,7 @@ static tally_status answer(tune_scheduler *d, peer *from)
     bool is_check = from->report.check_epoch > 0;
 
     TALLY_TRY(tune_scheduler_answer(d, &from->report, &reply));
-    TALLY_TRY(tally_send(d->all, from->rank, TAG, &reply, sizeof reply));
+    TALLY_TRY(tally_send(d->all, from->rank, TUNE_TAG, &reply, sizeof reply));
     return is_check || reply.trial >= 0 ? post_receive(d, from) : TALLY_OK;
 }
 

@@ -6,14 +6,13 @@
 #include "base/stop.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/monitor/trace.h"
+#include "comm/tags.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>
 #include <string.h>
-
-enum { TIMES_NUMBER = 24 };
 
 /* ---- what the run calls between iterations ---- */
 
@@ -249,7 +248,7 @@ static tally_status connect(admm_driver *l, tally_run *run)
             run,
             "the speeds have no effect: each of %d ranks has all layers; use at most %zu ranks, one per layer%s",
             a->team_size, a->count, a->o->groups ? ", and --trainer.groups 0" : "");
-    TALLY_TRY(tally_fold_open(&l->times, run->comm, TIMES_NUMBER, sizeof(double),
+    TALLY_TRY(tally_fold_open(&l->times, run->comm, ADMM_TIMES_NUMBER, sizeof(double),
                               keep_longer, NULL));
     TALLY_TRY(admm_open_reports(&l->reports, a));
     l->stage = admm_stage_at(&l->plan, run->step);

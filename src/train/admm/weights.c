@@ -3,9 +3,10 @@
  * A group's layers are contiguous in the run's vector.  Short blocks go straight from their
  * owners to every rank, all in one hop; long ones are broadcast. */
 
+#include "comm/tags.h"
 #include "train/admm/admm.h"
 
-enum { WEIGHTS_TAG = TALLY_TAG(TALLY_STATE, 22), DIRECT_BYTES_MAX = 1 << 19 };
+enum { DIRECT_BYTES_MAX = 1 << 19 };
 
 typedef struct block {
     tally_real *values;
@@ -36,12 +37,12 @@ static tally_status share(const admm *a, tally_request *requests)
         const block b = block_of(a, group);
 
         if (b.is_direct && b.root != c->rank)
-            TALLY_TRY(tally_irecv(c, b.root, WEIGHTS_TAG, b.values, b.bytes,
+            TALLY_TRY(tally_irecv(c, b.root, ADMM_WEIGHTS_TAG, b.values, b.bytes,
                                   &requests[c->size + b.root]));
         for (int r = 0; b.is_direct && b.root == c->rank && r < c->size; r++)
             if (r != c->rank)
-                TALLY_TRY(
-                    tally_isend(c, r, WEIGHTS_TAG, b.values, b.bytes, &requests[r]));
+                TALLY_TRY(tally_isend(c, r, ADMM_WEIGHTS_TAG, b.values, b.bytes,
+                                      &requests[r]));
     }
     for (int group = 0; group < a->groups; group++) {
         const block b = block_of(a, group);

@@ -15,11 +15,11 @@
 #include "train/balance/balancer.h"
 
 #include "base/scalar.h"
+#include "comm/tags.h"
 
 #include <math.h>
 
 enum {
-    TIMES_NUMBER = 40, /* of the control channel */
     FIRST_LENGTH = 2,
     MIN_LENGTH = 8, /* after the first windows */
     MAX_LENGTH = 100000,
@@ -43,7 +43,7 @@ tally_status balancer_open(balancer *b, tally_comm *c, batch_shares *shares,
     b->median = tally_arena_allocate(memory, n, sizeof *b->median);
     b->proposal = tally_arena_allocate(memory, n, sizeof *b->proposal);
     TALLY_TRY(tally_arena_check(memory, "the speeds of %zu replicas", n));
-    return tally_gather_open(&b->gather, c, TALLY_CONTROL, TIMES_NUMBER,
+    return tally_gather_open(&b->gather, c, TALLY_CONTROL, BALANCER_NUMBER,
                              sizeof b->times);
 }
 

@@ -32,6 +32,7 @@
 
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
+#include "comm/tags.h"
 #include "comm/transport/mpi/library.h"
 #include "model/buffers.h"
 #include "train/async_stats.h"
@@ -58,8 +59,6 @@ static const tally_option options[] = {
                  "seconds to sleep before each gradient, to emulate computation"),
     TALLY_END,
 };
-
-enum { YIELD_TAG = 100 }; /* of the control channel */
 
 /* ---- the races ---- */
 
@@ -295,8 +294,8 @@ static tally_status run_worker(worker *h)
 {
     h->end = step_reporter_total(&h->reporter) * (uint64_t)h->comm->size;
     h->reporter.begun = tally_now(h->comm);
-    TALLY_TRY(tally_irecv(h->comm, h->comm->rank, TALLY_TAG(TALLY_CONTROL, YIELD_TAG),
-                          NULL, 0, &h->yield));
+    TALLY_TRY(
+        tally_irecv(h->comm, h->comm->rank, HOGWILD_YIELD_TAG, NULL, 0, &h->yield));
     TALLY_TRY(hogwild_expect_summaries(h));
     TALLY_TRY(work(h));
     return hogwild_finish(h);

@@ -5,6 +5,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/monitor/trace.h"
 #include "comm/monitor/watch.h"
+#include "comm/tags.h"
 #include "comm/transport/sim/sim.h"
 #include "model/score.h"
 #include "train/async_stats.h"
@@ -12,10 +13,7 @@
 
 #include <math.h>
 
-enum {
-    WORKER_TIMEOUT_FACTOR = 4, /* times --stall-timeout */
-    SUMMARY_TAG = 101          /* of the control channel */
-};
+enum { WORKER_TIMEOUT_FACTOR = 4 }; /* times --stall-timeout */
 
 static void read_score(const sums *from, tally_score *sum)
 {
@@ -112,9 +110,8 @@ tally_status hogwild_expect_summaries(worker *h)
 
     for (int r = 1; c->rank == 0 && r < c->size; r++) {
         h->receive_list[r - 1] = &h->receives[r - 1];
-        TALLY_TRY(tally_irecv(c, r, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG),
-                              &h->others[r - 1], sizeof *h->others,
-                              &h->receives[r - 1]));
+        TALLY_TRY(tally_irecv(c, r, HOGWILD_SUMMARY_TAG, &h->others[r - 1],
+                              sizeof *h->others, &h->receives[r - 1]));
     }
     return TALLY_OK;
 }
@@ -166,8 +163,7 @@ static tally_status send_summary(worker *h)
 
     tally_trace_do(c, "wait");
     if (c->rank == 0) return wait_for_summaries(h);
-    return tally_send(c, 0, TALLY_TAG(TALLY_CONTROL, SUMMARY_TAG), &h->mine,
-                      sizeof h->mine);
+    return tally_send(c, 0, HOGWILD_SUMMARY_TAG, &h->mine, sizeof h->mine);
 }
 
 static void add_to_stats(tally_tale *stats, int rank, const summary *f)

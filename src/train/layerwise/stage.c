@@ -1,13 +1,8 @@
 /* stage.c — a rank's layers, with their links, samples and workspace. */
 
+#include "comm/tags.h"
 #include "kernels/random/random.h"
 #include "train/layerwise/layerwise.h"
-
-enum {
-    ACTIVATIONS_TAG = TALLY_TAG(TALLY_EXCHANGE, 1),
-    GRADIENTS_TAG = TALLY_TAG(TALLY_EXCHANGE, 2),
-    REPORT_TAG = TALLY_TAG(TALLY_EXCHANGE, 3)
-};
 
 static tally_status open_boundary(const layerwise_stage *s, tally_arena *arena,
                                   int peer, int tag, stage_boundary *b)
@@ -40,7 +35,7 @@ static tally_status open_reports(const layerwise_stage *s, tally_arena *arena, i
 {
     *b = (stage_boundary){.depth = s->plan->layers->lag + 1,
                           .header_bytes = sizeof s->report};
-    return open_boundary(s, arena, peer, REPORT_TAG, b);
+    return open_boundary(s, arena, peer, STAGE_REPORT_TAG, b);
 }
 
 static tally_status open_workspace(layerwise_stage *s, tally_arena *arena)

@@ -11,22 +11,19 @@
 
 #include "base/scalar.h"
 #include "comm/collective/sum.h"
+#include "comm/tags.h"
 #include "comm/usage.h"
 #include "train/cost.h"
 
 #include <string.h>
-
-/* Message numbers of the control channel, after those in learner.c; oracle.c has those
- * between. */
-enum { SUM_NUMBER = 5, ADD_NUMBER = 8 };
 
 static tally_status reserve(learner_peers *p, size_t n)
 {
     if (n <= p->most) return TALLY_OK;
     tally_gather_close(&p->gather);
     p->most = n;
-    return tally_gather_open(&p->gather, p->comm, TALLY_CONTROL, SUM_NUMBER,
-                             n * sizeof(double));
+    return tally_gather_open(&p->gather, p->comm, TALLY_CONTROL,
+                             BATCH_STATISTICS_NUMBER, n * sizeof(double));
 }
 
 static tally_status sum(void *context, double *v, size_t n)
@@ -70,7 +67,7 @@ static tally_status add(void *context, tally_real *v, size_t n)
 {
     tally_comm *c = ((learner_peers *)context)->comm;
 
-    return c->size == 1 ? TALLY_OK : learner_sum_once(c, ADD_NUMBER, v, n);
+    return c->size == 1 ? TALLY_OK : learner_sum_once(c, BATCH_TOTALS_NUMBER, v, n);
 }
 
 void learner_peers_open(learner_peers *p, tally_comm *comm)

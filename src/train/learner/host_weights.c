@@ -13,6 +13,7 @@
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/tags.h"
 #include "comm/transport/mpi/library.h"
 
 #include <assert.h>
@@ -21,8 +22,6 @@
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-
-enum { UPDATED_NUMBER = 10 }; /* of the control channel, after shared_weights.c */
 
 enum { MAX_NUMA_NODES = 64, WORD = 64 /* values; parts begin at a word of signs */ };
 
@@ -181,7 +180,7 @@ tally_status host_weights_apply(const host_weights *h, const scaled_update *u,
  * the accesses to the weights. */
 tally_status host_weights_wait(const host_weights *h)
 {
-    const int tag = TALLY_TAG(TALLY_CONTROL, UPDATED_NUMBER);
+    const int tag = HOST_WEIGHTS_TAG;
     tally_comm *c = h->exchange->comm;
 
     if (h->group->rank > 0) {

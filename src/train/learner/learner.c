@@ -14,6 +14,7 @@
 
 #include "base/declaration.h"
 #include "base/scalar.h"
+#include "comm/tags.h"
 #include "kernels/vector/dot.h"
 #include "model/buffers.h"
 #include "optim/clip/clip.h"
@@ -26,11 +27,6 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum {
-    MEAN_NUMBER =
-        4 /* of the control channel, where lockstep has 1, attacks 2, ledgers 3 */
-};
 
 tally_status tally_learner_open(tally_learner *l, tally_objective *f, const char *rule,
                                 const char *clip, uint64_t seed)
@@ -317,5 +313,5 @@ tally_status tally_learner_snapshot(tally_learner *l, tally_comm *c, bool differ
     for (size_t i = 0; i < length; i++)
         l->mean[i] = l->w[i] / (tally_real)c->size;
     *w = l->mean;
-    return learner_sum_once(c, MEAN_NUMBER, l->mean, length);
+    return learner_sum_once(c, MEAN_WEIGHTS_NUMBER, l->mean, length);
 }

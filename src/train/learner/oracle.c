@@ -15,11 +15,10 @@
 
 #include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
+#include "comm/tags.h"
 #include "comm/usage.h"
 #include "model/buffers.h"
 #include "train/learner/work_distribution.h"
-
-enum { SUM_NUMBER = 6 }; /* of the control channel, after peers.c */
 
 void learner_oracle_open(learner_oracle *o, tally_objective *f, tally_comm *comm)
 {
@@ -57,7 +56,7 @@ static tally_status reserve(learner_oracle *o)
     if (!o->comm) return TALLY_OK;
     return tally_sharded_open_among(
         &o->sum, o->comm, tally_group_for(o->comm, length * sizeof(tally_real), 1),
-        TALLY_CONTROL, SUM_NUMBER, sizeof(tally_real), sizeof(tally_real), length,
+        TALLY_CONTROL, ORACLE_NUMBER, sizeof(tally_real), sizeof(tally_real), length,
         tally_add_in_order, o->comm);
 }
 

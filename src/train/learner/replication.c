@@ -9,6 +9,7 @@
 
 #include "train/learner/replication.h"
 
+#include "comm/tags.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
 #include "kernels/machine/reproducible.h"
@@ -17,7 +18,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { TRIALS = 3, SAMPLES_NUMBER = 43 /* of the control channel */ };
+enum { TRIALS = 3 };
 
 typedef enum item_set { OWN, OTHERS } item_set;
 
@@ -97,7 +98,7 @@ static tally_status run_trial(work_replication *r, tally_comm *c,
 
     if (r->trials++ == 0) {
         r->seconds[OWN] = r->seconds[OTHERS] = (double)INFINITY;
-        TALLY_TRY(tally_gather_open(&r->samples, c, TALLY_CONTROL, SAMPLES_NUMBER,
+        TALLY_TRY(tally_gather_open(&r->samples, c, TALLY_CONTROL, REPLICATION_NUMBER,
                                     sizeof(sample)));
     }
     r->is_on = false;

@@ -10,9 +10,8 @@
 #include "train/learner/shared_weights.h"
 
 #include "comm/collective/blocking.h"
+#include "comm/tags.h"
 #include "comm/transport/virtual/pool.h"
-
-enum { UPDATED_NUMBER = 9 }; /* of the control channel, after peers.c */
 
 tally_status shared_weights_join(tally_learner *l, tally_comm *c)
 {
@@ -50,7 +49,7 @@ bool shared_weights_is_reader(const tally_learner *l)
 
 tally_status shared_weights_wait(const tally_learner *l)
 {
-    const int tag = TALLY_TAG(TALLY_CONTROL, UPDATED_NUMBER);
+    const int tag = SHARED_WEIGHTS_TAG;
     tally_comm *c = l->sharing_comm;
 
     if (!c) return TALLY_OK;

@@ -5,10 +5,9 @@
 
 #include "train/learner/split_clip.h"
 
+#include "comm/tags.h"
 #include "optim/clip/clip.h"
 #include "parallel/buckets/sharded_exchange.h"
-
-enum { SHARDS_NUMBER = 30, STAGES_NUMBER = 31 }; /* of the control channel */
 
 tally_status split_clip_open(split_clip *s, const tally_clip *clip,
                              const tally_exchange *shards, tally_comm *stages)
@@ -16,9 +15,9 @@ tally_status split_clip_open(split_clip *s, const tally_clip *clip,
     *s = (split_clip){.clip = clip, .shards = shards};
     if (shards)
         TALLY_TRY(tally_gather_open(&s->of_shards, shards->comm, TALLY_CONTROL,
-                                    SHARDS_NUMBER, sizeof(tally_clip_size)));
+                                    CLIP_SHARDS_NUMBER, sizeof(tally_clip_size)));
     if (!stages) return TALLY_OK;
-    return tally_gather_open(&s->of_stages, stages, TALLY_CONTROL, STAGES_NUMBER,
+    return tally_gather_open(&s->of_stages, stages, TALLY_CONTROL, CLIP_STAGES_NUMBER,
                              sizeof(tally_clip_size));
 }
 

@@ -7,11 +7,10 @@
 #include "train/learner/work_distribution.h"
 
 #include "base/scalar.h"
+#include "comm/tags.h"
 
 #include <math.h>
 #include <stdlib.h>
-
-enum { WORK_NUMBER = 7 }; /* of the control channel, after oracle.c */
 
 gather_seconds work_distribution_seconds(const tally_network *net, double values,
                                          double max_item)

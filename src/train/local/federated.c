@@ -39,6 +39,7 @@
 
 #include "base/declaration.h"
 #include "comm/collective/sum.h"
+#include "comm/tags.h"
 #include "data/shards.h"
 #include "train/cost.h"
 #include "train/local/clients.h"
@@ -391,8 +392,8 @@ static tally_status open_controls(tally_mix *m, parts *p)
     TALLY_TRY(tally_state_resize(&m->state, CONTROL, length));
     TALLY_TRY(tally_state_resize(
         &m->state, OWN, p->clients.hosted ? length * p->clients.count : length));
-    return tally_sum_open(&p->rounds.sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO,
-                          length);
+    return tally_sum_open(&p->rounds.sum, m->comm, TALLY_MIX, MIX_NUMBER,
+                          TALLY_SUM_AUTO, length);
 }
 
 static tally_status open_hosted(tally_mix *m, parts *p)

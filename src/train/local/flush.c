@@ -14,6 +14,7 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/shards.h"
+#include "comm/tags.h"
 #include "comm/two_level.h"
 
 enum { BLOCK = 256, ALIGNMENT = 8 };
@@ -81,9 +82,9 @@ static tally_status sum_blocks(flush *f, tally_comm *c, tally_real *v)
     if (!message) return TALLY_FAIL(MEMORY, "no memory for the last round");
     for (size_t b = 0; b < blocks; b++)
         TALLY_TRY(encode(f, block_of(f, TO_OWNER, b), v + b * BLOCK, message, b));
-    tally_status status =
-        tally_sharded_open_among(&f->collective, c, f->levels.peers, TALLY_MIX, 0,
-                                 f->block_bytes, f->block_bytes, blocks, add_shard, f);
+    tally_status status = tally_sharded_open_among(
+        &f->collective, c, f->levels.peers, TALLY_MIX, MIX_NUMBER, f->block_bytes,
+        f->block_bytes, blocks, add_shard, f);
 
     if (!status) status = tally_sharded_start(&f->collective, message, message, blocks);
     if (!status) status = tally_sharded_wait(&f->collective);
@@ -106,7 +107,7 @@ static tally_status sum_slices(flush *f, tally_comm *c, tally_real *v, size_t le
 {
     const shard_layout host = {f->levels.host, length};
     const tally_span slice = two_level_slice(&f->levels, (tally_span){0, length});
-    const int tag = TALLY_TAG(TALLY_MIX, 0);
+    const int tag = MIX_TAG;
     TALLY_SCOPED tally_real *inbox =
         tally_allocate(reduce_scatter_inbox_among(&host), sizeof *inbox);
     shard_transfer t;

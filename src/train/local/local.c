@@ -13,6 +13,7 @@
 
 #include "comm/collective/sum.h"
 #include "comm/network.h"
+#include "comm/tags.h"
 #include "train/batch.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
@@ -132,8 +133,8 @@ static tally_status open_local(train_loop *l)
     local->g = tally_arena_allocate(&l->memory, length + 1, sizeof *local->g);
     TALLY_TRY(tally_arena_check(&l->memory, "the gradient of %zu weights", length));
     if (!l->mix->group) return TALLY_OK;
-    return tally_sum_open(&local->sum, l->mix->group, TALLY_EXCHANGE, 0, TALLY_SUM_AUTO,
-                          length + 1);
+    return tally_sum_open(&local->sum, l->mix->group, TALLY_EXCHANGE,
+                          LOCAL_GRADIENT_NUMBER, TALLY_SUM_AUTO, length + 1);
 }
 
 static void close_local(train_loop *l)

@@ -33,6 +33,7 @@
 
 #include "base/declaration.h"
 #include "comm/collective/sum.h"
+#include "comm/tags.h"
 #include "train/cost.h"
 #include "train/local/mix.h"
 #include "train/local/rounds.h"
@@ -263,7 +264,8 @@ static tally_status open(tally_mix *m)
                               o->rate));
     if (o->state == RESET) return state_copy_open(&r->fresh, &inner->rule->state);
     if (o->state != AVERAGE) return TALLY_OK;
-    return tally_sum_open(&r->sum, m->comm, TALLY_MIX, 0, TALLY_SUM_AUTO, length);
+    return tally_sum_open(&r->sum, m->comm, TALLY_MIX, MIX_NUMBER, TALLY_SUM_AUTO,
+                          length);
 }
 
 /* The ranks' shares of the current round must add up to 1. */

@@ -14,6 +14,7 @@
 #include "base/stop.h"
 #include "comm/monitor/mismatch.h"
 #include "comm/monitor/watch.h"
+#include "comm/tags.h"
 #include "parallel/codec/codec.h"
 #include "train/cost.h"
 
@@ -21,16 +22,14 @@
 #include <stdio.h>
 #include <xxhash.h>
 
-/* Message numbers of the control channel; the comm's own numbers start at 2000. */
-enum { SUMMARY_NUMBER = 1, TIMES_NUMBER = 42 };
-
 tally_status step_agreement_open(step_agreement *a)
 {
     TALLY_TRY(census_open(&a->census, a->comm->size));
-    TALLY_TRY(tally_merge_open(&a->summaries, a->comm, TALLY_CONTROL, SUMMARY_NUMBER,
-                               sizeof(step_summary), step_summary_merge));
-    return tally_fold_open(&a->times, a->comm, TIMES_NUMBER, sizeof(compute_time), NULL,
-                           NULL);
+    TALLY_TRY(tally_merge_open(&a->summaries, a->comm, TALLY_CONTROL,
+                               STEP_SUMMARY_NUMBER, sizeof(step_summary),
+                               step_summary_merge));
+    return tally_fold_open(&a->times, a->comm, STEP_TIMES_NUMBER, sizeof(compute_time),
+                           NULL, NULL);
 }
 
 void step_agreement_close(step_agreement *a)

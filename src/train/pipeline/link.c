@@ -6,11 +6,9 @@
 #include "train/pipeline/link.h"
 
 #include "base/declaration.h"
+#include "comm/tags.h"
 
 #include <math.h>
-
-/* Above the numbers of gradient buckets and of the control messages of a step. */
-enum { LINK_NUMBER = 3990 };
 
 tally_status pipeline_link_open(pipeline_link *l, tally_arena *arena, size_t rows,
                                 const char *codec, uint64_t seed, uint64_t stream)
@@ -52,7 +50,7 @@ static size_t max_bytes(const pipeline_link *l)
 
 static int tag_of(const pipeline_link *l)
 {
-    return TALLY_TAG(l->training ? TALLY_EXCHANGE : TALLY_STATE, LINK_NUMBER);
+    return l->training ? PIPELINE_LINK_TAG : EVALUATION_LINK_TAG;
 }
 
 /* Each micro-batch has its own step, so that random rounding is independent. */

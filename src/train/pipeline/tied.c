@@ -10,8 +10,7 @@
 #include "train/pipeline/tied.h"
 
 #include "base/scalar.h"
-
-enum { TIED_NUMBER = 3992 }; /* after that of link.c */
+#include "comm/tags.h"
 
 static void add_tensor(pipeline_tied *t, tally_arena *arena, const tally_net *net,
                        const net_tie *tie, bool is_own)
@@ -54,7 +53,7 @@ void pipeline_tied_close(pipeline_tied *t)
 /* Both ends list their tensors in the same order, so one tag is enough. */
 static int tag_of(bool training)
 {
-    return TALLY_TAG(training ? TALLY_EXCHANGE : TALLY_STATE, TIED_NUMBER);
+    return training ? PIPELINE_TIED_TAG : EVALUATION_TIED_TAG;
 }
 
 static tally_status send(pipeline_tied *t, tied_tensor *x, const tally_real *v,

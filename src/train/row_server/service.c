@@ -12,11 +12,13 @@
 #include "base/declaration.h"
 #include "comm/comm.h"
 #include "comm/progress.h"
+#include "comm/tags.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIRST_TAG = 140 };
+_Static_assert(ROW_UPDATE_TAG + ROW_LINK_KINDS <= ROW_UPDATE_LAST_TAG + 1,
+               "too few tags");
 
 /* ---- the server ---- */
 
@@ -225,10 +227,9 @@ tally_status row_service_open(row_service *s, tally_comm *c, const tally_layout 
         const bool is_query = kind == ROW_QUERY || kind == ROW_QUERY_REPLY;
 
         s->links[kind] = links + kind * n;
-        links[i] =
-            (row_link){c, (int)(i % n),
-                       TALLY_TAG(is_query ? TALLY_STATE : TALLY_MIX, FIRST_TAG + kind),
-                       requests + i * ROW_LINK_REQUESTS};
+        links[i] = (row_link){c, (int)(i % n),
+                              (is_query ? ROW_QUERY_TAG : ROW_UPDATE_TAG) + (int)kind,
+                              requests + i * ROW_LINK_REQUESTS};
     }
     /* A report of a stall names the peer of the first pending receive, which should be a reply. */
     s->task = (tally_task){c,

@@ -26,6 +26,7 @@
 #define TALLY_TRAIN_SERVER_PROTOCOL_H
 
 #include "comm/monitor/watch.h"
+#include "comm/tags.h"
 #include "comm/transport/sim/sim.h"
 #include "train/server/job.h"
 #include "train/server/tickets.h"
@@ -48,19 +49,22 @@ enum { /* numbers of the channels exchange and control */
        TAG_MEMORY,
        TAG_BUFFERS_PUSHED, /* two tags: a rank may be both ends */
        TAG_BUFFERS_REPLIED,
-       TAG_STEP = 101,
+       TAG_STEP = SERVER_CONTROL_TAG,
        TAG_LOSS,
        TAG_PLUGIN,
-       TAG_TO_ITSELF = 200 /* added to a number of the exchange channel */
+       TAG_TO_ITSELF /* added to a number of the exchange channel */
 };
+
+_Static_assert(TAG_TO_ITSELF + TAG_BUFFERS_REPLIED <= SERVER_CONTROL_LAST_TAG,
+               "too few tags");
 
 /* The bytes of the exchange channel are reported as sent.  What a rank that is both
  * server and worker passes to itself therefore goes by the control channel. */
 static inline int tally_server_tag(const server_job *job, int peer, int number)
 {
-    if (number >= TAG_STEP) return TALLY_TAG(TALLY_CONTROL, number);
+    if (number >= TAG_STEP) return number;
     if (peer != job->comm->rank) return TALLY_TAG(TALLY_EXCHANGE, number);
-    return TALLY_TAG(TALLY_CONTROL, TAG_TO_ITSELF + number);
+    return TAG_TO_ITSELF + number;
 }
 
 static inline tally_status tally_server_send(const server_job *job, int to, int number,

@@ -10,18 +10,14 @@
 #include "train/stages/evaluate.h"
 
 #include "base/scalar.h"
+#include "comm/tags.h"
 #include "model/loss/loss.h"
 #include "model/net.h"
 #include "model/score.h"
 
 #include <string.h>
 
-enum {
-    BLOCK_ROWS = 256,
-    VALUES_TAG = TALLY_TAG(TALLY_STATE, 20),
-    LABELS_TAG = TALLY_TAG(TALLY_STATE, 21),
-    SCORES_NUMBER = 23 /* of the control channel */
-};
+enum { BLOCK_ROWS = 256 };
 
 /* A rank's part of one evaluation. */
 typedef struct pass {
@@ -72,10 +68,10 @@ static tally_status read_inputs(stage_evaluator *e, const pass *p, const uint64_
     if (p->stage == 0)
         return source->ops->fetch(source, is_held_out ? TALLY_TRAIN : p->split, rows, n,
                                   e->x, labels);
-    TALLY_TRY(tally_irecv(e->comm, from, VALUES_TAG, e->x,
+    TALLY_TRY(tally_irecv(e->comm, from, STAGE_VALUES_TAG, e->x,
                           n * p->begin->in * sizeof *e->x, &r[0]));
-    TALLY_TRY(
-        tally_irecv(e->comm, from, LABELS_TAG, labels, n * sizeof *labels, &r[1]));
+    TALLY_TRY(tally_irecv(e->comm, from, STAGE_LABELS_TAG, labels, n * sizeof *labels,
+                          &r[1]));
     TALLY_TRY(tally_wait(e->comm, &r[0], NULL));
     return tally_wait(e->comm, &r[1], NULL);
 }
@@ -99,8 +95,9 @@ static tally_status send_outputs(stage_evaluator *e, const pass *p, size_t n,
     const size_t bytes = n * p->end[-1].out * sizeof *e->x;
 
     memcpy(m->values, e->x, bytes);
-    TALLY_TRY(tally_isend(e->comm, to, VALUES_TAG, m->values, bytes, &m->sent[0]));
-    return tally_isend(e->comm, to, LABELS_TAG, m->labels, n * sizeof *m->labels,
+    TALLY_TRY(
+        tally_isend(e->comm, to, STAGE_VALUES_TAG, m->values, bytes, &m->sent[0]));
+    return tally_isend(e->comm, to, STAGE_LABELS_TAG, m->labels, n * sizeof *m->labels,
                        &m->sent[1]);
 }
 

@@ -10,13 +10,12 @@
 #include "comm/collective/butterfly/merge.h"
 
 #include "comm/comm.h"
+#include "comm/tags.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { MAX_RADIX = 64, MAX_CHEAP_MESSAGES = 32 };
-
-enum { MAXIMUM_NUMBER = 44 }; /* of the control channel */
 
 /* ---- the radix ---- */
 
@@ -245,7 +244,7 @@ tally_status tally_merge_record(tally_comm *c, void *value, size_t bytes,
 {
     tally_merge m;
     tally_status status =
-        tally_merge_open(&m, c, TALLY_CONTROL, MAXIMUM_NUMBER, bytes, function);
+        tally_merge_open(&m, c, TALLY_CONTROL, MERGE_MAX_NUMBER, bytes, function);
 
     if (!status) status = tally_merge_start(&m, value);
     if (!status) status = tally_merge_wait(&m, value);

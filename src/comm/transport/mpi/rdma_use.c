@@ -12,6 +12,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
 #include "comm/nodes.h"
+#include "comm/tags.h"
 #include "comm/transport/mpi/fabric.h"
 #include "comm/transport/mpi/library.h"
 
@@ -25,8 +26,6 @@
 /* The message takes at least 29 packets, even with jumbo frames. */
 enum { BYTES = 256 << 10, MIN_PACKETS = 16 };
 
-enum { TAG = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_CLOCK + 3) };
-
 /* A process may have many communicators, but one warning is enough. */
 static atomic_bool has_probed;
 
@@ -38,8 +37,9 @@ static tally_status send_to_next_host(tally_comm *c, unsigned char *buffer)
                   tally_nodes_rank(t, (t->node[c->rank] + t->count - 1) % t->count, 0);
     tally_request send = {0};
 
-    TALLY_TRY(tally_isend(c, next, TAG, buffer, BYTES, &send));
-    tally_status status = tally_receive(c, previous, TAG, buffer + BYTES, BYTES);
+    TALLY_TRY(tally_isend(c, next, RDMA_PROBE_TAG, buffer, BYTES, &send));
+    tally_status status =
+        tally_receive(c, previous, RDMA_PROBE_TAG, buffer + BYTES, BYTES);
 
     if (!status) status = tally_wait(c, &send, NULL);
     tally_abandon(c, &send);

@@ -11,6 +11,7 @@
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/reduce.h"
+#include "comm/tags.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -19,7 +20,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-enum { BLOCK_BYTES = 1 << 20, FILE_NUMBER = 100 /* of the state channel */ };
+enum { BLOCK_BYTES = 1 << 20 };
 
 tally_status split_file_look(split_folder s, const tally_listed *listed, char *path,
                              bool *there)
@@ -184,8 +185,7 @@ static tally_status send_file(transfer *t, const tally_listed *listed, int to)
         n = tally_min(left, BLOCK_BYTES);
         if (!t->of_files && (!file || fread(t->block, 1, n, file) != n))
             t->of_files = TALLY_FAIL(FILE, "cannot read %s: %s", path, strerror(errno));
-        status =
-            tally_send(t->comm, to, TALLY_TAG(TALLY_STATE, FILE_NUMBER), t->block, n);
+        status = tally_send(t->comm, to, SPLIT_FILE_TAG, t->block, n);
     }
     if (file) fclose(file);
     return status;
@@ -220,8 +220,7 @@ static tally_status receive_file(transfer *t, const tally_listed *listed, int fr
     if (!status && !t->of_files) t->of_files = tally_file_create(&file, partial);
     for (uint64_t left = listed->stamp.bytes, n; !status && left > 0; left -= n) {
         n = tally_min(left, BLOCK_BYTES);
-        status = tally_receive(t->comm, from, TALLY_TAG(TALLY_STATE, FILE_NUMBER),
-                               t->block, n);
+        status = tally_receive(t->comm, from, SPLIT_FILE_TAG, t->block, n);
         if (!status && !t->of_files) t->of_files = tally_file_write(&file, t->block, n);
     }
     if (!status && !t->of_files) t->of_files = publish(&file, t->from.path, listed);

@@ -6,10 +6,11 @@
 #include "tools/bench/collective/operations.h"
 
 #include "comm/collective/sum.h"
+#include "comm/tags.h"
 
 #include <math.h>
 
-enum { NUMBER = 2, TAG = TALLY_TAG(TALLY_USER, 2 * NUMBER), PERIOD = 1021 };
+enum { TAG = TALLY_TAG(TALLY_CONTROL, 2 * BENCH_NUMBER), PERIOD = 1021 };
 
 /* ---- inputs: small integers, whose sums are exact in any order ---- */
 
@@ -50,7 +51,8 @@ static tally_status open_inbox(bench_operands *o, size_t values)
 
 static tally_status open_all_reduce(bench_operands *o)
 {
-    return tally_sum_open(&o->sum, o->comm, TALLY_USER, NUMBER, TALLY_SUM_AUTO, o->n);
+    return tally_sum_open(&o->sum, o->comm, TALLY_CONTROL, BENCH_NUMBER, TALLY_SUM_AUTO,
+                          o->n);
 }
 
 static tally_status all_reduce(bench_operands *o)
@@ -118,7 +120,8 @@ static tally_status open_all_to_all(bench_operands *o)
         o->blocks[r] = o->v + r * o->block;
         o->block_bytes[r] = bytes;
     }
-    return tally_alltoall_open(&o->alltoall, o->comm, TALLY_USER, NUMBER, bytes);
+    return tally_alltoall_open(&o->alltoall, o->comm, TALLY_CONTROL, BENCH_NUMBER,
+                               bytes);
 }
 
 static tally_status all_to_all(bench_operands *o)

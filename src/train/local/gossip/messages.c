@@ -8,6 +8,7 @@
 #include "train/local/gossip/messages.h"
 
 #include "base/scalar.h"
+#include "comm/tags.h"
 
 /* Their number is the same in every step. */
 static void find_neighbors(gossip_messages *p, uint64_t step)
@@ -47,7 +48,7 @@ tally_status gossip_messages_open(gossip_messages *p, tally_arena *a, tally_comm
 tally_status gossip_messages_start(gossip_messages *p, uint64_t step,
                                    const void *message, size_t bytes)
 {
-    const int tag = TALLY_TAG(TALLY_MIX, 0);
+    const int tag = MIX_TAG;
     tally_request *next = p->requests;
     tally_comm *c = p->comm;
 

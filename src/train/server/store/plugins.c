@@ -14,8 +14,6 @@
 
 enum { SUMMARY = -2, SERVER = -1 }; /* records besides those of the workers */
 
-enum { RESTORE_TAG = TALLY_TAG(TALLY_STATE, 23) };
-
 typedef struct summary {
     uint64_t servers, workers, stale_workers;
     /* pushes_hash: that of the number that this server has decoded of each worker. */
@@ -111,14 +109,15 @@ static tally_status scatter(tally_store *s, plugin_result *own)
             TALLY_TRY(plugin_buffer_set(own, record->at, record->bytes));
             continue;
         }
-        TALLY_TRY(tally_send(c, p->rank, RESTORE_TAG, &record->bytes, sizeof bytes));
         TALLY_TRY(
-            tally_send(c, p->rank, RESTORE_TAG, p->plugin.state.at, record->bytes));
+            tally_send(c, p->rank, PLUGIN_RESTORE_TAG, &record->bytes, sizeof bytes));
+        TALLY_TRY(tally_send(c, p->rank, PLUGIN_RESTORE_TAG, p->plugin.state.at,
+                             record->bytes));
     }
     if (c->rank == 0 || c->rank < c->size - job->workers) return TALLY_OK;
-    TALLY_TRY(tally_receive(c, 0, RESTORE_TAG, &bytes, sizeof bytes));
+    TALLY_TRY(tally_receive(c, 0, PLUGIN_RESTORE_TAG, &bytes, sizeof bytes));
     TALLY_TRY(plugin_buffer_set(own, NULL, bytes));
-    return tally_receive(c, 0, RESTORE_TAG, own->at, bytes);
+    return tally_receive(c, 0, PLUGIN_RESTORE_TAG, own->at, bytes);
 }
 
 tally_status server_plugins_restore(tally_store *s, plugin_result *worker_state,

@@ -20,6 +20,7 @@
 #include "base/status.h"
 #include "base/stop.h"
 #include "comm/monitor/trace.h"
+#include "comm/tags.h"
 #include "train/pace.h"
 #include "train/synchronous/report.h"
 #include "train/task/rl/gaussian_process.h"
@@ -29,8 +30,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { SUM_NUMBER = 20 /* of the exchange channel, which is otherwise unused here */ };
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, policy_options, solver, "trpo",
@@ -341,7 +340,7 @@ static tally_status train(tally_run *run)
 
     learner_peers_open(&p->peers, p->comm);
     if (!status)
-        status = tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, SUM_NUMBER,
+        status = tally_sum_open(&p->sum, p->comm, TALLY_EXCHANGE, POLICY_NUMBER,
                                 TALLY_SUM_AUTO, p->length);
     status = tally_agree(run->comm, status);
     while (!status && run->step < run->steps)

@@ -17,16 +17,14 @@
 #include "base/text.h"
 #include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
+#include "comm/tags.h"
 #include "train/observer.h"
 #include "train/trainer.h"
 
 #include <math.h>
 #include <string.h>
 
-enum {
-    SUM_NUMBER = 0, /* of the channel of mixes, which this trainer has none of */
-    EPOCH = 100     /* steps, where a game reads no data */
-};
+enum { EPOCH = 100 }; /* steps, where a game reads no data */
 
 static const tally_option options[] = {
     TALLY_OPTION(CHOICE, game_options, solver, "auto",
@@ -170,7 +168,7 @@ static tally_status open_loop(train_loop *loop)
     return tally_sharded_open_among(
         &l->sum, loop->comm,
         tally_group_for(loop->comm, length * sizeof(tally_real), 1), TALLY_MIX,
-        SUM_NUMBER, sizeof(tally_real), sizeof(tally_real), length, tally_add_in_order,
+        MIX_NUMBER, sizeof(tally_real), sizeof(tally_real), length, tally_add_in_order,
         loop->comm);
 }
 
