@@ -191,7 +191,7 @@ static job_counters counters_of(const tally_sync *s)
                           .sent_away = t->sent_away};
 }
 
-tally_status sync_check(tally_sync *s, tally_status status)
+tally_status sync_guard(tally_sync *s, tally_status status)
 {
     if (!s->failure) return s->failure = status;
     return tally_fail(s->failure, __FILE__, __LINE__, __func__,
@@ -201,7 +201,7 @@ tally_status sync_check(tally_sync *s, tally_status status)
 
 tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
 {
-    TALLY_TRY(sync_check(s, TALLY_OK));
+    TALLY_TRY(sync_guard(s, TALLY_OK));
     tally_watch_step(s->comm, s->step + 1);
     s->began = tally_now(s->comm);
     if (s->last_ended <= 0) s->last_ended = s->began;
@@ -217,7 +217,7 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     const tally_layout *layout = &s->layout;
     double begin = tally_now(s->comm);
 
-    TALLY_TRY(sync_check(s, TALLY_OK));
+    TALLY_TRY(sync_guard(s, TALLY_OK));
     if (i >= layout->count)
         return TALLY_FAIL(OPTION, "there is no tensor %zu: only %zu were declared", i,
                           layout->count);
@@ -233,10 +233,10 @@ tally_status tally_sync_ready(tally_sync *s, size_t i)
     while (s->first_ready > 0 && s->ready[s->first_ready - 1])
         s->first_ready--;
     if (s->first_ready < layout->count)
-        TALLY_TRY(sync_check(
+        TALLY_TRY(sync_guard(
             s, gradient_sync_ready(&s->gradient,
                                    layout->tensors[s->first_ready].span.first)));
-    TALLY_TRY(sync_check(s, tally_poll(s->comm)));
+    TALLY_TRY(sync_guard(s, tally_poll(s->comm)));
     s->spent.exchange += tally_now(s->comm) - begin;
     return TALLY_OK;
 }
@@ -261,12 +261,12 @@ tally_status tally_sync_finish(tally_sync *s, tally_real **agreed)
 {
     double begin = tally_now(s->comm);
 
-    TALLY_TRY(sync_check(s, TALLY_OK));
+    TALLY_TRY(sync_guard(s, TALLY_OK));
     if (!s->in_step)
         return TALLY_FAIL(OPTION,
                           "no step is in progress: call tally_sync_begin first");
     TALLY_TRY(
-        sync_check(s, gradient_sync_finish_into(&s->gradient, s->gradient.buffer)));
+        sync_guard(s, gradient_sync_finish_into(&s->gradient, s->gradient.buffer)));
     *agreed = s->gradient.buffer;
     return sync_end_step(s, begin);
 }

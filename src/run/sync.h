@@ -43,7 +43,7 @@ struct tally_sync {
 };
 
 /* Returns the status of a part of a step.  After a failure only close is left. */
-tally_status sync_check(tally_sync *s, tally_status status);
+tally_status sync_guard(tally_sync *s, tally_status status);
 
 /* Records a step whose last wait for the other ranks began at time `begin`. */
 tally_status sync_end_step(tally_sync *s, double begin);

@@ -118,6 +118,6 @@ tally_status tally_sync_reduce(tally_sync *s, double rate, tally_real *const *te
     tally_status status = reduce_buckets(s, &r);
     s->gradient.produce = NULL;
     s->gradient.context = NULL;
-    TALLY_TRY(sync_check(s, status));
+    TALLY_TRY(sync_guard(s, status));
     return sync_end_step(s, s->began);
 }
