@@ -321,7 +321,7 @@ static tally_status wait_for(tally_task *t)
 
     while (!t->done) {
         const tally_task *spinning = first_that_spins(c);
-        bool moved = *link_to(t) != NULL;
+        bool moved = *link_to(t) || !t->advance; /* then another task marks it done */
 
         TALLY_TRY(tally_progress_status(c));
         if (moved && !spinning) TALLY_TRY(advance_next(c, (double)INFINITY, &moved));
