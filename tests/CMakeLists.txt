@@ -129,7 +129,7 @@ tally_test(comm comm/comm.c comm/transport/mpi/launcher.c comm/transport/mpi/set
   comm/polling.c comm/transport/mpi/transport.c comm/recovery/failure_detector.c comm/recovery/membership.c IN double nompi)
 set_property(SOURCE comm/comm.c PROPERTY COMPILE_DEFINITIONS TEST_HAS_MPI=$<BOOL:${MPI_C_FOUND}>)
 tally_test(stall_detector comm/monitor/stall_detector.c)
-tally_test(process_group comm/process_group/process_group.c IN double nompi)
+tally_test(process_group comm/process_group/process_group.c comm/collective/route.c IN double nompi)
 tally_test(comm_conformance comm/conformance.c comm/cases.c IN double)
 add_executable(mpi_cases mpi/main.c comm/cases.c)
 tally_test_options(mpi_cases)

@@ -65,8 +65,9 @@ typedef enum tally_pg_dtype {
     TALLY_PG_DTYPES
 } tally_pg_dtype;
 
-/* Values are reduced in rank order, so all ranks get the same bits.  16-bit floats are
- * accumulated in float and rounded once, NaN propagates, and integers wrap. */
+/* All ranks get the same bits, whatever the timing.  NaN propagates, and integers wrap.  On one
+ * host, values are reduced in rank order, and 16-bit floats are accumulated in float and rounded
+ * once.  Between hosts, more than 4 KiB are reduced and rounded within each host first. */
 typedef enum tally_pg_reduction {
     TALLY_PG_SUM,
     TALLY_PG_AVG, /* of integers: rounded toward zero; not for bool */

@@ -8,15 +8,25 @@
 
 #include <stdlib.h>
 
+tally_status two_level_hosts(tally_comm *c, const tally_nodes **hosts)
+{
+    *hosts = NULL;
+    if (!two_level_applies(c->size, c->nodes) ||
+        tally_provides(&c->ops->about, NULL, "virtual_ranks"))
+        return TALLY_OK;
+    TALLY_TRY(tally_comm_explore(c));
+    *hosts = c->topology;
+    return TALLY_OK;
+}
+
 tally_status two_level_open(two_level *l, tally_comm *c, bool is_wanted)
 {
     *l = (two_level){.peers = tally_group_all(c)};
     l->host = (tally_group){.ranks = &c->rank, .size = 1, .owners = 1};
-    if (!is_wanted || !two_level_applies(c->size, c->nodes) ||
-        tally_provides(&c->ops->about, NULL, "virtual_ranks"))
-        return TALLY_OK;
-    TALLY_TRY(tally_comm_explore(c));
-    const tally_nodes *t = c->topology;
+    const tally_nodes *t = NULL;
+
+    if (is_wanted) TALLY_TRY(two_level_hosts(c, &t));
+    if (!t) return TALLY_OK;
     const int host = t->node[c->rank], place = t->place[c->rank];
 
     l->peer_ranks = calloc((size_t)t->count, sizeof *l->peer_ranks);

@@ -27,8 +27,11 @@ static inline bool two_level_applies(int ranks, int hosts)
     return hosts > 1 && ranks > hosts;
 }
 
-/* Gives the flat form unless two levels are wanted and apply to c.  Each virtual rank counts as a host, so that
+/* *hosts <- those of c's ranks, or NULL unless two levels apply.  Each virtual rank counts as a host, so that
  * their placement changes no bit. */
+tally_status two_level_hosts(tally_comm *c, const struct tally_nodes **hosts);
+
+/* Gives the flat form unless two levels are wanted and apply to c. */
 tally_status two_level_open(two_level *l, tally_comm *c, bool is_wanted);
 void two_level_close(two_level *l);
 

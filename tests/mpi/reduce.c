@@ -1,9 +1,11 @@
-/* reduce.c — the blocking collectives of real ranks on one node. */
+/* reduce.c — the blocking collectives and a process group of real ranks on one node. */
 
 #include "tally/collective.h"
 
+#include "comm/process_group/world.h"
 #include "comm/transport/mpi/library.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +16,7 @@ static float floats[MAX_VALUES];
 static int64_t integers[MAX_VALUES];
 static const tally_comm_ops *transport;
 static int windows;
+static size_t bytes_sent;
 
 static tally_status expect(bool holds, const char *what)
 {
@@ -159,6 +162,68 @@ static tally_status scarce_memory_is_left_to_mpi(tally_comm *job,
     return expect(windows == 0, "a request for a window without space");
 }
 
+static tally_status count_bytes(tally_comm *c, int to, int tag, const void *p, size_t n,
+                                tally_request *r)
+{
+    bytes_sent += n;
+    return transport->isend(c, to, tag, p, n, r);
+}
+
+static tally_status start(tally_pg *g, tally_pg_dtype dtype, tally_pg_reduction how,
+                          tally_pg_buffer v, tally_pg_work **work)
+{
+    const tally_pg_call call = {TALLY_PG_ALL_REDUCE, dtype, how, .output_count = 1};
+
+    return tally_pg_start(g, &call, NULL, &v, work);
+}
+
+/* Two calls are under way at once.  The last differs between the ranks. */
+static tally_status reduce_in_group(tally_pg *g)
+{
+    tally_pg_work *work; /* the world frees them */
+    bool done;
+
+    for (size_t i = 0; i < MAX_VALUES; i++) {
+        floats[i] = input(g->rank, i);
+        integers[i] = (int64_t)i + 2 * g->rank;
+    }
+    TALLY_TRY(start(g, TALLY_PG_FLOAT32, TALLY_PG_SUM,
+                    (tally_pg_buffer){floats, sizeof floats}, &work));
+    TALLY_TRY(start(g, TALLY_PG_INT64, TALLY_PG_AVG,
+                    (tally_pg_buffer){integers, sizeof integers}, &work));
+    TALLY_TRY(tally_pg_wait(work, (double)INFINITY, &done));
+    for (size_t i = 0; i < MAX_VALUES; i++) {
+        float sum = 0;
+
+        for (int r = 0; r < g->size; r++)
+            sum += input(r, i);
+        TALLY_TRY(expect(floats[i] == sum, "a group's sum in rank order"));
+        TALLY_TRY(expect(integers[i] == (int64_t)i + g->size - 1, "a group's average"));
+    }
+    TALLY_TRY(
+        expect(bytes_sent > 0 && bytes_sent < 1000, "the size of a group's messages"));
+    TALLY_TRY(start(g, TALLY_PG_FLOAT32, TALLY_PG_SUM,
+                    (tally_pg_buffer){floats, g->rank ? 4 : sizeof floats}, &work));
+    return expect(tally_pg_wait(work, (double)INFINITY, &done) == TALLY_MISMATCH,
+                  "a group's status for different lengths");
+}
+
+static tally_status a_process_group_reduces_in_shared_memory(tally_comm *job)
+{
+    static const int ranks[MAX_RANKS] = {0, 1, 2};
+    static tally_comm_ops ops;
+    tally_pg_world *world;
+    tally_pg *g;
+
+    TALLY_TRY(tally_pg_world_open(&world, job, 0, NULL, NULL));
+    ops = *transport;
+    ops.isend = count_bytes;
+    world->comm->ops = &ops;
+    TALLY_TRY(tally_pg_open(world, ranks, job->size, &g));
+    TALLY_TRY(reduce_in_group(g));
+    return tally_pg_world_close(world);
+}
+
 static tally_status run(tally_comm *job, void *context)
 {
     static tally_comm_ops ops;
@@ -168,6 +233,7 @@ static tally_status run(tally_comm *job, void *context)
     transport = job->ops;
     ops = *transport;
     ops.share = count_window;
+    TALLY_TRY(a_process_group_reduces_in_shared_memory(job));
     TALLY_TRY(scarce_memory_is_left_to_mpi(job, &ops));
     TALLY_TRY(many_communicators_have_few_windows(job, &ops));
     windows = 0;

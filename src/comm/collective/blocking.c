@@ -1,11 +1,11 @@
 /* blocking.c — barrier, gather, broadcast and agreement, for set-up.
  *
  * All wait through tasks, so that what else is under way on the comm moves on.  The
- * barrier is a gathering of records of no bytes; broadcast goes down a binomial tree;
+ * barrier is a gathering of records of no bytes; broadcast follows route.h;
  * agreement reduces the statuses and, only when someone failed, broadcasts the
  * sentence of the rank that failed worst.  In a large job, small records are gathered to
- * rank 0, which broadcasts only their differences.  Large records go straight into the
- * callers' arrays. */
+ * rank 0, which broadcasts only their differences.  Large records follow route.h, straight
+ * into the callers' arrays. */
 
 #include "comm/collective/blocking.h"
 
@@ -13,7 +13,9 @@
 #include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
 #include "comm/comm.h"
+#include "comm/pieces.h"
 #include "comm/progress.h"
+#include "comm/two_level.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +36,104 @@ tally_status tally_receive(tally_comm *c, int from, int tag, void *p, size_t n)
     TALLY_TRY(tally_irecv(c, from, tag, p, n, &r));
     return tally_wait(c, &r, NULL);
 }
+
+/* ---- routes ---- */
+
+enum { MAX_TREE_MESSAGES = 64 }; /* of a round of a broadcast */
+
+typedef struct route_task {
+    tally_task task; /* first */
+    route route;
+    size_t piece;  /* of a message to another host */
+    size_t posted; /* requests of this round */
+    tally_status status;
+} route_task;
+
+static void post(void *context, bool sends, int rank, tally_pg_buffer b)
+{
+    route_task *x = context;
+    tally_comm *c = x->task.comm;
+    const size_t piece =
+        x->piece && tally_comm_link(c, rank) == TALLY_AWAY ? x->piece : 0;
+
+    if (x->status || (b.bytes == 0 && x->route.buffer.bytes > 0)) return;
+    tally_request *r = &x->task.requests[x->posted++];
+
+    x->status =
+        sends ? tally_isend_pieces(c, rank, x->task.tag, b.data, b.bytes, piece, r)
+              : tally_irecv_pieces(c, rank, x->task.tag, b.data, b.bytes, piece, r);
+}
+
+static tally_status advance_route(tally_task *t)
+{
+    route_task *x = (route_task *)t;
+
+    for (bool busy; !t->done && !x->status;) {
+        TALLY_TRY(tally_requests_test(t->comm, t->requests, x->posted, &busy));
+        if (busy) break;
+        x->posted = 0;
+        t->done = !route_next_round(&x->route);
+    }
+    return x->status;
+}
+
+/* The requests follow the route's own workspace. */
+tally_status tally_route_reserve(const route *r, route_workspace *workspace)
+{
+    const size_t requests = ROUTE_MESSAGES * (size_t)r->size * sizeof(tally_request);
+
+    return route_workspace_reserve(workspace, route_workspace_bytes(r) + requests);
+}
+
+tally_status tally_route_run(tally_comm *c, route r, int tag,
+                             route_workspace *workspace)
+{
+    const bool is_tree = r.call.kind == TALLY_PG_BROADCAST,
+               reduces = r.call.kind == TALLY_PG_ALL_REDUCE;
+    const size_t count = is_tree ? MAX_TREE_MESSAGES : ROUTE_MESSAGES * (size_t)c->size;
+    tally_request tree[MAX_TREE_MESSAGES], *requests = tree;
+    route_task x = {.route = r, .piece = reduces ? tally_network_piece(c) : 0};
+
+    if (!is_tree) {
+        TALLY_TRY(tally_route_reserve(&r, workspace));
+        x.route.workspace = workspace->at;
+        requests = (void *)(workspace->at + route_workspace_bytes(&r));
+    }
+    x.route.post = post;
+    x.route.context = &x;
+    x.task = (tally_task){.comm = c,
+                          .advance = advance_route,
+                          .requests = memset(requests, 0, count * sizeof *requests),
+                          .request_count = count,
+                          .in_order = !x.piece,
+                          .what = is_tree   ? "broadcast of"
+                                  : reduces ? "all-reduce of"
+                                            : "all-gather of",
+                          .unit = "bytes",
+                          .tag = tag,
+                          .amount = r.buffer.bytes /
+                                    (is_tree || reduces ? 1 : (size_t)c->size)};
+    tally_progress_enter(c);
+    tally_status status = tally_task_start(&x.task);
+
+    if (!status) status = tally_task_wait(&x.task);
+    tally_task_drop(&x.task);
+    tally_progress_leave(c);
+    return status;
+}
+
+tally_status tally_broadcast(tally_comm *c, int root, void *p, size_t n)
+{
+    route r = {
+        {TALLY_PG_BROADCAST, .peer = root},
+        c->size, c->rank, {p,                  n           }
+    };
+
+    if (route_needs_two_levels(&r)) TALLY_TRY(two_level_hosts(c, &r.hosts));
+    return tally_route_run(c, r, TALLY_TAG(TALLY_CONTROL, TALLY_OWN_BROADCAST), NULL);
+}
+
+/* ---- all-gather ---- */
 
 /* Under one lock, so that the progress thread is not woken. */
 static tally_status gather(tally_gather *g, const void *mine)
@@ -69,56 +169,16 @@ static tally_status gather_deltas(tally_comm *c, const void *mine, size_t n, voi
 /* From this size on, copying the records costs more than a message for each. */
 enum { MIN_DIRECT_RECORD = 32 << 10 };
 
-static tally_status advance_direct(tally_task *t)
+static tally_status gather_directly(tally_comm *c, route r, const void *mine, size_t n)
 {
-    for (bool done; t->oldest < t->request_count; t->oldest++) {
-        TALLY_TRY(tally_test(t->comm, &t->requests[t->oldest], &done, NULL));
-        if (!done) return TALLY_OK;
-    }
-    t->done = true;
-    return TALLY_OK;
-}
-
-static tally_status exchange_records(tally_task *t, const void *mine, size_t n,
-                                     char *all)
-{
-    tally_comm *c = t->comm;
-    tally_request *r = t->requests;
-    char *own = all + (size_t)c->rank * n;
+    char *own = (char *)r.buffer.data + (size_t)c->rank * n;
+    route_workspace workspace = {0};
 
     if (own != mine) memmove(own, mine, n);
-    for (int k = 1; k < c->size; k++) {
-        const int from = (c->rank + k) % c->size,
-                  to = (c->rank + c->size - k) % c->size;
+    const tally_status status = tally_route_run(
+        c, r, TALLY_TAG(TALLY_CONTROL, 2 * TALLY_OWN_GATHER), &workspace);
 
-        TALLY_TRY(tally_irecv(c, from, t->tag, all + (size_t)from * n, n, r++));
-        TALLY_TRY(tally_isend(c, to, t->tag, own, n, r++));
-    }
-    TALLY_TRY(tally_task_start(t));
-    return tally_task_wait(t);
-}
-
-static tally_status gather_directly(tally_comm *c, const void *mine, size_t n,
-                                    void *all)
-{
-    const size_t count = 2 * ((size_t)c->size - 1);
-    TALLY_SCOPED tally_request *requests = tally_allocate(count, sizeof *requests);
-    tally_task task = {.comm = c,
-                       .advance = advance_direct,
-                       .requests = requests,
-                       .request_count = count,
-                       .in_order = true,
-                       .what = "all-gather of",
-                       .unit = "bytes",
-                       .tag = TALLY_TAG(TALLY_CONTROL, 2 * TALLY_OWN_GATHER),
-                       .amount = n};
-
-    if (!requests) return TALLY_FAIL(MEMORY, "no memory for %zu messages", count);
-    tally_progress_enter(c);
-    const tally_status status = exchange_records(&task, mine, n, all);
-
-    tally_task_drop(&task);
-    tally_progress_leave(c);
+    free(workspace.at);
     return status;
 }
 
@@ -126,7 +186,13 @@ tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n, void *a
 {
     if (c->size > TALLY_MAX_ALL_GATHER_RANKS && n > 0 && n <= MAX_DELTA_RECORD)
         return gather_deltas(c, mine, n, all);
-    if (n >= MIN_DIRECT_RECORD) return gather_directly(c, mine, n, all);
+    route r = {
+        {TALLY_PG_ALL_GATHER },
+        c->size, c->rank, { all, (size_t)c->size * n}
+    };
+
+    if (n > MAX_DELTA_RECORD) TALLY_TRY(two_level_hosts(c, &r.hosts));
+    if (r.hosts || n >= MIN_DIRECT_RECORD) return gather_directly(c, r, mine, n);
     tally_gather g;
     tally_status status = tally_gather_open(&g, c, TALLY_CONTROL, TALLY_OWN_GATHER, n);
 
@@ -153,88 +219,6 @@ tally_status tally_gather_new(tally_comm *c, const void *mine, size_t n, void *a
 tally_status tally_barrier(tally_comm *c)
 {
     TALLY_TRY(tally_gather_all(c, NULL, 0, NULL));
-    return TALLY_OK;
-}
-
-/* ---- broadcast: in the order rank - root, the parent of i is i without its lowest set
- * bit, and its children are i + 2^k for the bits below that one ---- */
-
-enum { CHILDREN_MOST = 31 };
-
-typedef struct spread {
-    tally_task task;
-    tally_request requests[1 + CHILDREN_MOST]; /* from the parent, to the children */
-    void *p;
-    size_t n;
-    int root;
-    bool passed_on;
-} spread;
-
-static tally_status pass_on(spread *s)
-{
-    tally_comm *c = s->task.comm;
-    int place = (c->rank - s->root + c->size) % c->size;
-    tally_request *r = &s->requests[1];
-    int reach = 1;
-
-    s->passed_on = true;
-    while (reach < c->size && !(place & reach))
-        reach <<= 1;
-    for (reach >>= 1; reach > 0; reach >>= 1) {
-        if (place + reach >= c->size) continue;
-        TALLY_TRY(tally_isend(c, (c->rank + reach) % c->size,
-                              TALLY_TAG(TALLY_CONTROL, TALLY_OWN_BROADCAST), s->p, s->n,
-                              r++));
-    }
-    return TALLY_OK;
-}
-
-static tally_status advance(tally_task *t)
-{
-    spread *s = (spread *)t;
-    bool busy;
-
-    TALLY_TRY(tally_requests_test(t->comm, &s->requests[0], 1, &busy));
-    if (busy) return TALLY_OK;
-    if (!s->passed_on) TALLY_TRY(pass_on(s));
-    TALLY_TRY(tally_requests_test(t->comm, &s->requests[1], CHILDREN_MOST, &busy));
-    t->done = !busy;
-    return TALLY_OK;
-}
-
-static tally_status spread_start(spread *s)
-{
-    tally_comm *c = s->task.comm;
-    int place = (c->rank - s->root + c->size) % c->size;
-    int parent = (place & (place - 1)) + s->root;
-
-    if (place > 0)
-        TALLY_TRY(tally_irecv(c, parent % c->size,
-                              TALLY_TAG(TALLY_CONTROL, TALLY_OWN_BROADCAST), s->p, s->n,
-                              &s->requests[0]));
-    TALLY_TRY(tally_task_start(&s->task));
-    return TALLY_OK;
-}
-
-tally_status tally_broadcast(tally_comm *c, int root, void *p, size_t n)
-{
-    spread s = {.p = p, .n = n, .root = root};
-
-    s.task = (tally_task){.comm = c,
-                          .advance = advance,
-                          .requests = s.requests,
-                          .request_count = 1 + CHILDREN_MOST,
-                          .in_order = true,
-                          .what = "broadcast of",
-                          .unit = "bytes",
-                          .tag = TALLY_TAG(TALLY_CONTROL, TALLY_OWN_BROADCAST),
-                          .amount = n};
-    tally_progress_enter(c);
-    tally_status status = spread_start(&s);
-    if (!status) status = tally_task_wait(&s.task);
-    tally_task_drop(&s.task);
-    tally_progress_leave(c);
-    TALLY_TRY(status);
     return TALLY_OK;
 }
 

@@ -5,6 +5,14 @@
 
 #include "tally/collective.h"
 
+#include "comm/collective/route/route.h"
+
+/* Follows a route among all ranks of c, with messages of this tag.  Collective.  A caller that
+ * reserves the workspace first can agree on a lack of memory.  A broadcast needs none. */
+tally_status tally_route_reserve(const route *r, route_workspace *workspace);
+tally_status tally_route_run(tally_comm *c, route r, int tag,
+                             route_workspace *workspace);
+
 /* tally_gather_all into a new array, after the ranks have agreed that each has the memory
  * for it.  `all` is the address of its pointer, which the caller frees, also after a
  * failure.  Collective. */

@@ -9,4 +9,7 @@
 tally_status tally_all_reduce_once(tally_comm *c, void *v, size_t n, tally_kind kind,
                                    tally_operator how);
 
+/* *shm <- the window in which c reduces, or NULL if it cannot have one.  c owns it.  Collective. */
+tally_status tally_all_reduce_window(tally_comm *c, struct tally_shm **shm);
+
 #endif

@@ -39,7 +39,7 @@
  * The sums of a comm share one window, so that memory does not grow with the number of
  * spans of a plan, and take turns in the order in which all ranks start them (sum.c).
  *
- * tally_all_reduce has a window of its own, and reduces any type in it (reduce.c).
+ * tally_all_reduce and the process groups have windows of their own, for any type (reduce.c).
  *
  * It does not block: a task that waits for it polls (task.c).  It does not span nodes,
  * nor run under a virtual clock, which stands still while a rank polls. */
@@ -49,9 +49,11 @@
 #include "base/scalar.h"
 #include "comm/collective/in_order.h"
 #include "comm/comm.h"
+#include "comm/polling.h"
 #include "comm/process_group/reduction.h"
 #include "comm/transport/mpi/library.h"
 
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +69,7 @@ enum {
     SHORT = 64 << 10,     /* bytes that a rank may add by itself */
     PRIVATE_CHUNK = 64 << 10, /* bytes for each rank */
     MIN_FREE_BYTES = 32 << 20,
+    MAX_POLLS = 1000,
 };
 
 _Static_assert(ATOMIC_LLONG_LOCK_FREE == 2 && sizeof(atomic_ullong) == 8,
@@ -172,7 +175,7 @@ static void reduce(tally_shm *m, unsigned long long published, size_t i)
                            shared);
         return;
     }
-    tally_pg_reduce(m->call, m->each, m->size, mine.count, v);
+    tally_pg_reduce(m->call, m->each, m->size, m->size, mine.count, v);
     if (shared) memcpy(shared, v, mine.count);
 }
 
@@ -281,6 +284,23 @@ int tally_shm_advance(tally_shm *m)
         take_step(m);
     }
     return -1;
+}
+
+/* A rank with its own CPU polls for some microseconds: if it yielded after each chunk, any
+ * other process would stall all ranks. */
+int tally_shm_poll(tally_shm *m, uint64_t *steps)
+{
+    const unsigned long long before = m->step;
+    int awaited = tally_shm_advance(m), polls = MAX_POLLS;
+
+    if (awaited >= 0 && tally_polling_seconds() < TALLY_POLL_LONG) {
+        sched_yield(); /* the awaited rank may need this CPU */
+        polls = 1;
+    }
+    while (awaited >= 0 && polls-- > 0)
+        awaited = tally_shm_advance(m);
+    if (steps) *steps += m->step - before;
+    return awaited;
 }
 
 static size_t chunk_bytes(size_t ranks, size_t max_chunk)

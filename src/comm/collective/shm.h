@@ -41,6 +41,9 @@ void tally_shm_start(tally_shm *m, tally_real *v, size_t n);
  * when the sum is done. */
 int tally_shm_advance(tally_shm *m);
 
+/* The same, but waits briefly.  Adds the steps that it took to *steps, unless that is NULL. */
+int tally_shm_poll(tally_shm *m, uint64_t *steps);
+
 /* Rank's shard of n values that all see: whole lines of cache, so that no two ranks
  * write to the same one. */
 tally_span tally_shm_shard(int rank, int size, size_t n);

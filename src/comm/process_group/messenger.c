@@ -379,7 +379,7 @@ int tally_messenger_awaited(const tally_messenger *m, const tally_transfers *t,
                             bool *never)
 {
     const tally_message_list *lists[] = {&m->receives, &m->arrivals, &m->sends};
-    int peer = TALLY_ANY;
+    int peer = t->awaited;
 
     *never = false;
     for (size_t k = 0; k < 3 && peer == TALLY_ANY; k++)

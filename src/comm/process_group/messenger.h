@@ -12,6 +12,7 @@ typedef struct tally_transfers {
     tally_pg_signature signature;
     size_t pending; /* sends and receives that have not finished */
     int source;     /* of the last finished receive */
+    int awaited;    /* the rank that it waits for in shared memory, or TALLY_ANY */
 } tally_transfers;
 
 typedef struct tally_message_list {

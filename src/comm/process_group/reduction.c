@@ -199,22 +199,23 @@ static void combine(const tally_pg_call *call, block *total, const void *part, s
         COMBINE_INTEGERS(uint64_t);
 }
 
-static void divide(tally_pg_dtype dtype, block *a, size_t n, int ranks)
+static void divide(tally_pg_dtype dtype, block *a, size_t n, double divisor)
 {
     if (dtype == TALLY_PG_FLOAT64)
         for (size_t i = 0; i < n; i++)
-            a->f64[i] /= ranks;
+            a->f64[i] /= divisor;
     else if (dtype < TALLY_PG_INT8)
         for (size_t i = 0; i < n; i++)
-            a->f32[i] /= (float)ranks;
+            a->f32[i] /= (float)divisor;
     else
         for (size_t i = 0; i < n; i++)
-            a->u64[i] = is_signed(dtype) ? (uint64_t)((int64_t)a->u64[i] / ranks)
-                                         : a->u64[i] / (uint64_t)ranks;
+            a->u64[i] = is_signed(dtype)
+                            ? (uint64_t)((int64_t)a->u64[i] / (int64_t)divisor)
+                            : a->u64[i] / (uint64_t)divisor;
 }
 
 void tally_pg_reduce(const tally_pg_call *call, const void *const *parts, int n,
-                     size_t bytes, void *result)
+                     double divisor, size_t bytes, void *result)
 {
     const tally_pg_dtype dtype = call->dtype;
     const size_t size = dtypes[dtype].size;
@@ -228,7 +229,7 @@ void tally_pg_reduce(const tally_pg_call *call, const void *const *parts, int n,
         for (int r = 1; r < n; r++)
             combine(call, &total,
                     widen(call, (const char *)parts[r] + at, count, &wide), count);
-        if (call->reduction == TALLY_PG_AVG) divide(dtype, &total, count, n);
+        if (call->reduction == TALLY_PG_AVG) divide(dtype, &total, count, divisor);
         narrow(call, &total, count, (char *)result + at);
     }
 }

@@ -16,8 +16,8 @@ static inline bool tally_pg_sums_reals(const tally_pg_call *call)
 }
 
 /* result[i] <- the call's reduction of parts[0][i], ..., parts[n-1][i], in this order,
- * over `bytes` bytes.  result may be one of the parts. */
+ * over `bytes` bytes.  An average is the sum over `divisor`.  result may be one of the parts. */
 void tally_pg_reduce(const tally_pg_call *call, const void *const *parts, int n,
-                     size_t bytes, void *result);
+                     double divisor, size_t bytes, void *result);
 
 #endif

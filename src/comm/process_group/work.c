@@ -6,6 +6,7 @@
 #include "base/digits.h"
 #include "base/system/running_clock.h"
 #include "base/text.h"
+#include "comm/collective/shm.h"
 #include "comm/comm.h"
 #include "comm/monitor/watch.h"
 #include "comm/polling.h"
@@ -109,14 +110,28 @@ static void finish(tally_pg_world *world, tally_pg_work **at)
     world->finished = w;
 }
 
-/* Returns whether a round was started or an operation finished. */
+/* Returns whether the reduction in shared memory has taken a step. */
+static bool poll_window(tally_pg_work *w)
+{
+    uint64_t *events = &w->group->world->messenger.events;
+    const uint64_t before = *events;
+    const int awaited = tally_shm_poll(w->group->shm, events);
+
+    w->transfers.awaited = awaited < 0 ? TALLY_ANY : awaited;
+    return *events != before;
+}
+
+/* Returns whether an operation has moved on. */
 static bool start_rounds(tally_pg_world *world)
 {
     bool moved = false;
 
     for (tally_pg_work **at = &world->unfinished, *w; (w = *at);) {
-        if (w->transfers.pending || !may_run(w) || world->messenger.failure ||
-            world->messenger.leaving) {
+        const bool is_stopped = world->messenger.failure || world->messenger.leaving;
+
+        if (!is_stopped && w->transfers.awaited != TALLY_ANY) moved |= poll_window(w);
+        if (is_stopped || w->transfers.pending || w->transfers.awaited != TALLY_ANY ||
+            !may_run(w)) {
             at = &w->next;
             continue;
         }
@@ -219,6 +234,7 @@ tally_status tally_pg_start(tally_pg *group, const tally_pg_call *call,
                           tally_pg_kind_name(call->kind));
     w->group = group;
     w->call = *call;
+    w->transfers.awaited = TALLY_ANY;
     w->report_after = group->world->comm->patience;
     w->outputs = w->inputs + in;
     if (in) memcpy(w->inputs, inputs, in * sizeof *inputs);

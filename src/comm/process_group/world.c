@@ -5,12 +5,15 @@
 
 #include "comm/process_group/world.h"
 
+#include "base/allocation.h"
 #include "base/text.h"
+#include "comm/collective/reduce.h"
 #include "comm/comm.h"
 #include "comm/measurement.h"
 #include "comm/monitor/watch.h"
 #include "comm/progress.h"
 #include "comm/progress_on_demand.h"
+#include "comm/two_level.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -39,6 +42,7 @@ static tally_status open_comm(tally_pg_world *world, tally_comm *c,
     world->parent = c;
     TALLY_TRY(tally_network_measure(c));
     TALLY_TRY(tally_comm_split(c, 0, c->rank, &world->comm));
+    TALLY_TRY(tally_all_reduce_window(world->comm, &world->shm));
     world->comm->watch = NULL;
     world->comm->trace = NULL;
     world->comm->stalled = NULL;
@@ -71,10 +75,10 @@ static void free_world(tally_pg_world *world)
     for (tally_pg *g = world->groups, *next; g; g = next) {
         next = g->next;
         for (int i = 0; i < TALLY_PG_CONCURRENT; i++) {
-            free(g->scratch[i].at);
+            free(g->scratch[i].workspace.at);
             butterfly_plan_close(&g->scratch[i].plan);
         }
-        free(g->parts);
+        tally_nodes_close(g->hosts);
         free(g);
     }
     pthread_mutex_destroy(&world->mutex);
@@ -141,9 +145,32 @@ static void add_group(tally_pg_world *world, tally_pg *g)
         earlier += other->size == g->size && memcmp(other->ranks, g->ranks, bytes) == 0;
         if (other->is_recorded) g->is_recorded = false;
     }
+    g->is_whole = g->size == world->comm->size;
+    for (int r = 0; r < g->size; r++)
+        if (g->ranks[r] != r) g->is_whole = false;
+    if (g->is_whole && earlier == 0) g->shm = world->shm;
     g->context = XXH3_64bits_withSeed(g->ranks, bytes, earlier);
     g->next = world->groups;
     world->groups = g;
+}
+
+static tally_status find_hosts(tally_pg *g)
+{
+    const tally_nodes *all;
+
+    TALLY_TRY(two_level_hosts(g->world->comm, &all));
+    if (!all) return TALLY_OK;
+    TALLY_SCOPED int *host = tally_allocate((size_t)g->size, sizeof *host);
+
+    if (!host)
+        return TALLY_FAIL(MEMORY, "no memory for the hosts of %d ranks", g->size);
+    for (int r = 0; r < g->size; r++)
+        host[r] = all->node[g->ranks[r]];
+    TALLY_TRY(tally_nodes_open(&g->hosts, host, g->size));
+    if (two_level_applies(g->size, g->hosts->count)) return TALLY_OK;
+    tally_nodes_close(g->hosts);
+    g->hosts = NULL;
+    return TALLY_OK;
 }
 
 tally_status tally_pg_open(tally_pg_world *world, const int *ranks, int size,
@@ -154,18 +181,19 @@ tally_status tally_pg_open(tally_pg_world *world, const int *ranks, int size,
     *group = NULL;
     TALLY_TRY(find_rank(world->comm, ranks, size, &rank));
     tally_pg *g = calloc(1, sizeof *g + (size_t)size * sizeof *ranks);
-    const void **parts = calloc((size_t)size, sizeof *parts);
-    if (!g || !parts) {
-        free(g);
-        free(parts);
+    if (!g)
         return TALLY_FAIL(MEMORY, "no memory for a group of %d rank%s", size,
                           tally_text_plural((uint64_t)size));
-    }
     g->world = world;
-    g->parts = parts;
     g->rank = rank;
     g->size = size;
     memcpy(g->ranks, ranks, (size_t)size * sizeof *ranks);
+    const tally_status status = find_hosts(g);
+
+    if (status) {
+        free(g);
+        return status;
+    }
     tally_pg_lock(world);
     add_group(world, g);
     tally_pg_unlock(world);

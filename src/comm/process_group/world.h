@@ -4,6 +4,7 @@
 #define TALLY_COMM_PROCESS_GROUP_WORLD_H
 
 #include "comm/collective/butterfly/plan.h"
+#include "comm/collective/route/route.h"
 #include "comm/process_group/messenger.h"
 
 #include <pthread.h>
@@ -11,8 +12,7 @@
 enum { TALLY_PG_CONCURRENT = 4 }; /* all-reduces of a group that may run at once */
 
 typedef struct tally_pg_scratch {
-    char *at; /* owned */
-    size_t bytes;
+    route_workspace workspace;
     butterfly_plan plan; /* of the last all-reduce between hosts */
     size_t planned_values;
 } tally_pg_scratch;
@@ -23,6 +23,7 @@ struct tally_pg_work {
     tally_pg_call call;
     tally_pg_work *next;
     int round; /* the next one to start */
+    route route;
     bool done, released;
     tally_task record;              /* its entry in the comm's flight recorder */
     double waited, report_after;    /* seconds in tally_pg_wait; of the next report */
@@ -38,7 +39,9 @@ struct tally_pg {
     /* is_recorded: the first group of all ranks: the watchdog compares its calls. */
     bool is_recorded;
     tally_pg_scratch scratch[TALLY_PG_CONCURRENT]; /* of the running collectives */
-    const void **parts;                            /* owned: one per rank */
+    tally_nodes *hosts;    /* owned: of the members; NULL unless two levels apply */
+    bool is_whole;         /* it has all ranks, in their order */
+    struct tally_shm *shm; /* the world's, in the first such group */
     int rank, size;
     int ranks[]; /* of the members in the comm */
 };
@@ -49,6 +52,7 @@ struct tally_pg_world {
     tally_comm *comm;   /* owned: split from the caller's */
     tally_comm *parent; /* the caller's */
     tally_messenger messenger;
+    struct tally_shm *shm; /* the comm's window, or NULL */
     /* mutex: used where the comm has no progress thread, and so no lock. */
     pthread_mutex_t mutex;
     tally_pg *groups;
@@ -65,8 +69,8 @@ void tally_pg_unlock(tally_pg_world *world);
 /* Makes the failure of the world the error of this thread. */
 tally_status tally_pg_failure(tally_pg_world *world);
 
-/* Starts the next round of messages of an operation, once the last round has finished.
- * Returns false when the operation is complete. */
+/* Starts the next round of an operation, once the last round has finished.  Returns false
+ * when the operation is complete. */
 bool tally_pg_next_round(tally_pg_work *work);
 
 /* How many all-reduces of the group run at once, if their buffers are apart. */
