@@ -124,7 +124,8 @@ const tally_codec_ops tally_codec_sign = {
               .paper = "Karimireddy et al. 2019, arXiv:1901.09847",
               .options = options,
               .options_size = sizeof(codec_sign),
-              .brings = "rule=sgd"},
+              .brings = "provides scaled_signs\n"
+                        "rule=sgd"},
     .bytes = "8 ceil(n / 64) + 4 ceil(n / block)",
     .biased = true,
     .bound = bound,

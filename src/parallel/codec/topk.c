@@ -268,7 +268,8 @@ const tally_codec_ops tally_codec_topk = {
               .brief =
                   "top-k sparsification: the largest magnitudes, with their indices", .paper = "Aji, Heafield 2017, arXiv:1704.05021; Stich 2018, 1809.07599",
               .options = options,
-              .options_size = sizeof(codec_topk)},
+              .options_size = sizeof(codec_topk),
+              .brings = "provides largest_values"},
     .bytes = "4 c + ceil(c ceil(log2 n) / 8), c = ceil(k n)",
     .biased = true,
     .open = open,

@@ -120,7 +120,8 @@ const tally_codec_ops tally_codec_two_mean = {
                   "1-bit SGD: signs, and the means of the positive and negative values", .paper = "Seide et al. 2014 (CNTK's 1-bit SGD)",
               .options = options,
               .options_size = sizeof(codec_two_mean),
-              .brings = "rule=sgd"},
+              .brings = "provides scaled_signs\n"
+                        "rule=sgd"},
     .bytes = "8 ceil(n / 64) + 8 ceil(n / block)",
     .biased = true,
     .bound = bound,

@@ -32,6 +32,12 @@
  *                  u = a + E / rate, send Q(u), E <- rate (u - Q(u)).
  *                  Tang et al., 1-bit Adam, 2021, arXiv:2102.02888, Algorithm 1.
  *
+ *     back=auto    compresses the replies as gather_reply.c says, or takes form=all if that
+ *                  sends less.  E is the owner's e on its shard, so its own p counts exactly,
+ *                  and the state is that of back=full on any ranks.  Top-k gets interleaved
+ *                  shards (interleave.c).
+ *     back=unbiased  the same with replies that need no E
+ *
  *     levels=2     r and n count hosts: g_r is the sum of a host, and each of its ranks
  *                  exchanges one slice of it (gather_host.c).  form=sum is linear, and
  *                  its all-reduce adds within the hosts anyway.
@@ -57,8 +63,10 @@ static const tally_option options[] = {
     TALLY_OPTION(CHOICE, gather, form, "auto", "sharded|all|sum|auto|owner",
                  "where to aggregate: on shard owners, on every rank, in an "
                  "all-reduce, or for Muon on one owner per matrix"),
-    TALLY_OPTION(CHOICE, gather, back, "full", "full|coded",
-                 "replies of shard owners: full precision, or compressed too"),
+    TALLY_OPTION(
+        CHOICE, gather, back, "full", "full|coded|auto|unbiased",
+        "replies of shard owners: full precision; compressed like the messages; "
+        "compressed to suit the sum, as a new run does; or that without error feedback"),
     TALLY_OPTION(CHOICE, gather, memory, "auto", "none|error|dgc|auto",
                  "error feedback: how the compression residual is kept"),
     TALLY_OPTION(REAL, gather, beta, "0.9", "[0, 1)",
@@ -75,7 +83,7 @@ static const tally_option options[] = {
         "what is sent of a table for sparse input: rows, or whole; default: rows"),
     TALLY_OPTION(
         REAL, gather, levels, NULL, "[1, 2]",
-        "1: compress the vector of each rank; 2: the sum of each host; default: 2 for the mean on hosts with several ranks"),
+        "1: compress the vector of each rank; 2: the sum of each host; default: 2 for the mean"),
     TALLY_END,
 };
 
@@ -190,7 +198,8 @@ static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
     "if levels=2 rejects aggregate attack .bucket per_tensor_messages per_sender_messages: it needs the message of each rank; use --exchange.levels 1\n"
     "if levels=2 memory=dgc rejects local_steps: momentum correction needs the residual of each rank; use --exchange.levels 1\n"
     "if levels=2 back=coded rejects groups: the ranks of a group need the same state; use --exchange.levels 1\n"
-    "provides optional_state\n"
+    "provides optional_state optional_replies\n"
+    "if back=coded provides coded_replies\n"
     "if !memory=dgc bucket=1 !table=whole provides row_exchange\n"
     "if memory=dgc provides momentum_correction\n"
     "if memory=auto|error|dgc uses decay\n"
@@ -203,7 +212,7 @@ static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
     "if form=sum needs summable_messages: form=sum adds the compressed messages\n"
     "if form=sum needs plain_mean: form=sum computes the mean\n"
     "if form=sum rejects .warmup: form=sum has no warm-up\n"
-    "if form=all|sum rejects .back: back=coded requires form=sharded; use --exchange.form sharded";
+    "if form=all|sum back=coded rejects .back: back=coded requires form=sharded; use --exchange.form sharded";
 
 const tally_exchange_ops tally_exchange_gather = {
     .about = {.name = "gather",

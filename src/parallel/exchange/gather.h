@@ -18,7 +18,7 @@ typedef struct gather {
 
 enum { SHARDED, ALL, SUM, AUTO_FORM, OWNER };
 
-enum { FULL, CODED };
+enum { FULL, CODED, AUTO_BACK, UNBIASED };
 
 enum { NONE, ERROR, DGC, AUTO_MEMORY };
 
@@ -46,11 +46,12 @@ typedef struct gather_state {
     two_level levels;
     bool shares_residuals;
     shard_inboxes inboxes;
-    size_t block;         /* values that are coded at a time; 0: whole messages */
-    tally_real **row;     /* owned: size rows, for one bucket at a time */
-    tally_real *result;   /* owned: their aggregate */
-    tally_gather partial; /* sums of distances; open when needed */
-    tally_real *error, *velocity, *owner; /* the state's; NULL: none */
+    size_t block;           /* values that are coded at a time; 0: whole messages */
+    tally_real **row;       /* owned: size rows, for one bucket at a time */
+    tally_real *result;     /* owned: their aggregate */
+    tally_real *transposed; /* owned: for interleave.h; NULL: shards are contiguous */
+    tally_gather partial;   /* sums of distances; open when needed */
+    tally_real *error, *velocity, *owner; /* the state's; NULL: none.  See back=auto */
     size_t table_length; /* values before those in the state, for the rows of a table */
     tally_slot slots[4]; /* those that are used */
     gather_bucket buckets[];
@@ -89,6 +90,12 @@ static inline int gather_choose_memory(const gather *g, tally_codec *codec)
     if (g->memory != AUTO_MEMORY) return g->memory;
     return codec->biased || rounds_to_nearest ? ERROR : NONE;
 }
+
+enum { REPLY_SPEC_MAX = 128 };
+
+/* gather_reply.c: the compressor of the replies for these messages, in `text` or constant. */
+const char *gather_reply_spec(const gather *g, const char *codec, const char *aggregate,
+                              char text[REPLY_SPEC_MAX]);
 
 tally_status gather_open(tally_exchange *x);
 /* layout: that of the exchange, or of a model that has a table before it. */

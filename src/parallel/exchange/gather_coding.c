@@ -17,6 +17,7 @@
 #include "parallel/codec/memory.h"
 #include "parallel/codec/separable.h"
 #include "parallel/exchange/gather.h"
+#include "parallel/exchange/interleave.h"
 #include "parallel/plugin/context.h"
 
 #include <math.h>
@@ -58,7 +59,9 @@ size_t gather_block_size(const tally_exchange *x)
         !tally_family_has_built_in(&tally_aggregate_family, a->ops->about.name))
         return 0;
     for (size_t size = MIN_BLOCK; size <= MAX_BLOCK; size *= 2)
-        if (tally_codec_is_separable(&o->codec, size)) return size;
+        if (tally_codec_is_separable(&o->codec, size) &&
+            tally_codec_is_separable(&o->back, size))
+            return size;
     return 0;
 }
 
@@ -213,6 +216,15 @@ static tally_status write_block(gather_bucket *p, block b)
                                                 : TALLY_OK;
 }
 
+/* For an array with a value for each weight, which may be NULL.  Between steps, all have their order. */
+static void reorder(const gather_bucket *p, tally_real *all, bool undoes)
+{
+    const gather_state *o = p->x->inner;
+
+    if (all && o->transposed)
+        interleave(all + p->s.first, p->s.count, undoes, o->transposed);
+}
+
 tally_status gather_write_messages(gather_bucket *p)
 {
     const tally_exchange *x = p->x;
@@ -229,7 +241,11 @@ tally_status gather_write_messages(gather_bucket *p)
                                  64);
     }
     if (!o->block) add_memory(p, (tally_span){0, p->s.count});
+    reorder(p, p->v - p->s.first, false);
+    reorder(p, o->velocity, false);
     TALLY_TRY(each_block(p, 0, messages, 1, write_block));
+    reorder(p, o->velocity, true);
+    if (!o->owner) reorder(p, o->error, true);
     for (int q = 0; x->tamper && q < messages; q++)
         if (p->bytes[q])
             x->tamper(x->tamper_context, p->step, message_for(p, q), p->bytes[q]);
@@ -380,5 +396,8 @@ static tally_status read_answer(gather_bucket *p, block b)
 
 tally_status gather_read_answers(gather_bucket *p)
 {
-    return each_block(p, 0, peers_of(p->x)->size, 1, read_answer);
+    TALLY_TRY(each_block(p, 0, peers_of(p->x)->size, 1, read_answer));
+    reorder(p, p->v - p->s.first, true);
+    reorder(p, ((const gather_state *)p->x->inner)->owner, true);
+    return TALLY_OK;
 }

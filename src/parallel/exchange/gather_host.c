@@ -55,6 +55,7 @@ void gather_hand_over_memory(const gather_bucket *p)
     answered.first += p->s.first;
     move_outside((handover){(tally_real)(decay * factor), o->error, v}, p->whole, p->s);
     move_outside((handover){(tally_real)g->beta, o->velocity, v}, p->whole, p->s);
+    if (o->owner == o->error) return;
     move_outside((handover){(tally_real)factor, o->owner, v}, p->whole, answered);
 }
 

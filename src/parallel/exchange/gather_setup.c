@@ -142,12 +142,13 @@ static bool needs_whole_tensors(const char *codec)
 
 /* all, sharded: what rank 0 would send in these forms, so that every rank chooses alike.  The
  * forms compress different pieces, and so give different results: the links must not decide. */
-static int choose_form(const gather *g, bool needs_all, bool can_sum, uint64_t all,
-                       uint64_t sharded)
+static int choose_form(const gather *g, int peers, bool needs_all, bool can_sum,
+                       uint64_t all, uint64_t sharded)
 {
     if (g->form != AUTO_FORM) return g->form == OWNER ? SHARDED : g->form;
     if (g->back == CODED) return SHARDED;
     if (can_sum && g->warmup == 0) return SUM;
+    if (g->back != FULL && peers <= 2) return ALL; /* a reply would save nothing */
     return all < sharded || needs_all ? ALL : SHARDED;
 }
 
@@ -156,7 +157,7 @@ static bool wants_host_sums(const gather *g, const char *codec)
     const tally_codec_ops *ops =
         (const void *)tally_spec_member(&tally_codec_family, codec);
 
-    return g->levels > 1 && choose_form(g, false, ops && ops->summable, 0, 0) != SUM;
+    return g->levels > 1 && choose_form(g, 0, false, ops && ops->summable, 0, 0) != SUM;
 }
 
 bool exchange_compresses_host_sums(const tally_exchange *x)
@@ -226,19 +227,23 @@ static tally_status cost_among_peers(const void *chosen, const exchange_job *job
     const tally_codec_ops *codec =
         (const void *)tally_spec_member(&tally_codec_family, job->codec);
     const size_t part = tally_sharded_shard(0, net->ranks, job->values).count;
-    const char *reply = g->form == OWNER ? OWNER_UPDATE_CODEC : job->codec;
+    char text[REPLY_SPEC_MAX];
+    const char *reply = g->form == OWNER && g->back == CODED
+                            ? OWNER_UPDATE_CODEC
+                            : gather_reply_spec(g, job->codec, job->aggregate, text);
     double all, up, down;
 
     TALLY_TRY(exchange_message_bytes(job->codec, job->values, &all));
     TALLY_TRY(exchange_message_bytes(job->codec, part, &up));
-    TALLY_TRY(exchange_message_bytes(g->back == CODED ? reply : "fp32", part, &down));
+    TALLY_TRY(exchange_message_bytes(reply, part, &down));
     const bool can_sum =
         codec->summable &&
         tally_spec_provides(&tally_aggregate_family, job->aggregate, "plain_mean");
     const bool needs_all =
         needs_all_values(job->aggregate) || needs_whole_tensors(job->codec);
 
-    switch (choose_form(g, needs_all, can_sum, (uint64_t)all, (uint64_t)(up + down))) {
+    switch (choose_form(g, net->ranks, needs_all, can_sum, (uint64_t)all,
+                        (uint64_t)(up + down))) {
     case SUM:
         cost->transfer = tally_cost_all_reduce(net, (size_t)all, job->buckets);
         return TALLY_OK;
@@ -333,6 +338,7 @@ tally_status gather_open_state(tally_exchange *x, const tally_layout *layout)
     n = 0;
     for (size_t i = 0; i < 3; i++)
         if (used[i]) *to[i] = (tally_real *)x->state.at[n++] + o->table_length;
+    if (g->back == AUTO_BACK && o->back.biased) o->owner = o->error;
     return TALLY_OK;
 }
 
@@ -416,6 +422,9 @@ static tally_status open_rows(tally_exchange *x)
                           mine(x, two_level_slice(&o->levels, x->plan[k]).count).count);
     tally_real *rows = tally_arena_allocate(&o->arena, size * count, sizeof *rows);
 
+    if (o->form == SHARDED && ((const gather *)x->options)->back >= AUTO_BACK &&
+        tally_provides(&o->codec.ops->about, NULL, "largest_values"))
+        o->transposed = tally_arena_allocate(&o->arena, o->codec.most, sizeof *rows);
     o->row = tally_arena_allocate(&o->arena, size, sizeof *o->row);
     o->result = tally_arena_allocate(&o->arena, count, sizeof *o->result);
     TALLY_TRY(tally_arena_check(&o->arena, "%zu vectors of %zu values", size, count));
@@ -429,13 +438,15 @@ static tally_status open_codecs(tally_exchange *x)
     const gather *g = x->options;
     gather_state *o = x->inner;
     size_t most = 0;
+    char reply[REPLY_SPEC_MAX];
 
     for (size_t k = 0; k < x->plan_count; k++)
         if (x->plan[k].count > most) most = x->plan[k].count;
     uint64_t rank = (uint64_t)x->comm->rank, size = (uint64_t)x->comm->size;
     TALLY_TRY(tally_codec_open(&o->codec, x->codec, most, x->seed, rank));
-    TALLY_TRY(tally_codec_open(&o->back, g->back == CODED ? x->codec : "fp32", most,
-                               x->seed, size + rank));
+    TALLY_TRY(tally_codec_open(&o->back,
+                               gather_reply_spec(g, x->codec, x->aggregate, reply),
+                               most, x->seed, size + rank));
     TALLY_TRY(tally_codec_open(&o->plain, "fp32", most, x->seed, rank));
     TALLY_TRY(tally_aggregate_open(&x->aggregator, x->aggregate, x->layout,
                                    (size_t)peers_of(x)->size, (size_t)g->bucket,
@@ -457,7 +468,8 @@ tally_status gather_open(tally_exchange *x)
     TALLY_TRY(two_level_open(&o->levels, x->comm, wants_host_sums(g, x->codec)));
     TALLY_TRY(open_codecs(x));
     o->form =
-        choose_form(g, needs_all_values(x->aggregate) || needs_whole_tensors(x->codec),
+        choose_form(g, peers_of(x)->size,
+                    needs_all_values(x->aggregate) || needs_whole_tensors(x->codec),
                     o->codec.ops->summable && takes_mean(x), bytes_in(x, ALL),
                     bytes_in(x, SHARDED));
     TALLY_TRY(check_options(x));

@@ -35,16 +35,20 @@ row_compression tally_exchange_row_compression(const tally_exchange *x)
     const gather *g = x->options;
     const gather_state *o = x->inner;
 
-    return (row_compression){.codec = x->codec,
-                             .plugin_owner = x,
-                             .codes_sums = g->back == CODED,
-                             .hops = g->form == ALL       ? ROW_ONE_HOP
-                                     : g->form == SHARDED ? ROW_TWO_HOPS
-                                                          : ROW_HOPS_AUTO,
-                             .seed = x->seed,
-                             .warmup = g->warmup,
-                             .error = o && o->error ? o->error - o->table_length : NULL,
-                             .owner_error =
-                                 o && o->owner ? o->owner - o->table_length : NULL,
-                             .decay = isnan(g->decay) ? 1 : g->decay};
+    return (row_compression){
+        .codec = x->codec,
+        .plugin_owner = x,
+        .codes_sums =
+            g->back == CODED ||
+            (o && g->back != FULL && o->form == SHARDED && !o->error &&
+             tally_provides(&o->codec.ops->about, o->codec.options, "low_distortion")),
+        .hops = g->form == ALL       ? ROW_ONE_HOP
+                : g->form == SHARDED ? ROW_TWO_HOPS
+                                     : ROW_HOPS_AUTO,
+        .seed = x->seed,
+        .warmup = g->warmup,
+        .error = o && o->error ? o->error - o->table_length : NULL,
+        .owner_error =
+            o && o->owner && o->owner != o->error ? o->owner - o->table_length : NULL,
+        .decay = isnan(g->decay) ? 1 : g->decay};
 }

@@ -1,6 +1,8 @@
 /* gather.c — error memory against its identities, DGC against its paper, hostile
  * messages, and what is refused. */
 
+#include "parallel/exchange/gather.h"
+
 #include "tally/exchange.h"
 
 #include "kernels/gemm/gemm.h"
@@ -117,6 +119,64 @@ static tally_status nothing_is_lost(const tally_exchange *x, const double *said,
     }
     free(all);
     return TALLY_OK;
+}
+
+static tally_status one_memory_loses_nothing(const tally_exchange *x,
+                                             const double *said, const double *agreed)
+{
+    const char *reply = gather_reply_codec(x);
+
+    if (x->state.count != 1 || !reply || strncmp(reply, x->codec, strlen(reply)) != 0)
+        return TALLY_FAIL(MISMATCH, "%zu arrays, and replies in %s", x->state.count,
+                          reply ? reply : "nothing");
+    return nothing_is_lost(x, said, agreed);
+}
+
+Test(gather, automatic_replies_keep_their_error_in_the_memory_of_the_messages)
+{
+    static const char *const codecs[] = {"sign:block=64", "two_mean", "topk:k=0.005"};
+
+    for (size_t k = 0; k < sizeof codecs / sizeof *codecs; k++)
+        expect_ok(tally_launch("sim:ranks=20", take_steps,
+                               &(study){.exchange = "gather:form=sharded,back=auto",
+                                        .codec = codecs[k],
+                                        .aggregate = "mean",
+                                        .rate = falling,
+                                        .check = one_memory_loses_nothing}));
+}
+
+/* The large values lie side by side, and are as many as top-k sends. */
+static tally_status sends_one_layer(tally_comm *c, void *exchange)
+{
+    enum { VALUES = 20000, FIRST = 15000, LARGE = 1000 };
+
+    tally_layout layout = {0};
+    tally_exchange x = {.codec = "topk:k=0.05", .aggregate = "mean"};
+    const tally_span all = {0, VALUES};
+    tally_real *v = calloc(VALUES, sizeof *v);
+    double arrived = 0;
+
+    for (size_t i = 0; i < VALUES; i++)
+        v[i] = i >= FIRST && i < FIRST + LARGE ? 1 : 0.001f;
+    TALLY_TRY(tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &all.count));
+    TALLY_TRY(tally_exchange_open(&x, exchange, c, &layout, &all, 1, 1));
+    TALLY_TRY(tally_exchange_all(&x, 0, v));
+    for (size_t i = FIRST; i < FIRST + LARGE; i++)
+        arrived += (double)v[i] / c->size;
+    const bool is_quantized = strcmp(gather_reply_codec(&x), "qsgd") == 0;
+
+    tally_exchange_close(&x);
+    tally_layout_close(&layout);
+    free(v);
+    return is_quantized && arrived > 0.9 * LARGE && arrived < 1.001 * LARGE
+               ? TALLY_OK
+               : TALLY_FAIL(MISMATCH, "%g of %d values arrive", arrived, LARGE);
+}
+
+Test(gather, top_k_of_shards_finds_the_largest_values_of_the_whole_vector)
+{
+    expect_ok(tally_launch("sim:ranks=16", sends_one_layer, "gather:back=auto"));
+    expect_ok(tally_launch("sim:ranks=7", sends_one_layer, "gather:back=unbiased"));
 }
 
 Test(gather, error_memory_loses_nothing)
