@@ -7,7 +7,12 @@
 
 #include "tally/collective.h"
 
+#include "comm/collective/butterfly/merge.h"
+#include "parallel/exchange/levels.h"
 #include "parallel/plugin/state.h"
+#include "run/plan/exchange/form.h"
+#include "run/plan/plan.h"
+#include "train/local/mix.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -110,6 +115,52 @@ static tally_status match_metadata(const char *const *metadata, const char *path
     if (!text) return TALLY_FAIL(FORMAT, "%s has no step count", path);
     *step = strtoull(text, NULL, 10);
     return TALLY_OK;
+}
+
+/* spec <- the run's exchange, as it is derived for that state.  Restoring reports a damaged state. */
+static void derive_exchange(const tally_run *run, const tally_comm *c,
+                            const void *bytes, size_t size, char spec[TALLY_SPEC_MOST])
+{
+    TALLY_SCOPED_SAFETENSORS file = {0};
+    tally_run copy = {.objective = run->objective};
+    const char *stored = tally_safetensors_parse(&file, "", bytes, size)
+                             ? NULL
+                             : tally_safetensors_metadata(&file, "exchange");
+    const bool is_derived =
+        stored && !tally_config_copy(&copy, run, NULL) && !plan_resolve(&copy) &&
+        !plan_program_exchange(&copy, c->size, c->nodes, 0, stored) &&
+        is_same_setting("exchange", stored, copy.options->exchange);
+
+    snprintf(spec, TALLY_SPEC_MOST, "%s",
+             (is_derived ? &copy : run)->options->exchange);
+    tally_config_close(&copy);
+    tally_error_clear();
+}
+
+tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
+                                       tally_comm *comm, const void *bytes, size_t size)
+{
+    const tally_exchange before = *x;
+    char spec[TALLY_SPEC_MOST];
+
+    if (!x->ops) return TALLY_OK;
+    derive_exchange(run, x->comm, bytes, size, spec);
+    uint64_t is_same = strcmp(spec, run->options->exchange) == 0;
+
+    if (comm) TALLY_TRY(tally_merge_max(comm, &is_same));
+    if (is_same) return TALLY_OK;
+    TALLY_TRY(tally_config_record(run, "exchange", spec));
+    tally_exchange_close(x);
+    *x = (tally_exchange){.codec = before.codec,
+                          .aggregate = before.aggregate,
+                          .in_place = before.in_place,
+                          .for_first = before.for_first};
+    tally_status status =
+        tally_exchange_open(x, spec, before.comm, before.layout, before.plan,
+                            before.plan_count, before.seed);
+
+    if (!status && tally_mix_apart(&run->mix)) status = exchange_share_residuals(x);
+    return comm ? tally_agree(comm, status) : status;
 }
 
 static void fill_arrays(const tally_arrays *a, const tally_safetensors *file)

@@ -63,6 +63,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The silence that ends a run while it is set up. */
 enum { SETUP_TIMEOUT_FACTOR = 12 }; /* times --stall-timeout, if ranks may be lost */
@@ -218,7 +219,8 @@ static tally_status gather_facts(tally_run *run, tally_status opened,
     plan_facts *facts = &run_internals_of(run)->facts;
 
     *facts = plan_facts_of(run);
-    facts->resumes_published_vote = run->resume && earlier->has_published_vote;
+    if (run->resume)
+        memcpy(facts->stored_exchange, earlier->exchange, sizeof earlier->exchange);
     if (is_local) return TALLY_OK;
     tally_memory_mark();
     uint64_t limits[] = {run_max_shuffled_bytes(run),

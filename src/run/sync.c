@@ -21,9 +21,9 @@
 #include "run/config/names.h"
 #include "run/health/identity.h"
 #include "run/health/stall.h"
-#include "run/levels.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/timeline.h"
+#include "run/plan/exchange/form.h"
 #include "run/program_state.h"
 
 #include <stdio.h>
@@ -87,9 +87,11 @@ static tally_status open_local(tally_sync *s)
     if (layout->length == 0)
         return TALLY_FAIL(OPTION,
                           "there is nothing to exchange: no tensor was declared");
+    /* The program has the optimizer, so the exchange must imply none. */
+    TALLY_TRY(tally_run_set(&s->settings, "rule", "sgd"));
     TALLY_TRY(tally_config_resolve(&s->settings));
-    TALLY_TRY(levels_set_default(&s->settings, s->comm));
-    TALLY_TRY(tally_config_resolve(&s->settings));
+    TALLY_TRY(plan_program_exchange(&s->settings, s->comm->size, s->comm->nodes,
+                                    layout->length, NULL));
     const tally_config *o = s->options = s->settings.options;
 
     TALLY_TRY(tally_exchange_is_whole(o->exchange, o->aggregate, &whole));
@@ -387,6 +389,8 @@ tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
 {
     tally_program_state state;
 
+    TALLY_TRY(describe_state(s, &state));
+    TALLY_TRY(tally_program_state_adopt(&s->settings, &s->exchange, NULL, bytes, size));
     TALLY_TRY(describe_state(s, &state));
     exchange_note_restore(&s->exchange);
     return tally_program_state_restore(&state, NULL, bytes, size, &s->step);

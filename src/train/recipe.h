@@ -59,9 +59,8 @@ bool synchronous_raises_vote_rate(const recipe *r, bool is_transformer);
 void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
                                 double width);
 bool synchronous_sizes_buckets(const recipe *r);
-bool synchronous_codes_replies(const recipe *r);
-void synchronous_choose_owners(recipe *r, double matrices);
-void synchronous_choose_messages(recipe *r);
+bool synchronous_averages_halves(const recipe *r);
+void synchronous_choose_buckets(recipe *r);
 
 /* ---- server/recipe.c ---- */
 

@@ -2,6 +2,7 @@
 # Hosts with several ranks send the bytes of one rank, learn, and resume on any placement.  The exceptions stay flat.
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/lib.sh"
+stored=$(realpath "$(dirname "$0")/../compat")
 cd "$work" || exit 1
 common=(--data digits --model mlp:hidden=128 --global-batch-size 120 --steps 60 --threads 1)
 
@@ -34,6 +35,7 @@ method() {
 method --compression bf16
 method --compression qsgd:levels=127,norm=inf --exchange gather:back=coded
 method --compression topk:k=0.05
+method --compression sign
 method --strategy sparseloco --lr 0.005
 method --strategy sparseloco --groups 2
 method --strategy diloco --groups 2
@@ -46,7 +48,6 @@ has_levels() {
 }
 
 has_levels 2 ranks=3,node=2 --zero
-has_levels 1 ranks=4,node=4 --compression bf16
 for option in "--exchange.levels 1" "--aggregate median" "--attack sign_flip:ranks=1" "--optimizer signum" "--ranks 4"; do
     read -ra words <<<"$option"
     has_levels 1 ranks=4,node=2 --compression bf16 "${words[@]}"
@@ -56,10 +57,44 @@ done
 has_levels 2 ranks=4,node=2 --strategy sparseloco --model.hidden 4096 --batch-size 1
 grep -q '"bucket": "2048"' run/manifest.json || fail "SparseLoCo has $(grep '"bucket"' run/manifest.json)"
 
-# A run that was stored without the key stays flat.
-has_levels 1 ranks=4 --compression topk
-train ranks=4,node=2 --resume run --steps 2
-! grep -q levels=2 run/manifest.json run/checkpoints/*/manifest.json || fail "a stored run has changed its levels"
+# Runs of earlier releases keep their form.
+rm -rf run && cp -r "$stored/9/runs/two-levels" run
+train ranks=4,node=2 --resume run --steps 100
+[[ $(nested options exchange <out) == *back=full* ]] || fail "a stored run has changed its replies"
+rm -rf run && cp -r "$stored/1/runs/topk" run
+train ranks=4,node=2 --resume run --steps 100
+[[ $(nested options exchange <out) != *levels=2* ]] || fail "a stored run has changed its levels"
+
+# A run that began on one rank sends what a new one does on many hosts, and has its buckets.
+wide=(--data digits --model mlp:hidden=256x256 --global-batch-size 64 --threads 1)
+for name in "--compression qsgd:norm=inf" "--compression sign" "--strategy vote" --zero; do
+    read -ra words <<<"$name"
+    train ranks=16,node=2 "${wide[@]}" "${words[@]}" --steps 2
+    bytes=$(field bytes_away_per_rank_per_step <out) bucket=$(nested options bucket <out)
+    rm -rf run
+    train ranks=1 "${wide[@]}" "${words[@]}" --steps 1 --output run
+    train ranks=16,node=2 --resume run --steps 3
+    holds "$(field bytes_away_per_rank_per_step <out) == $bytes" "bytes after a start on one rank"
+    holds "$(nested options bucket <out) == $bucket" "buckets after a start on one rank"
+done
+rm -rf run
+train ranks=1 "${wide[@]}" --bucket 100 --steps 1 --output run
+train ranks=4 --resume run --steps 2
+holds "$(nested options bucket <out) == 100" "a given bucket after a resume"
+
+# Derived levels give way to a flag that needs each rank's message, and given ones do not.
+has_levels 2 ranks=4 --compression bf16
+train ranks=4 --resume run --steps 2 --aggregate median
+[[ $(nested options exchange <out) == *levels=1 ]] || fail "the median has $(nested options exchange <out)"
+has_levels 2 ranks=4 --compression bf16 --exchange.levels 2
+expect 2 "needs the message of each rank" "$TALLY" train --comm sim:ranks=4 --resume run --steps 2 --aggregate median
+
+# One level that sends more than fp32 is named, with its remedy.
+warns() { train ranks=16,node=8 "${wide[@]}" --steps 1 "${@:2}" && grep -q "more than the .* fp32.*$1" err; }
+warns "remove --compression, or remove --reproducible" --compression bf16 --reproducible || fail "no warning of bytes"
+warns "remove --zero" --zero --reproducible || fail "no warning of the bytes of --zero"
+! warns "" --compression sign --reproducible || fail "a warning of bytes for signs"
+! warns "" --compression bf16 || fail "a warning of bytes in two levels"
 
 expect 2 "exchange.levels 1" "$TALLY" train --comm sim:ranks=4,node=2 --aggregate median --exchange.levels 2
 expect 2 "1 or 2 levels" "$TALLY" train --comm sim:ranks=4,node=2 --zero --exchange.levels 1.5

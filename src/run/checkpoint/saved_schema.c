@@ -22,7 +22,6 @@
 #include "run/checkpoint/description.h"
 #include "run/config/names.h"
 #include "run/data/files.h"
-#include "run/plan/exchange/vote.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -59,8 +58,8 @@ static tally_status extract(tally_saved_schema *m, const tally_run *run,
     m->holds_out = split_seed != NULL;
     m->has_same_data =
         is_same_source(tally_json_text_at(options, "data"), run->options->data);
-    m->has_published_vote =
-        plan_is_published_vote(tally_json_text_at(options, "exchange"));
+    snprintf(m->exchange, sizeof m->exchange, "%s",
+             tally_json_text_at(options, "exchange"));
     m->order = strtoull(tally_json_text_at(description, "blocks"), NULL, 16);
     m->keeps_units = m->order && !json_is_true(json_object_get(description, "dealt"));
     snprintf(m->shards, sizeof m->shards, "%s", tally_json_text_at(options, "shards"));

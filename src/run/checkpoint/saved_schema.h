@@ -4,6 +4,7 @@
 #define TALLY_RUN_CHECKPOINT_SAVED_SCHEMA_H
 
 #include "run/outline.h"
+#include "run/plan/facts.h"
 
 #include <jansson.h>
 
@@ -15,8 +16,8 @@ typedef struct tally_saved_schema {
     bool holds_out, has_same_data; /* as far as --data tells */
     uint64_t order;                /* in block order, the hash of its blocks; else 0 */
     bool keeps_units;              /* in block order, without data/order/deal.h */
-    bool has_published_vote;       /* see run/plan/exchange/vote.h */
-    char shards[64];               /* its --shards, in block order */
+    char exchange[PLAN_EXCHANGE_MAX]; /* its --exchange */
+    char shards[64];                  /* its --shards, in block order */
 } tally_saved_schema;
 
 /* Reads the schema of the run that is resumed, supplies the initial weights, or is

@@ -14,8 +14,7 @@
 #include "run/config/names.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
-#include "run/levels.h"
-#include "run/plan/exchange/vote.h"
+#include "run/plan/exchange/form.h"
 #include "run/plan/plan.h"
 #include "train/trainer.h"
 
@@ -96,11 +95,7 @@ tally_status tally_dist_optimizer_derive(tally_dist_optimizer *o, uint64_t steps
     TALLY_TRY(check_not_open(o));
     if (!option) return TALLY_FAIL(OPTION, "there is no option %s", name);
     TALLY_TRY(dist_resolve_options(o));
-    plan_job job =
-        plan_job_of(&o->run, &(plan_facts){.ranks = 1, .hosts = 1, .workers = 1});
-
-    plan_choose_vote(&job);
-    TALLY_TRY(job.status);
+    TALLY_TRY(plan_program_exchange(&o->run, 1, 1, 0, NULL));
     if (steps) TALLY_TRY(plan_rounds(&o->run, steps));
     *value = o->value;
     return tally_option_print(option, o->run.options, o->value, sizeof o->value);
@@ -167,7 +162,6 @@ static tally_status choose_driver(tally_dist_optimizer *o, const dist_driver **d
     *driver = serves ? &dist_asynchronous : &dist_synchronous;
     snprintf(steps, sizeof steps, "%" PRIu64,
              serves ? most_updates / (uint64_t)o->comm->size : most_steps);
-    TALLY_TRY(levels_set_default(run, o->comm));
     TALLY_TRY(tally_run_set(run, "steps", steps));
     return serves ? tally_progress_ensure(o->comm) : TALLY_OK;
 }

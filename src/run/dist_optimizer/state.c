@@ -5,17 +5,13 @@
 
 #include "parallel/plugin/state.h"
 
-#include "comm/collective/butterfly/merge.h"
 #include "comm/progress.h"
 #include "run/dist_optimizer/dist_optimizer.h"
-#include "run/plan/exchange/vote.h"
 #include "run/program_state.h"
 #include "train/local/mix.h"
 #include "train/server/store/store.h"
 
 #include <math.h>
-#include <stdio.h>
-#include <string.h>
 
 static const char what[] = "the state of the optimizer";
 
@@ -73,41 +69,6 @@ tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
     return status;
 }
 
-static bool has_published_vote(const void *bytes, size_t size)
-{
-    TALLY_SCOPED_SAFETENSORS file = {0};
-
-    if (tally_safetensors_parse(&file, what, bytes, size)) {
-        tally_error_clear(); /* restoring reports it */
-        return false;
-    }
-    const char *exchange = tally_safetensors_metadata(&file, "exchange");
-
-    return exchange && plan_is_published_vote(exchange);
-}
-
-/* A state of the paper's vote continues as that method, so the derived keys, which come last, go. */
-static tally_status keep_stored_vote(tally_dist_optimizer *o, const void *bytes,
-                                     size_t size)
-{
-    tally_run *run = &o->run;
-    const tally_exchange before = run->exchange;
-    const char *now = run->options->exchange, *keys = strstr(now, ",feedback=");
-    char spec[TALLY_SPEC_MOST];
-
-    if (!keys || !tally_derived_find(run->config, "exchange.feedback")) return TALLY_OK;
-    uint64_t is_other = !has_published_vote(bytes, size);
-
-    TALLY_TRY(tally_merge_max(o->comm, &is_other));
-    if (is_other) return TALLY_OK;
-    snprintf(spec, sizeof spec, "%.*s", (int)(keys - now), now);
-    TALLY_TRY(tally_config_record(run, "exchange", spec));
-    tally_exchange_close(&run->exchange);
-    return tally_agree(o->comm, tally_exchange_open(&run->exchange, spec, before.comm,
-                                                    before.layout, before.plan,
-                                                    before.plan_count, before.seed));
-}
-
 tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *bytes,
                                           size_t size)
 {
@@ -116,7 +77,8 @@ tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *b
 
     if (!o->driver || o->finishing || o->pushes || step_of(o))
         return TALLY_FAIL(OPTION, "restore %s between open and the first step", what);
-    TALLY_TRY(keep_stored_vote(o, bytes, size));
+    TALLY_TRY(
+        tally_program_state_adopt(&o->run, &o->run.exchange, o->comm, bytes, size));
     describe(o, &state);
     TALLY_TRY(tally_program_state_restore(&state, o->comm, bytes, size, &step));
     if (o->driver == &dist_synchronous) o->run.step = step;

@@ -5,6 +5,7 @@
 
 #include "run/health/method_limits.h"
 
+#include "comm/two_level.h"
 #include "data/shards.h"
 #include "run/internals.h"
 #include "run/plan/job.h"
@@ -180,10 +181,42 @@ static void check_tokens(const tally_run *run, const batch_weighting *w)
             "raise --batch-size or --accumulate");
 }
 
+/* In one level, each rank sends its own messages to other hosts, where fp32 sends the host's sum. */
+static void check_bytes(const tally_run *run)
+{
+    const tally_exchange *x = &run->exchange;
+    const tally_comm *c = x->comm;
+
+    if (!x->ops || !two_level_applies(c->size, c->nodes) || has(run, "mix") ||
+        has(run, "aggregate") || !(has(run, "codec") || has(run, "zero")) ||
+        (has(run, "exchange.levels") && !has(run, "ranks") &&
+         !has(run, "virtual_ranks")))
+        return;
+    tally_bill bill = {.comm = c, .layout = x->layout, .times = 1};
+
+    for (size_t k = 0; k < x->plan_count; k++)
+        x->ops->wire(x, k, x->settled, &bill);
+    const double sent = (double)bill.sum[TALLY_AWAY].sent * c->node_size,
+                 plain = 2.0 * (c->nodes - 1) / c->nodes *
+                         (double)(x->layout->length * sizeof(tally_real));
+
+    if (sent > 1.05 * plain)
+        run_warn(
+            run,
+            "this host sends %.0f kB per step, more than the %.0f kB of a plain fp32 "
+            "all-reduce, because its ranks do not sum first; remove %s, or %s",
+            sent / 1e3, plain / 1e3, has(run, "zero") ? "--zero" : "--compression",
+            has(run, "ranks") || has(run, "virtual_ranks") || has(run, "guard")
+                ? "give up the equal bits of virtual ranks: use real ones, as --elastic does with --balance"
+            : has(run, "reproducible") ? "remove --reproducible"
+                                       : "add --exchange.levels 2");
+}
+
 void run_warn_of_method_limits(const tally_run *run)
 {
     const batch_weighting *w = &run_internals_of(run)->weighting;
 
+    if (!run->like) check_bytes(run);
     if (run->like || !run->f->source || run->objective) return;
     if (w->classes) check_class_weights(run, w->classes);
     if (w->texts) check_tokens(run, w);

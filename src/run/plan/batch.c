@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "run/config/micro_batches.h"
+#include "run/plan/exchange/form.h"
 #include "run/plan/scaling.h"
 #include "run/plan/sparse.h"
 #include "run/setup/batch_norm.h"
@@ -211,7 +212,7 @@ static double one_rank_batch(const sizes *z, double critical)
 static double min_voter_batch(const sizes *z, double critical)
 {
     const plan_job *j = z->job;
-    const double voters = plan_has(j, "host_sums") ? j->recipe.hosts : z->workers;
+    const double voters = plan_count_senders(j);
     const double each = j->facts->classes / j->facts->tokens / VOTER_STEPS_PER_CLASS;
 
     if (!synchronous_has_vote_feedback(&j->recipe) || plan_has(j, "pretrained"))

@@ -47,7 +47,7 @@ static bool follows_ranks(const plan_job *j, const char *name)
 {
     if (!plan_chooses_messages(j)) return false;
     if (strcmp(name, "bucket") == 0) return synchronous_sizes_buckets(&j->recipe);
-    return strcmp(name, "exchange") == 0 && synchronous_codes_replies(&j->recipe);
+    return strcmp(name, "exchange") == 0 && synchronous_averages_halves(&j->recipe);
 }
 
 static bool set_open(const settings *s, const char *name, json_t *options)

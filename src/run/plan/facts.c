@@ -124,6 +124,7 @@ plan_facts plan_facts_of(const tally_run *run)
                         .survives = tally_launcher_survives(getenv),
                         .only_evaluates = run->like != NULL};
 
+    if (run->objective) facts.model.weights = (double)run->objective->layout.length;
     if (!run->source.train_count) return facts;
     const tally_sparse_source *sparse = tally_sparse_source_of(&run->source);
 

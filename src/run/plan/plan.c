@@ -5,8 +5,7 @@
 #include "base/option.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
-#include "run/levels.h"
-#include "run/plan/exchange/vote.h"
+#include "run/plan/exchange/form.h"
 #include "run/plan/scaling.h"
 #include "run/plan/sparse.h"
 #include "run/plan/table/length.h"
@@ -66,10 +65,10 @@ static tally_status choose_numbers(plan_job *j)
     sparse_choose_model(j);
     plan_choose_vote(j);
     TALLY_TRY(plan_choose_batch(j));
-    if (plan_is_new_command(j->settings) &&
-        levels_default_to_two(j->settings, j->facts->ranks, j->facts->hosts))
-        r->choose(r, "exchange.levels", "2", "each host sends the sum of its ranks");
-    if (!(j->facts->rows > 0)) return TALLY_OK;
+    if (!(j->facts->rows > 0)) {
+        plan_choose_exchange(j);
+        return j->status;
+    }
     plan_choose_rate(j);
     adapt_admm(j);
     if (j->settings->mode.derives && has_preset_rounds(j))
@@ -78,9 +77,7 @@ static tally_status choose_numbers(plan_job *j)
     if (r->rate_reason[0] && j->settings->mode.derives &&
         j->settings->resolved->rate < r->rate / VERY_LOW_RATE_RATIO)
         j->settings->warnings.higher_rate = r->rate;
-    if (j->settings->mode.derives && plan_is_new_command(j->settings))
-        synchronous_choose_owners(r, j->facts->model.matrices);
-    if (plan_chooses_messages(j)) synchronous_choose_messages(r);
+    plan_choose_exchange(j);
     plan_choose_batch_norm(j);
     plan_choose_length(j);
     return j->status;

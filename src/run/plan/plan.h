@@ -9,6 +9,7 @@
  *     batch.c                    batch size, accumulation and epochs
  *     scaling.c                  the largest batch size that keeps the quality; what a long run is
  *     rate.c                     learning rate, warm-up and weight decay
+ *     exchange/form.c            the levels, replies and buckets of the exchange
  *     batch_norm.c               whose statistics batch normalization uses
  *     train/recipe_constants.h   the tuned constants of all rules
  *     train/recipe.h             what each method changes

@@ -17,6 +17,7 @@
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
 #include "run/config/names.h"
+#include "run/config/validation.h"
 #include "run/health/ignored_flags.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
@@ -385,6 +386,24 @@ static json_t *stored_flags(const json_t *description)
     return json_is_object(flags) ? flags : NULL;
 }
 
+/* Two levels that no flag has asked for give way to a new flag that needs the message of each rank. */
+static tally_status resolve_levels(tally_run *request, const json_t *flags)
+{
+    const settings *s = request->config;
+
+    TALLY_TRY(plan_resolve(request));
+    if (!tally_selection_has(&s->selection, "host_sums") ||
+        !tally_conflict_find(&s->selection, &(tally_conflict){0}) ||
+        request_overrides(request, "exchange.levels") ||
+        json_object_get(flags, "exchange.levels") ||
+        tally_spec_has_key(tally_json_text_at(flags, "exchange"), "levels"))
+        return TALLY_OK;
+    TALLY_TRY(tally_config_from(request, TALLY_FROM_MANIFEST, NULL));
+    TALLY_TRY(tally_run_set(request, "exchange.levels", "1"));
+    TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
+    return plan_resolve(request);
+}
+
 /* changed: the flags that override stored options.  earlier: those whose keys a changed spec resets. */
 static tally_status load_options(tally_run *request, const char *folder,
                                  const json_t *description, const json_t *earlier,
@@ -403,7 +422,7 @@ static tally_status load_options(tally_run *request, const char *folder,
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
             TALLY_TRY(keep_stored_keys(s, &s->at[i], earlier));
-    return plan_resolve(request);
+    return resolve_levels(request, earlier);
 }
 
 tally_status request_prepare_resumed(tally_run *request, const char *folder,
@@ -451,9 +470,22 @@ void request_read_stored_batch(const tally_run *request, const json_t *descripti
         (resumed_batch){.gives_batch = request_overrides(request, "batch"),
                         .gives_accumulate = request_overrides(request, "accumulate")};
     tally_micro_batches_read(stored, description);
+    stored->has_derived_bucket =
+        stored_flags(description) &&
+        !json_object_get(stored_flags(description), "bucket") &&
+        !request_overrides(request, "bucket");
     if (request_overrides(request, "trainer") ||
         request_overrides(request, "trainer.servers"))
         stored->has_chosen_servers = false;
+}
+
+static void forget_bucket(settings *s)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->count; i++)
+        if (strcmp(s->at[i].name, "bucket") != 0) s->at[kept++] = s->at[i];
+    s->count = kept;
 }
 
 tally_status request_fit_stored_batch(const tally_run *request,
@@ -464,6 +496,9 @@ tally_status request_fit_stored_batch(const tally_run *request,
     const uint64_t servers = stored->replicas - stored->workers;
     char count[24], trainer[48];
 
+    if (stored->has_derived_bucket &&
+        stored->replicas * stored->stages != (uint64_t)ranks)
+        forget_bucket(run->config);
     /* Dedicated servers keep their share of fewer ranks. */
     if (stored->has_chosen_servers && servers > 1 &&
         (uint64_t)ranks < stored->replicas) {

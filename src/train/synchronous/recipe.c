@@ -1,11 +1,8 @@
-/* recipe.c — the recipe's rules for sign updates, and for the messages of a synchronous run. */
+/* recipe.c — the recipe's rules for sign updates, and for the buckets of a synchronous run. */
 
 #include "train/recipe.h"
 
-#include "parallel/buckets/owner_exchange.h"
-
 #include <math.h>
-#include <stdio.h>
 
 /* A message of the first size takes a gigabit link as long as it takes the CPU.  Beyond the second,
  * the cost per message is negligible, and a larger bucket would only overlap less. */
@@ -88,7 +85,7 @@ bool synchronous_sizes_buckets(const recipe *r)
            !r->has(r, "pipeline") && !r->has(r, "attack");
 }
 
-bool synchronous_codes_replies(const recipe *r)
+bool synchronous_averages_halves(const recipe *r)
 {
     return sends_gradients(r) && averages_halves(r) && !r->has(r, "exchange.form");
 }
@@ -165,41 +162,8 @@ static void set_round_bucket(recipe *r)
                          "%.0f KiB for each rank of a host", usual);
 }
 
-static bool has_owner_obstacle(const recipe *r)
+void synchronous_choose_buckets(recipe *r)
 {
-    static const char obstacles[] = OWNER_OBSTACLES
-        " exchange.warmup exchange.bucket exchange.decay exchange.memory";
-    tally_substring words = {obstacles, sizeof obstacles - 1}, word;
-    char name[sizeof obstacles];
-
-    while (tally_substring_next(&words, &word)) {
-        snprintf(name, sizeof name, "%.*s", (int)word.length, word.at);
-        if (r->has(r, name)) return true;
-    }
-    return false;
-}
-
-/* With far more senders than matrices, the links of the few owners would carry all messages. */
-void synchronous_choose_owners(recipe *r, double matrices)
-{
-    const double senders = r->has(r, "host_sums") ? r->hosts : r->workers;
-
-    if (r->workers < 2 || senders > 2 * matrices || matrices < 2 ||
-        !sends_gradients(r) || !r->has(r, "muon_matrices") ||
-        !r->has(r, "low_distortion") || !r->has(r, "encoded_messages") ||
-        has_owner_obstacle(r))
-        return;
-    r->choose(r, "exchange.form", "owner",
-              "one rank sums and orthogonalizes each matrix");
-    if (r->has(r, "matrix_owners"))
-        r->choose(r, "exchange.back", "coded", "its update returns in 4 bits");
-}
-
-/* Two ranks send each other their whole message, and need no reply. */
-void synchronous_choose_messages(recipe *r)
-{
-    if (r->workers > 2 && synchronous_codes_replies(r))
-        r->choose(r, "exchange.back", "coded", "the sums return in 16 bits too");
     if (sends_short_round_slices(r))
         set_round_bucket(r);
     else if (synchronous_sizes_buckets(r))

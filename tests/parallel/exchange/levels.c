@@ -228,6 +228,53 @@ Test(levels, programs_get_two_levels_and_restore_a_flat_state)
     cr_assert(sends_16_bits_per_host(step_with_optimizer, &p));
 }
 
+/* The bytes of a step with signs, after a restore if there is a state, which it then saves. */
+static tally_status step_with_signs(tally_comm *c, const char *back, void **state,
+                                    size_t *size, uint64_t *bytes)
+{
+    const uint64_t before = c->traffic[TALLY_EXCHANGE].sent_away;
+    tally_sync *s;
+    tally_real *g;
+
+    TALLY_TRY(tally_sync_new(&s));
+    TALLY_TRY(tally_sync_set(s, "compression", "sign"));
+    if (back) TALLY_TRY(tally_sync_set(s, "exchange.back", back));
+    TALLY_TRY(tally_sync_add(s, "w", TALLY_WEIGHT, 1, &(size_t){6144}));
+    TALLY_TRY(tally_sync_open(s, c));
+    if (*state) TALLY_TRY(tally_sync_restore(s, *state, *size));
+    free(*state);
+    TALLY_TRY(tally_sync_begin(s, 1, &g));
+    TALLY_TRY(tally_sync_finish(s, &g));
+    TALLY_TRY(tally_sync_save(s, state, size));
+    tally_sync_close(s);
+    *bytes = c->traffic[TALLY_EXCHANGE].sent_away - before;
+    return TALLY_OK;
+}
+
+static tally_status compare_replies(tally_comm *c, void *unused)
+{
+    void *full = NULL, *fresh = NULL;
+    size_t sizes[2];
+    uint64_t bytes[4];
+
+    (void)unused;
+    TALLY_TRY(step_with_signs(c, "full", &full, &sizes[0], &bytes[0]));
+    TALLY_TRY(step_with_signs(c, NULL, &full, &sizes[0], &bytes[1]));
+    TALLY_TRY(step_with_signs(c, NULL, &fresh, &sizes[1], &bytes[2]));
+    TALLY_TRY(step_with_signs(c, NULL, &fresh, &sizes[1], &bytes[3]));
+    free(full);
+    free(fresh);
+    return bytes[1] == bytes[0] && 2 * bytes[2] < bytes[0] && bytes[3] == bytes[2]
+               ? TALLY_OK
+               : TALLY_FAIL(MISMATCH, "bytes %d, %d, %d and %d", (int)bytes[0],
+                            (int)bytes[1], (int)bytes[2], (int)bytes[3]);
+}
+
+Test(levels, a_state_with_uncompressed_replies_continues_with_them)
+{
+    expect_ok(tally_launch("sim:ranks=6", compare_replies, NULL));
+}
+
 static tally_status open_top_half(tally_sync **s, tally_comm *c, const char *levels)
 {
     TALLY_TRY(tally_sync_new(s));

@@ -1,0 +1,22 @@
+/* form.h — chooses the form of an exchange, for the command and for every interface of the library.  Local. */
+
+#ifndef TALLY_RUN_PLAN_EXCHANGE_FORM_H
+#define TALLY_RUN_PLAN_EXCHANGE_FORM_H
+
+#include "run/plan/job.h"
+
+/* Sets exchange.feedback of a vote.  The batch size and the learning rate depend on it. */
+void plan_choose_vote(plan_job *j);
+
+/* Sets the levels, the replies and the buckets, unless they are given. */
+void plan_choose_exchange(plan_job *j);
+
+/* The number of vectors that the exchange combines: those of the hosts, or of the workers. */
+double plan_count_senders(const plan_job *j);
+
+/* Both choices, for the resolved options of a program with its own loop.  stored: the exchange of a
+ * state that the program restores, or NULL. */
+tally_status plan_program_exchange(tally_run *run, int ranks, int hosts, size_t weights,
+                                   const char *stored);
+
+#endif
