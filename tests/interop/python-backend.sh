@@ -40,7 +40,8 @@ with_full_exit unedited 3 "" main_module gpu_tensor backend_name join monitored_
     two_backends profiler
 says "pickled at exit: Settings"
 says "ranks 1, 2 have not reached"
-with_full_exit unedited 2 "--compression topk:k=0.1 --output $work/models" moving_average loss_scale dropped_models
+with_full_exit unedited 2 "--compression topk:k=0.1 --output $work/models" moving_average loss_scale \
+    overflow_without_scaler dropped_models
 unedited 2 "--compression topk:k=0.1 --resume $work/models" moving_average
 unedited 2 "--output $work/recorded" no_sync float64 sparse own_hook
 says "HAVE NO EFFECT"

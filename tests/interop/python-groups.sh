@@ -9,10 +9,9 @@ programs=$root/tests/python/backend
 
 says() { grep -q -- "$1" "$work/out" || fail "expected \"$1\" in: $(tail -n 20 "$work/out")"; }
 
-"$python" "$root/tests/python/device_codecs.py" || fail "device_codecs.py"
-
 runner 4 --strategy sparseloco --group-size 2 "$programs/groups.py" "$work/checkpoint" || fail "$(tail -n 40 "$work/out")"
 says "start a new round from its weights"
+says "does not have the error feedback of every group"
 says "steps of a model were never fully merged"
 [[ $(grep -c "tally: WARNING" "$work/out") == 1 ]] || fail "the runner warns: $(grep WARNING "$work/out")"
 

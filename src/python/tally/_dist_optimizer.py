@@ -16,7 +16,7 @@ from tally._library import LIBRARY, TallyError
 def _declare(handle: ctypes.c_void_p, options: Mapping[str, object], shapes: Mapping[str, Sequence[int]]) -> None:
     for name, value in options.items():
         if value is not None:
-            LIBRARY.tally_dist_optimizer_set(handle, name.encode(), option_text(value))
+            LIBRARY.tally_dist_optimizer_set(handle, name.replace("__", ".").encode(), option_text(value))
     for name, shape in shapes.items():
         LIBRARY.tally_dist_optimizer_add(handle, *tensor_arguments(name, shape))
 

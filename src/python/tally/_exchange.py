@@ -27,7 +27,7 @@ def option_text(value: object) -> bytes:
 def resolve_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Drops None, gives each option one name, and makes gather, the only exchange with a
     compressor or an aggregation rule, the default if one of these is chosen."""
-    resolved = {name: value for name, value in options.items() if value is not None}
+    resolved = {name.replace("__", "."): value for name, value in options.items() if value is not None}
     for alias, name in _ALIASES.items():
         if alias in resolved:
             if name in resolved:
@@ -62,7 +62,7 @@ class Exchange:
 
     shapes: a dict of shapes, or of arrays that have them; it may be nested.
     options: those of `tally train` that apply: exchange, compression, aggregate, bucket, seed,
-    stall_timeout, timeout; and output, log_every, trace for a run folder.
+    stall_timeout, timeout; and output, log_every, trace for a run folder.  Write __ for a dot: exchange__levels=1.
     Creating one is collective.
     """
 

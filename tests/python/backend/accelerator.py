@@ -6,6 +6,7 @@ the role of NCCL that records its arguments.
 
 import contextlib
 import copy
+import gc
 import os
 import threading
 import time
@@ -24,6 +25,10 @@ from standin import Remote
 from tally.torch import _torch_internals
 from tally.torch._backend import _work
 from tally.torch._backend._pending import pending
+from tally.torch._runner import _replicas
+from tally.torch._runner._groups import Groups
+from tally.torch._runner._peer_exchange import PeerExchange
+from tally.torch._runner._strategy import Strategy
 
 RANK, DEVICE = int(os.environ["RANK"]), torch.device(standin.DEVICE)
 OPTIONS, TIMEOUT = object(), timedelta(seconds=77)
@@ -157,6 +162,17 @@ def test_futures_name_their_cuda_devices() -> None:
             torch.futures.Future, "__init__", lambda future, devices: seen.append(devices) or create(future)):
         work.get_future().then(lambda _: None)
     assert seen == [[DEVICE]] * 2
+
+
+def test_gradients_of_the_device_are_staged() -> None:
+    groups = next(o for o in gc.get_objects() if type(o) is Groups)
+    exchange, replica = PeerExchange(groups, Strategy({"codec": "bf16"}), {}), _replicas.add(mine(), "weight", groups)
+    for _ in range(2):  # the first step opens the exchange
+        gradient = mine()
+        exchange.start({replica: gradient}, lambda: None)
+        exchange.finish([replica])
+        assert gradient.cpu().tolist() == [1.5] * 3
+    exchange.close()
 
 
 def test_other_releases_of_pytorch() -> None:

@@ -8,7 +8,10 @@ import copy
 import gc
 import io
 import math
+import os
 import sys
+import threading
+from unittest import mock
 
 import torch
 import torch.distributed as dist
@@ -19,7 +22,7 @@ from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.fsdp import fully_shard
 from torch.nn.parallel import DistributedDataParallel as DDP
 
-from tally import TallyError
+from tally import Exchange, TallyError
 from tally.torch._runner._strategy import Strategy
 from tally.torch._runner._two_levels import TwoLevels
 
@@ -31,6 +34,8 @@ torch.manual_seed(0)
 X = torch.randn(200, 4, 6, 8)  # step, rank, sample
 Y = X[..., :3].argmax(-1)
 LOSSLESS = "--strategy sparseloco --compression chunk_topk:k=1,values=fp32"
+TOP_K = "--exchange gather:form=all --compression topk:k=0.25"
+gc.freeze()
 
 
 def use(flags, merges_on_use=True):
@@ -98,26 +103,32 @@ def refuses(phrase, function):
 # ---- references ----
 
 def synchronous(combine):
-    """combine(i, gradients of the two groups) is the gradient of parameter i."""
+    """combine(owner, gradients of the two groups) gives the gradients of the parameters that one rank of a group exchanges."""
     model = mlp()
     optimizer = adam(model)
     for step in range(STEPS):
-        gradients = [torch.autograd.grad(loss_of(model, step, ranks), model.parameters()) for ranks in ([0, 1], [2, 3])]
-        for i, (parameter, *pair) in enumerate(zip(model.parameters(), *gradients)):
-            parameter.grad = combine(i, torch.stack(pair))
+        optimizer.zero_grad()
+        for owner, parameters in enumerate(([model[0].weight], [model[0].bias, *model[2].parameters()])):
+            gradients = [torch.autograd.grad(loss_of(model, step, ranks), parameters) for ranks in ([0, 1], [2, 3])]
+            for parameter, result in zip(parameters, combine(owner, [torch.stack(pair) for pair in zip(*gradients)])):
+                parameter.grad = result.view(parameter.shape)
         optimizer.step()
     return weights(model)
+
+
+def each(combine):
+    return lambda _, pairs: map(combine, pairs)
 
 
 def top_k_with_feedback():
     residuals = {}
 
-    def combine(i, pair):
-        values = pair.flatten(1) + residuals.get(i, 0)
+    def combine(owner, pairs):
+        values = torch.cat([pair.flatten(1) for pair in pairs], 1) + residuals.get(owner, 0)
         chosen = values.abs().topk(math.ceil(values.shape[1] / 4)).indices
         sent = torch.zeros_like(values).scatter(1, chosen, values.gather(1, chosen))
-        residuals[i] = values - sent
-        return sent.mean(0).view(pair.shape[1:])
+        residuals[owner] = values - sent
+        return sent.mean(0).split([pair[0].numel() for pair in pairs])
     return combine
 
 
@@ -158,16 +169,74 @@ def test_groups_keep_their_backend():
 
 
 def test_exchanges_of_every_step():
-    mean = synchronous(lambda _, pair: pair.mean(0))
+    mean = synchronous(each(lambda pair: pair.mean(0)))
     for flags in "--strategy allreduce", "--exchange ordered":
         for create in ddp, fsdp:
             use(flags)
             expect(train(create()), mean)
-    for flags, combine in (("--compression bf16", lambda _, pair: pair.bfloat16().float().mean(0)),
-                           ("--compression topk:k=0.25", top_k_with_feedback()),
-                           ("--strategy vote --exchange vote:zero=skip,tie=zero,feedback=0", lambda _, pair: pair.sign().sum(0).sign() * pair.abs().mean())):
+    for flags, combine in (("--exchange gather:form=all --compression bf16", each(lambda pair: pair.bfloat16().float().mean(0))),
+                           (TOP_K, top_k_with_feedback()),
+                           ("--strategy vote --exchange vote:zero=skip,tie=zero,feedback=0", each(lambda pair: pair.sign().sum(0).sign() * pair.abs().mean()))):
         use(flags)
         expect(train(ddp()), synchronous(combine), 2e-4)
+
+
+def test_records_and_seeds_do_not_change_the_method():
+    for number, flags in enumerate(("--strategy allreduce", "--strategy vote", "--compression bf16", "--compression topk:k=0.25")):
+        use(flags)
+        expected = train(ddp(), range(4))
+        with mock.patch.object(RUNNER, "_monitoring", {"out": f"{sys.argv[1]}-run-{number}"} if RANK % 2 == 0 else {}):
+            use(flags)
+        expect(train(ddp(), range(4)), expected, 0)
+        use(f"{flags} --seed {1 if 'vote' in flags else 7}")  # only the vote makes random choices
+        expect(train(ddp(), range(4)), expected, 0)
+        assert os.path.getsize(f"{sys.argv[1]}-run-{number}/metrics.jsonl")
+
+
+def test_gradients_are_sent_during_the_backward_pass():
+    def await_last_layer(_):
+        assert not awaits or sent.wait(60), flags
+
+    for flags in "--strategy allreduce", "--strategy vote", "--compression bf16", "--compression topk:k=0.25":
+        for create in ddp, fsdp:
+            use(flags)
+            model, sent, ready, awaits = create(), threading.Event(), Exchange.ready, False
+            train(model, range(2))
+            first = getattr(model, "module", model)[0]
+            first.register_forward_hook(lambda *call: call[-1].register_hook(await_last_layer) and None)
+            awaits = create is fsdp or RANK % 2 == 1  # this position exchanges the last layer
+            with mock.patch.object(Exchange, "ready", lambda *arguments: (ready(*arguments), sent.set())):
+                train(model, range(1))
+            assert sent.is_set()
+
+
+def test_the_all_reduce_keeps_the_precision_of_the_gradients():
+    use("--strategy allreduce")
+    for dtype, value in (torch.float64, 1 + 2**-40), (torch.bfloat16, 1.5), (torch.float16, 1.5):
+        model = DDP(nn.Linear(64, 1, bias=False, dtype=dtype))
+        for _ in range(2):
+            model.zero_grad()
+            model(torch.full((64,), value * (1 + 2 * GROUP), dtype=dtype)).backward()
+            assert (model.module.weight.grad == 2 * value).all(), dtype
+
+
+def test_a_layer_that_fsdp_reduces_twice():
+    use("--strategy allreduce")
+    model, reference = fsdp(), mlp()
+    for calls in 1, 2, 2:  # the second call is a surprise at first
+        for net, ranks in (model, RANK), (reference, [0, 1, 2, 3]):
+            net.zero_grad()
+            sum(loss_of(net, step, ranks) for step in range(calls)).backward()
+        for actual, expected in zip(model.parameters(), reference.parameters()):
+            expect(actual.grad.full_tensor(), expected.grad)
+
+
+def test_exchanges_are_freed_with_their_model():
+    use("--strategy vote")
+    for _ in range(3):
+        train(ddp(), range(1))
+        gc.collect()
+    assert len(RUNNER._groups.peer_comm.exchanges) == 1
 
 
 def test_vote_learns_classes_that_most_batches_lack():
@@ -240,7 +309,7 @@ def train_scaled(overflow_at):
 def test_loss_scaling():
     use("--strategy diloco --mix.every 5")
     expect(train_scaled((4, 3)), local_steps(5, 0, nesterov, skipped=(4, 1)))
-    use("--compression topk:k=0.25")
+    use(TOP_K)
     expect(train_scaled(None), synchronous(top_k_with_feedback()), 2e-4)
     for flags in "--compression topk:k=0.25", "--compression sign", "--strategy vote", "--strategy powersgd":
         use(flags)
@@ -271,6 +340,52 @@ def test_checkpoints_of_each_rank_resume_exactly():
             train(model, range(first), optimizer)
             checkpoint = save(model, optimizer)
             expect(resume(ddp, checkpoint, first), train(model, range(first, 30), optimizer), 0)
+
+
+def test_error_feedback_is_saved_with_the_optimizer():
+    for flags, create in (("--strategy vote", ddp), ("--strategy vote", fsdp), ("--strategy powersgd", ddp),
+                          ("--compression topk:k=0.1", ddp), ("--compression qsgd", fsdp)):
+        use(flags)
+        model = create()
+        optimizer = adam(model)
+        train(model, range(5), optimizer)
+        checkpoint = save(model, optimizer)
+        expected = train(model, range(26, 30), optimizer)
+        expect(resume(create, checkpoint, 26), expected, 0)
+        for is_complete in True, False:  # into the running model; and as release 0.9 has saved it
+            of_model, of_optimizer = torch.load(io.BytesIO(checkpoint), weights_only=False)
+            model.load_state_dict(of_model)
+            optimizer.load_state_dict(of_optimizer if is_complete else {key: of_optimizer[key] for key in ("state", "param_groups")})
+            optimizer.load_state_dict(optimizer.state_dict())  # as Accelerate does
+            assert torch.equal(train(model, range(26, 30), optimizer), expected) == is_complete, flags
+
+
+def test_error_feedback_of_rank_0_is_dropped():
+    use("--strategy powersgd")
+    model = ddp()
+    optimizer = adam(model)
+    train(model, range(5), optimizer)
+    state = optimizer.state_dict()
+    del state["tally_exchange"]
+    with mock.patch.object(optimizer, "state_dict", lambda: state):
+        checkpoints = [save(model, optimizer)]
+    checkpoints.append(save(model, optimizer))
+    dist.broadcast_object_list(checkpoints)
+    expect(*(resume(ddp, checkpoint, 26) for checkpoint in checkpoints), 0)
+
+
+def test_error_feedback_in_a_distributed_checkpoint():
+    def state_of(*pair):
+        return dict(zip(("model_state_dict", "optim_state_dict"), get_state_dict(*pair)))
+
+    use("--strategy vote")
+    first, second = [(model, adam(model)) for model in (fsdp(), fsdp())]
+    train(first[0], range(6), first[1])
+    dcp.save(state_of(*first), checkpoint_id=f"{sys.argv[1]}-vote")
+    state = state_of(*second)
+    dcp.load(state, checkpoint_id=f"{sys.argv[1]}-vote")
+    set_state_dict(*second, **state)
+    expect(*(train(model, range(6, 12), optimizer) for model, optimizer in (first, second)), 0)
 
 
 def test_checkpoint_of_rank_0():

@@ -123,6 +123,14 @@ def loss_scale():
     torch.testing.assert_close(*results, rtol=0, atol=0)
 
 
+def overflow_without_scaler():
+    model = DDP(nn.Linear(6, 2))
+    for overflows in False, True, False:
+        model.zero_grad()
+        (model(torch.randn(4, 6)).sum() * (float("inf") if overflows and RANK else 1)).backward()
+        assert all((p.grad.isnan() if overflows else p.grad.isfinite()).all() for p in model.parameters())
+
+
 def dropped_models():
     from tally._comm import default
 

@@ -6,7 +6,6 @@ import warnings
 from collections.abc import Mapping
 from typing import Any
 
-import numpy as np
 import torch
 import torch.distributed as dist
 
@@ -22,8 +21,8 @@ class Hook:
     factors) survives when DDP rebuilds its buckets.  The first backward pass discovers them.  From
     then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
 
-    With error feedback, nothing is sent before the last bucket.  If a gradient has overflowed on any
-    rank, all gradients become NaN and the state is unchanged, so that ``GradScaler`` skips the step.
+    With error feedback, all gradients become NaN if one has overflowed on any rank.  Under a ``GradScaler``
+    nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
     The hook also works over gloo.  It cannot follow a loss scale that the program applies itself.
 
@@ -43,8 +42,7 @@ class Hook:
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
         self._method, self._names = Method(options), names or {}
         self._segment: Segment | None = None
-        self._saved: bytes | None = None  # a loaded state, until the exchange is open
-        self._saved_scale: float | None = None
+        self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._index: dict[torch.Tensor, int] = {}
         self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], torch.Tensor, Any]] = []  # of this step
         self._shares_memory = False
@@ -78,17 +76,20 @@ class Hook:
                 self._add(self._segment, *self._buckets[-1][:2])
         if bucket.is_last():
             self._segment = self._segment or self._open()
-            self._segment.complete(self.scale_signs, self._sum)
+            self._segment.complete(self._sum, may_skip=self._holds_back())
             for host, _, gradients, waiting in self._buckets:
                 _staging.from_host(gradients, host)
                 waiting.set_result(gradients)
             self._buckets = []
         return future
 
+    def _holds_back(self) -> bool:
+        return self._method.needs_finite and _loss_scale.is_active()
+
     def _add(self, segment: Segment, host: torch.Tensor, parameters: list[torch.Tensor]) -> None:
         indices = [self._index[parameter] for parameter in parameters]
         for i, gradient in zip(indices, host.split([segment.sizes[i] for i in indices])):
-            segment.add(i, gradient, sends=not self._method.needs_finite)
+            segment.add(i, gradient, sends=not self._holds_back())
 
     def _average_in_group(self, buffer: torch.Tensor, parameters: list[torch.Tensor]) -> torch.Tensor:
         if not self._bypassed and not self._method.exact:
@@ -123,11 +124,11 @@ class Hook:
             self._shares_memory = bool(local_size > 1)
         shapes = {f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
                   for i, parameter in enumerate(parameters)}
-        segment = Segment(shapes, self.comm, self.options, self._saved_scale)
+        segment = Segment(shapes, self.comm, self.options, self.scale_signs)
         segment.exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
-        if self._saved is not None:
-            segment.exchange.restore(self._saved)
-            self._saved = None
+        if self._saved:
+            segment.load_state_dict(self._saved)
+            self._saved = {}
         for host, in_bucket, *_ in self._buckets:
             self._add(segment, host, in_bucket)
         return segment
@@ -148,26 +149,21 @@ class Hook:
 
     def state_dict(self) -> dict[str, Any]:
         """Returns the exchange's state on this rank.  Every rank saves its own."""
-        state = self._segment.exchange.state() if self._segment else self._saved or b""
-        return {"rank": self.comm.rank, "world_size": self.comm.size,
-                "loss_scale": self._segment.loss_scale if self._segment else self._saved_scale,
-                "state": torch.from_numpy(np.frombuffer(state, np.uint8).copy()),
-                "next": self._next.state_dict() if self._next else None}
+        state = self._segment.state_dict() if self._segment else self._saved
+        return {"state": torch.empty(0, dtype=torch.uint8), "loss_scale": None, **state, "rank": self.comm.rank,
+                "world_size": self.comm.size, "next": self._next.state_dict() if self._next else None}
 
     def load_state_dict(self, state_dict: Mapping[str, Any]) -> None:
         """Restores a result of :meth:`state_dict`.  Warns and ignores that of another rank."""
-        state = state_dict["state"].cpu().numpy().tobytes()
-        saved_on = state_dict["rank"], state_dict["world_size"]
-        self._saved_scale = state_dict.get("loss_scale")
+        state, saved_on = state_dict["state"].numel(), (state_dict["rank"], state_dict["world_size"])
         if state and saved_on != (self.comm.rank, self.comm.size):
             warnings.warn(f"the hook's state was saved on rank {saved_on[0]} of {saved_on[1]}, so "
                           f"rank {self.comm.rank} of {self.comm.size} starts without it",
                           stacklevel=2)
         elif state and self._segment is not None:
-            self._segment.exchange.restore(state)
-            self._segment.loss_scale = self._saved_scale
+            self._segment.load_state_dict(state_dict)
         elif state:
-            self._saved = state
+            self._saved = dict(state_dict)
         if state_dict["next"]:
             self._next_hook().load_state_dict(state_dict["next"])
 

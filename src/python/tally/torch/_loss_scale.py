@@ -26,6 +26,11 @@ def watch() -> None:
         patch(getattr(torch.amp, "GradScaler", None) or torch.cuda.amp.GradScaler, name, functools.partial(_observe, name == "scale"))
 
 
+def is_active() -> bool:
+    """Returns whether a scaler has scaled this pass, so that an overflow is to be expected."""
+    return _scaler is not None and bool(_scaler.is_enabled())
+
+
 def current() -> float:
     """Returns the factor that the gradients have, or 1 if no scaler is in use."""
     return 1.0 if _scaler is None else float(_scaler.get_scale()) or 1.0

@@ -18,6 +18,7 @@ from tally.torch import _loss_scale, _staging
 REAL_DTYPE: torch.dtype = getattr(torch, REAL)
 RECORDS = ("out", "output", "trace", "trace_spans", "log_every")
 _MAGNITUDE_STEPS = 30  # of the running mean that scales a vote
+_CHUNK_VALUES = 1 << 16  # of a temporary that stays in the cache
 _UNIT_GAIN_VOTERS = 8  # their majority, times the mean magnitude, is about the gradient over time
 
 
@@ -117,19 +118,26 @@ class Segment:
     A step is one call of :meth:`reduce`, or a :meth:`send` for each gradient and then :meth:`receive`.
     :meth:`add` and :meth:`complete` do the latter for gradients that carry the loss scale of a ``GradScaler``.
 
+    Args:
+        scale_signs: :meth:`complete` multiplies each result by the mean magnitude of the ranks' gradients.
+
     Attributes:
         loss_scale: That of the exchange's state, in which gradients are sent; by default that of the first step.
+        withholds_overflow: A gradient that is not finite is sent as zeros, and all ranks get NaN as from an all-reduce.
+        added: The gradients that :meth:`complete` replaces.
     """
 
     def __init__(self, shapes: Mapping[str, Sequence[int]], comm: Comm, options: Mapping[str, Any],
-                 loss_scale: float | None = None) -> None:
+                 scale_signs: bool = False, loss_scale: float | None = None) -> None:
         # Without gradients the exchange still provides the run folder and the stall detection.
         self.exchange = Exchange(shapes or {"none": (1,)}, comm, **options)
-        self.method, self.loss_scale = Method(options), loss_scale
+        self.method, self.loss_scale, self._scales_signs = Method(options), loss_scale, scale_signs
+        self.withholds_overflow = self.method.needs_finite
         self.sizes = [math.prod(shape) for shape in shapes.values()] or [1]
         self._unsent: dict[int, torch.Tensor] | None = None  # parts of the exchange's input, during a step
-        self._added: dict[int, torch.Tensor] = {}
-        self._rescale = 1.0
+        self.added: dict[int, torch.Tensor] = {}
+        self._measured: dict[int, float] = {}  # the mean magnitudes of those, as far as they are needed
+        self._rescale, self._is_stale = 1.0, False
         self._magnitudes: dict[int, float] = {}
 
     def reduce(self, parameters: Sequence[torch.Tensor | None], weights: Sequence[float], lr: float) -> None:
@@ -171,14 +179,24 @@ class Segment:
         return torch.from_numpy(self.exchange.finish()).split(self.sizes)
 
     def add(self, i: int, values: torch.Tensor, sends: bool = False) -> None:
-        """Adds a flat CPU tensor that :meth:`complete` replaces by its result.  If it ``sends`` now, no overflow
-        can be held back."""
-        if not self._added and not self.method.exact:
+        """Adds a flat CPU tensor that :meth:`complete` replaces by its result.  If it replaces one that was sent,
+        the step is repeated."""
+        if not self.added and not self.method.exact:
             scale = _loss_scale.current()
             self._rescale = (self.loss_scale or scale) / scale
-        self._added[i] = values
+        self._is_stale |= self._unsent is not None and i not in self._unsent
+        self.added[i] = values
+        if self._scales_signs:
+            total = sum(float(chunk.abs().sum(dtype=REAL_DTYPE)) for chunk in values.split(_CHUNK_VALUES))
+            self._measured[i] = total / max(len(values), 1)
+        else:
+            self._measured[i] = math.nan if self.withholds_overflow and has_overflowed(values) else 0.0
         if sends:
-            self.send(i, values, self.exchange.comm.share * self._rescale)
+            self._send_added(i)
+
+    def _send_added(self, i: int) -> None:
+        is_withheld = self.withholds_overflow and not math.isfinite(self._measured[i])
+        self.send(i, None if is_withheld else self.added[i], self.exchange.comm.share * self._rescale)
 
     def _scale_of_vote(self, i: int, magnitude: float) -> float:
         """Votes with error feedback may stand for earlier gradients, so their scale is a running mean.  The majority
@@ -190,28 +208,40 @@ class Segment:
         self._magnitudes[i] = mean + min(change, mean)  # a loss spike must not stay in it
         return self._magnitudes[i] / self._rescale * math.pow(_UNIT_GAIN_VOTERS / self.exchange.comm.size, 0.25)
 
-    def complete(self, scale_signs: bool, add_up: Callable[[torch.Tensor], object]) -> None:
-        """If any rank has overflowed, all get NaN as from an all-reduce, and the state is unchanged.
+    def complete(self, add_up: Callable[[torch.Tensor], object], may_skip: bool = False) -> None:
+        """Ends the step.
 
         Args:
-            scale_signs: Multiply each result by the mean magnitude of the ranks' gradients.
             add_up: Sums a CPU tensor over the ranks, in place.
+            may_skip: Nothing was sent.  If all ranks say so, a withheld overflow leaves the state unchanged.
         """
-        added, self._added, share = dict(sorted(self._added.items())), {}, self.exchange.comm.share
-        sums = torch.tensor([self._unsent is None and any(map(has_overflowed, added.values())), *(
-            share * float(values.to(REAL_DTYPE).abs().mean()) for values in added.values() if scale_signs)],
-            dtype=torch.float64, device="cpu")
+        measured = [self.exchange.comm.share * self._measured.get(i, 0.0) for i in range(len(self.sizes))]
+        sums = torch.tensor([not may_skip, self._is_stale, *measured], dtype=torch.float64, device="cpu")
         add_up(sums)
-        if sums[0]:
-            for values in added.values():
-                values.fill_(math.nan)
-            return
-        self.loss_scale = self.loss_scale or _loss_scale.current()
+        is_needed, is_stale, *magnitudes = sums.tolist()
+        overflowed = self.withholds_overflow and not math.isfinite(sum(magnitudes))
+        if is_needed or not overflowed:
+            self.loss_scale = self.loss_scale or _loss_scale.current()
+            for _ in range(2 if is_stale else 1):
+                for i in sorted(self.added, reverse=True):
+                    self._send_added(i)
+                results = self.receive()
+        added, self.added, self._measured, self._is_stale = self.added, {}, {}, False
         for i, values in added.items():
-            self.send(i, values, share * self._rescale)
-        scales = sums[1:].tolist() or [1.0 if self.method.signs else 1 / self._rescale] * len(added)
-        results = self.receive()
-        if scale_signs and self.method.votes_with_feedback:
-            scales = list(map(self._scale_of_vote, added, scales))
-        for (i, values), scale in zip(added.items(), scales):
-            torch.mul(results[i], scale, out=values)
+            if overflowed:
+                values.fill_(math.nan)
+            elif self._scales_signs:
+                scale = self._scale_of_vote(i, magnitudes[i]) if self.method.votes_with_feedback else magnitudes[i]
+                torch.mul(results[i], scale, out=values)
+            else:
+                torch.mul(results[i], 1.0 if self.method.signs else 1 / self._rescale, out=values)
+
+    def state_dict(self) -> dict[str, Any]:
+        """Returns this rank's state between two steps."""
+        return {"state": torch.frombuffer(bytearray(self.exchange.state()), dtype=torch.uint8),
+                "loss_scale": self.loss_scale, "magnitudes": dict(self._magnitudes)}
+
+    def load_state_dict(self, state: Mapping[str, Any]) -> None:
+        """Restores :meth:`state_dict`, or raises a mismatch and changes nothing."""
+        self.exchange.restore(state["state"].cpu().numpy().tobytes())
+        self.loss_scale, self._magnitudes = state.get("loss_scale"), dict(state.get("magnitudes", {}))

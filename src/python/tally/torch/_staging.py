@@ -9,6 +9,7 @@ and before those that consume it.  Only ``start_copy`` does not block.
 from __future__ import annotations
 
 import contextlib
+import functools
 from collections.abc import Iterator
 from typing import Any
 
@@ -48,6 +49,12 @@ def current_stream(device: torch.device) -> Any:
     """Returns this thread's stream, or ``None`` if the device has no streams."""
     module: Any = None if device.type == "cpu" else getattr(torch, device.type, None)
     return module.current_stream(device) if hasattr(module, "current_stream") else None
+
+
+@functools.cache
+def side_stream(device: torch.device) -> Any:
+    """Returns a stream whose copies overlap the program's kernels, or ``None`` if the device is not CUDA."""
+    return torch.cuda.Stream(device) if device.type == "cuda" else None  # type: ignore[no-untyped-call]
 
 
 def on_stream(stream: Any) -> Any:

@@ -33,7 +33,7 @@ class GroupedDDP:
 
     def __init__(self, models: GroupedModels, warn: Callable[[str], None]) -> None:
         self._models, self._groups, self._warn = models, models.groups, warn
-        self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], list[int | None], Any, Any]] = []
+        self._buckets: dict[PlainReduction, list[tuple[torch.Tensor, dict[_replicas.Replica, torch.Tensor], Any, Any]]] = {}
         self._passes: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # 0: buffers differ in training
         self._plain: weakref.WeakKeyDictionary[Any, PlainReduction] = weakref.WeakKeyDictionary()  # of those with our hook
         self._optional: weakref.WeakKeyDictionary[Any, list[_replicas.Replica]] = weakref.WeakKeyDictionary()  # may be unused
@@ -166,21 +166,18 @@ class GroupedDDP:
             work: Any = dist.all_reduce(buffer.div_(self._groups.size), group=self._groups.inside, async_op=True)
             shapes = [replica.values.shape for replica in replicas]
             parts = _replicas.local_values(buffer).view(-1).split([shape.numel() for shape in shapes])
-            gradients = [part.view(shape) for part, shape in zip(parts, shapes)]
-            mine = {r.key: gradient for r, gradient in zip(replicas, gradients) if r.owner == self._groups.position and gradient.numel()}
+            gradients = {replica: part.view(shape) for replica, part, shape in zip(replicas, parts, shapes)}
+            mine = {r: gradient for r, gradient in gradients.items() if r.owner == self._groups.position and gradient.numel()}
             if mine and self._models.exchange is not None:
                 self._models.exchange.start(mine, work.wait)
-            self._buckets.append((buffer, gradients, [replica.owner for replica in replicas], work, future))
+            self._buckets.setdefault(plain, []).append((buffer, gradients, work, future))
         if bucket.is_last():
-            self._finish_buckets()
+            buckets = self._buckets.pop(plain, [])
+            for *_, work, _ in buckets:
+                work.wait()
+            self._models.finish_exchange([replica for _, gradients, *_ in buckets for replica in gradients])
+            for buffer, gradients, _, waiting in buckets:
+                if self._models.exchange is not None:
+                    self._groups.share(list(gradients.values()), [replica.owner for replica in gradients])
+                waiting.set_result(buffer)
         return future
-
-    def _finish_buckets(self) -> None:
-        buckets, self._buckets = self._buckets, []
-        for *_, work, _ in buckets:
-            work.wait()
-        self._models.finish_exchange()
-        for buffer, gradients, owners, _, future in buckets:
-            if self._models.exchange is not None:
-                self._groups.share(gradients, owners)
-            future.set_result(buffer)

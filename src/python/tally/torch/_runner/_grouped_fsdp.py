@@ -15,8 +15,6 @@ from tally.torch._runner import _cuda_fallback, _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._torch_internals import local_tensor, patch, patch_private
 
-_MESSAGE_VALUES = 1 << 18  # of gradients that are sent together
-
 
 class GroupedFSDP:
     """Takes over every FSDP2 model that is created from now on."""
@@ -24,9 +22,7 @@ class GroupedFSDP:
     def __init__(self, models: GroupedModels) -> None:
         self._models, self._groups = models, models.groups
         self._meshes: dict[tuple[Any, str], DeviceMesh] = {}
-        self._shards: dict[int, torch.Tensor] = {}
-        self._events: list[Any] = []  # after which these have their values
-        self._has_gradients = False
+        self._added: list[_replicas.Replica] = []  # in this backward pass
         if hasattr(torch.distributed.fsdp, "fully_shard"):
             _torch_internals.patch_fully_shard(self._shard)
             patch_private("fsdp_unshard", torch.compiler.disable(self._unshard))
@@ -99,22 +95,14 @@ class GroupedFSDP:
             return
         _invariants.check_no_graph_capture(self._models.checks)
         gradient, (replica,) = _replicas.local_values(parameter.grad), _replicas.find([parameter])
-        self._has_gradients = replica.is_exchanged = True
+        replica.is_exchanged = True
+        self._added.append(replica)
         if gradient.numel():
-            self._shards[replica.key] = gradient
-        if (stream := _staging.current_stream(gradient.device)) is not None:
-            self._events.append(stream.record_event())
-        if sum(shard.numel() for shard in self._shards.values()) >= _MESSAGE_VALUES:
-            self._send()
-
-    def _send(self) -> None:
-        shards, events, self._shards, self._events = self._shards, self._events, {}, []
-        if shards and self._models.exchange is not None:
-            self._models.exchange.start(shards, lambda: [event.wait() for event in events])
+            stream = _staging.current_stream(gradient.device)
+            self._models.exchange.start({replica: gradient}, (lambda: None) if stream is None else stream.record_event().wait)
 
     def _finish(self, original: Any, *args: Any) -> None:
         original(*args)
-        if self._has_gradients:
-            self._has_gradients = False
-            self._send()
-            self._models.finish_exchange()
+        added, self._added = self._added, []
+        if added:
+            self._models.finish_exchange(added)

@@ -98,12 +98,12 @@ class GroupedModels:
         self.graphs_of(model).after_forward(output)
         return output
 
-    def finish_exchange(self) -> None:
+    def finish_exchange(self, replicas: list[_replicas.Replica]) -> None:
         """Waits for the gradients of the other groups."""
         if self.exchange is not None:
             begin = time.perf_counter()
             self.weight_check.before_exchange()
-            self.exchange.finish()
+            self.exchange.finish(replicas)
             self.weight_check.after_exchange()
             self.waited += time.perf_counter() - begin
             self.exchanges += 1

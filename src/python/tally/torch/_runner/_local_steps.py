@@ -228,6 +228,10 @@ class LocalSteps:
             return self.loaded.get(optimizer, {})
         return {**states[0], "later": states[1:], "cohorts": [replica.cohort for replica in replicas]}
 
+    def load_state_dict(self, optimizer: Optimizer, state: Mapping[str, Any]) -> None:
+        """Keeps a result of :meth:`state_dict` for the optimizer's next step."""
+        self.loaded[optimizer] = state
+
     # ---- one common model ----
 
     def _merge(self, chosen: list[Rounds]) -> None:

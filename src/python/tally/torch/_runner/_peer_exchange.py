@@ -1,187 +1,158 @@
-"""Combines the gradient of a group with those of the other groups, in every step.
+"""Combines the gradient of a group with those of the other groups in every step, by an exchange of the library.
 
-bf16, sign and topk run on the gradient's device, and only their messages reach the host.  Other methods copy
-the whole gradient to the host, as does a run with --bucket, --seed, --output, --trace or options of the exchange.
+During the backward pass a thread waits for each gradient, stages it in host memory and passes it on.  Parameters
+that get their first gradients in the same pass share a segment, whose first step begins when that pass has ended.
+
+The library's waits do not advance the program's collectives or follow their timeout, so a collective of the peers'
+process group precedes each of them.
 """
 
 from __future__ import annotations
 
 import concurrent.futures
-import contextlib
-import dataclasses
-import hashlib
-from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Protocol
+import functools
+import weakref
+import zlib
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
 import torch
 from torch import Tensor
+from torch.optim import Optimizer
 
 from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
-from tally.torch._runner import _device_codecs
+from tally.torch._consensus import compare
+from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
+from tally.torch._runner._merge_reports import say
+from tally.torch._runner._replicas import Replica
 from tally.torch._runner._strategy import Strategy
-from tally.torch._segment import Segment, numbered
+from tally.torch._segment import Method, Segment, numbered
 
-Gradients = Mapping[int, Tensor]  # by the keys of _replicas
+_NARROW_CODECS = {torch.bfloat16: "bf16", torch.float16: "fp16"}  # an all-reduce keeps the width of the gradient
 
 
-class PeerExchange(Protocol):
+def _parameters(optimizer: Optimizer) -> list[Tensor]:
+    return [parameter for group in optimizer.param_groups for parameter in group["params"]]
+
+
+class PeerExchange:
     """The exchange of one rank with its peers, which make the same calls."""
 
-    def start(self, gradients: Gradients, wait: Callable[[], Any]) -> None:
-        """Adds gradients that have their values once ``wait`` has returned.  Does not block."""
-
-    def finish(self) -> None:
-        """Replaces all added gradients by their combination over the groups."""
-
-
-@dataclasses.dataclass
-class _Buffers:
-    """The host memory of one message, which is reused in every step."""
-
-    sizes: list[int]
-    sent: Tensor
-    received: Tensor
-
-
-class DeviceExchange:
-    """Compresses gradients on their device, while the backward pass goes on.
-
-    A thread waits for them, encodes them on a stream of its own, copies the message to pinned memory and
-    starts the collective.  Without a codec that is an all-reduce.  Otherwise each peer gets the messages of
-    all groups and decodes them on its device.
-    """
-
-    def __init__(self, groups: Groups, codec: _device_codecs.Codec | None) -> None:
-        self._groups, self._codec = groups, codec
+    def __init__(self, groups: Groups, strategy: Strategy, monitoring: Mapping[str, Any]) -> None:
+        self._groups, self._comm = groups, groups.peer_comm
+        self.method = Method({**strategy.exchange_options(), **monitoring})
+        self._codecs = _NARROW_CODECS if self.method.exact and "exchange" not in strategy.options else {}
         self._thread = concurrent.futures.ThreadPoolExecutor(1, "tally-exchange")
-        self._streams: dict[torch.device, Any] = {}
-        self._buffers: dict[tuple[int, ...], _Buffers] = {}
-        self._started: list[tuple[Gradients, concurrent.futures.Future[tuple[_Buffers, Any]]]] = []
-        self._has_feedback = codec is not None and codec.is_biased
-        self._residuals: dict[int, Tensor] = {}  # without the loss scale
-        self._next_residuals: dict[int, Tensor] = {}  # a gradient that is sent twice in a pass counts once
-        self._loss_scale = 1.0
-        if self._has_feedback:
-            _loss_scale.watch()
-
-    def start(self, gradients: Gradients, wait: Callable[[], Any]) -> None:
-        if self._has_feedback and not self._started:
-            self._loss_scale = _loss_scale.current()
-        self._started.append((gradients, self._thread.submit(self._send, len(self._started), gradients, wait)))
-
-    def finish(self) -> None:
-        started, self._started = self._started, []
-        for gradients, sending in started:
-            buffers, work = sending.result()
-            work.wait()
-            received = buffers.received.to(next(iter(gradients.values())).device, non_blocking=True)
-            for gradient, messages in zip(gradients.values(), received.split(buffers.sizes, -1)):
-                gradient.copy_(self._combine(messages, gradient.numel()).view(gradient.shape))
-        self._residuals.update(self._next_residuals)
-        self._next_residuals = {}
-
-    # ---- in the thread ----
-
-    @contextlib.contextmanager
-    def _own_stream(self, device: torch.device) -> Iterator[None]:
-        if device.type != "cuda":
-            yield
-            return
-        if device not in self._streams:
-            self._streams[device] = torch.cuda.Stream(device)  # type: ignore[no-untyped-call]
-        with torch.cuda.device(device), torch.cuda.stream(self._streams[device]):
-            yield
-        self._streams[device].synchronize()
-
-    def _send(self, number: int, gradients: Gradients, wait: Callable[[], Any]) -> tuple[_Buffers, Any]:
-        device = next(iter(gradients.values())).device
-        with self._own_stream(device):
-            wait()
-            messages = [self._encode(key, gradient.reshape(-1)) for key, gradient in gradients.items()]
-            message = torch.cat(messages)
-            layout = number, *gradients
-            if layout not in self._buffers:
-                self._buffers[layout] = self._allocate(layout, [part.numel() for part in messages], message)
-            buffers = self._buffers[layout]
-            buffers.sent.copy_(message, non_blocking=device.type == "cuda")
-        if self._codec is None:
-            return buffers, self._groups.peers.allreduce([buffers.sent])
-        return buffers, self._groups.peers.all_gather_single(buffers.received, buffers.sent)
-
-    def _allocate(self, layout: tuple[int, ...], sizes: list[int], message: Tensor) -> _Buffers:
-        mine = torch.frombuffer(bytearray(hashlib.sha256(repr((layout, sizes)).encode()).digest()[:8]), dtype=torch.int64)
-        everyone = mine.new_empty(self._groups.count)
-        self._groups.peers.all_gather_single(everyone, mine).wait()
-        if bool((everyone != mine).any()):
-            raise TallyError("the groups have computed different gradients, or in a different order", TallyError.MISMATCH)
-
-        def host(*shape: int) -> Tensor:
-            return torch.empty(shape, dtype=message.dtype, device="cpu", pin_memory=message.is_cuda)
-
-        sent = host(message.numel())
-        return _Buffers(sizes, sent, sent if self._codec is None else host(self._groups.count, message.numel()))
-
-    def _encode(self, key: int, gradient: Tensor) -> Tensor:
-        """Messages are padded to 4 bytes, for the floats of the next."""
-        if self._codec is None:
-            return gradient
-        values = gradient.float()
-        if self._has_feedback:
-            values = (values / self._loss_scale).add_(self._residuals.get(key, 0.0))
-        message = self._codec.encode(values)
-        if self._has_feedback:  # an overflow reaches the other groups, but does not stay
-            self._next_residuals[key] = values.sub_(self._codec.decode(message, values.numel())).nan_to_num_(0, 0, 0)
-        return torch.nn.functional.pad(message, (0, -message.numel() % 4))
-
-    # ---- the result ----
-
-    def _combine(self, messages: Tensor, count: int) -> Tensor:
-        if self._codec is None:
-            return messages / self._groups.count
-        total = torch.zeros_like(messages[0, :1], dtype=torch.float32)
-        for message in messages:
-            total = total + self._codec.decode(message[:self._codec.size(count)], count)
-        return total.mul_(self._loss_scale / self._groups.count)
-
-
-class HostExchange:
-    """Copies the gradients to the host after the backward pass, for any exchange of the library."""
-
-    def __init__(self, groups: Groups, options: Mapping[str, Any]) -> None:
-        self._comm, self._options = groups.peer_comm, options
-        self._segments: dict[tuple[int, ...], Segment] = {}
-        self._gradients: dict[int, Tensor] = {}
-        self._waits: list[Callable[[], Any]] = []
+        self._sending: list[concurrent.futures.Future[None]] = []
+        self._staged: dict[Replica, tuple[Tensor, Tensor]] = {}  # each gradient, and its values on the host
+        self._segments: list[Segment] = []
+        self._opened = 0
+        self._places: weakref.WeakKeyDictionary[Replica, tuple[Segment, int]] = weakref.WeakKeyDictionary()
+        self._loaded: weakref.WeakKeyDictionary[Optimizer, dict[int, Any]] = weakref.WeakKeyDictionary()
         _loss_scale.watch()
 
-    def start(self, gradients: Gradients, wait: Callable[[], Any]) -> None:
-        self._gradients.update(gradients)
-        self._waits.append(wait)
+    def start(self, gradients: Mapping[Replica, Tensor], wait: Callable[[], Any]) -> None:
+        """Adds gradients that have their values once ``wait`` has returned.  Does not block."""
+        self._sending.append(self._thread.submit(self._send, gradients, wait))
 
-    def finish(self) -> None:
-        gradients, self._gradients = dict(sorted(self._gradients.items())), {}
-        while self._waits:
-            self._waits.pop()()
-        if not gradients:
-            return
-        if tuple(gradients) not in self._segments:
-            self._segments[tuple(gradients)] = Segment({str(key): value.shape for key, value in gradients.items()}, self._comm,
-                                                       numbered(self._options, len(self._segments) + 1), loss_scale=1.0)
-        segment = self._segments[tuple(gradients)]
-        with contextlib.ExitStack() as copies:
-            for i, gradient in enumerate(gradients.values()):
-                segment.add(i, copies.enter_context(_staging.on_host(gradient)).view(-1))
-            segment.complete(segment.method.signs, lambda sums: self._comm.all_reduce(sums.numpy()))
+    def finish(self, replicas: Iterable[Replica]) -> None:
+        """Replaces those of their gradients that were added by the combination over the groups."""
+        while self._sending:
+            self._sending.pop(0).result()
+        mine = sorted(self._staged.keys() & replicas, key=lambda replica: replica.key)
+        wide = {replica: host for replica in mine if self.method.bypasses(host := self._staged[replica][1])}
+        for work in [self._groups.peers.allreduce([host.div_(self._groups.count)]) for host in wide.values()]:
+            work.wait()
+        new: dict[str | None, list[Replica]] = {}
+        for replica in mine:
+            if replica not in self._places and replica not in wide:
+                new.setdefault(self._codecs.get(self._staged[replica][1].dtype), []).append(replica)
+        for codec, members in new.items():
+            self._open(members, {"exchange": "gather", "codec": codec} if codec else {})
+        for segment in dict.fromkeys(self._places[replica][0] for replica in mine if replica not in wide):
+            segment.complete(functools.partial(self._add_up, segment))
+        for replica in mine:
+            _staging.from_host(*self._staged.pop(replica))
 
+    def close(self) -> None:
+        """Frees the exchanges and the thread.  Collective."""
+        self._thread.shutdown()
+        while self._segments:
+            self._segments.pop().exchange.close()
 
-def create(groups: Groups, strategy: Strategy, monitoring: Mapping[str, Any]) -> PeerExchange:
-    """Returns the exchange of a strategy without local steps."""
-    name, codec = strategy.exchange.name, _device_codecs.find(strategy.codec.name, strategy.codec.options)
-    tuning = {option: strategy.options[option] for option in ("bucket", "seed") if option in strategy.options}
-    if not tuning and not monitoring.keys() & {"out", "trace"} and strategy.has_plain_exchange(*["back"] * (strategy.codec.name == "bf16")):
-        if name == "allreduce" or name == "gather" and codec is not None:
-            return DeviceExchange(groups, codec)
-    return HostExchange(groups, {"exchange": strategy.exchange.text, "codec": strategy.codec.text,
-                                 "aggregate": strategy.aggregate.text, **tuning, **monitoring})
+    def _send(self, gradients: Mapping[Replica, Tensor], wait: Callable[[], Any]) -> None:
+        with _staging.on_stream(_staging.side_stream(next(iter(gradients.values())).device)):
+            wait()
+            for replica, gradient in gradients.items():
+                replica.is_repeated |= replica in self._staged
+                self._staged[replica] = gradient, _staging.to_host(gradient)
+                if replica not in self._places:
+                    continue
+                segment, i = self._places[replica]
+                if not segment.added and self.method.exact and self._comm.local_size == self._comm.size:
+                    self._groups.peers.allreduce([torch.zeros(1, device="cpu")]).wait()  # a sum in shared memory waits to begin
+                segment.add(i, self._staged[replica][1].view(-1), sends=not replica.is_repeated and not self._find_loaded(segment))
+
+    def _open(self, members: list[Replica], options: Mapping[str, Any]) -> None:
+        """Also closes the segments of freed models.  Garbage is collected at another time on each rank."""
+        used = {segment for segment, _ in self._places.values()}
+        counts = torch.tensor([*(segment in used for segment in self._segments), True], dtype=torch.int64, device="cpu")
+        self._groups.peers.allreduce([counts]).wait()
+        for segment in [segment for segment, count in zip(self._segments, counts) if not count]:
+            self._segments.remove(segment)
+            segment.exchange.close()
+        self._opened += 1
+        segment = Segment({f"{i}.{replica.name}": self._staged[replica][1].shape for i, replica in enumerate(members)}, self._comm,
+                          numbered({**self.method.options, **options}, self._opened), self.method.signs, loss_scale=1.0)
+        segment.withholds_overflow = not segment.method.exact
+        self._segments.append(segment)
+        for i, replica in enumerate(members):
+            self._places[replica] = segment, i
+            segment.add(i, self._staged[replica][1].view(-1))
+
+    def _add_up(self, segment: Segment, sums: Tensor) -> None:
+        """Also compares the peers' gradients, and restores a state that all of them have loaded."""
+        states = [loaded.pop(index) for loaded, index in self._find_loaded(segment)]
+        digest = zlib.crc32(repr((self._segments.index(segment), sorted(segment.added))).encode())
+        message = torch.cat([sums, sums.new_tensor([digest, bool(states)])])
+        self._groups.peers.allreduce([message]).wait()
+        *_, digests, loads = message.tolist()
+        sums.copy_(message[:-2])
+        if digests != digest * self._comm.size:
+            raise TallyError("the groups have computed different gradients, or in a different order", TallyError.MISMATCH)
+        if loads and not (loads == self._comm.size and self._restore(segment, states[0])):
+            say("the checkpoint does not have the error feedback of every group for this exchange, so training continues without it")
+
+    # ---- checkpoints: a segment's state is kept under the index of one of its parameters in the optimizer ----
+
+    def _segment_of(self, parameters: Iterable[Tensor]) -> Segment | None:
+        return next((self._places[replica][0] for replica in _replicas.find(parameters) if replica in self._places), None)
+
+    def _find_loaded(self, segment: Segment) -> list[tuple[dict[int, Any], int]]:
+        return [(loaded, index) for optimizer, loaded in list(self._loaded.items()) for index in loaded
+                if self._segment_of(_parameters(optimizer)[index:index + 1]) is segment]
+
+    def _restore(self, segment: Segment, state: Mapping[str, Any]) -> bool:
+        earlier, fits = segment.state_dict(), True
+        try:
+            segment.load_state_dict(state)
+        except TallyError as error:
+            if error.status != TallyError.MISMATCH:
+                raise
+            fits = False
+        same, (any_unfit,) = compare(self._comm, "loading", str(segment.exchange.steps).encode(), flags=[not fits])
+        if any_unfit or not same:
+            segment.load_state_dict(earlier)
+        return same and not any_unfit
+
+    def state_dict(self, optimizer: Optimizer, _: object) -> Mapping[str, Any]:
+        """Returns this rank's error feedback for the parameters of an optimizer."""
+        indices = {self._segment_of([parameter]): index for index, parameter in enumerate(_parameters(optimizer))}
+        states = {**{index: segment.state_dict() for segment, index in indices.items() if segment}, **self._loaded.get(optimizer, {})}
+        return {"position": self._groups.position, "segments": states} if states else {}
+
+    def load_state_dict(self, optimizer: Optimizer, state: Mapping[str, Any]) -> None:
+        """Keeps a result of :meth:`state_dict` for the next backward pass, since the model may not be wrapped yet."""
+        self._loaded[optimizer] = dict(state["segments"]) if state.get("position") == self._groups.position else {}

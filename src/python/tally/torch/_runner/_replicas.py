@@ -28,6 +28,7 @@ class Replica:
     rounds: Any = None
     cohort: int = 0  # replicas of different cohorts do not share their rounds
     is_exchanged: bool = False
+    is_repeated: bool = False  # a backward pass has produced its gradient in several parts
     is_renormalized: bool = False  # the forward pass changes the rows that this rank looks up
     is_sparse: bool = False  # an embedding with sparse gradients
     may_be_unused: bool = False  # so only some groups may have a gradient

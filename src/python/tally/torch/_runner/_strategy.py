@@ -45,8 +45,8 @@ class Strategy:
         if self.options.keys() & {"codec", "compression", "aggregate"} and self.options.get("strategy") in ("allreduce", "diloco"):
             self.options.setdefault("exchange", "gather")
         # The library gets gradients or updates, and the program has the optimizer.
-        self.exchange, self.codec, self.aggregate, mix = (
-            Spec(resolve({"optimizer": "sgd", **self.options, **self.derived}, name)) for name in ("exchange", "codec", "aggregate", "mix"))
+        self.exchange, self.codec, mix = (
+            Spec(resolve({"optimizer": "sgd", **self.options, **self.derived}, name)) for name in ("exchange", "codec", "mix"))
         self.every, self.overlap = (int(mix.options.get(name, 0)) for name in ("every", "overlap"))
         if "mix.overlap" not in self.options:
             self.overlap = min(self.overlap, self.every // 2)
@@ -80,11 +80,11 @@ class Strategy:
         words = flags.split()
         return cls({flag[2:]: value for flag, value in zip(words[::2], words[1::2])})
 
-    def has_plain_exchange(self, *ignored: str) -> bool:
-        """Returns whether the exchange has its default options, apart from these, and takes the mean."""
-        defaults = Spec(resolve({"exchange": self.exchange.name, "codec": self.codec.text}, "exchange")).options
-        return self.aggregate.name == "mean" and all(
-            name in ignored or defaults.get(name) == value for name, value in self.exchange.options.items())
+    def exchange_options(self) -> dict[str, Any]:
+        """Returns the options of the exchange of every step.  The library chooses those that were not given."""
+        given = {name: value for name, value in self.options.items()
+                 if name.partition(".")[0] in ("exchange", "codec", "compression", "aggregate", "bucket", "seed")}
+        return {"exchange": self.exchange.name, **given, "exchange.feedback": self.exchange.options.get("feedback")}
 
     @property
     def is_exact(self) -> bool:

@@ -19,7 +19,7 @@ from tally._comm import default, is_open
 from tally._dist_optimizer import recommend
 from tally._library import TallyError
 from tally.torch._backend._pending import pending
-from tally.torch._runner import _checkpoints, _invariants, _peer_exchange, _replicas
+from tally.torch._runner import _checkpoints, _invariants, _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._grouped_ddp import GroupedDDP
 from tally.torch._runner._grouped_fsdp import GroupedFSDP
@@ -27,6 +27,7 @@ from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._local_steps import LocalSteps, framework_progress
 from tally.torch._runner._merge_reports import say
+from tally.torch._runner._peer_exchange import PeerExchange
 from tally.torch._runner._strategy import Strategy
 from tally.torch._segment import Method
 from tally.torch._torch_internals import check_for_groups, patch, patch_private
@@ -71,7 +72,7 @@ class TwoLevels:
         self._use(strategy or Strategy({}))
         GroupedDDP(self._models, warn)
         GroupedFSDP(self._models)
-        _checkpoints.extend(self._local, _trained, lambda: self._models.has_rounds)
+        _checkpoints.extend(self._models, _trained)
         register_optimizer_step_pre_hook(torch.compiler.disable(self._before_step))
         register_optimizer_step_post_hook(torch.compiler.disable(self._after_step))
         patch(torch.amp.GradScaler, "step", self._step_scaled)
@@ -84,9 +85,11 @@ class TwoLevels:
         strategy.check(self._groups.peer_comm)
         self.strategy = strategy
         self._models.is_exact = strategy.is_exact and not self._is_choosing
+        if self._models.exchange is not None:
+            self._models.exchange.close()
+        monitoring = Method(self._monitoring).unrecorded() if self._is_choosing else self._monitoring
         is_needed = self._groups.count > 1 and not strategy.every
-        self._models.exchange = _peer_exchange.create(
-            self._groups, strategy, {} if self._is_choosing else self._monitoring) if is_needed else None
+        self._models.exchange = PeerExchange(self._groups, strategy, monitoring) if is_needed else None
 
     def find_misuse(self) -> str | None:
         """Returns why the strategy has had no effect so far."""
