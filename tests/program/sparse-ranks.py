@@ -93,7 +93,7 @@ class Rows(unittest.TestCase):
             self.assertLess(max(abs(a - b) for a, b in zip(values, found[name])), tolerance, name)
 
     def test_all_reduce_equals_one_rank(self):
-        for flags in "--comm sim:ranks=2", "--comm sim:ranks=5", "--ranks 3":
+        for flags in "--comm sim:ranks=2", "--comm sim:ranks=5", "--ranks 3", "--comm sim:ranks=10,node=4":
             self.assert_as_alone(train(f"{FIXED} {flags}"))
         clipped = train(f"{FIXED} --clip 0.01"), saved()
         self.assert_as_alone(train(f"{FIXED} --clip 0.01 --comm sim:ranks=3"), clipped)
@@ -171,6 +171,22 @@ class Rows(unittest.TestCase):
             values = 16 * rows + 2 * (result["parameters"] - 16 * FEATURES)
             self.assertAlmostEqual(result["bytes_sent_per_rank_per_step"] / (3 / 4 * 4 * values * share), 1.1, delta=0.15)
 
+    def test_a_host_sends_the_rows_of_one_rank(self):
+        for method in "", "--compression bf16", "--strategy vote":
+            for hosts in 2, 3:
+                flags = f"{DATA} {MODEL} --global-batch-size 240 --steps 2 {method}"
+                one, many = (each * run(f"{flags} --comm sim:ranks={hosts * each},node={each}")["bytes_away_per_rank_per_step"]
+                             for each in (1, 4))
+                self.assertLess(many, 1.15 * one, (method, hosts))
+
+    def test_error_feedback_of_ranks_continues_on_hosts(self):
+        flags = f"{FIXED} --compression topk:k=0.1 --comm sim:ranks=10,node=4"
+        expected = train(flags), saved()
+        rewind()
+        self.assert_as_alone(run("--resume run --comm sim:ranks=10,node=4"), expected, 1e-6)
+        rewind()
+        self.assertLess(run("--resume run --comm sim:ranks=10,node=5")["test_loss"], 1.1 * expected[0]["test_loss"])
+
     def test_the_cost_model_counts_rows(self):
         flags, net = f"{DISJOINT} --batch-size 16", "alpha=50e-6,beta=8e-8"
         table = subprocess.check_output(
@@ -189,6 +205,16 @@ class Rows(unittest.TestCase):
             predicted = next(float(row[2]) for row in map(str.split, table.splitlines()) if row[:2] == ["4", name])
             simulated = run(f"{flags} {method} --steps 10 --comm sim:ranks=4,{net}")["seconds"] / 10
             self.assertAlmostEqual(1e-3 * predicted / simulated, 1, delta=0.25, msg=method)
+
+    def test_the_cost_model_counts_the_rows_of_hosts(self):
+        flags, net = f"{DISJOINT} {MODEL} --batch-size 8 --optimizer adamw", "node=4,alpha=50e-6,beta=8e-7"
+        for name, ranks, method in ("allreduce", 8, ""), ("gather", 12, "--compression bf16"):
+            table = json.loads(subprocess.check_output(
+                [TALLY, "bench", "predict", *f"{flags} {method} --ranks {ranks} --compute 1e-6 --bare --net sim:{net} --json".split()]))
+            predicted = next(row for row in table["rows"] if row["exchange"] == name)
+            result = run(f"{flags} {method} --steps 4 --comm sim:ranks={ranks},{net}")
+            self.assertAlmostEqual(predicted["bytes_per_step"] / result["bytes_sent_per_rank_per_step"], 1, delta=0.1, msg=name)
+            self.assertAlmostEqual(1e-3 * predicted["step_ms"] / (result["seconds"] / 4), 1, delta=0.25, msg=name)
 
     def test_the_vote_leaves_untouched_rows(self):
         tables = []

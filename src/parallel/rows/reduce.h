@@ -4,7 +4,7 @@
 #define TALLY_PARALLEL_ROWS_REDUCE_H
 
 #include "base/rows/row_set.h"
-#include "comm/collective/cost.h"
+#include "comm/two_level.h"
 
 typedef struct row_reduce row_reduce;
 
@@ -29,6 +29,7 @@ typedef struct row_reduce_options {
      * that have a row, with these weights (none: equal).  A zero abstains, and a tie gives 0. */
     const tally_sizes *votes;
     row_compression compression;
+    bool wants_host_sums; /* a host compresses or votes on the sum of its ranks */
 } row_reduce_options;
 
 /* Close *r also after a failure.  Local. */
@@ -43,12 +44,17 @@ tally_status row_reduce_start(row_reduce *r, const tally_row_set *own, uint64_t 
 /* *result gets the same rows, order and bits on all ranks; it may be `own`. */
 tally_status row_reduce_finish(row_reduce *r, tally_row_set *result);
 
-/* The mean size of a row's values in the messages to other ranks so far. */
-double row_reduce_row_bytes(const row_reduce *r);
+/* The mean size of a row's values in the messages so far; link: TALLY_NEAR or TALLY_AWAY. */
+double row_reduce_row_bytes(const row_reduce *r, int link);
 
-/* own, all: the distinct rows of one rank, and of all together. */
-tally_status row_reduce_cost(const tally_network *net,
-                             const row_reduce_options *options, double own, double all,
-                             tally_transfer *transfer);
+const two_level *row_reduce_levels(const row_reduce *r);
+
+typedef struct row_counts {
+    double own, host, all; /* the distinct rows of a rank, of a host, and of all */
+    bool has_virtual_ranks;
+} row_counts;
+
+tally_status row_reduce_cost(const tally_network *net, const row_reduce_options *o,
+                             row_counts rows, tally_transfer *t);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "parallel/rows/used_rows.h"
 
+#include "comm/collective/relay.h"
 #include "parallel/rows/message.h"
 
 #include <string.h>
@@ -59,15 +60,28 @@ tally_status used_rows_finish(used_rows *u)
     return TALLY_OK;
 }
 
+/* To each other member of the group: so many messages, each with one of `parts` parts of all rows. */
+static void bill_group(const used_rows *u, tally_bill *bill, tally_group to, int parts,
+                       uint64_t messages)
+{
+    const size_t rows = tally_divide_up(u->length, u->set.width * (size_t)parts);
+    const uint64_t values = messages * rows * u->set.width * sizeof(tally_real),
+                   headers =
+                       messages * (row_message_header_bytes(rows) + sizeof(uint64_t));
+
+    for (int q = 0; q < to.size; q++)
+        if (q != to.me)
+            tally_bill_add(bill, tally_group_rank(&to, q), (tally_span){0, u->length},
+                           (tally_bytes){values, values, values + headers});
+}
+
 void used_rows_bill(const used_rows *u, tally_bill *bill)
 {
-    const tally_comm *c = bill->comm;
-    const size_t rows = tally_divide_up(u->length, u->set.width * (size_t)c->size);
-    const uint64_t values = 2 * rows * u->set.width * sizeof(tally_real),
-                   headers = 2 * (row_message_header_bytes(rows) + sizeof(uint64_t));
+    const two_level *l = row_reduce_levels(u->reduce);
+    const int slices = l->host.owners;
 
-    for (int to = 0; to < c->size; to++)
-        if (to != c->rank)
-            tally_bill_add(bill, to, (tally_span){0, u->length},
-                           (tally_bytes){values, values, values + headers});
+    bill_group(u, bill, (tally_group){l->host.ranks, slices, l->host.me}, slices, 1);
+    if (!two_level_owns_slice(l)) return;
+    bill_group(u, bill, l->peers, slices * l->peers.size, 2);
+    bill_group(u, bill, l->host, slices, 1);
 }

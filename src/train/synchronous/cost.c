@@ -45,10 +45,14 @@ static tally_status row_transfer(const cost_job *job, double own, double all,
     const row_reduce_options options = {
         .width = job->sizes.table.width,
         .votes = tally_provides(about, NULL, "row_votes") ? &(tally_sizes){0} : NULL,
-        .compression = tally_exchange_row_compression(&x)};
+        .compression = tally_exchange_row_compression(&x),
+        .wants_host_sums = exchange_wants_two_levels(job->options->exchange)};
+    const row_counts rows = {
+        own, cost_of_touched_rows(job, tally_ranks_per_node(&job->network)), all,
+        job->options->ranks > 0};
 
     tally_options_close(about, x.options);
-    return row_reduce_cost(&job->network, &options, own, all, transfer);
+    return row_reduce_cost(&job->network, &options, rows, transfer);
 }
 
 /* Rows leave after the backward pass.  With sparse input, each rank also updates the rows of the

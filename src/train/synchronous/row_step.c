@@ -8,6 +8,7 @@
 #include "model/sparse/working_set.h"
 #include "optim/rows/row_update.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
 #include "parallel/rows/reduce.h"
 #include "train/learner/shared_weights.h"
 #include "train/loop/shared_batch.h"
@@ -24,6 +25,7 @@ typedef struct row_loop {
     tally_span dense;
     tally_real *g;      /* a flat vector, whose pages of the table are never written */
     row_reduce *reduce; /* NULL: nothing is exchanged */
+    bool wants_host_sums;
     tally_traffic earlier;
     learner_peers peers;
 } row_loop;
@@ -127,13 +129,13 @@ static tally_status add_table(train_loop *l, tally_ledger *ledger)
     const uint64_t away = now->sent_away - before->sent_away,
                    near = now->bytes_sent - before->bytes_sent - away;
     const size_t width = l->learner->f->layout.tensors->shape[1];
-    const double encoded = row_reduce_row_bytes(((row_loop *)l)->reduce);
     size_t capacity = ledger->count;
 
     TALLY_TRY(tally_array_reserve(&ledger->at, &capacity, ledger->count + 1,
                                   sizeof *ledger->at));
     memmove(ledger->at + 1, ledger->at, ledger->count++ * sizeof *ledger->at);
     for (int link = 0; link < TALLY_LINKS; link++) {
+        const double encoded = row_reduce_row_bytes(((row_loop *)l)->reduce, link);
         const uint64_t sent = link == TALLY_AWAY ? away : near,
                        rows = (uint64_t)((double)sent / (encoded + sizeof(uint32_t)));
 
@@ -151,7 +153,7 @@ static tally_status open_exchange(row_loop *r)
     const row_reduce_options options = {
         row_channel, l->learner->f->layout.tensors->shape[1],
         tally_vote_weights(l->sync.exchange),
-        tally_exchange_row_compression(l->sync.exchange)};
+        tally_exchange_row_compression(l->sync.exchange), r->wants_host_sums};
 
     l->sync.buffer = r->g + r->dense.first;
     l->sync.produce = NULL;
@@ -191,7 +193,7 @@ tally_status row_step_train(tally_run *run, train_speed speed)
     static const train_loop_ops ops = {open_rows, close_rows, step,
                                        .drain = receive_gradient,
                                        .complete_ledger = add_table};
-    row_loop r = {0};
+    row_loop r = {.wants_host_sums = exchange_wants_two_levels(run->options->exchange)};
 
     return train_loop_run(&r.loop, &ops, run, speed);
 }

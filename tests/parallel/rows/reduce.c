@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "comm/collective/blocking.h"
+#include "comm/nodes.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -108,8 +109,36 @@ static void check_on_all_sizes(tally_sizes *votes)
     }
 }
 
+typedef struct job {
+    tally_body body;
+    void *context;
+} job;
+
+static tally_status run_reordered(tally_comm *c, void *context)
+{
+    const job *j = context;
+    tally_comm *reordered;
+
+    TALLY_TRY(tally_comm_split(c, 0, c->rank % 4, &reordered));
+    const tally_status status = j->body(reordered, j->context);
+
+    tally_comm_close(reordered);
+    return status;
+}
+
+/* On hosts of 4, 4 and 2 ranks, and of 4 and 2, which need only one hop. */
+static void check_in_round_robin(tally_body body, void *context)
+{
+    expect_ok(tally_launch("sim:ranks=10,node=4,seed=1", run_reordered,
+                           &(job){body, context}));
+    expect_ok(tally_launch("sim:ranks=6,node=4,rendezvous=true", run_reordered,
+                           &(job){body, context}));
+}
+
 Test(row_reduce, equals_the_dense_all_reduce)
 {
+    check_in_round_robin(check, NULL);
+    expect_ok(tally_launch("sim:ranks=5,node=4", check, NULL));
     check_on_all_sizes(NULL);
     expect_ok(tally_launch("sim:ranks=9,node=3,rendezvous=true", check, NULL));
 }
@@ -120,10 +149,11 @@ Test(row_reduce, counts_the_votes_of_the_ranks_that_have_a_row)
                     {
                         0
     },
-                weights = {.count = 4, .at = {3, 1, 0, 2}};
+                weights = {.count = 10, .at = {3, 1, 0, 2, 1, 1, 4, 0, 2, 1}};
 
     check_on_all_sizes(&equal);
     expect_ok(tally_launch("sim:ranks=4", check, &weights));
+    check_in_round_robin(check, &weights);
 }
 
 static tally_status collect_rows(size_t round, int rank, tally_row_set *s)
@@ -141,13 +171,12 @@ static tally_status collect_rows(size_t round, int rank, tally_row_set *s)
 }
 
 /* The updates and the residuals of all ranks add up to the exact updates. */
-static tally_status check_feedback(tally_comm *c, void *compression)
+static tally_status check_feedback(tally_comm *c, void *given)
 {
     TALLY_SCOPED tally_real *vectors = calloc(4, sizeof(tally_real[LENGTH]));
     double missing[LENGTH] = {0};
     tally_real *found = vectors + (size_t)2 * LENGTH, *first = found + LENGTH;
-    row_reduce_options options = {TALLY_EXCHANGE, WIDTH, NULL,
-                                  *(row_compression *)compression};
+    row_reduce_options options = *(row_reduce_options *)given;
     tally_row_set s = {.width = WIDTH};
     row_reduce *r;
 
@@ -192,9 +221,137 @@ Test(row_reduce, loses_nothing_with_error_feedback)
 
     for (size_t i = 0; i < 2 * sizeof codecs / sizeof *codecs; i++)
         for (size_t k = 0; k < sizeof comms / sizeof *comms; k++) {
-            row_compression compression = {codecs[i / 2], .codes_sums = i % 2,
-                                           .decay = 1};
+            row_reduce_options options = {
+                TALLY_EXCHANGE,
+                WIDTH,
+                NULL,
+                {codecs[i / 2], .codes_sums = i % 2, .decay = 1}
+            };
 
-            expect_ok(tally_launch(comms[k], check_feedback, &compression));
+            expect_ok(tally_launch(comms[k], check_feedback, &options));
         }
+    for (int i = 0; i < 2; i++)
+        check_in_round_robin(check_feedback, &(row_reduce_options){
+                                                 TALLY_EXCHANGE,
+                                                 WIDTH,
+                                                 NULL,
+                                                 {"topk", .codes_sums = true,
+                                                   .hops = ROW_TWO_HOPS, .decay = 1},
+                                                 .wants_host_sums = i
+        });
+}
+
+/* ---- hosts ---- */
+
+enum { FULL_ROUND = 3 }; /* in which each rank has all rows */
+
+/* bf16 keeps small whole numbers, so one step sends all residuals, whichever rank has stored them. */
+static tally_status check_stored_residuals(tally_comm *c, void *context)
+{
+    TALLY_SCOPED tally_real *residuals = calloc(2, sizeof(tally_real[LENGTH]));
+    const row_compression bf16 = {"bf16", .codes_sums = true, .error = residuals,
+                                  .owner_error = residuals + LENGTH, .decay = 1};
+    tally_row_set s = {.width = WIDTH};
+    row_reduce *r;
+
+    (void)context;
+    for (size_t i = 0; i < (size_t)2 * LENGTH; i++)
+        residuals[i] = 1;
+    TALLY_TRY(collect_rows(FULL_ROUND, c->rank, &s));
+    memset(s.value, 0, sizeof(tally_real[LENGTH]));
+    TALLY_TRY(row_reduce_open(
+        &r, c, (row_reduce_options){TALLY_EXCHANGE, WIDTH, NULL, bf16, true}));
+    TALLY_TRY(row_reduce_start(r, &s, 0, 0.5));
+    TALLY_TRY(row_reduce_finish(r, &s));
+    for (size_t i = 0; i < LENGTH; i++)
+        if (s.count != ROWS || (int)s.value[i] != 4 * c->size)
+            return TALLY_FAIL(MISMATCH, "value %zu is %g", i, (double)s.value[i]);
+    row_reduce_close(r);
+    tally_row_set_close(&s);
+    return TALLY_OK;
+}
+
+Test(row_reduce, sends_the_residuals_of_another_placement)
+{
+    check_in_round_robin(check_stored_residuals, NULL);
+}
+
+typedef struct method {
+    row_reduce_options options;
+    double up, down; /* bytes of a row's values in the scatter and in the gather */
+} method;
+
+static tally_status check_host_votes(const tally_comm *c, const tally_row_set *s)
+{
+    for (size_t i = 0; i < s->count * WIDTH; i++) {
+        const size_t at = (size_t)s->row[i / WIDTH] * WIDTH + i % WIDTH;
+        long sums[3] = {0};
+        int votes = 0;
+
+        for (int r = 0; r < c->size; r++)
+            sums[c->topology->node[r]] +=
+                lround(7 * (double)value_at(FULL_ROUND, r, at));
+        for (int host = 0; host < c->nodes; host++)
+            votes += (sums[host] > 0) - (sums[host] < 0);
+        if ((int)s->value[i] != (votes > 0) - (votes < 0))
+            return TALLY_FAIL(MISMATCH, "the majority of value %zu differs", at);
+    }
+    return TALLY_OK;
+}
+
+/* A row crosses a link once for its host, or for each rank that votes or compresses, and once back. */
+static tally_status check_link_bytes(tally_comm *c, void *context)
+{
+    const method *m = context;
+    const bool is_per_rank = !m->options.wants_host_sums &&
+                             (m->options.votes || m->options.compression.codec);
+    const double hosts = c->nodes, number = sizeof(uint32_t),
+                 senders = is_per_rank ? c->node_size : 1;
+    const double expected = hosts == 2 && !is_per_rank
+                                ? ROWS * (m->up + number)
+                                : ROWS *
+                                      (senders * (m->up + number) + m->down + number) *
+                                      (hosts - 1) / hosts;
+    double away[3] = {0};
+    tally_row_set s = {.width = WIDTH};
+    row_reduce *r;
+
+    TALLY_TRY(row_reduce_open(&r, c, m->options));
+    TALLY_TRY(collect_rows(FULL_ROUND, c->rank, &s));
+    for (size_t i = 0; i < LENGTH; i++) /* whole numbers have exact sums */
+        s.value[i] = (tally_real)lround(7 * (double)s.value[i]);
+    TALLY_TRY(row_reduce_start(r, &s, 0, 0));
+    TALLY_TRY(row_reduce_finish(r, &s));
+    const int host = c->topology->node[c->rank];
+
+    away[host] = (double)c->traffic[TALLY_EXCHANGE].sent_away;
+    TALLY_TRY(tally_all_reduce(c, away, 3, TALLY_FLOAT64, TALLY_ADD));
+    if (fabs(away[host] / expected - 1) > 0.04)
+        return TALLY_FAIL(MISMATCH, "host %d sends %g bytes, not %g", host, away[host],
+                          expected);
+    if (m->options.votes && !is_per_rank) TALLY_TRY(check_host_votes(c, &s));
+    row_reduce_close(r);
+    tally_row_set_close(&s);
+    return TALLY_OK;
+}
+
+Test(row_reduce, sends_a_row_once_per_host)
+{
+    enum {
+        PLAIN = WIDTH * sizeof(tally_real),
+        HALF = WIDTH * 2,
+        SIGNS = (WIDTH + 3) / 4
+    };
+
+    static const tally_sizes equal;
+    method methods[] = {
+        {{TALLY_EXCHANGE, WIDTH},                                           PLAIN, PLAIN},
+        {{TALLY_EXCHANGE, WIDTH, NULL, {"bf16", .codes_sums = true}, true}, HALF,  HALF },
+        {{TALLY_EXCHANGE, WIDTH, NULL, {"bf16"}},                           HALF,  PLAIN},
+        {{TALLY_EXCHANGE, WIDTH, &equal, .wants_host_sums = true},          SIGNS, SIGNS},
+        {{TALLY_EXCHANGE, WIDTH, &equal},                                   SIGNS, SIGNS}
+    };
+
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
+        check_in_round_robin(check_link_bytes, &methods[i]);
 }
