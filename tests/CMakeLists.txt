@@ -319,6 +319,7 @@ tally_test(run base/file.c model/weights/safetensors.c run/checkpoint/descriptio
   run/checkpoint/save.c run/checkpoint/load.c run/checkpoint/kill.c run/checkpoint/ranks.c run/checkpoint/split.c run/apart.c run/metrics/metrics.c run/run.c run/build.c
   run/accumulate.c run/signals.c run/health/binding.c run/checkpoint/policy.c run/sync.c run/dist_optimizer/dist_optimizer.c run/weights/import.c run/weights/match_tensors.c IN double)
 tally_test(memory_plan run/memory/components.c)
+tally_test(placement run/placement.c)
 tally_test(pacing run/training/pacing.c)
 tally_test(plan_continuity run/plan/continuity.c)
 tally_test(plan_buckets run/plan/buckets.c)

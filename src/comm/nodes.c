@@ -79,3 +79,13 @@ int tally_nodes_rank(const tally_nodes *t, int node, int place)
 {
     return t->ranks[t->first[node] + place];
 }
+
+int tally_nodes_position(const tally_nodes *t, int rank)
+{
+    return t ? t->first[t->node[rank]] + t->place[rank] : rank;
+}
+
+int tally_nodes_rank_at(const tally_nodes *t, int position)
+{
+    return t ? t->ranks[position] : position;
+}

@@ -27,4 +27,8 @@ void tally_nodes_close(tally_nodes *nodes);
 int tally_nodes_width(const tally_nodes *t, int node);
 int tally_nodes_rank(const tally_nodes *t, int node, int place);
 
+/* A rank's position among the ranks sorted by node, and the reverse.  t == NULL: sorted by number. */
+int tally_nodes_position(const tally_nodes *t, int rank);
+int tally_nodes_rank_at(const tally_nodes *t, int position);
+
 #endif

@@ -20,9 +20,7 @@ int subset_count_ranks(const tally_comm *c, int hosts)
 
 bool subset_contains(const tally_comm *c, int ranks, int rank)
 {
-    const tally_nodes *t = c->topology;
-
-    return t->first[t->node[rank]] + t->place[rank] < ranks;
+    return tally_nodes_position(c->topology, rank) < ranks;
 }
 
 static tally_status receive_asleep(tally_comm *c, int from, int tag, void *p, size_t n,

@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MAX_METADATA = 2 * TALLY_STATE_MAX_KEYS + 3 }; /* with the step and NULL */
+enum { MAX_METADATA = 2 * TALLY_STATE_MAX_KEYS + 5 }; /* with step, group and NULL */
 
 void tally_program_state_identify(tally_program_state *s, const tally_layout *layout,
                                   const tally_comm *comm)
@@ -38,7 +38,9 @@ static tally_status describe(const tally_program_state *s, const char *step,
         metadata[n] = s->metadata[n];
     metadata[n] = "step";
     metadata[n + 1] = step;
-    metadata[n + 2] = NULL;
+    metadata[n + 2] = s->group[0] ? "group" : NULL;
+    metadata[n + 3] = s->group;
+    metadata[n + 4] = NULL;
     return tally_arrays_open(
         a, &(tally_checkpoint){.parts = s->parts, .part_count = s->part_count},
         TALLY_ARRAYS_SHARED | TALLY_ARRAYS_OWN);

@@ -17,6 +17,7 @@ typedef struct tally_program_state {
     /* Keys and values that must be the same when the state is restored. */
     const char *metadata[2 * TALLY_STATE_MAX_KEYS];
     char layout[17], ranks[12], rank[12]; /* values that `metadata` may point to */
+    char group[12]; /* of local SGD, which need not be the same; empty: none */
 } tally_program_state;
 
 /* Fills s->layout, s->ranks and s->rank. */

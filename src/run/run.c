@@ -174,6 +174,7 @@ static tally_status open_after_data(tally_run *run, const tally_saved_schema *ea
 
     TALLY_TRY(run_open_objective(run, earlier));
     TALLY_TRY(run_open_optimization(run));
+    TALLY_TRY(run_order_ranks(run));
     TALLY_TRY(tally_probes_open(run));
     TALLY_TRY(cycles_open(run));
     observe->call = tally_observe_hook;

@@ -96,6 +96,8 @@ typedef struct tally_checkpoint {
     int stage, stages;
     const struct tally_net *stage_net; /* load: the network, if it is a stage */
     tally_remote remote;
+    /* A private file has the number of its rank's position in this order (comm/nodes.h). */
+    const struct tally_nodes *rank_order;
 } tally_checkpoint;
 
 static inline bool tally_checkpoint_is_split(const tally_checkpoint *what)

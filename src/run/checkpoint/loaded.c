@@ -325,7 +325,9 @@ tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_fo
 
     if (what->reshards && !l->ranks.is_partial)
         TALLY_TRY(compare_own(l, &t.own, f->comm, &differs));
-    if (differs) TALLY_TRY(checkpoint_reshard(loaded_folder(l), f->comm, &t.own));
+    if (differs)
+        TALLY_TRY(
+            checkpoint_reshard(loaded_folder(l), f->comm, what->rank_order, &t.own));
     TALLY_TRY(rank_files_select(&l->ranks, l->own.stream ? &l->own.tensors : NULL,
                                 &t.own, f->comm, &what->recovered));
     TALLY_TRY(tally_agree(f->comm, fill_target(&t, l, differs)));

@@ -30,6 +30,7 @@
 #include "base/system/directory.h"
 #include "comm/collective/blocking.h"
 #include "comm/collective/records/fold.h"
+#include "comm/nodes.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/split/pieces.h"
@@ -137,7 +138,9 @@ static tally_status write_own(const saving *s, unsigned wanted, const char *stem
     char name[32];
 
     TALLY_TRY(tally_arrays_open(&a, s->what, wanted));
-    tally_numbered_name(name, sizeof name, stem, s->folder->comm->rank);
+    tally_numbered_name(
+        name, sizeof name, stem,
+        tally_nodes_position(s->what->rank_order, s->folder->comm->rank));
     return a.count ? write_arrays(s, name, &a, stamp) : TALLY_OK;
 }
 
@@ -240,9 +243,11 @@ static void fill_manifest(const saving *s, tally_manifest *m)
     }
     list_file(m, tally_state_name, 0, 0, s->all[0].state);
     for (int r = 0; r < size; r++) {
+        const int position = tally_nodes_position(s->what->rank_order, r);
+
         list_numbered(m, "shard", r, 1, s->all[r].shard);
-        list_numbered(m, "rank", r, 1, s->all[r].own);
-        list_numbered(m, "buffers", r, 1, s->all[r].buffers);
+        list_numbered(m, "rank", position, 1, s->all[r].own);
+        list_numbered(m, "buffers", position, 1, s->all[r].buffers);
     }
 }
 

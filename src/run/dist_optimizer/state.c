@@ -5,13 +5,18 @@
 
 #include "parallel/plugin/state.h"
 
+#include "comm/collective/blocking.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/progress.h"
 #include "run/dist_optimizer/dist_optimizer.h"
 #include "run/program_state.h"
+#include "run/setup/setup.h"
 #include "train/local/mix.h"
 #include "train/server/store/store.h"
 
 #include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 static const char what[] = "the state of the optimizer";
 
@@ -42,6 +47,8 @@ static void describe(tally_dist_optimizer *o, tally_program_state *state)
         state->parts[1] = (tally_part){"server", &o->updates};
         state->part_count = 2;
     }
+    if (run->mix.group)
+        snprintf(state->group, sizeof state->group, "%d", run->mix.across->rank);
     tally_program_state_identify(state, &o->objective.layout, o->comm);
 }
 
@@ -69,6 +76,27 @@ tally_status tally_dist_optimizer_save(tally_dist_optimizer *o, void **bytes,
     return status;
 }
 
+/* Each rank's weights are those of its stored group.  Without that key, groups went by rank numbers. */
+static tally_status keep_stored_groups(tally_dist_optimizer *o, const void *bytes,
+                                       size_t size)
+{
+    const tally_mix *mix = &o->run.mix;
+    TALLY_SCOPED_SAFETENSORS file = {0};
+    TALLY_SCOPED int *groups = NULL;
+
+    if (!mix->group) return TALLY_OK;
+    TALLY_TRY(tally_agree(o->comm, tally_safetensors_parse(&file, what, bytes, size)));
+    const char *text = tally_safetensors_metadata(&file, "group");
+    const int group =
+        text ? (int)strtol(text, NULL, 10) : o->comm->rank / mix->group->size;
+    uint64_t is_other = group != mix->across->rank;
+
+    TALLY_TRY(tally_merge_max(o->comm, &is_other));
+    if (!is_other) return TALLY_OK;
+    TALLY_TRY(tally_gather_new(o->comm, &group, sizeof group, &groups));
+    return tally_agree(o->comm, run_regroup(&o->run, groups));
+}
+
 tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *bytes,
                                           size_t size)
 {
@@ -79,6 +107,7 @@ tally_status tally_dist_optimizer_restore(tally_dist_optimizer *o, const void *b
         return TALLY_FAIL(OPTION, "restore %s between open and the first step", what);
     TALLY_TRY(
         tally_program_state_adopt(&o->run, &o->run.exchange, o->comm, bytes, size));
+    TALLY_TRY(keep_stored_groups(o, bytes, size));
     describe(o, &state);
     TALLY_TRY(tally_program_state_restore(&state, o->comm, bytes, size, &step));
     if (o->driver == &dist_synchronous) o->run.step = step;

@@ -9,6 +9,8 @@
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/partition/shards.h"
+#include "run/balance/balance.h"
+#include "run/checkpoint/description.h"
 #include "run/rows/exchange.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/setup.h"
@@ -52,6 +54,21 @@ void run_close_trainer(tally_run *run)
     run->consistency = NULL;
 }
 
+/* Groups of local SGD and stages of layers follow the hosts, unless the bits must not depend on them.
+ * The stages of --pipeline go by rank numbers, and so do their groups. */
+tally_status run_order_ranks(tally_run *run)
+{
+    const tally_config *o = run->options;
+    const bool has_groups = o->groups && o->pipeline == 1 && !o->reproducible;
+
+    if (run->like || tally_provides(&run->comm->ops->about, NULL, "virtual_ranks") ||
+        !(has_groups || run_trainer_cuts_layers(run)))
+        return TALLY_OK;
+    TALLY_TRY(tally_comm_explore(run->comm));
+    run->learner->rank_order = run->comm->topology;
+    return TALLY_OK;
+}
+
 /* ---- communication ---- */
 
 static tally_status open_shards(tally_run *run)
@@ -69,7 +86,7 @@ static tally_status open_shards(tally_run *run)
 }
 
 /* Neighboring ranks form a group that steps synchronously.  Ranks with the same index in
- * their groups average across them. */
+ * their groups average across them.  A resumed run keeps the order with which it began. */
 static tally_status open_groups(const tally_run *run, tally_comm **group,
                                 tally_comm **across)
 {
@@ -77,9 +94,16 @@ static tally_status open_groups(const tally_run *run, tally_comm **group,
     tally_comm *c = run_replicas_of(run, run->comm);
 
     if (!groups) return TALLY_OK;
-    int each = c->size / (int)groups;
-    TALLY_TRY(tally_comm_split(c, c->rank / each, c->rank, group));
-    return tally_comm_split(c, c->rank % each, c->rank, across);
+    bool follows_hosts = true;
+
+    TALLY_TRY(tally_description_recall_flag(run->resume, run->comm, GROUPS_BY_HOST_KEY,
+                                            &follows_hosts));
+    if (!follows_hosts) run->learner->rank_order = NULL;
+    const int each = c->size / (int)groups,
+              position = tally_nodes_position(run->learner->rank_order, c->rank);
+
+    TALLY_TRY(tally_comm_split(c, position / each, position, group));
+    return tally_comm_split(c, position % each, position, across);
 }
 
 static tally_status open_mix(tally_run *run)
@@ -148,6 +172,7 @@ static tally_status open_owner_exchange(tally_run *run)
 static tally_status find_exchange_comm(const tally_run *run, tally_comm **c)
 {
     tally_comm *all = run_replicas_of(run, run->comm);
+    const tally_nodes *order = run->learner->rank_order;
     two_level levels;
 
     *c = run->mix.comm;
@@ -157,9 +182,11 @@ static tally_status find_exchange_comm(const tally_run *run, tally_comm **c)
     bool is_shared = !two_level_is_flat(&levels);
 
     two_level_close(&levels);
-    for (int r = 0; is_shared && r < all->size; r++)
+    for (int p = 0; is_shared && p < all->size; p++)
         is_shared =
-            all->topology->node[r] == all->topology->node[r - r % run->mix.group->size];
+            all->topology->node[tally_nodes_rank_at(order, p)] ==
+            all->topology
+                ->node[tally_nodes_rank_at(order, p - p % run->mix.group->size)];
     if (is_shared) *c = all;
     return TALLY_OK;
 }
@@ -191,6 +218,25 @@ static tally_status open_exchange(tally_run *run)
     run->estimator.agrees = x->ops->keeps;
     if (x->ops->keeps && run->penalty.ops) tally_penalise_whole(&run->penalised);
     return run_send_used_tokens(run);
+}
+
+/* The optimizer borrows the slots of the old mix until the new one is open. */
+tally_status run_regroup(tally_run *run, const int *group_of_rank)
+{
+    tally_nodes *order;
+
+    TALLY_TRY(tally_nodes_open(&order, group_of_rank, run->comm->size));
+    TALLY_SCOPED tally_slot *slots = run->mix.slots;
+
+    run->mix.slots = NULL;
+    tally_exchange_close(&run->exchange);
+    tally_mix_close(&run->mix);
+    run->learner->rank_order = order;
+    const tally_status status = open_exchange(run);
+
+    run->learner->rank_order = NULL;
+    tally_nodes_close(order);
+    return status;
 }
 
 static tally_status shard_optimizer(tally_run *run)

@@ -21,6 +21,7 @@
 #include "base/status.h"
 #include "model/net.h"
 #include "train/admm/driver.h"
+#include "train/learner/learner.h"
 #include "train/trainer.h"
 
 #include <math.h>
@@ -124,16 +125,17 @@ static admm_options options_of(const tally_run *run)
 /* The ranks of a group share its rows. */
 static tally_status deal_ranks(admm *a, const tally_run *run, size_t layers)
 {
-    int size = run->comm->size;
+    const int size = run->comm->size,
+              position = tally_nodes_position(a->rank_order, run->comm->rank);
 
     a->groups = admm_count_groups(a->o, size, layers);
     tally_span team = admm_group_ranks(size, a->groups, 0);
     const size_t largest = team.count;
 
-    while (team.first + team.count <= (size_t)run->comm->rank)
+    while (team.first + team.count <= (size_t)position)
         team = admm_group_ranks(size, a->groups, ++a->group);
     a->team_size = (int)team.count;
-    a->member = run->comm->rank - (int)team.first;
+    a->member = position - (int)team.first;
     if (largest > run->sampler.train_count)
         return TALLY_FAIL(OPTION,
                           "trainer admm: %zu ranks share a layer, but there are only "
@@ -156,6 +158,7 @@ static tally_status open_solver(admm_driver *l, tally_run *run)
     a->w = run->w;
     a->sampler = &run->sampler;
     a->comm = run->comm;
+    a->rank_order = run->learner->rank_order;
     a->between_hosts = run->comm->nodes > 1;
     a->state = &run->trainer_state;
     a->total = (size_t)run->sampler.train_count;
@@ -184,8 +187,9 @@ static void open_evaluator(admm_driver *l)
         l->first_layer[a->layers[i].owner + 1] = i + 1;
     l->evaluator = (stage_evaluator){
         .comm = a->comm, .net = a->net, .sampler = a->sampler, .w = a->w};
-    l->evaluator.layout = (stage_layout){a->groups, a->comm->size / a->groups,
-                                         l->first_layer, a->comm->size % a->groups};
+    l->evaluator.layout =
+        (stage_layout){a->groups, a->comm->size / a->groups, l->first_layer,
+                       a->comm->size % a->groups, a->rank_order};
 }
 
 /* Weights that are drawn, or grow layer by layer, are not those of --start. */

@@ -15,6 +15,7 @@
 
 #include "base/allocation.h"
 #include "comm/collective/records/fold.h"
+#include "comm/nodes.h"
 #include "train/admm/loops.h"
 #include "train/cost.h"
 #include "train/pipeline/message.h"
@@ -164,6 +165,7 @@ struct admm {
     const admm_options *o;
     const admm_method *method;
     tally_comm *comm;
+    const tally_nodes *rank_order; /* in which groups are consecutive */
     /* A group has a block of layers, and each of its team_size members a share of the rows. */
     int group, groups, member, team_size;
     tally_comm *team; /* the ranks that share a block, each with rows of its own; NULL:
@@ -226,7 +228,7 @@ const admm_method *admm_method_of(const admm_options *o);
  * If that is one group, o->uneven allows groups of unequal sizes. */
 int admm_count_groups(const admm_options *o, int ranks, size_t layers);
 
-/* The ranks of a group, among so many.  The first groups may have one more than the others. */
+/* The positions of a group's ranks, among so many.  The first groups may have one more than the others. */
 static inline tally_span admm_group_ranks(int ranks, int groups, int group)
 {
     return tally_shard((uint64_t)ranks, group, groups);

@@ -50,9 +50,10 @@ static tally_status read_group_speeds(const admm *a, const char *shares, double 
         const tally_span team = admm_group_ranks(a->comm->size, a->groups, group);
         const int min_size = a->comm->size / a->groups;
 
-        speeds[group] = of_rank[team.first];
-        for (size_t r = 1; r < team.count; r++)
-            speeds[group] = fmin(speeds[group], of_rank[team.first + r]);
+        speeds[group] = HUGE_VAL;
+        for (int p = (int)team.first; p < (int)(team.first + team.count); p++)
+            speeds[group] =
+                fmin(speeds[group], of_rank[tally_nodes_rank_at(a->rank_order, p)]);
         speeds[group] *= (double)team.count / min_size;
     }
     return TALLY_OK;

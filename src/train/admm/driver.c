@@ -232,7 +232,7 @@ static tally_status connect(admm_driver *l, tally_run *run)
     admm *a = &l->a;
 
     if (run->comm->size > a->groups)
-        TALLY_TRY(tally_comm_split(run->comm, a->group, run->comm->rank, &a->team));
+        TALLY_TRY(tally_comm_split(run->comm, a->group, a->member, &a->team));
     if (a->team && a->team_size == 1) { /* only other groups have several ranks */
         tally_comm_close(a->team);
         a->team = NULL;

@@ -23,7 +23,8 @@ size_t admm_find_peers(const admm *a, int group, size_t bytes,
     const tally_span team = admm_group_ranks(a->comm->size, a->groups, group);
 
     if (team.count == (size_t)a->team_size) {
-        peers[0] = (admm_peer){(int)team.first + a->member, 0, bytes};
+        peers[0] = (admm_peer){
+            tally_nodes_rank_at(a->rank_order, (int)team.first + a->member), 0, bytes};
         return 1;
     }
     const tally_span own = tally_shard(a->total, a->member, a->team_size);
@@ -38,8 +39,8 @@ size_t admm_find_peers(const admm *a, int group, size_t bytes,
         if (first >= end) continue;
         assert(count < ADMM_PEERS_MAX);
         peers[count++] =
-            (admm_peer){(int)team.first + member, (first - own.first) * row_bytes,
-                        (end - first) * row_bytes};
+            (admm_peer){tally_nodes_rank_at(a->rank_order, (int)team.first + member),
+                        (first - own.first) * row_bytes, (end - first) * row_bytes};
     }
     return count;
 }

@@ -17,7 +17,8 @@ typedef struct block {
 
 static block block_of(const admm *a, int group)
 {
-    block b = {.root = (int)admm_group_ranks(a->comm->size, a->groups, group).first};
+    const tally_span team = admm_group_ranks(a->comm->size, a->groups, group);
+    block b = {.root = tally_nodes_rank_at(a->rank_order, (int)team.first)};
 
     for (const admm_layer *l = a->layers; l < a->layers + a->count; l++) {
         if (l->owner != group) continue;

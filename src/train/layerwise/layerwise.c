@@ -53,10 +53,10 @@ static const tally_slot slots[] = {
 
 /* ---- what the run calls between steps ---- */
 
-static tally_status share(tally_comm *c, size_t root, tally_real *v, tally_span first,
+static tally_status share(tally_comm *c, int root, tally_real *v, tally_span first,
                           tally_span last)
 {
-    return tally_broadcast(c, (int)root, v + first.first,
+    return tally_broadcast(c, root, v + first.first,
                            (last.first + last.count - first.first) * sizeof *v);
 }
 
@@ -68,10 +68,13 @@ static tally_status snapshot(tally_run *run)
     for (size_t s = 0; t->has_unshared_updates && s < plan->stages; s++) {
         const layerwise_layer *first = &plan->layers[plan->first[s]],
                               *last = &plan->layers[plan->first[s + 1] - 1];
+        const int root = tally_nodes_rank_at(plan->rank_order, (int)s);
 
-        TALLY_TRY(share(run->comm, s, run->w, first->dense->span, last->dense->span));
+        TALLY_TRY(
+            share(run->comm, root, run->w, first->dense->span, last->dense->span));
         if (run->folder || run->options->guard)
-            TALLY_TRY(share(run->comm, s, t->stage.state, first->state, last->state));
+            TALLY_TRY(
+                share(run->comm, root, t->stage.state, first->state, last->state));
     }
     t->has_unshared_updates = false;
     return TALLY_OK;
@@ -178,7 +181,8 @@ static void choose_evaluation(trainer *t, tally_run *run)
 {
     t->evaluator = (stage_evaluator){
         .comm = run->comm, .net = &run->net, .sampler = &run->sampler, .w = run->w};
-    t->evaluator.layout = (stage_layout){(int)t->plan.stages, 1, t->plan.first};
+    t->evaluator.layout =
+        (stage_layout){(int)t->plan.stages, 1, t->plan.first, 0, t->plan.rank_order};
     if (run->comm->nodes > 1 && run->sampler.validate_count && !run->like &&
         !stage_evaluation_needs_weights(&t->evaluator, TALLY_VALIDATE, UINT64_MAX))
         run->score = score;
@@ -191,6 +195,7 @@ static tally_status open(tally_run *run)
     if (!t) return TALLY_FAIL(MEMORY, "no memory for trainer layerwise");
     t->plan.options = run->trainer_options;
     t->plan.shares = run->options->pipeline_shares;
+    t->plan.rank_order = run->learner->rank_order;
     t->plan.batch = tally_min(run->sampler.batch, run->sampler.train_count);
     TALLY_TRY(layerwise_plan_open(&t->plan, &t->arena, &run->net, run->comm->size));
     if (t->plan.stages < (size_t)run->comm->size && !run->like)

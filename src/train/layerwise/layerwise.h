@@ -5,6 +5,7 @@
 #ifndef TALLY_TRAIN_LAYERWISE_LAYERWISE_H
 #define TALLY_TRAIN_LAYERWISE_LAYERWISE_H
 
+#include "comm/nodes.h"
 #include "train/stages/boundary.h"
 
 #define LAYERWISE_BITS_WORDS "2|4|8|32"
@@ -44,10 +45,11 @@ typedef struct layerwise_layer {
 typedef struct layerwise_plan {
     const layerwise_options *options;
     size_t batch;
-    const char *shares; /* the speed of each rank, as in "1x3", or "none" */
+    const char *shares;            /* the speed of each rank, as in "1x3", or "none" */
+    const tally_nodes *rank_order; /* of the stages */
     layerwise_layer *layers;
     size_t count, max_in, max_out, state_length;
-    size_t stages, *first; /* rank s has the layers [first[s], first[s + 1]) */
+    size_t stages, *first; /* stage s has the layers [first[s], first[s + 1]) */
 } layerwise_plan;
 
 /* plan->options, batch and shares are set.  Refuses what the trainer cannot train. */

@@ -84,14 +84,17 @@ static tally_status check_batches(const layerwise_plan *plan,
 static tally_status cut(layerwise_plan *plan)
 {
     const size_t given = tally_shares_parse(plan->shares, NULL);
-    TALLY_SCOPED double *speeds = tally_allocate(given, sizeof *speeds);
+    TALLY_SCOPED double *speeds = tally_allocate(2 * given, sizeof *speeds);
     TALLY_SCOPED double *costs = tally_allocate(plan->count, sizeof *costs);
 
     if (!costs || !speeds)
         return TALLY_FAIL(MEMORY, "no memory for %zu layers", plan->count);
     for (size_t i = 0; i < plan->count; i++)
         costs[i] = plan->layers[i].forward_flops + plan->layers[i].backward_flops;
-    if (given) tally_shares_parse(plan->shares, speeds);
+    if (given) tally_shares_parse(plan->shares, speeds + given);
+    for (size_t s = 0; s < given; s++)
+        speeds[s] =
+            speeds[given + (size_t)tally_nodes_rank_at(plan->rank_order, (int)s)];
     return stage_cut(costs, plan->count, given >= plan->stages ? speeds : NULL,
                      plan->stages, plan->first);
 }

@@ -9,7 +9,7 @@ static tally_status open_boundary(const layerwise_stage *s, tally_arena *arena,
 {
     b->comm = s->comm;
     b->spent = s->spent;
-    b->peer = peer;
+    b->peer = tally_nodes_rank_at(s->plan->rank_order, peer);
     b->tag = tag;
     return stage_boundary_open(b, arena);
 }
@@ -19,7 +19,8 @@ static tally_status open_link(const layerwise_stage *s, tally_arena *arena, size
 {
     layerwise_layer *l = &s->plan->layers[i];
     layerwise_link *link = tally_arena_allocate(arena, 1, sizeof *link);
-    const int peer = s->comm->rank - (l < s->begin) + (l + 1 == s->end);
+    const int peer = tally_nodes_position(s->plan->rank_order, s->comm->rank) -
+                     (l < s->begin) + (l + 1 == s->end);
 
     TALLY_TRY(tally_arena_check(arena, "a link between layers"));
     *link = layerwise_plan_link(s->plan, i);
@@ -60,14 +61,15 @@ static tally_status open_workspace(layerwise_stage *s, tally_arena *arena)
 tally_status layerwise_stage_open(layerwise_stage *s, tally_arena *arena)
 {
     const layerwise_plan *plan = s->plan;
-    const int rank = s->comm->rank, stages = (int)plan->stages;
+    const int position = tally_nodes_position(plan->rank_order, s->comm->rank),
+              stages = (int)plan->stages;
 
     s->begin = s->end = plan->layers;
     TALLY_TRY(open_workspace(s, arena));
-    if (rank + 1 >= stages && rank + 1 < s->comm->size)
-        TALLY_TRY(open_reports(s, arena, rank + 1, &s->report_out));
-    if (rank >= stages) return open_reports(s, arena, rank - 1, &s->report_in);
-    const size_t first = plan->first[rank], end = plan->first[rank + 1];
+    if (position + 1 >= stages && position + 1 < s->comm->size)
+        TALLY_TRY(open_reports(s, arena, position + 1, &s->report_out));
+    if (position >= stages) return open_reports(s, arena, position - 1, &s->report_in);
+    const size_t first = plan->first[position], end = plan->first[position + 1];
 
     s->begin += first;
     s->end += end;

@@ -58,6 +58,8 @@ struct tally_learner {
     /* With a pipeline, f is one stage of the model, and this has one rank of each stage in
      * their order; else NULL.  Borrowed; set before a checkpoint is read. */
     tally_comm *stage_comm;
+    /* Groups and stages have consecutive positions in this order (comm/nodes.h).  Borrowed. */
+    const struct tally_nodes *rank_order;
     struct pipeline *pipeline;               /* borrowed: of that stage */
     const struct batch_weighting *weighting; /* borrowed; may be NULL */
     struct batch_shares *shares; /* borrowed; NULL: all replicas have equal batches */

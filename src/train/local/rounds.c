@@ -10,6 +10,7 @@
 #include "train/local/rounds.h"
 
 #include "base/declaration.h"
+#include "comm/nodes.h"
 #include "kernels/vector/arrays.h"
 #include "parallel/exchange/levels.h"
 #include "train/balance/batch_shares.h"
@@ -104,11 +105,13 @@ tally_real *mix_rounds_unsent(const mix_rounds *r)
 double mix_inverse_share(const tally_mix *m)
 {
     const batch_shares *shares = m->terms.learner->shares;
-    const size_t members = m->group ? (size_t)m->group->size : 1;
-    const tally_span own = {(size_t)m->comm->rank * members, members};
+    const int members = m->group ? m->group->size : 1, first = m->comm->rank * members;
+    uint64_t own = 0;
 
     if (!shares) return m->comm->size;
-    return (double)shares->samples.total / (double)batch_shares_sum(shares, own);
+    for (int p = first; p < first + members; p++)
+        own += shares->counts[tally_nodes_rank_at(m->terms.learner->rank_order, p)];
+    return (double)shares->samples.total / (double)own;
 }
 
 tally_status mix_rounds_send(mix_rounds *r, double share)

@@ -27,9 +27,16 @@ typedef struct pass {
     const tally_layer *begin, *end;
 } pass;
 
-static int first_rank(const stage_layout *l, int stage)
+static int first_position(const stage_layout *l, int stage)
 {
     return stage * l->replicas + (stage < l->larger ? stage : l->larger);
+}
+
+static int neighbor(const stage_evaluator *e, const pass *p, int distance)
+{
+    return tally_nodes_rank_at(e->layout.rank_order,
+                               first_position(&e->layout, p->stage + distance) +
+                                   p->replica);
 }
 
 /* Returns the end of the layers if there is no such dense layer. */
@@ -62,12 +69,13 @@ static tally_status read_inputs(stage_evaluator *e, const pass *p, const uint64_
 {
     const tally_source *source = e->net->source;
     const bool is_held_out = p->split == TALLY_VALIDATE && source->validate_count == 0;
-    const int from = first_rank(&e->layout, p->stage - 1) + p->replica;
     tally_request r[2] = {{0}};
 
     if (p->stage == 0)
         return source->ops->fetch(source, is_held_out ? TALLY_TRAIN : p->split, rows, n,
                                   e->x, labels);
+    const int from = neighbor(e, p, -1);
+
     TALLY_TRY(tally_irecv(e->comm, from, STAGE_VALUES_TAG, e->x,
                           n * p->begin->in * sizeof *e->x, &r[0]));
     TALLY_TRY(tally_irecv(e->comm, from, STAGE_LABELS_TAG, labels, n * sizeof *labels,
@@ -91,7 +99,7 @@ static void forward(stage_evaluator *e, const pass *p, size_t n)
 static tally_status send_outputs(stage_evaluator *e, const pass *p, size_t n,
                                  struct stage_rows *m)
 {
-    const int to = first_rank(&e->layout, p->stage + 1) + p->replica;
+    const int to = neighbor(e, p, 1);
     const size_t bytes = n * p->end[-1].out * sizeof *e->x;
 
     memcpy(m->values, e->x, bytes);
@@ -165,10 +173,11 @@ static tally_status score_own_part(stage_evaluator *e, tally_split split,
                                     ? (stage_layout){1, e->layout.replicas, all_layers}
                                     : e->layout;
     pass p = {split, max_rows, layout.stages, layout.replicas};
+    const int position = tally_nodes_position(e->layout.rank_order, e->comm->rank);
 
-    while (first_rank(&layout, p.stage + 1) <= e->comm->rank)
+    while (first_position(&layout, p.stage + 1) <= position)
         p.stage++;
-    p.replica = e->comm->rank - first_rank(&layout, p.stage);
+    p.replica = position - first_position(&layout, p.stage);
     if (p.stage >= p.stages || p.replica == p.replicas) return TALLY_OK;
     p.begin = dense_layer(e, layout.first[p.stage]);
     p.end = dense_layer(e, layout.first[p.stage + 1]);

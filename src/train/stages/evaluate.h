@@ -8,12 +8,14 @@
 
 #include "base/allocation.h"
 #include "comm/collective/records/fold.h"
+#include "comm/nodes.h"
 
-/* Each stage has consecutive ranks.  Ranks after the last stage take no part. */
+/* Each stage has ranks that are consecutive in rank_order.  Ranks after the last stage take no part. */
 typedef struct stage_layout {
     int stages, replicas;
     const size_t *first; /* stage s has the dense layers [first[s], first[s + 1]) */
     int larger; /* the first so many stages end with one more rank, which takes no part */
+    const tally_nodes *rank_order;
 } stage_layout;
 
 typedef struct stage_evaluator {

@@ -7,6 +7,7 @@
 #include "comm/collective/butterfly/merge.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
+#include "comm/nodes.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -193,7 +194,10 @@ tally_status rank_files_assign(rank_files *r, split_folder s, bool same_split,
     tally_status status = tally_agree(c, look(&v, &arena, what, f));
 
     if (!status) status = unite(&v, c);
-    if (!status) status = tally_agree(c, assign(r, &v, what, (size_t)c->rank));
+    if (!status)
+        status = tally_agree(
+            c, assign(r, &v, what,
+                      (size_t)tally_nodes_position(what->rank_order, c->rank)));
     tally_arrays_close(&v.own);
     return status;
 }

@@ -29,7 +29,8 @@ static bool is_sharded(const tally_arrays *own, size_t i)
     return tally_arrays_slot(own, i)->sharing == TALLY_SHARDED;
 }
 
-static tally_status locate(tally_comm *c, const tally_arrays *own, position *positions)
+static tally_status locate(tally_comm *c, const tally_nodes *order,
+                           const tally_arrays *own, position *positions)
 {
     TALLY_SCOPED_ARENA arena = {0};
     TALLY_SCOPED array_record *all = NULL;
@@ -46,12 +47,13 @@ static tally_status locate(tally_comm *c, const tally_arrays *own, position *pos
     }
     TALLY_TRY(tally_gather_new(c, mine, count * sizeof *mine, &all));
     for (size_t k = 0; k < count * (size_t)c->size; k++) {
-        const size_t i = tally_arrays_index(own, all[k].name);
-        const int rank = (int)(k / count);
+        const int rank = tally_nodes_rank_at(order, (int)(k / count));
+        const array_record *record = &all[(size_t)rank * count + k % count];
+        const size_t i = tally_arrays_index(own, record->name);
 
         if (i == own->count || (rank != c->rank && !is_sharded(own, i))) continue;
         if (rank == c->rank) positions[i].offset = positions[i].total;
-        positions[i].total += (size_t)all[k].bytes;
+        positions[i].total += (size_t)record->bytes;
     }
     return TALLY_OK;
 }
@@ -142,13 +144,14 @@ static tally_status check_lengths(split_folder s, const tally_arrays *own,
     return TALLY_OK;
 }
 
-tally_status checkpoint_reshard(split_folder s, tally_comm *c, const tally_arrays *own)
+tally_status checkpoint_reshard(split_folder s, tally_comm *c, const tally_nodes *order,
+                                const tally_arrays *own)
 {
     TALLY_SCOPED_ARENA arena = {0};
     position *positions = tally_arena_allocate(&arena, own->count, sizeof *positions);
 
     TALLY_TRY(tally_agree(c, tally_arena_check(&arena, "%zu offsets", own->count)));
-    TALLY_TRY(locate(c, own, positions));
+    TALLY_TRY(locate(c, order, own, positions));
     for (uint64_t rank = 0; rank < s.manifest->ranks; rank++) {
         char name[32];
 
