@@ -175,9 +175,9 @@ class Rows(unittest.TestCase):
         for method in "", "--compression bf16", "--strategy vote":
             for hosts in 2, 3:
                 flags = f"{DATA} {MODEL} --global-batch-size 240 --steps 2 {method}"
-                one, many = (each * run(f"{flags} --comm sim:ranks={hosts * each},node={each}")["bytes_away_per_rank_per_step"]
-                             for each in (1, 4))
-                self.assertLess(many, 1.15 * one, (method, hosts))
+                one, many = (run(f"{flags} --comm sim:ranks={hosts * m},node={m}")["bytes_away_per_rank_per_step"]
+                             for m in (1, 4))
+                self.assertLess(4 * many, 1.15 * one, (method, hosts))
 
     def test_error_feedback_of_ranks_continues_on_hosts(self):
         flags = f"{FIXED} --compression topk:k=0.1 --comm sim:ranks=10,node=4"
@@ -209,11 +209,12 @@ class Rows(unittest.TestCase):
     def test_the_cost_model_counts_the_rows_of_hosts(self):
         flags, net = f"{DISJOINT} {MODEL} --batch-size 8 --optimizer adamw", "node=4,alpha=50e-6,beta=8e-7"
         for name, ranks, method in ("allreduce", 8, ""), ("gather", 12, "--compression bf16"):
-            table = json.loads(subprocess.check_output(
-                [TALLY, "bench", "predict", *f"{flags} {method} --ranks {ranks} --compute 1e-6 --bare --net sim:{net} --json".split()]))
+            options = f"{flags} {method} --ranks {ranks} --compute 1e-6 --bare --net sim:{net} --json"
+            table = json.loads(subprocess.check_output([TALLY, "bench", "predict", *options.split()]))
             predicted = next(row for row in table["rows"] if row["exchange"] == name)
             result = run(f"{flags} {method} --steps 4 --comm sim:ranks={ranks},{net}")
-            self.assertAlmostEqual(predicted["bytes_per_step"] / result["bytes_sent_per_rank_per_step"], 1, delta=0.1, msg=name)
+            sent = result["bytes_sent_per_rank_per_step"]
+            self.assertAlmostEqual(predicted["bytes_per_step"] / sent, 1, delta=0.1, msg=name)
             self.assertAlmostEqual(1e-3 * predicted["step_ms"] / (result["seconds"] / 4), 1, delta=0.25, msg=name)
 
     def test_the_vote_leaves_untouched_rows(self):

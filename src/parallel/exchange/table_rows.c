@@ -33,15 +33,17 @@ row_compression tally_exchange_row_compression(const tally_exchange *x)
 {
     if (x->ops != &tally_exchange_gather) return (row_compression){0};
     const gather *g = x->options;
-    const gather_state *o = x->inner;
+    const gather_state *o = x->inner; /* NULL in the cost model */
+    const bool has_accurate_replies =
+        o ? o->form == SHARDED && !o->error &&
+                tally_provides(&o->codec.ops->about, o->codec.options, "low_distortion")
+          : (g->memory == NONE || g->memory == AUTO_MEMORY) &&
+                tally_spec_provides(&tally_codec_family, x->codec, "low_distortion");
 
     return (row_compression){
         .codec = x->codec,
         .plugin_owner = x,
-        .codes_sums =
-            g->back == CODED ||
-            (o && g->back != FULL && o->form == SHARDED && !o->error &&
-             tally_provides(&o->codec.ops->about, o->codec.options, "low_distortion")),
+        .codes_sums = g->back == CODED || (g->back != FULL && has_accurate_replies),
         .hops = g->form == ALL       ? ROW_ONE_HOP
                 : g->form == SHARDED ? ROW_TWO_HOPS
                                      : ROW_HOPS_AUTO,
