@@ -25,7 +25,7 @@ string(REPLACE ";" " " TALLY_MODULES "${modules}")
 configure_package_config_file(cmake/TallyConfig.cmake.in TallyConfig.cmake
   INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(TallyConfigVersion.cmake
-  COMPATIBILITY SameMajorVersion)
+  COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/TallyConfig.cmake
   ${PROJECT_BINARY_DIR}/TallyConfigVersion.cmake DESTINATION ${package_dir})
 

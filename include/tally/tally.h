@@ -81,7 +81,7 @@
 #include "tally/status.h"
 #include "tally/sync.h"
 
-#define TALLY_VERSION "0.9.0"
+#define TALLY_VERSION "1.0.0"
 
 #ifdef __cplusplus
 extern "C" {
