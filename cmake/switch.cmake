@@ -8,7 +8,7 @@ set_target_properties(tally_switch PROPERTIES OUTPUT_NAME tally-switch)
 add_dependencies(tally_cli tally_switch)
 
 # Where launch/cluster-links.sh looks for it, and the files that launch/cluster sources.
-set(cluster_parts launch/cluster-hosts.sh launch/cluster-links.sh launch/cluster-paths.sh)
+set(cluster_parts launch/cluster-hosts.sh launch/cluster-links.sh launch/cluster-paths.sh launch/cluster-switches.sh)
 if(SKBUILD)
   install(TARGETS tally_switch DESTINATION tally/native)
   install(FILES ${cluster_parts} DESTINATION tally/native/launch)

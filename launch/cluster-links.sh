@@ -7,12 +7,6 @@
 
 mac_prefix=02:00:0a:4d:00
 
-add_switch() {
-    ip netns add "$switch"
-    ip -n "$switch" link add bridge type bridge
-    ip -n "$switch" link set bridge up
-}
-
 # The bridge cannot learn an address from redirected frames, so it is told.
 connect_host() {
     local there mac
@@ -20,16 +14,18 @@ connect_host() {
     there=$(host "$1")
     printf -v mac '%s:%02x' "$mac_prefix" "$1"
     ip -n "$switch" link add "port$1" type veth peer name eth0 address "$mac" netns "$there"
-    ip -n "$switch" link set "port$1" master bridge up
+    attach_port "$1"
     bridge -n "$switch" fdb replace "$mac" dev "port$1" master static
     printf '%s\n' "addr add 10.77.0.$1/24 dev eth0" "link set eth0 up" "link set lo up" | ip -n "$there" -batch -
+    set_congestion "$1"
     echo "0 2000 65535" >"$state/link.$1"
 }
 
 # limit_end NAMESPACE DEVICE RATE BURST
 limit_end() {
     tc -n "$1" qdisc del dev "$2" root 2>/dev/null || true
-    (($3 == 0)) || tc -n "$1" qdisc add dev "$2" root tbf rate "$3bit" burst "$4" latency "${CLUSTER_QUEUE:-50ms}"
+    # shellcheck disable=SC2046 # two words
+    (($3 == 0)) || tc -n "$1" qdisc add dev "$2" root tbf rate "$3bit" burst "$4" $(queue_limit "$1")
 }
 
 # set_host_link I RATE BURST SEGMENTS: a link that stays as it is keeps its queued packets.
@@ -151,6 +147,7 @@ change_links() {
     touch "$state/rules" "$state/paths"
     { cat "$state/rules" && { (($# == 0)) || printf '%s\n' "$@"; }; } >"$state/rules.new"
     links=$(resolve_rules "$state/rules.new" "$state/paths.new")
+    check_paths "$state/paths.new"
     while read -r -a link; do
         ((${#link[@]} == 0)) || set_host_link "${link[@]}"
     done <<<"$links"
