@@ -215,7 +215,7 @@ static tally_status measure_machine(const bench *b, machine *m)
 
     *m = (machine){.first_of_host = b->comm->node_rank == 0};
     m->memory.read = m->memory.copy = (double)NAN;
-    if (!b->simulated)
+    if (!b->simulated && b->job->call.style != CLI_CSV) /* which does not show it */
         TALLY_TRY(tally_agree(b->comm, bench_memory_measure(BENCH_MEMORY, &m->memory)));
     TALLY_TRY(tally_gather_new(b->comm, m, sizeof *m, &all));
     for (int r = 0; r < b->comm->size; r++) {
