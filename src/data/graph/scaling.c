@@ -7,6 +7,7 @@
  * carry information in their magnitudes, so `auto` leaves a matrix whose columns are comparable.
  * The schema stores [from, by, asinh] for each column. */
 
+#include "base/scalar.h"
 #include "data/graph/node_features.h"
 #include "data/tabular/blocks/statistics.h"
 
@@ -36,13 +37,6 @@ static tally_moments with_zeros(tally_moments m, size_t rows)
     return m;
 }
 
-static int compare(const void *a, const void *b)
-{
-    const double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y);
-}
-
 /* A rare word may have large counts, so a column is too large only by its values in all rows. */
 static bool are_comparable(const tally_csr *m, const tally_moments *nonzero,
                            double *sorted)
@@ -51,7 +45,7 @@ static bool are_comparable(const tally_csr *m, const tally_moments *nonzero,
 
     for (size_t c = 0; c < m->columns; c++)
         if (nonzero[c].count > 0) sorted[n++] = magnitude(&nonzero[c]);
-    qsort(sorted, n, sizeof *sorted, compare);
+    qsort(sorted, n, sizeof *sorted, tally_compare_doubles);
     const double median = n ? sorted[(n - 1) / 2] : 1;
 
     for (size_t c = 0; c < m->columns; c++) {

@@ -93,33 +93,24 @@ static tally_span band_of(const scratch *s, size_t rows)
     return (tally_span){first, rows * (s->band + 1) / s->bands - first};
 }
 
-static size_t most(size_t a, size_t b)
-{
-    return a > b ? a : b;
-}
-
-static size_t round_up(size_t n, size_t to)
-{
-    return (n + to - 1) / to * to;
-}
-
 /* Returns the size of one thread's scratch, in values.  The panels for dx need at most
  * the weights of all taps, with the input channels as outputs. */
 static size_t lay_out_scratch(const tally_conv *c, tally_real *workspace, scratch *s)
 {
     tally_conv_view x = tally_conv_view_x(c);
     tally_conv_view dy = tally_conv_view_dy(c, (size_t[]){0, 0});
-    size_t image =
-        round_up(most(tally_conv_padded_size(&x), tally_conv_padded_size(&dy)), LINE);
+    size_t image = tally_round_up(
+        tally_max(tally_conv_padded_size(&x), tally_conv_padded_size(&dy)), LINE);
     size_t outs = c->out / c->groups, channels = c->x.channels / c->groups;
-    size_t panels =
-        most(tally_conv_panels(&x, c->groups),
-             c->out * c->x.size[0] * c->x.size[1] * round_up(channels, TALLY_PANEL));
+    size_t panels = tally_max(tally_conv_panels(&x, c->groups),
+                              c->out * c->x.size[0] * c->x.size[1] *
+                                  tally_round_up(channels, TALLY_PANEL));
     /* Fused positions read up to one panel of extra columns. */
     if (outs <= TALLY_PANEL / 2 || channels <= TALLY_PANEL / 2)
-        panels += c->x.size[0] * most(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
-    size_t bias = c->groups * round_up(outs, TALLY_PANEL);
-    size_t gradients = round_up(count_weights(c) + c->out, LINE);
+        panels +=
+            c->x.size[0] * tally_max(x.loops.x[1], c->out) * TALLY_PANEL * TALLY_PANEL;
+    size_t bias = c->groups * tally_round_up(outs, TALLY_PANEL);
+    size_t gradients = tally_round_up(count_weights(c) + c->out, LINE);
 
     if (s) {
         s->image = workspace;
@@ -129,15 +120,15 @@ static size_t lay_out_scratch(const tally_conv *c, tally_real *workspace, scratc
         s->gradients = s->bias + bias;
         s->dy = s->gradients + gradients;
     }
-    return 2 * image + panels + bias + gradients + round_up(count_out(c), LINE);
+    return 2 * image + panels + bias + gradients + tally_round_up(count_out(c), LINE);
 }
 
 size_t tally_conv_workspace(const tally_conv *c)
 {
     const tally_conv_method *m = method_of(c);
 
-    return most(tally_gemm_thread_count() * lay_out_scratch(c, NULL, NULL),
-                m ? m->workspace(c) : 0);
+    return tally_max(tally_gemm_thread_count() * lay_out_scratch(c, NULL, NULL),
+                     m ? m->workspace(c) : 0);
 }
 
 /* ---- one image at a time, on one thread ---- */
@@ -220,7 +211,7 @@ static void convolve(const tally_conv *c, const tally_conv_view *v, const scratc
     for (size_t g = 0; g < c->groups; g++)
         convolve_group(v, band_of(s, v->loops.positions[0]), ahead,
                        x + v->x + g * v->reads, w + g * panels,
-                       bias ? bias + g * round_up(outs, TALLY_PANEL) : NULL,
+                       bias ? bias + g * tally_round_up(outs, TALLY_PANEL) : NULL,
                        y + v->y + g * outs);
 }
 
@@ -229,7 +220,7 @@ static void compute_y(const tally_conv *c, size_t count, const scratch *s,
                       tally_real *y)
 {
     tally_conv_view v = tally_conv_view_x(c);
-    size_t outs = v.loops.outs, panels = round_up(outs, TALLY_PANEL);
+    size_t outs = v.loops.outs, panels = tally_round_up(outs, TALLY_PANEL);
 
     choose_mode(c, s->form, &v);
     tally_conv_clear_padding(&v, s->image);

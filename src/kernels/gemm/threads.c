@@ -3,6 +3,7 @@
  * Few threads each take a block of the result and pack its operands themselves.  With many, the
  * blocks are small and that packing would be repeated too often, so they cooperate. */
 
+#include "base/scalar.h"
 #include "kernels/gemm/bf16.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/gemm/packed/packed.h"
@@ -22,11 +23,6 @@ enum { PACKING = 24, BARRIER = 1 << 17 };
 
 static atomic_size_t wanted = 1; /* threads */
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* c cut into a grid of blocks; the last ones have what is left. */
 typedef struct grid {
     tally_way way;
@@ -36,11 +32,6 @@ typedef struct grid {
     const tally_packed_kernel *kernel; /* NULL: the way has none, and no deques */
     tally_deque *deques;
 } grid;
-
-static size_t divide_up(size_t a, size_t b)
-{
-    return (a + b - 1) / b;
-}
 
 /* The cost of a block, per term of the sums. */
 static size_t block_cost(size_t rows, size_t columns)
@@ -59,11 +50,11 @@ static grid grid_of(tally_way way, const tally_gemm *g, size_t threads)
     /* Of the grids with as many blocks across, that with the most down is the best. */
     for (size_t down = 1; down <= threads; down++) {
         down = threads / (threads / down);
-        size_t rows =
-            least(g->p.rows, divide_up(g->p.rows, down * row_unit) * row_unit);
-        size_t columns =
-            least(g->p.columns,
-                  divide_up(g->p.columns, threads / down * column_unit) * column_unit);
+        size_t rows = tally_min(g->p.rows,
+                                tally_divide_up(g->p.rows, down * row_unit) * row_unit);
+        size_t columns = tally_min(
+            g->p.columns,
+            tally_divide_up(g->p.columns, threads / down * column_unit) * column_unit);
         size_t cost = block_cost(rows, columns);
 
         if (cost >= least_cost) continue;
@@ -87,13 +78,13 @@ static void multiply(tally_way way, const tally_gemm *g)
 static void multiply_block(const grid *k, size_t part)
 {
     tally_gemm g = *k->whole;
-    size_t across = divide_up(g.p.columns, k->columns);
+    size_t across = tally_divide_up(g.p.columns, k->columns);
     size_t i = part / across * k->rows, j = part % across * k->columns;
     size_t in_a = i * (g.turn == TALLY_TN ? 1 : g.row_a);
     size_t in_b = j * (g.turn == TALLY_NT ? g.row_b : 1);
 
-    g.p.rows = least(k->rows, g.p.rows - i);
-    g.p.columns = least(k->columns, g.p.columns - j);
+    g.p.rows = tally_min(k->rows, g.p.rows - i);
+    g.p.columns = tally_min(k->columns, g.p.columns - j);
     g.c += i * g.row_c + j;
     if (g.bias) g.bias += j;
     if (g.half_a) {
@@ -140,10 +131,10 @@ static size_t count_blocks(const tally_gemm *g, tally_way way, size_t threads)
 /* The cost for one of the threads, per term.  The shared operands come from a slower cache. */
 static double cooperative_cost(tally_product p, size_t threads)
 {
-    const size_t tiles = divide_up(p.rows, TALLY_PACKED_ROWS) *
-                         divide_up(p.columns, TALLY_PACKED_COLUMNS);
+    const size_t tiles = tally_divide_up(p.rows, TALLY_PACKED_ROWS) *
+                         tally_divide_up(p.columns, TALLY_PACKED_COLUMNS);
     const size_t values =
-        divide_up(tiles, threads) * TALLY_PACKED_ROWS * TALLY_PACKED_COLUMNS;
+        tally_divide_up(tiles, threads) * TALLY_PACKED_ROWS * TALLY_PACKED_COLUMNS;
 
     return 1.1 * ((double)values +
                   (double)(PACKING * (p.rows + p.columns)) / (double)threads) +
@@ -185,8 +176,9 @@ void tally_gemm_share(const tally_gemm *g)
         return;
     tally_deque deques[TALLY_TEAM_MOST];
 
-    k.blocks = divide_up(g->p.rows, k.rows) * divide_up(g->p.columns, k.columns);
-    k.threads = least(threads, k.blocks);
+    k.blocks =
+        tally_divide_up(g->p.rows, k.rows) * tally_divide_up(g->p.columns, k.columns);
+    k.threads = tally_min(threads, k.blocks);
     if (kernel && way >= TALLY_PACKED) {
         k.kernel = kernel;
         k.deques = memset(deques, 0, k.blocks * sizeof *deques);
@@ -224,7 +216,7 @@ void tally_gemm_tn(tally_product p, const tally_real *a, const tally_real *b, bo
 
 void tally_gemm_threads(size_t threads)
 {
-    atomic_store(&wanted, threads > 0 ? least(threads, TALLY_TEAM_MOST) : 1);
+    atomic_store(&wanted, threads > 0 ? tally_min(threads, TALLY_TEAM_MOST) : 1);
     tally_gemm_serialize_blas();
 }
 
