@@ -13,6 +13,7 @@
 #include "base/digits.h"
 #include "base/system/space.h"
 #include "base/text.h"
+#include "data/compare.h"
 #include "data/io/private.h"
 
 #include <dirent.h>
@@ -129,23 +130,16 @@ static bool path_of(const tally_cache *c, uint64_t key, char path[TALLY_PATH_MOS
 /* ---- eviction ---- */
 
 typedef struct entry {
-    uint64_t used; /* nanoseconds; first, for `compare` */
+    uint64_t used; /* nanoseconds; first, as the sort key */
     uint64_t key, bytes;
 } entry;
-
-static int compare(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
 
 tally_status tally_cache_keep(tally_cache *c, const uint64_t *keys, size_t count)
 {
     c->kept = calloc(count + 1, sizeof *keys);
     if (!c->kept) return TALLY_FAIL(MEMORY, "no memory for %zu file names", count);
     memcpy(c->kept, keys, count * sizeof *keys);
-    qsort(c->kept, count, sizeof *keys, compare);
+    qsort(c->kept, count, sizeof *keys, tally_compare_uint64);
     c->kept_count = count;
     pthread_mutex_lock(&lock);
     c->next = in_use;
@@ -172,7 +166,8 @@ static bool is_kept(uint64_t key)
 
     pthread_mutex_lock(&lock);
     for (const tally_cache *c = in_use; c && !found; c = c->next)
-        found = bsearch(&key, c->kept, c->kept_count, sizeof key, compare) != NULL;
+        found = bsearch(&key, c->kept, c->kept_count, sizeof key,
+                        tally_compare_uint64) != NULL;
     pthread_mutex_unlock(&lock);
     return found;
 }
@@ -240,7 +235,7 @@ tally_status tally_cache_reserve(const tally_cache *c, uint64_t bytes)
             "the prepared data needs at least %s MB more, and the disk of %s has %s MB left; " ADVICE,
             TALLY_DIGITS(1e-6 * (double)bytes, 3), c->folder,
             TALLY_DIGITS(1e-6 * available, 3));
-    if (count) qsort(e, count, sizeof *e, compare);
+    if (count) qsort(e, count, sizeof *e, tally_compare_uint64);
     for (size_t i = 0;
          i < count && (total > (double)c->limit || available < (double)bytes + margin);
          i++) {
@@ -273,7 +268,7 @@ static bool evict_older_half(const tally_cache *c)
     const size_t count = entries.n / sizeof(entry);
     entry *e = entries.at;
 
-    if (count) qsort(e, count, sizeof *e, compare);
+    if (count) qsort(e, count, sizeof *e, tally_compare_uint64);
     for (size_t i = 0; i < count; i++)
         total += e[i].bytes;
     for (size_t i = 0; i < count && 2 * freed <= total; freed += e[i++].bytes)

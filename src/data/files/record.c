@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/mirror.h"
 #include "base/text.h"
+#include "data/compare.h"
 #include "data/files/names.h"
 #include "data/json.h"
 #include "data/messages/name_list.h"
@@ -145,11 +146,6 @@ static tally_status find_list(search *s, const json_t *stored, const char *root,
     return TALLY_OK;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static tally_status find_new_files(tally_file_record *r, search *s,
                                    const tally_file_list now[3], const char *path)
 {
@@ -162,12 +158,13 @@ static tally_status find_new_files(tally_file_record *r, search *s,
     for (size_t split = 0; split < 3; split++)
         for (size_t i = 0; i < s->found.of[split].count; i++)
             known[n++] = s->found.of[split].path[i];
-    qsort(known, n, sizeof *known, compare_paths);
+    qsort(known, n, sizeof *known, tally_compare_strings);
     for (size_t split = 0; split < 3; split++) {
         tally_name_list added = {0};
 
         for (size_t i = 0; s->found.splits >> split & 1 && i < now[split].count; i++)
-            if (!bsearch(&now[split].path[i], known, n, sizeof *known, compare_paths))
+            if (!bsearch(&now[split].path[i], known, n, sizeof *known,
+                         tally_compare_strings))
                 tally_name_list_add(&added, now[split].path[i] + s->found.root, NULL);
         const bool grows = s->may_grow >> split & 1 && added.count &&
                            now[split].count == s->found.of[split].count + added.count;

@@ -4,6 +4,7 @@
 
 #include "base/allocation.h"
 #include "data/blocks/hosts.h"
+#include "data/compare.h"
 #include "data/units/moments.h"
 
 #include <stdlib.h>
@@ -32,11 +33,6 @@ tally_status tally_hosts_sum(uint64_t *v, uint64_t *before, size_t n)
     return TALLY_OK;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* names: distinct, each with its NUL. */
 static tally_status add_classes(tally_image_schema *s, tally_passage names)
 {
@@ -45,13 +41,15 @@ static tally_status add_classes(tally_image_schema *s, tally_passage names)
 
     for (const char *name = names.at; name < names.at + names.n;
          name += strlen(name) + 1) {
-        if (bsearch(&name, s->name, sorted, sizeof *s->name, compare_names)) continue;
+        if (bsearch(&name, s->name, sorted, sizeof *s->name, tally_compare_strings))
+            continue;
         TALLY_TRY(
             tally_array_reserve(&s->name, &capacity, s->classes + 1, sizeof *s->name));
         if (!(s->name[s->classes++] = strdup(name)))
             return TALLY_FAIL(MEMORY, "no memory for classes");
     }
-    if (s->classes > sorted) qsort(s->name, s->classes, sizeof *s->name, compare_names);
+    if (s->classes > sorted)
+        qsort(s->name, s->classes, sizeof *s->name, tally_compare_strings);
     return TALLY_OK;
 }
 

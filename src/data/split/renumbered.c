@@ -3,6 +3,7 @@
 #include "data/split/renumbered.h"
 
 #include "base/scalar.h"
+#include "data/compare.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,13 +15,6 @@ typedef struct renumbered {
     size_t count;
     tally_row_swap swaps[]; /* sorted by row, their first member */
 } renumbered;
-
-static int compare_rows(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
 
 static void close_renumbered(tally_source *s)
 {
@@ -39,7 +33,7 @@ const uint64_t *tally_original_rows(const tally_source *s, tally_split split,
 
     for (size_t i = 0; i < n; i++) {
         const tally_row_swap *found =
-            bsearch(&rows[i], t->swaps, t->count, sizeof *found, compare_rows);
+            bsearch(&rows[i], t->swaps, t->count, sizeof *found, tally_compare_uint64);
 
         workspace[i] = found ? found->becomes : rows[i];
     }
@@ -70,7 +64,7 @@ tally_status tally_source_renumber(tally_source *s, const tally_row_swap *swaps,
     if (!t) return TALLY_FAIL(MEMORY, "no memory to renumber %zu rows", count);
     *t = (renumbered){*s->ops, t, s->ops, count};
     memcpy(t->swaps, swaps, count * sizeof *swaps);
-    qsort(t->swaps, count, sizeof *swaps, compare_rows);
+    qsort(t->swaps, count, sizeof *swaps, tally_compare_uint64);
     t->ops.fetch = fetch;
     t->ops.close = close_renumbered;
     s->ops = &t->ops;

@@ -2,6 +2,7 @@
 
 #include "optim/estimator/passes.h"
 
+#include "data/compare.h"
 #include "model/buffers.h"
 
 #include <assert.h>
@@ -9,13 +10,6 @@
 #include <string.h>
 
 /* ---- the samples of a rank ---- */
-
-static int by_row(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return x < y ? -1 : x > y;
-}
 
 tally_status estimator_shard_open(tally_estimator *e)
 {
@@ -40,7 +34,7 @@ tally_status estimator_shard_open(tally_estimator *e)
     TALLY_TRY(tally_arena_check(&own->memory, "%zu samples and %zu weights", own->count,
                                 length));
     tally_sampler_rows(p, TALLY_TRAIN, e->rank, 0, own->count, own->rows);
-    qsort(own->rows, own->count, sizeof *own->rows, by_row);
+    qsort(own->rows, own->count, sizeof *own->rows, tally_compare_uint64);
     return TALLY_OK;
 }
 
@@ -54,7 +48,8 @@ void estimator_shard_close(tally_estimator *e)
 
 size_t estimator_shard_find(const estimator_shard *own, uint64_t row)
 {
-    const uint64_t *found = bsearch(&row, own->rows, own->count, sizeof row, by_row);
+    const uint64_t *found =
+        bsearch(&row, own->rows, own->count, sizeof row, tally_compare_uint64);
 
     assert(found);
     return (size_t)(found - own->rows);

@@ -8,6 +8,7 @@
 
 #include "run/setup/reference_file.h"
 
+#include "data/compare.h"
 #include "data/holdout.h"
 #include "model/weights/safetensors.h"
 
@@ -74,13 +75,6 @@ typedef struct entry {
     double reference[2];
 } entry;
 
-static int compare_hashes(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 /* Equal pairs may differ by rounding, so a pair in its old place gets its own values. */
 static void look_up(net_pairs *p, entry *stored, size_t count)
 {
@@ -89,10 +83,10 @@ static void look_up(net_pairs *p, entry *stored, size_t count)
     for (; same < p->count && same < count && stored[same].hash == hash_pair(p, same);
          same++)
         memcpy(p->reference[same], stored[same].reference, sizeof *p->reference);
-    qsort(stored, count, sizeof *stored, compare_hashes);
+    qsort(stored, count, sizeof *stored, tally_compare_uint64);
     for (size_t i = same; i < p->count; i++) {
         const entry *found = bsearch(&(uint64_t){hash_pair(p, i)}, stored, count,
-                                     sizeof *stored, compare_hashes);
+                                     sizeof *stored, tally_compare_uint64);
 
         if (found) memcpy(p->reference[i], found->reference, sizeof *p->reference);
     }

@@ -3,6 +3,7 @@
 #include "data/image/folder/subfolders.h"
 
 #include "base/file.h"
+#include "data/compare.h"
 #include "data/image/decode/decode.h"
 #include "data/image/folder/names.h"
 
@@ -18,11 +19,6 @@ void tally_subfolders_close(tally_subfolders *l)
         free(l->name[i]);
     free(l->name);
     *l = (tally_subfolders){0};
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 static bool add_entry(tally_subfolders *l, const char *path, DIR *folder,
@@ -62,6 +58,6 @@ tally_status tally_subfolders_read(tally_subfolders *l, const char *root,
     while (good && (entry = readdir(folder)))
         good = add_entry(l, path, folder, entry);
     closedir(folder);
-    if (l->count) qsort(l->name, l->count, sizeof *l->name, compare_names);
+    if (l->count) qsort(l->name, l->count, sizeof *l->name, tally_compare_strings);
     return good ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory to list %s", path);
 }

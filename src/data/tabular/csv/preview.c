@@ -6,6 +6,7 @@
 #include "data/tabular/csv/preview.h"
 
 #include "base/allocation.h"
+#include "data/compare.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -199,13 +200,6 @@ static void add_value(tally_profile *p, const tally_cell *c, size_t line)
     p->numbers++;
 }
 
-static int compare_hashes(const void *first, const void *second)
-{
-    const uint64_t a = *(const uint64_t *)first, b = *(const uint64_t *)second;
-
-    return (a > b) - (a < b);
-}
-
 /* The cells of such a record may be in the wrong columns.  R's header lacks one name. */
 static bool has_other_width(const tally_preview *p, size_t i)
 {
@@ -226,7 +220,7 @@ tally_profile tally_preview_profile(const tally_preview *p, size_t first, size_t
         hash[c.values] = XXH3_64bits(cell.at, cell.n);
         add_value(&c, &cell, p->line[i]);
     }
-    qsort(hash, c.values, sizeof *hash, compare_hashes);
+    qsort(hash, c.values, sizeof *hash, tally_compare_uint64);
     for (size_t i = 0; i < c.values; i++)
         c.distinct += i == 0 || hash[i] != hash[i - 1];
     c.rising = c.rising && c.whole == c.values && c.values > 1;
