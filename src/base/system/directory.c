@@ -167,3 +167,19 @@ tally_status tally_directory_exchange(const char *a, const char *b)
     rename(aside, b);
     return status;
 }
+
+bool tally_exists_in(const char *folder, const char *name)
+{
+    char path[TALLY_PATH_MOST];
+
+    return tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
+           tally_file_exists(path);
+}
+
+bool tally_is_same_file(const char *a, const char *b)
+{
+    struct stat first, second;
+
+    return stat(a, &first) == 0 && stat(b, &second) == 0 &&
+           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}

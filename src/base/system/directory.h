@@ -34,4 +34,10 @@ tally_status tally_rename(const char *from, const char *to);
 /* Gives each directory the name of the other, likewise. */
 tally_status tally_directory_exchange(const char *a, const char *b);
 
+/* tally_file_exists for a name below a folder; false if the path is too long. */
+bool tally_exists_in(const char *folder, const char *name);
+
+/* Whether both paths lead to one existing file or directory. */
+bool tally_is_same_file(const char *a, const char *b);
+
 #endif

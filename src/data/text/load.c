@@ -14,6 +14,7 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/mirror.h"
+#include "base/system/directory.h"
 #include "data/text/gpt2.h"
 #include "data/text/tokenizer/classes.h"
 #include "data/text/tokenizer/definition.h"
@@ -32,14 +33,6 @@
 
 static const size_t file_most = (size_t)128 << 20;
 static const char end_of_text[] = "<|endoftext|>";
-
-static bool holds(const char *folder, const char *name)
-{
-    char path[TALLY_PATH_MOST];
-
-    return tally_path(path, "%s/%s", folder, name) == TALLY_OK &&
-           tally_file_exists(path);
-}
 
 /* ---- from files ---- */
 
@@ -108,15 +101,16 @@ static tally_status read_folder(tally_tokens *t, const char *folder, json_t *set
     TALLY_TRY(tally_path(path, "%s/tokenizer.json", folder));
     if (tally_file_exists(path))
         TALLY_TRY(read_definition(t, path, settings, !of_model));
-    else if (holds(folder, "vocab.json") || holds(folder, "merges.txt"))
+    else if (tally_exists_in(folder, "vocab.json") ||
+             tally_exists_in(folder, "merges.txt"))
         TALLY_TRY(read_gpt2(t, folder, settings));
-    else if (holds(folder, "vocab.txt"))
+    else if (tally_exists_in(folder, "vocab.txt"))
         TALLY_TRY(read_word_list(t, folder, settings, !of_model));
     else
         return TALLY_FAIL(
             FILE, "%s has neither tokenizer.json nor vocab.json and merges.txt%s",
             folder,
-            holds(folder, "tokenizer.model")
+            tally_exists_in(folder, "tokenizer.model")
                 ? "; convert its tokenizer.model with transformers' "
                   "AutoTokenizer.save_pretrained"
                 : "");
@@ -144,7 +138,7 @@ static tally_status read_path(tally_tokens *t, const char *path, bool of_model)
 
 tally_status tally_tokens_read(tally_tokens *t, const char *path)
 {
-    return read_path(t, path, holds(path, "config.json"));
+    return read_path(t, path, tally_exists_in(path, "config.json"));
 }
 
 tally_status tally_tokens_import(tally_tokens *t, const char *path)
@@ -156,10 +150,10 @@ tally_status tally_tokens_read_basic(tally_tokens *t, const char *path)
 {
     json_auto_t *settings = NULL;
 
-    if (!holds(path, ".")) return tally_tokens_read(t, path);
+    if (!tally_exists_in(path, ".")) return tally_tokens_read(t, path);
     *t = (tally_tokens){0};
     TALLY_TRY(tally_tokenizer_settings_read_basic(&settings, path));
-    return read_folder(t, path, settings, holds(path, "config.json"));
+    return read_folder(t, path, settings, tally_exists_in(path, "config.json"));
 }
 
 /* ---- the schema ---- */
@@ -229,7 +223,8 @@ static tally_status read_with_recorded(tally_tokens *t, const json_t *schema,
     json_t *recorded = json_object_get(schema, "settings");
     json_auto_t *current = NULL;
 
-    if (!recorded || !holds(path, ".")) return tally_tokens_read_basic(t, path);
+    if (!recorded || !tally_exists_in(path, "."))
+        return tally_tokens_read_basic(t, path);
     TALLY_TRY(tally_tokenizer_settings_read(&current, path));
     if (tally_tokenizer_settings_hash(current) !=
         json_integer_value(json_object_get(schema, "settings_hash")))
@@ -240,7 +235,7 @@ static tally_status read_with_recorded(tally_tokens *t, const json_t *schema,
     json_object_set(recorded, added_key, json_object_get(current, added_key));
     const bool is_revised = !json_equal(recorded, current);
 
-    TALLY_TRY(read_folder(t, path, recorded, holds(path, "config.json")));
+    TALLY_TRY(read_folder(t, path, recorded, tally_exists_in(path, "config.json")));
     t->tokenizer->is_revised = is_revised;
     return TALLY_OK;
 }

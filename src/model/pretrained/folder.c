@@ -7,6 +7,7 @@
  *     model.safetensors.index.json    the index of their shards */
 
 #include "base/allocation.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "model/pretrained/pretrained.h"
 
@@ -16,13 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-
-static bool has_file(const char *dir, const char *name)
-{
-    char path[TALLY_PATH_MOST];
-
-    return tally_path(path, "%s/%s", dir, name) == TALLY_OK && tally_file_exists(path);
-}
 
 static bool ends_with(const char *text, const char *ending)
 {
@@ -44,14 +38,17 @@ static bool has_file_ending(const char *dir, const char *ending)
 
 bool tally_pretrained_is_folder(const char *dir)
 {
-    return has_file(dir, "config.json") && !has_file(dir, "manifest.json");
+    return tally_exists_in(dir, "config.json") &&
+           !tally_exists_in(dir, "manifest.json");
 }
 
 bool tally_pretrained_is_meant(const char *path)
 {
-    if (has_file(path, "manifest.json") || has_file(path, "checkpoints")) return false;
-    return has_file(path, "config.json") || has_file(path, "adapter_config.json") ||
-           ends_with(path, ".gguf") || has_file_ending(path, ".gguf");
+    if (tally_exists_in(path, "manifest.json") || tally_exists_in(path, "checkpoints"))
+        return false;
+    return tally_exists_in(path, "config.json") ||
+           tally_exists_in(path, "adapter_config.json") || ends_with(path, ".gguf") ||
+           has_file_ending(path, ".gguf");
 }
 
 /* ---- advice ---- */
@@ -98,16 +95,16 @@ static tally_status check_folder(const char *dir)
                           "config.json and model.safetensors (a list of layers is "
                           "--model file:path=FILE)",
                           dir);
-    if (has_file(dir, "config.json")) return TALLY_OK;
+    if (tally_exists_in(dir, "config.json")) return TALLY_OK;
     if (has_file_ending(dir, ".gguf")) return refuse_gguf(dir);
     const char *advice =
-        has_file(dir, "adapter_config.json")
+        tally_exists_in(dir, "adapter_config.json")
             ? "it holds a PEFT adapter: name its base model instead, and give this folder "
               "to --adapter"
-        : has_file(dir, "manifest.json")
+        : tally_exists_in(dir, "manifest.json")
             ? "it is a run folder: continue from it with --resume or --init-from, or make "
               "it a model folder with tally export --format hf"
-        : has_file(dir, "snapshots")
+        : tally_exists_in(dir, "snapshots")
             ? "it is in Hugging Face's cache: give the folder below snapshots/"
             : "expected a model folder as save_pretrained writes it";
     return TALLY_FAIL(FILE, "%s has no config.json; %s", dir, advice);
@@ -115,8 +112,8 @@ static tally_status check_folder(const char *dir)
 
 static tally_status refuse_weights(const char *dir)
 {
-    if (has_file(dir, "pytorch_model.bin") ||
-        has_file(dir, "pytorch_model.bin.index.json"))
+    if (tally_exists_in(dir, "pytorch_model.bin") ||
+        tally_exists_in(dir, "pytorch_model.bin.index.json"))
         return TALLY_FAIL(
             UNSUPPORTED,
             "%s has its weights in pytorch_model.bin, a Python pickle; "
@@ -155,9 +152,9 @@ tally_status tally_pretrained_read_config(tally_pretrained_config *c, const char
 
     TALLY_TRY(check_folder(dir));
     TALLY_TRY(read_json(c, dir, "config.json", tally_pretrained_config_parse));
-    if (c->backbone.preprocessing.is_assumed && has_file(dir, processor))
+    if (c->backbone.preprocessing.is_assumed && tally_exists_in(dir, processor))
         return read_json(c, dir, processor, tally_pretrained_config_add_processor);
-    if (!has_file(dir, generation)) return TALLY_OK;
+    if (!tally_exists_in(dir, generation)) return TALLY_OK;
     return read_json(c, dir, generation, tally_pretrained_config_add_generation);
 }
 
@@ -201,12 +198,12 @@ tally_status tally_pretrained_spec(const char *dir, char *spec, size_t most)
 
 static tally_status map_weights(tally_pretrained *p)
 {
-    const char *name = has_file(p->dir, "model.safetensors")
+    const char *name = tally_exists_in(p->dir, "model.safetensors")
                            ? "model.safetensors"
                            : "model.safetensors.index.json";
     char path[TALLY_PATH_MOST];
 
-    if (!has_file(p->dir, name)) return refuse_weights(p->dir);
+    if (!tally_exists_in(p->dir, name)) return refuse_weights(p->dir);
     TALLY_TRY(
         tally_path(path, "%s%s%s", p->dir, ends_with(p->dir, "/") ? "" : "/", name));
     return tally_weight_files_read(&p->files, path);

@@ -4,6 +4,7 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
+#include "base/system/directory.h"
 #include "data/json.h"
 #include "data/text/tokenizer/settings.h"
 #include "model/tuning/adapter.h"
@@ -13,11 +14,8 @@ static const char config_name[] = "adapter_config.json";
 
 bool tally_is_adapter_folder(const char *path)
 {
-    char file[TALLY_PATH_MOST];
-
     return *path && !tally_pretrained_is_folder(path) &&
-           tally_path(file, "%s/%s", path, config_name) == TALLY_OK &&
-           tally_file_exists(file);
+           tally_exists_in(path, config_name);
 }
 
 /* A folder that cannot be read counts, so that its reader reports it. */

@@ -1,5 +1,6 @@
 /* files.c — the files that the input of `tally predict` stands for. */
 
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/files/record.h"
 #include "tools/predict/input.h"
@@ -9,14 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
-
-static bool is_same_file(const char *a, const char *b)
-{
-    struct stat first, second;
-
-    return stat(a, &first) == 0 && stat(b, &second) == 0 &&
-           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
-}
 
 tally_status predict_input_list(predict_input *r, const char *path,
                                 const char *extensions, const char *output)
@@ -33,7 +26,8 @@ tally_status predict_input_list(predict_input *r, const char *path,
     const tally_file_list *l = &f.of[split];
 
     for (size_t i = 0; i < l->count; i++) {
-        if (output && strcmp(l->path[i], path) != 0 && is_same_file(output, l->path[i]))
+        if (output && strcmp(l->path[i], path) != 0 &&
+            tally_is_same_file(output, l->path[i]))
             return TALLY_FAIL(
                 OPTION,
                 "the output %s is one of the parts of %s; write it to another folder",

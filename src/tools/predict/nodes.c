@@ -4,6 +4,7 @@
  *     --data SPEC         the test nodes, numbered as the samples of any source; the ID comes last */
 
 #include "base/option.h"
+#include "base/system/directory.h"
 #include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
@@ -55,11 +56,9 @@ static tally_status check_output(const char *output, const tally_about *about,
                                  const void *options, const char *key)
 {
     char text[TALLY_OPTION_TEXT_MOST];
-    struct stat in, out;
 
-    if (output && stat(output, &out) == 0 &&
-        stat(tally_options_get(about, options, key, text), &in) == 0 &&
-        in.st_dev == out.st_dev && in.st_ino == out.st_ino)
+    if (output &&
+        tally_is_same_file(output, tally_options_get(about, options, key, text)))
         return TALLY_FAIL(OPTION, "%s is a file of the graph; choose another --output",
                           output);
     return TALLY_OK;

@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/option.h"
 #include "base/spec/pairs.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/messages/advice.h"
 #include "data/note.h"
@@ -49,14 +50,6 @@ bool cli_test_data_is_named(const tally_run *run)
            typed(run, "data.dir") || typed(run, "data.test");
 }
 
-static bool is_same_folder(const char *a, const char *b)
-{
-    struct stat first, second;
-
-    return stat(a, &first) == 0 && stat(b, &second) == 0 &&
-           first.st_dev == second.st_dev && first.st_ino == second.st_ino;
-}
-
 /* Another folder of images is the test set, unless a split or a fraction is asked for.  A
  * table of labels that the run names belongs to its training folder. */
 static tally_status choose_test_folder(tally_run *run, bool has_split, char *test)
@@ -72,7 +65,7 @@ static tally_status choose_test_folder(tally_run *run, bool has_split, char *tes
     TALLY_TRY(get_path(run->options->data, "labels", labels));
     if (tally_text_real(test, &(double){0})) {
         const bool is_other =
-            (data || typed(run, "data.dir")) && !is_same_folder(dir, trained);
+            (data || typed(run, "data.dir")) && !tally_is_same_file(dir, trained);
 
         *test = '\0';
         if (!is_other || has_split || typed(run, "data.test") ||
@@ -86,7 +79,7 @@ static tally_status choose_test_folder(tally_run *run, bool has_split, char *tes
         TALLY_TRY(tally_run_set(run, "data.test", test));
     }
     if (data || typed(run, "data.labels") || strcmp(labels, "names") == 0 ||
-        strcmp(labels, "folders") == 0 || is_same_folder(test, trained))
+        strcmp(labels, "folders") == 0 || tally_is_same_file(test, trained))
         return TALLY_OK;
     return tally_run_set(run, "data.labels", "auto");
 }
