@@ -1,4 +1,4 @@
-/* json.h — parses JSON as Python writes it, and reads optional strings of an object. */
+/* json.h — parses JSON as Python writes it, and reads optional values of an object. */
 
 #ifndef TALLY_DATA_JSON_H
 #define TALLY_DATA_JSON_H
@@ -23,6 +23,15 @@ static inline const char *tally_json_text_at(const json_t *json, const char *key
 static inline bool tally_json_has_type(const json_t *json, const char *type)
 {
     return strcmp(tally_json_text_at(json, "type"), type) == 0;
+}
+
+/* `otherwise` if the key is absent or is no number. */
+static inline double tally_json_number_at(const json_t *json, const char *key,
+                                          double otherwise)
+{
+    const json_t *value = json_object_get(json, key);
+
+    return json_is_number(value) ? json_number_value(value) : otherwise;
 }
 
 #endif

@@ -7,6 +7,7 @@
  * It is replaced at once or not at all, so that a kill costs the trials under way alone. */
 
 #include "base/file.h"
+#include "data/json.h"
 #include "parallel/plugin/plugins.h"
 #include "tools/console/json.h"
 #include "tools/tune/tune.h"
@@ -148,13 +149,6 @@ tally_status tune_record_take(tune_plan *plan, const json_t *record)
                       plan->out, tally_error_sentence());
 }
 
-static double number_of(const json_t *of, const char *name, double missing)
-{
-    const json_t *number = json_object_get(of, name);
-
-    return json_is_number(number) ? json_number_value(number) : missing;
-}
-
 static bool take_trial(const tune_plan *plan, const json_t *json, tally_trial *t)
 {
     const json_t *values = json_object_get(json, "values"),
@@ -162,9 +156,9 @@ static bool take_trial(const tune_plan *plan, const json_t *json, tally_trial *t
     const char *why = json_string_value(json_object_get(json, "why"));
 
     *t = (tally_trial){.state = TALLY_TRIAL_ENDED,
-                       .loss = number_of(json, "loss", (double)INFINITY),
-                       .accuracy = number_of(json, "accuracy", (double)NAN),
-                       .seconds = number_of(json, "seconds", (double)NAN),
+                       .loss = tally_json_number_at(json, "loss", (double)INFINITY),
+                       .accuracy = tally_json_number_at(json, "accuracy", (double)NAN),
+                       .seconds = tally_json_number_at(json, "seconds", (double)NAN),
                        .epochs = count_of(json, "epochs"),
                        .cut = json_is_true(json_object_get(json, "cut"))};
     snprintf(t->why, sizeof t->why, "%s", why ? why : "");

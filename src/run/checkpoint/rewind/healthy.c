@@ -47,13 +47,6 @@ static uint64_t *healthy_step_of(const tally_run *run)
 
 /* ---- in the description ---- */
 
-static double number_at(const json_t *json, const char *key, double otherwise)
-{
-    const json_t *value = json_object_get(json, key);
-
-    return json_is_number(value) ? json_number_value(value) : otherwise;
-}
-
 static tally_status note_loss(void *context, uint64_t step, tally_reading line)
 {
     double *last = context;
@@ -75,10 +68,12 @@ static tally_status read_health(const tally_folder *f, stored_health *h)
     if (f->loaded_step && !json)
         TALLY_TRY(tally_metrics_visit_run(f->path, "train/loss", note_loss, &reached));
     *h = (stored_health){
-        {number_at(json, "initial_sum", 0), number_at(json, "initial_count", 0)},
-        {number_at(json, "recent_sum",  0), number_at(json, "recent_count",  0)},
-        number_at(json, "best_window", reached),
-        number_at(json, "lowest", reached),
+        {tally_json_number_at(json, "initial_sum", 0),
+         tally_json_number_at(json, "initial_count", 0)},
+        {tally_json_number_at(json, "recent_sum",  0),
+         tally_json_number_at(json, "recent_count",  0)},
+        tally_json_number_at(json, "best_window", reached),
+        tally_json_number_at(json, "lowest", reached),
         (uint64_t)json_integer_value(json_object_get(json, "healthy_step")),
         (uint64_t)json_integer_value(json_object_get(json, "advised_step"))
     };

@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
+#include "data/json.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -17,16 +18,12 @@
 
 double html_number(const json_t *object, const char *key)
 {
-    const json_t *value = json_object_get(object, key);
-
-    return json_is_number(value) ? json_number_value(value) : (double)NAN;
+    return tally_json_number_at(object, key, (double)NAN);
 }
 
 const char *html_text(const json_t *object, const char *key)
 {
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text ? text : "";
+    return tally_json_text_at(object, key);
 }
 
 const char *html_cell_text(const json_t *object, const char *key,
