@@ -24,6 +24,17 @@ static inline double tally_dot(const tally_real *a, const tally_real *b, size_t 
            ((sum[1] + sum[5]) + (sum[3] + sum[7]));
 }
 
+/* One sum in the order of the indices, which rounds differently from tally_dot. */
+static inline double tally_serial_dot(const tally_real *a, const tally_real *b,
+                                      size_t n)
+{
+    double sum = 0;
+
+    for (size_t i = 0; i < n; i++)
+        sum += (double)a[i] * (double)b[i];
+    return sum;
+}
+
 typedef struct tally_dot_job {
     const tally_real *a, *b;
     size_t n, blocks;

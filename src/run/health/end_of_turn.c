@@ -8,6 +8,7 @@
 #include "run/health/end_of_turn.h"
 
 #include "data/json.h"
+#include "kernels/vector/dot.h"
 #include "model/tuning/tuning.h"
 #include "train/observer.h"
 
@@ -36,15 +37,6 @@ static const tally_frozen *find_output_layer(const tally_net *net, size_t classe
     return NULL;
 }
 
-static double dot(const tally_real *a, const tally_real *b, size_t n)
-{
-    double sum = 0;
-
-    for (size_t i = 0; i < n; i++)
-        sum += (double)a[i] * (double)b[i];
-    return sum;
-}
-
 static double max_cosine_of(const tally_pretrained_config *c, size_t token)
 {
     for (size_t i = 0; i < c->eos_count; i++)
@@ -62,17 +54,18 @@ static bool looks_untrained(const tally_frozen *w, size_t token, double max_cosi
     tally_real *other = own + width;
 
     tally_frozen_read(w, token * width, width, own);
-    const double norm = sqrt(dot(own, own, width));
+    const double norm = sqrt(tally_serial_dot(own, own, width));
 
     for (size_t i = 0; i < SAMPLES; i++) {
         tally_frozen_read(w, i * rows / SAMPLES * width, width, other);
-        mean += sqrt(dot(other, other, width)) / SAMPLES;
+        mean += sqrt(tally_serial_dot(other, other, width)) / SAMPLES;
     }
     for (size_t i = token > NEIGHBORS ? token - NEIGHBORS : 0;
          i < rows && i <= token + NEIGHBORS; i++) {
         tally_frozen_read(w, i * width, width, other);
         if (i != token &&
-            dot(own, other, width) > max_cosine * norm * sqrt(dot(other, other, width)))
+            tally_serial_dot(own, other, width) >
+                max_cosine * norm * sqrt(tally_serial_dot(other, other, width)))
             return true;
     }
     return norm < small_norm * mean;

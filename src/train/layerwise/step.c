@@ -20,6 +20,7 @@
 #include "comm/monitor/trace.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/linalg/symmetric.h"
+#include "kernels/vector/dot.h"
 #include "model/net.h"
 #include "train/layerwise/layerwise.h"
 
@@ -30,15 +31,6 @@ static const double running_mean_weight = 0.05;
 
 /* Relative to |mean(p)|^2.  Inputs that differ only by rounding must not be fitted. */
 static const double min_variance = 1e-6;
-
-static double sum_of_squares(const tally_real *x, size_t count)
-{
-    double sum = 0;
-
-    for (size_t i = 0; i < count; i++)
-        sum += (double)x[i] * (double)x[i];
-    return sum;
-}
 
 static void center(tally_real *x, size_t n, size_t width, tally_real *mean)
 {
@@ -60,7 +52,8 @@ static void center(tally_real *x, size_t n, size_t width, tally_real *mean)
 static void invert_gram(layerwise_stage *s, const layerwise_layer *l)
 {
     const size_t n = s->plan->batch;
-    double variance = min_variance * sum_of_squares(s->p_mean, l->in) + 1e-12;
+    double variance =
+        min_variance * tally_serial_dot(s->p_mean, s->p_mean, l->in) + 1e-12;
     bool is_definite;
 
     tally_gemm_nt((tally_product){n, n, l->in}, s->p, s->p, false, s->gram);
@@ -174,9 +167,13 @@ static double update_scale(layerwise_stage *s, const layerwise_layer *l, uint64_
     tally_real *z_norm = s->state + l->state.first + LAYERWISE_Z_NORM;
     tally_real *g_squared = s->state + l->state.first + LAYERWISE_G_SQUARED;
 
-    if (*z_norm == 0) *z_norm = (tally_real)sqrt(sum_of_squares(z_of(s, l, k), count));
-    *g_squared +=
-        (tally_real)(weight * (sum_of_squares(s->e, count) - (double)*g_squared));
+    if (*z_norm == 0) {
+        const tally_real *z = z_of(s, l, k);
+
+        *z_norm = (tally_real)sqrt(tally_serial_dot(z, z, count));
+    }
+    *g_squared += (tally_real)(weight * (tally_serial_dot(s->e, s->e, count) -
+                                         (double)*g_squared));
     return (double)*z_norm / sqrt((double)*g_squared + 1e-20) / (double)s->plan->count;
 }
 

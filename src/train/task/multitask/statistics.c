@@ -1,18 +1,10 @@
 /* statistics.c — the losses of the tasks, and the inner products of their gradients. */
 
+#include "kernels/vector/dot.h"
 #include "train/task/multitask/objective.h"
 
 #include <math.h>
 #include <string.h>
-
-static double multiply(const tally_real *a, const tally_real *b, size_t n)
-{
-    double sum = 0;
-
-    for (size_t i = 0; i < n; i++)
-        sum += (double)a[i] * (double)b[i];
-    return sum;
-}
 
 tally_status multitask_compare(multitask_objective *m, tally_samples s, tally_span over)
 {
@@ -29,7 +21,7 @@ tally_status multitask_compare(multitask_objective *m, tally_samples s, tally_sp
     for (size_t i = 0; i < m->count; i++)
         for (size_t k = 0; k <= i; k++)
             m->product[i * m->count + k] = m->product[k * m->count + i] =
-                multiply(from + i * stride, from + k * stride, n);
+                tally_serial_dot(from + i * stride, from + k * stride, n);
     return TALLY_OK;
 }
 
