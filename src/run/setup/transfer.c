@@ -19,6 +19,7 @@
 #include "run/checkpoint/description.h"
 #include "run/config/config.h"
 #include "run/evaluation.h"
+#include "run/weights/base_model.h"
 #include "run/weights/import.h"
 #include "train/observer.h"
 
@@ -69,21 +70,6 @@ static bool has_classes_of(const json_t *published, const tally_source *s)
     return true;
 }
 
-static tally_status record_head(tally_run *run, const char *head)
-{
-    char spec[TALLY_SPEC_MOST];
-    const tally_about *about;
-    void *options;
-
-    TALLY_TRY(
-        tally_family_open(&tally_model_family, run->options->model, &about, &options));
-    tally_status status = tally_options_set(about->name, about, options, "head", head);
-
-    if (!status) status = tally_spec_print(about, options, spec, sizeof spec);
-    tally_options_close(about, options);
-    return status ? status : tally_config_record(run, "model", spec);
-}
-
 static tally_status keeps_head(const tally_run *run, const tally_pretrained_config *c,
                                const tally_classifier *o, bool *keeps)
 {
@@ -132,7 +118,8 @@ static tally_status choose_head(tally_run *run, const tally_pretrained_config *c
     bool keeps = false;
 
     if (run->options->start)
-        return record_head(run, "new"); /* its weights replace the model's */
+        return tally_base_model_set(run, "head",
+                                    "new"); /* its weights replace the model's */
     TALLY_TRY(keeps_head(run, c, o, &keeps));
     if (o->init == 0 && keeps)
         run_say(
@@ -143,7 +130,7 @@ static tally_status choose_head(tally_run *run, const tally_pretrained_config *c
         run_say(run, "the model gets a new head for the regression target");
     else if (o->init == 0)
         run_say(run, "the model gets a new head for %zu classes", classes);
-    return record_head(run, keeps ? "keep" : "new");
+    return tally_base_model_set(run, "head", keeps ? "keep" : "new");
 }
 
 /* The model normalizes pixels in [0, 1] itself. */

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static tally_status move_model(tally_run *run, const char *dir)
+tally_status tally_base_model_set(tally_run *run, const char *key, const char *value)
 {
     char spec[TALLY_SPEC_MOST];
     const tally_about *about;
@@ -24,7 +24,7 @@ static tally_status move_model(tally_run *run, const char *dir)
 
     TALLY_TRY(
         tally_family_open(&tally_model_family, run->options->model, &about, &options));
-    tally_status status = tally_options_set(about->name, about, options, "dir", dir);
+    tally_status status = tally_options_set(about->name, about, options, key, value);
 
     if (!status) status = tally_spec_print(about, options, spec, sizeof spec);
     tally_options_close(about, options);
@@ -50,7 +50,7 @@ tally_status tally_base_model_find(tally_run *run)
     TALLY_TRY(tally_model_folder(run->options->model, given));
     if (!*given) return TALLY_OK;
     TALLY_TRY(tally_hub_find(given, dir));
-    if (strcmp(given, dir) != 0) TALLY_TRY(move_model(run, dir));
+    if (strcmp(given, dir) != 0) TALLY_TRY(tally_base_model_set(run, "dir", dir));
     if (!run->options->base_hash || tally_file_exists(dir))
         return use_templates_of_adapter(run);
     return TALLY_FAIL(

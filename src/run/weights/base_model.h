@@ -7,6 +7,9 @@
 
 enum { TALLY_BASE_HASH_MOST = 17 };
 
+/* Sets one option in the run's spec of the model.  Local. */
+tally_status tally_base_model_set(tally_run *run, const char *key, const char *value);
+
 /* Makes the model's folder that of this host if it is on the Hub (hub.h), and gives the data the
  * chat templates of the adapter that the run starts from.  Returns TALLY_FILE if the base model
  * is gone.  Local. */
