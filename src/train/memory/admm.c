@@ -1,11 +1,11 @@
 /* admm.c — the memory of the ranks of trainer admm: each group's problem is opened in the
  * mode that counts its arrays instead of allocating them. */
 
-#include "train/memory/admm.h"
+#include "train/admm/admm.h"
 
 #include "base/scalar.h"
 #include "model/net.h"
-#include "train/admm/admm.h"
+#include "train/memory/trainers.h"
 
 static tally_status count_group(admm a, const admm_shape *shapes, size_t count,
                                 size_t samples, admm_bytes *bytes)
@@ -21,9 +21,10 @@ static tally_status count_group(admm a, const admm_shape *shapes, size_t count,
     return status;
 }
 
-static tally_status plan(const trainer_memory_job *job, const admm_options *o,
-                         trainer_memory *m)
+tally_status admm_memory_plan(const trainer_memory_job *job, const void *options,
+                              trainer_memory *m)
 {
+    const admm_options *o = options;
     admm_shape shapes[ADMM_LAYERS_MOST];
     size_t count;
     const tally_layer *layers = tally_net_layers(job->net, &count);
@@ -56,17 +57,4 @@ static tally_status plan(const trainer_memory_job *job, const admm_options *o,
     if (job->ranks > 1)
         m->surplus = m->activations - (all - m->activations) / (job->ranks - 1);
     return TALLY_OK;
-}
-
-tally_status admm_memory_plan(const trainer_memory_job *job, trainer_memory *m)
-{
-    const tally_about *about;
-    void *options;
-
-    TALLY_TRY(tally_family_open(&tally_trainer_family, job->options->trainer, &about,
-                                &options));
-    tally_status status = plan(job, options, m);
-
-    tally_options_close(about, options);
-    return status;
 }

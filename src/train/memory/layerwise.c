@@ -1,9 +1,9 @@
 /* layerwise.c — the memory of the ranks of trainer layerwise, which does not grow with the data. */
 
-#include "train/memory/layerwise.h"
+#include "train/layerwise/layerwise.h"
 
 #include "base/scalar.h"
-#include "train/layerwise/layerwise.h"
+#include "train/memory/trainers.h"
 
 #include <math.h>
 
@@ -38,14 +38,10 @@ static void count(const layerwise_plan *plan, trainer_memory *m)
 }
 
 /* What the trainer cannot train is refused when the run opens. */
-tally_status layerwise_memory_plan(const trainer_memory_job *job, trainer_memory *m)
+tally_status layerwise_memory_plan(const trainer_memory_job *job, const void *options,
+                                   trainer_memory *m)
 {
     TALLY_SCOPED_ARENA arena = {0};
-    const tally_about *about;
-    void *options;
-
-    TALLY_TRY(tally_family_open(&tally_trainer_family, job->options->trainer, &about,
-                                &options));
     layerwise_plan plan = {options, tally_min(job->options->batch, job->samples),
                            job->options->pipeline_shares};
 
@@ -53,6 +49,5 @@ tally_status layerwise_memory_plan(const trainer_memory_job *job, trainer_memory
         tally_error_clear();
     else
         count(&plan, m);
-    tally_options_close(about, options);
     return TALLY_OK;
 }

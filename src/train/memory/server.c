@@ -4,10 +4,9 @@
  *     a worker    train/server/worker/workroom.c, and the weights that it evaluates (run/training/team.c)
  *     a host      the window of train/server/near.c, all of which its first rank touches */
 
-#include "train/memory/server.h"
-
 #include "base/allocation_count.h"
 #include "base/option.h"
+#include "train/memory/trainers.h"
 #include "train/server/store/store.h"
 
 #include <assert.h>
@@ -114,9 +113,10 @@ static void add_up(const trainer_memory_job *job, const roles *r, trainer_memory
         m->surplus = (largest - (all - largest) / (job->ranks - 1)) * vector;
 }
 
-static tally_status plan(const trainer_memory_job *job, const tally_server *o,
-                         trainer_memory *m)
+tally_status server_memory_plan(const trainer_memory_job *job, const void *options,
+                                trainer_memory *m)
 {
+    const tally_server *o = options;
     const tally_config *config = job->options;
     roles r = {.options = o,
                .overlap = strcmp(o->servers, "all") == 0 || job->ranks == 1,
@@ -139,17 +139,4 @@ static tally_status plan(const trainer_memory_job *job, const tally_server *o,
              !tally_coding_wanted(config->codec);
     add_up(job, &r, m);
     return TALLY_OK;
-}
-
-tally_status server_memory_plan(const trainer_memory_job *job, trainer_memory *m)
-{
-    const tally_about *about;
-    void *options;
-
-    TALLY_TRY(tally_family_open(&tally_trainer_family, job->options->trainer, &about,
-                                &options));
-    tally_status status = plan(job, options, m);
-
-    tally_options_close(about, options);
-    return status;
 }

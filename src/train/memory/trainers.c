@@ -3,9 +3,6 @@
 #include "train/memory/trainers.h"
 
 #include "base/declaration.h"
-#include "train/memory/admm.h"
-#include "train/memory/layerwise.h"
-#include "train/memory/server.h"
 #include "train/server/store/store.h"
 #include "train/trainer.h"
 
@@ -33,15 +30,30 @@ static const tally_trainer_ops *trainer_of(const tally_config *o)
     return ops;
 }
 
+static tally_status plan_with(trainer_memory_function *plan,
+                              const trainer_memory_job *job, trainer_memory *m)
+{
+    const tally_about *about;
+    void *options;
+
+    TALLY_TRY(tally_family_open(&tally_trainer_family, job->options->trainer, &about,
+                                &options));
+    const tally_status status = plan(job, options, m);
+
+    tally_options_close(about, options);
+    return status;
+}
+
 tally_status trainer_memory_plan(const trainer_memory_job *job, trainer_memory *m)
 {
     const tally_trainer_ops *ops = trainer_of(job->options);
     const double vector = (double)job->net->layout.length * sizeof(tally_real);
 
     *m = (trainer_memory){0};
-    if (ops == &tally_trainer_server) return server_memory_plan(job, m);
-    if (ops == &tally_trainer_admm) return admm_memory_plan(job, m);
-    if (ops == &tally_trainer_layerwise) return layerwise_memory_plan(job, m);
+    if (ops == &tally_trainer_server) return plan_with(server_memory_plan, job, m);
+    if (ops == &tally_trainer_admm) return plan_with(admm_memory_plan, job, m);
+    if (ops == &tally_trainer_layerwise)
+        return plan_with(layerwise_memory_plan, job, m);
     m->gradients = vector;
     if (ops != &tally_trainer_hogwild) return TALLY_OK;
     /* The weights as read and as updated, and the shared window or the weights to evaluate. */

@@ -27,4 +27,10 @@ bool trainer_memory_is_known(const char *spec);
 /* Returns TALLY_MEMORY or TALLY_OPTION.  Local. */
 tally_status trainer_memory_plan(const trainer_memory_job *job, trainer_memory *m);
 
+/* The same for one trainer, given its parsed options. */
+typedef tally_status trainer_memory_function(const trainer_memory_job *job,
+                                             const void *options, trainer_memory *m);
+
+trainer_memory_function admm_memory_plan, layerwise_memory_plan, server_memory_plan;
+
 #endif
