@@ -121,15 +121,15 @@ static void read_model(tally_keys *r, tally_pretrained_config *c)
     /* timm's files name an architecture and no model type. */
     const char *type = tally_key_word(
         r, "model_type", tally_key_is_set(r, "architecture") ? "timm_wrapper" : "");
-    const json_t *bos = tally_key_value(r, "bos_token_id");
 
+    tally_key_accept(r, "bos_token_id"); /* the tokenizer has its own */
     while (*a && strcmp(type, (*a)->model_type) != 0)
         a++;
     if (!*a) {
         refuse_model_type(r);
         return;
     }
-    *c = (tally_pretrained_config){*a, .bos = -1};
+    *c = (tally_pretrained_config){*a};
     if ((*a)->task != TALLY_PREDICTS_TOKENS) {
         (*a)->read_backbone(r, &c->backbone);
         if ((*a)->class_name)
@@ -142,8 +142,6 @@ static void read_model(tally_keys *r, tally_pretrained_config *c)
     c->decoder.deviation = tally_key_is_set(r, "initializer_range")
                                ? tally_key_positive(r, "initializer_range", 0)
                                : 0.02;
-    if (tally_json_is_integer_in(bos, 0, TALLY_KEY_SIZE_MOST))
-        c->bos = (int64_t)json_number_value(bos);
     read_stop_tokens(r, c);
 }
 

@@ -14,7 +14,6 @@ typedef struct tally_pretrained_config {
     const tally_architecture *architecture;
     tally_decoder decoder;   /* of a language model */
     tally_backbone backbone; /* of a classifier */
-    int64_t bos;             /* -1: none */
     uint32_t eos[TALLY_STOP_TOKENS_MOST];
     size_t eos_count;
 } tally_pretrained_config;
