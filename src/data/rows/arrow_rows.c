@@ -6,7 +6,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-tally_status tally_arrow_rows_advance(tally_row_reader *r, bool *found)
+/* Moves to row r->at - 1 of the batch, but makes neither cells nor an object of it. */
+static tally_status advance(tally_row_reader *r, bool *found)
 {
     if (r->at >= r->arrow.rows) {
         TALLY_TRY(tally_arrow_next(&r->arrow));
@@ -58,7 +59,7 @@ tally_status tally_arrow_rows_next(tally_row_reader *r, bool *found)
 {
     json_decref(r->object);
     r->object = NULL;
-    TALLY_TRY(tally_arrow_rows_advance(r, found));
+    TALLY_TRY(advance(r, found));
     /* As in JSON, the hash ends with a row of empty cells. */
     for (size_t k = 0; !*found && k < r->record.count; k++)
         r->hash = XXH3_64bits_withSeed("", 0, r->hash);
@@ -84,7 +85,7 @@ static tally_status read_preview(tally_row_reader *r, tally_preview *p)
         TALLY_TRY(tally_arena_check(&r->cells, "the rows of %s", r->arrow.path));
         TALLY_TRY(tally_preview_append(p, &r->record));
         if (r->request.skips_cells) break;
-        TALLY_TRY(tally_arrow_rows_advance(r, &found));
+        TALLY_TRY(advance(r, &found));
     }
     if (r->at != rows)
         TALLY_TRY(tally_arrow_select(&r->arrow, r->request.first_group,

@@ -8,9 +8,6 @@
 tally_status tally_arrow_rows_open(tally_row_reader *r, const char *path);
 tally_status tally_arrow_rows_next(tally_row_reader *r, bool *found);
 
-/* Moves to row r->at - 1 of the batch, but makes neither cells nor an object of it. */
-tally_status tally_arrow_rows_advance(tally_row_reader *r, bool *found);
-
 /* *object <- the current row, which the caller releases also after a failure. */
 tally_status tally_arrow_rows_object(const tally_row_reader *r, json_t **object);
 

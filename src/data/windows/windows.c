@@ -16,7 +16,8 @@ void tally_windows_begin(tally_windows of[3], uint64_t length, uint64_t stride)
     }
 }
 
-uint64_t tally_windows_count(const tally_windows *w, uint64_t tokens)
+/* The samples in so many tokens. */
+static uint64_t count_samples(const tally_windows *w, uint64_t tokens)
 {
     return tokens > w->length ? (tokens - w->length - 1) / w->stride + 1 : 0;
 }
@@ -41,7 +42,7 @@ tally_status tally_windows_write(const tally_windows *w, const tally_tokens *t,
     size_t largest = 0;
 
     c->tokens = tokens.bytes / width;
-    c->samples = tally_windows_count(w, c->tokens);
+    c->samples = count_samples(w, c->tokens);
     c->labels = c->samples ? tokens_of(w, c->samples) - 1 : 0;
     c->hash = XXH3_64bits(tokens.at, tokens.bytes);
     for (size_t i = 0; i < tokens.bytes / width; i++)

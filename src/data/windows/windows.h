@@ -33,9 +33,6 @@ typedef struct tally_windows {
 /* length, stride: the options. */
 void tally_windows_begin(tally_windows of[3], uint64_t length, uint64_t stride);
 
-/* The samples in so many tokens. */
-uint64_t tally_windows_count(const tally_windows *w, uint64_t tokens);
-
 /* Writes the blocks of a stream of tokens of 1, 2 or 4 bytes, and fills the counts that do not
  * concern its text. */
 tally_status tally_windows_write(const tally_windows *w, const tally_tokens *t,
