@@ -69,12 +69,6 @@ INLINE void tally_lanes_exp_negative_each(bool fma, size_t n, tally_lanes *x)
 #endif
 }
 
-INLINE tally_lanes tally_lanes_exp_negative(tally_lanes x)
-{
-    tally_lanes_exp_negative_each(false, 1, &x);
-    return x;
-}
-
 /* s[k] <- 1 / (1 + e^-x[k]) for k < n, likewise. */
 INLINE void tally_lanes_sigmoid_each(size_t n, const tally_lanes *x, tally_lanes *s)
 {

@@ -13,7 +13,10 @@ static tally_real first_of(tally_lanes v)
 
 static tally_real decay(double x)
 {
-    return first_of(tally_lanes_exp_negative((tally_real)x - (tally_lanes){0}));
+    tally_lanes lanes = (tally_real)x - (tally_lanes){0};
+
+    tally_lanes_exp_negative_each(false, 1, &lanes);
+    return first_of(lanes);
 }
 
 Test(exp_negative, is_a_power_of_e_within_two_units)
