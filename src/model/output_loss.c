@@ -19,6 +19,7 @@
 #include "kernels/vector/activation.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
+#include "model/loss/operation.h"
 #include "model/loss/pairs.h"
 #include "model/score.h"
 
@@ -278,12 +279,6 @@ static const tally_operation output_loss_back = {
     .room = room,
 };
 
-static void shape_loss(tally_graph *g, tally_node *y)
-{
-    (void)g;
-    y->shape = (tally_shape){0};
-}
-
 static tally_status run_loss(const tally_call *c)
 {
     *c->y[0]->at = (tally_real)(c->pass->weight * run_chunks(c, NULL, NULL));
@@ -301,7 +296,7 @@ static void gradient(tally_graph *g, tally_node *y, tally_node *const *dy,
 
 static const tally_operation output_loss = {
     .about = {.name = "output_loss", .options_size = sizeof(output_options)},
-    .shape = shape_loss,
+    .shape = loss_operation_shape,
     .run = run_loss,
     .gradient = gradient,
     .room = room,
