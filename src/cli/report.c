@@ -2,7 +2,6 @@
 
 #include "tools/report/report.h"
 
-#include "base/status.h"
 #include "tools/console/arguments.h"
 #include "tools/console/command.h"
 #include "tools/console/help.h"

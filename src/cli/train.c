@@ -14,7 +14,6 @@
 #include "run/auto/forecast.h"
 #include "run/auto/hosts.h"
 #include "run/auto/suggestion.h"
-#include "run/checkpoint/description.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
@@ -34,7 +33,6 @@
 #include "tools/console/network/flags.h"
 #include "tools/console/plugin/flag.h"
 #include "tools/console/progress.h"
-#include "tools/console/words.h"
 
 #include <stdio.h>
 #include <stdlib.h>

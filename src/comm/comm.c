@@ -18,7 +18,6 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 static tally_traffic *traffic_of(tally_comm *c, int tag)
 {

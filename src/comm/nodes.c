@@ -2,8 +2,6 @@
 
 #include "comm/nodes.h"
 
-#include "base/status.h"
-
 #include <limits.h>
 #include <stdlib.h>
 

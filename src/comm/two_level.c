@@ -3,7 +3,6 @@
 #include "comm/two_level.h"
 
 #include "base/declaration.h"
-#include "base/status.h"
 #include "comm/nodes.h"
 
 #include <stdlib.h>

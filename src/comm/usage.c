@@ -2,7 +2,6 @@
 
 #include "comm/usage.h"
 
-#include "base/status.h"
 #include "comm/progress.h"
 #include "comm/tags.h"
 

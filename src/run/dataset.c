@@ -16,7 +16,6 @@
 #include "comm/tags.h"
 #include "data/blocks/group.h"
 #include "data/files/record.h"
-#include "data/json.h"
 #include "data/shared_source.h"
 #include "data/source.h"
 #include "run/data/files.h"

@@ -6,7 +6,6 @@
 #include "run/method.h"
 
 #include "base/declaration.h"
-#include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/two_level.h"

@@ -9,7 +9,6 @@
 
 #include "run/usage.h"
 
-#include "base/allocation.h"
 #include "base/system/clock.h"
 #include "comm/collective/records/fold.h"
 #include "run/internals.h"

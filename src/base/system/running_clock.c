@@ -9,7 +9,6 @@
 
 #include <math.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stddef.h>
 
 enum { KEPT_PAUSES = 64, MAX_GAP_TICKS = 3 };

@@ -9,7 +9,6 @@
 #include "base/system/running_clock.h"
 #include "base/text.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>

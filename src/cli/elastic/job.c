@@ -4,7 +4,6 @@
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
-#include "base/text.h"
 #include "cli/elastic/roles.h"
 #include "cli/launch/training.h"
 #include "run/checkpoint/description.h"

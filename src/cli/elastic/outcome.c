@@ -6,7 +6,6 @@
 #include "cli/elastic/channel.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static void conclude(outcome *o, outcome_kind kind, int code, const char *reason)
 {

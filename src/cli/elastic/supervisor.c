@@ -26,7 +26,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { MAX_REPEATS = 5, MAX_EARLY_RETRIES = 2, TICK_MS = 50 };
 

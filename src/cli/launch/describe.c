@@ -6,7 +6,6 @@
 #include "cli/sync/sync.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 /* The setting that overrides a rank's share of the cores, or NULL. */
 static const char *thread_setting(const launch_plan *p)

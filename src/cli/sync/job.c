@@ -8,7 +8,6 @@
 
 #include <glob.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 /* ---- open ---- */

@@ -11,7 +11,6 @@
 
 #include "tally/collective.h"
 
-#include "base/status.h"
 #include "base/system/interface.h"
 
 #include <assert.h>

@@ -13,7 +13,6 @@
 
 #include "comm/monitor/watch.h"
 
-#include "base/status.h"
 #include "base/stop.h"
 #include "base/system/rank_report.h"
 #include "base/system/running_clock.h"

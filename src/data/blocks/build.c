@@ -11,7 +11,6 @@
 #include "kernels/machine/topology.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { THREAD_MEMORY = 128 << 20, DRY_RUN_BYTES_MAX = 256000000, MB = 1000000 };
 

@@ -9,7 +9,6 @@
 
 #include "data/blocks/cache.h"
 
-#include "base/allocation.h"
 #include "base/digits.h"
 #include "base/system/space.h"
 #include "base/text.h"

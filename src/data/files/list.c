@@ -3,7 +3,6 @@
 #include "data/files/list.h"
 
 #include "base/allocation.h"
-#include "base/status.h"
 
 #include <stdlib.h>
 #include <string.h>

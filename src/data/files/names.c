@@ -9,7 +9,6 @@
 #include "tally/layout.h"
 
 #include "base/allocation.h"
-#include "base/status.h"
 
 #include <string.h>
 #include <zlib.h>

@@ -7,7 +7,6 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 tally_status tally_csr_open(tally_csr *m, size_t rows, size_t columns, size_t entries)
 {

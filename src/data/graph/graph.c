@@ -26,7 +26,6 @@
 #include "data/tabular/csv/column_options.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>

@@ -14,7 +14,6 @@
 #include "data/blocks/group.h"
 
 #include <stdio.h>
-#include <string.h>
 
 typedef struct text {
     char *at;

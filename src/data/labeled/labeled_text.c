@@ -17,7 +17,6 @@
 #include "data/source.h"
 #include "data/tabular/label_checks.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>

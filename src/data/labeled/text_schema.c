@@ -11,7 +11,6 @@
 #include "data/rows/version.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { MAX_LENGTH = 65536 };
 

@@ -3,7 +3,6 @@
 #include "data/rows/arrow_rows.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <xxhash.h>
 
 /* Moves to row r->at - 1 of the batch, but makes neither cells nor an object of it. */

@@ -13,7 +13,6 @@
 
 #include "data/io/decimal.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static const size_t line_most = (size_t)1 << 20;

@@ -10,7 +10,6 @@
 #include "data/unicode/unicode.h"
 #include "data/unicode/utf8.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 size_t tally_character_long(const char *p, const char *end, uint32_t *code)

@@ -13,7 +13,6 @@
 #include "data/io/stream.h"
 #include "data/text/characters.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 enum { VOCABULARY = 1024 }; /* the default size */

@@ -10,7 +10,6 @@
 #include "data/unsupported.h"
 #include "model/pretrained/classifier/settings.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* ---- what is not implemented ---- */

@@ -13,7 +13,6 @@
 #include "model/tuning/peft.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct lora {

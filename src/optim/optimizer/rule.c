@@ -8,7 +8,6 @@
 #include "kernels/vector/ranges.h"
 
 #include <assert.h>
-#include <string.h>
 
 static const tally_about *const *const compiled[] = TALLY_EACH_ISA(tally_rule_members);
 

@@ -11,7 +11,6 @@
 #include "kernels/bits/half.h"
 #include "parallel/codec/elementwise.h"
 
-#include <math.h>
 #include <string.h>
 
 static size_t bound(const tally_codec *k, size_t count)

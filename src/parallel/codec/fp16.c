@@ -13,7 +13,6 @@
 
 #include <math.h>
 #include <stddef.h>
-#include <string.h>
 
 typedef struct codec_fp16 {
     double scale;

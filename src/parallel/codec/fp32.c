@@ -7,8 +7,6 @@
 
 #include "parallel/codec/elementwise.h"
 
-#include <string.h>
-
 static size_t bound(const tally_codec *k, size_t count)
 {
     (void)k;

@@ -13,7 +13,6 @@
 #include "parallel/codec/codec.h"
 #include "parallel/codec/pack.h"
 
-#include <math.h>
 #include <string.h>
 
 enum { BITS = 9, ENDLESS = 255, GREATEST = 254 };

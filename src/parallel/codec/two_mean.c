@@ -16,7 +16,6 @@
 #include "kernels/bits/bits.h"
 #include "parallel/codec/codec.h"
 
-#include <math.h>
 #include <stddef.h>
 
 typedef struct codec_two_mean {

@@ -2,7 +2,6 @@
 
 #include "run/auto/hosts.h"
 
-#include "base/status.h"
 #include "comm/monitor/watch.h"
 #include "comm/subset.h"
 #include "run/config/precedence.h"

@@ -8,7 +8,6 @@
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
-#include "base/status.h"
 #include "comm/subset.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/exchange/levels.h"

@@ -10,7 +10,6 @@
 
 #include "run/auto/search.h"
 
-#include "base/status.h"
 #include "base/text.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"

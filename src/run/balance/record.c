@@ -13,7 +13,6 @@
 #include "run/checkpoint/description.h"
 #include "run/metrics/metrics.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static const char manifest_key[] = "batch_share_changes";

@@ -6,7 +6,6 @@
 
 #include "run/checkpoint/policy.h"
 
-#include "base/allocation.h"
 #include "base/declaration.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/collective/records/fold.h"

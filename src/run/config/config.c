@@ -14,7 +14,6 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "data/holdout.h"
 #include "data/text/text.h"
 #include "model/model.h"
 #include "model/pretrained/classifier/classifier.h"

@@ -10,7 +10,6 @@
 
 #include "run/config/implied.h"
 
-#include "run/config/traits.h"
 #include "run/config/validation.h"
 
 #include <stdio.h>

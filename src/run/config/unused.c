@@ -11,7 +11,6 @@
 #include "base/text.h"
 #include "model/net.h"
 #include "run/config/precedence.h"
-#include "run/config/traits.h"
 #include "train/observer.h"
 
 #include <stdio.h>

@@ -13,7 +13,6 @@
 #include "base/allocation.h"
 #include "base/file.h"
 #include "base/printable.h"
-#include "base/text.h"
 #include "comm/recovery/snapshots.h"
 #include "data/blocks/group.h"
 #include "data/blocks/replay.h"

@@ -1,6 +1,5 @@
 /* options.c — the options of the run: those that the program has set, and its defaults. */
 
-#include "base/option.h"
 #include "base/spec/pairs.h"
 #include "parallel/exchange/powersgd.h"
 #include "run/config/names.h"

@@ -2,7 +2,6 @@
 
 #include "run/health/reproducibility.h"
 
-#include "base/status.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/reproducible.h"
 #include "run/auto/options.h"

@@ -10,7 +10,6 @@
 #include "base/option.h"
 #include "comm/monitor/watch.h"
 #include "comm/transport/virtual/pool.h"
-#include "run/config/config.h"
 #include "run/plan/request.h"
 
 #include <stdio.h>

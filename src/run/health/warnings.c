@@ -11,8 +11,6 @@
 #include "train/observer.h"
 #include "train/trainer.h"
 
-#include <stdio.h>
-
 void tally_report_data_note(const tally_run *run)
 {
     const char *note = run->source.note;

@@ -3,11 +3,9 @@
 
 #include "run/memory/fit.h"
 
-#include "base/declaration.h"
 #include "base/digits.h"
 #include "base/scalar.h"
 #include "base/system/memory.h"
-#include "base/text.h"
 #include "run/config/config.h"
 #include "run/memory/advice.h"
 #include "run/memory/blas_buffers.h"

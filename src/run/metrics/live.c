@@ -6,7 +6,6 @@
 #include "run/metrics/live.h"
 
 #include "base/file.h"
-#include "base/status.h"
 #include "run/metrics/tensorboard.h"
 
 #include <sys/stat.h>

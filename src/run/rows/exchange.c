@@ -3,7 +3,6 @@
 #include "run/rows/exchange.h"
 
 #include "base/declaration.h"
-#include "base/status.h"
 #include "optim/clip/clip.h"
 #include "optim/rows/row_update.h"
 #include "parallel/exchange/exchange.h"

@@ -13,7 +13,6 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "run/config/config.h"
-#include "run/config/names.h"
 #include "run/data/order.h"
 #include "run/setup/setup.h"
 

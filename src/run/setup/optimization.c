@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "model/net.h"
 #include "run/balance/global_batch.h"
-#include "run/checkpoint/policy.h"
 #include "run/config/config.h"
 #include "run/config/derived.h"
 #include "run/footprint.h"
@@ -18,7 +17,6 @@
 #include "train/learner/byzantine.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* The run's own part of a checkpoint: see run/checkpoint/policy.h. */
 static const tally_slot slots[] = {

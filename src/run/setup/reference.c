@@ -24,7 +24,6 @@
 #include "run/weights/import.h"
 #include "train/learner/shared_weights.h"
 #include "train/observer.h"
-#include "train/pipeline/pipeline.h"
 
 #include <math.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 
 #include "run/setup/sum_order.h"
 
-#include "base/status.h"
 #include "comm/network.h"
 #include "run/checkpoint/description.h"
 

@@ -7,9 +7,7 @@
 
 #include "tally/layout.h"
 
-#include "base/allocation.h"
 #include "base/declaration.h"
-#include "base/option.h"
 #include "data/json.h"
 #include "model/forward_gradient.h"
 #include "model/model.h"

@@ -21,7 +21,6 @@
 #include "train/observer.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 tally_status run_record_base_model(tally_run *run)
 {

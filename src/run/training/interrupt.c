@@ -8,7 +8,6 @@
 #include "base/scalar.h"
 #include "base/stop.h"
 #include "comm/collective/butterfly/merge.h"
-#include "model/net.h"
 #include "run/elastic/supervision.h"
 #include "run/internals.h"
 

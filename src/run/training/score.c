@@ -5,14 +5,12 @@
 
 #include "run/training/score.h"
 
-#include "base/allocation.h"
 #include "base/scalar.h"
 #include "comm/collective/records/fold.h"
 #include "comm/monitor/trace.h"
 #include "comm/transport/sim/sim.h"
 #include "data/holdout.h"
 #include "model/forward_gradient.h"
-#include "model/graphs.h"
 #include "model/score.h"
 #include "run/accounting.h"
 #include "run/checkpoint/policy.h"

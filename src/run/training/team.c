@@ -25,7 +25,6 @@
 #include "comm/tags.h"
 #include "comm/transport/sim/sim.h"
 #include "model/buffers.h"
-#include "model/graphs.h"
 #include "model/loss/pairs.h"
 #include "model/score.h"
 #include "parallel/attack/attack.h"

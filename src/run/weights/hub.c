@@ -19,7 +19,6 @@
 #include "data/text/tokens.h"
 #include "model/pretrained/pretrained.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,6 @@
 #include "run/weights/match_tensors.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <string.h>
 
 enum { LISTED = 4 };

@@ -6,7 +6,6 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "run/config/config.h"
 #include "run/config/names.h"
 #include "tools/bench/bench.h"
 

@@ -1,7 +1,6 @@
 /* shared.c — what benches have in common: the options of a run that their words make,
  * the cells and the JSON that they print, and waiting without a core. */
 
-#include "base/declaration.h"
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
 #include "comm/transport/mpi/transport.h"
@@ -11,7 +10,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 void bench_call_adopt(bench_call *call, const json_t *options)
 {

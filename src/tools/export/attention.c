@@ -10,8 +10,6 @@
 #include "graph/op/rope.h"
 #include "tools/export/translate.h"
 
-#include <math.h>
-
 /* A constant with the value f(row, column, parameter) at each position; rows 0: a vector. */
 static onnx_value tabulate(onnx_graph *g, size_t rows, size_t columns,
                            float (*f)(size_t row, size_t column, size_t parameter),

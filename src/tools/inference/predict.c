@@ -15,7 +15,6 @@
 #include "tools/inference/inference.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 size_t tally_inference_batch(const tally_source *s)

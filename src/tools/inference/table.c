@@ -7,8 +7,6 @@
 #include "data/tabular/csv/csv_summary.h"
 #include "tools/inference/inference.h"
 
-#include <string.h>
-
 typedef struct table {
     const tally_about *about;
     void *stored;      /* the options of the run's source */

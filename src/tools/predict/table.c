@@ -10,8 +10,6 @@
 #include "data/units/input.h"
 #include "tools/predict/input.h"
 
-#include <string.h>
-
 typedef struct table {
     tally_sparse_source sparse; /* first */
     const tally_about *about;

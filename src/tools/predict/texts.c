@@ -1,8 +1,6 @@
 /* texts.c — the rows of a table of texts, tokenized as in training, a batch at a time. */
 
-#include "base/allocation.h"
 #include "base/declaration.h"
-#include "base/option.h"
 #include "base/scalar.h"
 #include "base/text.h"
 #include "data/labeled/text_columns.h"
@@ -10,7 +8,6 @@
 #include "data/source.h"
 #include "tools/predict/input.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 typedef struct texts {

@@ -4,7 +4,6 @@
 
 #include "tools/reference/launcher_table.h"
 
-#include "run/config/precedence.h"
 #include "run/config/validation.h"
 #include "run/elastic/support.h"
 #include "run/plan/request.h"

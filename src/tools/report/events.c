@@ -6,7 +6,6 @@
 #include "tools/report/events.h"
 
 #include "base/file.h"
-#include "base/status.h"
 #include "run/metrics/tensorboard.h"
 
 #include <math.h>

@@ -5,7 +5,6 @@
 #include "tools/report/folder.h"
 
 #include "base/spec/pairs.h"
-#include "base/status.h"
 #include "base/text.h"
 #include "model/weights/weight_files.h"
 #include "run/checkpoint/checkpoint.h"

@@ -4,7 +4,6 @@
 
 #include "tally/tally.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static const report_chart loss = {

@@ -5,7 +5,6 @@
 
 #include "base/spec/pairs.h"
 #include "run/config/names.h"
-#include "run/config/precedence.h"
 #include "run/config/unused.h"
 #include "tools/report/folder.h"
 

@@ -8,7 +8,6 @@
 
 #include "tally/tally.h"
 
-#include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/internals.h"
 #include "tools/tune/tune.h"

@@ -18,7 +18,6 @@
 #include "train/admm/admm.h"
 
 #include "base/declaration.h"
-#include "base/status.h"
 #include "model/net.h"
 #include "train/admm/driver.h"
 #include "train/learner/learner.h"

@@ -2,10 +2,7 @@
  * linear activation or none between them, and the loss whose last z is solved for. */
 
 #include "base/declaration.h"
-#include "base/status.h"
 #include "train/admm/admm.h"
-
-#include <string.h>
 
 static bool is_step(const tally_layer *l)
 {

@@ -52,8 +52,6 @@
 #include "kernels/vector/ranges.h"
 #include "train/admm/admm.h"
 
-#include <math.h>
-
 enum { P_TAG = TALLY_TAG(TALLY_EXCHANGE, 1), Q_TAG = TALLY_TAG(TALLY_EXCHANGE, 2) };
 
 static void open(admm *a)

@@ -15,7 +15,6 @@
 #include "train/admm/admm.h"
 
 #include <assert.h>
-#include <math.h>
 
 size_t admm_find_peers(const admm *a, int group, size_t bytes,
                        admm_peer peers[ADMM_PEERS_MAX])

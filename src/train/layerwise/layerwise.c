@@ -6,7 +6,6 @@
 #include "train/layerwise/layerwise.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "base/stop.h"
 #include "comm/collective/blocking.h"
 #include "train/learner/learner.h"

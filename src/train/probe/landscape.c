@@ -12,7 +12,6 @@
 #include "kernels/random/random.h"
 #include "kernels/vector/dot.h"
 #include "train/probe/probe.h"
-#include "train/probe/surface.h"
 
 #include <math.h>
 

@@ -6,7 +6,6 @@
  *
  * Li et al., Scaling Distributed Machine Learning with the Parameter Server, OSDI 2014. */
 
-#include "base/status.h"
 #include "base/stop.h"
 #include "base/system/memory.h"
 #include "comm/collective/records/fold.h"

@@ -17,7 +17,6 @@
 #include "train/server/near.h"
 
 #include "base/allocation.h"
-#include "base/status.h"
 #include "comm/collective/blocking.h"
 #include "comm/transport/mpi/library.h"
 

@@ -13,7 +13,6 @@
 #include "train/synchronous/straggler.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { WORKERS_TOLD = 16, MIN_STEPS_FOR_SHARES = 50 };

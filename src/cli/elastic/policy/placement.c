@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 enum { MAX_RANKS = 4096, MAX_RANKS_PER_SLOT = 4 };
 

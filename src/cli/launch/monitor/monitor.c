@@ -18,7 +18,6 @@
 #include "cli/launch/monitor/signals.h"
 #include "cli/sync/sync.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>

@@ -3,7 +3,6 @@
 #include "cli/sync/contents/exclusion.h"
 
 #include <fnmatch.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

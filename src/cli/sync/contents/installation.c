@@ -5,7 +5,6 @@
 
 #include "cli/sync/contents/contents.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

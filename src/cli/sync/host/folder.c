@@ -21,12 +21,10 @@
 #include "cli/sync/sync.h"
 #include "data/blocks/replay.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -12,7 +12,6 @@
 
 #include "cli/sync/host/store.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>

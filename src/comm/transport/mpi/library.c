@@ -10,7 +10,6 @@
 
 #include <mpi.h>
 
-#include <ctype.h>
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -39,7 +39,6 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 typedef tally_local_comm seat;
 

@@ -17,7 +17,6 @@
 #include "base/allocation.h"
 #include "base/scalar.h"
 
-#include <math.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>

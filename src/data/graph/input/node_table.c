@@ -14,7 +14,6 @@
 #include "data/files/record.h"
 #include "data/graph/input/split_columns.h"
 #include "data/graph/node_ids.h"
-#include "data/json.h"
 #include "data/note.h"
 #include "data/rows/files.h"
 #include "data/source.h"

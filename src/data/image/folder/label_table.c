@@ -21,7 +21,6 @@
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { IMAGE_COLUMN_MAX = 64, DETECTED_KILOBYTES_MAX = 256 << 10, NO_COLUMN = -1 };

@@ -13,7 +13,6 @@
 #include "data/image/folder/labels.h"
 
 #include "base/allocation.h"
-#include "base/text.h"
 #include "data/image/folder/label_table.h"
 #include "data/messages/advice.h"
 

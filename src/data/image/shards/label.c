@@ -3,7 +3,6 @@
 #include "data/image/shards/label.h"
 
 #include "base/allocation.h"
-#include "data/json.h"
 
 #include <string.h>
 #include <strings.h>

@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "data/image/shards/label.h"
 #include "data/image/shards/tar.h"
-#include "data/json.h"
 #include "data/rows/files.h"
 
 #include <inttypes.h>

@@ -6,7 +6,6 @@
 
 #include "data/image/shards/tar.h"
 
-#include "base/text.h"
 #include "data/image/folder/names.h"
 #include "data/image/shards/label.h"
 #include "data/json.h"

@@ -7,7 +7,6 @@
 
 #include "data/tabular/csv/csv_parse.h"
 
-#include "base/text.h"
 #include "data/tabular/csv/decimal_marks.h"
 #include "data/tabular/csv/typed_values.h"
 #include "data/tabular/label_checks.h"

@@ -5,7 +5,6 @@
 #include "base/file.h"
 
 #include <dirent.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

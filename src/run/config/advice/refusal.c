@@ -10,7 +10,6 @@
 #include "run/config/names.h"
 #include "train/trainer.h"
 
-#include <stdint.h>
 #include <string.h>
 
 enum { ALTERNATIVES_MAX = 3, ADVICE_MAX = 2 * TALLY_CHOICE_TEXT_MOST };

@@ -8,7 +8,6 @@
 #include "run/plan/plan.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Takes " --flag value" off *text. */

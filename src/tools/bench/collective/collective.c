@@ -13,7 +13,6 @@
 #include "tools/bench/collective/operations.h"
 #include "tools/bench/sweep.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 
 #include "tools/bench/fairness/fairness.h"
 
-#include "base/declaration.h"
 #include "run/config/names.h"
 #include "run/plan/plan.h"
 #include "tools/bench/scaling/subset.h"

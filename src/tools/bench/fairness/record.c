@@ -1,6 +1,5 @@
 /* record.c — the recipe of a benchmark's row and its final quality for each seed, as JSON. */
 
-#include "base/declaration.h"
 #include "base/option.h"
 #include "base/text.h"
 #include "parallel/exchange/gather.h"
@@ -14,7 +13,6 @@
 #include "train/trainer.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { MAX_KEY_BYTES = 1024 };

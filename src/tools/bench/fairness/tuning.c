@@ -7,7 +7,6 @@
  * By default the trials vary the learning rate, or ADMM's rho, from 1/16 to 16 times the row's value,
  * which is the first trial.  Without a validation set, a tenth of the training set is held out. */
 
-#include "base/declaration.h"
 #include "base/option.h"
 #include "run/auto/options.h"
 #include "run/config/names.h"
@@ -19,7 +18,6 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { RANGE_FACTOR = 16 }; /* on each side of the default */
 

@@ -14,7 +14,6 @@
 #include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"
 
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -15,7 +15,6 @@
 #include "tools/bench/scaling/measurement.h"
 
 #include "base/scalar.h"
-#include "base/status.h"
 #include "data/sequences.h"
 #include "run/usage.h"
 

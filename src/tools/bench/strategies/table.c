@@ -9,9 +9,7 @@
 
 #include "base/declaration.h"
 #include "base/digits.h"
-#include "base/option.h"
 #include "base/spec/pairs.h"
-#include "base/status.h"
 #include "base/text.h"
 #include "comm/collective/cost.h"
 #include "tools/bench/html/html.h"

@@ -16,7 +16,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 /* path <- a text option of a source; "" if it is unset or the source lacks it. */
 static tally_status get_path(const char *data, const char *key,

@@ -6,7 +6,6 @@
 #include "base/spec/pairs.h"
 #include "comm/network.h"
 #include "comm/transport/mpi/launcher.h"
-#include "run/config/config.h"
 #include "run/config/precedence.h"
 
 #include <ctype.h>

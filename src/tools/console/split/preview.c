@@ -2,7 +2,6 @@
 
 #include "tools/console/split/preview.h"
 
-#include "base/declaration.h"
 #include "base/spec/pairs.h"
 #include "base/system/memory.h"
 #include "base/text.h"
@@ -15,7 +14,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 static void print_row(FILE *to, const char *name, const rank_memory *m)
 {

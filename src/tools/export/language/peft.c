@@ -11,7 +11,6 @@
 #include "tools/export/language/language_model.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 typedef struct adapter_tensors {
     bool *adapted, *saved; /* for each tensor of the base model */

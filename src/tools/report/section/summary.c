@@ -1,8 +1,6 @@
 /* summary.c — one line for each run; the numbers of one run alone in large. */
 
-#include "base/declaration.h"
 #include "base/scalar.h"
-#include "base/status.h"
 #include "run/config/precedence.h"
 #include "run/method.h"
 #include "tools/console/words.h"

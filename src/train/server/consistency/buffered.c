@@ -27,7 +27,6 @@
 #include "train/synchronous/report.h"
 
 #include <math.h>
-#include <string.h>
 
 typedef struct buffered {
     uint64_t buffers, interval;

@@ -2,7 +2,6 @@
  *
  * An oversized push ends the run instead, because Open MPI 4.1 has overrun the buffer by then. */
 
-#include "base/status.h"
 #include "data/sequences.h"
 #include "train/server/store/serve.h"
 

@@ -4,7 +4,6 @@
  * the reply, and one more for each further batch in flight or when gradients are gathered.
  * Compressed pushes that are used at once are all decoded into one slice, which stays in the cache. */
 
-#include "base/status.h"
 #include "train/server/store/serve.h"
 #include "train/server/worker/local.h"
 

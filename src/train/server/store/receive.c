@@ -6,7 +6,6 @@
  *     the model's buffers           buffers.c
  *     the header                    which completes the push: push.c */
 
-#include "base/status.h"
 #include "comm/comm.h"
 #include "parallel/plugin/context.h"
 #include "train/server/store/serve.h"

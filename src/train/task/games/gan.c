@@ -14,7 +14,6 @@
 #include "model/net.h"
 #include "train/task/games/game.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -13,7 +13,6 @@
 #include "kernels/vector/dot.h"
 #include "train/task/rl/policy.h"
 
-#include <math.h>
 #include <string.h>
 
 typedef struct bounded {
