@@ -16,6 +16,15 @@ void run_hooks_add(tally_run *run, step_hook *hook)
     *end = hook;
 }
 
+void run_hooks_remove(tally_run *run, const step_hook *hook)
+{
+    step_hook **at = &run_internals_of(run)->hooks;
+
+    while (*at && *at != hook)
+        at = &(*at)->next;
+    if (*at) *at = hook->next;
+}
+
 tally_status run_hooks_call(tally_run *run, const tally_score *score, double rate,
                             bool stop)
 {

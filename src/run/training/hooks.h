@@ -24,6 +24,9 @@ typedef struct step_hook {
  * the run trains.  Local. */
 void run_hooks_add(tally_run *run, step_hook *hook);
 
+/* Does nothing if the run does not have the hook.  Local. */
+void run_hooks_remove(tally_run *run, const step_hook *hook);
+
 /* The initial value of run->after_step: calls the hooks in order.  Collective. */
 tally_status run_hooks_call(tally_run *run, const tally_score *score, double rate,
                             bool stop);

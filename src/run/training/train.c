@@ -15,6 +15,7 @@
 #include "run/checkpoint/rollback.h"
 #include "run/health/baseline.h"
 #include "run/health/input_files.h"
+#include "run/health/retransmissions.h"
 #include "run/health/warnings.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
@@ -128,11 +129,14 @@ static tally_status call_trainer(tally_run *run)
 {
     tally_comm *c = run->comm;
     trainer_control *control = &run->learner->control;
+    retransmission_monitor retransmissions;
 
+    retransmissions_begin(&retransmissions, run);
     comm_usage_switch(c, COMM_GRADIENTS);
     c->usage->others_train = tally_trainer_has(run->trainer, TALLY_LOSES_RANKS);
     const tally_status status = run->trainer->train(run);
 
+    retransmissions_end(&retransmissions, run);
     comm_usage_switch(c, COMM_CONTROL);
     c->usage->others_train = false;
     control->barrier = (trainer_barrier){0};
