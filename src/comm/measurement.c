@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/comm.h"
+#include "comm/links/uplink.h"
 #include "comm/nodes.h"
 #include "comm/transport/mpi/rdma_use.h"
 #include "comm/transport/mpi/settings.h"
@@ -69,6 +70,16 @@ const char *tally_network_describe_slow(const tally_network *net,
     if (slow->count > 1)
         tally_text_append(text, TALLY_SLOW_TEXT_MAX, &used,
                           "; tally doctor lists all %d slow hosts", slow->count);
+    return text;
+}
+
+const char *tally_describe_racks(tally_racks racks, tally_link_cost link,
+                                 char text[TALLY_SLOW_TEXT_MAX])
+{
+    snprintf(text, TALLY_SLOW_TEXT_MAX,
+             "an uplink is oversubscribed %.1f:1, with %s Mbit/s for about %d hosts",
+             racks.nodes * racks.beta / link.beta, TALLY_DIGITS(8e-6 / racks.beta, 3),
+             racks.nodes);
     return text;
 }
 
@@ -155,11 +166,23 @@ tally_status tally_network_survey(tally_comm *c, link_survey *s)
     return s->table.count ? TALLY_OK : link_survey_open(s, c);
 }
 
+static tally_status find_racks(tally_comm *c, tally_network *net)
+{
+    const char *link = getenv("TALLY_LINK");
+    bool is_given = link && *link;
+
+    if (net->sites > 1 || net->slow.count || c->ops == &tally_comm_sim) return TALLY_OK;
+    TALLY_TRY(tally_broadcast(c, 0, &is_given, sizeof is_given));
+    return is_given ? TALLY_OK
+                    : link_find_racks(c, net->link[TALLY_BETWEEN_NODES], &net->racks);
+}
+
 tally_status tally_network_measure_all(tally_comm *c, tally_network *net)
 {
     TALLY_TRY(tally_comm_explore(c));
     TALLY_TRY(tally_network_measure(c));
     *net = tally_network_of(c);
+    TALLY_TRY(find_racks(c, net));
     for (int k = 0; k < c->topology->count && !c->ops->spend; k++)
         if (tally_nodes_width(c->topology, k) > 1)
             return link_survey_within_node(c, k, &net->link[TALLY_WITHIN_NODE]);

@@ -19,7 +19,7 @@ tally_status tally_network_confirm(tally_comm *c, const tally_link_cost *expecte
 tally_status tally_network_survey(tally_comm *c, link_survey *s);
 
 /* *net <- the result of tally_network_measure, with a measured link within a node in place of the
- * assumed one.  Collective. */
+ * assumed one, and with its racks unless the links are given.  Collective. */
 tally_status tally_network_measure_all(tally_comm *c, tally_network *net);
 
 /* ---- names and messages ---- */
@@ -45,5 +45,9 @@ const char *tally_describe_slow_host(const char *name, tally_link_cost link,
 /* The same for the slowest host of a network; NULL if none is slow. */
 const char *tally_network_describe_slow(const tally_network *net,
                                         char text[TALLY_SLOW_TEXT_MAX]);
+
+/* "an uplink is oversubscribed 4.0:1, ..."; returns text.  link: of a host. */
+const char *tally_describe_racks(tally_racks racks, tally_link_cost link,
+                                 char text[TALLY_SLOW_TEXT_MAX]);
 
 #endif

@@ -39,6 +39,7 @@ tally_link_cost tally_network_slowest(const tally_network *net)
 
     if (net->sites > 1 && net->slow.count)
         link.beta = fmax(link.beta, net->link[TALLY_BETWEEN_NODES].beta);
+    if (net->nodes > net->racks.nodes) link.beta = fmax(link.beta, net->racks.beta);
     return link;
 }
 

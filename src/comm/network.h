@@ -30,6 +30,12 @@ typedef struct tally_slow_hosts {
     tally_link_cost healthy; /* the link between two of the other hosts */
 } tally_slow_hosts;
 
+/* Groups of consecutive nodes, each behind an oversubscribed uplink. */
+typedef struct tally_racks {
+    int nodes;   /* of a rack; 0: there are no racks */
+    double beta; /* seconds per byte on an uplink */
+} tally_racks;
+
 /* The network of a job, which is the same on all ranks.  It may also describe a cluster that
  * does not exist. */
 typedef struct tally_network {
@@ -42,6 +48,7 @@ typedef struct tally_network {
     bool adds_by_table;
     /* A collective waits for the slowest host, so link[TALLY_BETWEEN_NODES] is that host's. */
     tally_slow_hosts slow;
+    tally_racks racks; /* only predictions measure them; training does not */
 } tally_network;
 
 /* Local, as is all below. */

@@ -2,8 +2,8 @@
  *
  *     k messages of B bytes from each rank      alpha + k B beta + (k - 1) gap
  *
- * Ranks that share a link multiply its beta and gap.  Messages to other sites also occupy
- * the link of their site, and the slower of the two links counts. */
+ * Ranks that share a link multiply its beta and gap.  Messages to other sites or racks also
+ * occupy the link of their site or rack, and the slowest link counts. */
 
 #include "comm/collective/cost.h"
 
@@ -39,6 +39,8 @@ tally_link_cost tally_link_shared_at(const tally_network *net, int distance)
     tally_link_cost link = tally_link_at(net, distance);
 
     if (net->nodes > 1 && distance >= node) link.beta *= node;
+    if (net->nodes > net->racks.nodes && distance >= node * net->racks.nodes)
+        link.beta = fmax(link.beta, node * net->racks.nodes * net->racks.beta);
     return link;
 }
 
@@ -77,9 +79,12 @@ tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double me
     const tally_link_cost last = leave_site > 0 ? wide : leave_node > 0 ? far : near;
     const double busy = (messages - leave_node) * (bytes * near.beta + near.gap) +
                         leave_node * node * (bytes * far.beta + far.gap);
+    const int rack = node * net->racks.nodes;
+    const double uplink =
+        messages * share_beyond(inner, outer, rack) * rack * bytes * net->racks.beta;
 
     return (tally_hop){last.alpha - last.gap,
-                       fmax(busy, leave_site * site * bytes * wide.beta)};
+                       fmax(fmax(busy, uplink), leave_site * site * bytes * wide.beta)};
 }
 
 bool tally_cost_saves(double seconds, double usual)
@@ -148,6 +153,7 @@ tally_transfer tally_cost_rooted(const tally_network *net, double up, double dow
 
     root.link[TALLY_BETWEEN_NODES] = (tally_link_cost){
         far.alpha - (far.gap - far.gap / node), far.beta / node, far.gap / node};
+    if (root.racks.nodes) root.racks.beta /= node * root.racks.nodes;
     tally_transfer t = tally_transfer_add(tally_cost_all_to_all(&root, up, buckets),
                                           tally_cost_all_to_all(&root, down, buckets));
 

@@ -309,30 +309,40 @@ tally_status link_probe_ping_pong(link_probe *p, size_t bytes, double *one_way)
     return TALLY_OK;
 }
 
-tally_status link_probe_bisection(link_probe *p, size_t bytes, size_t repeats,
-                                  double *rate)
+tally_status link_probe_together(link_probe *p, size_t bytes, size_t repeats,
+                                 double *best)
 {
     tally_comm *c = p->comm;
-    const int pairs = c->size / 2;
 
-    p->peer = c->rank + (c->rank < pairs ? pairs : -pairs);
-    *rate = 0;
+    *best = (double)INFINITY;
     for (size_t i = 0; i <= repeats; i++) { /* the first finds the round trips */
         TALLY_SCOPED double *all = NULL;
         double seconds = 0;
 
         TALLY_TRY(tally_barrier(c));
-        if (c->rank < pairs) {
+        if (c->rank < p->peer) {
             TALLY_TRY(i ? stream(p, ONE_WAY, bytes, 1) : ping(p, 3));
             TALLY_TRY(link_probe_finish(p));
             seconds = transfer_seconds(p);
-        } else if (c->rank < 2 * pairs) {
+        } else if (p->peer >= 0) {
             TALLY_TRY(link_probe_respond(p));
         }
         TALLY_TRY(tally_gather_new(c, &seconds, sizeof seconds, &all));
-        for (int r = 0; r < pairs; r++)
+        for (int r = 0; r < c->size; r++)
             seconds = fmax(seconds, all[r]);
-        if (i) *rate = fmax(*rate, pairs * (double)bytes / seconds);
+        if (i) *best = fmin(*best, seconds);
     }
+    return TALLY_OK;
+}
+
+tally_status link_probe_bisection(link_probe *p, size_t bytes, size_t repeats,
+                                  double *rate)
+{
+    const int rank = p->comm->rank, pairs = p->comm->size / 2;
+    double seconds;
+
+    p->peer = rank < pairs ? rank + pairs : rank < 2 * pairs ? rank - pairs : -1;
+    TALLY_TRY(link_probe_together(p, bytes, repeats, &seconds));
+    *rate = pairs * (double)bytes / seconds;
     return TALLY_OK;
 }

@@ -51,6 +51,11 @@ tally_status link_probe_benchmark(link_probe *p, size_t repeats, link_figures *f
 /* *one_way <- half of the median round trip of a message of that size. */
 tally_status link_probe_ping_pong(link_probe *p, size_t bytes, double *one_way);
 
+/* *best <- the seconds of the slowest pair while the lower rank of each pair sends a burst; the best
+ * of `repeats`.  A rank without a pair has the peer -1.  Collective. */
+tally_status link_probe_together(link_probe *p, size_t bytes, size_t repeats,
+                                 double *best);
+
 /* *rate <- total bytes per second while each rank of the lower half sends a burst to one of the
  * upper half; the best of `repeats`.  Collective. */
 tally_status link_probe_bisection(link_probe *p, size_t bytes, size_t repeats,

@@ -1,5 +1,6 @@
-/* links.c — the sites, slow hosts and slow pairs that the survey of links finds. */
+/* links.c — the sites, slow hosts, slow pairs and oversubscribed uplinks between the hosts. */
 
+#include "comm/links/uplink.h"
 #include "comm/measurement.h"
 #include "tools/doctor/doctor.h"
 
@@ -7,15 +8,19 @@
 
 enum { MAX_FULLY_PAIRED = 8 };
 
-static tally_status look(const doctor *d, void *has_links)
+static tally_status look(const doctor *d, void *racks)
 {
     const int hosts = d->comm->topology->count;
 
-    *(bool *)has_links = hosts > 1;
     if (hosts == 1) return TALLY_OK;
+    const link_table *t = &d->links->table;
+
     TALLY_TRY(link_survey_open(d->links, d->comm));
-    if (hosts > MAX_FULLY_PAIRED ||
-        (int)d->links->table.count == hosts * (hosts - 1) / 2)
+    if (t->sites == 1 && link_table_slowest_host(t) < 0)
+        TALLY_TRY(link_find_racks(d->comm, t->within, racks));
+    /* Distant pairs that are measured at once would share an uplink, and seem slow. */
+    if (hosts > MAX_FULLY_PAIRED || (int)t->count == hosts * (hosts - 1) / 2 ||
+        ((tally_racks *)racks)->nodes)
         return TALLY_OK;
     return link_survey_extend(d->links, true, 0);
 }
@@ -61,9 +66,11 @@ static void report_sites(doctor *d, const link_table *t)
         host_name(d, other));
 }
 
-static void judge(doctor *d, const void *has_links)
+static void judge(doctor *d, const void *all)
 {
-    if (!*(const bool *)has_links) return;
+    if (d->comm->topology->count == 1) return;
+    const tally_racks *racks = all;
+    char text[TALLY_SLOW_TEXT_MAX];
     const link_table *t = &d->links->table;
     const link_pair *pair = link_table_slow_pair(t);
     bool is_healthy = t->sites == 1 && !pair;
@@ -80,11 +87,15 @@ static void judge(doctor *d, const void *has_links)
                    "the link from %s to %s has %s, but the others have %s",
                    host_name(d, pair->from), host_name(d, pair->to),
                    TALLY_LINK_TEXT(pair->figures.cost), TALLY_LINK_TEXT(t->within));
-    if (is_healthy)
+    if (racks->nodes)
+        doctor_say(d, DOCTOR_WARNING,
+                   "list the hosts rack by rack, or use the hosts of one rack", "%s",
+                   tally_describe_racks(*racks, t->within, text));
+    else if (is_healthy)
         doctor_say(d, DOCTOR_OK, NULL, "%d hosts have links of %s", t->nodes,
                    TALLY_LINK_TEXT(t->within));
 }
 
 const doctor_check tally_check_links = {
-    "links", "bandwidth and latency of every host; slow hosts and sites", sizeof(bool),
-    look, judge};
+    "links", "bandwidth and latency of every host; slow hosts, sites and uplinks",
+    sizeof(tally_racks), look, judge};

@@ -1,6 +1,7 @@
 /* hardware.c — prints the core and the links that a prediction assumes. */
 
 #include "base/text.h"
+#include "comm/measurement.h"
 #include "tools/bench/predict/predict.h"
 #include "tools/console/words.h"
 
@@ -40,13 +41,15 @@ void bench_print_links(const bench_predictor *b)
 {
     const bench_cluster *c = &b->cluster;
     const tally_network net = bench_largest_network(b);
-    char time[CLI_QUANTITY_MOST];
+    char time[CLI_QUANTITY_MOST], racks[TALLY_SLOW_TEXT_MAX];
 
     for (int k = 0; k < TALLY_TIERS; k++)
         if (has_link(b, k))
             printf("%s: alpha %s, beta %.4f ns per byte%s\n", link_names[k],
                    cli_words_seconds(net.link[k].alpha, time), 1e9 * net.link[k].beta,
                    c->given ? "" : " (measured)");
+    if (net.racks.nodes)
+        puts(tally_describe_racks(net.racks, net.link[TALLY_BETWEEN_NODES], racks));
     if (c->node)
         printf("%d rank%s per node%s\n\n", c->node,
                tally_text_plural((uint64_t)c->node),

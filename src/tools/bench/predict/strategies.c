@@ -1,6 +1,7 @@
 /* strategies.c — the prediction of the four strategies for each number of hosts. */
 
 #include "base/digits.h"
+#include "comm/measurement.h"
 #include "run/auto/conditions.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
@@ -59,7 +60,8 @@ static tally_status add_row(bench_plan plan, const bench_cluster *c, strategies_
 static void add_assumptions(const bench_predictor *b, strategies_table *t)
 {
     const bench_plan *p = &b->plan;
-    char time[CLI_QUANTITY_MOST];
+    const tally_network *net = &b->cluster.measured;
+    char time[CLI_QUANTITY_MOST], racks[TALLY_SLOW_TEXT_MAX];
 
     strategies_assume_model(t, p->job.sizes.weights);
     strategies_assume(
@@ -69,8 +71,11 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
         TALLY_DIGITS(p->core.products / 1e9, 3));
     strategies_assume_links(t, b->cluster.given ? "given" : "measured");
     strategies_assume(
-        t,
-        "cluster: equally fast hosts with enough memory, on a switch that is not oversubscribed");
+        t, "cluster: equally fast hosts with enough memory%s%s",
+        net->racks.nodes ? "; " : ", ",
+        net->racks.nodes
+            ? tally_describe_racks(net->racks, net->link[TALLY_BETWEEN_NODES], racks)
+            : "on a switch that is not oversubscribed");
 }
 
 tally_status bench_predict_strategies(const bench_predictor *b)
