@@ -8,6 +8,11 @@ if(TARGET MPI::MPI_C)
   add_executable(bench_tcp EXCLUDE_FROM_ALL tcp.c)
   tally_warnings(bench_tcp)
   target_link_libraries(bench_tcp PRIVATE MPI::MPI_C)
+
+  # bench/switches compiles this itself; the target gives clang-tidy its flags.
+  add_library(bench_idle MODULE EXCLUDE_FROM_ALL peers/idle.c)
+  tally_warnings(bench_idle)
+  target_link_libraries(bench_idle PRIVATE MPI::MPI_C)
 endif()
 
 add_executable(bench_collectives EXCLUDE_FROM_ALL collectives.c)
