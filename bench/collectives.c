@@ -85,20 +85,18 @@ static tally_status post(void *s, const butterfly_message *m)
 static void list_butterfly(schedule *s, const tally_comm *c,
                            const butterfly_shape *shape, size_t n)
 {
-    const size_t round = (size_t)shape->window * shape->segment;
     butterfly_plan plan;
 
     check(butterfly_plan_open(&plan, c, c->rank, shape));
-    for (size_t begin = 0; begin < n; begin += round)
-        for (int stage = 0; stage < plan.stages; stage++)
-            for (size_t first = begin; first < begin + round; first += shape->segment) {
-                const size_t left = first < n ? n - first : 0;
-                const butterfly_segment segment = {
-                    .count = left < shape->segment ? left : shape->segment};
+    const size_t slots = butterfly_count_slots(&plan, n);
 
-                check(butterfly_stage_start(&plan, stage, segment, post, s));
-                end_move(s, shape->window - 1);
-            }
+    for (size_t i = 0; i < slots * butterfly_count_turns(&plan, n); i++) {
+        const butterfly_move m = butterfly_move_at(&plan, n, i / slots, i % slots);
+
+        check(butterfly_stage_start(
+            &plan, m.stage, (butterfly_segment){.count = m.segment.count}, post, s));
+        end_move(s, (int)slots - 1);
+    }
     butterfly_plan_close(&plan);
 }
 
@@ -241,12 +239,21 @@ static void time_shape(void *t, const butterfly_shape *shape)
     time_rival(t, TALLY_SUM_AUTO, shape);
 }
 
+/* The default of a real cluster avoids congestion.  Here that can only cost time. */
+static tally_network with_real_switch(tally_network net)
+{
+    net.has_perfect_switch = false;
+    return net;
+}
+
 static tally_status sum_on_sim(tally_comm *c, void *context)
 {
     trial *t = context;
     TALLY_SCOPED tally_real *v = tally_allocate(t->values, sizeof *v);
+    const tally_network net = with_real_switch(tally_network_of(c));
     tally_sum s;
 
+    check(tally_network_set(c, &net, NULL));
     check(v ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for %zu values", t->values));
     check(tally_sum_open(&s, c, TALLY_USER, 0, TALLY_SUM_AUTO, t->values));
     check(tally_sum_start(&s, v, t->values));
@@ -270,7 +277,7 @@ static double time_on_sim(trial t)
 /* The default's time divided by the best.  *deviation: the largest of the replay so far. */
 static double compare(trial t, bool all_shapes, double *deviation)
 {
-    const tally_network net = sim_network_of(&t.options);
+    const tally_network net = with_real_switch(sim_network_of(&t.options));
     const size_t bytes = t.values * sizeof(tally_real);
     const butterfly_shape chosen = butterfly_choose(&net, BUTTERFLY_ANY, bytes, 1),
                           one_hop = butterfly_choose(&net, BUTTERFLY_ONE_HOP, bytes, 1),
@@ -282,7 +289,7 @@ static double compare(trial t, bool all_shapes, double *deviation)
     if (net.ranks <= 17 && bytes <= 1 << 18)
         *deviation = fmax(*deviation, fabs(time_on_sim(t) / seconds - 1));
     if (chosen.levels > 1 || chosen.sharding) time_shape(&t, &one_hop);
-    if (chosen.levels > 1 || !chosen.sharding) time_shape(&t, &direct);
+    time_shape(&t, &direct);
     time_rival(&t, TALLY_SUM_HALVING, NULL);
     time_rival(&t, TALLY_SUM_TREE, NULL);
     /* A value goes twice around the ring. */

@@ -28,6 +28,7 @@ tally_network tally_network_of(const tally_comm *c)
     net.ranks = c->size;
     net.nodes = c->nodes > 1 ? c->nodes : 1;
     net.sites = t && t->sites ? t->sites->count : 1;
+    net.smallest_node = t && t->least < t->most ? t->least : 0;
     return net;
 }
 

@@ -42,6 +42,9 @@ typedef struct tally_network {
     int ranks, nodes, sites;
     tally_link_cost link[TALLY_TIERS];
     bool known; /* measured, given or simulated; else the links are a guess */
+    bool
+        has_perfect_switch; /* as in the simulator: it drops nothing, and has no uplink */
+    int smallest_node;      /* its ranks, if the nodes are unequal; else 0 */
     /* The longest message that needs no handshake with its receiver; 0: any. */
     size_t eager_bytes;
     /* The default all-reduce adds as in release 0.5, for a run that was started so. */

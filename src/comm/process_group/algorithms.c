@@ -192,33 +192,58 @@ static bool plan_butterfly(tally_pg_work *w, size_t count)
 
     if (scratch->planned_values == count) return true;
     const tally_network net = network_of(w->group);
-    const butterfly_shape shape =
+    butterfly_shape shape =
         butterfly_choose(&net, BUTTERFLY_ANY, w->outputs[0].bytes, 1);
 
+    /* A round waits for all its messages, so segments in the same stage would gain nothing. */
+    if (!shape.is_staggered) {
+        shape.segment = count;
+        shape.window = 1;
+    }
     butterfly_plan_close(&scratch->plan);
     scratch->planned_values = count;
     return check(w, butterfly_plan_open(&scratch->plan, world->comm, world->comm->rank,
                                         &shape)) &&
-           check(w, route_workspace_reserve(
-                        &scratch->workspace,
-                        butterfly_workspace_values(&scratch->plan, count) *
-                                sizeof(tally_real) +
-                            1));
+           check(w, route_workspace_reserve(&scratch->workspace,
+                                            (size_t)shape.window *
+                                                    butterfly_workspace_values(
+                                                        &scratch->plan, shape.segment) *
+                                                    sizeof(tally_real) +
+                                                1));
 }
 
-/* A round is a stage, of the whole buffer as one segment. */
-static bool next_stage(tally_pg_work *w, int stage)
+static void run_move(tally_pg_work *w, size_t count, size_t turn, size_t slot,
+                     bool finishes)
+{
+    const butterfly_plan *plan = &scratch_of(w)->plan;
+    const butterfly_move m = butterfly_move_at(plan, count, turn, slot);
+    tally_real *v = w->outputs[0].data,
+               *workspace = (void *)scratch_of(w)->workspace.at;
+    const butterfly_segment segment = {
+        v + m.segment.first, m.segment.count,
+        workspace + slot * butterfly_workspace_values(plan, plan->shape.segment)};
+
+    if (segment.count == 0) return;
+    if (finishes)
+        butterfly_stage_finish(plan, m.stage, segment);
+    else
+        (void)butterfly_stage_start(plan, m.stage, segment, post_message, w);
+}
+
+/* A round is a turn of the butterfly. */
+static bool next_turn(tally_pg_work *w, size_t turn)
 {
     const size_t count = w->outputs[0].bytes / sizeof(tally_real);
-    butterfly_plan *plan = &scratch_of(w)->plan;
+    const butterfly_plan *plan = &scratch_of(w)->plan;
 
-    if (stage == 0 && !plan_butterfly(w, count)) return true; /* the world has failed */
-    const butterfly_segment segment = {w->outputs[0].data, count,
-                                       (void *)scratch_of(w)->workspace.at};
+    if (turn == 0 && !plan_butterfly(w, count)) return true; /* the world has failed */
+    const bool continues = turn < butterfly_count_turns(plan, count);
 
-    if (stage > 0) butterfly_stage_finish(plan, stage - 1, segment);
-    return stage < plan->stages &&
-           butterfly_stage_start(plan, stage, segment, post_message, w) == TALLY_OK;
+    for (size_t slot = 0; slot < butterfly_count_slots(plan, count); slot++) {
+        if (turn > 0) run_move(w, count, turn - 1, slot, true);
+        if (continues) run_move(w, count, turn, slot, false);
+    }
+    return continues;
 }
 
 bool tally_pg_next_round(tally_pg_work *w)
@@ -226,7 +251,7 @@ bool tally_pg_next_round(tally_pg_work *w)
     const tally_pg_kind kind = w->call.kind;
     const int round = w->round++;
 
-    if (is_butterfly(w)) return next_stage(w, round);
+    if (is_butterfly(w)) return next_turn(w, (size_t)round);
     if (kind == TALLY_PG_ALL_REDUCE && w->group->shm &&
         w->outputs[0].bytes >= MIN_WINDOW_BYTES)
         return next_in_window(w, round);

@@ -69,16 +69,16 @@ static bool sums_in_place(const tally_exchange *x)
            tally_in_place_works(x->comm, length);
 }
 
-/* The first buckets that fill the budget have workspaces, which the others share in turn. */
+/* The first buckets have workspaces, which the others share in turn. */
 static tally_status open_spans(tally_exchange *x, sums *s)
 {
     const tally_network net = tally_network_of(x->comm);
-    const size_t budget = butterfly_workspace_budget(&net) / sizeof(tally_real);
     tally_sum_choice choice = choice_of(x);
     size_t workspaces = 0;
 
     for (size_t k = 0; k < x->plan_count; k++) {
-        if (k < 2 || x->plan[k].first < budget)
+        if (k == 0 ||
+            butterfly_admits_sum(&net, k, x->plan[k].first * sizeof(tally_real)))
             workspaces++;
         else
             choice.earlier = &s->spans[k - workspaces];

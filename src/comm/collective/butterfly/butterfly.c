@@ -1,7 +1,6 @@
 /* butterfly.c — a tally_sum that runs a butterfly all-reduce.
  *
- * A move is one stage of one segment.  The segments go in rounds of `window`: the first
- * stage of each, then the second of each, and so on.  A move thus needs only the one that is
+ * A move is one stage of one segment (plan.h).  It needs only the previous move of its slot, which is
  * `window` moves before it.  Moves start and end in the same order on every rank, so one tag
  * serves all messages.
  *
@@ -62,12 +61,6 @@ static tally_span segment_at(const butterfly_plan *p, size_t index, size_t n)
 
 /* ---- moves ---- */
 
-/* A single member has no stage, and one move for each segment. */
-static size_t moves_per_segment(const butterfly *b)
-{
-    return tally_max((size_t)b->plan.stages, 1);
-}
-
 typedef struct move {
     int stage;
     size_t first; /* of its segment in the vector */
@@ -78,15 +71,13 @@ typedef struct move {
 static move move_at(const tally_sum *s, size_t index)
 {
     const butterfly *b = state_of(s);
-    const bool is_single =
-        b->moves == moves_per_segment(b); /* which needs no division */
-    const size_t slot = is_single ? 0 : index % b->window,
-                 turn = is_single ? index : index / b->window,
-                 round = is_single ? 0 : turn / moves_per_segment(b);
-    const tally_span span = segment_at(&b->plan, round * b->window + slot, s->n);
+    const size_t turn = b->window == 1 ? index : index / b->window,
+                 slot = index - turn * b->window;
+    const butterfly_move m = butterfly_move_at(&b->plan, s->n, turn, slot);
+    const tally_span span = m.segment;
 
     return (move){
-        .stage = (int)(turn - round * moves_per_segment(b)),
+        .stage = m.stage,
         .first = span.first,
         .segment = {s->v + span.first, span.count,
                     b->workspace->values + slot * b->slot_values},
@@ -163,14 +154,11 @@ static tally_status try_oldest_move(tally_sum *s, bool *done)
 static void begin(tally_sum *s)
 {
     butterfly *b = state_of(s);
-    const size_t segment = b->plan.shape.segment,
-                 segments = s->n <= segment ? 1 : tally_divide_up(s->n, segment);
 
     s->phase = 0;
     b->ticket = b->workspace->tickets++;
-    b->window = tally_min((size_t)b->plan.shape.window, segments);
-    b->moves = (segments == 1 ? 1 : tally_round_up(segments, b->window)) *
-               moves_per_segment(b);
+    b->window = butterfly_count_slots(&b->plan, s->n);
+    b->moves = b->window * butterfly_count_turns(&b->plan, s->n);
     b->started = b->finished = b->tested = 0;
     b->joined = 0;
 }

@@ -12,6 +12,8 @@ tally_network butterfly_network_of(const tally_comm *c)
     tally_network net = tally_network_of(c);
 
     if (process) net.ranks = process->recovery->count;
+    if (c->ops == &tally_comm_hosted)
+        net.smallest_node = 0; /* it counts virtual ranks */
     return net;
 }
 

@@ -102,20 +102,32 @@ static int sort_key(butterfly_share s, int size)
     return (int)((2 * (int64_t)s.index + 1) * size / (2 * (int64_t)s.count));
 }
 
-/* A counting sort of the members [first, end). */
+/* The first ranks of a host divide the vector, and the others take no part in later levels. */
+static void assign_host_owners(planner *p, int first, int end)
+{
+    const int owners = p->plan->shape.host_owners;
+
+    for (int i = first; i < end; i++)
+        p->at[i].after = i - first < owners ? (butterfly_share){i - first, owners}
+                                            : (butterfly_share){0};
+}
+
+/* A counting sort of those members in [first, end) that have a share. */
 static void divide_shares(planner *p, int first, int end)
 {
-    const int size = end - first;
-    int *next = p->counters;
+    int size = 0, *next = p->counters;
 
+    for (int i = first; i < end; i++)
+        size += p->at[i].before.count > 0;
     memset(next, 0, ((size_t)size + 1) * sizeof *next);
     for (int i = first; i < end; i++)
-        next[sort_key(p->at[i].before, size) + 1]++;
+        if (p->at[i].before.count) next[sort_key(p->at[i].before, size) + 1]++;
     for (int k = 0; k < size; k++)
         next[k + 1] += next[k];
     for (int i = first; i < end; i++)
-        p->at[i].after =
-            (butterfly_share){next[sort_key(p->at[i].before, size)]++, size};
+        if (p->at[i].before.count)
+            p->at[i].after =
+                (butterfly_share){next[sort_key(p->at[i].before, size)]++, size};
 }
 
 /* Numbers the copies of the vector in the group [first, end), whose members are those of
@@ -124,9 +136,12 @@ static void count_copies(planner *p, int first, int end)
 {
     int copies = 0;
 
-    for (int i = first; i < end; copies++)
-        for (const int next = i + p->at[i].after.count; i < next; i++)
-            p->at[i].copy = copies;
+    for (int i = first, shares = 0; i < end; i++) {
+        p->at[i].copy = copies;
+        if (!p->at[i].after.count || ++shares < p->at[i].after.count) continue;
+        shares = 0;
+        copies++;
+    }
     for (int i = first; i < end; i++)
         p->at[i].copies = copies;
 }
@@ -147,6 +162,7 @@ static bool contains(butterfly_share outer, butterfly_share inner)
 
 static bool sends_to(const position *from, const position *to, bool shards)
 {
+    if (!from->before.count || !to->after.count) return false;
     if (!shards &&
         (from->subgroup == to->subgroup || to->copy % from->copies != from->copy))
         return false;
@@ -218,7 +234,10 @@ static tally_status plan_level(planner *p, int l)
         p->at[i].before = p->at[i].after;
     for (int first = 0, end; first < p->m.count; first = end) {
         end = end_of_group(p, first, height);
-        if (shards) divide_shares(p, first, end);
+        if (l == 0 && p->plan->shape.host_owners)
+            assign_host_owners(p, first, end);
+        else if (shards)
+            divide_shares(p, first, end);
         if (first <= me && me < end)
             TALLY_TRY(plan_messages(p, first, end, shards, level));
         count_copies(p, first, end);
@@ -259,4 +278,48 @@ void butterfly_plan_close(butterfly_plan *p)
 {
     tally_arena_free(&p->arena);
     *p = (butterfly_plan){0};
+}
+
+/* ---- the order of the moves ---- */
+
+/* A single member has no stage, and one turn for each segment. */
+static size_t turns_per_segment(const butterfly_plan *p)
+{
+    return tally_max((size_t)p->stages, 1);
+}
+
+size_t butterfly_count_slots(const butterfly_plan *p, size_t n)
+{
+    return n <= p->shape.segment ? 1
+                                 : tally_min((size_t)p->shape.window,
+                                             tally_divide_up(n, p->shape.segment));
+}
+
+size_t butterfly_count_turns(const butterfly_plan *p, size_t n)
+{
+    const size_t each = turns_per_segment(p), slots = butterfly_count_slots(p, n);
+
+    if (n <= p->shape.segment) return each;
+    return each * tally_divide_up(n, slots * p->shape.segment) +
+           (p->shape.is_staggered ? tally_min(slots, each) - 1 : 0);
+}
+
+butterfly_move butterfly_move_at(const butterfly_plan *p, size_t n, size_t turn,
+                                 size_t slot)
+{
+    if (n <= p->shape.segment)
+        return (butterfly_move){
+            (int)turn, .segment = {0, n}
+        };
+    const size_t each = turns_per_segment(p),
+                 delay = p->shape.is_staggered ? slot % each : 0;
+
+    if (turn < delay) return (butterfly_move){0};
+    const size_t index = (turn - delay) / each * (size_t)p->shape.window + slot,
+                 first = tally_min(index * p->shape.segment, n);
+
+    return (butterfly_move){
+        (int)((turn - delay) % each),
+        .segment = {first, tally_min(p->shape.segment, n - first)}
+    };
 }

@@ -13,7 +13,7 @@
 #include "comm/collective/butterfly/members.h"
 #include "comm/collective/butterfly/shape.h"
 
-/* A share of n values: those from n index / count up to n (index + 1) / count. */
+/* A share of n values: those from n index / count up to n (index + 1) / count; none if count is 0. */
 typedef struct butterfly_share {
     int index, count;
 } butterfly_share;
@@ -54,5 +54,17 @@ typedef struct butterfly_plan {
 tally_status butterfly_plan_open(butterfly_plan *p, const tally_comm *c, int rank,
                                  const butterfly_shape *shape);
 void butterfly_plan_close(butterfly_plan *p);
+
+/* The segments under way have a slot each.  In a turn, each slot carries out one stage. */
+typedef struct butterfly_move {
+    int stage;
+    tally_span segment; /* empty: the slot is idle */
+} butterfly_move;
+
+/* For a vector of n values. */
+size_t butterfly_count_slots(const butterfly_plan *p, size_t n);
+size_t butterfly_count_turns(const butterfly_plan *p, size_t n);
+butterfly_move butterfly_move_at(const butterfly_plan *p, size_t n, size_t turn,
+                                 size_t slot);
 
 #endif

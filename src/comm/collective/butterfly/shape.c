@@ -14,9 +14,11 @@
 #include "comm/collective/butterfly/members.h"
 #include "comm/collective/choice.h"
 #include "comm/collective/cost.h"
+#include "comm/collective/route/congestion.h"
 #include "comm/comm.h"
 
 #include <math.h>
+#include <string.h>
 
 enum { MAX_WINDOW = 32, MAX_MESSAGE_BYTES = 1 << 20, MIN_BUDGET = 16 << 20 };
 
@@ -24,6 +26,7 @@ typedef struct search {
     const tally_network *net;
     size_t values, buckets;
     int leaves; /* virtual ranks of all members; 0: the ranks are real */
+    bool avoids_congestion;
     butterfly_shape shape;
     int size[BUTTERFLY_MAX_LEVELS +
              1]; /* ranks of a group before each level, and at the end */
@@ -31,12 +34,24 @@ typedef struct search {
     void *context;
 } search;
 
-size_t butterfly_workspace_budget(const tally_network *net)
+/* The bytes of workspace that keep the links busy. */
+static size_t workspace_budget(const tally_network *net)
 {
     const tally_link_cost link = tally_network_slowest(net);
     const double in_flight = link.beta > 0 ? link.alpha / link.beta : 0;
 
     return (size_t)fmin(fmax(MIN_BUDGET, 6 * in_flight), 16 * MIN_BUDGET);
+}
+
+/* Together, the sums have as many bytes under way as the segments of one long sum. */
+bool butterfly_admits_sum(const tally_network *net, size_t sums, size_t bytes)
+{
+    const double stages = 2 * log2(net->nodes);
+
+    if (!congestion_applies(net)) return sums < 2 || bytes < workspace_budget(net);
+    return (double)bytes <
+           fmin(stages * congestion_window(net, stages * tally_ranks_per_node(net)) / 2,
+                (double)workspace_budget(net));
 }
 
 /* ---- the time of a shape ---- */
@@ -180,35 +195,37 @@ static double predict(const search *s, double bytes, size_t segments)
     const bool is_uneven =
         s->shape.sharding > 0 && n % s->size[s->shape.levels - 1] != 0;
 
+    if (s->shape.is_staggered)
+        return (total + (double)s->buckets * (one - busy)) * (is_uneven ? 1.1 : 1.02);
     /* Of shapes that are about equal, these margins prefer fewer bytes, fewer segments and
      * one level: TCP fills a link better with many connections than with a few. */
     return seconds * (1 + 0.01 * log2((double)segments) + (is_uneven ? 0.15 : 0)) +
-           (s->shape.levels > 1 ? 0.06 : 0.02) * total;
+           (s->shape.levels > 1 && !s->avoids_congestion ? 0.06 : 0.02) * total;
 }
 
-static double count_copies(const search *s)
+/* Sets the shape's copies and penalty.  Returns the messages of a segment that leave a host. */
+static double count_traffic(search *s)
 {
-    const double sharers = s->size[s->shape.sharding];
-    double copies = 2 * (sharers - 1) / sharers;
+    const double node = tally_ranks_per_node(s->net),
+                 bytes = (double)(s->values * s->buckets * sizeof(tally_real));
+    double messages = 0;
 
-    for (int l = s->shape.sharding; l < s->shape.levels; l++)
-        copies += (ceil((double)s->size[l + 1] / s->size[l]) - 1) / sharers;
-    return copies;
-}
-
-static double count_local_copies(const search *s)
-{
-    double copies = 0;
-
+    s->shape.copies = s->shape.local_copies = s->shape.penalty = 0;
     for (int l = 0; l < s->shape.levels; l++) {
         const int inner = s->size[l], outer = s->size[l + 1];
-        const double sent = l < s->shape.sharding ? 2.0 / inner - 2.0 / outer
-                                                  : (ceil((double)outer / inner) - 1) /
-                                                        s->size[s->shape.sharding];
+        const bool shards = l < s->shape.sharding;
+        const double peers = ceil((double)outer / inner) - 1,
+                     sent = shards ? 2.0 / inner - 2.0 / outer
+                                   : peers / s->size[s->shape.sharding],
+                     local = tally_local_fraction(s->net, inner, outer);
 
-        copies += sent * tally_local_fraction(s->net, inner, outer);
+        s->shape.copies += sent;
+        s->shape.local_copies += sent * local;
+        s->shape.penalty +=
+            congestion_penalty(s->net, outer / node, node * (1 - local) * sent * bytes);
+        messages += node * (1 - local) * peers * (shards ? 2 : 1);
     }
-    return copies;
+    return messages;
 }
 
 /* ---- the candidates ---- */
@@ -224,32 +241,47 @@ static double workspace_factor(const search *s)
     return factor;
 }
 
+static void visit_shape(search *s, size_t segments, double window, double budget)
+{
+    s->shape.segment = tally_divide_up(s->values, segments);
+    const double bytes = (double)(s->shape.segment * sizeof(tally_real));
+
+    s->shape.window = (int)fmax(
+        fmin(fmin(fmin(MAX_WINDOW, window), (double)segments), budget / bytes), 1);
+    s->shape.seconds = predict(s, bytes, segments);
+    s->visit(s->context, &s->shape);
+}
+
 /* A message stays below the eager limit, and the segments under way within the budget. */
 static void visit_segments(search *s)
 {
     const size_t eager = s->net->eager_bytes
                              ? tally_min(s->net->eager_bytes, MAX_MESSAGE_BYTES)
                              : MAX_MESSAGE_BYTES;
-    const double budget =
-        (double)butterfly_workspace_budget(s->net) / workspace_factor(s);
+    const double budget = (double)workspace_budget(s->net) / workspace_factor(s);
     const double longest =
         fmin((double)eager * (s->shape.sharding ? s->size[1] : 1), budget / 4);
     const size_t fewest =
         tally_divide_up(s->values, (size_t)fmax(longest / sizeof(tally_real), 1));
+    const double messages = count_traffic(s);
+    const double sent = (s->shape.copies - s->shape.local_copies) *
+                        tally_ranks_per_node(s->net) *
+                        (double)(s->values * sizeof(tally_real));
+    /* With a segment in each stage, the bytes in flight are those that one segment sends in all stages. */
+    const double windows =
+        s->avoids_congestion ? round(sent / congestion_window(s->net, messages)) : 0;
 
-    for (size_t count = fewest;
-         count == fewest || count <= tally_min(MAX_WINDOW, s->values / 256);
-         count *= 2) {
-        s->shape.segment = tally_divide_up(s->values, count);
-        const double bytes = (double)(s->shape.segment * sizeof(tally_real));
-
-        s->shape.window =
-            (int)fmax(fmin(fmin(MAX_WINDOW, (double)count), budget / bytes), 1);
-        s->shape.seconds = predict(s, bytes, count);
-        s->shape.copies = count_copies(s);
-        s->shape.local_copies = count_local_copies(s);
-        s->visit(s->context, &s->shape);
+    s->shape.is_staggered = windows > 1;
+    if (s->shape.is_staggered) {
+        visit_shape(s, tally_max((size_t)windows, fewest),
+                    (s->shape.levels + s->shape.sharding) *
+                        ceil((double)fewest / windows),
+                    budget);
+        return;
     }
+    for (size_t count = fewest;
+         count == fewest || count <= tally_min(MAX_WINDOW, s->values / 256); count *= 2)
+        visit_shape(s, count, MAX_WINDOW, budget);
 }
 
 /* Ends a level at boundaries of this height, if that leaves groups of a new size. */
@@ -279,12 +311,28 @@ static void make_levels(search *s, int bits, unsigned tiers)
     add_level(s, BUTTERFLY_TOP, s->net->ranks);
 }
 
-static void visit_levels(search *s, int bits, unsigned tiers)
+static void visit_shardings(search *s)
 {
-    make_levels(s, bits, tiers);
     for (s->shape.sharding = s->shape.levels; s->shape.sharding >= 0;
          s->shape.sharding--)
         visit_segments(s);
+}
+
+static void visit_levels(search *s, int bits, unsigned tiers)
+{
+    make_levels(s, bits, tiers);
+    visit_shardings(s);
+}
+
+/* A level within the hosts, `pairings` levels of two, and one level for the rest: 48 hosts are 2^4 x 3. */
+static void visit_pairings(search *s, int pairings)
+{
+    s->shape.levels = 0;
+    for (int b = 0; b <= pairings; b++)
+        add_level(s, TALLY_BETWEEN_NODES * BUTTERFLY_TIER_HEIGHT + b,
+                  (int64_t)tally_ranks_per_node(s->net) << b);
+    add_level(s, BUTTERFLY_TOP, s->net->ranks);
+    visit_shardings(s);
 }
 
 static search search_of(const tally_network *net, size_t bytes, size_t buckets,
@@ -298,7 +346,7 @@ static search search_of(const tally_network *net, size_t bytes, size_t buckets,
                     .context = context};
 }
 
-static void visit_family(search s, butterfly_family family)
+static void visit_equal_hosts(search s, butterfly_family family)
 {
     const tally_network *net = s.net;
     const unsigned present =
@@ -314,12 +362,58 @@ static void visit_family(search s, butterfly_family family)
         visit_segments(&s);
         return;
     }
+    s.avoids_congestion = congestion_applies(net);
+    for (int b = 1; s.avoids_congestion && net->sites == 1 && net->nodes > 1 << b; b++)
+        visit_pairings(&s, b);
     for (int b = bits; b > 0; b--)
         for (unsigned tiers = 0; tiers <= present; tiers++)
             if (!(tiers & ~present)) visit_levels(&s, b, tiers);
     s.shape.merges_remainder = !present && (net->ranks & (net->ranks - 1));
     for (int b = bits - 1; b > 0 && s.shape.merges_remainder; b--)
         visit_levels(&s, b, 0);
+}
+
+/* Puts a level within the hosts before a shape for one rank per host. */
+static void add_host_level(void *context, const butterfly_shape *across)
+{
+    const search *s = context;
+    const tally_network *net = s->net;
+    const double width = (double)net->ranks / net->nodes,
+                 bytes = (double)(s->values * s->buckets * sizeof(tally_real));
+    butterfly_shape shape = *across;
+
+    if (across->merges_remainder) return; /* it counts ranks, not hosts */
+    memcpy(shape.height + 1, across->height, (size_t)across->levels);
+    shape.height[0] = TALLY_BETWEEN_NODES * BUTTERFLY_TIER_HEIGHT;
+    shape.levels++;
+    shape.sharding++;
+    if (shape.is_staggered) shape.window += 2;
+    shape.host_owners = net->smallest_node;
+    shape.local_copies = 2 - 2 / width;
+    shape.copies = shape.local_copies + across->copies / width;
+    shape.seconds +=
+        2 * tally_message_seconds(net->link[TALLY_WITHIN_NODE],
+                                  bytes * (ceil(width) - 1) / net->smallest_node);
+    s->visit(s->context, &shape);
+}
+
+/* Equal shares for all ranks would overload the link of the largest host. */
+static void visit_family(search s, butterfly_family family)
+{
+    tally_network hosts = *s.net;
+
+    if (family != BUTTERFLY_ANY || !hosts.smallest_node || hosts.nodes == 1 ||
+        hosts.ranks <= hosts.smallest_node * hosts.nodes) {
+        visit_equal_hosts(s, family);
+        return;
+    }
+    hosts.ranks = hosts.nodes;
+    hosts.link[TALLY_BETWEEN_NODES].alpha +=
+        (hosts.smallest_node - 1) * hosts.link[TALLY_BETWEEN_NODES].gap;
+    hosts.link[TALLY_BETWEEN_NODES].gap *= hosts.smallest_node;
+    visit_equal_hosts(
+        search_of(&hosts, s.values * sizeof(tally_real), s.buckets, add_host_level, &s),
+        family);
 }
 
 void butterfly_shapes(const tally_network *net, butterfly_family family, size_t bytes,
@@ -332,7 +426,9 @@ static void keep_fastest(void *context, const butterfly_shape *shape)
 {
     butterfly_shape *best = context;
 
-    if (!best->segment || shape->seconds < best->seconds) *best = *shape;
+    if (!best->segment ||
+        shape->seconds + shape->penalty < best->seconds + best->penalty)
+        *best = *shape;
 }
 
 butterfly_shape butterfly_choose(const tally_network *net, butterfly_family family,

@@ -12,7 +12,9 @@
  *     log2 n   all        recursive halving and doubling
  *     2        1 or 2     hierarchical, if the first groups are nodes or sites
  *
- * All shapes give the same bits (plan.h). */
+ * All shapes give the same bits (plan.h).  Behind real switches (congestion.h) a long vector takes small
+ * levels, so that most bytes go to the nearest hosts.  It goes in short segments, one in each stage: few
+ * bytes are then in flight, and an uplink works at the same time as the other links. */
 
 #ifndef TALLY_COMM_COLLECTIVE_BUTTERFLY_SHAPE_H
 #define TALLY_COMM_COLLECTIVE_BUTTERFLY_SHAPE_H
@@ -35,11 +37,16 @@ typedef struct butterfly_shape {
     /* A last group that is much smaller than the one before it joins that one.  Their ranks
      * then send two partial sums, but none has to send to a whole large group. */
     bool merges_remainder;
+    /* Each segment under way is one stage behind the one before it; otherwise all are in the same stage. */
+    bool is_staggered;
+    /* If hosts are unequal, the first level leaves a host's sum with so many of its ranks; 0: with all. */
+    int host_owners;
     /* Boundaries of at least this height separate the groups of a level. */
     unsigned char height[BUTTERFLY_MAX_LEVELS];
     size_t segment;      /* values that go through the levels together */
     int window;          /* segments under way */
     double seconds;      /* predicted */
+    double penalty;      /* seconds that the choice adds for possible congestion */
     double copies;       /* of the vector that a rank sends */
     double local_copies; /* those of them that stay within a node */
 } butterfly_shape;
@@ -64,7 +71,7 @@ butterfly_shape butterfly_choose(const tally_network *net, butterfly_family fami
 butterfly_shape butterfly_choose_for(const tally_comm *c, butterfly_family family,
                                      size_t bytes, size_t buckets);
 
-/* The bytes of workspace that keep the links busy. */
-size_t butterfly_workspace_budget(const tally_network *net);
+/* Whether a further sum should run beside so many others, which have `bytes` in all. */
+bool butterfly_admits_sum(const tally_network *net, size_t sums, size_t bytes);
 
 #endif

@@ -22,7 +22,7 @@ enum {
  * them. */
 static tally_span span_of(butterfly_share s, size_t n)
 {
-    if (s.count == 1) return (tally_span){0, n};
+    if (s.count <= 1) return (tally_span){0, s.count ? n : 0};
     const size_t first = n * (size_t)s.index / (size_t)s.count;
 
     return (tally_span){first, n * ((size_t)s.index + 1) / (size_t)s.count - first};
@@ -41,7 +41,7 @@ static tally_span overlap(tally_span a, tally_span b)
 
 static size_t row_values(butterfly_share s, size_t n)
 {
-    return s.count == 1 ? n : tally_divide_up(n, (size_t)s.count);
+    return s.count <= 1 ? span_of(s, n).count : tally_divide_up(n, (size_t)s.count);
 }
 
 static size_t term_area_values(const butterfly_plan *p, size_t n)
@@ -216,7 +216,7 @@ void butterfly_add_leaves(const butterfly_plan *p, butterfly_segment s,
 
 void butterfly_stage_finish(const butterfly_plan *p, int stage, butterfly_segment s)
 {
-    if (stage >= p->shape.levels) return;
+    if (stage >= p->shape.levels || !p->levels[stage].after.count) return;
     const view w = view_of(p, s, stage);
     const butterfly_level *l = &p->levels[stage];
     const tally_span after = span_of(l->after, s.count);

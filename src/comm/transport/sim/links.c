@@ -104,7 +104,8 @@ static tally_network tiers_of(const sim *o)
         .link = {{o->alpha_node, o->beta_node, fmin(o->gap_node, o->alpha_node)},
                  {o->alpha, framing * o->beta, fmin(o->gap, o->alpha)},
                  {o->alpha_site, framing * o->beta_site, fmin(o->gap, o->alpha_site)}},
-        .known = true
+        .known = true,
+        .has_perfect_switch = true
     };
 }
 
