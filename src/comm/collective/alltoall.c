@@ -2,7 +2,7 @@
  *
  *     send letter q to rank q, receive one from each; lengths come with the messages
  *
- * Each rank sends and receives size-1 messages at once; nothing is copied on the way
+ * Each rank sends and receives size-1 messages (pairwise.h); nothing is copied on the way
  * out.  The letters of the others wait in an inbox of size-1 times the bound, back to
  * back in whole cache lines, so the bound need only hold for their mean.  Letters
  * that are the same for all may go through relays (relay.h). */
@@ -10,7 +10,6 @@
 #include "base/scalar.h"
 #include "comm/collective/relay.h"
 #include "comm/comm.h"
-#include "comm/pieces.h"
 
 #include <assert.h>
 #include <stddef.h>
@@ -20,7 +19,8 @@ enum { LINE = 64 }; /* each letter starts on a cache line */
 
 /* tally_alltoall is public and cannot grow, so its requests have a header. */
 typedef struct messages {
-    tally_group group;
+    pairwise direct;
+    pairwise_block *out; /* owned: the message for each member */
     tally_relay relay;
     tally_request requests[];
 } messages;
@@ -30,38 +30,42 @@ static messages *messages_of(const tally_alltoall *a)
     return (messages *)(void *)((char *)a->requests - offsetof(messages, requests));
 }
 
-const tally_nodes *tally_alltoall_relays(const tally_alltoall *a)
+void tally_alltoall_plan(tally_alltoall *a, size_t bytes, bool is_all_gather)
 {
-    return a->requests ? messages_of(a)->relay.groups : NULL;
+    pairwise_plan(&messages_of(a)->direct, bytes, is_all_gather);
 }
 
-static tally_request *receive(tally_alltoall *a, int peer)
+bool tally_alltoall_sends(const tally_alltoall *a, int origin, int to)
 {
-    return &a->requests[peer];
+    const messages *m = messages_of(a);
+    const int me = m->direct.group.me;
+
+    return m->relay.groups ? tally_relay_sends(m->relay.groups, origin, me, to)
+                           : pairwise_sends(&m->direct, origin, me, to);
 }
 
-static tally_request *send(tally_alltoall *a, int peer)
+/* Until all have arrived, a->bytes has the capacity for the message of each other rank. */
+static pairwise_block block_of(const tally_task *t, bool sends, int member)
 {
-    return &a->requests[messages_of(a)->group.size + peer];
+    const tally_alltoall *a = (const tally_alltoall *)t;
+
+    return sends ? messages_of(a)->out[member]
+                 : (pairwise_block){a->letter[member], a->bytes[member]};
 }
 
 static tally_status advance(tally_task *t)
 {
     tally_alltoall *a = (tally_alltoall *)t;
-    const tally_group *g = &messages_of(a)->group;
-    size_t size = (size_t)g->size;
+    messages *m = messages_of(a);
+    const tally_group *g = &m->direct.group;
     bool collecting, sending;
 
-    if (tally_alltoall_relays(a)) {
-        TALLY_TRY(tally_relay_advance(&messages_of(a)->relay, &collecting, &sending));
-    } else {
-        TALLY_TRY(tally_requests_test(t->comm, receive(a, 0), size, &collecting));
-        TALLY_TRY(tally_requests_test(t->comm, send(a, 0), size, &sending));
-    }
+    TALLY_TRY(m->relay.groups ? tally_relay_advance(&m->relay, &collecting, &sending)
+                              : pairwise_advance(&m->direct, &collecting, &sending));
     if (!collecting && !a->read) {
         a->read = true;
-        for (int q = 0; q < g->size; q++)
-            if (q != g->me) a->bytes[q] = receive(a, q)->bytes;
+        for (int q = 0; m->relay.groups && q < g->size; q++)
+            if (q != g->me) a->bytes[q] = a->requests[q].bytes;
         if (a->arrived) TALLY_TRY(a->arrived(a->context));
     }
     t->done = !collecting && !sending;
@@ -77,7 +81,8 @@ tally_status tally_alltoall_open_among(tally_alltoall *a, tally_comm *c,
     messages *m = calloc(1, sizeof *m + count * sizeof *m->requests);
 
     if (m) {
-        m->group = group;
+        m->direct = (pairwise){&a->task, group, tag, m->requests, block_of};
+        m->out = calloc(size, sizeof *m->out);
         m->relay = (tally_relay){.groups = relays, .task = &a->task};
     }
     *a = (tally_alltoall){
@@ -100,9 +105,10 @@ tally_status tally_alltoall_open_among(tally_alltoall *a, tally_comm *c,
         .of_some = group.size < c->size,
         .done = true,
     };
-    if (!a->inbox || !a->letter || !a->bytes || !a->requests)
+    if (!a->inbox || !a->letter || !a->bytes || !m || !m->out)
         return TALLY_FAIL(MEMORY, "no memory for messages of %zu bytes from %d ranks",
                           max_bytes, group.size);
+    m->direct.lengths = a->bytes;
     return tally_task_open(&a->task);
 }
 
@@ -113,37 +119,11 @@ tally_status tally_alltoall_open(tally_alltoall *a, tally_comm *c,
                                      TALLY_TAG(channel, 2 * number), most, NULL);
 }
 
-/* a->bytes has the capacity for the letter of each other rank. */
-static tally_status start_directly(tally_alltoall *a, const tally_letters *out)
-{
-    tally_comm *c = a->task.comm;
-    const tally_group *g = &messages_of(a)->group;
-    const size_t piece = tally_network_piece(c);
-    unsigned char *inbox = a->inbox;
-
-    for (int q = 0; q < g->size; q++) {
-        if (q == g->me) continue;
-        *receive(a, q) = (tally_request){0};
-        if (a->bytes[q])
-            TALLY_TRY(tally_irecv_pieces(c, tally_group_rank(g, q), a->tag, inbox,
-                                         a->bytes[q], piece, receive(a, q)));
-        inbox += tally_round_up(a->bytes[q], LINE);
-    }
-    /* Nearest first, so that no rank is everyone's first. */
-    for (int k = 1; k < g->size; k++) {
-        int q = (g->me + k) % g->size;
-
-        if (out->bytes[q])
-            TALLY_TRY(tally_isend_pieces(c, tally_group_rank(g, q), a->tag, out->at[q],
-                                         out->bytes[q], piece, send(a, q)));
-    }
-    return TALLY_OK;
-}
-
 tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
                                   const size_t *most)
 {
-    const tally_group *g = &messages_of(a)->group;
+    messages *m = messages_of(a);
+    const tally_group *g = &m->direct.group;
     size_t used = 0;
 
     assert(a->task.done);
@@ -152,14 +132,14 @@ tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
     a->bytes[g->me] = out->bytes[g->me];
     for (int q = 0; q < g->size; q++) {
         if (q == g->me) continue;
+        m->out[q] = (pairwise_block){out->at[q], out->bytes[q]};
         a->letter[q] = a->inbox + used;
         a->bytes[q] = most[q];
         used += tally_round_up(most[q], LINE);
     }
     assert(used <= (size_t)(g->size - 1) * tally_round_up(a->most, LINE));
-    TALLY_TRY(tally_alltoall_relays(a)
-                  ? tally_relay_start(&messages_of(a)->relay, a->letter, a->bytes)
-                  : start_directly(a, out));
+    TALLY_TRY(m->relay.groups ? tally_relay_start(&m->relay, a->letter, a->bytes)
+                              : pairwise_receive(&m->direct));
     TALLY_TRY(tally_task_start(&a->task));
     return TALLY_OK;
 }
@@ -172,10 +152,13 @@ tally_status tally_alltoall_wait(tally_alltoall *a)
 
 void tally_alltoall_close(tally_alltoall *a)
 {
-    tally_task_drop(&a->task);
+    messages *m = a->requests ? messages_of(a) : NULL;
+
+    if (m) pairwise_drop(&a->task, &m->direct, 1);
     free(a->inbox);
     free(a->letter);
     free(a->bytes);
-    if (a->requests) free(messages_of(a));
+    if (m) free(m->out);
+    free(m);
     *a = (tally_alltoall){0};
 }

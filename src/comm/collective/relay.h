@@ -9,6 +9,7 @@
 
 #include "tally/collective.h"
 
+#include "comm/collective/route/pairwise.h"
 #include "comm/nodes.h"
 
 /* Requests of an all-gather, for each rank.  Request r receives the block of rank r. */
@@ -37,16 +38,16 @@ tally_status tally_relay_advance(tally_relay *relay, bool *receiving, bool *send
 /* Whether rank `from` sends the block of `origin` to rank `to`.  groups may be NULL. */
 bool tally_relay_sends(const tally_nodes *groups, int origin, int from, int to);
 
-static inline int tally_group_rank(const tally_group *g, int member)
-{
-    return g->ranks ? g->ranks[member] : member;
-}
-
 /* tally_alltoall_open within a group; its arrays then have an entry for each member.  relays: NULL,
  * unless all ranks are members and a rank sends the same message to each. */
 tally_status tally_alltoall_open_among(tally_alltoall *a, tally_comm *c,
                                        tally_group group, int tag, size_t max_bytes,
                                        const tally_nodes *relays);
-const tally_nodes *tally_alltoall_relays(const tally_alltoall *a);
+
+/* pairwise_plan, for messages of about so many bytes. */
+void tally_alltoall_plan(tally_alltoall *a, size_t bytes, bool is_all_gather);
+
+/* Whether this rank sends the message of `origin` to `to`, if each has one message for all. */
+bool tally_alltoall_sends(const tally_alltoall *a, int origin, int to);
 
 #endif

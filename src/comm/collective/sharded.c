@@ -13,51 +13,32 @@
  * With no owners it takes one hop: each member sends all units to all, and combines them
  * itself. */
 
+#include "comm/collective/route/pairwise.h"
 #include "comm/comm.h"
 #include "comm/network.h"
-#include "comm/pieces.h"
 
 #include <assert.h>
+#include <stddef.h>
 #include <stdlib.h>
 
 enum { COMBINED = 1, ANSWERED = 2, LISTENING = 4 }; /* bits of phase: what has begun */
 
-/* The four kinds of requests, `size` each, in the order they are needed: my answer
- * hangs on the ballots. */
-enum { BALLOTS_IN, BALLOTS_OUT, RESULTS_IN, RESULTS_OUT };
+enum { BALLOTS, RESULTS, TRANSFERS };
 
-static tally_request *request(tally_sharded *s, int kind, int member)
+/* tally_sharded is public and cannot grow, so its requests have a header. */
+typedef struct messages {
+    pairwise transfers[TRANSFERS];
+    tally_request requests[];
+} messages;
+
+static pairwise *transfers_of(const tally_sharded *s)
 {
-    return &s->requests[kind * s->group.size + member];
+    return (pairwise *)(void *)((char *)s->requests - offsetof(messages, requests));
 }
 
 tally_group tally_group_all(const tally_comm *c)
 {
     return (tally_group){.size = c->size, .me = c->rank, .owners = c->size};
-}
-
-/* A member's rank in the comm. */
-static int rank_of(const tally_sharded *s, int member)
-{
-    return s->group.ranks ? s->group.ranks[member] : member;
-}
-
-static tally_status receive_from(tally_sharded *s, int kind, int member, void *p,
-                                 size_t bytes)
-{
-    tally_comm *c = s->task.comm;
-
-    return tally_irecv_pieces(c, rank_of(s, member), s->tag + (kind == RESULTS_IN), p,
-                              bytes, tally_network_piece(c), request(s, kind, member));
-}
-
-static tally_status send_to(tally_sharded *s, int kind, int member, const void *p,
-                            size_t bytes)
-{
-    tally_comm *c = s->task.comm;
-
-    return tally_isend_pieces(c, rank_of(s, member), s->tag + (kind == RESULTS_OUT), p,
-                              bytes, tally_network_piece(c), request(s, kind, member));
 }
 
 static tally_span shard_of(const tally_sharded *s, int member)
@@ -81,32 +62,26 @@ static size_t stride(size_t units, size_t unit)
     return (units * unit + 63) / 64 * 64;
 }
 
-/* Posts the receives of ballots, then sends mine, nearest rank first so that no owner
- * is everyone's first. */
-static tally_status ask(tally_sharded *s)
+static pairwise_block ballot_of(const tally_task *t, bool sends, int member)
 {
-    const tally_group *g = &s->group;
-    tally_span mine = shard_of(s, g->me);
-    unsigned char *inbox = s->inbox;
+    const tally_sharded *s = (const tally_sharded *)t;
+    const int me = s->group.me;
+    const tally_span shard = shard_of(s, sends ? member : me);
+    const size_t row = (size_t)(member - (member > me));
 
-    for (int q = 0; q < g->size && mine.count; q++) {
-        if (q == g->me) {
-            s->ballots[q] = s->from + mine.first * s->from_unit;
-            continue;
-        }
-        TALLY_TRY(receive_from(s, BALLOTS_IN, q, inbox, mine.count * s->from_unit));
-        s->ballots[q] = inbox;
-        inbox += stride(mine.count, s->from_unit);
-    }
-    for (int k = 1; k < g->size; k++) {
-        int q = (g->me + k) % g->size;
-        tally_span theirs = shard_of(s, q);
+    if (shard.count == 0) return (pairwise_block){0};
+    return (pairwise_block){sends ? s->from + shard.first * s->from_unit
+                                  : s->inbox + row * stride(shard.count, s->from_unit),
+                            shard.count * s->from_unit};
+}
 
-        if (theirs.count == 0) continue;
-        TALLY_TRY(send_to(s, BALLOTS_OUT, q, s->from + theirs.first * s->from_unit,
-                          theirs.count * s->from_unit));
-    }
-    return TALLY_OK;
+static pairwise_block result_of(const tally_task *t, bool sends, int member)
+{
+    const tally_sharded *s = (const tally_sharded *)t;
+    const tally_span shard = shard_of(s, sends ? s->group.me : member);
+
+    if (shard.count == 0) return (pairwise_block){0};
+    return (pairwise_block){s->to + shard.first * s->to_unit, shard.count * s->to_unit};
 }
 
 static tally_status combine_mine(tally_sharded *s)
@@ -115,65 +90,35 @@ static tally_status combine_mine(tally_sharded *s)
 
     s->phase |= COMBINED;
     if (mine.count == 0) return TALLY_OK;
+    for (int q = 0; q < s->group.size; q++)
+        s->ballots[q] = ballot_of(&s->task, q == s->group.me, q).at;
     TALLY_TRY(s->combine(s->context, s->ballots, mine.first, mine.count,
                          s->to + mine.first * s->to_unit));
     return TALLY_OK;
 }
 
-static tally_status answer(tally_sharded *s)
-{
-    const tally_group *g = &s->group;
-    tally_span mine = shard_of(s, g->me);
-
-    s->phase |= ANSWERED;
-    if (mine.count == 0) return TALLY_OK;
-    for (int k = 1; k < g->size; k++) {
-        int q = (g->me + k) % g->size;
-
-        TALLY_TRY(send_to(s, RESULTS_OUT, q, s->to + mine.first * s->to_unit,
-                          mine.count * s->to_unit));
-    }
-    return TALLY_OK;
-}
-
-static tally_status listen(tally_sharded *s)
-{
-    const tally_group *g = &s->group;
-
-    s->phase |= LISTENING;
-    for (int q = 0; q < g->size; q++) {
-        tally_span theirs = shard_of(s, q);
-
-        if (q == g->me || theirs.count == 0) continue;
-        TALLY_TRY(receive_from(s, RESULTS_IN, q, s->to + theirs.first * s->to_unit,
-                               theirs.count * s->to_unit));
-    }
-    return TALLY_OK;
-}
-
-static bool may_answer(const tally_sharded *s)
-{
-    return s->phase & COMBINED && !(s->phase & ANSWERED) &&
-           (!s->after || s->after->done);
-}
-
 static tally_status advance(tally_task *t)
 {
     tally_sharded *s = (tally_sharded *)t;
-    size_t size = (size_t)s->group.size;
-    bool sending, collecting, returning;
+    pairwise *transfers = transfers_of(s);
+    bool collecting, sending, receiving, answering;
 
-    TALLY_TRY(
-        tally_requests_test(t->comm, request(s, BALLOTS_IN, 0), size, &collecting));
+    TALLY_TRY(pairwise_advance(&transfers[BALLOTS], &collecting, &sending));
     /* May start, and end, what this waits for, which advances this once more. */
-    if (!(s->phase & COMBINED) && !collecting) TALLY_TRY(combine_mine(s));
-    TALLY_TRY(tally_requests_test(t->comm, request(s, BALLOTS_OUT, 0), size, &sending));
-    if (may_answer(s)) TALLY_TRY(answer(s));
+    if (!(s->phase & COMBINED) && !collecting) {
+        TALLY_TRY(combine_mine(s));
+        TALLY_TRY(pairwise_advance(&transfers[BALLOTS], &collecting, &sending));
+    }
     /* Results that land where ballots lie must wait until the ballots have left. */
-    if (!(s->phase & LISTENING) && (!sending || s->from != s->to)) TALLY_TRY(listen(s));
-    TALLY_TRY(
-        tally_requests_test(t->comm, request(s, RESULTS_IN, 0), 2 * size, &returning));
-    t->done = s->phase == (COMBINED | ANSWERED | LISTENING) && !sending && !returning;
+    if (!(s->phase & LISTENING) && (!sending || s->from != s->to)) {
+        s->phase |= LISTENING;
+        TALLY_TRY(pairwise_receive(&transfers[RESULTS]));
+    }
+    if (s->phase == (COMBINED | LISTENING) && (!s->after || s->after->done))
+        s->phase |= ANSWERED;
+    if (!(s->phase & ANSWERED)) return TALLY_OK;
+    TALLY_TRY(pairwise_advance(&transfers[RESULTS], &receiving, &answering));
+    t->done = !sending && !receiving && !answering;
     return TALLY_OK;
 }
 
@@ -181,14 +126,27 @@ static tally_status advance(tally_task *t)
 static tally_status advance_one_hop(tally_task *t)
 {
     tally_sharded *s = (tally_sharded *)t;
-    bool busy;
+    bool collecting, sending;
 
-    TALLY_TRY(
-        tally_requests_test(t->comm, s->requests, 2 * (size_t)s->group.size, &busy));
-    if (busy) return TALLY_OK;
+    TALLY_TRY(pairwise_advance(&transfers_of(s)[BALLOTS], &collecting, &sending));
+    if (collecting || sending) return TALLY_OK;
     TALLY_TRY(combine_mine(s));
     t->done = true;
     return TALLY_OK;
+}
+
+/* tally_sharded_tell does not know the links, so results are never forwarded. */
+static void plan_transfers(tally_sharded *s, size_t block)
+{
+    const tally_group g = s->group;
+    pairwise *t = transfers_of(s);
+
+    t[BALLOTS] = (pairwise){&s->task, g, s->tag, s->requests, ballot_of};
+    t[RESULTS] = (pairwise){&s->task, g, s->tag + 1, s->requests + 2 * (size_t)g.size,
+                            result_of};
+    if (g.owners != 0 && g.owners != g.size) return;
+    pairwise_plan(&t[BALLOTS], block * s->from_unit, false);
+    pairwise_plan(&t[RESULTS], block * s->to_unit, false);
 }
 
 tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
@@ -199,6 +157,7 @@ tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
     size_t size = (size_t)group.size;
     bool owns = group.me < group.owners || group.owners == 0;
     size_t block = owns ? tally_sharded_shard(0, group.owners, most).count : 0;
+    messages *m = calloc(1, sizeof *m + 4 * size * sizeof *m->requests);
 
     *s = (tally_sharded){
         .group = group,
@@ -210,7 +169,7 @@ tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
         .tag = TALLY_TAG(channel, 2 * number),
         .inbox = tally_allocate(size - 1, stride(block, from_unit)),
         .ballots = calloc(size, sizeof *s->ballots),
-        .requests = calloc(4 * size, sizeof *s->requests),
+        .requests = m ? m->requests : NULL,
     };
     s->task = (tally_task){
         .comm = c,
@@ -226,6 +185,7 @@ tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
     if (!s->inbox || !s->ballots || !s->requests)
         return TALLY_FAIL(MEMORY, "no memory for the inputs of %d ranks of %zu units",
                           group.size, block);
+    plan_transfers(s, block);
     return tally_task_open(&s->task);
 }
 
@@ -240,6 +200,8 @@ tally_status tally_sharded_open(tally_sharded *s, tally_comm *c, tally_channel c
 tally_status tally_sharded_start(tally_sharded *s, const void *from, void *to,
                                  size_t units)
 {
+    pairwise *transfers = transfers_of(s);
+
     assert(units <= s->most && s->task.done);
     s->from = from;
     s->to = to;
@@ -247,8 +209,9 @@ tally_status tally_sharded_start(tally_sharded *s, const void *from, void *to,
     s->task.amount = units;
     s->phase = 0;
     s->task.follows = s->after != NULL;
-    s->task.in_order = !tally_network_piece(s->task.comm);
-    TALLY_TRY(ask(s));
+    s->task.in_order = !tally_network_piece(s->task.comm) &&
+                       !transfers[BALLOTS].window && !transfers[RESULTS].window;
+    TALLY_TRY(pairwise_receive(&transfers[BALLOTS]));
     TALLY_TRY(tally_task_start(&s->task));
     return TALLY_OK;
 }
@@ -261,10 +224,10 @@ tally_status tally_sharded_wait(tally_sharded *s)
 
 void tally_sharded_close(tally_sharded *s)
 {
-    tally_task_drop(&s->task);
+    if (s->requests) pairwise_drop(&s->task, transfers_of(s), TRANSFERS);
     free(s->inbox);
     free(s->ballots);
-    free(s->requests);
+    if (s->requests) free(transfers_of(s));
     *s = (tally_sharded){0};
 }
 

@@ -4,7 +4,7 @@
  *     all-gather       to each rank q: v[mine];        v[shard of q] <- that of q
  *
  * The two halves of sharded.c, for a caller that works between them.  Each sends
- * (size - 1) / size of v, in size - 1 messages at once.  Empty shards send nothing.
+ * (size - 1) / size of v, in size - 1 messages (pairwise.h).  Empty shards send nothing.
  * Between sites the all-gather may go through relays (relay.h). */
 
 #include "comm/collective/shards.h"
@@ -76,10 +76,9 @@ static tally_status post_own_parts(shard_transfer *t, tally_request *r)
 static tally_status post_other_parts(shard_transfer *t, tally_request *r)
 {
     const shard_layout *l = &t->layout;
-    const size_t count = count_parts(l), first = l->parts ? 0 : (size_t)l->group.me;
 
-    for (size_t i = 0; i < count; i++) {
-        const shard_part p = part_at(l, (first + i) % count);
+    for (size_t i = 0; i < l->part_count; i++) {
+        const shard_part p = l->parts[i];
 
         if (p.owner == l->group.me) continue;
         TALLY_TRY(post_message(t, !t->reduces, p.owner, t->v + p.span.first,
@@ -88,11 +87,25 @@ static tally_status post_other_parts(shard_transfer *t, tally_request *r)
     return TALLY_OK;
 }
 
+static pairwise_block block_of(const tally_task *task, bool sends, int member)
+{
+    const shard_transfer *t = (const shard_transfer *)task;
+    const tally_group *g = &t->layout.group;
+    const tally_span s = shard_of(t, sends == t->reduces ? member : g->me);
+
+    if (s.count == 0) return (pairwise_block){0};
+    return (pairwise_block){t->reduces && !sends
+                                ? t->inbox + term_offset(g, member, s.count)
+                                : t->v + s.first,
+                            s.count * sizeof *t->v};
+}
+
 static tally_status post(shard_transfer *t)
 {
     tally_request *receives = t->task.requests, *sends = receives + t->receives;
 
     t->posted = true;
+    if (!t->layout.parts) return pairwise_receive(&t->equal_shards);
     TALLY_TRY(t->reduces ? post_own_parts(t, receives) : post_other_parts(t, receives));
     return t->reduces ? post_other_parts(t, sends) : post_own_parts(t, sends);
 }
@@ -131,16 +144,21 @@ static tally_status finish(shard_transfer *t)
 static tally_status advance(tally_task *task)
 {
     shard_transfer *t = (shard_transfer *)task;
-    bool busy;
+    bool receiving, sending;
 
     if (is_blocked(t)) return TALLY_OK;
     if (!t->posted) TALLY_TRY(post(t));
-    TALLY_TRY(tally_requests_test(task->comm, task->requests, t->receives, &busy));
-    if (busy) return TALLY_OK;
+    if (t->layout.parts) {
+        TALLY_TRY(
+            tally_requests_test(task->comm, task->requests, t->receives, &receiving));
+        TALLY_TRY(tally_requests_test(task->comm, task->requests + t->receives,
+                                      task->request_count - t->receives, &sending));
+    } else {
+        TALLY_TRY(pairwise_advance(&t->equal_shards, &receiving, &sending));
+    }
+    if (receiving) return TALLY_OK;
     if (t->reduces && !t->summed) add_terms(t);
-    TALLY_TRY(tally_requests_test(task->comm, task->requests + t->receives,
-                                  task->request_count - t->receives, &busy));
-    return busy ? TALLY_OK : finish(t);
+    return sending ? TALLY_OK : finish(t);
 }
 
 static tally_status advance_relayed(tally_task *task)
@@ -165,6 +183,7 @@ static size_t count_requests(shard_transfer *t)
     const shard_layout *l = &t->layout;
     size_t own = 0, other = 0;
 
+    if (!l->parts) return 2 * (size_t)l->group.size;
     for (size_t i = 0; i < count_parts(l); i++)
         if (part_at(l, i).owner == l->group.me)
             own += (size_t)l->group.size - 1;
@@ -187,7 +206,6 @@ static tally_status open_transfer(shard_transfer *t, tally_comm *c, int tag)
                            .advance = relays ? advance_relayed : advance,
                            .requests = requests,
                            .request_count = requests ? count : 0,
-                           .in_order = !relays && !tally_network_piece(c),
                            .what = t->reduces ? "reduce-scatter of" : "all-gather of",
                            .unit = "values",
                            .tag = tag,
@@ -196,6 +214,11 @@ static tally_status open_transfer(shard_transfer *t, tally_comm *c, int tag)
                            .done = true};
     if (!requests || !t->terms || (relays && !t->bytes))
         return TALLY_FAIL(MEMORY, "no memory for the messages of %zu ranks", size);
+    t->equal_shards = (pairwise){&t->task, t->layout.group, tag, requests, block_of};
+    if (!t->layout.parts && t->layout.group.owners == t->layout.group.size)
+        pairwise_plan(&t->equal_shards, shard_of(t, 0).count * sizeof *t->v,
+                      !t->reduces);
+    t->task.in_order = !relays && !tally_network_piece(c) && !t->equal_shards.window;
     return tally_task_open(&t->task);
 }
 
@@ -269,9 +292,12 @@ void all_gather_tell(const shard_transfer *t, tally_teller tell, void *context)
     for (size_t i = 0; i < count_parts(&t->layout); i++) {
         const shard_part p = part_at(&t->layout, i);
 
-        if (p.span.count == 0 || (p.owner != g->me && !t->relay.groups)) continue;
+        if (p.span.count == 0 ||
+            (p.owner != g->me && !t->relay.groups && !t->equal_shards.forwards))
+            continue;
         for (int to = 0; to < g->size; to++)
-            if (tally_relay_sends(t->relay.groups, p.owner, g->me, to))
+            if (t->relay.groups ? tally_relay_sends(t->relay.groups, p.owner, g->me, to)
+                                : pairwise_sends(&t->equal_shards, p.owner, g->me, to))
                 tell(context, tally_group_rank(g, to), p.span,
                      p.span.count * sizeof(tally_real));
     }
@@ -305,7 +331,7 @@ tally_status shard_inboxes_start(shard_inboxes *s, shard_transfer *t, tally_real
 
 void shard_transfer_close(shard_transfer *t)
 {
-    tally_task_drop(&t->task);
+    pairwise_drop(&t->task, &t->equal_shards, 1);
     free(t->task.requests);
     free(t->terms);
     free(t->bytes);

@@ -36,7 +36,8 @@ typedef struct shard_transfer {
     const void **terms; /* owned: of the sum, one per member */
     size_t *bytes;      /* owned: of each shard, if they go through relays */
     tally_relay relay;
-    size_t receives; /* the first so many requests; the others are sends */
+    pairwise equal_shards; /* unless there are parts or relays */
+    size_t receives; /* of parts: the first so many requests; the others are sends */
     bool reduces, posted, summed;
 } shard_transfer;
 

@@ -60,21 +60,21 @@ static void bill_message(const tally_billed *of, const tally_codec *k, int q,
 
 /* The messages that are the same for all receivers: a rank's own, and those that it relays. */
 static void bill_shared(const tally_billed *of, const tally_codec *k, int form,
-                        int rank, const tally_nodes *relays)
+                        int rank, const tally_alltoall *route)
 {
     const tally_exchange *x = of->owner;
     const size_t count = of->span.count;
 
     for (int origin = 0; origin < peers_of(x)->size; origin++)
-        for (int q = 0; (relays || origin == rank) && q < peers_of(x)->size; q++)
-            if (tally_relay_sends(relays, origin, rank, q))
+        for (int q = 0; (route || origin == rank) && q < peers_of(x)->size; q++)
+            if (route ? tally_alltoall_sends(route, origin, q) : q != rank)
                 bill_message(of, k, q,
                              form == ALL ? (tally_span){0, count}
                                          : shard(x, origin, count));
 }
 
 static void bill_messages(const tally_exchange *x, int form, int rank, bool warm,
-                          const tally_nodes *relays, tally_billed *of)
+                          const tally_alltoall *route, tally_billed *of)
 {
     const gather_state *o = x->inner;
     const tally_aggregate *a = &x->aggregator;
@@ -84,7 +84,7 @@ static void bill_messages(const tally_exchange *x, int form, int rank, bool warm
 
     for (int q = 0; form == SHARDED && q < peers_of(x)->size; q++)
         if (q != rank) bill_message(of, up, q, shard(x, q, count));
-    bill_shared(of, form == ALL ? up : back, form, rank, relays);
+    bill_shared(of, form == ALL ? up : back, form, rank, route);
     if (form != SHARDED || !a->ops->sums) return;
     tally_sums sums = a->ops->sums(a);
 
@@ -101,7 +101,7 @@ void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
 
     if (o->form != SUM)
         bill_messages(x, o->form, peers_of(x)->me, step < x->settled,
-                      tally_alltoall_relays(o->form == ALL ? &p->up : &p->back), &of);
+                      o->form == ALL ? &p->up : &p->back, &of);
     else
         tally_sum_tell_open(&p->sum, values, bill_sum, &of);
     reduce_scatter_tell(&p->host_sum, tally_bill_values, &host);
@@ -386,10 +386,15 @@ static tally_status open_transport(tally_exchange *x, size_t k)
                                         most_bytes(x, &o->codec, mine(x, count).count),
                                         o->form == ALL ? relays : NULL));
     p->up.context = p;
+    tally_alltoall_plan(&p->up,
+                        o->form == ALL ? shared : tally_codec_bound(&o->codec, longest),
+                        o->form == ALL);
     if (o->form == ALL) return TALLY_OK;
-    return tally_alltoall_open_among(&p->back, x->comm, *peers_of(x),
-                                     TALLY_TAG(x->channel, 2 * back),
-                                     most_bytes(x, &o->back, longest), relays);
+    TALLY_TRY(tally_alltoall_open_among(&p->back, x->comm, *peers_of(x),
+                                        TALLY_TAG(x->channel, 2 * back),
+                                        most_bytes(x, &o->back, longest), relays));
+    tally_alltoall_plan(&p->back, shared, true);
+    return TALLY_OK;
 }
 
 static tally_status open_bucket(tally_exchange *x, size_t k)
