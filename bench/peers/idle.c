@@ -18,11 +18,15 @@ enum { MAX_SOCKETS = 256, NAP_NANOSECONDS = 10000 };
 static _Thread_local struct pollfd idle[MAX_SOCKETS];
 static _Thread_local nfds_t idle_count;
 static _Thread_local bool is_reducing;
+/* Since the last wait.  A request may then be complete, which only the next test shows. */
+static _Thread_local bool was_ready;
 
 static int await_sockets(void)
 {
-    if (idle_count) ppoll(idle, idle_count, &(struct timespec){0, 5000000}, NULL);
+    if (idle_count && !was_ready)
+        ppoll(idle, idle_count, &(struct timespec){0, 5000000}, NULL);
     idle_count = 0;
+    was_ready = false;
     return 0;
 }
 
@@ -31,6 +35,7 @@ int poll(struct pollfd *fds, nfds_t nfds, int timeout)
     const struct timespec limit = {timeout / 1000, timeout % 1000 * 1000000L};
     const int ready = ppoll(fds, nfds, timeout < 0 ? NULL : &limit, NULL);
 
+    was_ready = was_ready || ready > 0;
     idle_count = ready == 0 && nfds <= MAX_SOCKETS ? nfds : 0;
     if (idle_count) memcpy(idle, fds, idle_count * sizeof *fds);
     return ready;
