@@ -3,6 +3,7 @@
 #include "tally/dist_optimizer.h"
 
 #include "run/checkpoint/checked_json.h"
+#include "run/checkpoint/checkpoint.h"
 #include "run/example.h"
 #include "run/usage.h"
 #include "support/errand.h"
@@ -186,6 +187,18 @@ Test(placement, groups_stay_within_hosts_and_get_their_own_state)
         cr_assert(distance(same.first[r], same.first[r ^ 1]) <= 0);
         cr_assert(distance(same.first[r], same.first[(r + 2) % RANKS]) > 0);
     }
+}
+
+/* An elastic run copies a file from the disk of that rank. */
+Test(placement, a_checkpoint_names_the_rank_that_wrote_each_file)
+{
+    TALLY_SCOPED_MANIFEST m = {0};
+
+    run_on(hosts, (trial){ROUND_ROBIN, GROUPS, "cyclic"});
+    expect_ok(tally_manifest_read(&m, "cyclic" MIDDLE));
+    const tally_listed *third = tally_manifest_find(&m, "rank-00002.safetensors");
+
+    cr_assert(third && third->first_reader == 6);
 }
 
 /* With plain SGD and rounds of one step, the weighted mean of the groups is one synchronous step. */

@@ -244,10 +244,13 @@ static void fill_manifest(const saving *s, tally_manifest *m)
     list_file(m, tally_state_name, 0, 0, s->all[0].state);
     for (int r = 0; r < size; r++) {
         const int position = tally_nodes_position(s->what->rank_order, r);
+        const size_t first = m->count;
 
         list_numbered(m, "shard", r, 1, s->all[r].shard);
         list_numbered(m, "rank", position, 1, s->all[r].own);
         list_numbered(m, "buffers", position, 1, s->all[r].buffers);
+        for (size_t i = first; i < m->count; i++)
+            m->files[i].first_reader = (uint64_t)r; /* whose disk has it */
     }
 }
 

@@ -10,6 +10,7 @@
 #include "comm/nodes.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* A shared slot is in a rank's file if it cannot be cut into pipeline stages. */
@@ -62,10 +63,12 @@ static tally_status look(census *v, tally_arena *arena, const tally_checkpoint *
         v->state[r] = SPLIT_NO_FILE;
     for (size_t i = 0; i < m->count; i++) {
         const tally_listed *file = &m->files[i];
+        const uint64_t position = is_state(file)
+                                      ? strtoull(file->name + strlen("rank-"), NULL, 10)
+                                      : m->ranks;
         bool there = false;
 
-        if (is_state(file) && file->first_reader < m->ranks)
-            v->state[file->first_reader] = (ptrdiff_t)i;
+        if (position < m->ranks) v->state[position] = (ptrdiff_t)i;
         if (tally_listed_is_private(file) && tally_folder_is_keeper(f))
             TALLY_TRY(split_file_look(v->folder, file, path, &there));
         v->exists[i] = there;
