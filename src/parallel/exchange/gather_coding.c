@@ -273,6 +273,15 @@ static bool is_finite(const gather_bucket *p, block b)
     return true;
 }
 
+/* A compressor refuses values that are not finite as it does any malformed message. */
+static tally_status refuse(const gather_bucket *p, const char *what, int peer,
+                           tally_status status)
+{
+    if (strstr(tally_error_sentence(), "finite")) status = TALLY_DIVERGED;
+    return tally_fail(status, __FILE__, __LINE__, __func__, "%s from rank %d: %s", what,
+                      tally_group_rank(peers_of(p->x), peer), tally_error_sentence());
+}
+
 /* row <- q_r */
 static tally_status read_row(const gather_bucket *p, block b, int r, tally_real *row)
 {
@@ -286,11 +295,7 @@ static tally_status read_row(const gather_bucket *p, block b, int r, tally_real 
     }
     /* A rank whose own values are not finite reports that, whichever message it reads first. */
     if (status == TALLY_FORMAT && !is_finite(p, b)) return lost(p, "sends");
-    /* A compressor refuses values that are not finite as it does any malformed message. */
-    return tally_fail(strstr(tally_error_sentence(), "finite") ? TALLY_DIVERGED
-                                                               : status,
-                      __FILE__, __LINE__, __func__, "message from rank %d: %s",
-                      tally_group_rank(peers_of(p->x), r), tally_error_sentence());
+    return refuse(p, "message", r, status);
 }
 
 /* Adds each row as it is decoded, with the roundings of aggregate/mean.c. */
@@ -391,7 +396,10 @@ tally_status gather_write_answer(gather_bucket *p)
 
 static tally_status read_answer(gather_bucket *p, block b)
 {
-    return decode_block(p, &p->back, b.owner, b, p->v + b.part.first);
+    const tally_status status =
+        decode_block(p, &p->back, b.owner, b, p->v + b.part.first);
+
+    return status ? refuse(p, "sum", b.owner, status) : TALLY_OK;
 }
 
 tally_status gather_read_answers(gather_bucket *p)

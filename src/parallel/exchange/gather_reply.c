@@ -9,7 +9,7 @@
  *     16 bits, QSGD with norm=inf  the same
  *     scaled signs                 the same, with error feedback
  *     top-k of less than 0.8 %     top-k of ten times as many values, with error feedback
- *     others                       4 bits of QSGD with norm=inf, or as many as the messages of 8 or 16 */
+ *     others                       4 bits of QSGD with norm=inf, or 8, 16 or 32 if the messages have as many */
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
@@ -32,7 +32,7 @@ static const char *quantizer_for(const char *codec)
     double bytes = 0;
 
     if (exchange_message_bytes(codec, VALUES, &bytes)) tally_error_clear();
-    if (bytes >= 2 * VALUES) return "bf16";
+    if (bytes >= 2 * VALUES) return bytes >= 4 * VALUES ? "fp32" : "bf16";
     return bytes >= VALUES ? "qsgd:levels=127,norm=inf" : "qsgd:levels=7,norm=inf";
 }
 

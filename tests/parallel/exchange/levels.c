@@ -275,11 +275,12 @@ Test(levels, a_state_with_uncompressed_replies_continues_with_them)
     expect_ok(tally_launch("sim:ranks=6", compare_replies, NULL));
 }
 
-static tally_status open_top_half(tally_sync **s, tally_comm *c, const char *levels)
+static tally_status open_compressor(tally_sync **s, tally_comm *c, const char *codec,
+                                    const char *exchange)
 {
     TALLY_TRY(tally_sync_new(s));
-    TALLY_TRY(tally_sync_set(*s, "compression", "topk:k=0.5"));
-    TALLY_TRY(tally_sync_set(*s, "exchange.levels", levels));
+    TALLY_TRY(tally_sync_set(*s, "compression", codec));
+    TALLY_TRY(tally_sync_set(*s, "exchange", exchange));
     TALLY_TRY(tally_sync_add(*s, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
     return tally_sync_open(*s, c);
 }
@@ -305,11 +306,11 @@ static tally_status restore_at_same_step(tally_comm *c, void *totals)
     void *state;
     size_t bytes;
 
-    TALLY_TRY(open_top_half(&s, c, "1"));
+    TALLY_TRY(open_compressor(&s, c, "topk:k=0.5", "gather:levels=1"));
     TALLY_TRY(exchange_constant(s, 1, total));
     TALLY_TRY(tally_sync_save(s, &state, &bytes));
     tally_sync_close(s);
-    TALLY_TRY(open_top_half(&s, c, "2"));
+    TALLY_TRY(open_compressor(&s, c, "topk:k=0.5", "gather:levels=2"));
     TALLY_TRY(exchange_constant(s, 0, total));
     TALLY_TRY(tally_sync_restore(s, state, bytes));
     free(state);
@@ -339,4 +340,44 @@ Test(levels, a_registered_compressor_must_ask_for_them)
     expect_ok(tally_register_codec(&asking));
     cr_assert(not(sends_16_bits_per_host(step_with_sync, &(program){"silent"})));
     cr_assert(sends_16_bits_per_host(step_with_sync, &(program){"asking"}));
+}
+
+static tally_status check_replies(tally_comm *c, void *unused)
+{
+    const tally_real value = 1 + 0x1p-12f;
+    double total = 0;
+    tally_sync *s;
+
+    (void)unused;
+    TALLY_TRY(open_compressor(&s, c, "topk:k=1", "gather"));
+    TALLY_TRY(exchange_constant(s, value, &total));
+    tally_sync_close(s);
+    return fabs(total - (double)value * c->size * LENGTH) <= 0
+               ? TALLY_OK
+               : TALLY_FAIL(MISMATCH, "the total is %.9g", total);
+}
+
+Test(levels, a_lossless_compressor_has_lossless_replies)
+{
+    expect_ok(tally_launch("sim:ranks=4", check_replies, NULL));
+}
+
+/* Each message fits float32, but their sum does not. */
+static tally_status overflow_sum(tally_comm *c, void *statuses)
+{
+    tally_sync *s;
+
+    TALLY_TRY(open_compressor(&s, c, "qsgd:norm=inf", "gather"));
+    ((tally_status *)statuses)[c->rank] = exchange_constant(s, 0x1p127f, &(double){0});
+    tally_sync_close(s);
+    return TALLY_OK;
+}
+
+Test(levels, a_sum_that_overflows_is_a_divergence)
+{
+    tally_status statuses[4];
+
+    expect_ok(tally_launch("sim:ranks=4", overflow_sum, statuses));
+    for (int r = 0; r < 4; r++)
+        cr_assert(eq(int, statuses[r], TALLY_DIVERGED));
 }
