@@ -125,9 +125,12 @@ static void derive_exchange(const tally_run *run, const tally_comm *c,
 {
     TALLY_SCOPED_SAFETENSORS file = {0};
     tally_run copy = {.objective = run->objective};
-    const char *stored = tally_safetensors_parse(&file, "", bytes, size)
-                             ? NULL
-                             : tally_safetensors_metadata(&file, "exchange");
+    const char *ranks = tally_safetensors_parse(&file, "", bytes, size)
+                            ? NULL
+                            : tally_safetensors_metadata(&file, "ranks");
+    const char *stored = ranks && strtol(ranks, NULL, 10) == c->size
+                             ? tally_safetensors_metadata(&file, "exchange")
+                             : NULL;
     const bool is_derived =
         stored && !tally_config_copy(&copy, run, NULL) && !plan_resolve(&copy) &&
         !plan_program_exchange(&copy, c->size, c->nodes, 0, stored) &&
@@ -146,7 +149,7 @@ tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
     char spec[TALLY_SPEC_MOST];
 
     if (!x->ops) return TALLY_OK;
-    derive_exchange(run, x->comm, bytes, size, spec);
+    derive_exchange(run, comm ? comm : x->comm, bytes, size, spec);
     uint64_t is_same = strcmp(spec, run->options->exchange) == 0;
 
     if (comm) TALLY_TRY(tally_merge_max(comm, &is_same));

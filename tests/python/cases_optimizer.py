@@ -295,6 +295,19 @@ def test_a_codec_alone_is_used():
     assert model.weight.grad.count_nonzero() == 1
 
 
+def test_only_rank_0_loads_a_state_with_the_replies_of_an_earlier_release():
+    models = [nn.Linear(4096, 1) for _ in range(2)]
+    old, new = (tally.DistributedOptimizer(sgd(model), model, compression="sign", exchange__back=back)
+                for model, back in zip(models, ("full", None)))
+    if RANK == 0:
+        new.load_state_dict(old.state_dict())
+    tally.broadcast_optimizer_state(new)
+    for model, optimizer in zip(models, (old, new)):
+        model(torch.arange(4096.).add(RANK).sin()).backward()
+        optimizer.synchronize()
+    assert torch.equal(*(model.weight.grad for model in models))
+
+
 def test_state_of_another_layout_loads():
     for options, warns in ({}, False), ({"codec": "topk:k=0.1"}, SIZE > 1):
         alone, model = net(), net()

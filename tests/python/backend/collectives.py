@@ -243,6 +243,16 @@ def hook_state() -> None:
     assert not torch.equal(train(forgetful, range(3, 6)), expected)
 
 
+def hook_state_of_rank_0_with_the_replies_of_an_earlier_release() -> None:
+    old, new = (tally.torch.Hook(compression="bf16", exchange__back=back) for back in ("full", None))
+    expected = train(wrapped(old), range(2))
+    states = [old.state_dict()]
+    dist.broadcast_object_list(states)
+    with mock.patch("warnings.warn"):
+        new.load_state_dict(states[0])
+    same(train(wrapped(new), range(2)), expected)
+
+
 def blocking_call_returns_work() -> None:
     options = dist.AllreduceOptions()
     options.asyncOp = False
@@ -278,6 +288,6 @@ for length in (3, 20001):
     rooted(length)
     unrooted(length)
 for check in (objects, point_to_point, gloo_groups, subgroups, asynchronous, hooks, hook_state,
-              blocking_call_returns_work, exit_before_barrier):
+              hook_state_of_rank_0_with_the_replies_of_an_earlier_release, blocking_call_returns_work, exit_before_barrier):
     check()
 print(f"rank {RANK} passed")

@@ -10,6 +10,7 @@ import torch
 import torch.distributed as dist
 
 from tally._comm import Comm, default
+from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
 from tally.torch._segment import Method, Segment, real_shape
 
@@ -115,6 +116,15 @@ class Hook:
         neither notice a rank that has exited nor advance the backend's operations."""
         return dist.group.WORLD is not None and dist.group.WORLD.name() == "tally" and self.comm.size == dist.get_world_size()
 
+    def _restore(self, segment: Segment) -> None:
+        """The state of another rank is refused, but selects the messages of the release that saved it."""
+        saved, self._saved = self._saved, {}
+        try:
+            segment.load_state_dict(saved)
+        except TallyError:
+            if saved["rank"] == self.comm.rank:
+                raise
+
     def _open(self) -> Segment:
         parameters = [p for _, in_bucket, *_ in reversed(self._buckets) for p in in_bucket]
         self._index = {parameter: i for i, parameter in enumerate(parameters)}
@@ -127,8 +137,7 @@ class Hook:
         segment = Segment(shapes, self.comm, self.options, self.scale_signs)
         segment.exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
         if self._saved:
-            segment.load_state_dict(self._saved)
-            self._saved = {}
+            self._restore(segment)
         for host, in_bucket, *_ in self._buckets:
             self._add(segment, host, in_bucket)
         return segment
@@ -150,7 +159,7 @@ class Hook:
     def state_dict(self) -> dict[str, Any]:
         """Returns the exchange's state on this rank.  Every rank saves its own."""
         state = self._segment.state_dict() if self._segment else self._saved
-        return {"state": torch.empty(0, dtype=torch.uint8), "loss_scale": None, **state, "rank": self.comm.rank,
+        return {"state": torch.empty(0, dtype=torch.uint8), "loss_scale": None, "rank": self.comm.rank, **state,
                 "world_size": self.comm.size, "next": self._next.state_dict() if self._next else None}
 
     def load_state_dict(self, state_dict: Mapping[str, Any]) -> None:
@@ -160,10 +169,10 @@ class Hook:
             warnings.warn(f"the hook's state was saved on rank {saved_on[0]} of {saved_on[1]}, so "
                           f"rank {self.comm.rank} of {self.comm.size} starts without it",
                           stacklevel=2)
-        elif state and self._segment is not None:
-            self._segment.load_state_dict(state_dict)
-        elif state:
+        if state and saved_on[1] == self.comm.size:
             self._saved = dict(state_dict)
+            if self._segment is not None:
+                self._restore(self._segment)
         if state_dict["next"]:
             self._next_hook().load_state_dict(state_dict["next"])
 

@@ -91,9 +91,13 @@ def broadcast_optimizer_state(optimizer: torch.optim.Optimizer, root_rank: int =
     """
     comm = comm or default()
     compare(comm, "broadcast_optimizer_state()")
-    saved = io.BytesIO()
+    saved, reducer = io.BytesIO(), getattr(optimizer, "_reducer", None)
     if comm.rank == root_rank:
-        torch.save(getattr(optimizer, "_shared_state_dict", optimizer.state_dict)(), saved)
+        exchange = reducer.state_dict() if reducer and not reducer.closed and reducer.comm is comm and not reducer.sent else None
+        torch.save((getattr(optimizer, "_shared_state_dict", optimizer.state_dict)(), exchange), saved)
     content = comm.broadcast_object(saved.getvalue(), root_rank)
     if comm.rank != root_rank:
-        optimizer.load_state_dict(torch.load(io.BytesIO(content), map_location="cpu", weights_only=False))
+        state, exchange = torch.load(io.BytesIO(content), map_location="cpu", weights_only=False)
+        optimizer.load_state_dict(state)
+        if reducer and exchange and reducer.segments:
+            reducer.load_state_dict(exchange, warns=False)

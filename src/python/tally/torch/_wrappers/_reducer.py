@@ -336,21 +336,19 @@ class Reducer:
                         for segment in self.segments)
         return {"rank": self.comm.rank, "state": first, "later": more}
 
-    def load_state_dict(self, state: dict[str, Any]) -> None:
+    def load_state_dict(self, state: dict[str, Any], warns: bool = True) -> None:
         """Restores :meth:`state_dict`; warns if error feedback cannot be restored.  Local."""
         if not self.segments:
             self._pending_state = state
             return
         saved = [state["state"], *state.get("later", [])]
-        try:
-            for segment, content in zip(self.segments, saved):
+        problem = "a part of it belongs to parameters that were added or unfrozen later" * (len(saved) > len(self.segments))
+        for segment, content in zip(self.segments, saved):
+            try:  # another rank's state still selects the messages of the release that saved it
                 segment.exchange.restore(content.cpu().numpy().tobytes())
-            if len(saved) > len(self.segments):
-                raise TallyError("a part of it belongs to parameters that were added or unfrozen later",
-                                 TallyError.MISMATCH)
-        except TallyError as error:
-            if error.status != TallyError.MISMATCH:
-                raise
-            if not self.method.exact:
-                warnings.warn(f"rank {self.comm.rank} resumes without the saved error feedback: {error}",
-                              stacklevel=3)
+            except TallyError as error:
+                if error.status != TallyError.MISMATCH:
+                    raise
+                problem = str(error)
+        if problem and warns and not self.method.exact:
+            warnings.warn(f"rank {self.comm.rank} resumes without the saved error feedback: {problem}", stacklevel=3)
