@@ -14,6 +14,13 @@ is "$(nested transport <tcp/manifest.json)" "pml ob1, btl tcp,self"
 "$TALLY" "${train[@]}" --comm sim:ranks=2 --output simulated >out
 is "$(nested transport <simulated/manifest.json)" none
 
+# Virtual ranks send their rows one by one, and a run says so if that is more than the whole model.
+warnings_of_bytes() {
+    "${mpirun[@]}" -n 2 "${two_hosts[@]}" "$TALLY" "${train[@]}" --model mlp:hidden=64 --ranks 8 --model.sparse "$1" 2>&1 |
+        grep -c "more than the .* fp32.*add --model.sparse false"
+}
+is "$(warnings_of_bytes true) $(warnings_of_bytes false)" "1 0"
+
 # A site that selects libfabric without naming the pml.
 echo "mtl = ofi
 mtl_ofi_provider_include = tcp;ofi_rxm" >ofi.conf

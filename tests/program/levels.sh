@@ -93,6 +93,7 @@ expect 2 "needs the message of each rank" "$TALLY" train --comm sim:ranks=4 --re
 warns() { train ranks=16,node=8 "${wide[@]}" --steps 1 "${@:2}" && grep -q "more than the .* fp32.*$1" err; }
 warns "remove --compression, or remove --reproducible" --compression bf16 --reproducible || fail "no warning of bytes"
 warns "remove --zero" --zero --reproducible || fail "no warning of the bytes of --zero"
+warns "remove --compression" --strategy diloco --compression bf16 --reproducible || fail "no warning of a round's bytes"
 ! warns "" --compression sign --reproducible || fail "a warning of bytes for signs"
 ! warns "" --compression bf16 || fail "a warning of bytes in two levels"
 

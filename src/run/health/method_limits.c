@@ -7,9 +7,12 @@
 
 #include "comm/two_level.h"
 #include "data/shards.h"
+#include "parallel/exchange/exchange.h"
 #include "run/internals.h"
 #include "run/plan/job.h"
+#include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
+#include "train/learner/learner.h"
 #include "train/observer.h"
 
 #include <math.h>
@@ -181,32 +184,58 @@ static void check_tokens(const tally_run *run, const batch_weighting *w)
             "raise --batch-size or --accumulate");
 }
 
+/* What a virtual rank sends of the table to other hosts. */
+static double row_bytes(const tally_run *run)
+{
+    const cost_job job = {.options = run->options, .sizes = run_cost_sizes(run, 0)};
+    const tally_network net = tally_network_of(run->comm);
+    const row_reduce_options o = {.width = job.sizes.table.width,
+                                  .votes = tally_vote_weights(&run->exchange),
+                                  .compression =
+                                      tally_exchange_row_compression(&run->exchange)};
+    const row_counts rows = {cost_of_touched_rows(&job, 1), 0,
+                             cost_of_touched_rows(&job, net.ranks), true};
+    tally_transfer t = {0};
+
+    if (row_reduce_cost(&net, &o, rows, &t)) tally_error_clear();
+    return t.bytes - t.local;
+}
+
 /* In one level, each rank sends its own messages to other hosts, where fp32 sends the host's sum. */
 static void check_bytes(const tally_run *run)
 {
     const tally_exchange *x = &run->exchange;
     const tally_comm *c = x->comm;
+    const bool is_virtual = has(run, "ranks") || has(run, "virtual_ranks");
 
-    if (!x->ops || !two_level_applies(c->size, c->nodes) || has(run, "mix") ||
-        has(run, "aggregate") || !(has(run, "codec") || has(run, "zero")) ||
-        (has(run, "exchange.levels") && !has(run, "ranks") &&
-         !has(run, "virtual_ranks")))
+    if (!x->ops || !two_level_applies(c->size, c->nodes) || has(run, "aggregate") ||
+        (has(run, "exchange.levels") && !is_virtual))
         return;
+    const bool is_flat = (has(run, "codec") && x->ops->codes) || has(run, "zero"),
+               has_rows = is_virtual && x->layout->length < run->f->layout.length &&
+                          run->learner->updates_rows;
+    const double weight_bytes = 2.0 * (c->nodes - 1) / c->nodes * sizeof(tally_real),
+                 dense = weight_bytes * (double)x->layout->length,
+                 plain =
+                     has_rows ? weight_bytes * (double)run->f->layout.length : dense;
     tally_bill bill = {.comm = c, .layout = x->layout, .times = 1};
 
-    for (size_t k = 0; k < x->plan_count; k++)
+    for (size_t k = 0; is_flat && k < x->plan_count; k++)
         x->ops->wire(x, k, x->settled, &bill);
-    const double sent = (double)bill.sum[TALLY_AWAY].sent * c->node_size,
-                 plain = 2.0 * (c->nodes - 1) / c->nodes *
-                         (double)(x->layout->length * sizeof(tally_real));
+    const double sent =
+        (is_flat ? (double)bill.sum[TALLY_AWAY].sent * c->node_size : dense) +
+        (has_rows ? row_bytes(run) * c->node_size : 0);
 
     if (sent > 1.05 * plain)
         run_warn(
             run,
-            "this host sends %.0f kB per step, more than the %.0f kB of a plain fp32 "
-            "all-reduce, because its ranks do not sum first; remove %s, or %s",
-            sent / 1e3, plain / 1e3, has(run, "zero") ? "--zero" : "--compression",
-            has(run, "ranks") || has(run, "virtual_ranks") || has(run, "guard")
+            "this host sends %.0f kB per %s, more than the %.0f kB of a plain fp32 "
+            "all-reduce, because its ranks do not sum first; %s, or %s",
+            sent / 1e3, has(run, "mix") ? "round" : "step", plain / 1e3,
+            has(run, "zero") ? "remove --zero"
+            : is_flat        ? "remove --compression"
+                             : "add --model.sparse false",
+            is_virtual || has(run, "guard")
                 ? "give up the equal bits of virtual ranks: use real ones, as --elastic does with --balance"
             : has(run, "reproducible") ? "remove --reproducible"
                                        : "add --exchange.levels 2");
