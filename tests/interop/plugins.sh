@@ -23,7 +23,7 @@ equal() { [[ $2 == [0-9a-f]* && $2 == "$3" ]] || fail "$1: $2, expected $3"; }
 # restates COMMAND...: it has the same result without the prefix my_.
 restates() { equal "$*" "$(result "$@" --plugin restated.py)" "$(result "${@//my_/}")"; }
 
-restates train --compression my_topk:k=0.1
+restates train --compression my_topk:k=0.1 --exchange.back full # the default of a plug-in
 restates train_on_mpi --compression my_topk --bucket 1
 restates train --compression my_topk --compression.k 0.2 --exchange gather:back=coded
 restates train --compression my_topk --strategy async
@@ -31,7 +31,7 @@ restates train --compression my_topk --strategy diloco --exchange gather --mix.e
 restates train --compression my_topk:k=0.1 --aggregate median --attack bit_flip:ranks=1
 restates train --aggregate my_median --attack sign_flip:ranks=1
 equal "variable sizes" "$(result train --compression my_threshold --plugin=restated.py)" \
-    "$(result train --compression threshold:threshold=0.0625,most=1)"
+    "$(result train --compression threshold:threshold=0.0625,most=1 --exchange.back full)"
 equal "whole rows" "$(result train --aggregate my_krum --attack alie:ranks=1 --bucket 1 --plugin restated.py)" \
     "$(result train --aggregate krum:f=1 --attack alie:ranks=1 --exchange gather:form=all)"
 expect 2 "needs form=all" train --aggregate my_krum --exchange gather:form=sharded --plugin restated.py
@@ -43,7 +43,7 @@ own=(--plugin restated.py --compression my_topk)
 exchange() { "$TALLY" bench exchange --comm sim:ranks=3 --exchange gather --sizes 16KiB --repeats 1 --csv "$@" | sed s/my_//; }
 [[ $(exchange "${own[@]}") == "$(exchange --compression topk | tee out)" && -s out ]] || fail "bench exchange"
 "$TALLY" bench train "${job[@]}" --plugin restated.py --comm sim:ranks=3 --rounds 1 --csv \
-    --compare my_topk:k=0.1,allreduce:exchange=gather,compression=topk:k=0.1 >out
+    --compare my_topk:k=0.1,allreduce:exchange=gather,exchange.back=full,compression=topk:k=0.1 >out
 # A time is a difference of readings of the simulated clock, so 0 may have a rounding error.
 [[ $(grep topk out | sed -E 's/.*k=0.1"*,//; s/[0-9.]+e-1[5-9]/0/g' | uniq -c) == *" 2 "* ]] || fail "bench train: $(<out)"
 "$TALLY" tune "${job[@]}" "${own[@]}" --comm sim:ranks=2 --together 2 --vary compression.k=0.01..0.5 --trials 2 \

@@ -34,7 +34,7 @@ resolves 16 "batch=6 epochs=10" "${mlp[@]}"
 resolves 32 "batch=4 epochs=11" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "rule=signum.* schedule=cosine.* rate=0.006" "${mlp[@]}" --strategy vote --optimizer signum
-resolves 4 "rule=signum.* exchange=vote.*feedback=2 rate=0.0099" "${mlp[@]}" --strategy vote
+resolves 4 "rule=signum.* exchange=vote.*feedback=2,levels=2 rate=0.0099" "${mlp[@]}" --strategy vote
 for published in --optimizer=signsgd --optimizer.beta2=0.99 --exchange.form=server --attack=sign_flip:ranks=1; do
     resolves 4 "exchange=vote.*weights=none" "${mlp[@]}" --strategy vote "$published"
 done

@@ -42,7 +42,7 @@ static const tally_option options[] = {
                  "else butterfly, which adapts to latency, bandwidth and size"),
     TALLY_OPTION(
         REAL, allreduce, levels, NULL, "[1, 2]",
-        "with --zero or --groups, 1: each rank sends its vector to other hosts; 2: each host sends one; default: 2 on hosts with several ranks"),
+        "with --zero or --groups, 1: each rank sends its vector to other hosts; 2: each host sends one; default: 2"),
     TALLY_END,
 };
 

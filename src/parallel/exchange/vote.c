@@ -95,7 +95,7 @@ static const tally_option options[] = {
         "error feedback: the size of a vote in mean magnitudes, which grows with the voters and is at least 1.25; 0: none; default: set by --strategy vote"),
     TALLY_OPTION(
         REAL, vote, levels, NULL, "[1, 2]",
-        "1: each rank votes; 2: each host votes on the sum of its ranks; default: 2 for --strategy vote on hosts with several ranks"),
+        "1: each rank votes; 2: each host votes on the sum of its ranks; default: 2 for --strategy vote"),
     TALLY_END,
 };
 
