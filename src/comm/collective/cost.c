@@ -7,6 +7,8 @@
 
 #include "comm/collective/cost.h"
 
+#include "comm/collective/route/congestion.h"
+
 #include <math.h>
 
 static int divide_up(int a, int b)
@@ -125,7 +127,13 @@ bool tally_cost_prefers_relays(const tally_network *net, double bytes, size_t bu
 tally_transfer tally_cost_all_gather(const tally_network *net, double bytes,
                                      size_t buckets)
 {
-    tally_transfer t = tally_cost_all_to_all(net, bytes, buckets);
+    tally_network used = *net;
+
+    /* A forwarded block enters a rack once. */
+    if (net->racks.nodes && net->ranks == net->nodes &&
+        congestion_prefers_forwarding(net, net->nodes, bytes))
+        used.racks.beta /= net->racks.nodes;
+    tally_transfer t = tally_cost_all_to_all(&used, bytes, buckets);
 
     if (!tally_cost_prefers_relays(net, bytes, buckets)) return t;
     const int groups = net->sites > 1 ? net->sites : net->nodes;

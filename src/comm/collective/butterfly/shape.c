@@ -203,6 +203,22 @@ static double predict(const search *s, double bytes, size_t segments)
            (s->shape.levels > 1 && !s->avoids_congestion ? 0.06 : 0.02) * total;
 }
 
+/* Staggered segments use an uplink and the links of the hosts at the same time. */
+static double predict_with_racks(search s, double bytes, size_t segments)
+{
+    if (!s.shape.is_staggered || !s.net->racks.nodes)
+        return predict(&s, bytes, segments);
+    tally_network hosts = *s.net, uplinks = *s.net;
+
+    hosts.racks = (tally_racks){0};
+    uplinks.link[TALLY_BETWEEN_NODES].beta = 0;
+    s.net = &hosts;
+    const double seconds = predict(&s, bytes, segments);
+
+    s.net = &uplinks;
+    return fmax(seconds, predict(&s, bytes, segments));
+}
+
 /* Sets the shape's copies and penalty.  Returns the messages of a segment that leave a host. */
 static double count_traffic(search *s)
 {
@@ -248,7 +264,7 @@ static void visit_shape(search *s, size_t segments, double window, double budget
 
     s->shape.window = (int)fmax(
         fmin(fmin(fmin(MAX_WINDOW, window), (double)segments), budget / bytes), 1);
-    s->shape.seconds = predict(s, bytes, segments);
+    s->shape.seconds = predict_with_racks(*s, bytes, segments);
     s->visit(s->context, &s->shape);
 }
 

@@ -39,4 +39,12 @@ static inline double congestion_penalty(const tally_network *net, double hosts,
                : 0;
 }
 
+/* Whether an all-gather of so many bytes from each host is worth the hops through neighbors. */
+static inline bool congestion_prefers_forwarding(const tally_network *net, double hosts,
+                                                 double bytes)
+{
+    return congestion_penalty(net, hosts / 2, (hosts - 1) * bytes) >
+           2 * log2(hosts) * tally_network_slowest(net).alpha;
+}
+
 #endif

@@ -259,9 +259,8 @@ void pairwise_plan(pairwise *p, size_t bytes, bool is_all_gather)
     const double groups = c->topology->least,
                  window = congestion_window(&net, 2 * groups) / groups;
 
-    p->forwards = is_all_gather && n > 3 &&
-                  congestion_penalty(&net, n / 2, (n - 1) * groups * (double)bytes) >
-                      2 * log2(n) * tally_network_slowest(&net).alpha;
+    p->forwards =
+        is_all_gather && congestion_prefers_forwarding(&net, n, groups * (double)bytes);
     if (!p->forwards && 4 * n * (double)bytes < window) return;
     p->splits = (int)(2 * (double)bytes / window);
     p->chunk = tally_divide_up(bytes, (size_t)p->splits + 1);
