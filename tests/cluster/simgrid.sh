@@ -31,6 +31,15 @@ there=$(on_simgrid "--node 2" $train | field final_weights_xxh3)
 here=$("$TALLY" $train --comm sim:ranks=8,node=2 | field final_weights_xxh3)
 [[ -n $here && $there == "$here" ]] || fail "weights $there on SimGrid, $here on sim"
 
+# A prediction finds an uplink, and is within 25 % of the time behind it.
+predict="bench predict --parameters 1M --compute 1e-6 --bare --strategy allreduce"
+on_simgrid "--leaf 4,4" $predict | tr -s ' \n' ' ' | grep -q "is not oversubscribed" || fail "a full fat tree is oversubscribed"
+on_simgrid "--leaf 4,1" $predict >"$work/racks"
+tr -s ' \n' ' ' <"$work/racks" | grep -q "oversubscribed 4.0:1, .* about 4 hosts" || fail "the uplink: $(<"$work/racks")"
+predicted=$(awk '$2 == "allreduce" { print 1000 * $6 }' "$work/racks")
+taken=$(on_simgrid "--leaf 4,1" bench exchange --csv --sizes 4MB --repeats 1 --exchange allreduce | medians)
+within 0.25 "$predicted" "$taken" || fail "behind an uplink: $predicted us predicted, $taken us taken"
+
 # The comparison of formulas with both clocks: the same within 2 %, and the same weights.
 "$(dirname "$0")/../../bench/studies/prediction-check" simulated --shapes 16x1 --model mlp:hidden=16 --steps 2 --only \
     allreduce:algorithm=ring powersgd --tally "$TALLY" --simgrid "$(dirname "$TALLY")/tally-simgrid" --out "$work/runs" \

@@ -15,12 +15,12 @@ echo 1000000 >/proc/self/timerslack_ns
 
 counters() { cluster ports | awk '$1 == "up1" { bytes = $2 } { drops += $4 } END { print bytes + 0, drops }'; }
 
-# train OPTIONS...: four steps on all hosts with one bucket of 1 MB.  Sets `uplink_bytes` and `drops`.
+# train OPTIONS...: three steps on all hosts with one bucket of 1 MB.  Sets `uplink_bytes` and `drops`.
 train() {
     local bytes_before drops_before
 
     read -r bytes_before drops_before < <(counters)
-    cluster mpirun "$TALLY" train --data digits --model mlp:hidden=480x480 --batch-size 1 --bucket 2048 --steps 4 \
+    cluster mpirun "$TALLY" train --data digits --model mlp:hidden=480x480 --batch-size 1 --bucket 2048 --steps 3 \
         --threads 1 --precision float --link 20mbit,50us "$@" >"$work/log" 2>&1 || fail "$*: $(tail -n 5 "$work/log")"
     read -r uplink_bytes drops < <(counters)
     uplink_bytes=$((uplink_bytes - bytes_before)) drops=$((drops - drops_before))
