@@ -95,8 +95,7 @@ static tally_status open_internals(tally_run *run)
     run->learner = &internals->learner;
     run->after_step = run_hooks_call;
     run->metric = run_log;
-    TALLY_TRY(run_usage_open(run));
-    return plan_resolve(run);
+    return run_usage_open(run);
 }
 
 /* An elastic restart and recovery in place repeat the first command, without --resume. */
@@ -105,7 +104,7 @@ static tally_status load_stored_options(tally_run *run, const char *folder)
     json_auto_t *description = NULL;
 
     TALLY_TRY(tally_rollback_recall_description(run));
-    if (!plan_is_new_command(run->config)) return TALLY_OK;
+    if (!plan_is_new(run->config)) return TALLY_OK;
     if (folder)
         TALLY_TRY(tally_description_find(&description, folder));
     else
@@ -120,6 +119,7 @@ static tally_status open_options(tally_run *run)
 
     TALLY_TRY(open_internals(run));
     TALLY_TRY(run_find_resumed(run));
+    TALLY_TRY(request_prepare_program(run));
     const bool recovers = !run->resume && tally_rollback_has_folder(run);
 
     TALLY_TRY(load_stored_options(run, recovers ? run->options->out : run->resume));
@@ -293,6 +293,7 @@ static tally_status open_trial(tally_run *trial, tally_comm *c,
     trial->source = *source;
     tally_status status = open_internals(trial);
 
+    if (!status) status = plan_resolve(trial);
     if (!status) status = run_open_trainer(trial);
     if (!status) status = open_after_data(trial, &(tally_saved_schema){0});
     TALLY_TRY(tally_agree(c, status));
@@ -305,6 +306,7 @@ static tally_status describe_trial(tally_run *trial, tally_comm *c,
     trial->comm = c;
     trial->source = *source;
     TALLY_TRY(open_internals(trial));
+    TALLY_TRY(plan_resolve(trial));
     TALLY_TRY(run_open_trainer(trial));
     return run_describe_objective(trial, &(tally_saved_schema){0});
 }

@@ -268,7 +268,7 @@ static tally_status adopt_flags(tally_run *run, const char *flags)
     return plan_apply(run, &run_internals_of(run)->facts, flags);
 }
 
-/* A program resumes without the stored options. */
+/* Without the full plan, a program has not loaded the stored options. */
 static tally_status adopt_stored(tally_run *run, const json_t *options)
 {
     for (const tally_option *o = tally_config_about.options; o->name; o++) {

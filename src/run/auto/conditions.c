@@ -64,7 +64,8 @@ bool auto_may_follow_timings(const auto_conditions *c)
 
 bool auto_has_fixed_length(const auto_conditions *c)
 {
-    return !c->facts || !((const settings *)c->request->config)->request.is_command ||
+    return !c->facts ||
+           !((const settings *)c->request->config)->request.has_full_plan ||
            c->request->options->steps || tally_config_says(c->request, "epochs");
 }
 

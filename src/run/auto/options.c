@@ -67,7 +67,7 @@ bool auto_derives_recipe(const tally_run *plan)
 {
     const settings *s = plan->config;
 
-    return s->mode.derives && s->request.is_command;
+    return s->mode.derives && s->request.has_full_plan;
 }
 
 bool auto_knows_server(const tally_run *plan)

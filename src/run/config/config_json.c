@@ -7,7 +7,7 @@
 
 #include "base/spec/pairs.h"
 #include "base/text.h"
-#include "run/config/config.h"
+#include "run/config/precedence.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -58,6 +58,7 @@ tally_status tally_config_take(tally_run *run, const json_t *options,
         if (!json_is_string(value))
             return TALLY_FAIL(FORMAT, "option %s is not a string", o->name);
         TALLY_TRY(tally_run_set(run, o->name, json_string_value(value)));
+        ((settings *)run->config)->request.is_copy = true;
     }
     return TALLY_OK;
 }

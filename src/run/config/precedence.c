@@ -62,6 +62,13 @@ const setting *tally_settings_winner(const settings *s, const char *name)
     return best;
 }
 
+bool tally_settings_has_auto_recipe(const settings *s)
+{
+    const setting *recipe = tally_settings_winner(s, "recipe");
+
+    return recipe && strcmp(recipe->value, "auto") == 0;
+}
+
 const char *tally_settings_stored(const settings *s, const char *name)
 {
     for (size_t i = 0; i < s->count; i++)

@@ -63,6 +63,8 @@ const tally_family *tally_settings_family(const char *name);
 /* The setting of that name which wins, or NULL. */
 const setting *tally_settings_winner(const settings *s, const char *name);
 
+bool tally_settings_has_auto_recipe(const settings *s);
+
 /* "beta2" if x is a key of that option, such as rule.beta2; else NULL. */
 const char *tally_setting_key(const setting *x, const char *option);
 

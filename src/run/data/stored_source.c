@@ -236,7 +236,7 @@ static bool keeps(const settings *s, const char *key, char value[TALLY_PATH_MOST
                                               (is_held_out ? is_number : is_file));
     if (!is_file) return true;
     if (!is_held_out) return is_found || !strpbrk(value, "./");
-    return is_found && has_same_name(earlier, path) && !s->request.is_command;
+    return is_found && has_same_name(earlier, path) && !s->request.has_full_plan;
 }
 
 /* A new run takes the stored keys only if the path alone cannot be read. */
@@ -264,7 +264,7 @@ tally_status stored_source_move(const settings *s, const char *path,
     snprintf(spec, TALLY_SPEC_MOST, "%s", source->name);
     TALLY_TRY(add_pair(spec, main_key, path));
     if (!s->request.is_resumed &&
-        ((s->request.is_command && !lacks_companion(s, path)) ||
+        ((s->request.has_full_plan && !lacks_companion(s, path)) ||
          !stored_source_has_moved(stored, path, &status)))
         return status;
     for (const tally_option *o = source->options; o->name; o++)

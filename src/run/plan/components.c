@@ -116,7 +116,7 @@ static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for
     if (names_optimizer && gives_rate) return "both --optimizer and --lr are given";
     if (!method_has_rules(j)) return "the recipe has no rules for this method";
     if (!has_rules) return "the recipe has no rules for this optimizer";
-    if (!s->request.is_command && (names_optimizer || gives_rate))
+    if (!s->request.has_full_plan && (names_optimizer || gives_rate))
         return "the program sets the optimizer or its learning rate";
     s->mode.depends_on_rate = gives_rate && s->resolved->rate >= MIN_SGD_RATE;
     return s->mode.depends_on_rate && rate_is_for_sgd
@@ -153,11 +153,10 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
         r->choose(r, "rule", NULL, "the model needs it under any strategy");
     if (mode->derives || mode->is_table)
         r->choose(r, "schedule", "cosine", "the last steps are small");
-    if (mode->derives && is_standard &&
-        (!is_named || (has_rules && plan_is_new_command(s))))
+    if (mode->derives && is_standard && (!is_named || (has_rules && plan_is_new(s))))
         server_choose_consistency(r);
-    if (plan_is_new_command(s) && plan_has(j, "server_ranks") &&
-        plan_has(j, "owned_samples") && !plan_has(j, "trainer.servers")) {
+    if (plan_is_new(s) && plan_has(j, "server_ranks") && plan_has(j, "owned_samples") &&
+        !plan_has(j, "trainer.servers")) {
         if (plan_has(j, "private_files"))
             r->choose(r, "trainer.servers", "all",
                       "each host trains and evaluates on its own files");
@@ -208,7 +207,7 @@ static const char *why_admm_is_fixed(const plan_job *j)
     if (s->resolved->recipe == RECIPE_DERIVED) return NULL;
     if (predates_graph_recipe(j)) return "the run was stored with them";
     const bool accepts_near =
-        s->resolved->recipe == RECIPE_AUTO && s->request.is_command;
+        s->resolved->recipe == RECIPE_AUTO && s->request.has_full_plan;
 
     return admm_is_hand_tuned(&j->recipe, accepts_near)
                ? "the keys of --trainer are meant for them"

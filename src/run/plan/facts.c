@@ -108,7 +108,7 @@ static bool uses_ridge(const tally_run *run)
 {
     const plan_job j = plan_job_of(run, NULL);
 
-    return j.settings->request.is_command && run->options->recipe != RECIPE_FIXED &&
+    return j.settings->request.has_full_plan && run->options->recipe != RECIPE_FIXED &&
            !run->like && plan_has(&j, "csv_columns") &&
            !plan_has(&j, "unscaled_features") && !plan_has(&j, "block_order");
 }

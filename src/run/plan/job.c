@@ -33,9 +33,9 @@ bool plan_is_given(const settings *s, const char *option)
              tally_config_field_is_of(option, "batch accumulate"));
 }
 
-bool plan_is_new_command(const settings *s)
+bool plan_is_new(const settings *s)
 {
-    return s->request.is_command && !s->request.is_resumed;
+    return s->request.has_full_plan && !s->request.is_resumed;
 }
 
 bool plan_strategy_has(const settings *s, const char *word)
@@ -48,7 +48,7 @@ bool plan_strategy_has(const settings *s, const char *word)
 
 bool plan_fits_server(const settings *s)
 {
-    return plan_strategy_has(s, "fitted_server") && plan_is_new_command(s);
+    return plan_strategy_has(s, "fitted_server") && plan_is_new(s);
 }
 
 bool plan_chooses_messages(const plan_job *j)
@@ -65,7 +65,7 @@ static bool has_member_of(const plan_job *j, const tally_about *strategy,
                           plan_choice(j, option)->member;
 }
 
-/* A command that derives its recipe may also name the components of the strategy one by one. */
+/* A new run that derives its recipe may also name the components of the strategy one by one. */
 double plan_preset_round(const plan_job *j)
 {
     const settings *s = j->settings;
@@ -79,8 +79,7 @@ double plan_preset_round(const plan_job *j)
         if (!every || !has_member_of(j, strategy, "mix")) continue;
         if ((named &&
              tally_spec_member(&tally_strategy_family, named->value) == strategy) ||
-            (s->mode.derives && plan_is_new_command(s) &&
-             has_member_of(j, strategy, "outer") &&
+            (s->mode.derives && plan_is_new(s) && has_member_of(j, strategy, "outer") &&
              has_member_of(j, strategy, "codec")))
             return strtod(every, NULL);
     }
@@ -133,7 +132,7 @@ static tally_substring given(const recipe *r, const char *key)
                               strchr(key, '.') + 1);
 }
 
-/* A program or a resumed run keeps the keys of a member that it names, whatever the facts. */
+/* Only in a new plan do the facts add keys to a member that is named. */
 static bool is_open(const recipe *r, const char *name)
 {
     const plan_job *j = job_of(r);
@@ -144,7 +143,7 @@ static bool is_open(const recipe *r, const char *name)
     if (!t.is_key) return !is_named;
     if (is_named && complete && tally_config_field_is_of(name, complete)) return false;
     return t.option && !given(r, name).at &&
-           !(is_named && j->facts && !plan_is_new_command(j->settings));
+           !(is_named && j->facts && !plan_is_new(j->settings));
 }
 
 static void choose(recipe *r, const char *name, const char *value, const char *reason)

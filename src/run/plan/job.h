@@ -40,7 +40,8 @@ bool plan_is_given(const settings *s, const char *option);
 /* Whether the rules for messages apply. */
 bool plan_chooses_messages(const plan_job *j);
 
-bool plan_is_new_command(const settings *s);
+/* Whether the run begins, and has the full plan. */
+bool plan_is_new(const settings *s);
 
 /* Whether the --strategy that was asked for provides that capability. */
 bool plan_strategy_has(const settings *s, const char *word);

@@ -9,9 +9,12 @@
 /* The values of --recipe. */
 enum { RECIPE_FIXED, RECIPE_AUTO, RECIPE_DERIVED, RECIPE_MANUAL };
 
-/* The kind of a request is all false for a program that links the library. */
+/* A program's request begins as all false; see request_prepare_program. */
 typedef struct request_kind {
-    bool is_command;
+    /* Its run loads the stored options when it resumes, so it may get every rule.  Any other run
+     * derives its options again, by rules that therefore never change. */
+    bool has_full_plan;
+    bool is_copy; /* of the resolved options of another run */
     bool derives_precision;
     bool is_resumed;            /* its settings include the stored options */
     bool omits_dropout;         /* that --init-from would pass on */

@@ -43,7 +43,7 @@ static tally_status set_candidate(tally_run *plan, const char *candidate)
 static bool has_preset_rounds(const plan_job *j)
 {
     return plan_preset_round(j) > 0 &&
-           (plan_choice(j, "mix")->strategy || plan_is_new_command(j->settings));
+           (plan_choice(j, "mix")->strategy || plan_is_new(j->settings));
 }
 
 static void adapt_admm(plan_job *j)
@@ -53,7 +53,7 @@ static void adapt_admm(plan_job *j)
 
     if (f->ridge.penalty > 0 && tally_derived_find(j->settings, "trainer.input_norm"))
         admm_adapt_to_table(&j->recipe, f->features, f->ridge.penalty);
-    if (!plan_is_new_command(j->settings) || !plan_has_admm_recipe(j)) return;
+    if (!plan_is_new(j->settings) || !plan_has_admm_recipe(j)) return;
     if (plan_has(j, "graph_nodes")) admm_adapt_to_graph(&j->recipe, f->features);
     admm_choose_layout(&j->recipe, &job);
 }
@@ -183,7 +183,7 @@ static bool prefers_row_server(const tally_run *plan, const plan_facts *facts)
     const plan_job j = plan_job_of(plan, facts);
 
     return facts->model.table_width > 0 && !facts->survives &&
-           plan_is_new_command(j.settings) && plan_has(&j, "server_ranks") &&
+           plan_is_new(j.settings) && plan_has(&j, "server_ranks") &&
            plan_choice(&j, "trainer")->strategy &&
            !tally_config_says(plan, "consistency");
 }

@@ -1,13 +1,12 @@
-/* request.c — prepares the settings of a command for the plan. */
+/* request.c — prepares the settings of a command or a program for the plan. */
 
 #include "run/plan/request.h"
 
+#include "run/checkpoint/description.h"
 #include "run/config/micro_batches.h"
 #include "run/footprint.h"
 #include "run/plan/inheritance.h"
 #include "run/plan/plan.h"
-
-#include <string.h>
 
 tally_status request_prepare(tally_run *request)
 {
@@ -16,7 +15,7 @@ tally_status request_prepare(tally_run *request)
         TALLY_TRY(tally_run_set(request, "recipe", "auto"));
     settings *s = request->config;
 
-    s->request = (request_kind){.is_command = true, .derives_precision = true};
+    s->request = (request_kind){.has_full_plan = true, .derives_precision = true};
     TALLY_TRY(request_inherit(request));
     return plan_resolve(request);
 }
@@ -24,10 +23,25 @@ tally_status request_prepare(tally_run *request)
 bool request_gives_optimizer_or_rate(const tally_run *request)
 {
     const settings *s = request->config;
-    const setting *recipe = tally_settings_winner(s, "recipe");
 
-    return recipe && strcmp(recipe->value, "auto") == 0 &&
+    return tally_settings_has_auto_recipe(s) &&
            (tally_settings_winner(s, "rule") || tally_settings_winner(s, "rate"));
+}
+
+/* Only a run with the full plan stores its flags. */
+tally_status request_prepare_program(tally_run *run)
+{
+    const settings *s = run->config;
+    json_auto_t *description = NULL;
+
+    if (!s || !tally_settings_has_auto_recipe(s) || s->request.has_full_plan ||
+        s->request.is_copy || run->objective)
+        return plan_resolve(run);
+    if (!run->resume) return request_prepare(run);
+    TALLY_TRY(tally_description_find(&description, run->resume));
+    return json_object_get(description, "flags")
+               ? request_resume_program(run, description)
+               : plan_resolve(run);
 }
 
 tally_status request_hand_over(const tally_run *request, tally_run *run,

@@ -17,6 +17,10 @@
 /* Resolves the request for a new run, with the program's defaults and what --init-from passes on. */
 tally_status request_prepare(tally_run *request);
 
+/* Resolves a run that is being opened, once run->resume is final.  A program with recipe=auto gets
+ * a command's request, unless it has its own objective or resumes a run that began without one. */
+tally_status request_prepare_program(tally_run *run);
+
 /* Whether it has --recipe auto, and gives the optimizer or the learning rate. */
 bool request_gives_optimizer_or_rate(const tally_run *request);
 
@@ -38,6 +42,10 @@ tally_status request_prepare_resumed(tally_run *request, const char *folder,
  * has already begun: none of its flags overrides a stored option. */
 tally_status request_continue(tally_run *run, const char *folder,
                               const json_t *description);
+
+/* request_prepare_resumed for a program, whose settings are complete: an option that it no longer sets is removed
+ * from the description. */
+tally_status request_resume_program(tally_run *run, json_t *description);
 
 /* Whether a flag of a resumed request overrides that option. */
 bool request_overrides(const tally_run *request, const char *name);

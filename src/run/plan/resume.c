@@ -414,7 +414,7 @@ static tally_status load_options(tally_run *request, const char *folder,
     remove_repeated(s, changed);
     TALLY_TRY(plugins_explain(
         tally_config_read(request, folder, description, is_restored), description));
-    s->request = (request_kind){.is_command = true,
+    s->request = (request_kind){.has_full_plan = true,
                                 .is_resumed = true,
                                 .allows_fewer_hosts = s->request.allows_fewer_hosts};
     s->inherits_micro_batches = false;
@@ -425,8 +425,8 @@ static tally_status load_options(tally_run *request, const char *folder,
     return resolve_levels(request, earlier);
 }
 
-tally_status request_prepare_resumed(tally_run *request, const char *folder,
-                                     const json_t *description)
+static tally_status apply_flags(tally_run *request, const char *folder,
+                                const json_t *description)
 {
     TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
     json_auto_t *flags = flags_of(request->config);
@@ -435,8 +435,39 @@ tally_status request_prepare_resumed(tally_run *request, const char *folder,
 
     if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
     TALLY_TRY(merge_flags(request->config, stored_flags(description), flags, changed));
-    TALLY_TRY(load_options(request, folder, description, earlier, changed));
+    return load_options(request, folder, description, earlier, changed);
+}
+
+tally_status request_prepare_resumed(tally_run *request, const char *folder,
+                                     const json_t *description)
+{
+    TALLY_TRY(apply_flags(request, folder, description));
     return ignored_flags_refuse(request->config, description);
+}
+
+static tally_status keep_global_batch(tally_run *run, const json_t *description)
+{
+    resumed_batch batch;
+
+    request_read_stored_batch(run, description, &batch);
+    TALLY_TRY(request_fit_stored_batch(run, &batch, run->comm->size, run));
+    return plan_resolve(run);
+}
+
+tally_status request_resume_program(tally_run *run, json_t *description)
+{
+    json_t *stored = stored_flags(description), *value;
+    const char *name;
+    void *next;
+
+    json_object_foreach_safe(stored, next, name, value)
+    {
+        if (!tally_config_says(run, name) &&
+            json_object_del(json_object_get(description, "options"), name) == 0)
+            json_object_del(stored, name);
+    }
+    TALLY_TRY(apply_flags(run, run->resume, description));
+    return keep_global_batch(run, description);
 }
 
 /* The supervisor of an elastic job may choose the threads for its present hosts. */
@@ -444,16 +475,13 @@ tally_status request_continue(tally_run *run, const char *folder,
                               const json_t *description)
 {
     json_auto_t *changed = json_pack("{s:n}", "threads");
-    resumed_batch batch;
 
     if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
     if (stored_flags(description))
         TALLY_TRY(keep_flags(run->config, stored_flags(description)));
     TALLY_TRY(
         load_options(run, folder, description, stored_flags(description), changed));
-    request_read_stored_batch(run, description, &batch);
-    TALLY_TRY(request_fit_stored_batch(run, &batch, run->comm->size, run));
-    return plan_resolve(run);
+    return keep_global_batch(run, description);
 }
 
 bool request_overrides(const tally_run *request, const char *name)

@@ -17,7 +17,7 @@ static bool gets_table(const plan_job *j)
     const tally_config *o = j->settings->resolved;
     const plan_facts *f = j->facts;
 
-    if (!(f->entries > 0) || !plan_is_new_command(j->settings) || f->only_evaluates ||
+    if (!(f->entries > 0) || !plan_is_new(j->settings) || f->only_evaluates ||
         o->recipe == RECIPE_FIXED || o->start)
         return false;
     if (plan_has(j, "sparse_table")) return true;
@@ -118,7 +118,7 @@ void sparse_set_rate(plan_job *j)
                     "%g / sqrt(%.0f nonzero features in a row)", SPARSE_RATE, entries);
     recipe_set(&j->recipe, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(j),
                "a large epsilon shortens the steps of rare features");
-    if (f->model.matrices >= 2 && plan_is_new_command(j->settings))
+    if (f->model.matrices >= 2 && plan_is_new(j->settings))
         recipe_set(
             &j->recipe, "rule.decay",
             fmin(SPARSE_DECAY * sqrt(entries) / f->rows, TABLE_MAX_DECAY) *

@@ -20,6 +20,7 @@
 #include "run/health/warnings.h"
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
+#include "run/plan/plan.h"
 #include "run/setup/reference.h"
 #include "run/setup/setup.h"
 #include "train/observer.h"
@@ -35,9 +36,12 @@ tally_status run_find_resumed(tally_run *run)
     bool is_pending;
 
     if (!run->resume) return TALLY_OK;
-    /* Programs have always resumed a run folder in place, whatever their option "out" says. */
-    TALLY_TRY(resume_point_find(p, run->resume, run,
-                                ((const settings *)run->config)->request.is_command));
+    /* The point has a hash of the resolved settings.  They may need the stored options to be valid. */
+    if (plan_resolve(run)) tally_error_clear();
+    const settings *s = run->config;
+
+    /* A program, which has no plan yet, resumes a run folder in place, whatever its "out" says. */
+    TALLY_TRY(resume_point_find(p, run->resume, run, s && s->request.has_full_plan));
     if (!p->command) return TALLY_OK;
     TALLY_TRY(resume_point_read(p, &description, &is_pending));
     run->resume = is_pending ? p->checkpoint : p->folder;

@@ -28,7 +28,7 @@ tally_status tune_settings_take(tally_run *run, const tune_plan *plan, const dou
     TALLY_TRY(tally_config_copy(run, &plan->asked, NULL));
     request_kind *kind = &((settings *)run->config)->request;
 
-    *kind = (request_kind){.is_command = true,
+    *kind = (request_kind){.has_full_plan = true,
                            .derives_precision = plan->derives_precision,
                            .isolates_rate = kind->isolates_rate,
                            .complete_specs = kind->complete_specs};

@@ -24,8 +24,8 @@ static bool has_any(const plan_job *j, const char *text)
     return false;
 }
 
-/* A program does not load the options of the run or the state that it continues.  It gets a key only if
- * that has the key too. */
+/* Without the full plan, a program does not load the options of the run or the state that it continues.
+ * It gets a key only if that has the key too. */
 static bool may_set(const plan_job *j, const char *name, const char *value)
 {
     const settings *s = j->settings;
@@ -63,13 +63,13 @@ static bool optimizer_takes_bits(const plan_job *j)
 }
 
 /* Signum and signSGD name the papers' methods, as do the keys of Distributed Lion and of no momentum.
- * Without the strategy, only a command that leaves the optimizer open asks for the default vote. */
+ * Without the strategy, only a full plan with an open optimizer has the default vote. */
 static bool names_method(const plan_job *j)
 {
     const settings *s = j->settings;
 
     if (!plan_strategy_has(s, "adapted_vote") &&
-        (plan_is_given(s, "rule") || !s->request.is_command))
+        (plan_is_given(s, "rule") || !s->request.has_full_plan))
         return true;
     return optimizer_takes_bits(j) &&
            (plan_is_given(s, "rule") || plan_has(j, "rule.beta2") ||
@@ -148,7 +148,7 @@ static bool suits_owners(const plan_job *j)
 {
     const double matrices = j->facts->model.matrices;
 
-    return j->settings->mode.derives && plan_is_new_command(j->settings) &&
+    return j->settings->mode.derives && plan_is_new(j->settings) &&
            j->recipe.workers >= 2 && matrices >= 2 &&
            plan_count_senders(j) <= 2 * matrices && plan_has(j, "muon_matrices") &&
            plan_has(j, "low_distortion") &&
