@@ -1,0 +1,113 @@
+"""A program with recipe=auto has the plan and the weights of tally train, and resumes every run exactly."""
+
+import itertools
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+TALLY, PROGRAM = os.environ["TALLY"], os.environ["C_PROGRAM"]
+# The links are so fast that the command leaves no host idle.
+HOSTS, FEWER = (f"sim:ranks={ranks},node=2,alpha=0,beta=1e-12,gap=0" for ranks in (4, 2))
+DENSE = "--data synthetic:features=12,classes=4,train=128,test=40 --model mlp:hidden=8x8x8"
+TABLE = "--data table.csv --label label --model mlp:hidden=8"
+STRATEGIES = Path(__file__).resolve().parents[3] / "docs/reference/components/strategy.md"
+COMMON = "--threads 1 --checkpoint-every 23 --keep 3"
+FOLDERS = (Path(f"run{i}") for i in itertools.count())
+
+
+def call(words):
+    done = subprocess.run(words, capture_output=True, text=True)
+    assert done.returncode == 0, f"{' '.join(words)}: {done.stderr}"
+
+
+def command(flags, comm=HOSTS):
+    out = next(FOLDERS)
+    call([TALLY, "train", "--comm", comm, *f"{COMMON} {flags} --output {out}".split()])
+    return out
+
+
+def program(flags, comm=HOSTS, recipe="auto"):
+    out = next(FOLDERS)
+    call([PROGRAM, "run", comm, "block", "0", *f"{COMMON} {flags} --recipe {recipe} --output {out}".split()])
+    return out
+
+
+def plan(run):
+    return dict(json.loads((run / "manifest.json").read_text())["options"], comm=None, out=None)
+
+
+def weights(run):
+    data = (max(run.glob("checkpoints/step-*")) / "weights.safetensors").read_bytes()
+    return hash(data[8 + int.from_bytes(data[:8], "little"):])
+
+
+def resume(run):
+    return f"--resume {min(run.glob('checkpoints/step-*'))}"
+
+
+def setUpModule():
+    folder = tempfile.mkdtemp(dir="/dev/shm")
+    unittest.addModuleCleanup(shutil.rmtree, folder)
+    os.chdir(folder)
+    Path("table.csv").write_text("a,b,c,label\n" + "".join(f"{i % 7},{i * i % 11},{'xyz'[i % 3]},{i % 7 // 4}\n" for i in range(400)))
+    Path("sparse.libsvm").write_text("".join(f"{i % 2} {1 + i % 6}:1 {7 + i * i % 5003}:1\n" for i in range(200)))
+
+
+class Plans(unittest.TestCase):
+    maxDiff = None
+
+    def assert_same(self, run, expected):
+        self.assertEqual(plan(run), plan(expected))
+        self.assertEqual(weights(run), weights(expected))
+
+    def check(self, flags):
+        with self.subTest(flags):
+            ours, theirs = program(flags), command(flags)
+            self.assert_same(ours, theirs)
+            loses_pushes = plan(ours)["trainer"].startswith("server")  # those in flight at the checkpoint
+            self.assert_same(program(f"{flags} {resume(ours)}"), command(resume(theirs)) if loses_pushes else ours)
+
+    def test_shortest_command_of_each_strategy(self):
+        strategies = re.findall(r"(?m)^## (\w+)$", STRATEGIES.read_text())
+        self.assertIn("pdadmm", strategies)
+        for strategy in strategies:
+            self.check(f"{DENSE} --strategy {strategy}")
+
+    def test_given_options_and_other_data(self):
+        for flags in "--lr 0.002", "--optimizer muon --compression qsgd:norm=inf", "--exchange vote", "--accumulate 2":
+            self.check(f"{DENSE} {flags}")
+        self.check(TABLE)
+        self.check("--data sparse.libsvm --steps 4 --checkpoint-every 2")
+
+    def test_initial_weights_bring_their_model(self):
+        flags = "--data sparse.libsvm --steps 4 --checkpoint-every 2"
+        self.check(f"{flags} --init-from {program(flags)}")
+
+    def test_resume_on_other_ranks(self):
+        for flags in "--strategy vote", "--strategy pdadmm", "--global-batch-size 48":
+            start = resume(program(f"{DENSE} {flags}"))
+            self.assert_same(program(f"{DENSE} {flags} {start}", FEWER), command(start, FEWER))
+
+    def test_settings_of_a_resuming_program_are_complete(self):
+        first = program(f"{DENSE} --batch-size 8 --steps 6")
+        unused = program(f"{DENSE} --batch-size 8 --resume {first}", FEWER)
+        self.assertFalse(unused.exists())
+        self.assertEqual([plan(first)[name] for name in ("batch", "accumulate", "steps")], ["8", "2", "0"])
+
+    def test_run_without_the_full_plan_keeps_its_own(self):
+        """Up to 0.9, a program with recipe=auto had the plans of these recipes."""
+        for flags, recipe in (f"{DENSE} --strategy pdadmm", "derived"), (f"{DENSE} --lr 0.002", "manual"), (TABLE, "derived"):
+            old = program(flags, recipe=recipe)
+            self.assertNotEqual(weights(program(flags)), weights(old))
+            again = program(f"{flags} {resume(old)}")
+            self.assertEqual(weights(again), weights(old))
+            self.assertEqual(weights(program(f"{flags} {resume(again)}")), weights(old))
+
+
+if __name__ == "__main__":
+    unittest.main()
