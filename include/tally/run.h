@@ -5,6 +5,14 @@
  *     tally_run_open(&run, comm);
  *     tally_run_train(&run);
  *     tally_run_close(&run);
+ *
+ * With "recipe" set to "auto", a run has the whole plan of `tally train`, but leaves no
+ * rank idle.  When it resumes with the same settings, it loads the options it stored.
+ *
+ * Any other run, and one with its own objective, gets the command's exchange.levels and,
+ * unless it sets recipe=fixed, exchange.back.  It must set what else it wants of that
+ * plan, which `tally train --dry-run` prints: the optimizer, rate, schedule, batch and
+ * precision, a server's consistency, and pdADMM's trainer.quantize and trainer.groups.
  */
 
 #ifndef TALLY_RUN_H
