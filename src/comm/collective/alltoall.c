@@ -35,6 +35,13 @@ void tally_alltoall_plan(tally_alltoall *a, size_t bytes, bool is_all_gather)
     pairwise_plan(&messages_of(a)->direct, bytes, is_all_gather);
 }
 
+bool tally_alltoall_forwards(const tally_alltoall *a)
+{
+    const messages *m = messages_of(a);
+
+    return m->relay.groups || m->direct.forwards;
+}
+
 bool tally_alltoall_sends(const tally_alltoall *a, int origin, int to)
 {
     const messages *m = messages_of(a);

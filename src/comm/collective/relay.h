@@ -47,6 +47,9 @@ tally_status tally_alltoall_open_among(tally_alltoall *a, tally_comm *c,
 /* pairwise_plan, for messages of about so many bytes. */
 void tally_alltoall_plan(tally_alltoall *a, size_t bytes, bool is_all_gather);
 
+/* Whether ranks also send the messages of others. */
+bool tally_alltoall_forwards(const tally_alltoall *a);
+
 /* Whether this rank sends the message of `origin` to `to`, if each has one message for all. */
 bool tally_alltoall_sends(const tally_alltoall *a, int origin, int to);
 

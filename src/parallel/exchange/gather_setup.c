@@ -64,10 +64,11 @@ static void bill_shared(const tally_billed *of, const tally_codec *k, int form,
 {
     const tally_exchange *x = of->owner;
     const size_t count = of->span.count;
+    const bool forwards = route && tally_alltoall_forwards(route);
 
     for (int origin = 0; origin < peers_of(x)->size; origin++)
-        for (int q = 0; (route || origin == rank) && q < peers_of(x)->size; q++)
-            if (route ? tally_alltoall_sends(route, origin, q) : q != rank)
+        for (int q = 0; (forwards || origin == rank) && q < peers_of(x)->size; q++)
+            if (forwards ? tally_alltoall_sends(route, origin, q) : q != rank)
                 bill_message(of, k, q,
                              form == ALL ? (tally_span){0, count}
                                          : shard(x, origin, count));
