@@ -134,6 +134,7 @@ tally_status tally_alltoall_start(tally_alltoall *a, const tally_letters *out,
     size_t used = 0;
 
     assert(a->task.done);
+    m->direct.task = &a->task;
     a->read = false;
     a->letter[g->me] = out->at[g->me];
     a->bytes[g->me] = out->bytes[g->me];

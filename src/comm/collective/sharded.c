@@ -203,6 +203,7 @@ tally_status tally_sharded_start(tally_sharded *s, const void *from, void *to,
     pairwise *transfers = transfers_of(s);
 
     assert(units <= s->most && s->task.done);
+    transfers[BALLOTS].task = transfers[RESULTS].task = &s->task;
     s->from = from;
     s->to = to;
     s->units = units;

@@ -1,11 +1,14 @@
 /* The schedules for real switches give the results of the others, and keep long vectors among neighbors. */
 
+#include "tally/process_group.h"
+
 #include "comm/collective/butterfly/butterfly.h"
 #include "comm/collective/shards.h"
 #include "comm/collective/sum.h"
 #include "comm/comm.h"
 #include "support/expect.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -45,16 +48,24 @@ static tally_real *vector_of(int rank)
 
 /* ---- the all-reduce ---- */
 
-static tally_status compare_with_direct(tally_comm *c, void *context)
+static tally_real *sum_directly(tally_comm *c)
 {
     const tally_sum_choice direct = {TALLY_SUM_AUTO, true, BUTTERFLY_DIRECT};
-    TALLY_SCOPED tally_real *expected = vector_of(c->rank);
+    tally_real *v = vector_of(c->rank);
+    tally_sum s;
+
+    expect_ok(tally_sum_open_as(&s, c, TALLY_USER, 0, &direct, VALUES));
+    expect_ok(tally_sum_run(&s, v, VALUES));
+    tally_sum_close(&s);
+    return v;
+}
+
+static tally_status compare_with_direct(tally_comm *c, void *context)
+{
+    TALLY_SCOPED tally_real *expected = sum_directly(c);
     tally_sum s;
 
     (void)context;
-    expect_ok(tally_sum_open_as(&s, c, TALLY_USER, 0, &direct, VALUES));
-    expect_ok(tally_sum_run(&s, expected, VALUES));
-    tally_sum_close(&s);
     assume_real_switch(c);
     cr_assert(butterfly_choose_for(c, BUTTERFLY_ANY, VALUES * sizeof *expected, 1)
                   .is_staggered);
@@ -82,6 +93,61 @@ Test(congestion, staggered_segments_keep_the_bits)
 
     for (size_t i = 0; i < sizeof layouts / sizeof *layouts; i++)
         launch(layouts[i], compare_with_direct, NULL);
+}
+
+static tally_status sum_in_group(tally_pg *group, tally_real *v, size_t n)
+{
+    const tally_pg_call call = {TALLY_PG_ALL_REDUCE,
+                                sizeof *v == sizeof(float) ? TALLY_PG_FLOAT32
+                                                           : TALLY_PG_FLOAT64,
+                                .output_count = 1};
+    const tally_pg_buffer buffer = {v, n * sizeof *v};
+    tally_pg_work *work;
+    bool done;
+
+    TALLY_TRY(tally_pg_start(group, &call, &buffer, &buffer, &work));
+    const tally_status status = tally_pg_wait(work, (double)INFINITY, &done);
+
+    tally_pg_release(work);
+    return status;
+}
+
+static void reject_stall(void *context, const char *message)
+{
+    (void)context;
+    cr_fatal("%s", message);
+}
+
+static tally_status compare_group_with_direct(tally_comm *c, void *context)
+{
+    static const int ranks[] = {0, 1, 2, 3, 4, 5, 6};
+    TALLY_SCOPED tally_real *expected = sum_directly(c);
+    tally_pg_world *world;
+    tally_pg *group;
+
+    (void)context;
+    assume_real_switch(c);
+    cr_assert(butterfly_choose_for(c, BUTTERFLY_ANY, VALUES * sizeof *expected, 1)
+                  .is_staggered);
+    expect_ok(tally_pg_world_open(&world, c, 60, reject_stall, NULL));
+    expect_ok(tally_pg_open(world, ranks, c->size, &group));
+    for (size_t n = VALUES; n > 0; n /= 3) {
+        TALLY_SCOPED tally_real *v = vector_of(c->rank);
+
+        expect_ok(sum_in_group(group, v, n));
+        cr_assert(memcmp(v, expected, n * sizeof *v) == 0, "%zu values on %d ranks", n,
+                  c->size);
+    }
+    expect_fail(sum_in_group(group, expected, c->rank == 2 ? 10 : VALUES), MISMATCH,
+                "differs between ranks");
+    return tally_pg_world_close(world);
+}
+
+Test(congestion, a_process_group_keeps_the_bits_and_finds_unequal_lengths)
+{
+    launch("ranks=3", compare_group_with_direct, NULL);
+    launch("ranks=6,rendezvous=true", compare_group_with_direct, NULL);
+    launch("ranks=7,node=3,seed=1", compare_group_with_direct, NULL);
 }
 
 /* The copies of a vector that leave the first `ranks` ranks. */
@@ -256,6 +322,38 @@ Test(congestion, transfers_that_share_a_window_may_start_in_any_order)
                      seed * ranks, (ranks / 2 + seed) % 2 ? "true" : "false");
             launch(layout, start_in_any_order, NULL);
         }
+}
+
+static tally_status move_after_open(tally_comm *c, void *context)
+{
+    TALLY_SCOPED tally_real *v = vector_of(c->rank);
+
+    struct {
+        tally_sharded sum;
+        tally_alltoall all;
+    } first, second;
+
+    (void)context;
+    assume_real_switch(c);
+    expect_ok(tally_sharded_open(&first.sum, c, TALLY_USER, 0, sizeof *v, sizeof *v,
+                                 VALUES, add_inputs, c));
+    expect_ok(tally_alltoall_open(&first.all, c, TALLY_USER, 1, length_of(0)));
+    second = first;
+    memset(&first, 0, sizeof first);
+    start_all_gather(&second.all, v);
+    check_all_gather(&second.all);
+    expect_ok(tally_sharded_start(&second.sum, v, v, VALUES));
+    expect_ok(tally_sharded_wait(&second.sum));
+    first = second;
+    memset(&second, 0, sizeof second);
+    tally_alltoall_close(&first.all);
+    tally_sharded_close(&first.sum);
+    return TALLY_OK;
+}
+
+Test(congestion, a_public_collective_may_move_while_it_is_idle)
+{
+    launch("ranks=3", move_after_open, NULL);
 }
 
 /* The simulator completes a send at once, so its traffic shows what has started. */

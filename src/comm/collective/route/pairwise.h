@@ -18,7 +18,7 @@ typedef pairwise_block pairwise_block_of(const tally_task *task, bool sends,
                                          int member);
 
 typedef struct pairwise {
-    tally_task *task;
+    tally_task *task; /* a public struct may move while idle, so its start sets this */
     tally_group group;
     int tag;
     /* Two for each member.  Request q receives the block of member q. */
