@@ -371,7 +371,7 @@ static tally_status count_first_messages(tally_comm *c, void *context)
                                       v + VALUES, NULL));
         expect_ok(shard_transfer_start(&t[k], v));
     }
-    cr_assert(gt(u64, c->traffic[TALLY_USER].bytes_sent, 12 << 10));
+    cr_assert(lt(u64, 12 << 10, c->traffic[TALLY_USER].bytes_sent));
     cr_assert(lt(u64, c->traffic[TALLY_USER].bytes_sent, 20 << 10));
     for (int k = 0; k < BUCKETS; k++) {
         expect_ok(tally_task_wait(&t[k].task));
