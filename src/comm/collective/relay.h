@@ -53,4 +53,9 @@ bool tally_alltoall_forwards(const tally_alltoall *a);
 /* Whether this rank sends the message of `origin` to `to`, if each has one message for all. */
 bool tally_alltoall_sends(const tally_alltoall *a, int origin, int to);
 
+/* Lets long results return through neighbors.  Only tally_sharded_tell_open then knows the messages, of s->most
+ * units.  Local; on all members. */
+void tally_sharded_allow_forwarding(tally_sharded *s);
+void tally_sharded_tell_open(const tally_sharded *s, tally_teller tell, void *context);
+
 #endif

@@ -13,7 +13,7 @@
  * With no owners it takes one hop: each member sends all units to all, and combines them
  * itself. */
 
-#include "comm/collective/route/pairwise.h"
+#include "comm/collective/relay.h"
 #include "comm/comm.h"
 #include "comm/network.h"
 
@@ -135,10 +135,10 @@ static tally_status advance_one_hop(tally_task *t)
     return TALLY_OK;
 }
 
-/* tally_sharded_tell does not know the links, so results are never forwarded. */
-static void plan_transfers(tally_sharded *s, size_t block)
+static void plan_transfers(tally_sharded *s, size_t units, bool may_forward)
 {
     const tally_group g = s->group;
+    const size_t block = tally_sharded_shard(0, g.owners, units).count;
     pairwise *t = transfers_of(s);
 
     t[BALLOTS] = (pairwise){&s->task, g, s->tag, s->requests, ballot_of};
@@ -146,7 +146,12 @@ static void plan_transfers(tally_sharded *s, size_t block)
                             result_of};
     if (g.owners != 0 && g.owners != g.size) return;
     pairwise_plan(&t[BALLOTS], block * s->from_unit, false);
-    pairwise_plan(&t[RESULTS], block * s->to_unit, false);
+    pairwise_plan(&t[RESULTS], block * s->to_unit, may_forward);
+}
+
+void tally_sharded_allow_forwarding(tally_sharded *s)
+{
+    plan_transfers(s, s->most, true);
 }
 
 tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
@@ -185,7 +190,7 @@ tally_status tally_sharded_open_among(tally_sharded *s, tally_comm *c,
     if (!s->inbox || !s->ballots || !s->requests)
         return TALLY_FAIL(MEMORY, "no memory for the inputs of %d ranks of %zu units",
                           group.size, block);
-    plan_transfers(s, block);
+    plan_transfers(s, 0, false);
     return tally_task_open(&s->task);
 }
 
@@ -204,6 +209,9 @@ tally_status tally_sharded_start(tally_sharded *s, const void *from, void *to,
 
     assert(units <= s->most && s->task.done);
     transfers[BALLOTS].task = transfers[RESULTS].task = &s->task;
+    /* The members agree on the units, but need not agree on their limit. */
+    if (units != s->task.amount && !transfers[RESULTS].forwards)
+        plan_transfers(s, units, false);
     s->from = from;
     s->to = to;
     s->units = units;
@@ -232,17 +240,34 @@ void tally_sharded_close(tally_sharded *s)
     *s = (tally_sharded){0};
 }
 
+static void tell_messages(const pairwise *results, size_t units, size_t from_unit,
+                          size_t to_unit, tally_teller tell, void *context)
+{
+    const tally_group *g = &results->group;
+    const int first = results->forwards ? 0 : g->me,
+              end = results->forwards ? g->size : g->me + 1;
+
+    for (int q = 0; q < g->size; q++) {
+        tally_span s = tally_sharded_shard(q, g->owners, units);
+        const int rank = tally_group_rank(g, q);
+
+        if (q != g->me && s.count) tell(context, rank, s, s.count * from_unit);
+        for (int owner = first; g->owners && owner < end; owner++) {
+            s = tally_sharded_shard(owner, g->owners, units);
+            if (s.count && pairwise_sends(results, owner, g->me, q))
+                tell(context, rank, s, s.count * to_unit);
+        }
+    }
+}
+
 void tally_sharded_tell(tally_group g, size_t units, size_t from_unit, size_t to_unit,
                         tally_teller tell, void *context)
 {
-    tally_span mine = tally_sharded_shard(g.me, g.owners, units);
+    tell_messages(&(pairwise){.group = g}, units, from_unit, to_unit, tell, context);
+}
 
-    for (int q = 0; q < g.size; q++) {
-        tally_span theirs = tally_sharded_shard(q, g.owners, units);
-        int rank = g.ranks ? g.ranks[q] : q;
-
-        if (q == g.me) continue;
-        if (theirs.count) tell(context, rank, theirs, theirs.count * from_unit);
-        if (mine.count && g.owners) tell(context, rank, mine, mine.count * to_unit);
-    }
+void tally_sharded_tell_open(const tally_sharded *s, tally_teller tell, void *context)
+{
+    tell_messages(&transfers_of(s)[RESULTS], s->most, s->from_unit, s->to_unit, tell,
+                  context);
 }

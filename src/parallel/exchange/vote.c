@@ -48,6 +48,7 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/collective/relay.h"
 #include "comm/progress.h"
 #include "kernels/bits/bits.h"
 #include "kernels/random/random.h"
@@ -393,6 +394,7 @@ static tally_status open_box(tally_exchange *x, size_t k)
         tally_arena_allocate(arena, (size_t)p->levels.joined, sizeof *box->stages);
     for (int l = 0; box->stages && l < p->levels.joined; l++) {
         TALLY_TRY(open_stage(x, k, l, &mine));
+        tally_sharded_allow_forwarding(&box->stages[l].sharded);
         terms = tally_max(terms, (size_t)levels[l].group.size * levels[l].planes);
     }
     if (o->zero == ZERO_SKIP) box->up = tally_arena_allocate(arena, words, 16);
@@ -546,8 +548,7 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
              NULL
         };
 
-        tally_sharded_tell(t->sharded.group, t->words.count, t->sharded.from_unit,
-                           p->down_unit, bill_words, &of);
+        tally_sharded_tell_open(&t->sharded, bill_words, &of);
     }
 }
 

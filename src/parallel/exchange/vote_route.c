@@ -3,12 +3,13 @@
  * The sharded form sends the fewest bytes, and stays unless another saves time: one hop for
  * few words, groups between sites, on nodes that share a link, or among many ranks.  Where
  * the number of messages limits a link, fewer ranks of a node count, and the nodes add their
- * counts in several levels. */
+ * counts in several levels.  They also do so where long ballots would cross many uplinks. */
 
 #include "parallel/exchange/vote_route.h"
 
 #include "base/status.h"
 #include "comm/collective/cost.h"
+#include "comm/collective/route/congestion.h"
 #include "kernels/bits/bits.h"
 
 #include <math.h>
@@ -92,9 +93,27 @@ typedef struct search {
     double seconds;
 } search;
 
+/* More hosts than this seldom share a switch.  Counts have several bits, so fewer hosts gain little by a level. */
+enum { MAX_HOSTS_OF_ONE_LEVEL = 32 };
+
+static double seconds_of(const search *s, vote_route route)
+{
+    const tally_network *net = s->net;
+    const double bytes =
+        s->sizes.words * (double)((s->sizes.up + s->sizes.down) * s->sizes.buckets);
+    const bool joins_all_hosts =
+        !route.groups || (route.groups == net->nodes && !route.middle_levels);
+
+    if (joins_all_hosts && net->nodes > MAX_HOSTS_OF_ONE_LEVEL &&
+        congestion_penalty(net, net->nodes, bytes) >
+            4 * tally_network_slowest(net).alpha)
+        return (double)INFINITY;
+    return vote_route_cost(net, route, s->sizes).seconds;
+}
+
 static void keep_faster(search *s, vote_route route)
 {
-    const double seconds = vote_route_cost(s->net, route, s->sizes).seconds;
+    const double seconds = seconds_of(s, route);
 
     if (!(seconds < s->seconds)) return;
     s->best = route;
@@ -127,9 +146,9 @@ vote_route vote_route_choose(const tally_network *net, vote_sizes sizes)
          levels++)
         if (levels == 2 || (size_t)levels * sizes.buckets <= MAX_TAG_PAIRS)
             search_within_nodes(&s, false, levels - 2);
-    return tally_cost_saves(s.seconds, vote_route_cost(net, sharded, sizes).seconds)
-               ? s.best
-               : sharded;
+    const double usual = seconds_of(&s, sharded);
+
+    return isinf(usual) || tally_cost_saves(s.seconds, usual) ? s.best : sharded;
 }
 
 /* ---- the ranks of a route ---- */

@@ -6,6 +6,7 @@
 #include "comm/collective/shards.h"
 #include "comm/collective/sum.h"
 #include "comm/comm.h"
+#include "parallel/exchange/vote_route.h"
 #include "support/expect.h"
 
 #include <math.h>
@@ -238,6 +239,31 @@ static tally_status add_inputs(void *comm, const void *const *inputs, size_t fir
     return TALLY_OK;
 }
 
+static tally_status count_sharded(tally_comm *c, void *context)
+{
+    tally_sharded s;
+
+    assume_real_switch(c);
+    expect_ok(tally_sharded_open(&s, c, TALLY_USER, 0, 1, 1, VALUES, add_inputs, c));
+    tally_sharded_allow_forwarding(&s);
+    if (c->rank < ((boundary *)context)->ranks)
+        tally_sharded_tell_open(&s, count_crossing, context);
+    tally_sharded_close(&s);
+    return TALLY_OK;
+}
+
+Test(congestion, votes_are_counted_and_returned_among_neighbors)
+{
+    tally_network net = {.ranks = 64, .nodes = 64, .sites = 1, .known = true};
+    const vote_sizes sizes = {1 << 20, 8, 8, 1};
+
+    expect_copies("ranks=8", count_sharded, 4, 2 + 0.5);
+    net.link[TALLY_BETWEEN_NODES] = tally_link_cost_of(25e-6, 8e-10, 0);
+    cr_assert(vote_route_choose(&net, sizes).groups > 1);
+    net.has_perfect_switch = true;
+    cr_assert(eq(int, vote_route_choose(&net, sizes).groups, 0));
+}
+
 /* A block of 24,000 bytes has three chunks.  Shorter ones end within a chunk, or with it. */
 static size_t length_of(int rank)
 {
@@ -283,9 +309,11 @@ static tally_status start_in_any_order(tally_comm *c, void *context)
     (void)context;
     assume_real_switch(c);
     expect_ok(tally_sharded_open(&sum, c, TALLY_USER, 0, sizeof *own, sizeof *own,
-                                 VALUES, add_inputs, c));
+                                 VALUES * (c->size == 5 ? 1 + (size_t)c->rank : 1),
+                                 add_inputs, c));
     expect_ok(tally_alltoall_open(&all, c, TALLY_USER, 1, length_of(0)));
     tally_alltoall_plan(&all, length_of(0), true);
+    if (c->size != 5) tally_sharded_allow_forwarding(&sum);
     expect_ok(reduce_scatter_open(&scatter, c, TALLY_TAG(TALLY_USER, 4), VALUES, inbox,
                                   NULL));
     expect_ok(all_gather_open(&gather, c, TALLY_TAG(TALLY_USER, 5), VALUES, 1));

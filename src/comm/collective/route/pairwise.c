@@ -14,6 +14,7 @@
 
 #include "comm/collective/route/pairwise.h"
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "comm/collective/route/congestion.h"
 #include "comm/comm.h"
@@ -245,7 +246,7 @@ static bool has_one_member_per_host(const tally_comm *c, const tally_group *g)
     for (int q = 1; q < g->size; q++)
         if (node[tally_group_rank(g, q)] <= node[tally_group_rank(g, q - 1)])
             return false;
-    return c->ops != &tally_comm_hosted;
+    return !tally_provides(&c->ops->about, NULL, "virtual_ranks");
 }
 
 void pairwise_plan(pairwise *p, size_t bytes, bool is_all_gather)
