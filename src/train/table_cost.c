@@ -49,11 +49,11 @@ tally_status cost_table_fit(cost_table *t, const tally_objective *net, tally_sam
     __attribute__((cleanup(tally_working_set_close))) tally_working_set set = {0};
 
     if (!t->rows || t->has_tokens || s.count < RATIO) return TALLY_OK;
-    TALLY_TRY(tally_working_set_load(&set, net, s, false));
+    TALLY_TRY(tally_working_set_load(&set, net, s));
     const double many = fmax((double)set.rows.count, 1), samples = (double)s.count;
 
     s.count /= RATIO;
-    TALLY_TRY(tally_working_set_load(&set, net, s, false));
+    TALLY_TRY(tally_working_set_load(&set, net, s));
     t->exponent =
         log(many / fmax((double)set.rows.count, 1)) / log(samples / (double)s.count);
     t->scale = many / pow(samples, t->exponent);

@@ -70,38 +70,7 @@ static size_t find_distinct(uint32_t *restrict slot, unsigned bits,
     return count;
 }
 
-/* A radix sort of the pairs (row, position). */
-static void sort_rows(tally_row_set *s, uint32_t *index, size_t n)
-{
-    enum { BITS = 11, DIGITS = 1 << BITS };
-
-    uint64_t *from = s->workspace, *to = from + s->count, any = 0;
-
-    for (size_t i = 0; i < s->count; i++)
-        any |= from[i] = (uint64_t)s->row[i] << 32 | i;
-    for (unsigned shift = 32; shift < 64 && any >> shift; shift += BITS) {
-        uint32_t next[DIGITS + 1] = {0};
-        uint64_t *sorted = to;
-
-        for (size_t i = 0; i < s->count; i++)
-            next[(from[i] >> shift) % DIGITS + 1]++;
-        for (size_t d = 1; d < DIGITS; d++)
-            next[d] += next[d - 1];
-        for (size_t i = 0; i < s->count; i++)
-            sorted[next[(from[i] >> shift) % DIGITS]++] = from[i];
-        to = from;
-        from = sorted;
-    }
-    for (size_t i = 0; i < s->count; i++) {
-        s->row[i] = (uint32_t)(from[i] >> 32);
-        to[(uint32_t)from[i]] = i;
-    }
-    for (size_t i = 0; i < n; i++)
-        index[i] = (uint32_t)to[index[i]];
-}
-
-tally_status tally_row_set_collect(tally_row_set *s, uint32_t *index, size_t n,
-                                   bool sorts)
+tally_status tally_row_set_collect(tally_row_set *s, uint32_t *index, size_t n)
 {
     unsigned bits = 1;
 
@@ -110,10 +79,9 @@ tally_status tally_row_set_collect(tally_row_set *s, uint32_t *index, size_t n,
     TALLY_TRY(reserve_rows(s, n));
     TALLY_TRY(tally_array_reserve(&s->workspace, &s->workspace_capacity,
                                   (size_t)1 << bits, sizeof *s->workspace));
-    TALLY_TRY(tally_row_set_resize(
-        s, find_distinct((uint32_t *)s->workspace, bits, index, n, s->row)));
+    TALLY_TRY(
+        tally_row_set_resize(s, find_distinct(s->workspace, bits, index, n, s->row)));
     memset(s->value, 0, s->count * s->width * sizeof *s->value);
-    if (sorts) sort_rows(s, index, n);
     return TALLY_OK;
 }
 

@@ -22,16 +22,15 @@ typedef struct tally_row_set {
     tally_real *value; /* count × width */
 
     size_t row_capacity, value_capacity, workspace_capacity;
-    uint64_t *workspace;
+    uint32_t *workspace;
 } tally_row_set;
 
 /* Sets the count.  Existing rows and values are kept; further ones are unspecified. */
 tally_status tally_row_set_resize(tally_row_set *s, size_t count);
 
-/* s <- the distinct rows of index[0..n) with zero values, ascending if `sorts` and else in
- * the order of their first occurrence.  index[i] <- its position in s. */
-tally_status tally_row_set_collect(tally_row_set *s, uint32_t *index, size_t n,
-                                   bool sorts);
+/* s <- the distinct rows of index[0..n) with zero values, in the order of their first occurrence.
+ * index[i] <- its position in s. */
+tally_status tally_row_set_collect(tally_row_set *s, uint32_t *index, size_t n);
 
 void tally_row_set_close(tally_row_set *s);
 

@@ -53,7 +53,7 @@ static size_t count_outputs(const tally_net *net)
 }
 
 tally_status tally_working_set_load(tally_working_set *ws, const tally_objective *f,
-                                    tally_samples s, bool sorts)
+                                    tally_samples s)
 {
     const net_graphs *graphs = tally_net_graphs(f);
     const size_t width = graphs->net.layers[0].out;
@@ -72,7 +72,7 @@ tally_status tally_working_set_load(tally_working_set *ws, const tally_objective
     ws->rows.width = width;
     TALLY_TRY(tally_sparse_fetch(f->source, tally_stored_split(f->source, s.split),
                                  ws->sample, s.count, &ws->x, ws->label));
-    TALLY_TRY(tally_row_set_collect(&ws->rows, ws->x.index, ws->x.entries, sorts));
+    TALLY_TRY(tally_row_set_collect(&ws->rows, ws->x.index, ws->x.entries));
     return tally_array_reserve(&ws->weights, &ws->weight_capacity,
                                ws->rows.count * width + 1, sizeof *ws->weights);
 }

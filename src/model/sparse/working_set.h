@@ -1,6 +1,6 @@
 /* working_set.h — passes of a network over only those rows of its table that a batch uses.
  *
- *     tally_working_set_load(&ws, f, samples, sorts);    ws.rows.row: the rows that it needs
+ *     tally_working_set_load(&ws, f, samples);           ws.rows.row: the rows that it needs
  *     ws.weights <- those rows                           gathered, or pulled from a server
  *     tally_working_set_gradient(&ws, f, dense, ...);    ws.rows.value: their gradient
  *
@@ -39,9 +39,9 @@ typedef struct tally_working_set {
     size_t weight_capacity, sample_capacity, label_capacity, sum_capacity;
 } tally_working_set;
 
-/* Takes any number of samples, also none.  sorts: the rows are ascending.  Local. */
+/* Takes any number of samples, also none.  Local. */
 tally_status tally_working_set_load(tally_working_set *ws, const tally_objective *f,
-                                    tally_samples s, bool sorts);
+                                    tally_samples s);
 
 /* Computes the objective's gradient on the loaded rows; once after each load. */
 tally_status tally_working_set_gradient(tally_working_set *ws, tally_objective *f,

@@ -218,7 +218,7 @@ static tally_status find_terms(row_reduce *r)
     for (size_t k = 0, at = 0; k < r->received_count; at += r->received[k++]->count)
         memcpy(r->position + at, r->received[k]->row,
                r->received[k]->count * sizeof *r->position);
-    TALLY_TRY(tally_row_set_collect(&r->distinct, r->position, total, false));
+    TALLY_TRY(tally_row_set_collect(&r->distinct, r->position, total));
     const size_t terms = r->distinct.count * r->received_count;
 
     TALLY_TRY(

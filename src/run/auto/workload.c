@@ -197,7 +197,7 @@ static tally_status take_gradient(const tally_run *run, tally_samples s,
 
     if (!run->learner->updates_rows)
         return f->ops->gradient(f, run->w, s, g, (tally_listener){0}, &score);
-    TALLY_TRY(tally_working_set_load(set, f, s, false));
+    TALLY_TRY(tally_working_set_load(set, f, s));
     tally_rows_gather(run->w, set->rows.width, set->rows.row, set->rows.count,
                       set->weights);
     return tally_working_set_gradient(set, f, run->w + f->layout.tensors->span.count, g,

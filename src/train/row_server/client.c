@@ -44,7 +44,7 @@ static tally_status begin_message(const served_batch *b, row_link *l, size_t val
 tally_status served_batch_request(served_batch *b, row_service *s, row_link_kind kind,
                                   const tally_objective *net, tally_samples samples)
 {
-    TALLY_TRY(tally_working_set_load(&b->set, net, samples, false));
+    TALLY_TRY(tally_working_set_load(&b->set, net, samples));
     TALLY_TRY(group_by_server(b, (uint32_t)s->shard.servers));
     for (size_t k = 0; k < s->shard.servers; k++)
         TALLY_TRY(begin_message(b, &s->links[kind][k], 0));

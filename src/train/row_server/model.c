@@ -22,7 +22,7 @@ static tally_status load(served_model *m, tally_samples s)
         TALLY_TRY(served_batch_request(&m->batch, &m->service, ROW_QUERY, m->net, s));
         return served_batch_receive(&m->batch, &m->service, ROW_QUERY, NULL);
     }
-    TALLY_TRY(tally_working_set_load(set, m->net, s, false));
+    TALLY_TRY(tally_working_set_load(set, m->net, s));
     for (size_t i = 0; i < set->rows.count; i++)
         set->rows.row[i] /= (uint32_t)m->service.shard.servers;
     tally_rows_gather(m->service.shard.w, set->rows.width, set->rows.row,

@@ -38,7 +38,7 @@ static tally_status compute_gradient(row_loop *r)
     const tally_real *w;
 
     TALLY_TRY(train_loop_begin_gradient(l, s, false, &w));
-    TALLY_TRY(tally_working_set_load(&r->set, l->learner->f, s, false));
+    TALLY_TRY(tally_working_set_load(&r->set, l->learner->f, s));
     tally_rows_gather(w, rows->width, rows->row, rows->count, r->set.weights);
     TALLY_TRY(tally_working_set_gradient(&r->set, l->learner->f, w + r->dense.first,
                                          r->g + r->dense.first, &l->score));

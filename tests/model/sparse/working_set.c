@@ -34,17 +34,16 @@ Test(row_set, collects_each_row_once)
     uint32_t row[700], index[700];
 
     for (size_t n = 0; n < 700; n += 1 + n / 8) {
-        const bool sorts = n % 2;
         bool is_right = true;
 
         for (size_t i = 0; i < n; i++)
             row[i] = index[i] = draw(0, draw(n, i) % n) >> n % 31;
-        expect_ok(tally_row_set_collect(&set, index, n, sorts));
+        expect_ok(tally_row_set_collect(&set, index, n));
         for (size_t i = 0; i < n; i++)
             is_right &= index[i] < set.count && set.row[index[i]] == row[i];
         for (size_t i = 0; i < set.count; i++)
             for (size_t k = 0; k < i; k++)
-                is_right &= sorts ? set.row[k] < set.row[i] : set.row[k] != set.row[i];
+                is_right &= set.row[k] != set.row[i];
         cr_assert(is_right, "%zu indices", n);
     }
     tally_row_set_close(&set);
@@ -76,7 +75,7 @@ static void check_passes(tally_objective *f, size_t width)
     expect_near(w, packed, length);
 
     memset(packed, 0, sizeof packed);
-    expect_ok(tally_working_set_load(&ws, f, s, width % 2));
+    expect_ok(tally_working_set_load(&ws, f, s));
     cr_assert(ws.rows.count < FEATURES);
     tally_rows_gather(w, width, ws.rows.row, ws.rows.count, ws.weights);
     expect_ok(tally_working_set_value(&ws, f, w + table, logits[0], &score));
