@@ -163,7 +163,7 @@ static bool has_large_activations(const tally_run *run, const plan_facts *facts)
 static memory_limits limits_of(const tally_run *planned)
 {
     const settings *s = planned->config;
-    const bool is_derived = s->mode.derives && plan_is_new(s) && !planned->resume;
+    const bool is_derived = s->mode.derives_anew && !planned->resume;
     const bool normalizes = run_has_batch_norm(planned);
 
     return (memory_limits){

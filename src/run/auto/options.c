@@ -65,9 +65,7 @@ bool auto_fixed_flags(const tally_run *run, char *text, size_t size)
 
 bool auto_derives_recipe(const tally_run *plan)
 {
-    const settings *s = plan->config;
-
-    return s->mode.derives && s->request.has_full_plan;
+    return ((const settings *)plan->config)->mode.derives_fully;
 }
 
 bool auto_knows_server(const tally_run *plan)

@@ -111,9 +111,8 @@ static double count_samples(const sizes *z)
 
 static bool can_resize_batch(const sizes *z)
 {
-    const bool follows_accumulation = z->job->settings->mode.derives &&
-                                      plan_is_new(z->job->settings) &&
-                                      z->accumulate.value > 0;
+    const bool follows_accumulation =
+        z->job->settings->mode.derives_anew && z->accumulate.value > 0;
 
     return z->batch.is_open && (z->accumulate.is_open || follows_accumulation) &&
            !(z->given_global_batch > 0) && !(z->given_steps > 0);
@@ -201,7 +200,7 @@ static double one_rank_batch(const sizes *z, double critical)
     const plan_job *j = z->job;
 
     if (j->kind != RECIPE_GENERAL || plan_has(j, "tabular") || sparse_applies(j) ||
-        !plan_is_new(j->settings))
+        !j->settings->mode.derives_anew)
         return 0;
     return round_batch(
         fmin(fmin(ONE_RANK_USES / j->facts->model.uses, max_local_batch(j)),
@@ -467,7 +466,7 @@ tally_status plan_choose_batch(plan_job *j)
     sizes z = sizes_of(j);
 
     TALLY_TRY(apply_rules(&z));
-    if (s->mode.derives && plan_is_new(s) && z.batch.is_open) {
+    if (s->mode.derives_anew && z.batch.is_open) {
         keep_if_restated(&z, true, false);
         keep_if_restated(&z, false, true);
         keep_if_restated(&z, true, true);

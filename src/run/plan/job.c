@@ -79,7 +79,7 @@ double plan_preset_round(const plan_job *j)
         if (!every || !has_member_of(j, strategy, "mix")) continue;
         if ((named &&
              tally_spec_member(&tally_strategy_family, named->value) == strategy) ||
-            (s->mode.derives && plan_is_new(s) && has_member_of(j, strategy, "outer") &&
+            (s->mode.derives_anew && has_member_of(j, strategy, "outer") &&
              has_member_of(j, strategy, "codec")))
             return strtod(every, NULL);
     }

@@ -26,10 +26,12 @@ typedef struct request_kind {
 
 /* A mode that is all zero selects the fixed defaults. */
 typedef struct plan_mode {
-    bool derives;      /* every value that is not given */
-    bool limits_batch; /* of a run that has the fixed defaults otherwise */
-    bool limits_rate;  /* of momentum SGD */
-    bool is_table;     /* it has the base recipe of a table, under any strategy */
+    bool derives;       /* every value that is not given */
+    bool derives_fully; /* derives, and has the full plan */
+    bool derives_anew;  /* derives fully, and is not resumed */
+    bool limits_batch;  /* of a run that has the fixed defaults otherwise */
+    bool limits_rate;   /* of momentum SGD */
+    bool is_table;      /* it has the base recipe of a table, under any strategy */
     /* Validation chooses the length, and the epochs are only its limit. */
     bool has_epoch_limit;
     /* --lr may be meant for SGD, which only the derived rate can tell. */

@@ -43,7 +43,7 @@ static tally_status set_candidate(tally_run *plan, const char *candidate)
 static bool has_preset_rounds(const plan_job *j)
 {
     return plan_preset_round(j) > 0 &&
-           (plan_choice(j, "mix")->strategy || plan_is_new(j->settings));
+           (plan_choice(j, "mix")->strategy || j->settings->mode.derives_anew);
 }
 
 static void adapt_admm(plan_job *j)

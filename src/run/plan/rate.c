@@ -27,7 +27,7 @@ static bool is_annealed(const plan_job *j)
 /* The derived recipe goes by the layers of a model, however it is spelled. */
 static bool goes_by_layers(const plan_job *j)
 {
-    return j->settings->mode.derives && j->settings->request.has_full_plan;
+    return j->settings->mode.derives_fully;
 }
 
 static bool is_linear(const plan_job *j)
@@ -69,7 +69,7 @@ static void set_table_decay(plan_job *j)
     const double decay =
         goes_by_layers(j) ? full * fmin(f->model.width / TABLE_FULL_WIDTH, 1) : full;
     const bool couples =
-        goes_by_layers(j) && plan_is_new(j->settings) &&
+        j->settings->mode.derives_anew &&
         tally_options_find(plan_choice(j, "rule")->member, "coupled_decay");
 
     if (goes_by_layers(j) ? is_linear(j) : !plan_choice(j, "model")->implied_by) return;
@@ -372,9 +372,9 @@ static bool needs_full_rate(const plan_job *j)
     const settings *s = j->settings;
 
     return j->facts->model.is_transformer && !plan_has(j, "pretrained_weights") &&
-           !s->resolved->start && plan_is_new(s) &&
-           s->resolved->recipe == RECIPE_AUTO && plan_is_given(s, "rate") &&
-           !(long_run_weight(j) > 0) && !plan_choice(j, "schedule")->given &&
+           !s->resolved->start && s->resolved->recipe == RECIPE_AUTO &&
+           plan_is_given(s, "rate") && !(long_run_weight(j) > 0) &&
+           !plan_choice(j, "schedule")->given &&
            s->resolved->rate < j->recipe.rate / VERY_LOW_RATE_RATIO;
 }
 
@@ -383,7 +383,7 @@ void plan_choose_rate(plan_job *j)
     const plan_mode *mode = &j->settings->mode;
 
     if (mode->derives && plan_derives_rate(j)) derive_rate(j);
-    if (mode->derives && needs_full_rate(j))
+    if (mode->derives_anew && needs_full_rate(j))
         j->recipe.choose(&j->recipe, "schedule", "constant",
                          "a --lr below a third of the derived rate is small enough");
     else if (mode->derives && (is_annealed(j) || long_run_weight(j) > 0))

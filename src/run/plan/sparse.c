@@ -118,7 +118,7 @@ void sparse_set_rate(plan_job *j)
                     "%g / sqrt(%.0f nonzero features in a row)", SPARSE_RATE, entries);
     recipe_set(&j->recipe, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(j),
                "a large epsilon shortens the steps of rare features");
-    if (f->model.matrices >= 2 && plan_is_new(j->settings))
+    if (f->model.matrices >= 2 && j->settings->mode.derives_anew)
         recipe_set(
             &j->recipe, "rule.decay",
             fmin(SPARSE_DECAY * sqrt(entries) / f->rows, TABLE_MAX_DECAY) *

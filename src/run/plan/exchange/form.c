@@ -148,8 +148,7 @@ static bool suits_owners(const plan_job *j)
 {
     const double matrices = j->facts->model.matrices;
 
-    return j->settings->mode.derives && plan_is_new(j->settings) &&
-           j->recipe.workers >= 2 && matrices >= 2 &&
+    return j->settings->mode.derives_anew && j->recipe.workers >= 2 && matrices >= 2 &&
            plan_count_senders(j) <= 2 * matrices && plan_has(j, "muon_matrices") &&
            plan_has(j, "low_distortion") &&
            !has_any(j, OWNER_OBSTACLES

@@ -19,7 +19,7 @@ static bool is_length_open(const plan_job *j)
 
     if (r->given(r, "schedule.restart").at && r->get(r, "schedule.restart") < 1)
         return false;
-    return s->mode.derives && plan_is_new(s) && j->kind == RECIPE_TABLE &&
+    return s->mode.derives_anew && j->kind == RECIPE_TABLE &&
            !j->facts->only_evaluates && !j->facts->model.norm.values &&
            !plan_is_given(s, "epochs") && !s->resolved->steps &&
            !s->resolved->early_stop && plan_has(j, "annealing");
