@@ -43,9 +43,9 @@ tally_status request_prepare_resumed(tally_run *request, const char *folder,
 tally_status request_continue(tally_run *run, const char *folder,
                               const json_t *description);
 
-/* request_prepare_resumed for a program, whose settings are complete: an option that it no longer sets is removed
- * from the description. */
-tally_status request_resume_program(tally_run *run, json_t *description);
+/* request_prepare_resumed for a program, whose settings are complete: what it no longer sets is derived
+ * again, as is what followed from a method that it changes. */
+tally_status request_resume_program(tally_run *run, const json_t *description);
 
 /* Whether a flag of a resumed request overrides that option. */
 bool request_overrides(const tally_run *request, const char *name);

@@ -454,19 +454,60 @@ static tally_status keep_global_batch(tally_run *run, const json_t *description)
     return plan_resolve(run);
 }
 
-tally_status request_resume_program(tally_run *run, json_t *description)
+/* Removes these options and their flags, so that the request's settings or its plan decide them. */
+static void forget(json_t *description, const char *options)
 {
-    json_t *stored = stored_flags(description), *value;
+    json_t *parts[] = {stored_flags(description),
+                       json_object_get(description, "options")},
+           *value;
     const char *name;
     void *next;
 
-    json_object_foreach_safe(stored, next, name, value)
+    for (size_t i = 0; i < 2; i++)
+        json_object_foreach_safe(parts[i], next, name, value)
+        {
+            if (tally_config_field_is_of(name, options))
+                json_object_del(parts[i], name);
+        }
+}
+
+/* The stored options that no longer hold if a program selects another member. */
+static const struct dependents {
+    const char *flag, *options;
+} dependents[] = {
+    {"strategy",  "trainer consistency mix outer exchange codec rule rate"},
+    {"trainer",   "consistency"                                           },
+    {"codec",     "exchange"                                              },
+    {"aggregate", "exchange"                                              },
+};
+
+tally_status request_resume_program(tally_run *run, const json_t *description)
+{
+    json_auto_t *kept = json_deep_copy(description), *flags = flags_of(run->config);
+    json_t *stored = stored_flags(description), *value;
+    char option[TALLY_LABEL_MOST];
+    const char *name;
+
+    if (!kept || !flags) return TALLY_FAIL(MEMORY, "no memory for the options");
+    json_object_foreach(stored, name, value)
     {
-        if (!tally_config_says(run, name) &&
-            json_object_del(json_object_get(description, "options"), name) == 0)
-            json_object_del(stored, name);
+        /* The derived keys of these options shape the checkpoint. */
+        if (tally_config_says(run, name) ||
+            (strchr(name, '.') &&
+             tally_config_field_is_of(name, "data model adapter trainer")))
+            continue;
+        snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
+        forget(kept, strcmp(option, "rule") == 0 ? "rule rate" : option);
     }
-    TALLY_TRY(apply_flags(run, run->resume, description));
+    for (size_t i = 0; i < sizeof dependents / sizeof *dependents; i++) {
+        const char *before = tally_json_text_at(stored, dependents[i].flag),
+                   *now = tally_json_text_at(flags, dependents[i].flag);
+
+        if (strncmp(before, now, tally_max(strcspn(before, ":"), strcspn(now, ":"))) !=
+            0)
+            forget(kept, dependents[i].options);
+    }
+    TALLY_TRY(apply_flags(run, run->resume, kept));
     return keep_global_batch(run, description);
 }
 

@@ -99,6 +99,17 @@ class Plans(unittest.TestCase):
         self.assertFalse(unused.exists())
         self.assertEqual([plan(first)[name] for name in ("batch", "accumulate", "steps")], ["8", "2", "0"])
 
+    def test_resuming_program_changes_its_method(self):
+        for before, after, option in (
+                ("", "--compression bf16", "exchange"), ("--compression bf16", "", "exchange"), ("", "--aggregate median", "exchange"),
+                ("", "--strategy async", "consistency"), ("--strategy async", "", "trainer"),
+                ("--pipeline 2", "", "pipeline"), ("--optimizer.decay 0.3", "", "rule")):
+            with self.subTest(before=before, after=after):
+                run = program(f"{DENSE} --epochs 1 {before}")
+                for epochs in 2, 3:
+                    program(f"{DENSE} --epochs {epochs} {after} --resume {run}")
+                self.assertEqual(plan(run)[option], plan(program(f"{DENSE} --epochs 2 {after}"))[option])
+
     def test_run_without_the_full_plan_keeps_its_own(self):
         """Up to 0.9, a program with recipe=auto had the plans of these recipes."""
         for flags, recipe in (f"{DENSE} --strategy pdadmm", "derived"), (f"{DENSE} --lr 0.002", "manual"), (TABLE, "derived"):

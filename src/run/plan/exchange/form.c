@@ -32,7 +32,8 @@ static bool may_set(const plan_job *j, const char *name, const char *value)
     const char *stored = j->facts->stored_exchange,
                *complete = s->request.complete_specs;
 
-    if (s->request.is_resumed || j->recipe.given(&j->recipe, name).at ||
+    if ((s->request.is_resumed && tally_settings_stored(s, "exchange")) ||
+        j->recipe.given(&j->recipe, name).at ||
         (complete && plan_is_given(s, "exchange") &&
          tally_config_field_is_of(name, complete)))
         return false;
