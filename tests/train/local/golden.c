@@ -90,9 +90,10 @@ Test(slow_links, streaming_diloco)
           "outer=nesterov:beta=0.9");
 }
 
+/* The paper does not compress the sum. */
 #define SPARSELOCO                                                                     \
     "strategy=sparseloco rule=sgd mix.every=4 mix.rate=1.5 mix.fragments=1 "           \
-    "exchange.decay=0.9 codec.k=0.25 codec.chunk=32 "
+    "exchange.back=full exchange.decay=0.9 codec.k=0.25 codec.chunk=32 "
 
 Test(slow_links, sparseloco)
 {
