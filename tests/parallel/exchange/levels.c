@@ -243,6 +243,7 @@ static tally_status step_with_signs(tally_comm *c, const char *back, void **stat
     TALLY_TRY(tally_sync_open(s, c));
     if (*state) TALLY_TRY(tally_sync_restore(s, *state, *size));
     free(*state);
+    *state = NULL;
     TALLY_TRY(tally_sync_begin(s, 1, &g));
     TALLY_TRY(tally_sync_finish(s, &g));
     TALLY_TRY(tally_sync_save(s, state, size));
@@ -254,8 +255,8 @@ static tally_status step_with_signs(tally_comm *c, const char *back, void **stat
 static tally_status compare_replies(tally_comm *c, void *unused)
 {
     void *full = NULL, *fresh = NULL;
-    size_t sizes[2];
-    uint64_t bytes[4];
+    size_t sizes[2] = {0};
+    uint64_t bytes[4] = {0};
 
     (void)unused;
     TALLY_TRY(step_with_signs(c, "full", &full, &sizes[0], &bytes[0]));

@@ -150,7 +150,9 @@ class PeerExchange:
     def state_dict(self, optimizer: Optimizer, _: object) -> Mapping[str, Any]:
         """Returns this rank's error feedback for the parameters of an optimizer."""
         indices = {self._segment_of([parameter]): index for index, parameter in enumerate(_parameters(optimizer))}
-        states = {**{index: segment.state_dict() for segment, index in indices.items() if segment}, **self._loaded.get(optimizer, {})}
+        states = {index: segment.state_dict() for segment, index in indices.items() if segment}
+        if optimizer in self._loaded:
+            states.update(self._loaded[optimizer])
         return {"position": self._groups.position, "segments": states} if states else {}
 
     def load_state_dict(self, optimizer: Optimizer, state: Mapping[str, Any]) -> None:
