@@ -7,7 +7,8 @@
  *     tally_run_close(&run);
  *
  * With "recipe" set to "auto", a run has the whole plan of `tally train`, but leaves no
- * rank idle.  When it resumes with the same settings, it loads the options it stored.
+ * rank idle, and never sets model.sparse, which changes the tensors.
+ * When it resumes with the same settings, it loads the options it stored.
  *
  * Any other run, and one with its own objective, gets the command's exchange.levels and,
  * unless it sets recipe=fixed, exchange.back.  It must set what else it wants of that

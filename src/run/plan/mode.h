@@ -17,6 +17,7 @@ typedef struct request_kind {
     bool is_copy; /* of the resolved options of another run */
     bool derives_precision;
     bool is_resumed;            /* its settings include the stored options */
+    bool keeps_tensors;         /* a program may load its weights without their run */
     bool omits_dropout;         /* that --init-from would pass on */
     bool allows_fewer_hosts;    /* see run/auto/hosts.h */
     bool isolates_rate;         /* a given learning rate changes no other option */

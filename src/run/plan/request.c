@@ -37,7 +37,11 @@ tally_status request_prepare_program(tally_run *run)
     if (!s || !tally_settings_has_auto_recipe(s) || s->request.has_full_plan ||
         s->request.is_copy || run->objective)
         return plan_resolve(run);
-    if (!run->resume) return request_prepare(run);
+    if (!run->resume) {
+        TALLY_TRY(request_prepare(run));
+        ((settings *)run->config)->request.keeps_tensors = true;
+        return TALLY_OK;
+    }
     TALLY_TRY(tally_description_find(&description, run->resume));
     return json_object_get(description, "flags")
                ? request_resume_program(run, description)

@@ -18,7 +18,7 @@ static bool gets_table(const plan_job *j)
     const plan_facts *f = j->facts;
 
     if (!(f->entries > 0) || !plan_is_new(j->settings) || f->only_evaluates ||
-        o->recipe == RECIPE_FIXED || o->start)
+        o->recipe == RECIPE_FIXED || o->start || j->settings->request.keeps_tensors)
         return false;
     if (plan_has(j, "sparse_table")) return true;
     for (size_t i = 0; i < sizeof need_dense_layers / sizeof *need_dense_layers; i++)

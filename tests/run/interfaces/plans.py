@@ -15,6 +15,7 @@ TALLY, PROGRAM = os.environ["TALLY"], os.environ["C_PROGRAM"]
 HOSTS, FEWER = (f"sim:ranks={ranks},node=2,alpha=0,beta=1e-12,gap=0" for ranks in (4, 2))
 DENSE = "--data synthetic:features=12,classes=4,train=128,test=40 --model mlp:hidden=8x8x8"
 TABLE = "--data table.csv --label label --model mlp:hidden=8"
+SPARSE, BAG = "--data sparse.libsvm --steps 4 --checkpoint-every 2", "--model mlp:hidden=8,sparse=true"
 STRATEGIES = Path(__file__).resolve().parents[3] / "docs/reference/components/strategy.md"
 COMMON = "--threads 1 --checkpoint-every 23 --keep 3"
 FOLDERS = (Path(f"run{i}") for i in itertools.count())
@@ -82,11 +83,17 @@ class Plans(unittest.TestCase):
         for flags in "--lr 0.002", "--optimizer muon --compression qsgd:norm=inf", "--exchange vote", "--accumulate 2":
             self.check(f"{DENSE} {flags}")
         self.check(TABLE)
-        self.check("--data sparse.libsvm --steps 4 --checkpoint-every 2")
+        self.check(f"{SPARSE} {BAG}")
 
     def test_initial_weights_bring_their_model(self):
-        flags = "--data sparse.libsvm --steps 4 --checkpoint-every 2"
-        self.check(f"{flags} --init-from {program(flags)}")
+        first = program(f"{SPARSE} {BAG}")
+        self.check(f"{SPARSE} --init-from {first}")
+
+    def test_program_loads_its_weights_without_their_run(self):
+        flags = f"{SPARSE} --model mlp:hidden=8"
+        first = program(flags)
+        bare = shutil.copy(max(first.glob("checkpoints/step-*")) / "weights.safetensors", "bare.safetensors")
+        self.assertEqual(plan(program(f"{flags} --init-from {bare}"))["model"], plan(first)["model"])
 
     def test_resume_on_other_ranks(self):
         for flags in "--strategy vote", "--strategy pdadmm", "--global-batch-size 48":
