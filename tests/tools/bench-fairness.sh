@@ -18,7 +18,7 @@ done
 
 # ---- recipes ----
 holds "{k: (x['optimizer'], x['replies'], x['final_loss']) for k, x in named.items()} == {'allreduce': ('adamw', 'full', None),
-    'fp16': ('adamw', 'compressed', None), 'sign': ('sgd', 'none', None), 'vote': ('signum', 'compressed', None)}" \
+    'fp16': ('adamw', 'compressed', None), 'sign': ('sgd', 'compressed', None), 'vote': ('signum', 'compressed', None)}" \
     train "${sim[@]}" --rounds 1 --compare allreduce,fp16,sign,vote
 expect 0 "differ in their optimizer" "$TALLY" bench train "${sim[@]}" --rounds 1 --target 0.2 --compare allreduce,sign
 holds "len(rows) == 5 and len({$recipe for x in $every}) == 1" \
