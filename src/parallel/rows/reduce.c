@@ -263,7 +263,7 @@ static tally_status send_hop(row_reduce *r, const hop *h, row_message *common)
         row_message *m = common ? common : l->out.message;
 
         if (l->peer != l->comm->rank) {
-            const int link = tally_comm_link(l->comm, l->peer);
+            const tally_link link = tally_comm_link(l->comm, l->peer);
 
             r->sent_rows[link] += m->count;
             r->sent_bytes[link] += m->bytes - row_message_header_bytes(m->count);
