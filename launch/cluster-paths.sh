@@ -3,7 +3,7 @@
 # An option becomes a rule, "SETTING VALUE HOSTS HOSTS", and of the rules that match a path the last one counts.
 # HOSTS is a list (1,2,5), "all", or in the second place "others".  Times are in microseconds, rates in bits a second.
 # The settings are latency, jitter, loss, cut, shared (a rate between groups) and rate (of a host's own link).
-# shellcheck shell=bash disable=SC2154 # launch/cluster sets state
+# shellcheck shell=bash disable=SC2154 # launch/cluster sets state and port_queue
 
 # expand_hosts LIST MAX: 1-3,5 as 1,2,3,5.
 expand_hosts() {
@@ -99,10 +99,11 @@ parse_links() {
 #
 # BURST is what passes a link at once, in bytes: a millisecond's worth, and a frame at least.  More would let a step's
 # messages pass unlimited; less is lost when the timer is late.  SEGMENTS limits the host's offloaded frames, which
-# are lost or queued as a whole: to one packet under loss, and to a burst of a shared rate.
+# are lost or queued as a whole: to one packet under loss, to a burst of a shared rate, and to a quarter of a port's
+# queue unless the host's own link already cuts them short.
 resolve_rules() {
     : >"$2"
-    awk -v hosts="$(host_numbers | xargs)" -v paths="$2" '
+    awk -v hosts="$(host_numbers | xargs)" -v paths="$2" -v queue="$port_queue" '
         function has(list, i) { return list == "all" || index("," list ",", "," i ",") }
         function joins(i, j) { return has($3, i) && ($4 == "others" ? !has($3, j) : has($4, j)) }
         function burst(bits) { return bits > 16e6 ? bits / 8000 : 2000 }
@@ -120,6 +121,8 @@ resolve_rules() {
         END {
             for (a in host) {
                 segments = 65535
+                if (queue && queue < 256 * 1024 && (!rate[a] || burst(rate[a]) > queue / 2))
+                    segments = 1 + int(queue / 4 / 1514)
                 for (b in host) {
                     latency = value["latency", a, b]; jitter = value["jitter", a, b]
                     loss = value["loss", a, b]; shared = value["shared", a, b]

@@ -7,6 +7,12 @@
 expect 1 "expected a size" cluster up 2 --queue 50ms
 expect 1 "this kernel has" cluster up 1 --congestion none
 
+# An idle port would drop an offloaded frame that is longer than its queue.
+cluster up 1 1gbit --queue 32KiB || exit 1
+segments=$(cluster exec 1 ip -d link show eth0 | grep -o "gso_max_segs [0-9]*")
+((${segments#* } * 1514 < 16384)) || fail "a frame fills most of a port's queue: $segments"
+cluster down
+
 warnings() { grep -c "warning: TCP retransmitted" "$work/log"; }
 
 # A run has 31,000 full packets, so this is 0.3 %.
