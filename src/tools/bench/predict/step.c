@@ -43,6 +43,7 @@ tally_network bench_network_of(const bench_cluster *c, int ranks)
     }
     if (ranks == net.ranks && c->node == tally_ranks_per_node(&net)) return net;
     net.ranks = ranks;
+    net.smallest_node = 0;
     net.nodes = c->node ? (ranks + c->node - 1) / c->node : 1;
     net.sites = (int)fmax(fmin(net.sites, net.nodes), 1);
     return net.slow.first < net.nodes ? net : tally_network_healthy(&net);

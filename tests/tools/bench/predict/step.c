@@ -59,3 +59,13 @@ Test(bench_step, ranks_that_share_a_batch_have_whole_samples)
     cr_assert(epsilon_eq(dbl, computing(true, unknown, 7), .56 * 10 / 64, 1e-12));
     cr_assert(epsilon_eq(dbl, computing(true, unknown, 100), .56 / 64, 1e-12));
 }
+
+Test(bench_step, hosts_that_were_not_measured_are_equal)
+{
+    const bench_cluster c = {
+        2, .measured = {.ranks = 7, .nodes = 4, .sites = 1, .smallest_node = 1}
+    };
+
+    cr_assert(eq(int, bench_network_of(&c, 7).smallest_node, 1));
+    cr_assert(eq(int, bench_network_of(&c, 16).smallest_node, 0));
+}
