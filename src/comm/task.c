@@ -204,7 +204,7 @@ static tally_task *owner_of(const tally_comm *c, const tally_request *r)
 {
     tally_task *t = c->tasks;
 
-    while (r < t->requests || r >= t->requests + t->request_count)
+    while (!t->requests || r < t->requests || r >= t->requests + t->request_count)
         t = t->next;
     return t;
 }
