@@ -18,8 +18,9 @@ typedef struct tally_nodes {
     /* What tally_all_reduce keeps between calls; tally_comm is public and cannot grow. */
     struct reduce_cache *reduce_cache;
     void (*close_reduce_cache)(struct reduce_cache *cache);
-    struct pairwise
-        *pairwise_queue; /* the transfers that share a window (pairwise.c) */
+    /* The transfers that share a window (pairwise.c), and the task of the current wait. */
+    struct pairwise *pairwise_queue;
+    const struct tally_task *awaited;
 } tally_nodes;
 
 /* host[r]: any number that the ranks of one machine have in common. */

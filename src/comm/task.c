@@ -25,6 +25,7 @@
 #include "base/system/running_clock.h"
 #include "comm/comm.h"
 #include "comm/monitor/trace.h"
+#include "comm/nodes.h"
 #include "comm/polling.h"
 #include "comm/progress.h"
 
@@ -337,10 +338,24 @@ static tally_status wait_for(tally_task *t)
     return TALLY_OK;
 }
 
+/* The window of pairwise.c may hold back t's messages in favor of tasks that other ranks start only after t. */
+static tally_status wait_with_priority(tally_task *t)
+{
+    tally_nodes *topology = t->comm->topology;
+
+    if (!topology || !topology->pairwise_queue || !*link_to(t)) return wait_for(t);
+    topology->awaited = t;
+    tally_status status = advance(t);
+
+    if (!status) status = wait_for(t);
+    topology->awaited = NULL;
+    return status;
+}
+
 tally_status tally_task_wait(tally_task *t)
 {
     tally_progress_enter(t->comm);
-    tally_status status = wait_for(t);
+    tally_status status = wait_with_priority(t);
     tally_tell_go_on(t->comm);
     tally_progress_leave(t->comm);
     TALLY_TRY(status);

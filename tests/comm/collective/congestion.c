@@ -352,6 +352,42 @@ Test(congestion, transfers_that_share_a_window_may_start_in_any_order)
         }
 }
 
+/* Each rank fills its window with a transfer that the others start only after the common one has ended. */
+static tally_status wait_for_the_newest(tally_comm *c, void *context)
+{
+    TALLY_SCOPED_ARENA arena = {0};
+    tally_sharded sums[MAX_RANKS + 1];
+    tally_real *v[MAX_RANKS + 1];
+    const int common = c->size;
+
+    (void)context;
+    assume_real_switch(c);
+    for (int k = 0; k <= common; k++) {
+        v[k] = tally_arena_allocate(&arena, VALUES, sizeof *v[k]);
+        for (size_t i = 0; i < VALUES; i++)
+            v[k][i] = (tally_real)k;
+        expect_ok(tally_sharded_open(&sums[k], c, TALLY_USER, k, sizeof *v[k],
+                                     sizeof *v[k], VALUES, add_inputs, c));
+    }
+    expect_ok(tally_sharded_start(&sums[c->rank], v[c->rank], v[c->rank], VALUES));
+    expect_ok(tally_sharded_start(&sums[common], v[common], v[common], VALUES));
+    expect_ok(tally_sharded_wait(&sums[common]));
+    for (int k = 0; k < common; k++)
+        if (k != c->rank) expect_ok(tally_sharded_start(&sums[k], v[k], v[k], VALUES));
+    for (int k = 0; k <= common; k++) {
+        expect_ok(tally_sharded_wait(&sums[k]));
+        cr_assert(eq(int, (int)v[k][VALUES - 1], k * c->size));
+        tally_sharded_close(&sums[k]);
+    }
+    return TALLY_OK;
+}
+
+Test(congestion, a_wait_ends_behind_a_transfer_that_only_this_rank_has_started)
+{
+    launch("ranks=4", wait_for_the_newest, NULL);
+    launch("ranks=7,seed=1,rendezvous=true", wait_for_the_newest, NULL);
+}
+
 static tally_status move_after_open(tally_comm *c, void *context)
 {
     TALLY_SCOPED tally_real *v = vector_of(c->rank);

@@ -9,8 +9,9 @@
  * chunks, with all steps for each chunk.  A short chunk ends a block.
  *
  * A step starts when the one `window` before it has been received.  The transfers of a group share the
- * window, oldest first.  Members may start them in different orders, so a transfer for which something has arrived
- * may always have one step in flight.  That spreads to all members, and prevents a deadlock. */
+ * window, oldest first.  Members may start them in different orders, so a transfer that a caller waits for, or for
+ * which something has arrived, may always have one step in flight.  That spreads to all members, and prevents a
+ * deadlock. */
 
 #include "comm/collective/route/pairwise.h"
 
@@ -188,8 +189,10 @@ static tally_status fill_window(const tally_comm *c, const tally_group *g)
 
     for (pairwise *p = c->topology->pairwise_queue; p; p = p->next) {
         if (p->group.ranks != g->ranks) continue;
-        TALLY_TRY(send_until(
-            p, p->received + (int)fmax(round(unused * p->window), p->has_arrivals)));
+        const bool is_needed = p->has_arrivals || p->task == c->topology->awaited;
+
+        TALLY_TRY(send_until(p, p->received +
+                                    (int)fmax(round(unused * p->window), is_needed)));
         unused -= (double)(p->sent - p->received) / p->window;
     }
     return TALLY_OK;
