@@ -89,6 +89,34 @@ train ranks=4 --resume run --steps 2 --aggregate median
 has_levels 2 ranks=4 --compression bf16 --exchange.levels 2
 expect 2 "needs the message of each rank" "$TALLY" train --comm sim:ranks=4 --resume run --steps 2 --aggregate median
 
+# A run file and a run on one host leave room for the flags that need one level.
+equal_bits() {
+    local node hashes=()
+    for node in 4 2; do
+        rm -rf run && cp -r whole run
+        train "ranks=4,node=$node" "$@"
+        hashes+=("$(field final_weights_xxh3 <out)")
+    done
+    [[ ${hashes[0]} == "${hashes[1]}" ]] || fail "$name: the hosts change the result of $*"
+}
+for name in --zero "--strategy vote" "--compression sign"; do
+    read -ra words <<<"--data digits --model mlp:hidden=8 --steps 2 --threads 1 $name"
+    rm -rf whole
+    train ranks=4,node=4 "${words[@]}" --output whole
+    "$TALLY" train "${words[@]}" --dry-run >run.ini 2>err || fail "$name: $(cat err)"
+    for flag in --reproducible --ranks=4; do
+        equal_bits --resume run --steps 4 "$flag"
+        equal_bits run.ini "$flag"
+    done
+done
+train ranks=4 run.ini --aggregate median
+"$TALLY" train --data digits --model mlp:hidden=8 --steps 1 --strategy vote --recipe fixed --dry-run >run.ini 2>err
+train ranks=2 run.ini
+[[ $(nested options exchange <out) == *feedback=* ]] || fail "a run file has changed the method of the vote"
+has_levels 2 ranks=4,node=2 --compression sign
+train ranks=4,node=2 --resume run --steps 2 --reproducible
+[[ $(nested options exchange <out) == *levels=2 ]] || fail "a run has lost the two levels that it used"
+
 # One level that sends more than fp32 is named, with its remedy.
 warns() { train ranks=16,node=8 "${wide[@]}" --steps 1 "${@:2}" && grep -q "more than the .* fp32.*$1" err; }
 warns "remove --compression, or remove --reproducible" --compression bf16 --reproducible || fail "no warning of bytes"

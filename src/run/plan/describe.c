@@ -131,6 +131,20 @@ static bool leave_holdout_open(const settings *s, json_t *options)
            set_open(s, "validate", options);
 }
 
+/* A flag beside the run file may need one level, for equal bits or for the message of each rank.
+ * A vote keeps its keys if the file adds Signum, which would then name the paper's method. */
+static bool leave_levels_open(const tally_run *request, const tally_run *plan,
+                              json_t *options)
+{
+    const settings *s = request->config;
+    const plan_job planned = plan_job_of(plan, NULL);
+
+    return !tally_derived_find(plan->config, "exchange.levels") ||
+           plan_is_given(s, "exchange") || auto_is_requested(request) ||
+           (plan_has(&planned, "optional_feedback") && !plan_is_given(s, "rule")) ||
+           set_open(s, "exchange", options);
+}
+
 /* An option with given keys stays one line, so that a key can be edited there. */
 static bool leave_server_open(const settings *s, json_t *options)
 {
@@ -150,6 +164,7 @@ tally_status plan_describe_run_file(const tally_run *request, const tally_run *p
     TALLY_TRY(plan_describe(request, plan, has_chosen, options));
     bool fits = !derives || leave_holdout_open(request->config, *options);
 
+    fits &= leave_levels_open(request, plan, *options);
     if (derives && auto_is_async(request) && !has_chosen)
         fits &= leave_server_open(request->config, *options);
     /* Fewer hosts may need another accumulation. */

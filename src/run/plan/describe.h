@@ -14,8 +14,8 @@
 tally_status plan_describe(const tally_run *request, const tally_run *plan,
                            bool has_chosen, json_t **options);
 
-/* The same for a run file, which also leaves open the validation set and the choice of
- * --strategy async.  Elastic runs store those values, as in earlier releases. */
+/* The same for a run file, which also leaves open the validation set, an exchange with derived levels
+ * and the choice of --strategy async.  Elastic runs store those values, as in earlier releases. */
 tally_status plan_describe_run_file(const tally_run *request, const tally_run *plan,
                                     bool has_chosen, json_t **options);
 

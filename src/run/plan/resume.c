@@ -19,6 +19,7 @@
 #include "run/config/names.h"
 #include "run/config/validation.h"
 #include "run/health/ignored_flags.h"
+#include "run/plan/exchange/form.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
 
@@ -386,14 +387,24 @@ static json_t *stored_flags(const json_t *description)
     return json_is_object(flags) ? flags : NULL;
 }
 
-/* Two levels that no flag has asked for give way to a new flag that needs the message of each rank. */
-static tally_status resolve_levels(tally_run *request, const json_t *flags)
+/* Whether a flag needs the message of each rank, or equal bits of a run whose layout had one level. */
+static bool needs_one_level(const plan_job *j, const json_t *description)
 {
-    const settings *s = request->config;
+    const double ranks = tally_json_number_at(description, "ranks", 1),
+                 on_host = tally_json_number_at(description, "ranks_on_node_0", 1);
 
+    return tally_conflict_find(&j->settings->selection, &(tally_conflict){0}) ||
+           (plan_promises_equal_bits(j) && (on_host == 1 || on_host == ranks));
+}
+
+/* Two levels give way unless a flag has asked for them. */
+static tally_status resolve_levels(tally_run *request, const json_t *description,
+                                   const json_t *flags)
+{
     TALLY_TRY(plan_resolve(request));
-    if (!tally_selection_has(&s->selection, "host_sums") ||
-        !tally_conflict_find(&s->selection, &(tally_conflict){0}) ||
+    const plan_job j = plan_job_of(request, NULL);
+
+    if (!plan_has(&j, "host_sums") || !needs_one_level(&j, description) ||
         request_overrides(request, "exchange.levels") ||
         json_object_get(flags, "exchange.levels") ||
         tally_spec_has_key(tally_json_text_at(flags, "exchange"), "levels"))
@@ -422,7 +433,7 @@ static tally_status load_options(tally_run *request, const char *folder,
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
             TALLY_TRY(keep_stored_keys(s, &s->at[i], earlier));
-    return resolve_levels(request, earlier);
+    return resolve_levels(request, description, earlier);
 }
 
 static tally_status apply_flags(tally_run *request, const char *folder,

@@ -119,11 +119,16 @@ static bool needs_each_rank(const plan_job *j)
            (plan_has(j, "codec") && !plan_has(j, "accepts_host_sums"));
 }
 
+bool plan_promises_equal_bits(const plan_job *j)
+{
+    return has_any(j, "ranks virtual_ranks guard reproducible");
+}
+
 /* The plain all-reduce, which PowerSGD also uses, has its own levels (butterfly/shape.h).  The papers'
  * votes, and a given form of counting, keep one vote per rank. */
 static bool suits_two_levels(const plan_job *j)
 {
-    if (has_any(j, "ranks virtual_ranks guard reproducible")) return false;
+    if (plan_promises_equal_bits(j)) return false;
     if (is_plain_vote(j))
         return !names_method(j) ||
                !(optimizer_takes_bits(j) || plan_has(j, "exchange.form"));

@@ -11,6 +11,9 @@ void plan_choose_vote(plan_job *j);
 /* Sets the levels, the replies and the buckets, unless they are given. */
 void plan_choose_exchange(plan_job *j);
 
+/* Whether the result must not depend on the hosts, which rules out two levels. */
+bool plan_promises_equal_bits(const plan_job *j);
+
 /* The number of vectors that the exchange combines: those of the hosts, or of the workers. */
 double plan_count_senders(const plan_job *j);
 
