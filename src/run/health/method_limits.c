@@ -207,8 +207,11 @@ static void check_bytes(const tally_run *run)
     const tally_exchange *x = &run->exchange;
     const tally_comm *c = x->comm;
     const bool is_virtual = has(run, "ranks") || has(run, "virtual_ranks");
+    const bool needs_each_rank =
+        has(run, "aggregate") || has(run, "attack") || has(run, "exchange.bucket") ||
+        has(run, "per_tensor_messages") || has(run, "per_sender_messages");
 
-    if (!x->ops || !two_level_applies(c->size, c->nodes) || has(run, "aggregate") ||
+    if (!x->ops || !two_level_applies(c->size, c->nodes) || needs_each_rank ||
         (has(run, "exchange.levels") && !is_virtual))
         return;
     const bool is_flat = (has(run, "codec") && x->ops->codes) || has(run, "zero"),
