@@ -429,7 +429,7 @@ static tally_status open_rows(tally_exchange *x)
     tally_real *rows = tally_arena_allocate(&o->arena, size * count, sizeof *rows);
 
     if (o->form == SHARDED && ((const gather *)x->options)->back >= AUTO_BACK &&
-        tally_provides(&o->codec.ops->about, NULL, "largest_values"))
+        takes_mean(x) && tally_provides(&o->codec.ops->about, NULL, "largest_values"))
         o->transposed = tally_arena_allocate(&o->arena, o->codec.most, sizeof *rows);
     o->row = tally_arena_allocate(&o->arena, size, sizeof *o->row);
     o->result = tally_arena_allocate(&o->arena, count, sizeof *o->result);

@@ -179,6 +179,25 @@ Test(gather, top_k_of_shards_finds_the_largest_values_of_the_whole_vector)
     expect_ok(tally_launch("sim:ranks=7", sends_one_layer, "gather:back=unbiased"));
 }
 
+static tally_status has_contiguous_shards(const tally_exchange *x, const double *said,
+                                          const double *agreed)
+{
+    (void)said, (void)agreed;
+    return ((const gather_state *)x->inner)->transposed
+               ? TALLY_FAIL(MISMATCH, "the values are not in the order of the center")
+               : TALLY_OK;
+}
+
+Test(gather, robust_aggregates_see_the_values_in_their_order)
+{
+    expect_ok(tally_launch("sim:ranks=4", take_steps,
+                           &(study){.exchange = "gather:form=sharded,back=auto",
+                                    .codec = "topk:k=0.05",
+                                    .aggregate = "centered_clip",
+                                    .rate = steady,
+                                    .check = has_contiguous_shards}));
+}
+
 Test(gather, error_memory_loses_nothing)
 {
     static const char *const codecs[] = {"sign:block=64", "topk:k=0.05", "two_bit",
