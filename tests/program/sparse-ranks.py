@@ -130,6 +130,12 @@ class Rows(unittest.TestCase):
             for codec, share in (*shares.items(), ("topk:k=1", 1.01)):
                 self.assertLess(run(f"{flags} --compression {codec}")["bytes_sent_per_rank_per_step"], share * plain, codec)
 
+    def test_the_sums_of_rows_return_compressed(self):
+        for codec in "sign", "topk:k=0.05":
+            flags = f"{DISJOINT} --model mlp:sparse=true,hidden=64x4 --batch-size 16 --steps 2 --comm sim:ranks=32 --compression {codec}"
+            full, default = (run(f"{flags} {back}")["bytes_sent_per_rank_per_step"] for back in ("--exchange.back full", ""))
+            self.assertLess(default, 0.4 * full, codec)
+
     def test_compressed_all_reduce_learns_at_the_defaults(self):
         for codec in "bf16", "qsgd", "topk":
             self.assertGreater(run(f"{DATA} --compression {codec} --epochs 3 --comm sim:ranks=3")["test_accuracy"], 0.95, codec)

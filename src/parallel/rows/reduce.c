@@ -91,7 +91,8 @@ static size_t row_bytes_in(const row_reduce *r, int k)
 
 /* ---- compression ---- */
 
-/* One hop is chosen if it sends less even when all senders have the same rows. */
+/* One hop is chosen if it sends less even when all senders have the same rows.  They rarely have, so replies
+ * that are longer than the messages count as uncompressed. */
 static tally_status choose_format(const row_reduce_options *o, int ranks, int hosts,
                                   row_format *f)
 {
@@ -99,19 +100,22 @@ static tally_status choose_format(const row_reduce_options *o, int ranks, int ho
     const bool is_exact =
         !o->votes && (!c->codec || tally_spec_provides(&tally_codec_family, c->codec,
                                                        "uncompressed"));
-    double value;
+    double value, sum_value;
 
     TALLY_TRY(row_coder_value_bytes(c->codec, &value));
+    TALLY_TRY(row_coder_value_bytes(c->sum_codec, &sum_value));
     f->plain_bytes = (double)(plain_row_bytes(o) + sizeof(uint32_t));
     f->bytes = c->codec ? value * (double)o->width + sizeof(uint32_t) : f->plain_bytes;
-    f->sum_bytes = c->codes_sums ? f->bytes : f->plain_bytes;
+    f->sum_bytes =
+        c->sum_codec ? sum_value * (double)o->width + sizeof(uint32_t) : f->plain_bytes;
     f->has_host_sum =
         two_level_applies(ranks, hosts) && (is_exact || o->wants_host_sums);
     const int senders = f->has_host_sum ? hosts : ranks;
+    const double reply = f->sum_bytes > f->bytes ? f->plain_bytes : f->sum_bytes;
 
     f->is_one_hop =
         senders <= 2 || c->hops == ROW_ONE_HOP ||
-        (c->hops == ROW_HOPS_AUTO && senders * f->bytes <= f->bytes + f->sum_bytes);
+        (c->hops == ROW_HOPS_AUTO && senders * f->bytes <= f->bytes + reply);
     f->is_flat =
         !two_level_applies(ranks, hosts) || (f->is_one_hop && !f->has_host_sum);
     return TALLY_OK;
@@ -547,8 +551,8 @@ static tally_status open_coders(row_reduce *r)
                    stream = 2 * ranks + (uint64_t)r->task.comm->rank;
 
     TALLY_TRY(row_coder_open(&r->coder, c->codec, r->options.width, c->seed, stream));
-    TALLY_TRY(row_coder_open(&r->sum_coder, c->codes_sums ? c->codec : NULL,
-                             r->options.width, c->seed, stream + ranks));
+    TALLY_TRY(row_coder_open(&r->sum_coder, c->sum_codec, r->options.width, c->seed,
+                             stream + ranks));
     const plugin_context context = {c->plugin_owner ? c->plugin_owner : r,
                                     r->task.comm};
 

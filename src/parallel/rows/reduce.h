@@ -14,7 +14,7 @@ typedef enum row_hops { ROW_HOPS_AUTO, ROW_ONE_HOP, ROW_TWO_HOPS } row_hops;
 typedef struct row_compression {
     const char *codec;
     const void *plugin_owner; /* see parallel/plugin/context.h */
-    bool codes_sums;          /* those that owners send in the second hop */
+    const char *sum_codec;    /* of the owners' replies; NULL: uncompressed */
     row_hops hops;
     uint64_t seed, warmup; /* steps before `warmup` are not compressed */
     /* The residuals of this rank's rows and of its sums, each as large as the table; or NULL. */

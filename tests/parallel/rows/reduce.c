@@ -225,7 +225,7 @@ Test(row_reduce, loses_nothing_with_error_feedback)
                 TALLY_EXCHANGE,
                 WIDTH,
                 NULL,
-                {codecs[i / 2], .codes_sums = i % 2, .decay = 1}
+                {codecs[i / 2], .sum_codec = i % 2 ? codecs[i / 2] : NULL, .decay = 1}
             };
 
             expect_ok(tally_launch(comms[k], check_feedback, &options));
@@ -235,7 +235,7 @@ Test(row_reduce, loses_nothing_with_error_feedback)
                                                  TALLY_EXCHANGE,
                                                  WIDTH,
                                                  NULL,
-                                                 {"topk", .codes_sums = true,
+                                                 {"topk", .sum_codec = "topk",
                                                    .hops = ROW_TWO_HOPS, .decay = 1},
                                                  .wants_host_sums = i
         });
@@ -249,7 +249,7 @@ enum { FULL_ROUND = 3 }; /* in which each rank has all rows */
 static tally_status check_stored_residuals(tally_comm *c, void *context)
 {
     TALLY_SCOPED tally_real *residuals = calloc(2, sizeof(tally_real[LENGTH]));
-    const row_compression bf16 = {"bf16", .codes_sums = true, .error = residuals,
+    const row_compression bf16 = {"bf16", .sum_codec = "bf16", .error = residuals,
                                   .owner_error = residuals + LENGTH, .decay = 1};
     tally_row_set s = {.width = WIDTH};
     row_reduce *r;
@@ -345,11 +345,12 @@ Test(row_reduce, sends_a_row_once_per_host)
 
     static const tally_sizes equal;
     method methods[] = {
-        {{TALLY_EXCHANGE, WIDTH},                                           PLAIN, PLAIN},
-        {{TALLY_EXCHANGE, WIDTH, NULL, {"bf16", .codes_sums = true}, true}, HALF,  HALF },
-        {{TALLY_EXCHANGE, WIDTH, NULL, {"bf16"}},                           HALF,  PLAIN},
-        {{TALLY_EXCHANGE, WIDTH, &equal, .wants_host_sums = true},          SIGNS, SIGNS},
-        {{TALLY_EXCHANGE, WIDTH, &equal},                                   SIGNS, SIGNS}
+        {{TALLY_EXCHANGE, WIDTH},                                            PLAIN, PLAIN},
+        {{TALLY_EXCHANGE, WIDTH, NULL, {"bf16", .sum_codec = "bf16"}, true},
+         HALF,                                                                      HALF },
+        {{TALLY_EXCHANGE, WIDTH, NULL, {"bf16"}},                            HALF,  PLAIN},
+        {{TALLY_EXCHANGE, WIDTH, &equal, .wants_host_sums = true},           SIGNS, SIGNS},
+        {{TALLY_EXCHANGE, WIDTH, &equal},                                    SIGNS, SIGNS}
     };
 
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
