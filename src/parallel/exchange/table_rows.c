@@ -5,7 +5,6 @@
 #include "parallel/exchange/gather.h"
 
 #include <math.h>
-#include <string.h>
 
 bool tally_exchange_suits_rows(const char *spec)
 {
@@ -37,7 +36,7 @@ static const char *sum_codec_of(gather g, const char *codec)
     if (g.back == AUTO_BACK) g.back = UNBIASED;
     const char *spec = gather_reply_spec(&g, codec, "mean", unused);
 
-    return strcmp(spec, "fp32") == 0 ? NULL : spec;
+    return tally_spec_provides(&tally_codec_family, spec, "uncompressed") ? NULL : spec;
 }
 
 /* Ranks have different rows, so form=sum applies only to the dense layers. */
