@@ -8,10 +8,12 @@
  *
  *     1. create PATH.new with O_EXCL, which one contender at a time can; flock and write it
  *     2. check that PATH is still what was found free or dead
- *     3. rename PATH.new to PATH, and check that PATH is this file
+ *     3. rename PATH.new to PATH, and check that PATH has this contender's token
  *
  * So each owner has a file of its own, and a replaced one cannot damage its successor's.  Anyone may
- * remove PATH.new: its creator then fails step 3. */
+ * remove PATH.new: its creator then fails step 3.
+ *
+ * On some FUSE mounts a rename changes the inode number, so another number alone proves nothing. */
 
 #include "base/system/lock_file.h"
 
@@ -37,6 +39,7 @@ enum {
     POLLS_PER_SECOND = 20,
     POLL_MILLISECONDS = 1000 / POLLS_PER_SECOND,
     OVERDUE_MILLISECONDS = 2000,
+    MAX_ATTEMPTS = 10 * POLLS_PER_SECOND, /* to replace the file */
     STACK_BYTES = 1 << 20
 };
 
@@ -47,14 +50,13 @@ typedef struct record {
     uint64_t lineage; /* the token of the first owner that was replaced while lost */
     uint64_t heartbeat;
     uint64_t pid, start, pid_namespace, flock_scope;
-    uint64_t inode; /* a copy of the file has another */
+    uint64_t inode; /* with a free flock, another number shows a copy of the file */
     char host[72];
 } record;
 
 struct tally_lock {
     char path[TALLY_PATH_MOST], fresh[TALLY_PATH_MOST];
     int file; /* holds the flock */
-    dev_t device;
     record own;
     atomic_bool is_written; /* false on a full disk */
     atomic_bool is_lost;
@@ -129,15 +131,28 @@ static uint64_t milliseconds(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* Also notes a successor.  That of release 0.8 writes into the same file. */
+static bool is_open_file(const tally_lock *l, const view *v)
+{
+    struct stat info;
+
+    return fstat(l->file, &info) == 0 && info.st_dev == v->info.st_dev &&
+           info.st_ino == v->info.st_ino;
+}
+
+/* Also notes a successor.  That of release 0.8 writes into the same file.  A copy has the token
+ * too, but not the flock. */
 static bool is_own(tally_lock *l, const view *v, bool was_written)
 {
     if (v->error) return false;
     const record *r = &v->record;
-    const bool is_same = v->info.st_dev == l->device && v->info.st_ino == l->own.inode;
+    const bool is_same = is_open_file(l, v);
 
-    if (r->token == l->own.token || (is_same && !r->token && !was_written))
-        return is_same && !l->is_lost;
+    if (r->token == l->own.token || (is_same && !r->token && !was_written)) {
+        const bool is_copy =
+            !is_same && l->own.flock_scope && flock(v->file, LOCK_SH | LOCK_NB) == 0;
+
+        return !is_copy && !l->is_lost;
+    }
     if (is_same || r->lineage == (l->own.lineage ? l->own.lineage : l->own.token))
         l->is_lost = true;
     return false;
@@ -274,8 +289,8 @@ static tally_owner_state judge(const tally_lock *l, const view *v)
     const uint64_t start = is_near ? tally_process_start(r->pid) : UINT64_MAX;
     const bool is_known = start != UINT64_MAX && r->start != UINT64_MAX;
 
-    if (r->pid && r->inode != v->info.st_ino && (is_near || scope))
-        return TALLY_OWNER_NONE;
+    if (r->token == l->own.token) return TALLY_OWNER_NONE; /* an earlier attempt */
+    if (scope && r->flock_scope && r->inode != v->info.st_ino) return TALLY_OWNER_NONE;
     if (is_known && (start != r->start || (scope && r->pid == l->own.pid)))
         return TALLY_OWNER_NONE;
     if (r->epoch && r->epoch < l->own.epoch) return TALLY_OWNER_LOST;
@@ -296,7 +311,6 @@ static tally_status create(tally_lock *l, mode_t mode)
     l->own.flock_scope =
         flock(l->file, LOCK_EX | LOCK_NB) == 0 ? tally_flock_scope(l->fresh) : 0;
     l->own.inode = info.st_ino;
-    l->device = info.st_dev;
     /* Any close sends the bytes to an NFS server, and reports its errors. */
     const int copy = fcntl(l->file, F_DUPFD_CLOEXEC, 0);
     const bool wrote = copy >= 0 && write_record(copy, &l->own);
@@ -309,26 +323,46 @@ static tally_status create(tally_lock *l, mode_t mode)
     return TALLY_OK;
 }
 
-/* Steps 2 and 3.  The old file gets the new token too, for a lost owner whose NFS client still
- * finds it by name.  It is closed first, or NFS would keep it under another name. */
+/* Where a rename makes a new file, as in an object store, the flock has stayed with the old one. */
+static void follow_rename(tally_lock *l, view *v)
+{
+    const int old = l->file;
+
+    if (v->record.token != l->own.token ||
+        (flock(v->file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK))
+        return;
+    l->own.inode = v->info.st_ino;
+    l->file = v->file;
+    v->file = old;
+}
+
+/* Steps 2 and 3.  The old file gets the new record too, for a lost owner whose NFS client still
+ * finds it by name, but with a token that does not pass step 3.  It is closed first, or NFS would
+ * keep it under another name.  An owner on a full disk has no token, only its flock. */
 static tally_status install(tally_lock *l, view *old, bool is_lost, bool *has_won)
 {
+    record notice = l->own;
+
+    notice.token ^= 2;
+    close_view(old);
     SCOPED_VIEW v = open_view(l->path, O_RDWR, 0);
 
     if (v.error && v.error != ENOENT && v.error != ESTALE)
         return TALLY_FAIL(FILE, "cannot read %s: %s", l->path, strerror(v.error));
-    if (v.error || v.info.st_ino != old->info.st_ino ||
-        memcmp(&v.record, &old->record, sizeof v.record) != 0)
+    if (v.error || memcmp(&v.record, &old->record, sizeof v.record) != 0)
         return TALLY_OK;
-    if (is_lost) write_record(v.file, &l->own);
+    if (is_lost)
+        write_record(v.file, &notice);
+    else if (!v.record.token && judge(l, &v) != TALLY_OWNER_NONE)
+        return TALLY_OK;
     close_view(&v);
-    close_view(old);
     if (rename(l->fresh, l->path) != 0 && errno != ENOENT)
         return TALLY_FAIL(FILE, "cannot rename %s to %s: %s", l->fresh, l->path,
                           strerror(errno));
-    v = open_view(l->path, O_RDONLY, 0);
+    v = open_view(l->path, O_RDWR, 0);
     if (v.error)
         return TALLY_FAIL(FILE, "cannot read %s: %s", l->path, strerror(v.error));
+    follow_rename(l, &v);
     *has_won = is_own(l, &v, l->is_written);
     l->is_lost = false;
     return TALLY_OK;
@@ -342,6 +376,7 @@ typedef struct contender {
     int polls;
     uint64_t polled, silence; /* milliseconds */
     bool has_announced;
+    int attempts;                         /* since the last live owner */
     int blocked_polls, max_blocked_polls; /* by the PATH.new of another contender */
 } contender;
 
@@ -350,6 +385,11 @@ static tally_status replace(tally_lock *l, contender *c, view *old, bool is_lost
 {
     bool has_won = false;
 
+    if (++c->attempts > MAX_ATTEMPTS)
+        return TALLY_FAIL(
+            FILE,
+            "cannot take the lock %s: it has no live owner, but %d attempts to replace it had no effect; use a folder on another file system",
+            l->path, MAX_ATTEMPTS);
     l->own.lineage = old->record.lineage;
     if (is_lost && !l->own.lineage) l->own.lineage = old->record.token;
     l->checked = milliseconds();
@@ -409,6 +449,7 @@ static tally_status contend(tally_lock *l, contender *c, tally_lock_owner *o)
     o->state = judge(l, &v);
     if (o->state == TALLY_OWNER_UNNAMED && q->waits) o->state = TALLY_OWNER_UNKNOWN;
     if (o->state == TALLY_OWNER_UNKNOWN && is_active) o->state = TALLY_OWNER_ALIVE;
+    if (o->state == TALLY_OWNER_ALIVE) c->attempts = 0;
     if (o->state == TALLY_OWNER_UNKNOWN && q->timeout) {
         if (c->silence > OVERDUE_MILLISECONDS && !c->has_announced) {
             fprintf(

@@ -12,7 +12,9 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -20,7 +22,18 @@
 
 typedef enum lock_support { SHARED, LOCAL_ONLY, UNSUPPORTED, SUPPORTS } lock_support;
 
+/* Besides that of POSIX: it gives another inode number; all files of a name have the same; it makes a
+ * new file; it reports success, and does nothing. */
+typedef enum rename_kind {
+    POSIX,
+    RENUMBERS,
+    SHARES_NUMBER,
+    COPIES,
+    IS_IGNORED
+} rename_kind;
+
 static lock_support support;
+static rename_kind renaming;
 static _Thread_local const char *host = "n1";
 static bool really_sleeps, appends;
 static atomic_int sleeps;
@@ -56,6 +69,34 @@ int nanosleep(const struct timespec *requested_time, struct timespec *remaining)
     return really_sleeps || !path[0]
                ? (int)syscall(SYS_nanosleep, requested_time, remaining)
                : 0;
+}
+
+int fstat(int fd, struct stat *buf)
+{
+    char link[32], name[128] = "";
+
+    if (fstatat(fd, "", buf, AT_EMPTY_PATH) != 0) return -1;
+    if (renaming != RENUMBERS && renaming != SHARES_NUMBER) return 0;
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (readlink(link, name, sizeof name - 1) < 0) return -1;
+    if (renaming == SHARES_NUMBER) buf->st_ino = 1;
+    if (strstr(name, "/lock.new")) buf->st_ino = ~buf->st_ino;
+    return 0;
+}
+
+int rename(const char *old, const char *new)
+{
+    char bytes[256], copy[80];
+
+    if (renaming == IS_IGNORED) return 0;
+    if (renaming != COPIES) return renameat(AT_FDCWD, old, AT_FDCWD, new);
+    snprintf(copy, sizeof copy, "%s.copy", new);
+    FILE *from = fopen(old, "r"), *to = fopen(copy, "w");
+
+    cr_assert(from && to);
+    fwrite(bytes, 1, fread(bytes, 1, sizeof bytes, from), to);
+    cr_assert(fclose(from) + fclose(to) + unlink(old) == 0);
+    return renameat(AT_FDCWD, copy, AT_FDCWD, new);
 }
 
 /* ---- fixtures ---- */
@@ -193,7 +234,7 @@ static void *contend(void *name)
 
 Test(lock_file, one_of_several_contenders_wins)
 {
-    enum { CONTENDERS = 4, ROUNDS = 12 };
+    enum { CONTENDERS = 4, ROUNDS = 18 };
 
     static char name[] = "n1";
     pthread_t threads[CONTENDERS];
@@ -203,6 +244,7 @@ Test(lock_file, one_of_several_contenders_wins)
     pthread_barrier_init(&finish, NULL, CONTENDERS);
     for (int round = 0; round < ROUNDS; round++) {
         support = (lock_support)(round % SUPPORTS);
+        renaming = (rename_kind)(round / SUPPORTS % COPIES);
         end(suspended_owner(), SIGKILL);
         for (int i = 0; i < CONTENDERS; i++)
             pthread_create(&threads[i], NULL, contend, name);
@@ -210,6 +252,51 @@ Test(lock_file, one_of_several_contenders_wins)
             pthread_join(threads[i], NULL);
         cr_assert(eq(int, winners, round + 1));
     }
+}
+
+Test(lock_file, the_owner_is_known_whatever_a_rename_does_to_the_inode)
+{
+    for (renaming = RENUMBERS; renaming <= COPIES; renaming++)
+        for (support = SHARED; support < SUPPORTS; support++) {
+            const pid_t first = suspended_owner();
+            TALLY_SCOPED_LOCK *lock = NULL;
+
+            request.timeout = 0;
+            expect_fail(acquire(&lock, "n1"), BUSY, "host n1");
+            expect_fail(acquire(&lock, "n2"), BUSY, "host n1");
+            request.timeout = TALLY_LOCK_TIMEOUT;
+            expect_ok(acquire(&lock, "n2"));
+            cr_assert(has_waited());
+            cr_assert(eq(int, end(first, SIGCONT), TALLY_BUSY));
+            expect_ok(tally_lock_check(lock));
+            tally_lock_release(&lock);
+            expect_ok(acquire(&lock, "n3"));
+            cr_assert(eq(int, sleeps, 0));
+        }
+}
+
+Test(lock_file, a_file_that_cannot_be_replaced_ends_the_attempts)
+{
+    tally_lock *lock;
+
+    renaming = IS_IGNORED;
+    expect_fail(acquire(&lock, "n1"), FILE, "attempts to replace it had no effect");
+    renaming = POSIX;
+    end(suspended_owner(), SIGKILL);
+    renaming = IS_IGNORED;
+    support = UNSUPPORTED;
+    request.waits = true;
+    expect_fail(acquire(&lock, "n2"), FILE, "attempts to replace it had no effect");
+    cr_assert(not(tally_file_exists(fresh)));
+}
+
+Test(lock_file, a_copy_of_the_file_is_not_that_of_its_owner)
+{
+    TALLY_SCOPED_LOCK *lock = NULL;
+
+    expect_ok(acquire(&lock, "n1"));
+    expect_ok(tally_file_copy(path, path, 4096));
+    expect_fail(tally_lock_check(lock), FILE, "deleted, moved or replaced");
 }
 
 Test(lock_file, a_contender_that_was_killed_blocks_nobody)
