@@ -52,6 +52,27 @@ for change in "touch train.bin" "chmod 600 train.bin" "./make-inputs 2 new.bin; 
     [[ $(grep -c "train.bin was modified" err) == $([[ $change == touch* ]] && echo 1 || echo 0) ]] || fail "$change: $(<err)"
     ./make-inputs 1 train.bin
 done
+
+# Where inode numbers come from paths, a shorter file that replaces the mapped one has its number.
+cc -shared -fPIC -o path-inodes.so -x c - <<'END' || skip "needs a C compiler"
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <sys/stat.h>
+int look(int file, struct stat *s) __asm__("fstat");
+int look64(int file, struct stat *s) __asm__("fstat64") __attribute__((alias("fstat")));
+int look(int file, struct stat *s)
+{
+    struct stat named;
+    if (fstatat(file, "", s, AT_EMPTY_PATH) != 0) return -1;
+    if (stat("train.bin", &named) == 0 && named.st_ino == s->st_ino) s->st_ino = 1;
+    return 0;
+}
+END
+FILE_FAULTS=$FILE_FAULTS:$work/path-inodes.so expect 0 "train.bin was modified" \
+    changed "echo short >new.bin; mv new.bin train.bin" "${tokens[@]}"
+[[ $(field final_model_xxh3 <out) == "$hash" ]] || fail "a replaced file gives other weights"
+./make-inputs 1 train.bin
+
 refused train.bin "./make-inputs 2 train.bin" "${tokens[@]}"
 refused train.bin "touch -r train.bin time; ./make-inputs 3 train.bin; touch -r time train.bin" "${tokens[@]}"
 refused train.bin "./make-inputs 4 train.bin; rm train.bin" "${tokens[@]}" --comm sim:ranks=2

@@ -268,6 +268,21 @@ static bool stat_file(const entry *e, struct stat *now)
     return is_known && now->st_dev == e->seen.st_dev && now->st_ino == e->seen.st_ino;
 }
 
+/* Where inode numbers come from paths, a shorter file may be another one that was renamed over the
+ * mapped one.  A write from a page beyond the end of a file fails without a signal. */
+static bool is_truncated(const file_mapping *m, const struct stat *now)
+{
+    int ends[2];
+
+    if ((uint64_t)now->st_size >= m->bytes) return false;
+    if (pipe2(ends, O_CLOEXEC) != 0) return true;
+    const bool has_last_page = write(ends[1], m->at + m->bytes - 1, 1) == 1;
+
+    close(ends[0]);
+    close(ends[1]);
+    return !has_last_page;
+}
+
 /* *warns <- whether this is the first modification that left the fingerprint as it was. */
 static tally_status check_entry(entry *e, bool *warns)
 {
@@ -279,7 +294,7 @@ static tally_status check_entry(entry *e, bool *warns)
 
     if (is_there && !is_modified && is_same_time(now.st_ctim, e->seen.st_ctim))
         return TALLY_OK;
-    if ((is_there && (uint64_t)now.st_size < e->map.bytes) ||
+    if ((is_there && is_truncated(&e->map, &now)) ||
         fingerprint_of(&e->map) != e->fingerprint)
         return TALLY_FAIL(
             MISMATCH,
