@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-/* Makes the folder, and those above it, with mode 0700.  Existing ones stay as they are.
- * Returns TALLY_FILE. */
+/* Makes the folder with mode 0700, and those above it as the umask says.  Existing ones stay as
+ * they are.  Returns TALLY_FILE. */
 tally_status tally_private_folder_make(const char *path);
 
 /* From now on this process makes no such copies: the function above fails. */

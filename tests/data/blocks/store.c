@@ -238,6 +238,26 @@ Test(store, a_mapped_file_that_is_lost_is_restored_under_its_readers)
     cr_assert(builds == UNITS);
 }
 
+Test(store, only_the_folder_of_the_cache_is_private)
+{
+    static const char *const names[] = {"project/caches/own", "project/caches/own//",
+                                        "project/caches/own/."};
+    static const char *const folders[] = {"project/caches/own", "project/caches",
+                                          "project"};
+
+    umask(002);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        expect_ok(tally_private_folder_make(scratch_path(names[i])));
+        for (size_t k = 0; k < sizeof folders / sizeof *folders; k++) {
+            struct stat info;
+
+            cr_assert(stat(scratch_path(folders[k]), &info) == 0);
+            cr_assert(eq(u32, info.st_mode & 0777, k ? 0775 : 0700), "%s", folders[k]);
+            cr_assert(rmdir(scratch_path(folders[k])) == 0);
+        }
+    }
+}
+
 Test(store, a_lost_file_that_cannot_be_written_again_goes_to_memory)
 {
     struct rlimit before;
