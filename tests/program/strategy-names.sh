@@ -57,12 +57,21 @@ total=$(python3 -c "import json; r = json.load(open('result.json')); print(4 * r
 expect 2 "limits a single server" "$TALLY" train --comm sim:ranks=4 --trainer server:servers=2,max_lead=3
 on 4 "${server[@]}" --trainer.max_lead 0
 holds "r['workers'][0]['share'] > 0.6"
+lacks log "warning.*max_lead"
 on 4 "${server[@]}" --trainer.max_lead 1
 holds "r['workers'][0]['share'] < 0.3"
 on 4,node=2 "${server[@]}"
 holds "r['workers'][0]['share'] + r['workers'][1]['share'] < 0.72"
 on 2,speeds=1x0.1 "${server[@]}" --trainer.nap 0.01
 holds "r['workers'][0]['share'] > 0.8"
+lacks log "warning.*max_lead"
+
+# The limit is named once where it slows a run, also a long one, and not where computation takes the time.
+for link in 1gbit,50us 1gbit,500ms; do
+    expect 0 "warning: --trainer.max_lead 2 " "$TALLY" train "${job[@]}" --trainer server --steps 120 --hosts 4 --link $link
+done
+on 4 "${server[@]}" --trainer.nap 0.01
+lacks log "warning.*max_lead"
 
 # Rank 0 continues while its only peer stalls or is dead.  Alone it needs 7.2 simulated seconds.
 paced=(--trainer server --batch-size 16 --epochs 8 --trainer.nap 0.01)

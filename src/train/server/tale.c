@@ -236,6 +236,7 @@ tally_status tally_store_sum_up(tally_store *s, double seconds)
     warn_of_uneven_partition(s);
     tell_of_own_samples(s);
     if (steps >= MIN_STEPS_FOR_SHARES) warn_of_idle_workers(s);
+    fair_share_warn(s);
     tell_of_overlap(s);
     return tally_server_stats_report(s->tale, job->codec, job->observer);
 }

@@ -75,6 +75,7 @@ struct tally_client {
     double max_quiet;   /* seconds that it has worked without a message */
     worker_work credit; /* what it may still compute under fair_share.c */
     worker_work last_push;
+    double limited_seconds;       /* that it was idle only for lack of credit */
     double pushed, push_interval; /* the time of its last push; seconds between two */
     tally_worker_tale *tale;
 };

@@ -8,6 +8,7 @@
  * of computation, and either credit lets a worker start.  A slow worker earns seconds as quickly as a
  * fast one, so it delays nobody after its first push.  Nobody waits for a worker whose push is overdue. */
 
+#include "train/async_stats.h"
 #include "train/server/store/serve.h"
 
 #include <math.h>
@@ -98,4 +99,46 @@ bool fair_share_release(tally_store *s)
     for (tally_client *p = s->clients; p < s->clients + s->count; p++)
         if (fair_share_is_exceeded(p)) p->credit = (worker_work){0};
     return true;
+}
+
+/* ---- what the limit costs ---- */
+
+/* The samples that the workers could have computed so far without the limit, relative to those that they
+ * have: each would have continued at the rate of its remaining time. */
+static double slowdown(const tally_store *s)
+{
+    const double seconds = tally_store_now(s) - s->reporter.begun;
+    double factor = 1;
+
+    for (const tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->limited_seconds > 0 && p->limited_seconds < seconds)
+            factor += tally_server_stats_share(s->tale, p->tale) * p->limited_seconds /
+                      (seconds - p->limited_seconds);
+    return factor;
+}
+
+void fair_share_warn(tally_store *s)
+{
+    static const double min_slowdown = 1.5;
+
+    if (s->has_named_max_lead || slowdown(s) < min_slowdown) return;
+    s->has_named_max_lead = true;
+    tally_store_warn(
+        s,
+        "--trainer.max_lead %g makes the server's host wait for the other workers; with --trainer.max_lead 0 the run would be faster, but that host would train on most of the samples",
+        server_max_lead(s->job->options));
+}
+
+/* A long run warns before its end, but not for a slow start. */
+void fair_share_count_wait(tally_store *s, double seconds)
+{
+    enum { MIN_SECONDS = 30, MIN_PUSHES_PER_WORKER = 10 };
+
+    if (!applies(s) || s->phase != RUNNING || s->tickets.next == s->tickets.end) return;
+    for (tally_client *p = s->clients; p < s->clients + s->count; p++)
+        if (p->presence == WAITING && fair_share_is_exceeded(p))
+            p->limited_seconds += seconds;
+    if (tally_store_now(s) - s->reporter.begun >= MIN_SECONDS &&
+        s->tale->pushes >= MIN_PUSHES_PER_WORKER * (uint64_t)s->count)
+        fair_share_warn(s);
 }

@@ -33,6 +33,12 @@ tally_status tally_store_poll(tally_store *s);
 /* When a tick is due even without a message, because a worker stops waiting for others; or infinity. */
 double fair_share_deadline(const tally_store *s);
 
+/* Accounts for the seconds that this rank has just waited for a message.  May warn. */
+void fair_share_count_wait(tally_store *s, double seconds);
+
+/* Warns, once in a run, if the limit on the workers' lead has made it much slower so far. */
+void fair_share_warn(tally_store *s);
+
 /* Serves the requests that have arrived, without an entry in the trace, which the progress
  * thread must not write. */
 tally_status tally_store_drain(tally_store *s);

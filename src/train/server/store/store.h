@@ -70,6 +70,7 @@ struct tally_store {
     bool awaits_state;    /* that the workers were asked for with `end` */
     char divergence[256]; /* its message; "": this server has found none */
     bool reporting;
+    bool has_named_max_lead;
     bool changed; /* since the last answer: workers that wait may be free to start */
     struct tally_wire *wire; /* owned: serve.c's */
 };

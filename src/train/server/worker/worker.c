@@ -186,8 +186,10 @@ static tally_status wait_once(worker *w)
 
     if (w->own) n += tally_store_watch(w->own, w->list + mine);
     const double deadline = w->own ? fair_share_deadline(w->own) : (double)INFINITY;
+    const double begin = now(w);
 
     TALLY_TRY(tally_server_wait(w->job, w->list, n, deadline, &which, &note));
+    if (w->own) fair_share_count_wait(w->own, now(w) - begin);
     if (which >= (int)mine) tally_trace_do(comm, "serve");
     if (which >= (int)mine)
         TALLY_TRY(tally_store_take(w->own, (size_t)which - mine, &note));
