@@ -100,7 +100,7 @@ void *tally_allocate(size_t count, size_t size)
     size_t bytes = (count * size + 63) / 64 * 64;
     bool large = bytes >= HUGE_PAGE / 2;
     size_t unit = large ? HUGE_PAGE : 64, whole = bytes + (unit - bytes % unit) % unit;
-    if (bytes >= LARGE && bytes > tally_memory_left()) return NULL;
+    if (bytes >= LARGE && !tally_memory_allows(bytes)) return NULL;
     if (posix_memalign(&p, unit, whole ? whole : unit) != 0) return NULL;
     if (large) madvise(p, whole, MADV_HUGEPAGE);
     memset(p, 0, bytes);

@@ -166,10 +166,10 @@ static memory_limits limits_of(const tally_run *planned)
     const bool is_derived = s->mode.derives_anew && !planned->resume;
     const bool normalizes = run_has_batch_norm(planned);
 
-    return (memory_limits){
-        .of_host = !planned->options->reproducible,
-        .of_activations = is_derived && !normalizes,
-        .only_if_refused = !is_derived || (normalizes && planned->options->balance)};
+    return (memory_limits){.of_host = !planned->options->reproducible,
+                           .of_activations = is_derived && !normalizes,
+                           .only_if_short = !is_derived ||
+                                            (normalizes && planned->options->balance)};
 }
 
 /* The run itself reports what fails here. */

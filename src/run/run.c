@@ -132,7 +132,8 @@ static tally_status open_options(tally_run *run)
     /* Stages differ in size; run/memory/fit.c adds up those of a host. */
     tally_memory_share(run->options->pipeline > 1 ? 1
                        : c->ops->spend            ? c->size
-                                                  : c->node_size);
+                                                  : c->node_size,
+                       c->node_rank == 0);
     return TALLY_OK;
 }
 

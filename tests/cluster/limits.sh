@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The limits of an allocation: the program starts no thread that it does not use, and the ranks of a host must fit
-# together into the memory that is left.
+# The limits of an allocation: the program starts no thread that it does not use, and warns once if the ranks of a
+# host do not fit together into the memory that is left.
 # shellcheck source=tests/program/lib.sh
 . "$(dirname "$0")/../program/lib.sh"
 cd "$work" || exit 1
@@ -34,7 +34,8 @@ if [ -n "$MPIEXEC" ] && with_memory_left 1 true 2>/dev/null; then
     read -ra launcher <<<"$MPIEXEC"
     job=(train --data digits --steps 1 --batch-size 1 --threads 1 --model mlp:hidden=2048x2048 --strategy vote --quiet)
     with_memory_left 140 "$TALLY" "${job[@]}" >/dev/null 2>err || fail "one rank: $(<err)"
-    expect 5 "the 4 ranks on this host .* GB left" with_memory_left 140 "${launcher[@]}" -n 4 "$TALLY" "${job[@]}"
+    ! grep "out of memory" err || fail "one rank fits"
+    expect 0 "warning: .* the 4 ranks on this host .* GB left" with_memory_left 140 "${launcher[@]}" -n 4 "$TALLY" "${job[@]}"
     with_memory_left 400 "${launcher[@]}" -n 4 "$TALLY" "${job[@]}" --output run >/dev/null 2>err || fail "four ranks: $(<err)"
     with_memory_left 30 "$TALLY" eval run >/dev/null 2>err || fail "scoring needs only the weights: $(<err)"
 else

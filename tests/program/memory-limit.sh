@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What depends on the host's memory: micro-batches, the advice in a refusal, dry runs of large jobs,
+# What depends on the host's memory: refusals, warnings and their advice, micro-batches, dry runs of large jobs,
 # and the switch to block order.
 . "$(dirname "$0")/lib.sh"
 cd "$work" || exit 1
@@ -25,6 +25,24 @@ train_with() {
 
 expect 5 "with any model; raise the limit" train_with 25 --model softmax
 expect 5 "use a smaller model" train_with 100 --model mlp:hidden=8000x8000
+
+# ---- only hard limits refuse ----
+
+# on_host TOTAL AVAILABLE SWAP COMMAND...: in megabytes.
+on_host() {
+    printf '%s: %d000 kB\n' MemTotal "$1" MemAvailable "$2" SwapTotal "$3" >meminfo
+    LD_PRELOAD=$work/host.so "${@:4}"
+}
+short="warning: host .* may swap or run out of memory"
+large=(train --data digits --model mlp:hidden=4200x4200 --steps 1 --batch-size 1 --validate 0 --threads 1)
+expect 0 "$short" on_host 4000 1 0 "$TALLY" "${large[@]}" --output large
+expect 0 "$short" on_host 4000 1 0 "$TALLY" eval large
+expect 0 "$short" on_host 100 100 4000 "$TALLY" "${large[@]}" --dry-run
+expect 5 "this host or its cgroup has 0.102 GB;" on_host 50 50 50 "$TALLY" "${large[@]}"
+expect 0 "$short" on_host 4000 1 0 ranks 2 train --data digits --steps 1 --threads 1
+on_host 4000 3000 0 "$TALLY" train --data digits --steps 1 --threads 1 >out 2>err
+! grep "$short" err || fail "a warning with enough memory"
+rm -r large
 
 # ---- micro-batches ----
 

@@ -1,6 +1,6 @@
 /* memory.c — memory limits, and a check that an allocation fits.
  *
- *     machine      /proc/meminfo: MemTotal, MemAvailable
+ *     machine      /proc/meminfo: MemTotal, SwapTotal, MemAvailable
  *     process      ulimit -v and -d
  *     cgroup v2    memory.max, memory.current
  *     cgroup v1    memory.limit_in_bytes, memory.usage_in_bytes
@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 enum { PATH = 8300 }; /* a cgroup folder plus a file name */
 
@@ -44,12 +45,18 @@ static const file_names version_2 = {
     {"inactive_file ", "active_file ", "slab_reclaimable "}
 };
 
+typedef enum quantity { LIMIT, HARD_LIMIT, LEFT } quantity;
+
+/* Whether this process has the first rank of its host. */
+enum { RANKS_UNKNOWN, HAS_FIRST_RANK, HAS_OTHER_RANKS };
+
 typedef struct search {
     bool left;      /* find the free memory, not the limit */
     uint64_t bytes; /* minimum so far */
 } search;
 
-static atomic_int sharers = 1;
+static atomic_int sharers = 1, role = RANKS_UNKNOWN;
+static atomic_bool has_warned;
 static _Atomic uint64_t marked_left = UINT64_MAX;
 
 /* Reads the number after `key` at the start of a line; false if there is none
@@ -96,43 +103,70 @@ static void visit_group(void *context, const char *folder, bool unified)
     if (bytes < s->bytes) s->bytes = bytes;
 }
 
-static uint64_t min_bytes(const char *root, bool left)
+static uint64_t min_bytes(const char *root, quantity q)
 {
     char path[PATH];
-    uint64_t kib;
-    search s = {left, UINT64_MAX};
+    uint64_t kib, swap_kib = 0;
+    search s = {q == LEFT, UINT64_MAX};
 
     snprintf(path, sizeof path, "%s/proc/meminfo", root);
-    if (read_number(path, left ? "MemAvailable:" : "MemTotal:", &kib))
-        s.bytes = 1024 * kib;
+    if (q == HARD_LIMIT) read_number(path, "SwapTotal:", &swap_kib);
+    if (read_number(path, q == LEFT ? "MemAvailable:" : "MemTotal:", &kib))
+        s.bytes = 1024 * (kib + swap_kib);
     tally_cgroup_each(root, "memory", visit_group, &s);
     return s.bytes;
 }
 
+/* What this process holds and the kernel cannot drop. */
+static double anonymous_bytes(void)
+{
+    uint64_t resident_kib = 0, swapped_kib = 0;
+
+    read_number("/proc/self/status", "RssAnon:", &resident_kib);
+    read_number("/proc/self/status", "VmSwap:", &swapped_kib);
+    return 1024 * (double)(resident_kib + swapped_kib);
+}
+
 uint64_t tally_memory_limit_below(const char *root)
 {
-    return min_bytes(root, false);
+    return min_bytes(root, LIMIT);
+}
+
+uint64_t tally_memory_hard_limit_below(const char *root)
+{
+    return min_bytes(root, HARD_LIMIT);
 }
 
 uint64_t tally_memory_left_below(const char *root)
 {
-    return min_bytes(root, true);
+    return min_bytes(root, LEFT);
 }
 
 uint64_t tally_memory_limit(void)
 {
-    return min_bytes("", false);
+    return min_bytes("", LIMIT);
+}
+
+uint64_t tally_memory_hard_limit(void)
+{
+    return min_bytes("", HARD_LIMIT);
 }
 
 uint64_t tally_memory_left(void)
 {
-    return min_bytes("", true);
+    return min_bytes("", LEFT);
 }
 
-void tally_memory_share(int ranks)
+void tally_memory_share(int ranks, bool is_first)
 {
+    int unknown = RANKS_UNKNOWN;
+
     atomic_store(&sharers, ranks > 1 ? ranks : 1);
     atomic_store(&marked_left, UINT64_MAX);
+    if (is_first)
+        atomic_store(&role, HAS_FIRST_RANK);
+    else
+        atomic_compare_exchange_strong(&role, &unknown, HAS_OTHER_RANKS);
 }
 
 void tally_memory_mark(void)
@@ -155,19 +189,49 @@ double tally_memory_process_limit(char *flag)
     return (double)(*flag == 'v' ? space.rlim_cur : data.rlim_cur);
 }
 
-tally_status tally_memory_check(double bytes, const char *what, ...)
+void tally_memory_warn(const char *format, ...)
 {
-    int ranks = atomic_load(&sharers);
-
-    if (bytes * ranks < MIN_CHECKED) return TALLY_OK;
-    double limit = (double)tally_memory_limit(), left = (double)tally_memory_left();
-    const double shared = tally_memory_left_for_ranks(left);
-    bool fits = bytes * ranks <= limit;
-    char subject[256], each[64] = "", flag;
-    double allowed = tally_memory_process_limit(&flag);
+    char text[1024], host[72] = "";
     va_list arguments;
 
-    if (fits && bytes * ranks <= shared && bytes <= fmin(left, allowed))
+    if (atomic_load(&role) == HAS_OTHER_RANKS || atomic_exchange(&has_warned, true))
+        return;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    gethostname(host, sizeof host - 1);
+    fprintf(stderr, "tally: warning: host %s may swap or run out of memory: %s\n", host,
+            text);
+}
+
+bool tally_memory_allows(uint64_t bytes)
+{
+    if (anonymous_bytes() + (double)bytes > (double)tally_memory_hard_limit())
+        return false;
+    const uint64_t left = tally_memory_left();
+
+    if (bytes > left)
+        tally_memory_warn(
+            "an allocation takes %s GB; this machine or its cgroup has %s GB left",
+            TALLY_DIGITS(1e-9 * (double)bytes, 3),
+            TALLY_DIGITS(1e-9 * (double)left, 3));
+    return true;
+}
+
+tally_status tally_memory_check(double bytes, const char *what, ...)
+{
+    const int ranks = atomic_load(&sharers);
+
+    if (bytes * ranks < MIN_CHECKED) return TALLY_OK;
+    const double limit = (double)tally_memory_hard_limit(), held = anonymous_bytes(),
+                 left = (double)tally_memory_left();
+    const bool fits = fmax(bytes * ranks, held + bytes) <= limit;
+    char subject[256], each[64] = "", flag;
+    const double allowed = tally_memory_process_limit(&flag);
+    va_list arguments;
+
+    if (fits && bytes * ranks <= tally_memory_left_for_ranks(left) &&
+        bytes <= fmin(left, allowed))
         return TALLY_OK;
     va_start(arguments, what);
     vsnprintf(subject, sizeof subject, what, arguments);
@@ -177,8 +241,14 @@ tally_status tally_memory_check(double bytes, const char *what, ...)
                           subject, TALLY_DIGITS(1e-9 * bytes, 3), flag,
                           TALLY_DIGITS(1e-9 * allowed, 3));
     if (ranks > 1) snprintf(each, sizeof each, " on each of %d ranks", ranks);
-    return TALLY_FAIL(MEMORY, "%s take %s GB%s; this machine or its cgroup has %s GB%s",
+    if (!fits)
+        return TALLY_FAIL(
+            MEMORY,
+            "%s take %s GB%s; this machine or its cgroup has %s GB, of which this process holds %s",
+            subject, TALLY_DIGITS(1e-9 * bytes, 3), each, TALLY_DIGITS(1e-9 * limit, 3),
+            TALLY_DIGITS(1e-9 * held, 3));
+    tally_memory_warn("%s take %s GB%s; this machine or its cgroup has %s GB left",
                       subject, TALLY_DIGITS(1e-9 * bytes, 3), each,
-                      TALLY_DIGITS(1e-9 * (fits ? left : limit), 3),
-                      fits ? " left" : "");
+                      TALLY_DIGITS(1e-9 * left, 3));
+    return TALLY_OK;
 }

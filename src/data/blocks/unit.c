@@ -128,7 +128,8 @@ static tally_status append_to_memory(tally_unit_writer *w)
 
     const bool is_short =
         total / MEMORY_CHECK_BYTES != (total - n) / MEMORY_CHECK_BYTES &&
-        (total > tally_memory_limit() || tally_memory_left() < n + MEMORY_CHECK_BYTES);
+        (total > tally_memory_hard_limit() ||
+         !tally_memory_allows(n + MEMORY_CHECK_BYTES));
 
     if (is_short || !reserve(&w->memory, w->data_bytes - n, w->data_bytes))
         return TALLY_FAIL(

@@ -147,12 +147,12 @@ static tally_status check_size(const samples *g)
                           (unsigned long long)columns, g->hops.hops,
                           (unsigned long long)values,
                           INT32_MAX - TALLY_EMBEDDING_WIDTH);
-    if (bytes > (double)tally_memory_limit())
+    if (bytes > (double)tally_memory_hard_limit())
         return TALLY_FAIL(MEMORY,
                           "data graph: %zu nodes with %llu features take %.0f MiB, and "
                           "this machine or its cgroup has %.0f",
                           g->graph.nodes, (unsigned long long)columns, bytes / mebi,
-                          (double)tally_memory_limit() / mebi);
+                          (double)tally_memory_hard_limit() / mebi);
     return TALLY_OK;
 }
 

@@ -57,8 +57,7 @@ static tally_status grow(tally_data_file *f, size_t *room)
         return TALLY_FAIL(FORMAT, "%s decompresses to more than %llu bytes", f->name,
                           (unsigned long long)TALLY_DATA_FILE_MOST);
     size_t more = tally_min(*room * 2, TALLY_DATA_FILE_MOST);
-    uint8_t *grown =
-        more - *room > tally_memory_left() ? NULL : realloc(f->bytes, more);
+    uint8_t *grown = tally_memory_allows(more - *room) ? realloc(f->bytes, more) : NULL;
     if (!grown) return TALLY_FAIL(MEMORY, "%s: no memory for %zu bytes", f->name, more);
     f->bytes = grown;
     *room = more;
@@ -129,10 +128,12 @@ static tally_status check_file(const char *path, int file, size_t *count)
         return TALLY_FAIL(FORMAT, "%s has %llu bytes, expected at most %llu", path,
                           (unsigned long long)size,
                           (unsigned long long)TALLY_DATA_FILE_MOST);
-    if (size > tally_memory_left())
-        return TALLY_FAIL(MEMORY, "%s has %s GB, and %s GB of memory are left", path,
-                          TALLY_DIGITS(1e-9 * (double)size, 3),
-                          TALLY_DIGITS(1e-9 * (double)tally_memory_left(), 3));
+    if (!tally_memory_allows(size))
+        return TALLY_FAIL(
+            MEMORY,
+            "no memory for %s, which has %s GB; this machine or its cgroup has %s GB in all",
+            path, TALLY_DIGITS(1e-9 * (double)size, 3),
+            TALLY_DIGITS(1e-9 * (double)tally_memory_hard_limit(), 3));
     *count = (size_t)size;
     return TALLY_OK;
 }

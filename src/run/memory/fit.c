@@ -1,4 +1,4 @@
-/* fit.c — finds the micro-batches with which a run fits in memory, or refuses it and names
+/* fit.c — finds the micro-batches with which a run fits in memory, or refuses it or warns, and names
  * options with which it would fit. */
 
 #include "run/memory/fit.h"
@@ -165,7 +165,7 @@ static double spare_bytes(const assessment *a, memory_limits limits)
                                       : (double)INFINITY);
 }
 
-/* Very small micro-batches are slow, so they must save a twentieth of the memory or avoid a refusal. */
+/* Very small micro-batches are slow, so they must save a twentieth of the memory or make the run fit. */
 static bool may_gain(const assessment *a)
 {
     const double scale = fmin(rank_memory_total(&a->m), fmin(a->allowed, a->machine));
@@ -210,7 +210,7 @@ static tally_status limit_stage(memory_job job, const tally_comm *c, size_t stag
     assessment a;
 
     TALLY_TRY(assess(&job, c, stage, &a));
-    if (limits.only_if_refused && !exceeds(&a, limit)) return TALLY_OK;
+    if (limits.only_if_short && !exceeds(&a, limit)) return TALLY_OK;
     TALLY_TRY(shrink(&job, c, stage, limits, &a));
     /* Activations grow at most in proportion to the batch. */
     const double growth = 1 + fmax(spare_bytes(&a, limits), 0) / a.m.activations;
@@ -232,7 +232,14 @@ tally_status memory_fit_micro_batch(const memory_job *job, const tally_comm *c,
     return TALLY_OK;
 }
 
-/* ---- a refusal ---- */
+/* ---- a refusal or a warning ---- */
+
+static bool exceeds_hard_limit(assessment a, char text[TEXT_MOST])
+{
+    a.machine = (double)tally_memory_hard_limit();
+    a.left = a.host_left = (double)INFINITY;
+    return exceeds(&a, text);
+}
 
 /* Smaller micro-batches on the same hosts come first: they cost least. */
 static void advise(const memory_job *job, const tally_comm *c, size_t stage,
@@ -265,9 +272,21 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
     assessment a;
 
     TALLY_TRY(assess(job, c, stage, &a));
-    if (!exceeds(&a, limit)) return TALLY_OK;
-    if (job->options.pipeline > 1) snprintf(part, sizeof part, "stage %zu", stage);
+    /* The first rank of a host warns for all, also if its own stage is small. */
+    if (c && c->node_rank == 0 && a.ranks == 1)
+        TALLY_TRY(plan_host(job, c, stage, &a.m, &a.host, &a.ranks));
+    const bool is_refused = exceeds_hard_limit(a, limit);
+
+    if (!is_refused && !exceeds(&a, limit)) return TALLY_OK;
     advise(job, c, stage, a, advice);
+    if (!is_refused) {
+        tally_error_clear();
+        tally_memory_warn("a rank needs %s GB%s; %s",
+                          TALLY_DIGITS(1e-9 * rank_memory_total(&a.m), 3), limit,
+                          advice);
+        return TALLY_OK;
+    }
+    if (job->options.pipeline > 1) snprintf(part, sizeof part, "stage %zu", stage);
     return TALLY_FAIL(MEMORY,
                       "the %.1f million weights of %s take %s GB; with gradients, "
                       "optimizer state%s and activations a rank needs %s GB%s; %s",

@@ -9,17 +9,17 @@
 bool memory_plan_applies(const tally_config *o);
 
 /* Checks this rank of c, and the others on its host.  c NULL: checks every stage, as if each
- * rank had such a host to itself.  Returns TALLY_MEMORY, or fails as
- * opening the model does.  Local. */
+ * rank had such a host to itself.  Returns TALLY_MEMORY beyond a hard limit, and warns beyond the
+ * available memory.  Also fails as opening the model does.  Local. */
 tally_status memory_fit_check(const memory_job *job, const tally_comm *c);
 
 /* Whether a rank of that stage would leave no margin for the error of the plan. */
 bool memory_fit_is_tight(const memory_job *job, const tally_comm *c, size_t stage);
 
 typedef struct memory_limits {
-    bool of_host;         /* its memory, less a margin */
-    bool of_activations;  /* a size beyond which micro-batches are no faster */
-    bool only_if_refused; /* a run that memory_fit_check accepts has no limit */
+    bool of_host;        /* its memory, less a margin */
+    bool of_activations; /* a size beyond which micro-batches are no faster */
+    bool only_if_short;  /* no limit unless memory_fit_check would refuse or warn */
 } memory_limits;
 
 /* *max <- the largest micro-batch within the limits, or else the smallest useful one; UINT64_MAX if

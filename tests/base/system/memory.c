@@ -13,6 +13,19 @@ Test(memory, without_groups_it_is_that_of_the_machine)
     system_remove();
 }
 
+Test(memory, swap_raises_the_hard_limit_of_the_machine_but_not_of_a_group)
+{
+    const char *root = system_make();
+    system_put("/proc/meminfo", "MemTotal: 2000 kB\\nSwapTotal: 1000 kB\\n");
+    cr_assert(eq(u64, tally_memory_limit_below(root), 2000 * 1024));
+    cr_assert(eq(u64, tally_memory_hard_limit_below(root), 3000 * 1024));
+    system_put("/proc/self/cgroup", "0::/job\\n");
+    system_put("/sys/fs/cgroup/job/memory.max", "100000\\n");
+    system_put("/sys/fs/cgroup/job/memory.current", "99000\\n");
+    cr_assert(eq(u64, tally_memory_hard_limit_below(root), 100000));
+    system_remove();
+}
+
 Test(memory, the_tightest_group_of_version_2_counts)
 {
     const char *root = system_make();
@@ -80,12 +93,23 @@ Test(memory, an_oversized_request_is_refused_by_name)
         "activations of 32 rows take 1000000000 GB; this machine or its cgroup has ");
 }
 
+Test(memory, what_the_process_holds_counts_for_the_hard_limit)
+{
+    const uint64_t all = tally_memory_hard_limit();
+
+    cr_assert(tally_memory_allows(all / 2));
+    cr_assert(not(tally_memory_allows(all)));
+    expect_ok(tally_memory_check((double)all / 2, "weights"));
+    expect_fail(tally_memory_check((double)all, "weights"), MEMORY,
+                "this process holds");
+}
+
 Test(memory, ranks_share_the_limit)
 {
-    double all = (double)tally_memory_limit();
+    double all = (double)tally_memory_hard_limit();
 
     expect_ok(tally_memory_check(1e-6 * all, "weights"));
-    tally_memory_share(2000000);
+    tally_memory_share(2000000, true);
     expect_fail(tally_memory_check(1e-6 * all, "weights"), MEMORY,
                 "on each of 2000000 ranks");
 }
