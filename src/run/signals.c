@@ -2,8 +2,9 @@
  *
  *     SIGTERM, SIGINT, SIGHUP   once training begins: a request that the trainer reads
  *                               once a step; a second one of its kind ends the process,
- *                               as all do before.  SIGHUP may repeat, as it does from a
- *                               closed terminal; under nohup it is ignored
+ *                               as all do before.  SIGTERM may repeat for two seconds,
+ *                               and SIGHUP always, as it does from a closed terminal;
+ *                               under nohup it is ignored
  *     SIGUSR2                   the thread beside the ranks tells what each of them
  *                               does (comm/monitor/watch.c), any number of times; before there
  *                               is one the handler says so, and it answers later
@@ -19,11 +20,13 @@
 #include "tally/run.h"
 
 #include "base/stop.h"
+#include "base/system/clock.h"
 #include "base/system/rank_report.h"
 #include "comm/transport/mpi/launcher.h"
 
 #include <errno.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +39,22 @@ static void request(int number)
 {
     (void)number;
     tally_stop_request();
+}
+
+/* A scheduler signals all processes of a job, and a launcher passes its own signal on. */
+static void request_or_end(int number)
+{
+    static const double duplicate_seconds = 2;
+    static _Atomic double first;
+    const double now = tally_monotonic_seconds();
+    double earlier = 0;
+
+    request(number);
+    if (atomic_compare_exchange_strong(&first, &earlier, now) ||
+        now - earlier < duplicate_seconds)
+        return;
+    signal(number, SIG_DFL);
+    raise(number);
 }
 
 static void request_report(int number)
@@ -109,7 +128,7 @@ void tally_stop_on_signals(void)
     struct sigaction before;
 
     tally_report_on_signal();
-    answer(SIGTERM, request, SA_RESETHAND);
+    answer(SIGTERM, request_or_end, 0);
     answer(SIGINT, request, SA_RESETHAND);
     answer(SIGUSR1, request_both, SA_RESETHAND);
     if (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN)

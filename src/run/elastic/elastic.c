@@ -40,7 +40,6 @@
 
 #include <inttypes.h>
 #include <math.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -302,16 +301,6 @@ static void count_traffic(const elastic_run *e, tally_run *run)
     comm_usage_inherit(e->disks.keepers, run->comm);
 }
 
-/* A rank may get SIGTERM from a scheduler and again from mpirun; the second must not end it. */
-static void keep_stop_handler(void)
-{
-    struct sigaction action;
-
-    sigaction(SIGTERM, NULL, &action);
-    action.sa_flags &= (int)~SA_RESETHAND;
-    sigaction(SIGTERM, &action, NULL);
-}
-
 static tally_status while_idle(void *run)
 {
     return ((tally_run *)run)->held ? between_gradients(run) : TALLY_OK;
@@ -335,7 +324,6 @@ static tally_status open_copies(elastic_run *e, tally_run *run)
     const bool has_idle_ranks = run->comm != e->disks.comm;
     int holders = run->holders;
 
-    keep_stop_handler();
     TALLY_TRY(meet_idle_ranks(e, run));
     if (has_idle_ranks)
         TALLY_TRY(tally_broadcast(e->disks.comm, 0, &holders, sizeof holders));
