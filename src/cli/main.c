@@ -143,7 +143,8 @@ int main(int count, char **words)
     /* These two may start mpirun or be its remote shell, and are no ranks. */
     if (count < 2 || !word_matches(words[1], "launch cluster")) {
         tally_rank_report_start();
-        signal(SIGUSR2, SIG_IGN); /* a status request ends no command */
+        signal(SIGUSR2, SIG_IGN);        /* a status request ends no command */
+        child_mask_sigterm(SIG_UNBLOCK); /* Hydra passes its own mask on */
     }
     /* Before anything is read, so that a backtrace of reading words is shown too. */
     for (int i = 1; i < count; i++)

@@ -44,6 +44,36 @@ start 3 -n auto
 kill -TERM $job
 ends 75 "SIGTERM behind the rank wrapper"
 
+# As a scheduler does, and for longer than mpirun would wait.
+descendants() {
+    local pid
+    for pid in $(pgrep -P "$1"); do echo "$pid" && descendants "$pid"; done
+}
+start 4 -n 2
+# shellcheck disable=SC2046
+kill -TERM $job $(descendants $job)
+ends 75 "SIGTERM to all processes"
+
+# What cannot be prevented is not announced as a checkpoint.
+start 60 -n 1
+kill -TERM $job
+await grep -q "asking the ranks" err
+kill -KILL "$(descendants $job | tail -n 1)"
+wait $job
+(($? != 75)) && grep -q "killed before they reported a save" err && ! grep "after this step" err ||
+    fail "ranks that are killed during a stop: $(<err)"
+
+# A rank gets SIGTERM from the scheduler and from its launcher.  A later one ends it.
+for case in "2 0.2 75" "60 3 143"; do
+    read -r nap pause code <<<"$case"
+    rm -rf run err
+    "$TALLY" "${training[@]}" --trainer.nap "$nap" 2>err &
+    job=$!
+    await grep -qs " parameters" err
+    kill -TERM $job && sleep "$pause" && kill -TERM $job
+    ends "$code" "a second SIGTERM after $pause s"
+done
+
 for options in "-n 1" "-n 1 --elastic --host-timeout 60"; do
     start 3 $options
     [[ $options != *elastic* ]] || await grep -q "runs on" err

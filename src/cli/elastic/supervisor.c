@@ -308,6 +308,13 @@ static void take_failure(supervisor *s, const launch *l)
     finish(s, o->code);
 }
 
+/* The code of a stop would announce a checkpoint. */
+static void finish_unsaved(supervisor *s)
+{
+    history_add(&s->history, true, "the ranks have ended before they reported a save");
+    finish(s, 128 + signals_stop());
+}
+
 static void conclude(supervisor *s)
 {
     const launch l = s->launch;
@@ -325,6 +332,9 @@ static void conclude(supervisor *s)
                     s->hosts.at[l.first_host].entry.name, s->job.folder);
     if (kind == OUTCOME_FINISHED)
         finish(s, 0);
+    else if (signals_stop() && s->job.trains && l.phase == LAUNCH_TRAINING &&
+             kind != OUTCOME_STOPPED)
+        finish_unsaved(s);
     else if (l.lost_host && l.phase != LAUNCH_PREPARING)
         count_restart(s, TALLY_NETWORK);
     else if (kind == OUTCOME_INCOMPLETE)

@@ -19,6 +19,7 @@
 #include "cli/launch/wrapper.h"
 #include "cli/sync/sync.h"
 
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -138,6 +139,14 @@ static tally_status launch(const launch_request *r, int *code)
     return status;
 }
 
+/* Becomes Open MPI's daemon, which would kill the ranks on SIGTERM before they have saved. */
+static tally_status run_daemon(char *const *words)
+{
+    if (!*words) return TALLY_FAIL(OPTION, "--daemon is internal");
+    child_mask_sigterm(SIG_BLOCK);
+    program_exec(words);
+}
+
 static tally_status dispatch(size_t count, char *const *words, int *code)
 {
     const char *role = count ? words[0] : "";
@@ -146,6 +155,7 @@ static tally_status dispatch(size_t count, char *const *words, int *code)
 
     if (strcmp(role, "--rank") == 0) return wrapper_run(words + 1, code);
     if (strcmp(role, "--shell") == 0) return shell_proxy(count - 1, words + 1);
+    if (strcmp(role, "--daemon") == 0) return run_daemon(words + 1);
     if (strcmp(role, "--status") == 0) return monitor_status(words + 1);
     if (strcmp(role, "--sync-pipe") == 0) return sync_pipe(words + 1, code);
     if (strcmp(role, "--sync-host") == 0) return sync_host_command(words + 1);

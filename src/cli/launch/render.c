@@ -184,6 +184,22 @@ static void add_open_mpi_variables(const rendering *r)
                 list.n ? (const char *)list.at : "", value);
 }
 
+/* Slurm sends SIGTERM to the daemons too, so `tally launch --daemon` starts them.  Open MPI splits
+ * that command at blanks. */
+static void protect_daemons(const rendering *r, bool five)
+{
+    const launch_plan *p = r->plan;
+
+    if (!allocation_in_slurm() || !p->has_remote || p->uses_proxy ||
+        !(p->is_supervised || (p->saves_on_stop && p->request->is_tally)) ||
+        strchr(p->request->tally, ' ') || request_option(p->request, "launch-agent") ||
+        launcher_parameter(&p->launcher, "orte_launch_agent prte_launch_agent", NULL))
+        return;
+    command_add(r->variables, "%s_launch_agent=%s launch --daemon %s",
+                five ? "PRTE_MCA_prte" : "OMPI_MCA_orte", p->request->tally,
+                five ? "prted" : "orted");
+}
+
 static void render_open_mpi(const rendering *r)
 {
     const launch_plan *p = r->plan;
@@ -200,6 +216,7 @@ static void render_open_mpi(const rendering *r)
     add_hosts(r);
     add_open_mpi_network(r, five);
     add_open_mpi_variables(r);
+    protect_daemons(r, five);
 }
 
 /* ---- Hydra ---- */

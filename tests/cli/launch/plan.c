@@ -227,6 +227,22 @@ Test(plan, hosts_that_differ_only_in_their_domain_stay_apart)
     has("PRTE_MCA_prte_keep_fqdn_hostnames=1");
 }
 
+Test(plan, the_daemons_of_a_slurm_job_outlive_sigterm_while_it_trains)
+{
+    setenv("SLURM_JOB_ID", "1", 1);
+    setenv("SLURM_JOB_NODELIST", "a", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A "," B " train"));
+    has("OMPI_MCA_orte_launch_agent=");
+    has(" launch --daemon orted");
+    expect_ok(render(LAUNCHER_OPEN_MPI_5, "--host " A "," B " train"));
+    has("PRTE_MCA_prte_launch_agent=");
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A "," B " ./program"));
+    lacks("--daemon");
+    setenv("OMPI_MCA_orte_launch_agent", "own", 1);
+    expect_ok(render(LAUNCHER_OPEN_MPI_4, "--host " A "," B " train"));
+    lacks("--daemon");
+}
+
 static void render_host_file(launcher_kind kind, const char *text)
 {
     char arguments[64];

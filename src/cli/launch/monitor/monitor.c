@@ -4,6 +4,9 @@
  * for as long as TCP tries, 15 minutes, although the ranks have ended.  After a rank has failed, that
  * of Open MPI 4 sometimes deadlocks in PMIx_server_finalize.
  *
+ * A scheduler sends SIGTERM to all processes of a job, and mpirun would then kill the ranks before
+ * they have saved.  So it runs with that signal blocked, and SIGHUP ends it.
+ *
  * Under a plain mpirun, the parameters oob_tcp_keepalive_time, _intvl and _probes shorten the wait
  * for a lost host. */
 
@@ -126,6 +129,15 @@ tally_status monitor_status(char *const *words)
     return TALLY_FAIL(NETWORK, "no rank of the job runs on its first host now");
 }
 
+/* SIGTERM may also have reached a part of the launcher that kills the ranks, so only they can
+ * announce a checkpoint then. */
+static const char *describe_stop(const monitor *m)
+{
+    if (m->stop_sent != SIGUSR1) return "stopping; training has not begun";
+    if (signals_stop() == SIGTERM) return "terminated; asking the ranks to stop";
+    return "stopping after this step; Ctrl-C now ends the job at once";
+}
+
 /* SIGUSR1 is the one signal that every mpirun passes on without killing the ranks.  They save at the
  * first and die of the second.  Before they train they have nothing to save, and need not go on
  * loading. */
@@ -134,14 +146,10 @@ static void stop_training(monitor *m)
     if (!m->stop_sent && signals_stop()) {
         const bool saves = m->reports.training || !m->plan->reports_training;
 
-        m->stop_sent = saves || signals_stop() == SIGUSR1 ? SIGUSR1 : SIGTERM;
+        m->stop_sent = saves || signals_stop() == SIGUSR1 ? SIGUSR1 : SIGHUP;
         m->is_stop_pending = true;
         m->stop_time = tally_running_seconds();
-        fputs(
-            m->stop_sent == SIGUSR1
-                ? "tally launch: stopping after this step; Ctrl-C now ends the job at once\n"
-                : "tally launch: stopping; training has not begun\n",
-            stderr);
+        fprintf(stderr, "tally launch: %s\n", describe_stop(m));
     }
     if (m->is_stop_pending && (m->stop_sent != SIGUSR1 || find_launcher(m))) {
         signal_launcher(m, m->stop_sent);
@@ -177,7 +185,7 @@ static void forward_signals(monitor *m)
 static int interrupted_code(const monitor *m)
 {
     if (m->is_forced) return 128 + signals_forced();
-    return m->stop_sent == SIGTERM ? 128 + signals_stop() : 0;
+    return m->stop_sent == SIGHUP ? 128 + signals_stop() : 0;
 }
 
 /* ---- output ---- */
@@ -328,6 +336,9 @@ static int exit_code(const monitor *m)
     const int code = m->mpirun.code;
 
     if (interrupted_code(m) && code != TALLY_STOPPED) return interrupted_code(m);
+    /* srun has a code of its own for a job that is canceled, even if its ranks have saved. */
+    if (m->stop_sent && reports_exit_code(&m->reports) == TALLY_STOPPED)
+        return TALLY_STOPPED;
     if (code) return code;
     /* Hydra's 0 says nothing after a signal, and a host without Tally sends no report. */
     if (launcher_is_hydra(&m->plan->launcher) && reports_exit_code(&m->reports) < 0) {
@@ -390,7 +401,10 @@ tally_status monitor_run(const launch_plan *p, const command_line *command, int 
     /* In its own session, Hydra would read the terminal even from the background. */
     if (p->saves_on_stop && isatty(STDIN_FILENO))
         (void)!freopen("/dev/null", "r", stdin);
-    const tally_status status = child_start(&m.mpirun, command, CHILD_ERROR, SIGTERM);
+    const tally_status status =
+        p->saves_on_stop
+            ? child_start_protected(&m.mpirun, command, CHILD_ERROR, SIGHUP)
+            : child_start(&m.mpirun, command, CHILD_ERROR, SIGTERM);
 
     if (!status) {
         *code = await_end(&m);
@@ -398,6 +412,10 @@ tally_status monitor_run(const launch_plan *p, const command_line *command, int 
         child_kill(&m.messenger);
         if (m.mpirun.error >= 0) close(m.mpirun.error);
         if (m.notices.n && *code != TALLY_STOPPED) fputs(m.notices.at, stderr);
+        if (*code && m.reports.training && m.stop_sent && !m.is_forced &&
+            reports_exit_code(&m.reports) < 0)
+            fputs("tally launch: the ranks were killed before they reported a save\n",
+                  stderr);
         if (*code && m.log.n) advise_on_failure(p, m.log.at);
     }
     if (m.file >= 0) close(m.file);
