@@ -22,6 +22,7 @@
 #include "run/health/reproducibility.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/setup/resume/first_start.h"
 #include "run/training/team.h"
 #include "run/usage.h"
 #include "tools/console/arguments.h"
@@ -38,12 +39,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { RARE_FLAGS = 2 }; /* the first of the table, which only --help-all shows */
+
 typedef struct job {
     cli_failure *failure;
     bool help, help_all, dry, json, quiet;
-    const char *resume;     /* a run folder or a checkpoint; NULL */
-    const tally_run *given; /* what the words say, resolved, not opened */
-    uint64_t stored_ranks;  /* of the resumed run, if its global batch stays; else 0 */
+    const char *resume; /* a run folder or a checkpoint; NULL */
+    const char *auto_resume;
+    const char *output_of_resume; /* if the command gives both; else NULL */
+    const tally_run *given;       /* what the words say, resolved, not opened */
+    uint64_t stored_ranks; /* of the resumed run, if its global batch stays; else 0 */
     resumed_batch stored_batch;
     bool ranks_assumed; /* by a dry run */
     tally_status asked; /* of reading the words; agreed on once there are ranks */
@@ -71,6 +76,12 @@ static tally_status read_manifest(job *j, tally_run *run)
 /* run->options <- manifest, run file and words, in rising order. */
 static tally_status resolve(job *j, tally_run *run)
 {
+    /* The supervisor of an elastic job has looked for the run on all hosts. */
+    const bool decides = j->dry || !supervision_find().launch;
+
+    TALLY_TRY(first_start_auto_resume(run, j->auto_resume, decides, &j->resume));
+    if (decides && j->resume) j->output_of_resume = first_start_output(run);
+    if (decides) TALLY_TRY(first_start_decide(run, &j->resume));
     if (!j->resume) return request_prepare(run);
     TALLY_TRY(read_manifest(j, run));
     return plan_resolve(run);
@@ -120,6 +131,8 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     cli_facts facts;
 
     TALLY_TRY(cli_meet(c, j->asked));
+    if (j->output_of_resume)
+        TALLY_TRY(first_start_agree(c, j->output_of_resume, !j->resume));
     TALLY_TRY(tally_agree(c, tally_config_check(j->given, c->size)));
     if (j->network.link && c->nodes <= 1 && c->rank == 0)
         fputs("tally: warning: --link has no effect, since all ranks are on one host\n",
@@ -262,7 +275,8 @@ static tally_status start(job *j, const cli_grammar *grammar, int count,
     j->asked = cli_arguments_read(grammar, count, words, &run);
     if (j->help || j->help_all) {
         tally_config_close(&run);
-        cli_help_train(stdout, grammar->flags + !j->help_all, j->help_all);
+        cli_help_train(stdout, grammar->flags + (j->help_all ? 0 : RARE_FLAGS),
+                       j->help_all);
         return TALLY_OK;
     }
     elastic_warn_if_hidden();
@@ -282,16 +296,18 @@ static tally_status run_train(cli_failure *failure, int count, char *const *word
 {
     job j = {.failure = failure};
     const cli_flag flags[] = {
-        CLI_PLUGIN_FLAG, /* first, because only --help-all shows it */
-        {"resume",   &j.resume, NULL,        "DIR",
-                                                        "continue the run or checkpoint in DIR, there or in a new --output"        },
-        {"dry-run",  NULL,      &j.dry,      NULL,
-                                                        "make the checks of the run and write nothing; print options and memory"   },
-        {"json",     NULL,      &j.json,     NULL,
-                                                        "print the result as one line of JSON on standard output"                  },
-        {"quiet",    NULL,      &j.quiet,    NULL,  "print only errors and warnings"},
+        CLI_PLUGIN_FLAG,
+        {"auto-resume", &j.auto_resume, NULL,        "DIR",
+          "continue the run in --output, or start it; DIR is the default of --output"        },
+        {"resume",      &j.resume,      NULL,        "DIR",
+          "continue the run or checkpoint in DIR, there or in a new --output"                },
+        {"dry-run",     NULL,           &j.dry,      NULL,
+          "make the checks of the run and write nothing; print options and memory"           },
+        {"json",        NULL,           &j.json,     NULL,
+          "print the result as one line of JSON on standard output"                          },
+        {"quiet",       NULL,           &j.quiet,    NULL,  "print only errors and warnings"},
         CLI_NETWORK_FLAGS(j.network),
-        {"help-all", NULL,      &j.help_all, NULL,  "show all options"              },
+        {"help-all",    NULL,           &j.help_all, NULL,  "show all options"              },
         CLI_LAST_FLAGS(&j.help),
     };
     cli_run_file file = elastic_run_file();

@@ -24,8 +24,8 @@ says "it runs on the CPU"
 grep -q '"vote' "$work/vote/manifest.json" || fail "the run folder does not name the exchange"
 [[ -s $work/trace.json && -s $work/trace-2.json ]] || fail "a model has no trace"
 
-runner 2 --compression topk:k=0.1 --out "$work/begin" --local-rank "$programs/gpu_program.py" begin "$work" ||
-    fail "begin: $(tail -n 30 "$work/out")"
+runner 2 --compression topk:k=0.1 --out "$work/begin" --resume "$work/begin" --local-rank \
+    "$programs/gpu_program.py" begin "$work" || fail "begin: $(tail -n 30 "$work/out")"
 runner 2 --codec topk:k=0.1 --resume "$work/begin" --output "$work/begin/" --checkpoint-every 2 --local-rank \
     "$programs/gpu_program.py" resume "$work" || fail "resume: $(tail -n 30 "$work/out")"
 [[ -s $work/begin/resume-1/manifest.json ]] || fail "the resumed run has no manifest"

@@ -135,11 +135,28 @@ static tally_status go_back(host_table *t, const json_t *current, json_t **manif
     return *manifest ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest");
 }
 
+/* No host has a manifest.  The run is missing only if all can say that they have no other part. */
+static tally_status start_anew(host_table *t, elastic_job *job)
+{
+    EACH_HOST(h, t)
+    {
+        if (h->listed && h->state != HOST_READY)
+            return TALLY_FAIL(NETWORK,
+                              "cannot tell whether host %s holds the run %s; to start "
+                              "without that host, leave out --resume",
+                              h->entry.name, job->folder);
+        if (holds_run(h) || progress_on(h) > 0) return TALLY_OK;
+    }
+    TALLY_TRY(job_start_anew(job));
+    return identity_resolve(t->history, job);
+}
+
 tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manifest)
 {
     const host *source = job->folder ? furthest_run(t) : NULL;
     json_auto_t *current = description_on(source);
 
+    if (job->resumes && !source && job->may_start) TALLY_TRY(start_anew(t, job));
     if (job->resumes && !source && !job->resume.changes_folder)
         return TALLY_FAIL(FILE,
                           "cannot resume %s: none of the hosts has its manifest.json",

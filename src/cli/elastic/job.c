@@ -12,6 +12,7 @@
 #include "run/elastic/support.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/setup/resume/first_start.h"
 #include "train/server/consistency/consistency.h"
 
 #include <inttypes.h>
@@ -149,6 +150,8 @@ static tally_status read_training(elastic_job *job)
                           MAX_RUN_FILE_BYTES);
     hash_command(job);
     job->resumes = resume && !dry;
+    job->may_start = job->resumes && first_start_is_allowed(&job->settings, resume);
+    if (job->may_start) resume = first_start_output(&job->settings);
     if (job->resumes) {
         TALLY_TRY(resume_point_find(&job->resume, resume, &job->settings, true));
         job->folder = job->resume.folder;
@@ -163,6 +166,23 @@ static tally_status read_training(elastic_job *job)
     return TALLY_FAIL(OPTION,
                       "--elastic continues from checkpoints, so tally train needs "
                       "--output DIR");
+}
+
+tally_status job_start_anew(elastic_job *job)
+{
+    command_line *c = &job->program;
+    size_t kept = job->plan->request->train_index;
+
+    for (size_t i = kept; i < c->count; i++)
+        if (strcmp(c->words[i], "--resume") == 0)
+            i++;
+        else if (!word_matches(c->words[i], "--resume=*"))
+            c->words[kept++] = c->words[i];
+    while (c->count > kept)
+        c->words[--c->count] = NULL;
+    job->resumes = false;
+    TALLY_TRY(request_prepare(&job->settings));
+    return take_options(job, NULL);
 }
 
 tally_status job_take_manifest(elastic_job *job, const char *manifest)

@@ -24,6 +24,7 @@ typedef struct elastic_job {
 
     /* The fields for a job of `tally train`: */
     bool trains, quiet, resumes;
+    bool may_start;     /* it resumes its own --output */
     const char *folder; /* NULL in a dry run */
     char command_hash[17];
     uint64_t ranks;         /* 0: not chosen yet */
@@ -44,6 +45,9 @@ typedef struct elastic_job {
 /* Close the job after a failure too. */
 tally_status job_open(elastic_job *job, const launch_plan *plan);
 void job_close(elastic_job *job);
+
+/* Makes a job that may_start the same job without --resume. */
+tally_status job_start_anew(elastic_job *job);
 
 /* Takes the options of a resumed run from the text of its manifest. */
 tally_status job_take_manifest(elastic_job *job, const char *manifest);

@@ -8,6 +8,7 @@
 #include "run/health/reproducibility.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/setup/resume/first_start.h"
 #include "tools/console/network/flags.h"
 #include "tools/console/plugin/flag.h"
 
@@ -15,9 +16,11 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
                            training_flags *flags, tally_run *request)
 {
     cli_network network = {0};
+    const char *auto_resume = NULL;
     /* clang-format off */
     const cli_flag table[] = {
         {.name = "resume", .text = &flags->resume},
+        {.name = "auto-resume", .text = &auto_resume},
         {.name = "dry-run", .set = &flags->dry},
         {.name = "json"},
         {.name = "quiet", .set = &flags->quiet},
@@ -34,6 +37,9 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
     *flags = (training_flags){0};
     TALLY_TRY(cli_arguments_read(&grammar, (int)(r->program.count - first),
                                  r->program.words + first, request));
+    /* An elastic job continues its run without --resume. */
+    TALLY_TRY(
+        first_start_auto_resume(request, auto_resume, !r->elastic, &flags->resume));
     if (!network.hosts && !network.ranks_per_host) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,
@@ -76,8 +82,10 @@ bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *reque
                        !training_read(p->request, file, &flags, request) && !flags.help;
 
     if (is_resolved && flags.resume)
-        is_resolved = uses_local_folder(p) &&
-                      !prepare_resumed(flags.resume, request, description);
+        is_resolved =
+            uses_local_folder(p) && !first_start_decide(request, &flags.resume);
+    if (is_resolved && flags.resume)
+        is_resolved = !prepare_resumed(flags.resume, request, description);
     else if (is_resolved)
         is_resolved = !request_prepare(request);
     tally_error_clear();

@@ -4,6 +4,7 @@
 
 #include "cli/sync/fetch/fetch.h"
 #include "cli/sync/files/run_state.h"
+#include "run/setup/resume/first_start.h"
 #include "run/weights/hub.h"
 
 #include <glob.h>
@@ -139,12 +140,22 @@ static tally_status open_record(sync_job *job)
     if (locked != TALLY_BUSY) TALLY_TRY(locked);
     if (!locked) TALLY_TRY(sync_adopt_all(&job->installation, key, folder));
     if (!*folder) disk_close(&job->run_lock);
-    if (sync_fetch_earlier(&job->plan->shell, key, NULL))
+    if (sync_fetch_earlier(&job->plan->shell, key, NULL)) {
+        const char *resume = job->inputs.resume;
+
+        if (job->inputs.may_start)
+            TALLY_TRY(first_start_decide(&job->inputs.run, &resume));
+        if (job->inputs.may_start && !resume)
+            return TALLY_FAIL(
+                NETWORK,
+                "%s holds no run here, but a host whose results cannot be fetched may have it; to start anew, give only --output",
+                folder);
         sync_say(
             "WARNING: continuing without the results of some hosts%s",
-            job->inputs.resume
+            resume
                 ? "; if they have a newer checkpoint, its steps are repeated, and a later fetch puts it beside the run folder"
                 : "");
+    }
     /* Results only add files to the folder here, so this is where the run goes back. */
     if (job->inputs.point.command && !job->inputs.is_dry)
         TALLY_TRY(resume_point_apply(&job->inputs.point));

@@ -42,8 +42,16 @@ def _normalize(given: dict[str, Any]) -> dict[str, Any]:
     if options.get("resume") is True:
         if "output" not in options:
             raise TypeError("resume=True needs output=; or pass the run folder as resume")
-        options["resume"] = options.pop("output")
+        options["resume"] = options["output"]
     return options
+
+
+def _is_own_output(options: Mapping[str, Any]) -> bool:
+    return {"output", "resume"} <= set(options) and os.path.realpath(options["output"]) == os.path.realpath(options["resume"])
+
+
+def _has_run(folder: Path) -> bool:
+    return (folder / "manifest.json").exists() or any(folder.glob("checkpoints/step-*"))
 
 
 def _arguments(name: str, value: Any) -> list[str]:
@@ -113,9 +121,10 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     exports show class numbers instead; `tally.load` restores the labels.
 
     `output` keeps the run with a copy of the data, so train(resume=output) continues it; `resume` also takes one of
-    its checkpoints, and a new `output`.  Without either the run is deleted with the model.  An interrupt saves a
-    checkpoint, ends all ranks and raises KeyboardInterrupt; a second one does not wait for the checkpoint.  A failed
-    job raises TallyError with the command's message.
+    its checkpoints, and a new `output`.  With data, resume=True continues the run in `output`, or starts it if there is
+    none.  Without either the run is deleted with the model.  An interrupt saves a checkpoint, ends all ranks and raises
+    KeyboardInterrupt; a second one does not wait for the checkpoint.  A failed job raises TallyError with the command's
+    message.
     """
     if _torchrun.has_launcher():
         raise TallyError("tally.train starts its own ranks: run this program without a launcher, and pass ranks=N")
@@ -123,6 +132,13 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     if X is not None and "data" in options:
         raise TypeError("pass X or data, not both")
     X = options.pop("data", X)
+    # Without a run here, the data is prepared as for a new one.  The command decides whether it starts.
+    start = {}
+    if _is_own_output(options):
+        if X is None or _has_run(Path(options["output"])):
+            options["resume"] = options.pop("output")
+        else:
+            start["resume"] = options.pop("resume")
     if X is None and "resume" not in options:
         raise TypeError("pass the training data as X, or a run folder as resume")
     if ("label" in options) + ("target" in options) + isinstance(y, str) > 1:
@@ -150,7 +166,7 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     try:
         if is_in_memory:
             options = files.write(X, y, regression, is_label, options)
-        metrics = _job.run(_command(ranks, options), is_resumable=not is_temporary, explain=files.explain)
+        metrics = _job.run(_command(ranks, {**options, **start}), is_resumable=not is_temporary, explain=files.explain)
         model = Model(run)
         model.metrics = metrics
     except BaseException as error:

@@ -22,6 +22,7 @@
 #include "run/metrics/metrics.h"
 #include "run/plan/plan.h"
 #include "run/setup/reference.h"
+#include "run/setup/resume/first_start.h"
 #include "run/setup/setup.h"
 #include "train/observer.h"
 
@@ -29,12 +30,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* A command has decided this before its plan. */
+static tally_status start_if_missing(tally_run *run)
+{
+    const settings *s = run->config;
+    const char *folder = run->resume;
+
+    if (!folder || !first_start_output(run) || s->request.has_full_plan)
+        return TALLY_OK;
+    TALLY_TRY(tally_agree(run->comm, first_start_decide(run, &run->resume)));
+    return first_start_agree(run->comm, folder, !run->resume);
+}
+
 tally_status run_find_resumed(tally_run *run)
 {
     resume_point *p = &run_internals_of(run)->resume;
     json_auto_t *description = NULL;
     bool is_pending;
 
+    TALLY_TRY(start_if_missing(run));
     if (!run->resume) return TALLY_OK;
     /* The point has a hash of the resolved settings.  They may need the stored options to be valid. */
     if (plan_resolve(run)) tally_error_clear();

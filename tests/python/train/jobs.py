@@ -43,6 +43,16 @@ class Jobs(Case):
             np.testing.assert_array_equal(model.predict(x), whole.predict(x))
             self.assertEqual((sorted(run.glob("data/*")), model.labels.dtype), (files, bool))
 
+    def test_one_call_starts_and_resumes(self):
+        options = dict(model="softmax", schedule="constant", warmup=0, lr=0.01)
+        whole = train(X, Y > 0, steps=20, **options)
+        for run, resume in (("a", True), ("b", "./b/")):
+            self.assertRaisesRegex(tally.TallyError, "holds no run", train, output=run, resume=resume)
+            for steps in (10, 20):
+                model = train(X, Y > 0, output=run, resume=resume, steps=steps, **options)
+            np.testing.assert_array_equal(model.predict(X), whole.predict(X))
+            self.assertEqual(model.labels.dtype, bool)
+
     def test_going_back(self):
         whole = train(X, Y > 0, model="softmax", steps=20, checkpoint_every=10, output="run")
         checkpoint = self.folder / "run/checkpoints/step-000000000010"

@@ -64,6 +64,22 @@ static tally_status resume(const char *folder, int steps)
     return status;
 }
 
+Test(policy, a_program_starts_a_missing_run_in_its_output_but_no_damaged_one)
+{
+    char path[TALLY_PATH_MOST];
+
+    open_folders();
+    expect_ok(resume(out, 2));
+    expect_ok(resume(out, 4));
+    expect_ok(tally_checkpoint_path(path, out, 4, ""));
+    cr_assert(tally_file_exists(path));
+    expect_ok(tally_path(path, "%s/checkpoints", out));
+    cr_assert(eq(int, rename(path, aside), 0));
+    expect_ok(tally_path(path, "%s/manifest.json", out));
+    cr_assert(eq(int, unlink(path), 0));
+    expect_fail(resume(out, 4), FILE, "holds no run");
+}
+
 Test(policy, a_program_goes_back_to_a_checkpoint_once)
 {
     char settings[512], second[TALLY_PATH_MOST], path[TALLY_PATH_MOST];

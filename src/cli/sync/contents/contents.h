@@ -36,6 +36,7 @@ typedef struct sync_inputs {
     const char *script; /* of Python, or NULL */
     const char *resume;
     resume_point point; /* of tally train --resume */
+    bool may_start;     /* that names its output too */
     bool is_dry;
     tally_run run; /* the options of train or tune */
     /* Triples: an absolute argument that does not exist here, its real path, and its kind for host.sh. */

@@ -15,6 +15,7 @@
 #include "run/config/precedence.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/setup/resume/first_start.h"
 #include "run/weights/adapter_folder.h"
 #include "run/weights/hub.h"
 #include "tools/console/arguments.h"
@@ -149,14 +150,16 @@ static tally_status read_arguments(sync_inputs *in, const char *command,
 
 static tally_status read_training(sync_inputs *in)
 {
+    const char *auto_resume = NULL;
     bool help = false;
     const cli_flag flags[] = {
-        {.name = "resume",   .text = &in->resume},
-        {.name = "dry-run",  .set = &in->is_dry },
-        {.name = "json",     .set = NULL        },
-        {.name = "quiet",    .set = NULL        },
-        {.name = "link",     .value = "LINK"    },
-        {.name = "help-all", .set = &help       },
+        {.name = "resume",      .text = &in->resume },
+        {.name = "auto-resume", .text = &auto_resume},
+        {.name = "dry-run",     .set = &in->is_dry  },
+        {.name = "json",        .set = NULL         },
+        {.name = "quiet",       .set = NULL         },
+        {.name = "link",        .value = "LINK"     },
+        {.name = "help-all",    .set = &help        },
         CLI_PLUGIN_FLAG,
         CLI_LAST_FLAGS(&help),
     };
@@ -165,6 +168,7 @@ static tally_status read_training(sync_inputs *in)
     TALLY_TRY(read_arguments(in, "tally train", flags));
     if (help)
         return TALLY_FAIL(OPTION, "see tally train --help and tally launch --help");
+    TALLY_TRY(first_start_auto_resume(&in->run, auto_resume, true, &in->resume));
     const setting *out =
         in->run.config ? tally_settings_winner(in->run.config, "out") : NULL;
     const char *folder = in->resume           ? in->point.folder
@@ -172,8 +176,11 @@ static tally_status read_training(sync_inputs *in)
                                               : NULL;
 
     if (!folder) return TALLY_OK;
+    in->may_start = first_start_is_allowed(&in->run, in->resume);
     if (in->resume)
-        TALLY_TRY(resume_point_find(&in->point, in->resume, &in->run, true));
+        TALLY_TRY(resume_point_find(
+            &in->point, in->may_start ? first_start_output(&in->run) : in->resume,
+            &in->run, true));
     TALLY_TRY(location_check_folder(folder));
     TALLY_TRY(file_set_add_parents(&in->files, folder, in->folder));
     if (realpath(".", here) && path_is_within(here, in->folder))
@@ -231,12 +238,14 @@ static tally_status resolve(sync_inputs *in)
     char real[TALLY_PATH_MOST];
     bool is_pending;
 
+    if (in->may_start) TALLY_TRY(file_set_add_parents(&in->files, in->resume, real));
+    if (in->may_start) TALLY_TRY(first_start_decide(&in->run, &in->resume));
     if (!in->resume) return request_prepare(&in->run);
     if (in->tunes) return resolve_resumed_search(in);
     TALLY_TRY(resume_point_read(&in->point, &description, &is_pending));
     /* The hosts need the links on the way to the checkpoint, and in a dry run its files. */
     if (is_pending) TALLY_TRY(add_input(in, in->point.checkpoint));
-    if (!in->point.changes_folder)
+    if (!in->point.changes_folder && !in->may_start)
         TALLY_TRY(file_set_add_parents(&in->files, in->resume, real));
     TALLY_TRY(request_prepare_resumed(&in->run, in->resume, description));
     return resume_point_mark(&in->point, &in->run);

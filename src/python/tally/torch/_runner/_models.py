@@ -15,6 +15,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
+import numpy as np
 import torch
 import torch.distributed as dist
 from torch.distributed.algorithms.ddp_comm_hooks import default_hooks
@@ -40,9 +41,23 @@ class _Model:
         self.hook.forget_parameters()
 
 
+def _resumes_in_place(flags: argparse.Namespace) -> bool:
+    return bool(flags.out) and os.path.realpath(flags.out) == os.path.realpath(flags.resume)
+
+
+def _may_exist(*parts: str) -> bool:
+    """What cannot be read is not missing."""
+    try:
+        os.lstat(os.path.join(*parts))
+    except OSError as error:
+        return not isinstance(error, FileNotFoundError)
+    return True
+
+
 def _metrics_folder(flags: argparse.Namespace) -> str:
     """A run that resumes in its own folder writes the new manifest and metrics to a subfolder."""
-    if os.path.realpath(flags.out) != os.path.realpath(flags.resume):
+    if not _resumes_in_place(flags) or not any(_may_exist(flags.out, name)
+                                               for name in ("manifest.json", "metrics.jsonl", "exchange")):
         return str(flags.out)
     paths = (os.path.join(flags.out, f"resume-{number}") for number in itertools.count(1))
     return next(path for path in paths if not os.path.exists(path))
@@ -68,9 +83,14 @@ class Models:
         self._by_ddp: weakref.WeakKeyDictionary[DistributedDataParallel, _Model] = weakref.WeakKeyDictionary()
         self._training: list[_Model] = []  # by first backward pass, which is alike on all ranks
         self.count, self.has_exchanged = 0, False
+        self._restores = False
         if flags.resume:
-            self._comm.agree(None if os.path.isdir(flags.resume)
+            has_state = not _resumes_in_place(flags) or _may_exist(flags.out, "exchange")
+            self._restores = bool(self._comm.all_reduce(np.array([float(has_state)]))[0])
+            self._comm.agree(None if os.path.isdir(flags.resume) or not self._restores
                              else f"--resume: {flags.resume} is not a folder")
+            if not self._restores and _may_exist(flags.out, "manifest.json"):
+                warn(f"--resume: {flags.out} has no state of an exchange yet, so that starts anew")
             if flags.out:
                 self._options = {**options, "out": self._comm.broadcast_object(_metrics_folder(flags))}
         for name in ("__init__", "__setstate__"):
@@ -102,7 +122,7 @@ class Models:
         self.count += 1
         names = {parameter: name for name, parameter in ddp.module.named_parameters()}
         model = _Model(self.count, Hook(names=names, **numbered(self._options, self.count)))
-        if self._flags.resume:
+        if self._restores:
             self._restore(model)
         self._by_ddp[ddp] = model
         weakref.finalize(ddp, model.drop).atexit = False
