@@ -10,22 +10,6 @@
 #SBATCH --open-mode=append
 #SBATCH --output=tally-%j.log
 
-# The run folder is the one that the arguments or the run file name; else RUN, or one for this job.
-run='' previous=''
-for word; do
-    case $previous in
-    -o | --output | --out | --resume) run=$word ;;
-    esac
-    case $word in
-    --output=* | --out=* | --resume=*) run=${word#*=} ;;
-    -*) ;;
-    *) [ -n "$run" ] || [[ ! -f $word || ($previous == --* && $word != *.ini) ]] ||
-        run=$(sed -nE 's/^\s*out(put)?\s*[=:]\s*"?([^";#]*[^";#[:space:]]).*/\2/p' "$word") ;;
-    esac
-    previous=$word
-done
-[ -n "$run" ] || { run=${RUN:-runs/$SLURM_JOB_ID} && set -- "$@" --output "$run"; }
-
 # --no-kill keeps the allocation when a node fails.  If that node runs this script, Slurm queues the job again, and
 # the same command resumes.  USR1, two minutes before the limit: a checkpoint, and exit code 75.
-exec "${TALLY:-tally}" launch --elastic train "$@"
+exec "${TALLY:-tally}" launch --elastic train --auto-resume "${RUN:-runs/$SLURM_JOB_ID}" "$@"

@@ -41,7 +41,7 @@ batch "env PATH=$work/bin $TALLY launch sh -c 'echo \$SLURMD_NODENAME \$SLURM_CP
 
 # submit SCRIPT ARGUMENTS...: its number in $id.
 submit() {
-    "$slurm" run sbatch "$top/launch/examples/$1" "${@:2}" >out || fail "$*: $(cat out)"
+    "$slurm" run env -u MPIEXEC sbatch "$top/launch/examples/$1" "${@:2}" >out || fail "$*: $(cat out)"
     id=$(sed 's/.* //' out)
 }
 
@@ -65,10 +65,10 @@ said() { "$TALLY" eval --checkpoint "$1" --json | field accuracy; }
 [ -n "$(said srun)" ] && [ "$(said srun)" = "$(said mpirun)" ] ||
     fail "job scripts: srun $(said srun), mpirun $(said mpirun)"
 
-# USR1, as --signal sends it: a checkpoint, and another turn that ends the run.
+# XCPU, as --signal sends it: a checkpoint, and another turn that ends the run.
 RUN=long submit train.sbatch run.ini --epochs 200 --quiet --checkpoint-every 5
 await test -e long/checkpoints
-"$slurm" run scancel --signal=USR1 "$id"
+"$slurm" run scancel --batch --signal=XCPU "$id"
 wait_for PENDING
 await has_started
 wait_for COMPLETED
@@ -77,6 +77,13 @@ whole=$(ranks 4 train --data digits --model mlp:hidden=64 --epochs 200 --exchang
     --threads 1 --quiet --out whole --json | field test_accuracy)
 [ -n "$whole" ] && [ "$(said long)" = "$whole" ] ||
     fail "in two turns $(said long), in one $whole"
+
+# A job that its user stops has saved, and stays stopped.
+RUN=stopped submit train.sbatch run.ini --trainer.nap 0.5
+await grep -qs " parameters" "tally-$id.log"
+"$slurm" run scancel --signal=USR1 "$id"
+wait_for FAILED
+"$slurm" run scontrol show job "$id" | grep -q "Restarts=0 .*ExitCode=75:" || fail "a stopped job: $(<"tally-$id.log")"
 
 # A process dies, and Slurm ends the others: another turn, on one node since the other is away.
 RUN=lost submit train.sbatch run.ini --epochs 200 --quiet --checkpoint-every 5

@@ -69,26 +69,64 @@ done
 expect 0 "has 2 nodes.*tally launch train" env SLURM_JOB_NUM_NODES=2 "$TALLY" train run.ini -o short
 [ -f short/manifest.json ] || fail "-o names no run folder"
 
-# follows WORDS ARGUMENTS...: each script gives train these words.
-ln -s /bin/echo bin/srun
-ln -sf /bin/echo bin/mpirun
+# Each script starts the run in the folder that its arguments name, and continues it after a requeue.
+install /dev/stdin bin/srun <<'END'
+#!/bin/bash
+while [[ $# -gt 0 && $1 != train ]]; do shift; done
+exec "$PROGRAM" "$@"
+END
+install /dev/stdin bin/scontrol <<'END'
+#!/bin/sh
+echo "$*" >>requests
+END
+export PROGRAM=$TALLY SLURM_JOB_ID=7 PATH=$work/bin:$PATH
+batch() { TALLY=$work/bin/srun bash "$examples/$1.sbatch" "${@:2}"; }
+
+# follows FOLDER ARGUMENTS...
 follows() {
-    local script found
-    for script in "$examples"/*.sbatch; do
-        found=$(PATH=$work/bin:$PATH TALLY=echo SLURM_JOB_ID=7 SLURM_NTASKS=1 SLURM_CPUS_PER_TASK=1 bash "$script" "${@:2}")
-        [[ $found == *" train $1" ]] || fail "${script##*/} ${*:2}: $found"
+    local script
+    for script in train mpirun elastic; do
+        rm -rf "$1"
+        batch $script "${@:2}" 2>err && [ -f "$1/manifest.json" ] || fail "$script.sbatch ${*:2}: $(<err)"
+        expect 0 "resumed from step" batch $script "${@:2}"
     done
 }
 
-printf '%s\n' "output = mine ; a comment" >named.ini
-follows "run.ini --threads 3 --output runs/7" run.ini --threads 3
-follows "named.ini" named.ini
-follows "--output=mine run.ini" --output=mine run.ini
-follows "-o mine" -o mine
-follows "--resume mine" --resume mine
+printf '%s\n' "steps = 1" "output = mine ; a comment" >named.ini
+follows runs/7 run.ini --threads 1
+RUN=chosen follows chosen run.ini
+follows mine named.ini
+follows mine --output=mine run.ini
+follows branch --output branch --resume mine --steps 2
+expect 0 "resumed from step" batch train --resume mine
+[ ! -e requests ] || fail "a finished job is requeued"
 
-# After a requeue, a run that branched from another goes on in its own folder.
-mkdir new && : >new/manifest.json
-found=$(PATH=$work/bin:$PATH TALLY=echo SLURM_CPUS_PER_TASK=1 bash "$examples/train.sbatch" --output new --resume old)
-[[ $found == *" --resume new" ]] || fail "a requeued branch: $found"
+# requeues REQUEST CODE SIGNAL...: with these signals to the script, the ranks end with that code.
+install /dev/stdin ranks <<'END'
+#!/bin/bash
+trap 'sleep 0.3; exit $CODE' USR1
+touch ready
+[ -n "$SIGNALS" ] || exit "$CODE"
+for _ in {1..1200}; do sleep 0.1; done
+END
+requeues() {
+    rm -f ready && : >requests
+    PROGRAM=$work/ranks CODE=$2 SIGNALS=${*:3} bash "$examples/train.sbatch" run.ini &
+    local job=$! signal
+    await test -e ready
+    for signal in "${@:3}"; do await catches $job 15 && kill "-$signal" $job; done
+    wait $job
+    (($? == $2)) && [[ $(<requests) == "$1" ]] || fail "code $2 after '${*:3}': the requests are '$(<requests)'"
+}
+
+grep -q -- "--signal=B:XCPU@" "$examples/train.sbatch" || fail "train.sbatch has another signal for its time limit"
+requeues "requeue 7" 75 XCPU
+SLURM_ARRAY_JOB_ID=7 SLURM_ARRAY_TASK_ID=3 requeues "requeue 7_3" 75 XCPU
+requeues "" 7 XCPU
+requeues "" 75
+requeues "" 75 USR1
+requeues "" 75 TERM
+requeues "" 75 XCPU TERM
+requeues "requeue 7" 137
+SLURM_RESTART_COUNT=5 requeues "" 137
 finish
