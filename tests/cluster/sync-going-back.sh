@@ -27,4 +27,11 @@ for step in 20 40; do
 done
 has_steps new "20 30 40"
 has_steps run "20 30"
+
+# One command starts a run and continues it.
+for step in 0 10; do
+    launch 0 "${hosts[@]}" train "${training[@]}" --steps $((step + 10)) --output "$PWD/both" --resume "$PWD/./both"
+    said $((step > 0)) "resumed from step"
+done
+has_steps both "10 20"
 finish
