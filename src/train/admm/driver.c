@@ -279,7 +279,13 @@ tally_status admm_train(tally_run *run)
 
     run->learner->control.barrier = (trainer_barrier){wait_for_all, run};
     if (!status) status = choose_lag(l, run);
-    if (!status && has_lost_variables(a) && run->step < run->steps)
+    const bool is_lost = has_lost_variables(a);
+
+    if (a->o->variant != ADMM_RELEASED && !is_lost) { /* a resume may change them */
+        a->scalars->nu = a->o->nu;
+        a->scalars->rho = a->o->rho;
+    }
+    if (!status && is_lost && run->step < run->steps)
         status = recompute_variables(a, run->step);
     else if (!status && resumed && run->step < run->steps && !a->method->sequential)
         status = admm_meet(a);
