@@ -11,6 +11,7 @@
 
 #include "data/files/checksums.h"
 
+#include "base/file.h"
 #include "base/mirror.h"
 #include "base/scalar.h"
 #include "base/status.h"
@@ -132,6 +133,8 @@ typedef struct comparison {
     const tally_file_list *files;
     const json_t *now, *stored;
     char *sentence;
+    const char
+        *replaced; /* the stored path of a single file that has another now, or NULL */
 } comparison;
 
 /* How far sum i of the list has moved. */
@@ -143,6 +146,17 @@ static uint32_t difference(const comparison *c, size_t i)
     memcpy(stored, tally_json_text_at(c->stored, "checksums") + i * SUM_DIGITS,
            SUM_DIGITS);
     return (uint32_t)(strtoul(now, NULL, 16) - strtoul(stored, NULL, 16));
+}
+
+static void describe_file(const comparison *c, const char *path)
+{
+    if (!tally_file_exists(path))
+        snprintf(c->sentence, TALLY_FILE_MESSAGE_MAX, "%.400s is missing", path);
+    else if (c->replaced)
+        snprintf(c->sentence, TALLY_FILE_MESSAGE_MAX,
+                 "%.250s differs from the run's %.250s", path, c->replaced);
+    else
+        snprintf(c->sentence, TALLY_FILE_MESSAGE_MAX, "%.400s has changed", path);
 }
 
 static bool compare_sums(const comparison *c)
@@ -161,9 +175,7 @@ static bool compare_sums(const comparison *c)
                  "several files from %.250s to %.250s have changed", path[0],
                  path[count - 1]);
         for (uint32_t k = 1; k <= count; k++)
-            if (k * sum == weighted)
-                snprintf(c->sentence, TALLY_FILE_MESSAGE_MAX, "%.400s has changed",
-                         path[k - 1]);
+            if (k * sum == weighted) describe_file(c, path[k - 1]);
         return true;
     }
     return false;
@@ -193,6 +205,11 @@ static bool compare_lists(const tally_file_record *r, const json_t *sets,
 {
     for (size_t i = 0; i < r->sets; i++)
         for (size_t split = 0; split < 3; split++) {
+            const char *stored = tally_json_text_at(r->set[i].stored, "path");
+            const bool is_other =
+                strcmp(stored, tally_mirror_original(r->set[i].path)) != 0;
+
+            c.replaced = r->set[i].is_file && is_other ? stored : NULL;
             c.files = &r->set[i].of[split];
             c.now = json_object_get(json_array_get(sets, i), tally_split_words[split]);
             c.stored = json_object_get(r->set[i].stored, tally_split_words[split]);

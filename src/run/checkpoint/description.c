@@ -14,6 +14,7 @@
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/model_copy.h"
+#include "run/data/stored_paths.h"
 #include "run/data/stored_source.h"
 
 #include <errno.h>
@@ -176,6 +177,7 @@ tally_status tally_description_find(json_t **description, const char *path)
     TALLY_TRY(find(&found, path));
     if (found) TALLY_TRY(tally_model_copy_use(found, path));
     if (found) TALLY_TRY(stored_source_find_in_run(found, path));
+    if (found) TALLY_TRY(stored_paths_resolve(found));
     *description = json_incref(found);
     return TALLY_OK;
 }

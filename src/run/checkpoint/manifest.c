@@ -17,6 +17,7 @@
 #include "run/checkpoint/saved_schema.h"
 #include "run/config/micro_batches.h"
 #include "run/config/precedence.h"
+#include "run/data/stored_paths.h"
 #include "run/internals.h"
 #include "run/setup/setup.h"
 #include "run/setup/sum_order.h"
@@ -59,6 +60,7 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     if (whole && job->shares) whole = run_store_shares(job->shares, manifest);
     if (whole && job->planned_batch)
         whole = json_object_set(manifest, PLANNED_BATCH_KEY, job->planned_batch) == 0;
+    if (whole) stored_paths_record(manifest);
     if (whole) whole = plugins_record(manifest);
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
 

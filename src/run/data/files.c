@@ -156,7 +156,7 @@ static tally_status report_change(run_files *f, const char *sentence,
     if (f->record.is_resumed)
         return TALLY_FAIL(
             MISMATCH,
-            "the run was trained on different data: %s; restore it, or start a new run with --init-from",
+            "the run was trained on different data: %s; restore it, name the run's data with --data, or start a new run from its weights with --init-from",
             sentence);
     tally_warnings_add(&f->record.warnings, "the run was trained on different data: %s",
                        sentence);

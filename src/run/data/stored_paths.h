@@ -1,0 +1,16 @@
+/* stored_paths.h — the relative paths of a stored run, seen from another directory.  Local. */
+
+#ifndef TALLY_RUN_DATA_STORED_PATHS_H
+#define TALLY_RUN_DATA_STORED_PATHS_H
+
+#include "tally/status.h"
+
+#include <jansson.h>
+
+/* Adds the working directory to a description, if it has a name in UTF-8. */
+void stored_paths_record(json_t *description);
+
+/* Makes a path in the options absolute if only the recorded directory has it. */
+tally_status stored_paths_resolve(json_t *description);
+
+#endif
