@@ -15,7 +15,7 @@ static const char *const verbs[] = {
     [TALLY_IMPLIES] = "implies", [TALLY_PROVIDES] = "provides",
     [TALLY_NEEDS] = "needs",     [TALLY_REJECTS] = "rejects",
     [TALLY_READS] = "reads",     [TALLY_IGNORES] = "ignores",
-    [TALLY_USES] = "uses",
+    [TALLY_USES] = "uses",       [TALLY_DEFINES] = "defines",
 };
 
 static bool are_equal(tally_substring a, tally_substring b)
@@ -58,7 +58,7 @@ static tally_clause parse(tally_substring line)
             clause.words.length = i;
         }
     for (tally_substring rest = clause.words; tally_substring_next(&rest, &word);)
-        for (tally_verb v = TALLY_IMPLIES; v <= TALLY_USES; v++) {
+        for (tally_verb v = TALLY_IMPLIES; v <= TALLY_DEFINES; v++) {
             if (!tally_substring_is(word, verbs[v])) continue;
             if (strncmp(line.at, "if ", 3) == 0)
                 clause.conditions =

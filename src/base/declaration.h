@@ -21,7 +21,8 @@ typedef enum tally_verb {
     TALLY_REJECTS,
     TALLY_READS,
     TALLY_IGNORES,
-    TALLY_USES
+    TALLY_USES,
+    TALLY_DEFINES /* for a resume; see run/resume/changes.h */
 } tally_verb;
 
 /* One line of a declaration: [if CONDITIONS] VERB WORDS [: REASON] */

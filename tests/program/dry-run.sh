@@ -58,7 +58,7 @@ refused_alike --probe noise:rows=8
 # These depend on the run folder, which stays as it is.
 train "${text[@]}" --output stored || fail "no run to resume"
 refused_alike --resume stored --steps 4 --batch-size 3
-refused_alike --resume stored --steps 4 --optimizer sgd
+refused_alike --resume stored --steps 4 --model.hidden 7
 refused_alike "${text[@]}" --output stored
 rm stored/lock
 find stored -printf '%p %s %T@\n' >before

@@ -85,7 +85,8 @@ holds "$(nested options bucket <out) == 100" "a given bucket after a resume"
 # Derived levels give way to a flag that needs each rank's message, and given ones do not.
 has_levels 2 ranks=4 --compression bf16
 train ranks=4 --resume run --steps 2 --aggregate median
-[[ $(nested options exchange <out) == *levels=1 ]] || fail "the median has $(nested options exchange <out)"
+[[ $(nested options exchange <out) == gather:* && $(nested options exchange <out) != *levels=2* ]] ||
+    fail "the median has $(nested options exchange <out)"
 has_levels 2 ranks=4 --compression bf16 --exchange.levels 2
 expect 2 "needs the message of each rank" "$TALLY" train --comm sim:ranks=4 --resume run --steps 2 --aggregate median
 

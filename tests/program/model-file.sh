@@ -21,8 +21,8 @@ ranks 2 train $options --model file:path=net.txt --epochs 2 --out run >/dev/null
 
 # Another net under the same name is not read, unless it is asked for.
 echo "dense" >net.txt
-expect 8 "dense1.weight" ranks 2 train --resume run --model file:path=net.txt --epochs 4
-expect 8 "dense1.weight" ranks 2 train --resume run --model.path net.txt --epochs 4
+expect 8 "cannot change --model.lines" ranks 2 train --resume run --model file:path=net.txt --epochs 4
+expect 8 "cannot change --model.lines" ranks 2 train --resume run --model.path net.txt --epochs 4
 rm net.txt
 half=$(ranks 2 train --resume run --epochs 4 --quiet --json | field final_weights_xxh3)
 [ -n "$half" ] && [ "$half" = "$whole" ] || fail "whole $whole, resumed without the file $half"

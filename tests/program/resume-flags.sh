@@ -76,24 +76,11 @@ begin --data digits --model mlp:hidden=8 --global-batch-size 32 --batch-size 8 -
 train --resume run --global-batch-size 32 --steps 4
 has batch 8 "the micro-batches of a repeated global batch size"
 
-# ---- the state of another optimizer, with the same names, gets one warning ----
-
-begin --data digits --model mlp:hidden=8x8 --optimizer muon --steps 2
-train --resume run --steps 3 --optimizer.beta 0.7
-! grep -q "continues with the state" err || fail "a warning for another option of the same optimizer: $(<err)"
-train --resume run --steps 4 --optimizer adamw
-grep -q "adamw continues with the state of muon.*--init-from" err || fail "no warning for another optimizer: $(<err)"
-train --resume run --steps 5
-! grep -q "continues with the state" err || fail "the warning is repeated: $(<err)"
-
 # ---- a flag that cannot take effect is refused ----
 
 refused() { expect 8 "$1" "$TALLY" train --resume run --threads 1 --quiet "${@:2}"; }
 begin --data digits --model mlp:hidden=8 --steps 2 --batch-size 16
 refused "global batch size" --batch-size 16 --accumulate 2
-refused "saved with another strategy, compression or optimizer" --optimizer sgd
-refused "saved with another strategy, compression or optimizer" --strategy powersgd
-refused "saved with another strategy, compression or optimizer" --exchange gather --compression topk
 mv run base
 mkdir -p old/parts/{train,test}
 for name in train/0 train/1 test/0; do
@@ -101,11 +88,11 @@ for name in train/0 train/1 test/0; do
         >old/parts/$name.csv
 done
 begin --data old/parts --target y --model mlp:hidden=8 --steps 2
-refused "data.ignore cannot change" --data.ignore b
-refused "data.scale cannot change" --data.scale none
-refused "data.target cannot change" --target a
+refused "cannot change --data.ignore from" --data.ignore b
+refused "cannot change --data.scale from" --data.scale none
+refused "cannot change --data.target from" --target a
 refused "did not start from base" --init-from base
-refused "model.init cannot change" --model.init he
+refused "cannot change --model.init from" --model.init he
 train --resume run --target 3 --data.scale auto
 
 # ---- the data or the run has moved ----

@@ -82,7 +82,7 @@ expect 0 "reset on rank 2: error feedback" ranks 3 train --resume "$work/run"
 # Another model, and a newest checkpoint that was altered.
 rm -rf "$work/run"
 ranks 2 train $small --checkpoint-every 10 --steps 25 --out "$work/run" >/dev/null
-expect 8 "dense1.weight" ranks 2 train --resume "$work/run" --model mlp:hidden=25
+expect 8 "cannot change --model.hidden from .* to 25" ranks 2 train --resume "$work/run" --model mlp:hidden=25
 newest=$(ls -d "$work"/run/checkpoints/step-* | tail -n 1)
 before=$(ls -d "$work"/run/checkpoints/step-* | head -n 1)
 

@@ -470,10 +470,12 @@ static void close(tally_source *s)
  * of gamlp, but as an mlp, so that a key such as --model.hidden 64x64 applies as with other data. */
 #define TEN_LAYERS "model=mlp:hidden=100x100x100x100x100x100x100x100x100"
 
-static const char declaration[] = "provides graph_nodes unscaled_features\n"
-                                  "if layer_stages implies " TEN_LAYERS "\n"
-                                  "if pipeline implies " TEN_LAYERS ",init=he\n"
-                                  "model=mlp:hidden=100,init=he";
+static const char declaration[] =
+    "provides graph_nodes unscaled_features\n"
+    "defines start label ignore words numbers fill alike words_most embed min_frequency buckets dates scale features\n"
+    "if layer_stages implies " TEN_LAYERS "\n"
+    "if pipeline implies " TEN_LAYERS ",init=he\n"
+    "model=mlp:hidden=100,init=he";
 
 const tally_source_ops tally_source_graph = {
     .about = {.name = "graph",

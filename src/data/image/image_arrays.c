@@ -458,13 +458,14 @@ static void close(tally_source *s)
 }
 
 const tally_source_ops tally_source_image_arrays = {
-    .about = {.name = "image_arrays",
-              .brief = "images in NumPy arrays",
-              .paper = "",
-              .options = options,
-              .options_size = sizeof(array_options),
-              .brings =
-                  TALLY_HOLDS_OUT "provides shaped_arrays\n" TALLY_IMAGE_DEFAULTS},
+    .about =
+        {.name = "image_arrays",
+                .brief = "images in NumPy arrays",
+                .paper = "",
+                .options = options,
+                .options_size = sizeof(array_options),
+                .brings = TALLY_HOLDS_OUT
+         "provides shaped_arrays\ndefines start label target scale\n" TALLY_IMAGE_DEFAULTS},
     .open = open,
     .fetch = fetch,
     .close = close,

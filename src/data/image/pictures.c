@@ -477,7 +477,8 @@ const tally_source_ops tally_source_pictures = {
                 .paper = "",
                 .options = options,
                 .options_size = sizeof(image_options),
-                .brings = TALLY_IMAGE_DEFAULTS},
+                .brings =
+             "defines start size fit interpolation crop crop_offset colour label target scale alike\n" TALLY_IMAGE_DEFAULTS},
     .open = open,
     .fetch = fetch,
     .close = close,

@@ -390,6 +390,7 @@ const tally_source_ops tally_source_jsonl = {
                 .brings = TALLY_HOLDS_OUT
          "model=transformer\n"
          "provides tokens sequences\n"
+         "defines start vocabulary\n"
          "rejects task: its examples differ in length, which only supervised training handles\n"
          "rejects augment: its examples are token sequences"},
     .open = open,

@@ -366,6 +366,7 @@ const tally_source_ops tally_source_labeled_text = {
                 .options_size = sizeof(tally_labeled_text),
                 .brings = TALLY_HOLDS_OUT
          "provides tokens labeled_texts\n"
+         "defines start label target words alike\n"
          "rejects task: its texts differ in length, which only supervised training handles\n"
          "rejects augment adversary: its samples are token sequences"},
     .open = open,

@@ -47,6 +47,7 @@ const tally_source_ops tally_source_libsvm = {
               .options_size = sizeof(tally_libsvm),
               .brings = TALLY_HOLDS_OUT
               "provides tabular sparse_features sparse_rows\n"
+              "defines start features scale regression\n"
               "if !scale=standard !scale=unit provides unscaled_features"},
     .open = open,
     .fetch = tally_table_fetch,

@@ -273,12 +273,14 @@ static void close(tally_source *s)
 }
 
 const tally_source_ops tally_source_text = {
-    .about = {.name = "text",
-              .brief = "a text file for language modeling (next-token prediction)",
-              .paper = "",
-              .options = options,
-              .options_size = sizeof(tally_text),
-              .brings = "model=transformer\nprovides tokens"},
+    .about =
+        {.name = "text",
+                .brief = "a text file for language modeling (next-token prediction)",
+                .paper = "",
+                .options = options,
+                .options_size = sizeof(tally_text),
+                .brings =
+             "model=transformer\nprovides tokens\ndefines start tokens vocabulary"},
     .open = open,
     .fetch = tally_windows_fetch,
     .close = close,

@@ -356,7 +356,8 @@ const tally_source_ops tally_source_tokenized = {
                 .options = options,
                 .options_size = sizeof(tokenized),
                 .brings = TALLY_HOLDS_OUT "model=transformer\n"
-                                   "provides tokens token_files"},
+                                   "provides tokens token_files\n"
+                                   "defines start vocabulary"},
     .open = open,
     .fetch = tally_windows_fetch,
     .close = close,

@@ -124,6 +124,7 @@ static const tally_slot slots[] = {
 
 static const char declaration[] =
     "provides momentum_sgd\n"
+    "defines method form\n"
     "if form=heavyball provides displacement_momentum\n"
     "if !form=buffer rejects .damp: damp requires form=buffer";
 

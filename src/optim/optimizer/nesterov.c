@@ -149,6 +149,7 @@ const tally_rule_ops tally_rule_nesterov = {
               .options_size = sizeof(nesterov),
               .slots = slots,
               .brings = "provides momentum_sgd\n"
+                        "defines method form\n"
                         "if form=buffer|lookahead|ema uses beta\n"
                         "if form=buffer provides gradient_at_weights"},
     .open = open,

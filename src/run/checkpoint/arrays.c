@@ -106,6 +106,7 @@ static bool is_wanted(const tally_checkpoint *what, const tally_part *part, size
     bool shared = part->state->slots[k].sharing == TALLY_SHARED;
     bool empty = part->state->bytes[k] == 0;
 
+    if (part->is_reset) return false;
     if (wanted & (TALLY_ARRAYS_SHARED | TALLY_ARRAYS_OWN))
         return shared ? wanted & TALLY_ARRAYS_SHARED
                       : !empty && wanted & TALLY_ARRAYS_OWN;
@@ -136,7 +137,9 @@ tally_status tally_arrays_open(tally_arrays *a, const tally_checkpoint *what,
     *a = (tally_arrays){.at = calloc(most + 1, sizeof *a->at),
                         .to = calloc(most + 1, sizeof *a->to),
                         .own = calloc(most + 1, sizeof *a->own),
-                        .remote = what->remote};
+                        .remote = what->remote,
+                        .parts = parts,
+                        .part_count = what->part_count};
     if (!a->at || !a->to || !a->own)
         return TALLY_FAIL(MEMORY, "no memory for the names of %zu arrays", most);
     if (wanted & TALLY_ARRAYS_WEIGHTS) {
@@ -186,24 +189,9 @@ static void print_shape(const tally_array *a, char *text, size_t most)
     tally_text_append(text, most, &used, "]");
 }
 
-/* The end of a message about an array that only the file or only the run has. */
-static const char *advice_on(const char *name)
-{
-    static const char *const slots[] = {"rule.",  "exchange.",  "mix.",
-                                        "outer.", "estimator.", "trainer."};
-
-    for (size_t i = 0; i < sizeof slots / sizeof *slots; i++)
-        if (strncmp(name, slots[i], strlen(slots[i])) == 0)
-            return "; it was saved with another strategy, compression or optimizer: "
-                   "keep those, or start a new run from the same weights (tally train "
-                   "--init-from)";
-    return "";
-}
-
 tally_status tally_array_refuse_missing(const char *path, const char *name)
 {
-    return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs%s", path, name,
-                      advice_on(name));
+    return TALLY_FAIL(MISMATCH, "%s has no %s, which this run needs", path, name);
 }
 
 tally_status tally_array_match(const tally_array *a, const char *path,
@@ -247,16 +235,21 @@ bool tally_arrays_of_trainer(const tally_array *at, size_t count)
     return false;
 }
 
-/* What only training needs, and a model computes the same without. */
-static bool is_of_training(const char *name)
+/* A resumed run may have another schedule or precision. */
+static bool is_optional(const char *name)
 {
-    return is_of_trainer(name) || strcmp(name, "loss_scale") == 0;
+    return strncmp(name, "cycles.", 7) == 0 || strcmp(name, "loss_scale") == 0;
 }
 
-/* A resumed run may have another schedule. */
-static bool is_of_schedule(const char *name)
+static bool is_reset(const tally_arrays *a, const char *name)
 {
-    return strncmp(name, "cycles.", 7) == 0;
+    const size_t n = strcspn(name, ".");
+
+    for (size_t i = 0; i < a->part_count; i++)
+        if (a->parts[i].is_reset && strlen(a->parts[i].name) == n &&
+            strncmp(a->parts[i].name, name, n) == 0)
+            return true;
+    return false;
 }
 
 /* State that earlier releases did not write keeps its initial value. */
@@ -265,19 +258,19 @@ bool tally_arrays_may_lack(const tally_arrays *a, const char *name)
     return strcmp(name, "mix.pulled") == 0 || strcmp(name, "mix.gradients") == 0 ||
            strncmp(name, "mix.final", 9) == 0 || strcmp(name, "trainer.kernel") == 0 ||
            strcmp(name, "trainer.progress") == 0 ||
-           strncmp(name, "trainer.outer_", 14) == 0 || is_of_schedule(name) ||
-           (a->model_only && is_of_training(name));
+           strncmp(name, "trainer.outer_", 14) == 0 || is_optional(name) ||
+           (a->model_only && is_of_trainer(name));
 }
 
 /* State that release 0.4.0 wrote as mix.change follows from the rest. */
 tally_status tally_arrays_check_extra(const tally_arrays *a, const char *path,
                                       const char *name)
 {
-    if (strcmp(name, "mix.change") == 0 || is_of_trainer(name) ||
-        is_of_schedule(name) || (a->model_only && is_of_training(name)))
+    if (strcmp(name, "mix.change") == 0 || is_of_trainer(name) || is_optional(name) ||
+        is_reset(a, name))
         return TALLY_OK;
-    return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have%s", path,
-                      name, advice_on(name));
+    return TALLY_FAIL(MISMATCH, "%s contains %s, which this run does not have", path,
+                      name);
 }
 
 tally_status tally_arrays_match(const tally_arrays *a, const char *path,

@@ -13,9 +13,10 @@ typedef struct tally_arrays {
     void **to;       /* owned: where to fill each; NULL: another rank does */
     struct tally_array_name *own; /* owned */
     bool
-        model_only; /* no run resumes from them: a loss scale and a trainer's tensors are
-                        optional on both sides */
+        model_only; /* no run resumes from them: a trainer's tensors are optional on both sides */
     tally_remote remote;
+    const tally_part *parts; /* borrowed */
+    size_t part_count;
 } tally_arrays;
 
 /* Which arrays of a checkpoint; these can be combined.  Slots are named "rule.m". */

@@ -7,7 +7,10 @@
  *
  * A checkpoint precedes the validation of its own step.  A resumed run takes that loss from the
  * metrics, or validates again.  If the best model is gone, early stopping still counts from its step,
- * and OUT/best gets the best of the remaining models. */
+ * and OUT/best gets the best of the remaining models.
+ *
+ * After a resume with another loss function, early stopping counts anew, and only a model with a
+ * higher validation accuracy replaces the best of the earlier loss. */
 
 #include "run/checkpoint/best.h"
 
@@ -18,6 +21,7 @@
 #include "run/checkpoint/rewind/location.h"
 #include "run/metrics/metrics.h"
 #include "run/plan/request.h"
+#include "run/resume/changes.h"
 #include "train/observer.h"
 
 #include <inttypes.h>
@@ -52,9 +56,17 @@ void tally_best_describe(const tally_run *run)
         json_object_set_new(run->folder->description, "best", print_record(lowest, 0));
 }
 
+static bool is_better(const tally_run *run, double loss)
+{
+    const tally_folder *f = run->folder;
+
+    if (!f || !f->best_has_other_loss) return f && is_lower(loss, f->best);
+    return isfinite(loss) && run->result.validate_accuracy > f->best_accuracy;
+}
+
 bool tally_best_improves(const tally_run *run)
 {
-    return run->folder && is_lower(run->result.validate_loss, run->folder->best);
+    return is_better(run, run->result.validate_loss);
 }
 
 static void add_loss(tally_run *run, double loss)
@@ -63,7 +75,8 @@ static void add_loss(tally_run *run, double loss)
         run->best_step = run->step;
         run->best_loss = loss;
     }
-    if (!run->folder || !is_lower(loss, run->folder->best)) return;
+    if (!is_better(run, loss)) return;
+    run->folder->best_has_other_loss = false;
     run->folder->best = (tally_validated){run->step, loss};
     run->folder->pinned[TALLY_PINNED_BEST] = run->step;
 }
@@ -193,6 +206,8 @@ tally_status tally_best_try_publish(tally_run *run)
 typedef struct recalled {
     tally_validated lowest, on_disk;
     tally_validated last; /* the loaded step; its loss is NAN unless it is logged */
+    bool has_other_loss;  /* on_disk has */
+    double accuracy;      /* of on_disk; NAN unless it is logged */
 } recalled;
 
 static tally_status note_loss(void *context, uint64_t step, tally_reading line)
@@ -205,9 +220,20 @@ static tally_status note_loss(void *context, uint64_t step, tally_reading line)
     return TALLY_OK;
 }
 
-/* Checkpoints before release 0.9 have no record, so OUT/best stands in for it. */
-static tally_status recall(const tally_folder *f, recalled *r)
+static tally_status note_accuracy(void *context, uint64_t step, tally_reading line)
 {
+    recalled *r = context;
+
+    if (!*line.name && step == r->on_disk.step) r->accuracy = line.value;
+    return TALLY_OK;
+}
+
+/* Checkpoints before release 0.9 have no record, so OUT/best stands in for it. */
+static tally_status recall(const tally_run *run, recalled *r)
+{
+    const tally_folder *f = run->folder;
+    const bool changes_loss = changes_has(run->config, f->loaded, "loss");
+    TALLY_SCOPED_MANIFEST best = {0};
     char path[TALLY_PATH_MOST];
     json_auto_t *score = NULL;
     tally_validated *held = &r->on_disk;
@@ -225,6 +251,13 @@ static tally_status recall(const tally_folder *f, recalled *r)
     if (held->step == r->lowest.step) *held = r->lowest;
     if (held->step > r->last.step || !isfinite(held->loss))
         *held = (tally_validated){0};
+    TALLY_TRY(tally_path(path, "%s/best", f->path));
+    if (held->step) TALLY_TRY(tally_manifest_read(&best, path));
+    r->has_other_loss = changes_has(run->config, best.run, "loss");
+    if (changes_loss) r->last.loss = (double)NAN;
+    if (changes_loss) r->lowest = (tally_validated){0};
+    if (r->has_other_loss)
+        return tally_metrics_visit_run(f->path, "validate/accuracy", note_accuracy, r);
     if (held->step && is_lower(held->loss, r->lowest)) r->lowest = *held;
     TALLY_TRY(tally_checkpoint_path(path, f->path, r->lowest.step, ""));
     TALLY_TRY(tally_file_look(path, &exists, NULL));
@@ -236,18 +269,28 @@ tally_status tally_best_resume(tally_run *run)
 {
     tally_folder *f = run->folder;
     recalled r = {
-        .last = {run->step, (double)NAN}
+        .last = {run->step, (double)NAN},
+          .accuracy = (double)NAN
     };
 
     if (!run->step || !run->sampler.validate_count) return TALLY_OK;
-    TALLY_TRY(tally_agree(run->crew, run->crew->rank == 0 ? recall(f, &r) : TALLY_OK));
+    TALLY_TRY(
+        tally_agree(run->crew, run->crew->rank == 0 ? recall(run, &r) : TALLY_OK));
     TALLY_TRY(tally_broadcast(run->crew, 0, &r, sizeof r));
     run->best_step = r.lowest.step;
     run->best_loss = r.lowest.loss;
     f->best = r.on_disk;
-    f->pinned[TALLY_PINNED_BEST] = f->best.step;
+    f->best_has_other_loss = r.has_other_loss;
+    f->best_accuracy = r.accuracy;
+    f->pinned[TALLY_PINNED_BEST] = r.has_other_loss ? 0 : f->best.step;
     add_loss(run, r.last.loss);
-    if (f->best.step != run->best_step)
+    if (r.has_other_loss)
+        run_say(
+            run,
+            "best/ keeps step %" PRIu64
+            ", which had another loss, until a model has a higher validation accuracy or you move it away",
+            f->best.step);
+    else if (f->best.step != run->best_step)
         run_say(run,
                 "the checkpoint with the lowest validation loss, of step %" PRIu64
                 ", is not in %s: best/ gets the best of the others",

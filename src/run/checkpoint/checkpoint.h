@@ -32,7 +32,10 @@ struct tally_folder {
     double saved_at;     /* when it ended, by tally_now */
     uint64_t
         extra_step; /* saved only for OUT/best, and removed by the next save; or 0 */
-    tally_validated best;  /* the model for OUT/best */
+    tally_validated best; /* the model for OUT/best */
+    /* That model was validated with another loss function, so its accuracy decides. */
+    bool best_has_other_loss;
+    double best_accuracy;
     uint64_t stopped_step; /* at which the run has stopped early, or 0 */
     uint64_t loaded_step;
     json_t *loaded; /* the description in that checkpoint; owned; may be NULL */

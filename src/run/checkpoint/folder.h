@@ -52,6 +52,7 @@ typedef struct tally_part {
     tally_fallback fallback;
     const char *title;   /* for messages, such as "optimizer state"; NULL: the name */
     size_t first_vector; /* the slots of the parts before it that may be remote */
+    bool is_reset;       /* load: it keeps its initial values, whatever is stored */
 } tally_part;
 
 /* Replaces w and the slots without memory (split/remote.h); no ops: there are none. */
@@ -68,6 +69,8 @@ typedef struct tally_recovered {
     bool has_file;       /* this rank has read its own file or that of another rank */
     char report[768];    /* on rank 0: what was reset or copied; "": nothing */
 } tally_recovered;
+
+struct tally_manifest;
 
 /* What a checkpoint holds, and where load puts it. */
 typedef struct tally_checkpoint {
@@ -98,6 +101,9 @@ typedef struct tally_checkpoint {
     tally_remote remote;
     /* A private file has the number of its rank's position in this order (comm/nodes.h). */
     const struct tally_nodes *rank_order;
+    /* load, optional: sees a checkpoint before its arrays are read, and sets is_reset or refuses it. */
+    tally_status (*compare)(void *context, const struct tally_manifest *m);
+    void *context;
 } tally_checkpoint;
 
 static inline bool tally_checkpoint_is_split(const tally_checkpoint *what)

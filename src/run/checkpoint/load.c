@@ -120,6 +120,9 @@ static tally_status open_step(loaded *l, const tally_folder *f, uint64_t step,
                          f->source ? loaded_read(l, f->source, q)
                                    : loaded_read_step(l, f->path, step, q),
                          l));
+    if (q->what->compare)
+        TALLY_TRY(
+            tally_agree(f->comm, q->what->compare(q->what->context, &l->manifest)));
     if (l->in_parts) TALLY_TRY(split_files_verify(loaded_folder(l), f));
     return loaded_read_private(l, q->what, f);
 }

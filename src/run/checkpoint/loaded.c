@@ -261,7 +261,8 @@ static tally_status size_plugin_state(const loaded *l, const tally_checkpoint *w
     const size_t bytes = stored ? stored->bytes : is_lost ? sizeof(uint64_t) : 0;
 
     for (size_t i = 0; i < what->part_count; i++)
-        TALLY_TRY(plugin_state_resize(what->parts[i].state, bytes));
+        if (!what->parts[i].is_reset)
+            TALLY_TRY(plugin_state_resize(what->parts[i].state, bytes));
     return TALLY_OK;
 }
 

@@ -19,6 +19,7 @@
 #include "run/config/precedence.h"
 #include "run/data/stored_paths.h"
 #include "run/internals.h"
+#include "run/resume/reset.h"
 #include "run/setup/setup.h"
 #include "run/setup/sum_order.h"
 #include "run/setup/weighting.h"
@@ -60,6 +61,10 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     if (whole && job->shares) whole = run_store_shares(job->shares, manifest);
     if (whole && job->planned_batch)
         whole = json_object_set(manifest, PLANNED_BATCH_KEY, job->planned_batch) == 0;
+    if (whole && job->optimizer_start)
+        whole =
+            json_object_set_new(manifest, OPTIMIZER_START_KEY,
+                                json_integer((json_int_t)job->optimizer_start)) == 0;
     if (whole) stored_paths_record(manifest);
     if (whole) whole = plugins_record(manifest);
     TALLY_SCOPED char *text = whole ? json_dumps(manifest, JSON_INDENT(2)) : NULL;
@@ -80,6 +85,7 @@ tally_status run_write_manifest(const tally_run *run)
     job.choice = &run_internals_of(run)->choice;
     job.has_dataset_objective = run_internals_of(run)->weighting.is_of_dataset;
     job.has_groups_by_host = run->options->groups && run->learner->rank_order;
+    job.optimizer_start = run->learner->optimizer_start;
     job.shares = run->learner->shares;
     job.balances_tokens = run->learner->balances_tokens;
     return tally_manifest_write(&job, run->crew, run->folder);

@@ -29,6 +29,7 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/metrics/probes.h"
+#include "run/resume/reset.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/stages.h"
 #include "run/training/statistics.h"
@@ -373,12 +374,11 @@ static tally_status fail_batch_size(const tally_run *run, double samples,
 }
 
 /* A checkpoint's step identifies a position in the data only for the same global batch
- * size and validation set.  Other ranks may be unable to divide that size. */
+ * size.  Other ranks may be unable to divide that size. */
 static tally_status check_position(const tally_run *run, const tally_checkpoint *what)
 {
     double samples = *(const double *)run->state.at[STEP_SAMPLES];
-    double validate = *(const double *)run->state.at[VALIDATE];
-    double expected = (double)run_global_batch(run), held_out = holdout_size(run);
+    double expected = (double)run_global_batch(run);
 
     if (!run->f->source) return TALLY_OK;
     if ((samples < expected || samples > expected) &&
@@ -393,12 +393,6 @@ static tally_status check_position(const tally_run *run, const tally_checkpoint 
             "the global batch size changes from %.0f to %.0f, so that %d workers can divide it",
             samples, expected, run->workers);
     }
-    if (validate < held_out || validate > held_out)
-        return TALLY_FAIL(
-            MISMATCH,
-            "the checkpoint was trained with --validate %.15g, this run has %.15g: "
-            "resume with --validate %.15g",
-            validate, held_out, validate);
     return TALLY_OK;
 }
 
@@ -424,26 +418,11 @@ static tally_status check_recorded(const tally_run *run, uint64_t loaded)
                       checkpoint, metrics, (unsigned long long)loaded);
 }
 
-/* Many optimizers have slots of the same names, so the arrays match.  Some pairs, such as Adam and
- * AdamW, also give them the same meaning. */
-static void warn_of_other_optimizer(const tally_run *run)
-{
-    const json_t *options = json_object_get(run->folder->loaded, "options");
-    const char *saved = tally_json_text_at(options, "rule"), *now = run->options->rule;
-    const int saved_length = (int)strcspn(saved, ":"), length = (int)strcspn(now, ":");
-
-    if (run->rule.state.count == 0 || saved_length == 0) return;
-    if (saved_length == length && strncmp(saved, now, (size_t)length) == 0) return;
-    run_alarm(run,
-              "the optimizer %.*s continues with the state of %.*s, which may make "
-              "training diverge; for a new state, start a new run with --init-from",
-              length, now, saved_length, saved);
-}
-
 tally_status tally_policy_resume(tally_run *run)
 {
     tally_part parts[TALLY_POLICY_PARTS];
     tally_checkpoint what = tally_policy_describe(run, parts);
+    state_reset reset = {run, &what, parts};
     uint64_t skipped = 0;
     char why[512] = "";
     /* After a loss a snapshot may be newer than the checkpoint: rollback.c reports the
@@ -451,7 +430,7 @@ tally_status tally_policy_resume(tally_run *run)
     bool reports = !tally_snapshots_restarted(run->comm);
 
     recovery_declare(run, &what, parts);
-    TALLY_TRY(tally_folder_load(run->folder, &what, &skipped, why, sizeof why));
+    TALLY_TRY(reset_load(&reset, &skipped, why, sizeof why));
     TALLY_TRY(tally_agree(run->crew, check_recorded(run, what.ranks ? what.step : 0)));
     if (what.ranks == 0 && run->folder->rewind)
         return tally_agree(
@@ -470,13 +449,13 @@ tally_status tally_policy_resume(tally_run *run)
     run->step = what.step;
     cycles_resume(run);
     if (skipped) run_alarm(run, "skipped newer checkpoints: %s", why);
-    if (reports) warn_of_other_optimizer(run);
     if (reports)
         run_say(run, "resumed from step %llu of %llu%s", (unsigned long long)run->step,
                 (unsigned long long)run->steps,
                 run->step < run->steps
                     ? ""
                     : ": nothing is left to do; raise --epochs or --steps");
+    TALLY_TRY(reset_complete(&reset, reports));
     TALLY_TRY(recovery_complete(run, &what));
     return tally_agree(run->crew, extension_warn(run));
 }

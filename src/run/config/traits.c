@@ -224,6 +224,9 @@ static void of_model(parts *p, const void *member)
 {
     add(p, tally_implied_default(member, "momentum.rate").at != NULL,
         "provides tolerates_momentum");
+    /* The keys of a published model say where its files are, and how it starts. */
+    add(p, tally_provides(member, NULL, "pretrained"), "defines nothing *");
+    add(p, true, "defines start init\ndefines nothing dropout survival sync path");
 }
 
 static void of_precision(parts *p, const void *member)
@@ -318,9 +321,14 @@ typedef struct option_terms {
     tally_option_use use;
     void (*of_member)(parts *p, const void *member); /* optional */
     const char *if_changed;                          /* a declaration; optional */
+    tally_option_resume resume;
 } option_terms;
 
 /* clang-format off */
+#define METHOD(parts) .resume = {TALLY_DEFINES_METHOD, .state = (parts)}
+#define SHAPES(parts) .resume = {.state = (parts)}
+#define PROBLEM .resume = {TALLY_DEFINES_PROBLEM}
+#define PROBLEM_WITH_KEYS .resume = {TALLY_DEFINES_PROBLEM, TALLY_DEFINES_PROBLEM}
 #define UNEQUAL_BATCHES \
     "rejects task own_objective: only supervised training of --model has unequal batches\n" \
     "rejects owned_samples: the samples of fast ranks would count more than the others\n" \
@@ -329,15 +337,15 @@ typedef struct option_terms {
     "if !local_steps !batches_on_demand rejects local_clipping: one bound does not suit unequal batches\n"
 
 static const option_terms terms[] = {
-    {"trainer",        TALLY_ALWAYS_READ,  of_trainer},
-    {"task",           TALLY_UNREAD_FAILS},
-    {"game",           TALLY_UNREAD_FAILS, of_game},
-    {"environment",    TALLY_UNREAD_FAILS},
-    {"consistency",    TALLY_UNREAD_FAILS, of_consistency},
-    {"mix",            TALLY_UNREAD_FAILS, of_mix},
-    {"outer",          TALLY_UNREAD_FAILS, of_outer},
+    {"trainer",        TALLY_ALWAYS_READ,  of_trainer, METHOD("trainer")},
+    {"task",           TALLY_UNREAD_FAILS, PROBLEM},
+    {"game",           TALLY_UNREAD_FAILS, of_game, PROBLEM},
+    {"environment",    TALLY_UNREAD_FAILS, PROBLEM},
+    {"consistency",    TALLY_UNREAD_FAILS, of_consistency, METHOD(NULL)},
+    {"mix",            TALLY_UNREAD_FAILS, of_mix, METHOD("mix own outer")},
+    {"outer",          TALLY_UNREAD_FAILS, of_outer, METHOD("outer")},
     {"groups",         TALLY_UNREAD_FAILS, NULL,
-     "rejects attack: attacks are made by ranks, not by groups"},
+     "rejects attack: attacks are made by ranks, not by groups", SHAPES("mix own exchange rule")},
     {"zero",           TALLY_UNREAD_FAILS, NULL,
      "needs synchronous\n"
      "rejects local_steps: each rank has its own optimizer state\n"
@@ -356,21 +364,25 @@ static const option_terms terms[] = {
     {"batch_shares",   TALLY_UNREAD_FAILS, NULL, UNEQUAL_BATCHES},
     {"pipeline_shares", TALLY_UNREAD_FAILS},
     {"shards",         TALLY_UNREAD_FAILS, NULL, "if owned_samples rejects batch_schedule"},
-    {"attack",         TALLY_UNREAD_FAILS, of_attack},
-    {"estimator",      TALLY_UNREAD_FAILS, of_estimator},
-    {"exchange",       TALLY_UNREAD_FAILS, of_exchange},
-    {"codec",          TALLY_UNREAD_FAILS, of_codec, "implies exchange=gather"},
-    {"aggregate",      TALLY_UNREAD_FAILS, of_aggregate, "implies exchange=gather"},
-    {"data",           TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run uses no data set"},
-    {"model",          TALLY_ALWAYS_READ,  of_model, "rejects no_data: this run trains no model"},
+    {"attack",         TALLY_UNREAD_FAILS, of_attack, METHOD("attack")},
+    {"estimator",      TALLY_UNREAD_FAILS, of_estimator, METHOD("estimator")},
+    {"exchange",       TALLY_UNREAD_FAILS, of_exchange, METHOD("exchange aggregate plugin")},
+    {"codec",          TALLY_UNREAD_FAILS, of_codec, "implies exchange=gather",
+     METHOD("exchange plugin")},
+    {"aggregate",      TALLY_UNREAD_FAILS, of_aggregate, "implies exchange=gather",
+     METHOD("aggregate plugin")},
+    {"data",           TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run uses no data set",
+     PROBLEM_WITH_KEYS},
+    {"model",          TALLY_ALWAYS_READ,  of_model, "rejects no_data: this run trains no model",
+     PROBLEM_WITH_KEYS},
     {"penalty",        TALLY_ALWAYS_READ,  NULL, "rejects no_data: this run trains no model"},
     {"augment",        TALLY_UNREAD_FAILS, NULL,
      "rejects own_objective: augmentation changes the input of --model"},
-    {"adapter",        TALLY_UNREAD_FAILS},
+    {"adapter",        TALLY_UNREAD_FAILS, NULL, "defines nothing init dropout", PROBLEM_WITH_KEYS},
     {"freeze",         TALLY_UNREAD_FAILS, NULL,
-     "rejects own_objective: only tensors of --model can be frozen"},
+     "rejects own_objective: only tensors of --model can be frozen", PROBLEM},
     {"adversary",      TALLY_UNREAD_FAILS},
-    {"loss",           TALLY_UNREAD_FAILS},
+    {"loss",           TALLY_UNREAD_FAILS, PROBLEM},
     {"class_weights",  TALLY_UNREAD_FAILS, NULL,
      "needs weighted_classes: only cross-entropy has class weights\n"
      "rejects task own_objective: only supervised training of --model has class weights\n"
@@ -380,9 +392,9 @@ static const option_terms terms[] = {
     {"recompute",      TALLY_UNREAD_FAILS, NULL,
      "rejects own_objective: it changes the backward pass of --model"},
     {"prox",           TALLY_UNREAD_FAILS, of_prox},
-    {"probe",          TALLY_UNREAD_FAILS, of_probe},
-    {"batch_schedule", TALLY_UNREAD_FAILS},
-    {"rule",           TALLY_UNREAD_WARNS, of_optimizer},
+    {"probe",          TALLY_UNREAD_FAILS, of_probe, SHAPES("probe")},
+    {"batch_schedule", TALLY_UNREAD_FAILS, SHAPES("trainer")},
+    {"rule",           TALLY_UNREAD_WARNS, of_optimizer, METHOD("rule")},
     {"rate",           TALLY_UNREAD_WARNS},
     {"rate_scaling",   TALLY_UNREAD_WARNS, NULL,
      "rejects no_data: there is no batch size to scale the learning rate by"},
@@ -414,6 +426,11 @@ static const option_terms *terms_of(const char *option)
 tally_option_use tally_option_use_of(const char *option)
 {
     return terms_of(option)->use;
+}
+
+tally_option_resume tally_option_resume_of(const char *option)
+{
+    return terms_of(option)->resume;
 }
 
 bool tally_option_has_terms(const char *option)

@@ -15,6 +15,22 @@ typedef enum tally_option_use {
 
 tally_option_use tally_option_use_of(const char *option);
 
+/* What a resume does about a change; see run/resume/changes.h. */
+typedef enum tally_option_class {
+    TALLY_DEFINES_NOTHING,
+    TALLY_DEFINES_METHOD,
+    TALLY_DEFINES_PROBLEM,
+    TALLY_DEFINES_START
+} tally_option_class;
+
+typedef struct tally_option_resume {
+    tally_option_class value,
+        keys;          /* of its value or member, and of that member's keys */
+    const char *state; /* the parts of a checkpoint that depend on it; may be NULL */
+} tally_option_resume;
+
+tally_option_resume tally_option_resume_of(const char *option);
+
 /* Whether members can conflict with the option as a whole. */
 bool tally_option_has_terms(const char *option);
 

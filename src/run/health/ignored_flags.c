@@ -10,26 +10,10 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "run/checkpoint/description.h"
-#include "run/config/names.h"
+#include "run/resume/changes.h"
 
 #include <string.h>
 #include <strings.h>
-
-/* Such keys of a source only serve to infer its schema. */
-static bool is_settled(const tally_choice *c, const char *key, const json_t *schema)
-{
-    if (strcmp(c->option->name, "model") == 0)
-        return strcmp(key, "init") == 0 &&
-               !tally_provides(c->member, NULL, "pretrained");
-    if (strcmp(key, "ignore") == 0)
-        return schema && !tally_provides(c->member, NULL, "sequences");
-    return schema &&
-           tally_config_field_is_of(
-               key,
-               "label target regression words numbers fill words_most embed min_frequency "
-               "buckets dates alike scale features size colour fit interpolation crop "
-               "crop_offset tokens vocabulary");
-}
 
 static bool is_typed(const settings *s, const tally_choice *c, const char *stored,
                      const char *key)
@@ -62,14 +46,13 @@ static bool agrees(const char *key, const char *value, const json_t *schema)
            is_count(value, json_integer_value(json_object_get(schema, "at")) + 1);
 }
 
-static tally_status check_keys(const settings *s, const char *option,
-                               const json_t *schema)
+static tally_status find_ignored(const settings *s, const char *option,
+                                 const json_t *schema, change_list *ignored)
 {
     const tally_choice *c = tally_selection_option(&s->selection, option);
     const tally_family *family = tally_settings_family(option);
     const char *stored = tally_settings_stored(s, option);
     char before[TALLY_OPTION_TEXT_MOST], now[TALLY_OPTION_TEXT_MOST];
-    tally_status status = TALLY_OK;
     const tally_about *member;
     void *keys;
 
@@ -77,19 +60,17 @@ static tally_status check_keys(const settings *s, const char *option,
         tally_spec_member(family, stored) != c->member)
         return TALLY_OK;
     TALLY_TRY(tally_family_open(family, stored, &member, &keys));
-    for (const tally_option *o = member->options; o && o->name && !status; o++) {
-        if (!is_settled(c, o->name, schema) || !is_typed(s, c, stored, o->name))
+    for (const tally_option *o = member->options; o && o->name; o++) {
+        if (changes_class_of_key(c, o->name) != TALLY_DEFINES_START ||
+            !is_typed(s, c, stored, o->name))
             continue;
         tally_options_get(member, keys, o->name, before);
         tally_options_get(member, c->keys, o->name, now);
-        if (strcmp(before, now) == 0 || agrees(o->name, now, schema)) continue;
-        status = TALLY_FAIL(
-            MISMATCH,
-            "--%s.%s cannot change from %s to %s, since it acts only when a run begins; remove it, or start a new run",
-            option, o->name, *before ? before : "none", now);
+        if (strcmp(before, now) != 0 && !agrees(o->name, now, schema))
+            changes_add(ignored, option, o->name, before, now);
     }
     tally_options_close(member, keys);
-    return status;
+    return TALLY_OK;
 }
 
 /* 0 for weights that are gone, or that belong to no run. */
@@ -119,11 +100,15 @@ static tally_status check_start(const settings *s)
         given->value);
 }
 
-tally_status ignored_flags_refuse(const settings *s, const json_t *description)
+/* Without a stored schema, the source infers it again. */
+tally_status ignored_flags_refuse(const settings *s, const char *folder,
+                                  const json_t *description)
 {
     const json_t *schema = json_object_get(description, "schema");
+    change_list ignored = {0};
 
     TALLY_TRY(check_start(s));
-    TALLY_TRY(check_keys(s, "model", schema));
-    return check_keys(s, "data", schema);
+    TALLY_TRY(find_ignored(s, "model", schema, &ignored));
+    if (schema) TALLY_TRY(find_ignored(s, "data", schema, &ignored));
+    return ignored.text[0] ? changes_refuse(&ignored, folder, description) : TALLY_OK;
 }

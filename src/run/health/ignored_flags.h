@@ -6,6 +6,7 @@
 #include "run/config/precedence.h"
 
 /* s has the stored options and the changed flags, resolved.  Returns TALLY_MISMATCH.  Local. */
-tally_status ignored_flags_refuse(const settings *s, const json_t *description);
+tally_status ignored_flags_refuse(const settings *s, const char *folder,
+                                  const json_t *description);
 
 #endif

@@ -141,7 +141,8 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
     if (is_auto) mode->why_fixed = why_fixed(j, has_rules, rate_is_for_sgd);
     mode->derives = is_auto ? !mode->why_fixed : s->resolved->recipe == RECIPE_DERIVED;
     mode->derives_fully = mode->derives && s->request.has_full_plan;
-    mode->derives_anew = mode->derives_fully && !s->request.is_resumed;
+    mode->derives_anew =
+        mode->derives_fully && (!s->request.is_resumed || s->request.changes_method);
     mode->limits_batch = !mode->derives && is_standard;
     mode->limits_rate = !(mode->derives && is_replaceable) && !rate->given &&
                         !rate->changed && plan_has(j, "momentum_sgd");
@@ -157,8 +158,8 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
         r->choose(r, "schedule", "cosine", "the last steps are small");
     if (is_standard && (is_named ? has_rules && mode->derives_anew : mode->derives))
         server_choose_consistency(r);
-    if (plan_is_new(s) && plan_has(j, "server_ranks") && plan_has(j, "owned_samples") &&
-        !plan_has(j, "trainer.servers")) {
+    if (plan_is_new_option(s, "trainer") && plan_has(j, "server_ranks") &&
+        plan_has(j, "owned_samples") && !plan_has(j, "trainer.servers")) {
         if (plan_has(j, "private_files"))
             r->choose(r, "trainer.servers", "all",
                       "each host trains and evaluates on its own files");

@@ -38,6 +38,12 @@ bool plan_is_new(const settings *s)
     return s->request.has_full_plan && !s->request.is_resumed;
 }
 
+bool plan_is_new_option(const settings *s, const char *option)
+{
+    return plan_is_new(s) ||
+           (s->request.changes_method && !tally_settings_stored(s, option));
+}
+
 bool plan_strategy_has(const settings *s, const char *word)
 {
     const setting *strategy = tally_settings_winner(s, "strategy");
@@ -143,7 +149,8 @@ static bool is_open(const recipe *r, const char *name)
     if (!t.is_key) return !is_named;
     if (is_named && complete && tally_config_field_is_of(name, complete)) return false;
     return t.option && !given(r, name).at &&
-           !(is_named && j->facts && !plan_is_new(j->settings));
+           !(is_named && j->facts &&
+             !plan_is_new_option(j->settings, t.choice->option->name));
 }
 
 static void choose(recipe *r, const char *name, const char *value, const char *reason)

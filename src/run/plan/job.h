@@ -43,6 +43,9 @@ bool plan_chooses_messages(const plan_job *j);
 /* Whether the run begins, and has the full plan. */
 bool plan_is_new(const settings *s);
 
+/* The same for one option, which a resume that changes the method may derive again. */
+bool plan_is_new_option(const settings *s, const char *option);
+
 /* Whether the --strategy that was asked for provides that capability. */
 bool plan_strategy_has(const settings *s, const char *word);
 

@@ -17,6 +17,7 @@ typedef struct request_kind {
     bool is_copy; /* of the resolved options of another run */
     bool derives_precision;
     bool is_resumed;            /* its settings include the stored options */
+    bool changes_method;        /* except those that method.c has dropped */
     bool keeps_tensors;         /* a program may load its weights without their run */
     bool omits_dropout;         /* that --init-from would pass on */
     bool allows_fewer_hosts;    /* see run/auto/hosts.h */
@@ -29,7 +30,7 @@ typedef struct request_kind {
 typedef struct plan_mode {
     bool derives;       /* every value that is not given */
     bool derives_fully; /* derives, and has the full plan */
-    bool derives_anew;  /* derives fully, and is not resumed */
+    bool derives_anew;  /* derives fully, and is new or changes its method */
     bool limits_batch;  /* of a run that has the fixed defaults otherwise */
     bool limits_rate;   /* of momentum SGD */
     bool is_table;      /* it has the base recipe of a table, under any strategy */

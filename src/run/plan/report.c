@@ -3,6 +3,7 @@
 #include "run/plan/report.h"
 
 #include "base/text.h"
+#include "data/json.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
 #include "run/plan/scaling.h"
@@ -69,6 +70,21 @@ static void warn_of_size(const tally_run *run)
             "this long run has the fixed defaults, without a warm-up or a budget for its epochs; add --recipe derived");
 }
 
+static void warn_of_kept_seed(const tally_run *run)
+{
+    const settings *s = run->config;
+    json_auto_t *flags = s->flags ? json_loads(s->flags, 0, NULL) : NULL;
+    uint64_t seed;
+
+    if (tally_text_count(tally_json_text_at(flags, "seed"), &seed) &&
+        seed != run->options->seed)
+        run_warn(
+            run,
+            "--seed %" PRIu64
+            " has no effect: ADMM has variables for each sample, so it keeps the order of --seed %" PRIu64,
+            seed, run->options->seed);
+}
+
 void plan_warn(const tally_run *run)
 {
     const settings *s = run->config;
@@ -86,6 +102,7 @@ void plan_warn(const tally_run *run)
                  " of a rank's %" PRIu64
                  " samples at a time; --recompute may allow more",
                  run->options->batch, s->warnings.divided_batch);
+    if (run->resume) warn_of_kept_seed(run);
     if (run->resume || run->like) return;
     warn_of_dropout(run);
     warn_of_size(run);

@@ -6,7 +6,8 @@
  *     it repeats a stored flag           nothing, so the values derived from it stay; but if a flag that
  *                                        used to override it is gone, it counts as changed
  *     it names the stored member again   sets its keys, and resets those that an earlier flag gave
- *     otherwise                          overrides the stored option, unless health/ignored_flags.c refuses that */
+ *     otherwise                          overrides the stored option, unless health/ignored_flags.c refuses that;
+ *                                        run/resume/method.c has the options that are then derived again */
 
 #include "base/declaration.h"
 #include "base/mirror.h"
@@ -22,6 +23,7 @@
 #include "run/plan/exchange/form.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
+#include "run/resume/method.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -218,50 +220,15 @@ static void remove_repeated(settings *s, json_t *changed)
 
 /* ---- a strategy that the stored flags lack ---- */
 
-/* The plan replaces a strategy's server by the row server. */
-static bool stands_for(const tally_family *family, const char *preset,
-                       const char *stored)
-{
-    return tally_spec_member(family, preset) == tally_spec_member(family, stored) ||
-           (tally_spec_provides(family, preset, "server_ranks") &&
-            tally_spec_provides(family, stored, "sharded_table"));
-}
-
-static bool has_members_of(const settings *s, const tally_about *strategy)
-{
-    for (const char *const *name = tally_strategy_options; *name; name++) {
-        const char *preset = tally_strategy_value(strategy, *name),
-                   *stored = tally_settings_stored(s, *name);
-        const tally_family *family = tally_settings_family(*name);
-
-        if (!preset || tally_config_field_is_of(*name, "rule rate") ||
-            (stored && stands_for(family, preset, stored)))
-            continue;
-        return false;
-    }
-    return true;
-}
-
-/* The presets of ADMM differ only in a key. */
-static bool has_method_of(const char *trainer, const char *strategy)
-{
-    const tally_substring method = tally_spec_value(NULL, trainer, "method");
-
-    return method.at && tally_substring_is(method, strategy);
-}
-
 /* Naming the strategy that the run has changes no derived value. */
-static void keep_stored_strategy(settings *s)
+static void keep_stored_strategy(settings *s, const json_t *description)
 {
     const setting *given = tally_settings_winner(s, "strategy");
-    const char *trainer = tally_settings_stored(s, "trainer");
 
-    if (!given || !trainer || !tally_settings_stored(s, "recipe") ||
-        !(has_method_of(trainer, given->value) ||
-          tally_trainer_has(
-              (const void *)tally_spec_member(&tally_trainer_family, trainer),
-              TALLY_STEPS_BY_RULE)) ||
-        !has_members_of(s, tally_spec_member(&tally_strategy_family, given->value)))
+    if (!given || !tally_settings_stored(s, "trainer") ||
+        !tally_settings_stored(s, "recipe") ||
+        !method_has_strategy(description, NULL,
+                             tally_spec_member(&tally_strategy_family, given->value)))
         return;
     for (size_t i = 0; i < s->count; i++)
         if (strcmp(s->at[i].name, "strategy") == 0) {
@@ -303,11 +270,11 @@ static bool has_given(const json_t *flags, const char *option,
 static bool keeps_key(const settings *s, const json_t *flags, const char *option,
                       const tally_about *member, const tally_option *key)
 {
-    const char *recipe = tally_settings_stored(s, "recipe");
+    const char *mode = tally_settings_stored(s, "recipe");
 
     if (flags && !has_given(flags, option, member, key))
         return strcmp(key->name, "lines") != 0;
-    if (!recipe || strcmp(recipe, "fixed") == 0) return false;
+    if (!mode || strcmp(mode, "fixed") == 0) return false;
     for (size_t i = 0; i < sizeof earlier_keys / sizeof *earlier_keys; i++) {
         const struct earlier_keys *e = &earlier_keys[i];
 
@@ -427,9 +394,10 @@ static tally_status load_options(tally_run *request, const char *folder,
         tally_config_read(request, folder, description, is_restored), description));
     s->request = (request_kind){.has_full_plan = true,
                                 .is_resumed = true,
+                                .changes_method = s->request.changes_method,
                                 .allows_fewer_hosts = s->request.allows_fewer_hosts};
     s->inherits_micro_batches = false;
-    keep_stored_strategy(s);
+    keep_stored_strategy(s, description);
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
             TALLY_TRY(keep_stored_keys(s, &s->at[i], earlier));
@@ -441,19 +409,21 @@ static tally_status apply_flags(tally_run *request, const char *folder,
 {
     TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
     json_auto_t *flags = flags_of(request->config);
+    json_auto_t *kept = json_deep_copy(description);
     json_auto_t *earlier = revocable_flags(stored_flags(description), flags);
     json_auto_t *changed = changed_flags(flags, earlier);
 
-    if (!changed) return TALLY_FAIL(MEMORY, "no memory for the options");
-    TALLY_TRY(merge_flags(request->config, stored_flags(description), flags, changed));
-    return load_options(request, folder, description, earlier, changed);
+    if (!changed || !kept) return TALLY_FAIL(MEMORY, "no memory for the options");
+    TALLY_TRY(method_change(&(resumed_request){request, kept, flags, changed}, folder));
+    TALLY_TRY(merge_flags(request->config, stored_flags(kept), flags, changed));
+    return load_options(request, folder, kept, earlier, changed);
 }
 
 tally_status request_prepare_resumed(tally_run *request, const char *folder,
                                      const json_t *description)
 {
     TALLY_TRY(apply_flags(request, folder, description));
-    return ignored_flags_refuse(request->config, description);
+    return ignored_flags_refuse(request->config, folder, description);
 }
 
 static tally_status keep_global_batch(tally_run *run, const json_t *description)
@@ -465,24 +435,7 @@ static tally_status keep_global_batch(tally_run *run, const json_t *description)
     return plan_resolve(run);
 }
 
-/* Removes these options and their flags, so that the request's settings or its plan decide them. */
-static void forget(json_t *description, const char *options)
-{
-    json_t *parts[] = {stored_flags(description),
-                       json_object_get(description, "options")},
-           *value;
-    const char *name;
-    void *next;
-
-    for (size_t i = 0; i < 2; i++)
-        json_object_foreach_safe(parts[i], next, name, value)
-        {
-            if (tally_config_field_is_of(name, options))
-                json_object_del(parts[i], name);
-        }
-}
-
-/* The stored options that no longer hold if a program selects another member. */
+/* The stored options that no longer hold if a program no longer sets a flag. */
 static const struct dependents {
     const char *flag, *options;
 } dependents[] = {
@@ -494,12 +447,12 @@ static const struct dependents {
 
 tally_status request_resume_program(tally_run *run, const json_t *description)
 {
-    json_auto_t *kept = json_deep_copy(description), *flags = flags_of(run->config);
+    json_auto_t *kept = json_deep_copy(description);
     json_t *stored = stored_flags(description), *value;
     char option[TALLY_LABEL_MOST];
     const char *name;
 
-    if (!kept || !flags) return TALLY_FAIL(MEMORY, "no memory for the options");
+    if (!kept) return TALLY_FAIL(MEMORY, "no memory for the options");
     json_object_foreach(stored, name, value)
     {
         /* The derived keys of these options shape the checkpoint. */
@@ -508,16 +461,12 @@ tally_status request_resume_program(tally_run *run, const json_t *description)
              tally_config_field_is_of(name, "data model adapter trainer")))
             continue;
         snprintf(option, sizeof option, "%.*s", (int)strcspn(name, "."), name);
-        forget(kept, strcmp(option, "rule") == 0 ? "rule rate" : option);
+        method_forget(kept, strcmp(option, "rule") == 0 ? "rule rate" : option);
     }
-    for (size_t i = 0; i < sizeof dependents / sizeof *dependents; i++) {
-        const char *before = tally_json_text_at(stored, dependents[i].flag),
-                   *now = tally_json_text_at(flags, dependents[i].flag);
-
-        if (strncmp(before, now, tally_max(strcspn(before, ":"), strcspn(now, ":"))) !=
-            0)
-            forget(kept, dependents[i].options);
-    }
+    for (size_t i = 0; i < sizeof dependents / sizeof *dependents; i++)
+        if (json_object_get(stored, dependents[i].flag) &&
+            !tally_config_says(run, dependents[i].flag))
+            method_forget(kept, dependents[i].options);
     TALLY_TRY(apply_flags(run, run->resume, kept));
     return keep_global_batch(run, description);
 }
@@ -554,6 +503,8 @@ void request_read_stored_batch(const tally_run *request, const json_t *descripti
         stored_flags(description) &&
         !json_object_get(stored_flags(description), "bucket") &&
         !request_overrides(request, "bucket");
+    if (!tally_settings_stored(request->config, "trainer"))
+        stored->has_idle_ranks = stored->has_chosen_servers = false;
     if (request_overrides(request, "trainer") ||
         request_overrides(request, "trainer.servers"))
         stored->has_chosen_servers = false;

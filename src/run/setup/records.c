@@ -21,6 +21,7 @@
 #include "run/internals.h"
 #include "run/metrics/metrics.h"
 #include "run/plan/plan.h"
+#include "run/resume/reset.h"
 #include "run/setup/reference.h"
 #include "run/setup/resume/first_start.h"
 #include "run/setup/setup.h"
@@ -207,7 +208,8 @@ static tally_status find_resumed_step(tally_run *run, const char *path)
         run->step = rewind_step(run->folder->rewind);
     else if (count)
         run->step = steps[0];
-    return TALLY_OK;
+    return count || run->folder->source ? tally_agree(run->crew, reset_preview(run))
+                                        : TALLY_OK;
 }
 
 static tally_status inspect_folder(tally_run *run, const char *path)

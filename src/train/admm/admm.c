@@ -257,6 +257,8 @@ static const char declaration[] =
     "gamlp.init=uniform\n"
     "provides full_batch resharding recomputable_state\n"
     "reads loss\n"
+    "defines problem seed method\n"
+    "if variant=released defines method rho nu\n"
     "if !squared_error !log_likelihood rejects loss: ADMM solves for cross_entropy and mse\n"
     "rejects loss.*: ADMM solves for the plain loss\n"
     "if method=pdadmm provides parallel_admm layer_stages\n"

@@ -25,7 +25,8 @@ static tally_status timed_gradient(tally_learner *l, const tally_real *at,
 
 static tally_status attack(tally_learner *l, const tally_step *t)
 {
-    TALLY_TRY(tally_attack_say(l->attack, t->number - 1, l->g, &l->g));
+    TALLY_TRY(
+        tally_attack_say(l->attack, l->optimizer_start + t->number - 1, l->g, &l->g));
     l->attack->worked = 0;
     return TALLY_OK;
 }

@@ -80,6 +80,8 @@ struct tally_learner {
     const tally_prox *prox;  /* borrowed, set before prepare; NULL: none */
     const learner_wrapper *wrapper; /* NULL: none */
     tally_attack *attack;           /* borrowed: the wrapper's */
+    /* The step of the run at which a resume has reset the optimizer, which counts from there; or 0. */
+    uint64_t optimizer_start;
 };
 
 /* rule, clip: specs.  Initializes the weights by f, which must outlive l.  Local. */

@@ -140,7 +140,10 @@ static tally_status steer(tally_mix *m, const tally_step *t, tally_real *w,
     gossiper *o = m->inner;
 
     if (o->before) memcpy(o->before, w, o->length * sizeof *w);
-    return o->method->steer ? o->method->steer(o, t->number, w, g) : TALLY_OK;
+    return o->method->steer
+               ? o->method->steer(o, m->terms.learner->optimizer_start + t->number, w,
+                                  g)
+               : TALLY_OK;
 }
 
 /* A Byzantine rank sends the weights after a step that the attack has falsified, and

@@ -214,6 +214,14 @@ tally_status tally_mix_recover(tally_mix *m, bool has_state)
     return m->group ? unify_group(m) : TALLY_OK;
 }
 
+tally_status tally_mix_restart(tally_mix *m)
+{
+    for (size_t k = 0; tally_mix_apart(m) && k < m->state.count; k++)
+        if (strcmp(m->state.slots[k].name, "common") == 0)
+            memcpy(m->state.at[k], m->terms.learner->w, m->state.bytes[k]);
+    return tally_mix_recover(m, false);
+}
+
 static cost_function *cost_function_of(const tally_about *about)
 {
 #define MIX(name)                                                                      \

@@ -22,6 +22,9 @@ typedef tally_status mix_recovery(tally_mix *m, bool has_state);
 mix_recovery tally_mix_recover;
 bool tally_mix_is_recoverable(const tally_mix *m);
 
+/* Starts a mix that has its initial state from the learner's present weights.  Collective. */
+tally_status tally_mix_restart(tally_mix *m);
+
 /* ops->pause of a mix with local steps, or nothing. */
 tally_status tally_mix_pause(tally_mix *m);
 

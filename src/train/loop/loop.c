@@ -99,9 +99,10 @@ void train_loop_begin_step(train_loop *l, bool agrees)
     l->unchecked = l->learner->f->layout.length;
     l->verdict = (step_summary){0};
     l->merged = merged_steps(l, l->step, &rate_factor);
-    l->t = (tally_step){.number = (updates ? (uint64_t)*updates : l->step) + 1,
-                        .rate =
-                            tally_schedule_rate(&run->schedule, l->step) * rate_factor};
+    l->t = (tally_step){
+        .number =
+            (updates ? (uint64_t)*updates : l->step - l->learner->optimizer_start) + 1,
+        .rate = tally_schedule_rate(&run->schedule, l->step) * rate_factor};
 }
 
 tally_status train_loop_begin_gradient(train_loop *l, tally_samples s, bool overlaps,
@@ -259,7 +260,8 @@ tally_status train_loop_mix(train_loop *l)
 {
     if (!l->mix->ops->mix) return TALLY_OK;
     TALLY_TRY(comm_timer_enter(&l->timing.comm, COMM_SEND));
-    TALLY_TRY(tally_mix_weights(l->mix, l->t.number, l->learner->w));
+    TALLY_TRY(tally_mix_weights(l->mix, l->t.number + l->learner->optimizer_start,
+                                l->learner->w));
     comm_timer_leave(&l->timing.comm, NULL);
     return TALLY_OK;
 }

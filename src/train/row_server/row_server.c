@@ -181,6 +181,7 @@ static tally_status train(tally_run *run)
                           "trainer row_server: this run was opened for evaluation");
     if (!scores)
         return tally_agree(run->comm, TALLY_FAIL(MEMORY, "no memory for a round"));
+    w.model->service.shard.optimizer_start = run->learner->optimizer_start;
     TALLY_TRY(tally_agree(run->comm, row_worker_open(&w)));
     run->snapshot = check_shard;
     while (run->step < run->steps)

@@ -92,7 +92,8 @@ tally_clip_size table_shard_measure(const table_shard *s)
 tally_status table_shard_update(table_shard *s, tally_clip_size whole)
 {
     const uint64_t number = s->pushes / s->servers;
-    const tally_step t = {number, tally_schedule_rate(s->schedule, number - 1)};
+    const tally_step t = {number - s->optimizer_start,
+                          tally_schedule_rate(s->schedule, number - 1)};
     const tally_view dense = {.values = s->dense_sum - s->slice.first};
 
     if (s->clip)

@@ -26,10 +26,11 @@ typedef struct table_shard {
     const tally_schedule *schedule; /* borrowed; set before the first push */
     const tally_clip *clip;         /* borrowed: of the sum of all servers; or NULL */
     double norm;                    /* that it has measured last */
-    bool is_full;       /* the sum awaits its update, and no push may be added */
-    uint64_t pushes;    /* since step 0 */
-    tally_row_set sum;  /* of the pushes since the last update */
-    uint32_t *position; /* of each row in that sum, from 1; 0: none */
+    bool is_full;             /* the sum awaits its update, and no push may be added */
+    uint64_t pushes;          /* since step 0 */
+    uint64_t optimizer_start; /* see train/learner/learner.h */
+    tally_row_set sum;        /* of the pushes since the last update */
+    uint32_t *position;       /* of each row in that sum, from 1; 0: none */
     tally_real *dense_sum;
     tally_arena arena;
 } table_shard;

@@ -106,8 +106,8 @@ Test(policy, a_resume_keeps_the_position_in_the_data)
     static const char *const changes[][2] = {
         {"batch=1",    "global batch size of 4, this run 2"},
         {"batch=3",    "global batch size of 4, this run 6"},
-        {"validate=2", "--validate 4, this run has 2"      },
-        {"validate=6", "--validate 4, this run has 6"      },
+        {"validate=2", "--validate from 4 to 2"            },
+        {"validate=6", "--validate from 4 to 6"            },
     };
     char settings[512];
 

@@ -279,6 +279,14 @@ static bool check_words(const tally_about *member, const char *declaration, void
                 cr_expect(memchr(word.at, '=', word.length) != NULL, "%s",
                           member->name);
         }
+    for (const char *text = declaration;
+         tally_clause_next(&text, TALLY_DEFINES, &clause);)
+        cr_expect(tally_substring_next(&clause.words, &word) &&
+                      (tally_substring_is(word, "nothing") ||
+                       tally_substring_is(word, "method") ||
+                       tally_substring_is(word, "problem") ||
+                       tally_substring_is(word, "start")),
+                  "%s", member->name);
     return false;
 }
 

@@ -247,6 +247,7 @@ static void close(tally_source *s)
  * that is given with a model was chosen for the general default optimizer. */
 static const char declaration[] = TALLY_HOLDS_OUT
     "provides tabular csv_columns sparse_rows\n"
+    "defines start label ignore words numbers fill alike words_most embed min_frequency buckets dates scale target regression\n"
     "if scale=none provides unscaled_features\n"
     "model=mlp:hidden=128x128\n"
     "if !given:rate implies fallback.rule=adamw\n"

@@ -71,7 +71,7 @@ tally_status state_pieces_open(state_pieces *p, const tally_checkpoint *what)
     *p = (state_pieces){0};
     for (size_t i = 0; i < what->part_count; i++)
         for (size_t k = 0; k < what->parts[i].state->count; k++)
-            if (tally_slot_is_cut(what, &what->parts[i], k))
+            if (!what->parts[i].is_reset && tally_slot_is_cut(what, &what->parts[i], k))
                 TALLY_TRY(add_slot(p, what, &what->parts[i], k));
     if (p->count) qsort(p->at, p->count, sizeof *p->at, by_name);
     return TALLY_OK;

@@ -32,6 +32,7 @@
 #include "run/plan/plan.h"
 #include "run/plan/report.h"
 #include "run/plan/request.h"
+#include "run/resume/reset.h"
 #include "tools/console/dry_run/summary.h"
 #include "tools/console/split/preview.h"
 #include "tools/console/words.h"
@@ -210,6 +211,7 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     if (c->rank != 0) return TALLY_OK;
     if (!job->quiet) run->observer.said = print_note;
     run->observer.warned = print_warning;
+    if (run->resume) TALLY_TRY(reset_preview(run));
     plan_warn(run);
     run_warn_of_method_limits(run);
     report_choice(job, run);

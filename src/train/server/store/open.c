@@ -92,7 +92,10 @@ tally_status tally_store_open(tally_store *s)
     TALLY_TRY(open_slice(s));
     TALLY_TRY(tally_server_stats_open(s->result, s->count));
     s->tale = s->result->tale;
-    s->version = step_reporter_done(&s->reporter) * (s->consistency->need ? 1 : parts);
+    const uint64_t done = step_reporter_done(&s->reporter);
+
+    s->version =
+        s->consistency->need ? done : (done - job->learner->optimizer_start) * parts;
     TALLY_TRY(tally_tickets_open(&s->tickets, step_reporter_done(&s->reporter) * parts,
                                  step_reporter_total(&s->reporter) * parts,
                                  (size_t)(job->in_flight + 1) * (size_t)parts));

@@ -104,8 +104,11 @@ static inline uint64_t tally_store_updates(const tally_store *s)
 static inline uint64_t tally_store_optimizer_steps(const tally_store *s)
 {
     const server_program *program = s->job->options->program;
+    /* If a step waits for its gradients, the version is the step of the run. */
+    const uint64_t skipped =
+        s->consistency->need ? s->job->learner->optimizer_start : 0;
 
-    return s->version + (program ? program->restored_updates : 0);
+    return s->version - skipped + (program ? program->restored_updates : 0);
 }
 
 /* The lowest clock among workers that are not lost. */
