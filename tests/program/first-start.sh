@@ -106,8 +106,13 @@ launch=()
 portable=$(train --quiet --reproducible | field final_weights_xxh3)
 twice "$portable" elastic --auto-resume run
 twice "$portable" elastic --output run --resume ./run
-rm -r run/manifest.json run/checkpoints
+rm -r run/manifest.json run/checkpoints run/metrics.jsonl
 expect 3 "none of the hosts has its manifest.json" elastic "${same[@]}"
+rm -r run && cp -r whole run && rm -r run/manifest.json run/checkpoints
+before=$(listing run)
+expect 3 "has parts of a run there" elastic "${same[@]}"
+expect 3 "has parts of a run there" elastic --auto-resume run
+[[ $(listing run) == "$before" ]] || fail "an elastic job has changed a damaged run"
 rm -r run
 launch=(--host "localhost,127.0.0.2" --remote-shell false)
 expect 6 "cannot tell whether host 127.0.0.2 holds the run" elastic "${same[@]}"

@@ -135,6 +135,20 @@ static tally_status go_back(host_table *t, const json_t *current, json_t **manif
     return *manifest ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for the manifest");
 }
 
+/* A new run would overwrite what is left, such as the best model. */
+static tally_status check_undamaged(const host_table *t)
+{
+    EACH_HOST(h, t)
+    {
+        if (json_is_true(json_object_get(h->hello, "damaged")))
+            return TALLY_FAIL(
+                FILE,
+                "cannot resume %s: host %s has parts of a run there, but no manifest.json",
+                t->job->folder, h->entry.name);
+    }
+    return TALLY_OK;
+}
+
 /* No host has a manifest.  The run is missing only if all can say that they have no other part. */
 static tally_status start_anew(host_table *t, elastic_job *job)
 {
@@ -156,6 +170,7 @@ tally_status admission_find_run(host_table *t, elastic_job *job, json_t **manife
     const host *source = job->folder ? furthest_run(t) : NULL;
     json_auto_t *current = description_on(source);
 
+    if (!source && job->may_start) TALLY_TRY(check_undamaged(t));
     if (job->resumes && !source && job->may_start) TALLY_TRY(start_anew(t, job));
     if (job->resumes && !source && !job->resume.changes_folder)
         return TALLY_FAIL(FILE,

@@ -152,6 +152,7 @@ static tally_status read_training(elastic_job *job)
     job->resumes = resume && !dry;
     job->may_start = job->resumes && first_start_is_allowed(&job->settings, resume);
     if (job->may_start) resume = first_start_output(&job->settings);
+    job->may_start |= flags.auto_resume && !resume;
     if (job->resumes) {
         TALLY_TRY(resume_point_find(&job->resume, resume, &job->settings, true));
         job->folder = job->resume.folder;

@@ -24,7 +24,7 @@ typedef struct elastic_job {
 
     /* The fields for a job of `tally train`: */
     bool trains, quiet, resumes;
-    bool may_start;     /* it resumes its own --output */
+    bool may_start;     /* it resumes its own --output, or has --auto-resume */
     const char *folder; /* NULL in a dry run */
     char command_hash[17];
     uint64_t ranks;         /* 0: not chosen yet */

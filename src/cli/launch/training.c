@@ -16,11 +16,10 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
                            training_flags *flags, tally_run *request)
 {
     cli_network network = {0};
-    const char *auto_resume = NULL;
     /* clang-format off */
     const cli_flag table[] = {
         {.name = "resume", .text = &flags->resume},
-        {.name = "auto-resume", .text = &auto_resume},
+        {.name = "auto-resume", .text = &flags->auto_resume},
         {.name = "dry-run", .set = &flags->dry},
         {.name = "json"},
         {.name = "quiet", .set = &flags->quiet},
@@ -38,8 +37,8 @@ tally_status training_read(const launch_request *r, cli_run_file *file,
     TALLY_TRY(cli_arguments_read(&grammar, (int)(r->program.count - first),
                                  r->program.words + first, request));
     /* An elastic job continues its run without --resume. */
-    TALLY_TRY(
-        first_start_auto_resume(request, auto_resume, !r->elastic, &flags->resume));
+    TALLY_TRY(first_start_auto_resume(request, flags->auto_resume, !r->elastic,
+                                      &flags->resume));
     if (!network.hosts && !network.ranks_per_host) return TALLY_OK;
     return TALLY_FAIL(
         OPTION,

@@ -10,7 +10,7 @@
 
 /* The flags that are no options of the run. */
 typedef struct training_flags {
-    const char *resume;
+    const char *resume, *auto_resume;
     bool dry, quiet, help;
 } training_flags;
 

@@ -8,6 +8,7 @@
 #include "cli/elastic/channel.h"
 #include "cli/elastic/history.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/setup/resume/first_start.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -66,13 +67,16 @@ tally_status storage_describe(const agent_storage *s, bool resumes, json_t *hell
     json_auto_t *manifest = read_text(s->folder, "manifest.json", &status);
     TALLY_SCOPED uint64_t *steps = NULL;
     size_t count = 0;
+    bool is_damaged = false;
 
     if (*s->folder && !status)
         status = tally_checkpoint_list(s->folder, &steps, &count);
+    if (*s->folder && !status && !manifest)
+        status = first_start_find_part(s->folder, &is_damaged);
     json_auto_t *fields = json_pack(
-        "{s:b, s:I, s:o*, s:O*}", "holds", manifest || count, "step",
-        (json_int_t)(count ? steps[0] : 0), "history", read_history(s->folder, &status),
-        "manifest", resumes ? manifest : NULL);
+        "{s:b, s:b, s:I, s:o*, s:O*}", "holds", manifest || count, "damaged",
+        is_damaged, "step", (json_int_t)(count ? steps[0] : 0), "history",
+        read_history(s->folder, &status), "manifest", resumes ? manifest : NULL);
 
     json_object_update(hello, fields);
     return status;

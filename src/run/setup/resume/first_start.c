@@ -64,7 +64,7 @@ static tally_status note_entry(const void *found, const char *folder, const char
 }
 
 /* A listing also shows a link whose target is missing. */
-static tally_status find_run(const char *folder, bool *found)
+tally_status first_start_find_part(const char *folder, bool *found)
 {
     static const char *const parts[][2] = {
         {"",             "manifest.json"   },
@@ -75,6 +75,7 @@ static tally_status find_run(const char *folder, bool *found)
     };
     char path[TALLY_PATH_MOST];
 
+    *found = false;
     for (size_t i = 0; !*found && i < sizeof parts / sizeof *parts; i++) {
         bool is_folder;
 
@@ -121,7 +122,7 @@ tally_status first_start_decide(const tally_run *request, const char **resume)
     bool found = false;
 
     if (!first_start_is_allowed(request, *resume)) return TALLY_OK;
-    TALLY_TRY(find_run(*resume, &found));
+    TALLY_TRY(first_start_find_part(*resume, &found));
     if (!found) *resume = NULL;
     return TALLY_OK;
 }

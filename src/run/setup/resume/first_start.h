@@ -17,6 +17,9 @@ const char *first_start_output(const tally_run *request);
 /* Whether that is also the folder `resume`, which need not exist.  resume may be NULL.  Local. */
 bool first_start_is_allowed(const tally_run *request, const char *resume);
 
+/* *found <- whether the folder has any part of a run.  Fails if it cannot tell.  Local. */
+tally_status first_start_find_part(const char *folder, bool *found);
+
 /* *resume <- NULL if a start is allowed, and this disk has no part of a run there.  Fails if it
  * cannot tell.  Local. */
 tally_status first_start_decide(const tally_run *request, const char **resume);
