@@ -47,11 +47,13 @@ def _normalize(given: dict[str, Any]) -> dict[str, Any]:
 
 
 def _is_own_output(options: Mapping[str, Any]) -> bool:
-    return {"output", "resume"} <= set(options) and os.path.realpath(options["output"]) == os.path.realpath(options["resume"])
+    has_both = {"output", "resume"} <= set(options)
+    return has_both and os.path.realpath(options["output"]) == os.path.realpath(options["resume"])
 
 
 def _has_run(folder: Path) -> bool:
-    return (folder / "manifest.json").exists() or any(folder.glob("checkpoints/step-*"))
+    parts = "manifest.json", "metrics.jsonl", "abandoned-[0-9]*", "checkpoints/step-[0-9]*", "best/score.json"
+    return any(path for part in parts for path in folder.glob(part))
 
 
 def _arguments(name: str, value: Any) -> list[str]:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -52,6 +53,14 @@ class Jobs(Case):
                 model = train(X, Y > 0, output=run, resume=resume, steps=steps, **options)
             np.testing.assert_array_equal(model.predict(X), whole.predict(X))
             self.assertEqual(model.labels.dtype, bool)
+
+    def test_a_damaged_run_keeps_its_labels(self):
+        run = train(X, Y > 0, output="run", model="softmax", steps=2).path
+        shutil.rmtree("run/checkpoints")
+        os.remove("run/manifest.json")
+        files = {path: path.read_bytes() for path in Path(run).glob("*.json")}
+        self.assertRaisesRegex(tally.TallyError, "manifest.json", train, X, Y > 0, output=run, resume=True)
+        self.assertEqual({path: path.read_bytes() for path in Path(run).glob("*.json")}, files)
 
     def test_going_back(self):
         whole = train(X, Y > 0, model="softmax", steps=20, checkpoint_every=10, output="run")
