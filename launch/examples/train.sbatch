@@ -24,9 +24,15 @@ while kill -0 $! 2>/dev/null; do wait $!; done
 wait $!
 code=$?
 
-# Slurm itself requeues a job that is preempted or loses a node.  A killed rank gives code 137.
 # In an array, the plain job ID of one task would name all tasks.
-if [[ $signal$code == limit75 || ($signal$code == 137 && ${SLURM_RESTART_COUNT:-0} -lt 5) ]]; then
-    scontrol requeue "${SLURM_ARRAY_JOB_ID:-$SLURM_JOB_ID}${SLURM_ARRAY_TASK_ID:+_$SLURM_ARRAY_TASK_ID}"
-fi
+job=${SLURM_ARRAY_JOB_ID:-$SLURM_JOB_ID}${SLURM_ARRAY_TASK_ID:+_$SLURM_ARRAY_TASK_ID}
+
+# Slurm itself requeues a job that is preempted or loses a node.
+case $signal$code in
+limit75) scontrol requeue "$job" ;;
+# With --signal=USR1@SECONDS only the ranks get a signal.  It is the time limit if under 20 minutes are left.
+75) [[ $(squeue -h -j "$job" -o %L) != @(?|1?):?? ]] || scontrol requeue "$job" ;;
+# The network has failed, or a rank has crashed or was killed.
+6 | 134 | 135 | 137 | 139) ((${SLURM_RESTART_COUNT:-0} >= 5)) || scontrol requeue "$job" ;;
+esac
 exit "$code"

@@ -79,6 +79,10 @@ install /dev/stdin bin/scontrol <<'END'
 #!/bin/sh
 echo "$*" >>requests
 END
+install /dev/stdin bin/squeue <<'END'
+#!/bin/sh
+echo "${LEFT:-29:58}"
+END
 export PROGRAM=$TALLY SLURM_JOB_ID=7 PATH=$work/bin:$PATH
 batch() { TALLY=$work/bin/srun bash "$examples/$1.sbatch" "${@:2}"; }
 
@@ -124,9 +128,13 @@ requeues "requeue 7" 75 XCPU
 SLURM_ARRAY_JOB_ID=7 SLURM_ARRAY_TASK_ID=3 requeues "requeue 7_3" 75 XCPU
 requeues "" 7 XCPU
 requeues "" 75
-requeues "" 75 USR1
-requeues "" 75 TERM
+LEFT=1:04:58 requeues "" 75
+LEFT=4:58 requeues "requeue 7" 75
+LEFT=14:58 requeues "requeue 7" 75
+LEFT=4:58 requeues "" 75 USR1
+LEFT=4:58 requeues "" 75 TERM
 requeues "" 75 XCPU TERM
-requeues "requeue 7" 137
+for code in 6 137 139; do requeues "requeue 7" $code; done
+requeues "" 3
 SLURM_RESTART_COUNT=5 requeues "" 137
 finish
