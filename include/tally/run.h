@@ -330,7 +330,8 @@ TALLY_API tally_status tally_run_set(tally_run *run, const char *name,
                                      const char *value);
 
 /* Builds everything, agrees that all ranks run the same thing, and reads the checkpoint
- * when resume is set.  Collective. */
+ * when resume is set.  If resume names the output folder and that holds no run, the run starts.
+ * Collective. */
 TALLY_API tally_status tally_run_open(tally_run *run, tally_comm *comm);
 
 /* Trains to the end and fills run->result.  Returns TALLY_STOPPED after SIGTERM or
