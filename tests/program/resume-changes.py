@@ -149,6 +149,10 @@ def check_directory() -> None:
     expected = train("--resume twin --steps 4")["final_weights_xxh3"]
     assert train(f"{flags} --resume ../table --steps 4", cwd="elsewhere")["final_weights_xxh3"] == expected
     train("--resume table --steps 6")
+    Path("chats.jsonl").write_text("".join(f'{{"prompt": "After {i}?", "completion": "{i + 1}"}}\n' for i in range(24)))
+    train("--data chats.jsonl --data.template roles --data.vocabulary 270 --model transformer:layers=1,width=16,block=32 "
+          "--batch-size 2 --steps 1 --output roles")
+    assert "template=roles" in train("--resume ../roles --steps 2", cwd="elsewhere")["options"]["data"]
     os.remove("rows.csv")
     assert "rows.csv is missing" in call("train --resume table --steps 8", 8)[1]
 

@@ -9,22 +9,24 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/json.h"
+#include "run/config/names.h"
 #include "run/config/precedence.h"
 
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* The keys that may hold a path; NULL: the option is one. */
 static const struct path_keys {
     const char *option, *keys;
 } path_keys[] = {
-    {"data",
-     "train file dir test validation labels test_labels validation_labels edges split edge_embedding tokenizer bpe pretrained template templates"},
-    {"model",   "dir"                                                                                                                            },
-    {"adapter", "init"                                                                                                                           },
-    {"start",   NULL                                                                                                                             },
+    {"data",    "train file dir test validation labels test_labels validation_labels"},
+    {"data",    "edges split tokenizer bpe pretrained template templates"            },
+    {"model",   "dir"                                                                },
+    {"adapter", "init"                                                               },
+    {"start",   NULL                                                                 },
 };
 
 void stored_paths_record(json_t *description)
@@ -65,6 +67,16 @@ static bool find(const char *directory, tally_substring value,
            matches_file(path);
 }
 
+/* These keys also take names, and a folder may well be called like the chat format llama3. */
+static bool is_name(const char *key, tally_substring value, const char *path)
+{
+    struct stat info;
+
+    return key && tally_config_field_is_of(key, "labels split template") &&
+           !memchr(value.at, '/', value.length) && stat(path, &info) == 0 &&
+           S_ISDIR(info.st_mode);
+}
+
 static tally_status resolve(json_t *options, const char *directory, const char *option,
                             const char *key)
 {
@@ -73,7 +85,8 @@ static tally_status resolve(json_t *options, const char *directory, const char *
                                       : (tally_substring){stored, strlen(stored)};
     char path[TALLY_PATH_MOST];
 
-    if (!value.at || !find(directory, value, path)) return TALLY_OK;
+    if (!value.at || !find(directory, value, path) || is_name(key, value, path))
+        return TALLY_OK;
     const bool needs_brackets = key && strchr(path, ',') && value.at[-1] != '(';
     json_t *spec = json_sprintf("%.*s%s%s%s%s", (int)(value.at - stored), stored,
                                 needs_brackets ? "(" : "", path,
