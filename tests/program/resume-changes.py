@@ -145,6 +145,8 @@ def check_directory() -> None:
     Path("rows.csv").write_text("a,y\n" + "".join(f"{i},{'ab'[i % 2]}\n" for i in range(60)))
     flags = "--data rows.csv --label y --schedule constant --lr 0.01 --warmup 0"
     train(f"{flags} --steps 2 --output table")
+    subprocess.run([TALLY, "report", "table", "-o", "table.html"], capture_output=True, check=True)
+    assert os.getcwd() not in Path("table.html").read_text()
     shutil.copytree("table", "twin")
     expected = train("--resume twin --steps 4")["final_weights_xxh3"]
     assert train(f"{flags} --resume ../table --steps 4", cwd="elsewhere")["final_weights_xxh3"] == expected

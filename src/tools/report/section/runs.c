@@ -98,7 +98,7 @@ static void write_manifest(report_page *p, const report_run *r, const char *labe
                       heads);
     json_object_foreach(r->manifest, name, value)
     {
-        if (value == r->options) continue;
+        if (value == r->options || strcmp(name, "directory") == 0) continue;
         sheet_words(&p->sheet, name);
         write_value(p, "", value);
     }
