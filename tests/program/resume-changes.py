@@ -165,7 +165,8 @@ def main() -> None:
                           ("--strategy vote", "--strategy async"), ("--strategy diloco", "--strategy allreduce"),
                           ("--strategy async", "--optimizer lion"), ("--compression topk", "--compression sign"),
                           ("--optimizer muon --weight-decay 0.1", "--optimizer adamw"), ("--zero", "--optimizer lion"),
-                          ("--pipeline 2", "--optimizer momentum"), ("--compression powersgd", "--compression none")):
+                          ("--pipeline 2", "--optimizer momentum"), ("--compression powersgd", "--compression none"),
+                          ("--strategy powersgd", "--compression none"), ("--strategy powersgd", "--compression bf16")):
         check_continuation(f"{HOSTS} {first}", change)
     if MPIEXEC:
         for first, change in (("--strategy vote", "--strategy allreduce"), ("--zero", "--zero=false --strategy vote"),

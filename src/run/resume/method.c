@@ -145,6 +145,20 @@ static bool can_compress(const tally_about *exchange)
                         is_default_exchange(exchange->name));
 }
 
+/* --strategy powersgd is only a compressor, so another --compression replaces it. */
+static bool replaces_compressing_strategy(const method_switch *w, const char *earlier)
+{
+    const tally_about *strategy = tally_spec_member(&tally_strategy_family, earlier);
+    const char *exchange = strategy ? tally_strategy_value(strategy, "exchange") : NULL;
+
+    return exchange && !tally_strategy_value(strategy, "rule") &&
+           !can_compress(
+               tally_spec_member(tally_settings_family("exchange"), exchange)) &&
+           json_object_get(w->r->changed, "codec") &&
+           !json_object_get(w->r->flags, "strategy") &&
+           !json_object_get(w->r->flags, "exchange");
+}
+
 /* The stored options that no longer hold.  Of `derived`, the flags of earlier commands still do. */
 typedef struct outdated {
     bool applies;
@@ -248,15 +262,16 @@ tally_status method_change(const resumed_request *r, const char *folder)
     /* ADMM's variables belong to the samples in the order of the seed. */
     if (stored_provides(&w, "trainer", "full_batch"))
         json_object_del(r->changed, "seed");
-    const bool had_strategy =
-        tally_spec_member(&tally_strategy_family, earlier) &&
+    const bool ends_strategy = replaces_compressing_strategy(&w, earlier);
+    const bool keeps_strategy =
+        tally_spec_member(&tally_strategy_family, earlier) && !ends_strategy &&
         !tally_spec_provides(&tally_strategy_family, earlier, "automatic_strategy");
     /* --compression powersgd is stored as an exchange. */
-    const bool codec =
-        changes(&w, "codec") || (json_object_get(r->changed, "codec") &&
-                                 !json_object_get(r->flags, "exchange") &&
-                                 *stored_in(r->description, "flags", "exchange") &&
-                                 !can_compress(old_member(&w, "exchange")));
+    const bool codec = ends_strategy || changes(&w, "codec") ||
+                       (json_object_get(r->changed, "codec") &&
+                        !json_object_get(r->flags, "exchange") &&
+                        *stored_in(r->description, "flags", "exchange") &&
+                        !can_compress(old_member(&w, "exchange")));
     const bool optimizer =
         changes(&w, "rule") &&
         (needs_other_rate(&w) ||
@@ -272,6 +287,7 @@ tally_status method_change(const resumed_request *r, const char *folder)
         {changes(&w, "exchange") && !can_compress(new_member(&w, "exchange")), "codec", ""},
         {codec || changes(&w, "aggregate"), "", "exchange bucket"},
         {codec && !can_compress(old_member(&w, "exchange")), "exchange", ""},
+        {ends_strategy, "strategy", ""},
         {(codec || optimizer) && stored_provides(&w, "consistency", "predicted_weights"), "", "consistency rule rate"},
         {changes_default_optimizer(&w, "codec") || changes_default_optimizer(&w, "exchange"), "", "rule rate"},
         {optimizer, other_rate ? "rate" : "", "rule rate"},
@@ -283,7 +299,7 @@ tally_status method_change(const resumed_request *r, const char *folder)
     };
     /* clang-format on */
 
-    if (had_strategy && (codec || optimizer) && !changes(&w, "trainer") &&
+    if (keeps_strategy && (codec || optimizer) && !changes(&w, "trainer") &&
         !changes(&w, "mix"))
         TALLY_TRY(repeat_strategy(r, earlier));
     return forget_outdated(&w, all, sizeof all / sizeof *all);
