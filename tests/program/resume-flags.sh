@@ -27,6 +27,7 @@ digits="--data digits --model mlp:hidden=8 --steps 6"
 for flags in "--data rows.svm --model mlp:hidden=8 --steps 6" "--data rows.svm --model softmax --steps 6" \
     "$digits --comm sim:ranks=3 --strategy async --consistency local_sgd:every=2,form=predicted" \
     "$digits --comm sim:ranks=3 --trainer server --shards sizes" \
+    "$digits --comm sim:ranks=2 --strategy allreduce --mix outer:every=2" \
     "$digits --comm sim:ranks=2 --pipeline 2 --batch-size 32 --precision auto --validate auto" \
     "$digits --comm sim:ranks=3 --global-batch-size 100 --strategy sparseloco --mix.every 2"; do
     read -ra words <<<"$flags"
@@ -40,6 +41,11 @@ for flags in "--data rows.svm --model mlp:hidden=8 --steps 6" "--data rows.svm -
 done
 
 # ---- a changed flag ----
+
+begin --data digits --model mlp:hidden=8 --steps 2 --comm sim:ranks=2 --strategy diloco
+forget_flags
+train --resume run --steps 4 --comm sim:ranks=2 --strategy allreduce
+has mix none "another strategy without stored flags"
 
 begin --data rows.svm --model mlp:hidden=8,dropout=0.1 --steps 2 --lr 0.004
 train --resume run --steps 4 --model mlp:hidden=8
