@@ -103,6 +103,13 @@ def check_given_values() -> None:
         assert (options["rule"].split(":")[0], float(options["rate"])) == (rule, rate), (change, options)
 
 
+def check_messages() -> None:
+    begin(f"{HOSTS} --strategy async")
+    assert "--consistency" not in train(f"{copy()} {HOSTS} --strategy allreduce")["said"]
+    begin("--warmup 0")
+    assert "learn almost nothing" not in train(f"{copy()} --optimizer lion --steps 41 --lr 1e-4")["said"]
+
+
 def check_problems() -> None:
     begin("")
     for change, words in (("--model.hidden 8", "--model.hidden from 32x32 to 8"), ("--validate 9", "--validate from 0 to 9"),
@@ -174,6 +181,7 @@ def main() -> None:
             check_continuation(first, change, f"{MPIEXEC} -n 2", f"{MPIEXEC} -n 4")
     check_step_count()
     check_given_values()
+    check_messages()
     check_problems()
     check_best()
     check_admm()

@@ -221,11 +221,17 @@ option_changes changes_find(const settings *s, const json_t *description,
 {
     const json_t *options = json_object_get(description, "options");
     const char *rate = tally_json_text_at(options, "rate");
+    /* A trainer without a server has only the unread default of --consistency. */
+    const bool has_same_trainer =
+        tally_spec_member(&tally_trainer_family,
+                          tally_json_text_at(options, "trainer")) ==
+        tally_spec_member(&tally_trainer_family, s->resolved->trainer);
     char now[TALLY_OPTION_TEXT_MOST];
     option_changes changes = {0};
 
     for (const tally_option *o = tally_config_about.options; o->name; o++)
-        if (has_other_data || strcmp(o->name, "data") != 0)
+        if ((has_other_data || strcmp(o->name, "data") != 0) &&
+            (has_same_trainer || strcmp(o->name, "consistency") != 0))
             compare(&changes, s, description, o);
     tally_options_get(&tally_config_about, s->resolved, "rate", now);
     if (changes.method.text[0] && strcmp(rate, now) != 0)

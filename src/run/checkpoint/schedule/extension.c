@@ -8,6 +8,7 @@
 
 #include "data/json.h"
 #include "run/checkpoint/description.h"
+#include "train/learner/learner.h"
 #include "train/observer.h"
 
 #include <inttypes.h>
@@ -36,9 +37,12 @@ static double stored_rate(const tally_run *run)
     if (tally_description_find(&stored, run->resume)) return 0;
     const json_t *options = json_object_get(stored, "options");
 
-    return strcmp(tally_json_text_at(options, "schedule"), run->options->schedule) == 0
-               ? strtod(tally_json_text_at(options, "rate"), NULL)
-               : 0;
+    if (strcmp(tally_json_text_at(options, "schedule"), run->options->schedule) != 0)
+        return 0;
+    /* The rate of another optimizer cannot be compared. */
+    return run->learner->optimizer_start == run->step
+               ? run->options->rate
+               : strtod(tally_json_text_at(options, "rate"), NULL);
 }
 
 tally_status extension_warn(const tally_run *run)
