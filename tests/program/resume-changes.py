@@ -123,6 +123,9 @@ def check_problems() -> None:
             said = call(f"train {copy()} {change} {dry}")[1]
             assert words in said, (dry, said)
     assert "this resume" not in train(f"{copy()} --model.dropout 0.1 --precision fp16")["said"]
+    begin(f"{HOSTS} --zero --optimizer madam", 8)
+    said = train(f"{copy()} {HOSTS} --loss mse")["said"]
+    assert "this resume changes --loss" in said and "starts anew" not in said, said
 
 
 def check_best() -> None:

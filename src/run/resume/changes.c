@@ -216,6 +216,15 @@ static bool updates_per_push(const char *trainer)
            !tally_spec_provides(&tally_trainer_family, trainer, "sharded_table");
 }
 
+/* Under --zero, an optimizer can take its state from the weights only when the run begins. */
+static bool can_restart_optimizer(const settings *s)
+{
+    const tally_rule_ops *rule =
+        (const void *)tally_spec_member(&tally_rule_family, s->resolved->rule);
+
+    return !s->resolved->zero || !rule || !rule->start;
+}
+
 option_changes changes_find(const settings *s, const json_t *description,
                             bool has_other_data)
 {
@@ -237,7 +246,7 @@ option_changes changes_find(const settings *s, const json_t *description,
     if (changes.method.text[0] && strcmp(rate, now) != 0)
         changes_add(&changes.method, "rate", NULL, rate, now);
     if (changes.problem.text[0]) {
-        append(changes.reset, " ", "rule");
+        if (can_restart_optimizer(s)) append(changes.reset, " ", "rule");
         append(changes.altered, " ", "exchange aggregate mix own outer estimator");
     }
     if (updates_per_push(tally_json_text_at(options, "trainer")) !=

@@ -125,15 +125,15 @@ static void report(const state_reset *r, const json_t *description)
             tally_text_append(list, sizeof list, &used, "%s%s", used ? ", " : "",
                               names[i][1]);
     if (c->problem.text[0])
-        run_alarm(r->run,
-                  "this resume changes %s, for which the weights were not trained%s%s",
-                  c->problem.text,
-                  changes_length(r->run, description)
-                      ? ", and the samples keep their length"
-                      : "",
-                  tally_trainer_has(r->run->trainer, TALLY_STEPS_BY_RULE)
-                      ? "; the optimizer's state starts anew"
-                      : "");
+        run_alarm(
+            r->run,
+            "this resume changes %s, for which the weights were not trained%s%s",
+            c->problem.text,
+            changes_length(r->run, description) ? ", and the samples keep their length"
+                                                : "",
+            tally_trainer_has(r->run->trainer, TALLY_STEPS_BY_RULE) && resets(r, "rule")
+                ? "; the optimizer's state starts anew"
+                : "");
     if (c->method.text[0] || r->attempt > ONLY_OUTDATED)
         run_say(r->run, "this resume changes %s: the weights and the step continue%s%s",
                 c->method.text[0] ? c->method.text : "the options of its method",
