@@ -291,13 +291,16 @@ static const char *strategy_of(const auto_choice *choice)
 static void report_idle_ranks(const tally_run *run)
 {
     const auto_choice *choice = auto_choice_of(run);
+    const tally_comm *job = run_internals_of(run)->job_comm;
 
-    if (run_internals_of(run)->job_comm)
+    if (job)
         run_warn(
             run,
-            "%s uses %d of %d ranks, on %d host%s, since more would not be faster; the others stay idle",
-            strategy_of(choice), choice->ranks, run_internals_of(run)->job_comm->size,
-            run->comm->nodes, tally_text_plural((uint64_t)run->comm->nodes));
+            "%s uses %d of %d ranks, on %d host%s, since more would not be faster; "
+            "the others stay idle. A new run with --ranks %d uses all, as tally "
+            "bench train does",
+            strategy_of(choice), choice->ranks, job->size, run->comm->nodes,
+            tally_text_plural((uint64_t)run->comm->nodes), job->size);
 }
 
 void auto_report(const tally_run *run)
