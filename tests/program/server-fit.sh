@@ -74,6 +74,25 @@ timeout 60 "$TALLY" train "${job[@]}" --model.hidden 4000000x4000000 --trainer.s
     --dry-run >/dev/null 2>"$work/said"
 [ $? = 5 ] || fail "a model that is too large: $(cat "$work/said")"
 
+# ---- idle hosts ----
+
+table=(--data "synthetic:features=22,classes=5,train=3750" --model mlp:hidden=128x128 --epochs 10 --threads 1
+    --precision float)
+train "${table[@]}" --strategy async --hosts 4
+holds 'ranks == 2'
+grep -q "stay idle.* --ranks 4 uses all" "$work/said" || fail "no flag for all hosts: $(cat "$work/said")"
+train "${table[@]}" --strategy async --hosts 4 --ranks 4
+holds 'ranks == hosts == len(workers) == 4'
+"$TALLY" bench train "${table[@]}" --hosts 4 --compare async --rounds 1 | grep -q "of 4 workers" || fail "bench train has idle hosts"
+
+# A fault keeps its rank in the run, and no more hosts than that takes.
+train "${table[@]}" --strategy async --trainer.servers 1 --comm sim:ranks=4,seed=7,fault=kill@100,fault_rank=3
+holds 'ranks == 4 and lost_workers == 1'
+grep -q "^simulated delays: seed=7 .* one message in 8" "$work/said" || fail "unannounced delays: $(cat "$work/said")"
+train "${table[@]}" --strategy async --comm sim:ranks=4,fault=kill@1000000,fault_rank=1 --quiet
+holds 'ranks == 2'
+grep -q "^tally: warning: fault=kill@1000000 did not occur" "$work/said" || fail "an ignored fault: $(cat "$work/said")"
+
 # ---- a length that validation chooses ----
 
 for search in "async --trainer server" \

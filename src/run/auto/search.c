@@ -11,6 +11,8 @@
 #include "run/auto/search.h"
 
 #include "base/text.h"
+#include "comm/subset.h"
+#include "comm/transport/sim/faults.h"
 #include "run/auto/options.h"
 #include "run/config/config.h"
 #include "run/config/micro_batches.h"
@@ -362,6 +364,14 @@ static void exclude_local_steps(auto_conditions *c)
         if (auto_methods[m].is_local) c->timings.work[m] = (double)INFINITY;
 }
 
+/* A simulated fault would miss an idle rank. */
+static bool includes_faulty_rank(const auto_conditions *c, int hosts)
+{
+    const int rank = c->comm ? sim_fault_rank(c->comm) : 0;
+
+    return !rank || subset_contains(c->comm, auto_network_on(c, hosts).ranks, rank);
+}
+
 auto_plan auto_best_plan(const auto_conditions *given)
 {
     int hosts = auto_count_hosts(given);
@@ -376,7 +386,8 @@ auto_plan auto_best_plan(const auto_conditions *given)
     if (c->speeds.balanced > 0 && auto_may_follow_timings(c))
         try_methods(c, (auto_plan){.hosts = hosts, .balances = true}, &best);
     while (c->may_drop_hosts && hosts > min_hosts(c) &&
-           (c->base != AUTO_SERVER || c->job.network.nodes > 1))
+           (c->base != AUTO_SERVER || c->job.network.nodes > 1) &&
+           includes_faulty_rank(c, next_fewer(hosts)))
         try_methods(c, (auto_plan){.hosts = hosts = next_fewer(hosts)}, &best);
     return best;
 }

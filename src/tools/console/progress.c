@@ -16,6 +16,7 @@
 #include "base/spec/pairs.h"
 #include "base/system/clock.h"
 #include "base/text.h"
+#include "comm/transport/sim/faults.h"
 #include "data/sequences.h"
 #include "model/tuning/tuning.h"
 #include "run/balance/global_batch.h"
@@ -435,6 +436,7 @@ void cli_progress_begin(cli_progress *p, const tally_run *run, const cli_facts *
     print_what(p->to, run);
     cli_stages_print(p->to, run);
     plan_print_notes(p->to, run);
+    sim_print_jitter(p->to, run->comm);
     fflush(p->to);
 }
 

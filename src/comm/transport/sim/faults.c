@@ -58,6 +58,18 @@ tally_status sim_fault_parse(const sim *o, sim_fault *fault)
     return TALLY_OK;
 }
 
+static const sim *options_of(const tally_comm *c)
+{
+    static const sim none;
+
+    return c->ops->about.options == sim_options ? c->options : &none;
+}
+
+int sim_fault_rank(const tally_comm *c)
+{
+    return (int)options_of(c)->fault_rank;
+}
+
 void sim_fault_announce(const sim_fault *fault)
 {
     fprintf(stderr, "simulated fault: rank %d %s at its message %" PRIu64 "\n",
@@ -67,18 +79,35 @@ void sim_fault_announce(const sim_fault *fault)
 void sim_fault_warn_unreached(const sim_fault *fault, uint64_t sent)
 {
     fprintf(stderr,
-            "warning: fault=%s%" PRIu64 " did not occur: rank %d sent only %" PRIu64
-            " messages\n",
+            "tally: warning: fault=%s%" PRIu64
+            " did not occur: rank %d sent only %" PRIu64
+            " messages; choose an earlier one, or a rank that trains\n",
             kinds[fault->kind].prefix, fault->message, fault->rank, sent);
 }
 
-/* The seed also chooses how often: one message in 2 to 32 is delayed, by 1 us to 33 ms. */
+static unsigned messages_per_delay(uint64_t seed)
+{
+    return 2U << seed % 5;
+}
+
+/* The delays are powers of 2, from 1 us to 33 ms. */
 sim_jitter sim_draw_jitter(uint64_t seed, int rank, uint64_t message)
 {
     if (!seed) return (sim_jitter){0};
     const uint64_t r = tally_random(seed, TALLY_FOR_TESTS, (uint64_t)rank, message);
     const double seconds = ldexp(1e-6, (int)(r >> 32 & 15));
 
-    if (r % (2U << seed % 5) != 0) return (sim_jitter){0};
+    if (r % messages_per_delay(seed) != 0) return (sim_jitter){0};
     return r >> 63 ? (sim_jitter){.rank = seconds} : (sim_jitter){.link = seconds};
+}
+
+void sim_print_jitter(FILE *to, const tally_comm *c)
+{
+    const uint64_t seed = options_of(c)->seed;
+
+    if (seed)
+        fprintf(to,
+                "simulated delays: seed=%" PRIu64 " of --comm delays one message in %u "
+                "by up to 33 ms, which all times include\n",
+                seed, messages_per_delay(seed));
 }

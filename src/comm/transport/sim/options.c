@@ -56,7 +56,7 @@ const tally_option sim_options[] = {
                  "seconds charged for writing a checkpoint"),
     TALLY_OPTION(
         COUNT, sim, seed, "0", NULL,
-        "seed of random delays, which change the order of arrival; 0: no delays"),
+        "seed of random delays of up to 33 ms, which change the order of arrival and lengthen the run; 0: no delays"),
     TALLY_OPTION(
         TEXT, sim, fault, NULL, NULL,
         "stop@K, freeze@K or kill@K: what happens to a rank before it sends its K-th message"),

@@ -117,10 +117,12 @@ static bool is_killed(const world *w, int rank)
 
 static tally_status fail_for_kill(const world *w, tally_status status)
 {
-    return tally_fail(status, __FILE__, __LINE__, __func__,
-                      "rank %d was killed at its message %" PRIu64
-                      ", and the run cannot continue without it",
-                      w->fault.rank, w->fault.message);
+    return tally_fail(
+        status, __FILE__, __LINE__, __func__,
+        "rank %d was killed at its message %" PRIu64
+        ", and the run cannot continue without it; if it has an --output, "
+        "use --resume",
+        w->fault.rank, w->fault.message);
 }
 
 /* Before each operation: those with lower clocks first.  CPU clocks overtake each other all the
