@@ -6,8 +6,10 @@
  * A mistake in the words is carried to the ranks and agreed on there, so that a job of
  * many ranks says it once. */
 
+#include "base/system/rank_report.h"
 #include "cli/elastic/environment.h"
 #include "cli/elastic/roles.h"
+#include "cli/launch/advice.h"
 #include "comm/monitor/watch.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/io/file_name.h"
@@ -156,6 +158,8 @@ static tally_status train(const job *j, tally_run *run, tally_comm *c, cli_progr
     run_usage_add(run, &earlier);
     TALLY_TRY(cli_facts_gather(run, &facts));
     tally_stop_on_signals();
+    if (!tally_rank_reports_training() && !supervision_find().launch)
+        tally_watch_set_loss_advice("tally: " RANK_LOSS_ADVICE "\n");
     cli_progress_begin(p, run, &facts);
     TALLY_TRY(elastic_begin(elastic, run));
     forecast_begin(&forecast, run);

@@ -111,6 +111,15 @@ wait $job || fail "after a killed process: $(cat err)"
 grep -q "launch 2 runs on 1 host with 2 ranks from step [1-9]" run/elastic.json || fail "no resume: $(cat err)"
 grep -q "was killed by signal 9" err || fail "--quiet hides the change: $(cat err)"
 
+# Without --elastic the job ends, and the launcher names the remedies once.
+mark
+timeout -k 5 100 "$TALLY" launch -n 2 train --data digits --model softmax --steps 100000000 --threads 1 >out 2>err &
+job=$!
+await grep -q "^epoch" err
+kill -KILL "$(rank_process 1)"
+wait $job && fail "a killed rank goes unnoticed"
+[ "$(grep -c "after the loss of a rank.*--resume.*--elastic" err)" = 1 ] || fail "no remedy: $(tail err)"
+
 # ---- a run is known by its resolved options ----
 
 expect 9 "seed is 2 there and 3 here" "${elastic[@]}" "${training[@]}" --trainer.nap 0.002 --output run

@@ -15,4 +15,9 @@ void advise_on_failure(const launch_plan *p, const char *errors);
 /* Removes a harmless warning from a piece of mpirun's standard error; returns the new length. */
 size_t advice_filter(char *bytes, size_t n);
 
+/* Ranks print it only if their launcher does not. */
+#define RANK_LOSS_ADVICE                                                               \
+    "after the loss of a rank, train --resume RUN continues from the last checkpoint " \
+    "in the run's --output; tally launch --elastic does that automatically"
+
 #endif

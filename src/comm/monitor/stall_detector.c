@@ -261,6 +261,9 @@ static void print(const stall_detector *d, const char *sentence)
     snprintf(d->survey.text, TEXT_MAX, "tally: %s\n", sentence);
     if (d->purpose != STOP) tally_survey_print(&answers, d->survey.text, TEXT_MAX);
     d->config.ops->print(d->config.context, d->survey.text);
+    if ((d->purpose == STOP || d->purpose == TIMEOUT) && d->survey.missing &&
+        d->config.ops->advise)
+        d->config.ops->advise(d->config.context);
 }
 
 static void send_exits(stall_detector *d, double now)

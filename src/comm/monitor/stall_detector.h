@@ -27,6 +27,8 @@ typedef struct stall_detector_ops {
     /* This rank is about to make all ranks exit. */
     void (*report_abort)(void *context, int code);
     void (*exit)(void *context, int code);
+    /* May be NULL.  The job is ending, and the last print was about a rank that does not answer. */
+    void (*advise)(void *context);
 } stall_detector_ops;
 
 typedef struct stall_detector_config {

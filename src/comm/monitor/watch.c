@@ -352,6 +352,20 @@ static void say(void *context, const char *text)
     }
 }
 
+static _Atomic(const char *) loss_advice;
+
+void tally_watch_set_loss_advice(const char *line)
+{
+    loss_advice = line;
+}
+
+static void advise(void *context)
+{
+    const char *line = atomic_exchange(&loss_advice, NULL);
+
+    if (line) say(context, line);
+}
+
 static void report_abort(void *context, int code)
 {
     (void)context;
@@ -370,6 +384,7 @@ static const stall_detector_ops detector_ops = {.send = post,
                                                 .query = look_for,
                                                 .warn = warn,
                                                 .print = say,
+                                                .advise = advise,
                                                 .report_abort = report_abort,
                                                 .exit = exit_process};
 

@@ -66,6 +66,9 @@ double tally_watch_silence(tally_comm *c, int rank, double quiet);
 tally_status tally_wait_while_alive(tally_comm *c, tally_request *r,
                                     double stall_timeout);
 
+/* A line that this process prints once if its job ends while a rank does not answer; borrowed. */
+void tally_watch_set_loss_advice(const char *line);
+
 /* ---- the trail; nothing happens on a comm without one.  Local ---- */
 
 void tally_watch_step(tally_comm *c, uint64_t step); /* that is under way now */

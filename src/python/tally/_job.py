@@ -113,5 +113,7 @@ def run(arguments: list[str], is_resumable: bool, explain: Callable[[str], str] 
         for line in output:
             log.add(line.decode(errors="replace"))
     if process.returncode or not log.result:
+        if is_resumable and process.returncode == -signal.SIGKILL:
+            log.add("the job was killed; pass its run folder as resume to continue from the last checkpoint\n")
         raise log.error(process.returncode)
     return json.loads(log.result)

@@ -371,6 +371,15 @@ static int await_end(monitor *m)
     return exit_code(m);
 }
 
+/* A killed rank reports nothing, and the others may give up waiting for it. */
+static bool has_lost_rank(const monitor *m, int code)
+{
+    const rank_reports *r = &m->reports;
+
+    return code && r->training && !m->stop_sent &&
+           (code > 128 || reports_exit_code(r) < 0 || r->aborted == TALLY_NETWORK);
+}
+
 /* Without the file, the ranks of this host report on standard error too. */
 static int request_reports(const launch_plan *p, char *path)
 {
@@ -416,6 +425,8 @@ tally_status monitor_run(const launch_plan *p, const command_line *command, int 
             reports_exit_code(&m.reports) < 0)
             fputs("tally launch: the ranks were killed before they reported a save\n",
                   stderr);
+        if (p->request->train_index && has_lost_rank(&m, *code))
+            fputs("tally launch: " RANK_LOSS_ADVICE "\n", stderr);
         if (*code && m.log.n) advise_on_failure(p, m.log.at);
     }
     if (m.file >= 0) close(m.file);
