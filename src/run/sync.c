@@ -41,7 +41,22 @@ tally_status tally_sync_new(tally_sync **s)
 
 /* What a loop of its own reads of the options of a run. */
 static const char options[] =
-    "exchange codec aggregate bucket seed patience timeout out log_every trace trace_spans";
+    "strategy exchange codec aggregate bucket seed patience timeout out log_every trace "
+    "trace_spans";
+
+static tally_status check_strategy(const char *name)
+{
+    const tally_about *strategy = tally_spec_member(&tally_strategy_family, name);
+
+    if (!strategy || (tally_strategy_value(strategy, "exchange") &&
+                      !tally_strategy_value(strategy, "mix")))
+        return TALLY_OK;
+    return TALLY_FAIL(OPTION,
+                      "strategy %s is more than an exchange of gradients; choose "
+                      "allreduce, vote or powersgd. For async and local steps, use "
+                      "DistOptimizer (in C, dist_optimizer.h)",
+                      name);
+}
 
 tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
 {
@@ -53,9 +68,10 @@ tally_status tally_sync_set(tally_sync *s, const char *name, const char *value)
         return TALLY_FAIL(
             OPTION,
             "%s is up to the program, which owns the training loop; the "
-            "available options are exchange, compression, aggregate, bucket, seed, "
+            "available options are strategy, exchange, compression, aggregate, bucket, seed, "
             "stall_timeout, timeout, output, log_every, trace and trace_spans",
             name);
+    if (strcmp(field, "strategy") == 0) TALLY_TRY(check_strategy(value));
     return tally_run_set(&s->settings, name, value);
 }
 

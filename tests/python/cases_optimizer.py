@@ -251,6 +251,8 @@ def test_errors_of_one_rank_are_raised_on_all():
 
 def test_wrapping_twice_and_closing():
     model = net()
+    with raises("strategy is an option of the runner"):
+        tally.DistributedOptimizer(sgd(model), model, strategy="vote")
     optimizer = tally.DistributedOptimizer(sgd(model), model, overlap=True)
     with raises("already distributed"):
         tally.DistributedOptimizer(optimizer, model)

@@ -41,6 +41,31 @@ def test_exchange_matches_by_name():
     exchange.close()
 
 
+def mean_of(values, steps=1, **options):
+    exchange = tally.Exchange({"w": values}, **options)
+    results = [exchange.mean({"w": values})["w"] for _ in range(steps)]
+    exchange.close()
+    return np.array(results)
+
+
+def test_exchange_takes_the_strategies_that_are_exchanges():
+    values = np.random.default_rng(RANK).normal(size=(30, 20)).astype(np.float32)
+    for name in "allreduce", "powersgd":
+        assert_equal(mean_of(values, 3, strategy=name), mean_of(values, 3, exchange=name))
+    assert_equal(mean_of(values, strategy="allreduce", compression="bf16"), mean_of(values, compression="bf16"))
+    votes = mean_of(values, 5, strategy="vote")
+    assert_equal(abs(votes), 1)
+    assert_equal(votes, mean_of(values, 5, exchange="vote:feedback=0.8"))
+    assert (votes != votes[0]).any(), "no error feedback"
+    for name in "async", "pdadmm", "diloco", "sparseloco", "auto":
+        with raises(f"strategy {name} is more than an exchange.*DistOptimizer"):
+            mean_of(values, strategy=name)
+    with raises("vote takes no compression"):
+        mean_of(values, strategy="vote", compression="bf16")
+    with raises("did you mean vote"):
+        mean_of(values, strategy="votes")
+
+
 def test_exchange_in_parts_sums():
     exchange = tally.Exchange(tree(0))
     exchange.begin()[:] = exchange.comm.share

@@ -61,8 +61,10 @@ class Exchange:
     """Synchronizes a fixed set of named tensors once per step.
 
     shapes: a dict of shapes, or of arrays that have them; it may be nested.
-    options: those of `tally train` that apply: exchange, compression, aggregate, bucket, seed,
+    options: those of `tally train` that apply: strategy, exchange, compression, aggregate, bucket, seed,
     stall_timeout, timeout; and output, log_every, trace for a run folder.  Write __ for a dot: exchange__levels=1.
+    strategy: "allreduce", "powersgd" or "vote".  The vote returns signs, and as in the command it has error feedback
+    and one voter per host; exchange="vote" is the plain majority of the ranks.
     Creating one is collective.
     """
 
@@ -70,11 +72,14 @@ class Exchange:
                  **options: object) -> None:
         self.comm = comm or _comm.default()
         self._layout = Layout(shapes)
+        resolved = resolve_options(options)
+        if resolved.get("strategy") in ("vote", "powersgd") and resolved.get("exchange") != options.get("exchange"):
+            raise TallyError(f"strategy {resolved['strategy']} takes no compression or aggregate: remove one of them")
         handle = ctypes.c_void_p()
         LIBRARY.tally_sync_new(ctypes.byref(handle))
         self.handle: int | None = handle.value
         try:
-            for name, value in resolve_options(options).items():
+            for name, value in resolved.items():
                 LIBRARY.tally_sync_set(handle, name.encode(), option_text(value))
             for name, shape in self._layout.shapes.items():
                 LIBRARY.tally_sync_add(handle, *tensor_arguments(name, shape))

@@ -12,7 +12,7 @@ import torch
 
 from tally._comm import Comm
 from tally._exchange import Exchange, resolve_options
-from tally._library import REAL
+from tally._library import REAL, TallyError
 from tally.torch import _loss_scale, _staging
 
 REAL_DTYPE: torch.dtype = getattr(torch, REAL)
@@ -37,6 +37,8 @@ class Method:
 
     def __init__(self, options: Mapping[str, Any]) -> None:
         self.options = resolve_options(options)
+        if "strategy" in self.options:  # the properties below follow from the exchange alone
+            raise TallyError("strategy is an option of the runner, python -m tally.torch; here, pass exchange, such as exchange='vote'")
         exchange = str(self.options.get("exchange", "allreduce")).split(":")[0]
         aggregate = str(self.options.get("aggregate", "mean")).split(":")[0] if exchange == "gather" else "mean"
         self.exact = exchange in ("allreduce", "ordered")
