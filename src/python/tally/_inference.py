@@ -22,7 +22,7 @@ from typing import Any
 
 import numpy as np
 
-from tally import _columns, _copies, _labels, _nodes, _tables
+from tally import _columns, _copies, _history, _labels, _nodes, _tables
 from tally._library import LIBRARY, REAL, TOKEN_CALLBACK, TallyError
 
 _NAMES = ctypes.POINTER(ctypes.c_char_p)
@@ -108,6 +108,7 @@ class Model:
     parameters, step            the number of weights, and the step at which they were saved
     path                        where it was loaded from
     metrics                     from `tally.train`, the result of `tally train --json`; otherwise empty
+    history                     the learning curves of its run
     """
 
     def __init__(self, path: str | os.PathLike[str], like: str | os.PathLike[str] | None = None) -> None:
@@ -136,6 +137,18 @@ class Model:
     @cached_property
     def labels(self) -> np.ndarray:
         return _labels.as_array(self._labels)
+
+    @cached_property
+    def history(self) -> dict[str, np.ndarray]:
+        """The run's metrics.jsonl as a table: "step", "train/loss", "validate/accuracy" and so on.
+
+            pandas.DataFrame(model.history).plot(x="step", y=["train/loss", "validate/loss"], marker=".")
+            matplotlib.pyplot.plot("step", "train/loss", ".-", data=model.history)
+
+        It has a row for each epoch, or more with `log_every`; a value that the step did not log is NaN.
+        Totals of single ranks and tensors are left out.  A model without a run folder, such as an export, has {}.
+        """
+        return _history.read(_labels.run_folder(Path(self.path)))
 
     def predict_labels(self, samples: Any) -> np.ndarray:
         """The most probable label of each sample, or for regression its target.  It takes what `predict` does."""
@@ -287,7 +300,7 @@ class Model:
 
     def __reduce__(self) -> Any:
         return _unpickle, (_copies.pack(self),), {"metrics": self.metrics, "classes": self.classes,
-                                                  "_labels": self._labels}
+                                                  "_labels": self._labels, "history": self.history}
 
     @contextmanager
     def _use(self) -> Iterator[ctypes.c_void_p]:

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tally import _copies, _job, _torchrun
+from tally import _copies, _history, _job, _torchrun
 from tally._data_files import DataFiles
 from tally._inference import Model
 from tally._library import TallyError
@@ -104,7 +104,7 @@ def _manifest(run: Path) -> bytes | None:
 
 def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regression: bool | None = None,
           **options: Any) -> Model:
-    """Trains a model in separate processes, and returns it with its `metrics`.
+    """Trains a model in separate processes, and returns it with its `metrics` and `history`.
 
         model = tally.train(X, y, ranks=4, strategy="vote", epochs=20, test_data=(X_test, y_test))
 
@@ -170,7 +170,7 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
             options = files.write(X, y, regression, is_label, options)
         metrics = _job.run(_command(ranks, {**options, **start}), is_resumable=not is_temporary, explain=files.explain)
         model = Model(run)
-        model.metrics = metrics
+        model.metrics, model.history = metrics, _history.read(run)
     except BaseException as error:
         was_refused = isinstance(error, (TypeError, ValueError)) or getattr(error, "status", 0) == TallyError.OPTION
         if is_temporary:

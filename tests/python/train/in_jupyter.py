@@ -10,6 +10,7 @@ from common import Case
 NOTEBOOK = Path(__file__).parents[3] / "docs/example/dataframe.ipynb"
 CHECKS = """
 assert model.metrics["ranks"] == 4 and model.metrics["options"]["exchange"].startswith("vote")
+assert model.history["train/loss"][0] > model.metrics["train_loss"]
 accuracy = (model.predict_labels(test) == test["outcome"]).mean()
 assert accuracy > 0.9 and abs(accuracy - model.metrics["test_accuracy"]) < 0.02, accuracy
 """
