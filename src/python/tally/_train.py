@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import tempfile
 import weakref
 from collections.abc import Mapping
@@ -18,12 +19,17 @@ from tally._library import TallyError
 
 _HOST_OPTIONS = {"host", "hostfile", "host_discovery_script"}
 _LAUNCH_OPTIONS = _HOST_OPTIONS | {"sync", "sync_include", "sync_exclude", "remote_shell", "start_timeout", "interface",
-                                   "link", "survive", "elastic", "min_hosts", "max_restarts", "host_timeout",
-                                   "host_wait"}
+                                   "survive", "elastic", "min_hosts", "max_restarts", "host_timeout", "host_wait"}
 _SCHEDULER_VARIABLES = {"SLURM_JOB_ID", "PBS_NODEFILE", "LSB_JOBID", "PE_HOSTFILE"}
 _SWITCHES = {"sync", "survive", "elastic", "quiet", "backtrace"}
 _REPEATABLE = {"plugin", "sync_include", "sync_exclude"}
-_ALIASES = {"hosts": "host", "out": "output", "data.label": "label", "data.target": "target"}
+_ALIASES = {"out": "output", "virtual_ranks": "ranks", "data.label": "label", "data.target": "target"}
+
+
+def _is_count(hosts: Any) -> bool:
+    """Whether it has numbers in place of host names.  The command checks them."""
+    values = np.asarray(hosts, object).ravel()
+    return any(isinstance(v, (int, float, np.number, np.bool_)) or re.fullmatch(r"[-+\d, ]+", str(v)) for v in values)
 
 
 def _normalize(given: dict[str, Any]) -> dict[str, Any]:
@@ -31,6 +37,8 @@ def _normalize(given: dict[str, Any]) -> dict[str, Any]:
     for key, value in given.items():
         name = key.replace("__", ".").replace("-", "_")
         name = _ALIASES.get(name, name)
+        if name in ("host", "hosts"):
+            name = "hosts" if _is_count(value) else "host"
         if value is None or (name == "resume" and value is False):
             continue
         if name in ("dry_run", "json", "help", "help_all"):
@@ -63,19 +71,33 @@ def _arguments(name: str, value: Any) -> list[str]:
         return [flag] if value else []
     if isinstance(value, (bool, np.bool_)):
         return [f"{flag}={str(value).lower()}"]
+    value = value.tolist() if isinstance(value, np.ndarray) and not value.ndim else value
     values = list(value) if isinstance(value, (list, tuple, np.ndarray)) else [value]
     if not all(isinstance(v, (str, int, float, np.number, os.PathLike)) for v in values):
         raise TypeError(f"{name} is of type {type(value).__name__}; expected strings, numbers or paths")
     if name in _REPEATABLE:
         return [word for v in values for word in (flag, str(v))]
     is_sizes = key not in ("ignore", "words", "numbers", "missing") and not any(isinstance(v, str) for v in values)
-    return [flag, ("," if name in ("host", "class_weights") else "x" if is_sizes else "+").join(map(str, values))]
+    return [flag, ("," if name in ("host", "hosts", "class_weights") else "x" if is_sizes else "+").join(map(str, values))]
 
 
 def _command(ranks: int | str | None, options: Mapping[str, Any]) -> list[str]:
-    launch, command = [] if ranks is None else ["-n", str(ranks)], ["train"]
+    """`ranks` and `link` belong to the launcher if the ranks are real, and otherwise to `tally train`."""
+    launch: list[str] = []
+    command = ["train"]
     for name, value in options.items():
-        (launch if name in _LAUNCH_OPTIONS else command).extend(_arguments(name, value))
+        if name != "link":
+            (launch if name in _LAUNCH_OPTIONS else command).extend(_arguments(name, value))
+    link = _arguments("link", options["link"]) if "link" in options else []
+    has_counts = "hosts" in options or "ranks_per_host" in options
+    if not has_counts and str(options.get("comm")).partition(":")[0] != "sim":
+        launch += [] if ranks is None else ["-n", str(ranks)]
+        (launch if launch or _SCHEDULER_VARIABLES & set(os.environ) else command).extend(link)
+    elif has_counts and launch:
+        raise TypeError(f"{launch[0][2:].replace('-', '_')} is for real hosts, but a number of hosts or of ranks per "
+                        "host simulates them; pass names as hosts, or ranks=N for processes on this machine")
+    else:  # ranks=1 may mean the simulator's one process
+        command += link + ([] if ranks is None or str(ranks) == "1" else ["--ranks", str(ranks)])
     return [*(["launch", *launch] if launch else []), *command, "--json"]
 
 
@@ -111,7 +133,9 @@ def train(X: Any = None, y: Any = None, *, ranks: int | str | None = None, regre
     X           a DataFrame, a dict of columns, an array of rows or of images (NHW, NCHW or NHWC), a SciPy sparse
                 matrix, a list of texts, or whatever `--data` takes
     y           a label or a one-hot row for each sample, or the name of a column
-    ranks       the number of MPI processes, or "auto"; by default one, or all slots of `hosts`
+    ranks       the number of MPI processes, or "auto"; by default one, or all slots of `hosts`.  The command's
+                --ranks is `virtual_ranks`, and on simulated hosts also `ranks`
+    hosts       names of real hosts, or a number of hosts to simulate: hosts=4, link="100mbit,1ms"
     regression  whether y is a number to predict; by default floats are, except for up to 20 whole values,
                 and so are integers that are evidently counts, with hundreds of values or few repeated
     options     those of `tally train` and `tally launch`, with _ for - and __ for the dot: batch_size=64,

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pickle
 import shutil
 import signal
 import subprocess
@@ -29,6 +30,48 @@ class Jobs(Case):
         self.assertEqual(train(X, Y, init_from=model).parameters, model.parameters)
         del model
         self.assertEqual(os.listdir(), ["a.npz"])
+
+    def test_simulated_hosts(self):
+        """The mock in place of mpirun starts nothing, so no call can reach a host."""
+        link = "100mbit,1ms"
+        expected = json.loads(self.command(
+            f"train --data digits --model softmax --steps 5 --threads 1 --precision float --hosts 4 --link {link} --json"))
+        with mock.patch.dict(os.environ, MPIEXEC="false"):
+            for options in (dict(hosts=4), dict(hosts=np.int64(4)), dict(hosts="4"), dict(host=np.array(4)), {},
+                            dict(comm="sim:ranks=4"), dict(comm="sim", ranks=4), dict(hosts=4, ranks=4, sync=False)):
+                metrics = train("digits", model="softmax", steps=5, link=link, **options).metrics
+                for key in "simulated", "hosts", "final_weights_xxh3":
+                    self.assertEqual(metrics[key], expected[key], options)
+                self.assertAlmostEqual(metrics["seconds"], expected["seconds"], msg=options)
+            metrics = train(X, Y, hosts=2, ranks_per_host=3, link=link, steps=2).metrics
+            self.assertEqual((metrics["hosts"], metrics["ranks"]), (2, 6))
+            for hosts in 0, -1, 2.5, True, [2, 4]:
+                self.assertRaisesRegex(tally.TallyError, "hosts", train, "digits", hosts=hosts)
+            self.assertRaisesRegex(TypeError, "elastic is for real hosts", train, "digits", hosts=4, elastic=True)
+
+    def test_real_ranks_keep_the_launcher(self):
+        with mock.patch("tally._job.run", side_effect=InterruptedError) as run:
+            for options, launch in ((dict(hosts="10.0.0.1:2,b"), "--host 10.0.0.1:2,b"), (dict(ranks=2), "-n 2"),
+                                    (dict(hosts=np.array(["a", "b"])), "--host a,b")):
+                self.assertRaises(InterruptedError, train, "digits", link="1gbit,1ms", **options)
+                self.assertIn(f"launch {launch} --link 1gbit,1ms train ", " ".join(run.call_args.args[0]))
+        self.assertEqual(train(X, Y, ranks=2, virtual_ranks=4, steps=2).metrics["ranks"], 4)
+
+    def test_history(self):
+        for strategy in "allreduce", "vote", "async", "pdadmm":
+            length = dict(steps=None, epochs=None if strategy == "pdadmm" else 4)
+            model = train(X, Y, hosts=2, model="mlp:hidden=8", strategy=strategy, output=strategy, **length)
+            history = pd.DataFrame(model.history)
+            losses = history.set_index("step")["train/loss"]
+            self.assertEqual((len(losses), losses.count()), (4, 4), strategy)
+            self.assertEqual((losses.index[-1], losses.iloc[-1]), (model.metrics["steps"], model.metrics["train_loss"]))
+            with open(f"{strategy}/metrics.jsonl", "a") as file:
+                file.write('{"step":9999,"name":"train/lo')
+            checkpoint = max(Path(strategy).glob("checkpoints/step-*"))
+            for copy in tally.load(strategy), tally.load(checkpoint), pickle.loads(pickle.dumps(model)):
+                pd.testing.assert_frame_equal(pd.DataFrame(copy.history), history)
+        model.save("vote/model.safetensors")
+        self.assertEqual(tally.load("vote/model.safetensors").history, {})
 
     def test_resume(self):
         for i, x in enumerate((X, pd.DataFrame(X), X.reshape(-1, 1, 3))):
