@@ -91,9 +91,10 @@ tally_status changes_refuse(const change_list *l, const char *folder,
 
     return TALLY_FAIL(
         MISMATCH,
-        "a resumed run cannot change %s: resume %s, or start a new run from its weights with tally train --init-from %s%s%s %s --output DIR",
-        l->text, l->before, tally_mirror_original(folder),
-        repeats_data ? " --data " : "", repeats_data ? data : "", l->after);
+        "%sa resumed run cannot change %s: resume %s, or start a new run from its weights with tally train --init-from %s%s%s %s --output DIR",
+        l->has_other_data ? "the run was trained on different data, and " : "", l->text,
+        l->before, tally_mirror_original(folder), repeats_data ? " --data " : "",
+        repeats_data ? data : "", l->after);
 }
 
 /* ---- comparing ---- */
@@ -236,7 +237,7 @@ option_changes changes_find(const settings *s, const json_t *description,
                           tally_json_text_at(options, "trainer")) ==
         tally_spec_member(&tally_trainer_family, s->resolved->trainer);
     char now[TALLY_OPTION_TEXT_MOST];
-    option_changes changes = {0};
+    option_changes changes = {.problem.has_other_data = has_other_data};
 
     for (const tally_option *o = tally_config_about.options; o->name; o++)
         if ((has_other_data || strcmp(o->name, "data") != 0) &&

@@ -22,6 +22,7 @@ typedef struct change_list {
     char text[CHANGES_TEXT_MAX]; /* "--loss from cross_entropy to mse"; "": no change */
     char before[CHANGES_TEXT_MAX]; /* "with --loss cross_entropy" */
     char after[CHANGES_TEXT_MAX];  /* "--loss mse" */
+    bool has_other_data;
 } change_list;
 
 typedef struct option_changes {
