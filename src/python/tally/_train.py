@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import tempfile
 import weakref
 from collections.abc import Mapping
@@ -19,7 +18,8 @@ from tally._library import TallyError
 
 _HOST_OPTIONS = {"host", "hostfile", "host_discovery_script"}
 _LAUNCH_OPTIONS = _HOST_OPTIONS | {"sync", "sync_include", "sync_exclude", "remote_shell", "start_timeout", "interface",
-                                   "survive", "elastic", "min_hosts", "max_restarts", "host_timeout", "host_wait"}
+                                   "link", "survive", "elastic", "min_hosts", "max_restarts", "host_timeout",
+                                   "host_wait"}
 _SCHEDULER_VARIABLES = {"SLURM_JOB_ID", "PBS_NODEFILE", "LSB_JOBID", "PE_HOSTFILE"}
 _SWITCHES = {"sync", "survive", "elastic", "quiet", "backtrace"}
 _REPEATABLE = {"plugin", "sync_include", "sync_exclude"}
@@ -28,8 +28,9 @@ _ALIASES = {"out": "output", "virtual_ranks": "ranks", "data.label": "label", "d
 
 def _is_count(hosts: Any) -> bool:
     """Whether it has numbers in place of host names.  The command checks them."""
-    values = np.asarray(hosts, object).ravel()
-    return any(isinstance(v, (int, float, np.number, np.bool_)) or re.fullmatch(r"[-+\d, ]+", str(v)) for v in values)
+    if isinstance(hosts, str):
+        return hosts.isdigit()
+    return any(isinstance(v, (int, float, np.number, np.bool_)) for v in np.asarray(hosts, object).ravel())
 
 
 def _normalize(given: dict[str, Any]) -> dict[str, Any]:
@@ -82,22 +83,25 @@ def _arguments(name: str, value: Any) -> list[str]:
 
 
 def _command(ranks: int | str | None, options: Mapping[str, Any]) -> list[str]:
-    """`ranks` and `link` belong to the launcher if the ranks are real, and otherwise to `tally train`."""
+    """`ranks` and `link` belong to the launcher, unless other options ask for simulated ranks."""
+    has_counts = "hosts" in options or "ranks_per_host" in options
+    names_simulator = str(options.get("comm")).partition(":")[0] == "sim"
+    is_simulated = has_counts or names_simulator
     launch: list[str] = []
     command = ["train"]
+    if ranks is not None:
+        if not is_simulated or (names_simulator and str(ranks) in ("1", "auto")):  # the simulator's one process
+            launch += ["-n", str(ranks)]
+        elif "ranks" in options:
+            raise TypeError("on simulated hosts, ranks and virtual_ranks are the same option: pass only one of them")
+        else:
+            command += ["--ranks", str(ranks)]
     for name, value in options.items():
-        if name != "link":
-            (launch if name in _LAUNCH_OPTIONS else command).extend(_arguments(name, value))
-    link = _arguments("link", options["link"]) if "link" in options else []
-    has_counts = "hosts" in options or "ranks_per_host" in options
-    if not has_counts and str(options.get("comm")).partition(":")[0] != "sim":
-        launch += [] if ranks is None else ["-n", str(ranks)]
-        (launch if launch or _SCHEDULER_VARIABLES & set(os.environ) else command).extend(link)
-    elif has_counts and launch:
+        is_for_launcher = name in _LAUNCH_OPTIONS and not (name == "link" and is_simulated)
+        (launch if is_for_launcher else command).extend(_arguments(name, value))
+    if launch and has_counts and not names_simulator:
         raise TypeError(f"{launch[0][2:].replace('-', '_')} is for real hosts, but a number of hosts or of ranks per "
                         "host simulates them; pass names as hosts, or ranks=N for processes on this machine")
-    else:  # ranks=1 may mean the simulator's one process
-        command += link + ([] if ranks is None or str(ranks) == "1" else ["--ranks", str(ranks)])
     return [*(["launch", *launch] if launch else []), *command, "--json"]
 
 

@@ -37,7 +37,7 @@ class Jobs(Case):
         expected = json.loads(self.command(
             f"train --data digits --model softmax --steps 5 --threads 1 --precision float --hosts 4 --link {link} --json"))
         with mock.patch.dict(os.environ, MPIEXEC="false"):
-            for options in (dict(hosts=4), dict(hosts=np.int64(4)), dict(hosts="4"), dict(host=np.array(4)), {},
+            for options in (dict(hosts=4), dict(hosts=np.int64(4)), dict(hosts="4"), dict(host=np.array(4)),
                             dict(comm="sim:ranks=4"), dict(comm="sim", ranks=4), dict(hosts=4, ranks=4, sync=False)):
                 metrics = train("digits", model="softmax", steps=5, link=link, **options).metrics
                 for key in "simulated", "hosts", "final_weights_xxh3":
@@ -48,13 +48,20 @@ class Jobs(Case):
             for hosts in 0, -1, 2.5, True, [2, 4]:
                 self.assertRaisesRegex(tally.TallyError, "hosts", train, "digits", hosts=hosts)
             self.assertRaisesRegex(TypeError, "elastic is for real hosts", train, "digits", hosts=4, elastic=True)
+            self.assertRaisesRegex(tally.TallyError, "--ranks", train, "digits", hosts=4, ranks=1)
+            self.assertRaisesRegex(TypeError, "only one", train, "digits", hosts=2, ranks=2, virtual_ranks=4)
 
     def test_real_ranks_keep_the_launcher(self):
         with mock.patch("tally._job.run", side_effect=InterruptedError) as run:
             for options, launch in ((dict(hosts="10.0.0.1:2,b"), "--host 10.0.0.1:2,b"), (dict(ranks=2), "-n 2"),
-                                    (dict(hosts=np.array(["a", "b"])), "--host a,b")):
+                                    (dict(hosts=np.array(["a", "b"])), "--host a,b"),
+                                    (dict(hosts=["1", "2"]), "--host 1,2"), ({}, "")):
                 self.assertRaises(InterruptedError, train, "digits", link="1gbit,1ms", **options)
-                self.assertIn(f"launch {launch} --link 1gbit,1ms train ", " ".join(run.call_args.args[0]))
+                words = run.call_args.args[0]
+                self.assertCountEqual(words[:words.index("train")], f"launch {launch} --link 1gbit,1ms".split())
+            for ranks in "1", "auto":
+                self.assertRaises(InterruptedError, train, "digits", comm="sim", ranks=ranks, survive=True)
+                self.assertEqual(run.call_args.args[0][:5], ["launch", "-n", ranks, "--survive", "train"])
         self.assertEqual(train(X, Y, ranks=2, virtual_ranks=4, steps=2).metrics["ranks"], 4)
 
     def test_history(self):
