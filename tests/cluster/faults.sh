@@ -63,7 +63,7 @@ begin --timeout 3
 kill -STOP "$(rank_process 1)"
 kill -USR1 "$(rank_process 2)" # would end it, if rank 1 answered
 ends 6 "^tally: rank 1 does not respond (stopped); .*, step [0-9].*\"$" "warning: rank 1 does not respond (stopped)" "in \".*\"; the run ends" "    1 .*no response: stopped" "    2 .*waiting" \
-    "^tally: after the loss of a rank, train --resume"
+    "^tally: after the loss of a rank, .* train --resume"
 
 begin
 kill -USR2 "$(rank_process 2)"

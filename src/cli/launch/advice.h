@@ -17,7 +17,7 @@ size_t advice_filter(char *bytes, size_t n);
 
 /* Ranks print it only if their launcher does not. */
 #define RANK_LOSS_ADVICE                                                               \
-    "after the loss of a rank, train --resume RUN continues from the last checkpoint " \
-    "in the run's --output; tally launch --elastic does that automatically"
+    "after the loss of a rank, a run that has an --output can continue from its last " \
+    "checkpoint: with train --resume RUN, or automatically under tally launch --elastic"
 
 #endif

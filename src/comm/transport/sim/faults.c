@@ -81,7 +81,7 @@ void sim_fault_warn_unreached(const sim_fault *fault, uint64_t sent)
     fprintf(stderr,
             "tally: warning: fault=%s%" PRIu64
             " did not occur: rank %d sent only %" PRIu64
-            " messages; choose an earlier one, or a rank that trains\n",
+            " messages; choose an earlier message, or a rank that trains\n",
             kinds[fault->kind].prefix, fault->message, fault->rank, sent);
 }
 
