@@ -28,6 +28,7 @@ job_counters job_counters_of(const tally_run *run)
                           .step = run->step,
                           .comm = run->comm,
                           .spent = &run->spent,
+                          .workers = run->result.tale,
                           .sent = b.sent[COMM_GRADIENTS] + b.sent[COMM_STATISTICS],
                           .sent_away =
                               b.away[COMM_GRADIENTS] + b.away[COMM_STATISTICS]};
@@ -81,12 +82,28 @@ uint64_t job_counters_sent(const job_counters *c)
     return c->sent;
 }
 
+/* A server has no phases of its own. */
+static tally_spent mean_of_workers(const tally_tale *t)
+{
+    tally_spent mean = {0};
+
+    for (size_t m = 0; m < t->count; m++) {
+        mean.gradient += t->worker[m].computing / (double)t->count;
+        mean.wait += t->worker[m].waiting / (double)t->count;
+    }
+    mean.exchange = mean.wait;
+    mean.encode = mean.wire = mean.decode = mean.apply = (double)NAN;
+    return mean;
+}
+
 tally_status job_counters_log(const job_counters *c)
 {
     TALLY_TRY(log_value(c, "train/seconds", NO_INDEX, c->spent->steps));
     TALLY_TRY(
         log_value(c, "exchange/bytes_sent", NO_INDEX, (double)job_counters_sent(c)));
-    return log_seconds(c, c->spent, NO_INDEX);
+    const tally_spent spent = c->workers ? mean_of_workers(c->workers) : *c->spent;
+
+    return log_seconds(c, &spent, NO_INDEX);
 }
 
 /* ---- the end of a job ---- */

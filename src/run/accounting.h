@@ -11,7 +11,8 @@ typedef struct job_counters {
     uint64_t step;
     tally_comm *comm;
     const tally_spent *spent;
-    uint64_t sent, sent_away; /* gradients, weights, activations and statistics */
+    const tally_tale *workers; /* of an asynchronous run, or NULL */
+    uint64_t sent, sent_away;  /* gradients, weights, activations and statistics */
 } job_counters;
 
 job_counters job_counters_of(const tally_run *run);
