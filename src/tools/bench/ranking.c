@@ -383,8 +383,14 @@ void bench_ranking_write(bench_ranking *r, cli_style style)
         cli_table_text(&r->table, r->baseline);
         write_for_people(r, r->count);
     }
-    print_scaling(r, order, rows);
-    print_purposes(r, order, rows);
+    /* Those without a time to the target are last, and have no speedup and no bytes either. */
+    int timed = 0;
+
+    while (timed < rows && (!r->target || isfinite(median_arrival(r, order[timed]))))
+        timed++;
+    if (timed == 0) return;
+    print_scaling(r, order, timed);
+    print_purposes(r, order, timed);
 }
 
 json_t *bench_ranking_baseline(bench_ranking *r)

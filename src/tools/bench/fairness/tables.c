@@ -64,6 +64,16 @@ static const json_t *find_number(const json_t *rows, const char *key)
     return NULL;
 }
 
+/* With a target, only the runs that miss it come to their end and have a final quality. */
+static bool is_mostly_known(const json_t *rows, const char *key)
+{
+    size_t known = 0;
+
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        known += isfinite(html_number(json_array_get(rows, i), key)) != 0;
+    return 2 * known > json_array_size(rows);
+}
+
 /* ---- text ---- */
 
 /* Indented lines, which break before a flag. */
@@ -137,7 +147,7 @@ static void print_quality(const json_t *rows, const char *label,
     };
     cli_table table;
 
-    if (!first) return;
+    if (!is_mostly_known(rows, fields->key)) return;
     snprintf(title, sizeof title, "final %s %s", html_text(first, "quality_split"),
              metric);
     putchar('\n');
@@ -212,9 +222,9 @@ tally_status bench_html_records(html_page *p)
     html_table(p, "The recipe of each row", false, recipe);
     if (find_number(p->rows, "trials"))
         html_table(p, "Tuning on validation data", false, tuning);
-    if (find_number(p->rows, "final_accuracy"))
+    if (is_mostly_known(p->rows, "final_accuracy"))
         html_table(p, "Final accuracy", false, qualities[0]);
-    if (find_number(p->rows, "final_loss"))
+    if (is_mostly_known(p->rows, "final_loss"))
         html_table(p, "Final loss", false, qualities[1]);
     return TALLY_OK;
 }
