@@ -23,7 +23,7 @@ if(built_mpi MATCHES "Open MPI")
 elseif(built_mpi MATCHES "MPICH")
   string(PREPEND CPACK_DEBIAN_PACKAGE_DEPENDS "mpich, ")
 endif()
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "gnuplot-nox, procps")
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "procps")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "npm, iproute2")
 
 # tally_*.deb, and python3-tally_*.deb, which calls its library.

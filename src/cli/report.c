@@ -9,14 +9,18 @@
 #include <stdio.h>
 
 static const char usage[] =
-    "tally report RUN... [--output FILE] [--format html|markdown] [--tensorboard DIR]\n\n"
+    "tally report RUN... [--output FILE] [--format FORMAT] [--plots DIR] [--tensorboard DIR]\n\n"
     "Compares up to 64 run folders of tally train --output; unreadable ones are skipped.\n"
     "A folder of runs stands for all of them.\n"
     "Writes one self-contained file: loss and accuracy against steps, time and bytes; time\n"
     "breakdown by run and rank; scaling; bytes by tensor and link; staleness; options and\n"
-    "command lines. Plots other than learning curves need gnuplot.\n\n"
+    "command lines.\n\n"
     "Without --output the file is report.html, which is also sent to a pipe. Markdown goes to\n"
-    "standard output, and so does HTML if that is redirected to a file.\n\n";
+    "standard output, and so does HTML if that is redirected to a file.\n\n"
+    "--plots DIR, or -o DIR/, writes each plot as a standalone SVG and its data as CSV. It replaces\n"
+    "only files that it wrote. -o NAME.svg or NAME.csv writes the plot of that name, or else the\n"
+    "first: loss-steps, loss-time, loss-bytes, accuracy-time, phases, ... For PDF or PNG, convert\n"
+    "the SVG: rsvg-convert -f pdf loss-time.svg -o loss-time.pdf\n\n";
 
 static tally_status add_run(void *job, const char *word)
 {
@@ -25,7 +29,7 @@ static tally_status add_run(void *job, const char *word)
     if (word[0] == '-')
         return TALLY_FAIL(
             OPTION,
-            "tally report has no option %s; it has --output, --format and --tensorboard",
+            "tally report has no option %s; it has --output, --format, --plots and --tensorboard",
             word);
     if (j->count == REPORT_RUNS_MOST)
         return TALLY_FAIL(OPTION, "tally report takes at most %d runs",
@@ -41,11 +45,13 @@ static tally_status run_report(cli_failure *failure, int count, char *const *wor
     bool help = false;
     const cli_flag flags[] = {
         {"out",         &j.out,         NULL, "FILE",
-         "the output file, or - for standard output; also -o",                        .most = 1},
-        {"format",      &j.format,      NULL, "html|markdown",
-         "plots and tables, or tables only (markdown for FILE.md, otherwise html)",   .most = 1},
+         "the output file, or - for standard output; also -o",                            .most = 1},
+        {"format",      &j.format,      NULL, "FORMAT",
+         "html, markdown (tables only), svg or csv; by default, as the file's name says",
+         .most = 1                                                                                 },
+        {"plots",       &j.plots,       NULL, "DIR",    PLOT_FILES_HELP,                  .most = 1},
         {"tensorboard", &j.tensorboard, NULL, "DIR",
-         "write TensorBoard events to DIR/RUN instead, for tensorboard --logdir DIR", .most = 1},
+         "write TensorBoard events to DIR/RUN instead, for tensorboard --logdir DIR",     .most = 1},
         CLI_LAST_FLAGS(&help),
     };
 

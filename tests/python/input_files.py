@@ -119,7 +119,7 @@ def check_outputs() -> None:
     assert Path("a.tsv").read_text().startswith("BMI\theight\t")
     tally("predict", "table", write("t.tsv", TABLE.replace(b",", b"\t")), "-o", "a.csv")
     assert Path("a.csv").read_text().startswith("BMI,height,")
-    tally("report", "table", "-o", "a.pdf", code=2, says=(".html or .md",))
+    tally("report", "table", "-o", "a.pdf", code=2, says=("rsvg-convert -f pdf",))
     tally("train", "--trace", "a.json.gz", code=2, says=("writes JSON",))
     tally("train", "--output", "a.pt", code=2, says=("tally export",))
     assert sorted(path.name for path in Path().glob("a.*")) == ["a.csv", "a.tsv"]

@@ -17,7 +17,7 @@ holds "list(named) == ['allreduce', 'vote', 'async', 'pdadmm'] and near(r['param
 [[ $(grep -cE '^ +[24]  [a-z]' "$work/out") == 8 && $(wc -L <"$work/out") -le 100 ]] || fail "$(<"$work/out")"
 grep -q "2-bit boundaries, 4 layer groups" "$work/out" || fail "no layer groups: $(<"$work/out")"
 grep -q "links: 10 Gbit/s" "$work/page.html" || fail "the page lacks the assumptions"
-if command -v gnuplot >/dev/null; then grep -q "pdadmm on 4 hosts" "$work/page.html" || fail "the page has no plot"; fi
+grep -q "pdadmm: from .* at 4\." "$work/page.html" || fail "the page has no plot"
 
 # ---- predicted against simulated, with a slow host and with shared links ----
 for net in sim:ranks=4,beta=4e-7,slow_node=2,slow_factor=5 sim:ranks=4,node=2,beta=8e-7; do

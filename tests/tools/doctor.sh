@@ -34,7 +34,6 @@ finds wrong folder "/proc cannot be written" "--output DIR"
 finds warning matmul "OMP_NUM_THREADS=many is not a number" "OMP_NUM_THREADS=1"
 finds wrong limits "may open 64 files" "ulimit -n 4096"
 finds wrong scratch "TMPDIR=/nowhere is missing" "TMPDIR=/tmp"
-finds warning plots "gnuplot is not installed" "apt-get install gnuplot-nox"
 ! "$TALLY" info machine | grep -q 'vectors    avx' ||
     finds warning build "uses portable kernels" "unset TALLY_ISA"
 expect 2 "did you mean --json" "$TALLY" doctor --jsn

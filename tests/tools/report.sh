@@ -27,19 +27,11 @@ done
 report sums votes -o tables.md
 [ "$(head -c 7 tables.md)" = "# Tally" ] || fail "no Markdown: $(head -n 3 tables.md)"
 report sums --format markdown -o tables.txt
-PATH=/nowhere "$TALLY" report sums -o plain.html 2>err || fail "without gnuplot: $(cat err)"
-grep -q "apt-get install gnuplot-nox" err || fail "nothing said of gnuplot: $(cat err)"
-grep -q "gnuplot-nox" plain.html || fail "the page does not say why plots are missing"
-grep -q '<title id="[^"]*">Loss against bytes sent' plain.html || fail "no learning curves without gnuplot"
-mkdir broken
-printf '#!/bin/sh\nexit 3\n' >broken/gnuplot
-chmod +x broken/gnuplot
-PATH=$PWD/broken:$PATH "$TALLY" report sums -o broken.html 2>err || fail "a broken gnuplot: $(cat err)"
-grep -q "gnuplot failed: .*; the report plots only learning curves" err || fail "nothing said of a broken gnuplot: $(cat err)"
-cmp -s plain.html broken.html || fail "a broken gnuplot gives another page than none"
+PATH=/nowhere "$TALLY" report votes -o plain.html 2>err || fail "without other programs: $(cat err)"
+cmp -s votes.html plain.html || fail "the page depends on other programs"
 
 cat >check.py <<'PYTHON'
-import json, math, re, shutil, sys
+import json, math, re, sys
 import xml.etree.ElementTree as tree
 
 text = open("page.html", encoding="utf-8").read()
@@ -81,11 +73,11 @@ for table in root.iter("table"):
     for row in table.findall("tbody/tr"):
         assert len(row) == len(heads) and row[0].attrib["scope"] == "row", caption
 pictures = [n for n in every if local(n) == "svg"]
-assert len(pictures) >= (12 if shutil.which("gnuplot") else 6)
+assert len(pictures) >= 12
 for picture in pictures:
     assert picture.attrib["role"] == "img"
     assert len(words(picture[0])) > 3 and len(words(picture[1])) > 20, words(picture[1])
-assert not re.search(r"rgb\(|>@\d|\"black\"", text.split("</style>")[1]), "a colour or a word was not put in"
+assert set(re.findall(r"var\((--\w+)\)", text)) <= set(re.findall(r"(--\w+):", text)), "a color is not defined"
 
 # Every number of a table of rows is the metrics', exactly.
 def read(folder):
@@ -295,7 +287,7 @@ grep -q ">metric 29 of odd<" odd.html || fail "no table of the last of many metr
 ! grep -q ">metric 29 against steps<" odd.html || fail "a picture of each of many metrics"
 report sums wild wide more-sums "${many[@]}" -o many.html
 python3 - <<'PYTHON' || fail "many ranks or runs"
-import json, math, re, shutil
+import json, math, re
 wide, many, strong = (open(f"{name}.html").read() for name in ("wide", "many", "strong"))
 seconds = []  # a step, on 2 and 4 ranks, of 64 samples each
 for run in "sums", "shared-out":
@@ -309,13 +301,12 @@ assert math.isclose(speedup, seconds[0] / seconds[1]) and math.isclose(efficienc
 row = re.search(r'<th scope="row">wide</th>(?:<td[^>]*><data value="[^"]*">[^<]*</data></td>){5}</tr>', wide)[0]
 ranks, median, longest, slowest, ratio = map(float, re.findall(r'data value="([^"]*)"', row))
 assert (ranks, median, longest, slowest) == (20, 16.5, 26, 19) and abs(ratio - 26 / 16.5) < 1e-12, row
-if shutil.which("gnuplot"):
-    told = re.search(r"In seconds of all steps.*?</desc>", wide)[0]
-    assert "the 16 slowest" in wide and "rank 19:" in told and "rank 4:" in told
-    assert "rank 3:" not in told and "rank 0:" not in told, told
-    assert many.count("Too many runs to plot") == 2
-    assert "Values far above those of the other runs" in many
-    assert max(map(float, re.findall(r">\s*([0-9.e+]+)</text>", many))) < 1e6
+told = re.search(r"In simulated seconds of all steps.*?</desc>", wide)[0]
+assert "the 16 slowest" in wide and "rank 19:" in told and "rank 4:" in told
+assert "rank 3:" not in told and "rank 0:" not in told, told
+assert many.count("Too many runs to plot") == 2
+assert "Values far above those of the other runs" in many
+assert max(map(float, re.findall(r">\s*([0-9.e+]+)</text>", many))) < 1e6
 PYTHON
 
 # ---- where it goes when nobody says ----
@@ -330,7 +321,7 @@ report sums -o - | cmp -s - page.html || fail "-o - is not standard output"
 # ---- what cannot be ----
 expect 2 "needs a run folder" "$TALLY" report
 expect 2 "has no option --ouput" "$TALLY" report sums --ouput x
-expect 2 "format=pdf is not one of html|markdown" "$TALLY" report sums --format pdf
+expect 2 "format=tex is not one of html|markdown" "$TALLY" report sums --format tex
 expect 2 "--out needs a value" "$TALLY" report sums --out
 if ! "$TALLY" report sums --out --sums.md >/dev/null 2>&1 || [ ! -s ./--sums.md ]; then fail "a value that begins with --"; fi
 expect 2 "--out is given twice" "$TALLY" report sums -o a -o b
@@ -349,7 +340,7 @@ report torn sums --format markdown >some.md
 grep -q "^Left out, since it cannot be read: torn/manifest.json" some.md || fail "Markdown does not say what it lacks: $(head -n 12 some.md)"
 report torn sums --tensorboard some-events
 [ "$(ls some-events)" = sums ] || fail "not the events of one run: $(ls some-events)"
-expect 3 "a directory" "$TALLY" report sums -o empty
+expect 3 "a directory" "$TALLY" report sums -o empty --format html
 expect 3 "not a regular file" "$TALLY" report sums -o /dev/null
 for name in manifest.json metrics.jsonl; do
     ln -sf votes/$name link.html

@@ -399,7 +399,7 @@ static bool has_flag(int count, char *const *words, const char *names)
 /* The flags that make tally bench predict show the four strategies do so here too. */
 static bool compares_strategies(int count, char *const *words)
 {
-    return has_flag(count, words, "--parameters --strategy --html") ||
+    return has_flag(count, words, "--parameters --strategy --html --plots") ||
            (has_flag(count, words, "--hosts --link") &&
             !has_flag(count, words,
                       "--sizes --exchange --ranks --factor --update --percentiles"));

@@ -18,17 +18,97 @@ static bool is_by_loss(const html_page *p)
     return isfinite(html_number(p->result, "target_loss"));
 }
 
-static tally_status draw_with_table(html_page *p, const html_chart *c,
-                                    const char *caption, const html_field *fields)
+/* ---- plots ---- */
+
+/* Each list ends with a NULL key. */
+typedef struct times {
+    html_field median[2], spread[4];
+} times;
+
+typedef struct purposes {
+    html_field at[BENCH_PURPOSES + 1];
+} purposes;
+
+static times times_of(const html_page *p)
 {
-    TALLY_TRY(html_bars(p, c));
-    sheet_tables_begin(&p->report.sheet);
-    html_table(p, caption, true, fields);
-    sheet_tables_end(&p->report.sheet);
+    const html_field median = {has_target(p) ? "target_s" : "step_ms", "Median"};
+    times t = {0};
+
+    t.median[0] = t.spread[0] = median;
+    t.spread[1] =
+        (html_field){has_target(p) ? "target_least_s" : "step_least_ms", "Minimum"};
+    t.spread[2] =
+        (html_field){has_target(p) ? "target_most_s" : "step_most_ms", "Maximum"};
+    return t;
+}
+
+static purposes purposes_of(bool to_target)
+{
+    purposes all = {0};
+
+    for (int k = 0; k < BENCH_PURPOSES; k++)
+        all.at[k] = (html_field){bench_purpose_key(k, to_target),
+                                 comm_purpose_name((comm_purpose)k)};
+    return all;
+}
+
+static const html_field phases[] = {
+    {"compute_ms", "compute"},
+    {"encode_ms",  "encode" },
+    {"wait_ms",    "wait"   },
+    {"wire_ms",    "wire"   },
+    {"decode_ms",  "decode" },
+    {"apply_ms",   "apply"  },
+    {NULL,         NULL     }
+};
+
+static const char *title_of_time(const html_page *p)
+{
+    return has_target(p) ? "Seconds to the target" : "Milliseconds per step";
+}
+
+static const char *title_of_bytes(const html_page *p)
+{
+    return has_target(p) ? "Bytes per rank to the target" : "Bytes per rank and step";
+}
+
+static tally_status draw_curves(html_page *p)
+{
+    const char *metric = is_by_loss(p) ? "loss" : "accuracy";
+    report_chart chart = {is_by_loss(p) ? "Loss" : "Accuracy", .share = !is_by_loss(p)};
+
+    chart.metrics[0] = metric;
+    chart.y_label =
+        report_format(&p->report, "%s %s", html_text(p->result, "target_rows"), metric);
+    chart.target = html_number(p->result, is_by_loss(p) ? "target_loss" : "target");
+    return html_curves(p, &chart);
+}
+
+static tally_status write_plots(html_page *p)
+{
+    const bool target = has_target(p);
+    const times time = times_of(p);
+    const purposes bytes = purposes_of(target);
+    const html_chart by_time = {
+        "time", title_of_time(p), target ? "seconds" : "milliseconds", NULL,
+        1,      time.median};
+    const html_chart by_bytes = {"bytes",   title_of_bytes(p),    target ? "MB" : "kB",
+                                 "purpose", target ? 1e-6 : 1e-3, bytes.at};
+    const html_chart by_phase = {
+        "phases", "Phases of a step", "milliseconds", "phase", 1, phases};
+
+    sheet_pictures_begin(&p->report.sheet);
+    if (target) TALLY_TRY(draw_curves(p));
+    TALLY_TRY(html_bars(p, &by_time));
+    TALLY_TRY(html_bars(p, &by_bytes));
+    TALLY_TRY(html_bars(p, &by_phase));
+    sheet_pictures_end(&p->report.sheet);
+    if (target)
+        sheet_say(&p->report.sheet, "The curves show the first run of each strategy.");
     return TALLY_OK;
 }
 
-/* ---- sections ---- */
+/* ---- tables ---- */
 
 static tally_status write_ranking(html_page *p)
 {
@@ -72,79 +152,39 @@ static tally_status write_ranking(html_page *p)
             "Throughput ignores convergence; --target ranks by the time to an accuracy.");
     html_table(p, "Medians, the fastest strategy first", false,
                has_target(p) ? by_target : by_speed);
-    if (!has_target(p)) return TALLY_OK;
-    sheet_say(s, "The curves show the first run of each strategy.");
-    return html_curves(p, &(report_chart){is_by_loss(p) ? "Loss" : "Accuracy",
-                                          {metric},
-                                          .share = !is_by_loss(p)});
+    return TALLY_OK;
 }
 
-static tally_status write_time(html_page *p)
+static tally_status write_costs(html_page *p)
 {
-    const html_field spread[] = {
-        {has_target(p) ? "target_s" : "step_ms",             "Median" },
-        {has_target(p) ? "target_least_s" : "step_least_ms", "Minimum"},
-        {has_target(p) ? "target_most_s" : "step_most_ms",   "Maximum"},
-        {NULL,                                               NULL     }
-    };
-    const html_field median[2] = {spread[0]};
-    const html_chart c = {
-        has_target(p) ? "Seconds to the target" : "Milliseconds per step",
-        has_target(p) ? "seconds" : "milliseconds", 1, PLOT_RUN, median};
+    const times time = times_of(p);
+    const purposes bytes = purposes_of(has_target(p));
 
-    return draw_with_table(p, &c, c.title, spread);
-}
-
-static tally_status write_bytes(html_page *p)
-{
-    html_field purposes[BENCH_PURPOSES + 1] = {0};
-    const html_chart c = {
-        has_target(p) ? "Bytes per rank to the target" : "Bytes per rank and step",
-        has_target(p) ? "MB" : "kB", has_target(p) ? 1e-6 : 1e-3, PLOT_RUN, purposes};
-
-    for (int k = 0; k < BENCH_PURPOSES; k++)
-        purposes[k] = (html_field){bench_purpose_key(k, has_target(p)),
-                                   comm_purpose_name((comm_purpose)k)};
     sheet_say(
         &p->report.sheet,
         "Gradients include weights and activations; statistics are those of batch normalization. "
-        "The ranking shows the sum of these two.");
-    return draw_with_table(p, &c, c.title, purposes);
-}
-
-static tally_status write_phases(html_page *p)
-{
-    static const html_field phases[] = {
-        {"compute_ms", "compute"},
-        {"encode_ms",  "encode" },
-        {"wait_ms",    "wait"   },
-        {"wire_ms",    "wire"   },
-        {"decode_ms",  "decode" },
-        {"apply_ms",   "apply"  },
-        {NULL,         NULL     }
-    };
-    static const html_chart c = {"Milliseconds per phase", "milliseconds", 1, PLOT_PART,
-                                 phases};
-
-    sheet_say(
-        &p->report.sheet,
+        "The ranking shows the sum of these two. "
         "A step of ADMM covers the whole training set. For ADMM and the parameter server, "
         "waiting includes the transfer.");
-    return draw_with_table(p, &c, c.title, phases);
+    sheet_tables_begin(&p->report.sheet);
+    html_table(p, title_of_time(p), true, time.spread);
+    html_table(p, title_of_bytes(p), true, bytes.at);
+    html_table(p, "Milliseconds per phase", true, phases);
+    sheet_tables_end(&p->report.sheet);
+    return TALLY_OK;
 }
 
 static const html_section sections[] = {
+    {"plots",    "Plots",             write_plots       },
     {"ranking",  "Ranking",           write_ranking     },
+    {"costs",    "Time and bytes",    write_costs       },
     {"recipes",  "Recipes and seeds", bench_html_records},
-    {"time",     "Time",              write_time        },
-    {"bytes",    "Bytes",             write_bytes       },
-    {"phases",   "Phases of a step",  write_phases      },
     {"failures", "Failures",          html_failures     },
     {"command",  "Command",           html_command      },
     {NULL,       NULL,                NULL              },
 };
 
-tally_status bench_page_write(const char *path, const json_t *result,
+tally_status bench_page_write(html_output output, const json_t *result,
                               const json_t *rows, const bench_call *call)
 {
     html_page p = {
@@ -155,5 +195,5 @@ tally_status bench_page_write(const char *path, const json_t *result,
         .call = call
     };
 
-    return html_write(&p, sections, path);
+    return html_write(&p, sections, output);
 }

@@ -33,6 +33,7 @@
 #include "tools/console/plugin/flag.h"
 #include "tools/console/sizes.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,7 +41,8 @@ enum { ROUNDS_MOST = 1000 };
 
 typedef struct job {
     const char *compare, *round_words, *target_words, *loss_words, *every_words;
-    const char *html, *baseline_words;
+    const char *baseline_words;
+    html_output html;
     uint64_t rounds;
     bench_target target;
     int count;
@@ -269,6 +271,33 @@ static json_t *head_as_json(const bench *b)
         "transport", tally_transport_of(c).name);
 }
 
+/* Of the first run, whose curve is drawn; NAN if it has not reached the target. */
+static double first_bytes(const bench *b, int k)
+{
+    const bench_arrival *a = &b->ranking.of[k][0].arrival;
+
+    return a->there > 0 ? a->bytes.training : (double)NAN;
+}
+
+/* Keys for the page, which are added after the JSON is printed. */
+static tally_status add_plot_keys(const bench *b, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+
+        for (int k = 0; k <= b->job->count; k++) {
+            const bench_row *e = &b->entries[k];
+
+            if (!e->name || strcmp(e->name, html_text(row, "strategy")) != 0) continue;
+            if (json_object_set_new(row, "color", json_integer((json_int_t)e->color)) ||
+                json_object_set_new(row, "curve_bytes",
+                                    cli_json_number(first_bytes(b, k))))
+                return TALLY_FAIL(MEMORY, "no memory for the page");
+        }
+    }
+    return TALLY_OK;
+}
+
 static tally_status report(bench *b)
 {
     const job *j = b->job;
@@ -293,16 +322,17 @@ static tally_status report(bench *b)
     if (j->call.style == CLI_TEXT && !j->finishes)
         puts(
             "\n--finish trains each run to its end, for the final quality of each seed");
-    return j->html ? bench_page_write(j->html, result, rows, &j->call) : TALLY_OK;
+    TALLY_TRY(add_plot_keys(b, rows));
+    return bench_page_write(j->html, result, rows, &j->call);
 }
 
 static tally_status run(bench *b)
 {
     const job *j = b->job;
 
-    if (j->html)
-        TALLY_TRY(tally_agree(b->comm, b->comm->rank == 0 ? html_check_path(j->html)
-                                                          : TALLY_OK));
+    if (j->html.page || j->html.plots)
+        TALLY_TRY(
+            tally_agree(b->comm, b->comm->rank == 0 ? html_check(j->html) : TALLY_OK));
     TALLY_TRY(tally_agree(b->comm, bench_ranking_open(&b->ranking)));
     if (wants_baseline(j) && b->comm->size > 1)
         b->ranking.baseline = b->comm->nodes > 1 ? "one host" : "one rank";
@@ -433,7 +463,7 @@ static const bench_topic topic = {
         "  tally launch -n 2 bench train --data digits --compare allreduce,vote,powersgd\n"
         "  tally bench train --comm sim:ranks=16,alpha=50e-6,beta=8e-9 --model.hidden 512x512\n"
         "  tally bench train --comm sim:ranks=4 --compare allreduce,topk --same-recipe --trials 8 --epochs 2\n"
-        "  tally launch -n 4 bench train --target 0.95 --validate 200 --html costs.html\n",
+        "  tally launch -n 4 bench train --target 0.95 --validate 200 --html costs.html --plots costs\n",
     .takes = bench_takes_run,
     .read = read_values,
     .run = on_rank,
@@ -459,9 +489,10 @@ tally_status bench_train(cli_failure *failure, int count, char *const *words)
         {"target-loss",     &j.loss_words,     NULL,        "X",     "train to this loss instead"           },
         {"look-every",      &j.every_words,    NULL,        "N",
          "steps between evaluations (a tenth of an epoch)"                                                  },
-        {"html",            &j.html,           NULL,        "FILE",  "also write the result as an HTML page"},
+        {"html",            &j.html.page,      NULL,        "FILE",  "also write the result as an HTML page"},
         {"finish",          NULL,              &j.finishes, NULL,
          "train to the end, for the final quality; the next two imply it"                                   },
+        HTML_PLOTS_FLAG(j.html.plots),
         BENCH_FAIRNESS_FLAGS(j.fairness),
         CLI_PLUGIN_FLAG,
         CLI_NETWORK_FLAGS(j.call.network),

@@ -4,13 +4,14 @@
 #define TALLY_CLI_REPORT_CHARTS_H
 
 #include "tools/report/folder.h"
-#include "tools/report/plot.h"
+#include "tools/report/plot/bars.h"
+#include "tools/report/plot/files.h"
+#include "tools/report/plot/series.h"
 #include "tools/report/sheet.h"
 
 enum {
     REPORT_RUNS_MOST = 64,
     REPORT_DRAWN_MOST = 16, /* of more runs, none has pictures of its own */
-    REPORT_GROUPS_MOST = 8,
     CHART_METRICS_MOST = 4
 };
 
@@ -22,14 +23,15 @@ typedef struct report_page {
     tally_arena memory;   /* labels, metrics, and the results of report_format */
     const char **metrics; /* the names that any run has, in order of appearance */
     size_t metric_count;
-    const char *label[REPORT_RUNS_MOST]; /* of each run, short enough for a picture */
-    size_t colour[REPORT_RUNS_MOST];     /* of each run; colours.c */
-    size_t groups;                       /* of runs of one colour; 0: each by itself */
-    const char *group[REPORT_GROUPS_MOST]; /* what the runs of each share */
-    bool draws;                            /* HTML, and gnuplot is there */
-    int pictures;                          /* so far */
-    size_t left_out;                       /* folders that cannot be read */
-    tally_strbuf reasons;                  /* why, each a clause */
+    const char *name[REPORT_RUNS_MOST];  /* of each run, and unique */
+    const char *label[REPORT_RUNS_MOST]; /* the same, short enough for a table */
+    /* colours.c: runs with the same entry in a legend have the same style. */
+    const char *legend[REPORT_RUNS_MOST];
+    plot_style style[REPORT_RUNS_MOST];
+    plot_files files;     /* plots are kept for it if it has a path */
+    int pictures;         /* so far */
+    size_t left_out;      /* folders that cannot be read */
+    tally_strbuf reasons; /* why, each a clause */
 } report_page;
 
 /* A string that lasts as long as the page.  Without memory it is "", and writing the page
@@ -44,30 +46,39 @@ const char *report_shorten(report_page *p, const char *word, size_t most);
  */
 typedef struct report_chart {
     const char *title;                       /* "Loss" */
-    const char *metrics[CHART_METRICS_MOST]; /* solid, dashed, then dotted */
+    const char *metrics[CHART_METRICS_MOST]; /* solid, dashed, crosses, dotted */
     bool share;                              /* 0..1, drawn in percent */
-    bool by_step_alone;
+    const char *strokes[CHART_METRICS_MOST]; /* the legend of several metrics */
+    const char *y_label;                     /* NULL: the first metric */
+    double target;                           /* a horizontal line; 0: none */
 } report_chart;
 
-tally_status report_draw_lines(report_page *p, const report_chart *chart);
+typedef enum report_over {
+    REPORT_STEPS,
+    REPORT_TIME,
+    REPORT_BYTES,
+    REPORT_OVER
+} report_over;
 
-/* Bars of `parts` pieces, one above the other: value[row * parts + part]. */
-typedef struct report_bars {
-    const char *title, *axis; /* "milliseconds a step" */
-    size_t rows, parts;
-    const char *const *labels; /* of the rows */
-    const char *const *names;  /* of the parts */
-    const size_t *colours;     /* of the parts; plot.h */
-    const double *value;
-    const double *ends; /* what stands at the end of each row; NULL: its sum */
-} report_bars;
+tally_status report_draw_lines(report_page *p, const report_chart *chart,
+                               report_over over);
 
-tally_status report_draw_bars(report_page *p, const report_bars *bars,
-                              const char *caption);
+/* Whether plots are wanted, on the page or as files. */
+bool report_draws(const report_page *p);
 
-/* Draws a plot, closes its texts, and puts it on the page; note: what must be known of
- * it, or "". */
-tally_status report_draw(report_page *p, report_plot *plot, const char *caption,
-                         const char *note);
+/* Each draws a plot, unless it is empty, and adds it to the page and to its files. */
+tally_status report_draw_bars(report_page *p, const plot_bars *bars);
+tally_status report_draw_chart(report_page *p, const plot_chart *chart);
+
+/* The same for a figure that the caller has drawn, which this closes. */
+tally_status report_add_figure(report_page *p, plot_figure *f);
+
+/* colours.c: the color of the strategy that these options amount to. */
+size_t report_color_of(const char *trainer, const char *mix, const char *exchange,
+                       const char *codec);
+size_t report_color_of_strategy(const char *name);
+
+/* Gives styles[i] a marker that no earlier style of its color has. */
+void report_choose_marker(plot_style *styles, size_t i);
 
 #endif

@@ -1,13 +1,63 @@
-/* colours.c — which colour a run has.
+/* colours.c — which color and marker a run has.
  *
- * Up to eight runs have one each.  More are coloured by what tells them apart: how
- * ranks agree, or else the first option of two to eight values. */
+ * The color is that of its strategy, in every report and benchmark.  Runs of one color differ in
+ * their markers.  More than eight runs share them by what tells them apart: how ranks agree, or
+ * else the first option of two to eight values. */
 
 #include "base/aliases.h"
+#include "run/config/precedence.h"
 #include "tools/report/page.h"
-#include "tools/report/plot.h"
 
 #include <string.h>
+
+enum { NAMED_MOST = 8 };
+
+static bool is(const char *spec, const char *member)
+{
+    const size_t n = strcspn(spec, ":");
+
+    return n == strlen(member) && strncmp(spec, member, n) == 0;
+}
+
+size_t report_color_of(const char *trainer, const char *mix, const char *exchange,
+                       const char *codec)
+{
+    const bool compresses = *codec && !is(codec, "fp32");
+
+    if (is(trainer, "server") || is(trainer, "row_server") || is(trainer, "hogwild"))
+        return PLOT_ASYNC;
+    if (is(trainer, "admm")) return PLOT_ADMM;
+    if (is(trainer, "layerwise")) return PLOT_LAYERWISE;
+    if (is(exchange, "vote")) return PLOT_VOTE;
+    if (is(exchange, "powersgd")) return PLOT_POWERSGD;
+    if (*mix && !is(mix, "none"))
+        return is(codec, "chunk_topk") ? PLOT_SPARSELOCO : PLOT_LOCAL_STEPS;
+    return compresses ? PLOT_COMPRESSED : PLOT_ALLREDUCE;
+}
+
+size_t report_color_of_strategy(const char *name)
+{
+    const tally_about *strategy = tally_spec_member(&tally_strategy_family, name);
+    const char *options[] = {"trainer", "mix", "exchange", "codec"};
+
+    if (!strategy || !tally_strategy_value(strategy, "trainer")) return PLOT_NEUTRAL;
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        const char *value = tally_strategy_value(strategy, options[i]);
+
+        options[i] = value ? value : "";
+    }
+    return report_color_of(options[0], options[1], options[2], options[3]);
+}
+
+void report_choose_marker(plot_style *styles, size_t i)
+{
+    size_t next = 0;
+
+    for (size_t k = 0; k < i; k++)
+        if (styles[k].color == styles[i].color && styles[k].marker >= next)
+            next = styles[k].marker + 1;
+    styles[i].marker = next;
+}
 
 /* How ranks agree (option is NULL), or an option's text. */
 static const char *feature_of(report_page *p, const report_run *r, const char *option)
@@ -19,21 +69,27 @@ static const char *feature_of(report_page *p, const report_run *r, const char *o
                          report_shown(p, option, report_run_option(r, option)));
 }
 
-/* False: it has one value alone, or too many. */
+/* The first run with the legend of run k. */
+static size_t first_of(const report_page *p, size_t k)
+{
+    size_t first = 0;
+
+    while (strcmp(p->legend[first], p->legend[k]) != 0)
+        first++;
+    return first;
+}
+
+/* False: it has one value alone, or too many, or runs of two colors would share an entry. */
 static bool group_by(report_page *p, const char *option)
 {
-    p->groups = 0;
-    for (size_t k = 0; k < p->count; k++) {
-        const char *feature = feature_of(p, &p->runs[k], option);
-        size_t g = 0;
+    size_t groups = 0;
 
-        while (g < p->groups && strcmp(p->group[g], feature) != 0)
-            g++;
-        if (g == PLOT_RUNS) return false;
-        if (g == p->groups) p->group[p->groups++] = feature;
-        p->colour[k] = PLOT_RUN + g;
+    for (size_t k = 0; k < p->count; k++) {
+        p->legend[k] = feature_of(p, &p->runs[k], option);
+        groups += first_of(p, k) == k;
+        if (p->style[first_of(p, k)].color != p->style[k].color) return false;
     }
-    return p->groups > 1;
+    return groups > 1 && groups <= NAMED_MOST;
 }
 
 static bool group_by_option(report_page *p)
@@ -51,37 +107,19 @@ static bool group_by_option(report_page *p)
 
 void report_choose_colours(report_page *p)
 {
-    if (p->count > PLOT_RUNS && (group_by(p, NULL) || group_by_option(p))) return;
-    p->groups = 0;
-    for (size_t k = 0; k < p->count; k++)
-        p->colour[k] = PLOT_RUN + k % PLOT_RUNS;
-}
-
-void report_write_colours(report_page *p)
-{
-    const char *names[PLOT_RUNS];
-    size_t colours[PLOT_RUNS];
-
-    if (p->sheet.style != REPORT_HTML || p->count <= PLOT_RUNS) return;
-    sheet_say(&p->sheet, "%s  Point at a line to see which run it is.",
-              p->groups ? "Runs of one color share the setting shown in the legend."
-                        : "Colors repeat after eight runs.");
-    for (size_t g = 0; g < p->groups; g++) {
-        names[g] = report_shorten(p, p->group[g], 40);
-        colours[g] = PLOT_RUN + g;
-    }
-    if (p->groups) sheet_legend(&p->sheet, p->groups, colours, names);
-}
-
-void report_write_legend(report_page *p, const char *entries)
-{
-    const char *names[REPORT_RUNS_MOST];
-    size_t colours[REPORT_RUNS_MOST], count = 0;
-
     for (size_t k = 0; k < p->count; k++) {
-        if (!report_run_has_entries(&p->runs[k], entries)) continue;
-        names[count] = p->label[k];
-        colours[count++] = p->colour[k];
+        const report_run *r = &p->runs[k];
+
+        p->style[k].color = report_color_of(
+            report_run_option(r, "trainer"), report_run_option(r, "mix"),
+            report_run_option(r, "exchange"), report_run_option(r, "codec"));
     }
-    sheet_legend(&p->sheet, count, colours, names);
+    if (p->count <= NAMED_MOST || !(group_by(p, NULL) || group_by_option(p)))
+        memcpy(p->legend, p->name, sizeof p->legend);
+    for (size_t k = 0; k < p->count; k++) {
+        if (first_of(p, k) == k)
+            report_choose_marker(p->style, k);
+        else
+            p->style[k] = p->style[first_of(p, k)];
+    }
 }

@@ -57,6 +57,7 @@ static tally_status column_named(report_run *r, const char *name, report_column 
 /* A process takes over: what was counted so far is its start. */
 static void begin_process(report_run *r)
 {
+    r->process_step = report_run_steps(r);
     for (size_t i = 0; i < r->column_count; i++) {
         report_column *c = &r->columns[i];
 
@@ -190,6 +191,11 @@ static tally_status add_metric(report_run *r, const char *where, const json_t *l
         if (strstr(name, "exchange/bytes_sent/") == name)
             add_counted_bytes(r, value, index == 0);
         r->entries_step = (uint64_t)json_integer_value(step);
+        if (strstr(name, "gradient/seconds/") == name &&
+            r->entries_step > r->process_step) {
+            r->entries_steps += r->entries_step - r->process_step;
+            r->process_step = r->entries_step;
+        }
         return add_to_entry(r, name, (size_t)(slash - name), index, value);
     }
     return add_to_column(r, where, (uint64_t)json_integer_value(step), name, value);

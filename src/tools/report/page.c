@@ -9,24 +9,31 @@
 static const report_chart loss = {
     .title = "Loss",
     .metrics = {"train/loss", "validate/loss", "test/loss", "validate/subset_loss"},
+    .strokes = {"training",   "validation",    "test",      "validation subset"   },
+    .y_label = "loss",
 };
 
 static const report_chart accuracy = {
     .title = "Accuracy",
     .metrics = {"validate/accuracy", "test/epoch_accuracy", "test/accuracy",
-                "validate/subset_accuracy"},
+                "validate/subset_accuracy"                                                      },
     .share = true,
+    .strokes = {"validation",        "test, each epoch",    "final test",    "validation subset"},
+    .y_label = "accuracy",
 };
 
 /* Of players that learn by acting. */
 static const report_chart returns = {
     .title = "Return",
     .metrics = {"policy/return", "policy/return_2"},
+    .strokes = {"player 1",      "player 2"       },
+    .y_label = "return",
 };
 
 static const report_chart divergence = {
     .title = "KL divergence",
     .metrics = {"policy/kl"},
+    .y_label = "KL divergence of a step",
 };
 
 /* ---- the metrics of all runs ---- */
@@ -83,25 +90,16 @@ static bool is_there(const report_page *p, const report_chart *chart)
     return false;
 }
 
-static tally_status write_chart(report_page *p, const report_chart *chart,
-                                const char *strokes)
+/* Two charts side by side, against steps, time and bytes. */
+static tally_status draw_pair(report_page *p, const report_chart *left,
+                              const report_chart *right)
 {
-    report_sheet *s = &p->sheet;
-
-    if (!is_there(p, chart)) {
-        sheet_say(s, "No values have been logged yet.");
-        return TALLY_OK;
+    sheet_pictures_begin(&p->sheet);
+    for (report_over over = 0; over < REPORT_OVER; over++) {
+        TALLY_TRY(report_draw_lines(p, left, over));
+        TALLY_TRY(report_draw_lines(p, right, over));
     }
-    if (s->style == REPORT_HTML) {
-        sheet_say(s, "%s", strokes);
-        report_write_colours(p);
-        sheet_pictures_begin(s);
-        TALLY_TRY(report_draw_lines(p, chart));
-        sheet_pictures_end(s);
-    }
-    sheet_tables_begin(s);
-    report_write_rows(p, chart);
-    sheet_tables_end(s);
+    sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }
 
@@ -110,29 +108,41 @@ static bool has_returns(const report_page *p)
     return is_there(p, &returns);
 }
 
+static tally_status write_curves(report_page *p)
+{
+    if (p->count == 1) report_write_facts(p);
+    if (has_returns(p)) TALLY_TRY(draw_pair(p, &returns, &divergence));
+    TALLY_TRY(draw_pair(p, &loss, &accuracy));
+    if (p->pictures == 0 && p->sheet.style == REPORT_HTML)
+        sheet_say(&p->sheet, "No values have been logged yet.");
+    return TALLY_OK;
+}
+
+static tally_status write_tables(report_page *p, const report_chart *chart)
+{
+    if (!is_there(p, chart)) sheet_say(&p->sheet, "No values have been logged yet.");
+    sheet_tables_begin(&p->sheet);
+    report_write_rows(p, chart);
+    sheet_tables_end(&p->sheet);
+    return TALLY_OK;
+}
+
 /* What players earn, and how far their policies move in a step. */
 static tally_status write_returns(report_page *p)
 {
-    TALLY_TRY(write_chart(p, &returns, "Solid: player 1. Dashed: player 2."));
-    return write_chart(p, &divergence,
-                       "KL divergence between the policies before and after a step.");
+    TALLY_TRY(write_tables(p, &returns));
+    return write_tables(p, &divergence);
 }
 
 static tally_status write_loss(report_page *p)
 {
-    TALLY_TRY(write_chart(
-        p, &loss,
-        "Solid: mean training loss. "
-        "Dashed: validation loss. Dotted: on a subset. Final dot: test loss."));
+    TALLY_TRY(write_tables(p, &loss));
     return report_write_adaptation(p);
 }
 
 static tally_status write_accuracy(report_page *p)
 {
-    return write_chart(
-        p, &accuracy,
-        "Solid: validation accuracy. Dashed: without a validation set, accuracy on "
-        "test samples after each epoch. Dotted: on a validation subset. Final dot: test accuracy.");
+    return write_tables(p, &accuracy);
 }
 
 static bool has_others(const report_page *p)
@@ -148,14 +158,13 @@ static tally_status draw_others(report_page *p)
 {
     size_t count = 0;
 
-    report_write_colours(p);
     sheet_pictures_begin(&p->sheet);
     for (size_t i = 0; i < p->metric_count; i++) {
         const char *name = p->metrics[i];
-        report_chart chart = {.title = name, .metrics = {name}, .by_step_alone = true};
+        report_chart chart = {.title = name, .metrics = {name}};
 
         if (!has_a_place(name) && count++ < OTHERS_DRAWN)
-            TALLY_TRY(report_draw_lines(p, &chart));
+            TALLY_TRY(report_draw_lines(p, &chart, REPORT_STEPS));
     }
     sheet_pictures_end(&p->sheet);
     if (count > OTHERS_DRAWN)
@@ -167,7 +176,7 @@ static tally_status draw_others(report_page *p)
 
 static tally_status write_others(report_page *p)
 {
-    if (p->sheet.style == REPORT_HTML) TALLY_TRY(draw_others(p));
+    if (report_draws(p)) TALLY_TRY(draw_others(p));
     sheet_tables_begin(&p->sheet);
     for (size_t i = 0; i < p->metric_count; i++) {
         report_chart chart = {.title = p->metrics[i], .metrics = {p->metrics[i]}};
@@ -179,6 +188,11 @@ static tally_status write_others(report_page *p)
 }
 
 /* ---- the page ---- */
+
+static bool is_html(const report_page *p)
+{
+    return p->sheet.style == REPORT_HTML;
+}
 
 static bool has_probes(const report_page *p)
 {
@@ -195,6 +209,7 @@ static const struct {
     bool (*is_there)(const report_page *p); /* NULL: always */
     tally_status (*write)(report_page *p);
 } sections[] = {
+    {"curves",       "Learning curves",          is_html,            write_curves             },
     {"summary",      "Summary",                  NULL,               report_write_summary     },
     {"returns",      "Returns",                  has_returns,        write_returns            },
     {"loss",         "Loss",                     NULL,               write_loss               },
@@ -247,11 +262,7 @@ tally_status report_page_write(report_page *p)
     TALLY_TRY(list_metrics(p));
     write_title(p);
     write_contents(p);
-    if (s->style == REPORT_HTML && !p->draws)
-        sheet_say(
-            s,
-            "This report plots only learning curves because gnuplot was missing or failed; "
-            "Debian's package is gnuplot-nox.");
+    if (!is_html(p) && report_draws(p)) TALLY_TRY(write_curves(p));
     if (p->left_out)
         sheet_say(s, "Left out, since %s cannot be read: %s.",
                   p->left_out == 1 ? "it" : "they", tally_strbuf_text(&p->reasons).at);

@@ -5,7 +5,7 @@
 
 #include "tools/report/charts.h"
 
-/* Writes all of it into p->sheet; p->sheet.style, runs, count and draws are set. */
+/* Writes all of it into p->sheet; p->sheet.style, runs and count are set. */
 tally_status report_page_write(report_page *p);
 
 /* Whether some run has this metric, or entries of that name. */
@@ -22,13 +22,11 @@ const char *report_shown(report_page *p, const char *option, const char *text);
 /* Whether a run's seconds are those of a virtual clock. */
 bool report_is_simulated(const report_run *r);
 
-/* colours.c: sets colours and groups of the runs; says what they stand for, where names
- * at the ends of lines would be too many. */
-void report_choose_colours(report_page *p);
-void report_write_colours(report_page *p);
+/* The label of an axis of time, which says if runs are simulated. */
+const char *report_time_label(report_page *p, const char *label);
 
-/* colours.c: the colours of the runs that have entries of that name. */
-void report_write_legend(report_page *p, const char *entries);
+/* colours.c: sets the styles and legends of the runs. */
+void report_choose_colours(report_page *p);
 
 /* parts.c: what a step's time is made of.  A run, or one of its ranks, has no seconds
  * of a part: 0.  Where an exchange is not divided, or not all of it, the rest of it is
@@ -47,17 +45,17 @@ typedef enum report_part {
 extern const char *const report_part_names[REPORT_PARTS];
 extern const char *const report_part_metrics[REPORT_PARTS];
 
-/* False: the run, or rank, tells nothing of its parts. */
+/* False: the run, or rank, tells nothing of its parts.  Those of a step are rank 0's, or the mean
+ * of the workers of an asynchronous run. */
 bool report_parts_of_step(const report_run *r, double seconds[REPORT_PARTS]);
 bool report_parts_of_rank(const report_run *r, uint64_t rank,
                           double seconds[REPORT_PARTS]);
 
-/* Bars of the parts that are not 0 everywhere; value[row * REPORT_PARTS + part]. */
-tally_status report_draw_parts(report_page *p, const report_bars *bars,
-                               const char *caption);
+/* *seconds <- those of the same ranks in all steps, by the part's metric; false: there are none. */
+bool report_part_total(const report_run *r, report_part part, double *seconds);
 
-/* What the parts are, in a sentence or two, and their colours. */
-void report_write_parts(report_page *p);
+/* Bars of the parts that are not 0 everywhere; value[row * REPORT_PARTS + part]. */
+tally_status report_draw_parts(report_page *p, const plot_bars *bars);
 
 /* classes.c: whether some run says what its classes were taken for. */
 bool report_has_classes(const report_page *p);
@@ -76,6 +74,7 @@ bool report_has_hosts(const report_page *p);
 bool report_has_scaling(const report_page *p);
 
 /* What stands under the headings of sections and of their parts. */
+void report_write_facts(report_page *p);
 tally_status report_write_summary(report_page *p);
 tally_status report_write_adaptation(report_page *p);
 void report_write_differences(report_page *p);

@@ -22,8 +22,10 @@ const char *report_format(report_page *p, const char *format, ...)
 
 const char *report_shorten(report_page *p, const char *word, size_t most)
 {
-    const char *tail = plot_tail(word, most);
+    const char *tail = word + strlen(word);
 
+    while (tail > word && most > 0)
+        most -= ((unsigned char)*--tail & 0xc0) != 0x80; /* UTF-8 */
     return report_format(p, "%s%s", tail > word ? "\xe2\x80\xa6" : "", tail);
 }
 
@@ -46,4 +48,15 @@ bool report_is_simulated(const report_run *r)
     const char *comm = report_run_option(r, "comm");
 
     return tally_spec_provides(&tally_comm_family, comm, "simulated_ranks");
+}
+
+const char *report_time_label(report_page *p, const char *label)
+{
+    size_t simulated = 0;
+
+    for (size_t k = 0; k < p->count; k++)
+        simulated += report_is_simulated(&p->runs[k]);
+    if (simulated == 0) return label;
+    return report_format(
+        p, "%s%s", simulated < p->count ? "partly simulated " : "simulated ", label);
 }

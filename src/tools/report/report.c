@@ -5,7 +5,7 @@
  *     summary.c ... runs.c      one section each; rows.c: the table behind lines
  *     landscape.c               curves and surfaces that probes have kept
  *     indexed.c                 adaptation and staleness
- *     lines.c, bars.c           plots, drawn by gnuplot: plot.c; colours.c
+ *     lines.c, charts.c, plot/  plots, on the page and as files; colours.c
  *     events.c                  instead of a page, what TensorBoard reads
  *     sheet.c, text.c, style.c  HTML or Markdown, everything escaped
  *
@@ -18,7 +18,6 @@
 #include "run/checkpoint/rewind/location.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
-#include "tools/report/plot.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -36,12 +35,37 @@ static tally_status choose_style(const report_job *j, report_style *style)
     *style = is_markdown ? REPORT_MARKDOWN : REPORT_HTML;
     if (is_markdown)
         return tally_name_check(j->out, markdown, "--format markdown writes Markdown");
-    if (j->format && strcmp(j->format, "html") != 0)
-        return TALLY_FAIL(OPTION, "tally report: format=%s is not one of html|markdown",
+    if (j->format && strcmp(j->format, "html") != 0) {
+        TALLY_TRY(plot_files_refuse_image(j->format));
+        return TALLY_FAIL(OPTION,
+                          "tally report: format=%s is not one of html|markdown|svg|csv",
                           j->format);
-    return tally_name_check(j->out, ".html .htm",
-                            j->format ? "--format html writes HTML"
-                                      : "tally report writes .html or .md");
+    }
+    if (j->out && strchr(j->out, '.')) TALLY_TRY(plot_files_refuse_image(j->out));
+    return tally_name_check(
+        j->out, ".html .htm",
+        j->format ? "--format html writes HTML"
+                  : "tally report writes .html or .md, and plots as .svg or .csv");
+}
+
+/* --output and --format may ask for plots in place of a page, and are then taken out of the job. */
+static tally_status choose_plots(report_job *j, plot_files *files)
+{
+    const bool by_format = j->format && (strcmp(j->format, "svg") == 0 ||
+                                         strcmp(j->format, "csv") == 0),
+               by_name = !j->format && j->out && plot_files_are_named(j->out);
+
+    files->path = j->plots;
+    if (by_format || by_name) {
+        if (j->plots && j->out)
+            return TALLY_FAIL(
+                OPTION,
+                "--output %s and --plots %s both ask for plots; give one of them",
+                j->out, j->plots);
+        *files = (plot_files){j->out ? j->out : j->plots ? j->plots : "-", j->format};
+        j->out = j->format = NULL;
+    }
+    return files->path ? plot_files_check(files) : TALLY_OK;
 }
 
 /* ---- names ---- */
@@ -55,10 +79,10 @@ static bool is_shared(const report_page *p, size_t i, const char *label)
     return false;
 }
 
-static bool is_taken(const report_page *p, size_t i)
+static bool is_taken(const char *const *texts, size_t i)
 {
     for (size_t k = 0; k < i; k++)
-        if (strcmp(p->label[k], p->label[i]) == 0) return true;
+        if (strcmp(texts[k], texts[i]) == 0) return true;
     return false;
 }
 
@@ -68,27 +92,16 @@ static void label_runs(report_page *p)
     for (size_t i = 0; i < p->count; i++) {
         const report_run *r = &p->runs[i];
 
-        p->label[i] =
-            report_shorten(p, is_shared(p, i, r->name) ? r->path : r->name, SHOWN);
-        if (is_taken(p, i))
+        p->name[i] = is_shared(p, i, r->name) ? r->path : r->name;
+        p->label[i] = report_shorten(p, p->name[i], SHOWN);
+        if (is_taken(p->name, i))
+            p->name[i] = report_format(p, "%zu: %s", i + 1, p->name[i]);
+        if (is_taken(p->label, i))
             p->label[i] = report_format(p, "%zu: %s", i + 1, p->label[i]);
     }
 }
 
 /* ---- reading and writing ---- */
-
-/* Without a working gnuplot the page plots only learning curves. */
-static tally_status find_gnuplot(report_page *p)
-{
-    if (p->sheet.style != REPORT_HTML) return TALLY_OK;
-    tally_status status = report_plot_try();
-    p->draws = status == TALLY_OK;
-    if (status == TALLY_OK || status == TALLY_MEMORY) return status;
-    fprintf(stderr, "tally: %s; the report plots only learning curves\n",
-            tally_error_sentence());
-    tally_error_clear();
-    return TALLY_OK;
-}
 
 /* The report replaces its output file, which must not be a device or a file of a run. */
 static tally_status check_place(const report_job *j)
@@ -212,10 +225,10 @@ static tally_status write_events(const report_job *j, report_page *p)
 {
     char folder[TALLY_PATH_MOST];
 
-    if (j->out || j->format)
+    if (j->out || j->format || j->plots)
         return TALLY_FAIL(OPTION,
                           "tally report --tensorboard writes no page, so it cannot be "
-                          "combined with --output or --format");
+                          "combined with --output, --format or --plots");
     TALLY_TRY(read_runs(j, p));
     for (size_t i = 0; i < p->count; i++) {
         TALLY_TRY(name_events(j, p, i, folder));
@@ -226,15 +239,18 @@ static tally_status write_events(const report_job *j, report_page *p)
 
 static tally_status write_report(report_job *j, report_page *p)
 {
+    TALLY_TRY(choose_plots(j, &p->files));
+    const bool has_page = !p->files.path || j->out || j->format;
+
     TALLY_TRY(choose_style(j, &p->sheet.style));
-    choose_place(j, p->sheet.style);
+    if (has_page) choose_place(j, p->sheet.style);
     if (j->out) TALLY_TRY(check_place(j));
     TALLY_TRY(read_runs(j, p));
     label_runs(p);
     report_choose_colours(p);
-    TALLY_TRY(find_gnuplot(p));
     TALLY_TRY(report_page_write(p));
-    return put(j, &p->sheet.text);
+    if (has_page) TALLY_TRY(put(j, &p->sheet.text));
+    return p->files.path ? plot_files_write(&p->files) : TALLY_OK;
 }
 
 tally_status report_write(report_job *j)
@@ -247,6 +263,7 @@ tally_status report_write(report_job *j)
         report_run_close(&runs[i]);
     tally_strbuf_close(&page.sheet.text);
     tally_strbuf_close(&page.reasons);
+    plot_files_close(&page.files);
     tally_arena_free(&page.memory);
     return status;
 }

@@ -6,7 +6,7 @@
 #include "tools/report/charts.h"
 
 typedef struct report_job {
-    const char *out, *format,
+    const char *out, *format, *plots,
         *tensorboard; /* as the flags give them; NULL: not given */
     const char *folders[REPORT_RUNS_MOST];
     size_t count;      /* of folders; at least 1 */

@@ -42,8 +42,7 @@ void sheet_begin(report_sheet *s, const char *title)
                    "<meta name=\"color-scheme\" content=\"light dark\"/>\n<title>");
         report_add_escaped(&s->text, title);
         report_add(&s->text, "</title>\n<style>\n");
-        for (const char *const *piece = report_css; *piece; piece++)
-            report_add(&s->text, "%s", *piece);
+        report_add_css(&s->text);
         report_add(&s->text, "</style>\n</head>\n<body>\n<main>\n");
     }
     add_line(s, "<h1>", "</h1>", "# ", title);
@@ -70,6 +69,7 @@ void sheet_contents(report_sheet *s, const sheet_link *links)
 
 void sheet_section(report_sheet *s, const char *id, const char *title)
 {
+    s->pictures = 0;
     if (is_html(s))
         report_add(&s->text,
                    "</section>\n<section aria-labelledby=\"%s\">\n<h2 id=\"%s\">", id,
@@ -165,19 +165,6 @@ void sheet_picture(report_sheet *s, const char *svg, const char *caption,
 void sheet_pictures_end(report_sheet *s)
 {
     if (is_html(s)) report_add(&s->text, "</div>\n");
-}
-
-void sheet_legend(report_sheet *s, size_t count, const size_t *colours,
-                  const char *const *names)
-{
-    if (!is_html(s)) return;
-    report_add(&s->text, "<ul class=\"legend\">\n");
-    for (size_t i = 0; i < count; i++) {
-        report_add(&s->text, "<li><span class=\"chip c%zu\"></span>", colours[i]);
-        report_add_escaped(&s->text, names[i]);
-        report_add(&s->text, "</li>\n");
-    }
-    report_add(&s->text, "</ul>\n");
 }
 
 /* ---- tables ---- */

@@ -20,8 +20,8 @@ typedef struct report_sheet {
     size_t at, last; /* the cell of a row that comes next, and the last one */
 } report_sheet;
 
-/* A style sheet that stands for itself: nothing is loaded.  Pieces, then NULL. */
-extern const char *const report_css[];
+/* A style sheet that stands for itself: nothing is loaded. */
+void report_add_css(tally_strbuf *text);
 
 void sheet_begin(report_sheet *s, const char *title);
 void sheet_end(report_sheet *s, const char *words); /* at the foot */
@@ -53,10 +53,6 @@ void sheet_pictures_begin(report_sheet *s);
 void sheet_picture(report_sheet *s, const char *svg, const char *caption,
                    const char *note); /* under it; "": none */
 void sheet_pictures_end(report_sheet *s);
-
-/* What colours stand for, HTML only: colours[i] is names[i]'s. */
-void sheet_legend(report_sheet *s, size_t count, const size_t *colours,
-                  const char *const *names);
 
 /* Folded tables side by side, until one is opened.  Of one picture alone the first is
  * open, beside it. */

@@ -1,24 +1,7 @@
-/* style.c — how a report looks: in light and in dark, on a phone and on paper.
- *
- * Colours --c0 to --c17 are those of plot.h: of runs, of parts of a step, of links.
- * Names are written in those of runs, which keep 4.5:1 against their ground in both
- * schemes (WCAG 2.1, 1.4.3); the others keep 3:1 (1.4.11).  Neighbours differ in
- * lightness as well as in hue. */
+/* style.c — how a report looks: in light and in dark, on a phone and on paper. */
 
+#include "tools/report/plot/palette.h"
 #include "tools/report/sheet.h"
-
-#include <stddef.h>
-
-/* Of light screens and of paper. */
-static const char light[] =
-    "  --c0: #0a62b5; --c1: #c4490b; --c2: #0b7a55; --c3: #8d3fa8; --c4: #8a6500; --c5: #b8265f;\n"
-    "  --c6: #1f7687; --c7: #5d5d5d; --c8: #42576f; --c9: #7a5ab0; --c10: #c2410c; --c11: #b07410;\n"
-    "  --c12: #ad4f93; --c13: #0e7490; --c14: #2f7d54; --c15: #7b828c; --c16: #4f7fb5; --c17: #c2410c;\n";
-
-static const char dark[] =
-    "  --c0: #62b0ff; --c1: #ff9857; --c2: #46d39a; --c3: #d59bf0; --c4: #e3c04b; --c5: #ff86ae;\n"
-    "  --c6: #6fd6e8; --c7: #b9bfc6; --c8: #90a6bf; --c9: #b9a2ea; --c10: #ff9360; --c11: #e9bf5e;\n"
-    "  --c12: #e79cd2; --c13: #5cc8de; --c14: #6bd39b; --c15: #7d8793; --c16: #86aede; --c17: #ff9360;\n";
 
 static const char screen[] =
     ":root { color-scheme: light dark; --ground: #fff; --ink: #1b1f24; --soft: #57606a;\n"
@@ -51,7 +34,7 @@ static const char text[] =
     "a { color: var(--link); }\n"
     ":focus-visible { outline: 3px solid var(--link); outline-offset: 2px; }\n"
     "nav { background: var(--ground); border-bottom: 1px solid var(--rule); }\n"
-    "nav ul, .legend { list-style: none; display: flex; flex-wrap: wrap; gap: .25rem 1.25rem;\n"
+    "nav ul { list-style: none; display: flex; flex-wrap: wrap; gap: .25rem 1.25rem;\n"
     "  padding: 0; margin: .5rem 0; }\n"
     "nav a { display: inline-block; padding: .25rem 0; }\n"
     "@media (min-width: 60rem) { nav { position: sticky; top: 0; z-index: 2; } }\n"
@@ -62,22 +45,12 @@ static const char text[] =
     "dd { margin: 0; font-size: 1.5rem; line-height: 1.3; font-weight: 650;\n"
     "  font-variant-numeric: tabular-nums; }\n"
     ".pictures { display: grid; gap: 1rem; margin: .75rem 0; align-items: start;\n"
-    "  grid-template-columns: repeat(auto-fill, minmax(min(100%, 21rem), 1fr)); }\n"
-    "figure { margin: 0; max-width: 27rem; border: 1px solid var(--rule); border-radius: .6rem;\n"
+    "  grid-template-columns: repeat(auto-fill, minmax(min(100%, 26rem), 1fr)); }\n"
+    "figure { margin: 0; max-width: 40rem; border: 1px solid var(--rule); border-radius: .6rem;\n"
     "  padding: .7rem .8rem .4rem; min-width: 0; }\n"
-    "figure:only-child { max-width: 32rem; grid-column: 1 / -1; }\n"
     "figure svg { display: block; width: 100%; height: auto; color: var(--ink); }\n"
     "figure p { font-size: .85rem; margin: .25rem 0 .35rem; } figcaption { font-size: .92rem; font-weight: 600; overflow-wrap: anywhere;\n"
-    "  margin-bottom: .3rem; }\n"
-    ".legend { font-size: .9rem; } .legend li { display: flex; align-items: center; }\n"
-    ".chip { flex: none; width: .9rem; height: .9rem; border-radius: .2rem; margin-right: .45rem;\n"
-    "  print-color-adjust: exact; -webkit-print-color-adjust: exact; }\n"
-    ".c0 { background: var(--c0); } .c1 { background: var(--c1); } .c2 { background: var(--c2); }\n"
-    ".c3 { background: var(--c3); } .c4 { background: var(--c4); } .c5 { background: var(--c5); }\n"
-    ".c6 { background: var(--c6); } .c7 { background: var(--c7); } .c8 { background: var(--c8); }\n"
-    ".c9 { background: var(--c9); } .c10 { background: var(--c10); } .c11 { background: var(--c11); }\n"
-    ".c12 { background: var(--c12); } .c13 { background: var(--c13); } .c14 { background: var(--c14); }\n"
-    ".c15 { background: var(--c15); } .c16 { background: var(--c16); } .c17 { background: var(--c17); }\n";
+    "  margin-bottom: .3rem; }\n";
 
 static const char tables[] =
     ".table { overflow: auto; margin: .5rem 0 1.25rem; }\n"
@@ -101,7 +74,7 @@ static const char tables[] =
     "details > .table { max-height: 32rem; }\n"
     ".beside details > .table { max-height: 20rem; margin-bottom: .25rem; }\n"
     "@media screen and (min-width: 60rem) {\n"
-    "  .pictures:has(> figure:only-child) { float: left; width: 24rem; margin: 0 1.5rem 0 0; }\n"
+    "  .pictures:has(> figure:only-child) { float: left; width: 50%; margin: 0 1.5rem 1.25rem 0; }\n"
     "  h3, section::after { clear: both; } section::after { content: \"\"; display: block; } }\n"
     "details thead th { position: sticky; top: 0; z-index: 1; background: var(--ground); }\n"
     "details caption { position: absolute; width: 1px; height: 1px; overflow: hidden;\n"
@@ -115,13 +88,20 @@ static const char tables[] =
     "@media print {\n"
     "  nav, details:not([open]) { display: none; } body { font-size: 9.5pt; }\n"
     "  main { max-width: none; padding: 0; }\n"
-    "  figure, tr, pre, .facts { break-inside: avoid; } h2, h3, .legend { break-after: avoid; }\n"
+    "  figure, tr, pre, .facts { break-inside: avoid; } h2, h3 { break-after: avoid; }\n"
     "  .table, details > .table { overflow: visible; max-height: none; }\n"
-    "  .pictures { grid-template-columns: repeat(3, 1fr); gap: .6rem; }\n"
-    "  figure:only-child { grid-column: auto; }\n"
+    "  .pictures { grid-template-columns: repeat(2, 1fr); gap: .6rem; }\n"
     "  table { font-size: 8pt; } th, td { padding-right: .6rem; }\n"
     "  th[scope=row] { position: static; max-width: none; }\n"
     "  figcaption { font-size: 8.5pt; } figure p { font-size: 7.5pt; } }\n";
 
-const char *const report_css[] = {screen, light, night,  dark, paper,
-                                  light,  text,  tables, NULL};
+void report_add_css(tally_strbuf *css)
+{
+    tally_strbuf_add_text(css, screen);
+    plot_palette_declare(css, false);
+    tally_strbuf_add_text(css, night);
+    plot_palette_declare(css, true);
+    tally_strbuf_add_text(css, paper);
+    plot_palette_declare(css, false);
+    report_add(css, "%s%s", text, tables);
+}

@@ -12,8 +12,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum { HEIGHT = 250 };
-
 typedef struct view {
     const tune_plan *plan;
     const tally_search *search;
@@ -43,78 +41,42 @@ static double axis_value(const tally_range *r, double place)
     return x;
 }
 
-static void add_axes(const view *v, const tally_range *r, tally_strbuf *script)
-{
-    const tally_search *s = v->search;
-    double least = (double)INFINITY, most = 0;
-
-    for (size_t i = 0; i < s->count; i++) {
-        if (!has_loss(&s->trials[i])) continue;
-        least = fmin(least, s->trials[i].loss);
-        most = fmax(most, s->trials[i].loss);
-    }
-    report_add(
-        script,
-        "set lmargin at screen 0.16\nset rmargin at screen 0.96\n"
-        "set tmargin at screen 0.95\nset bmargin at screen 0.22\n"
-        "set xlabel '@0@%s' offset 0, 0.4 tc rgb '#010101'\nset xtics font ',11'\n",
-        r->by_logarithm ? " (logarithmic)" : "");
-    if (least > 0 && most > 10 * least)
-        report_add(script, "set logscale y\nset format y '%%.3g'\n");
-    if (r->by_logarithm) report_add(script, "set logscale x\nset format x '%%g'\n");
-    if (r->count == 0) {
-        report_add(script, "set xrange [%.10g:%.10g]\n", r->low, r->high);
-        return;
-    }
-    report_add(script, "set xrange [-0.5:%.1f]\nset xtics (", r->count - 0.5);
-    for (int i = 0; i < r->count; i++)
-        report_add(script, "%s'@%d@' %d", i ? ", " : "", i + 1, i);
-    report_add(script, ")\n");
-}
-
-static void add_points(const view *v, size_t d, tally_strbuf *script)
-{
-    const tally_range *r = &v->search->ranges[d];
-
-    report_add(script, "$trials << EOD\n");
-    for (size_t i = 0; i < v->search->count; i++) {
-        const tally_trial *t = &v->search->trials[i];
-
-        if (has_loss(t))
-            report_add(script, "%.10g %.10g\n", axis_value(r, t->at[d]),
-                       plot_value(t->loss));
-    }
-    report_add(script, "EOD\n$expected << EOD\n");
-    for (int i = 0; i < TALLY_EFFECT_PLACES; i++)
-        report_add(script, "%.10g %.10g\n",
-                   axis_value(r, (double)i / (TALLY_EFFECT_PLACES - 1)),
-                   plot_value(v->effects[d].loss[i]));
-    report_add(script,
-               "EOD\nplot $expected with %s lc rgb '%s', "
-               "$trials with points pt 7 ps 0.5 lc rgb '%s'\n",
-               r->count ? "points pt 2 ps 1.5" : "lines lw 2",
-               plot_colour(PLOT_RUN + 1), plot_colour(PLOT_RUN));
-}
-
 static tally_status draw(view *v, size_t d)
 {
-    const tally_range *r = &v->search->ranges[d];
-    const char *words[TALLY_CHOSEN_MOST];
+    const tally_search *s = v->search;
+    const tally_range *r = &s->ranges[d];
+    const char *choices[TALLY_CHOSEN_MOST];
     char texts[TALLY_CHOSEN_MOST][TALLY_CHOSEN_MOST];
-    report_plot plot = {.title = r->name, .words = words, .height = HEIGHT};
+    double places[TALLY_EFFECT_PLACES];
+    double *x = tally_arena_allocate(&v->page.memory, s->count, sizeof *x),
+           *y = tally_arena_allocate(&v->page.memory, s->count, sizeof *y);
+    plot_series series[2];
+    plot_chart c = {.name_column = "series", .count = 2, .series = series};
 
-    words[0] = r->name;
-    for (int i = 0; i < r->count && i + 1 < TALLY_CHOSEN_MOST; i++) {
+    series[0] = (plot_series){
+        "expected", "expected loss, averaged over the other hyperparameters",
+        .count = TALLY_EFFECT_PLACES, .x = places, .y = v->effects[d].loss};
+    series[0].style =
+        (plot_style){PLOT_PART + 2, 0, r->count ? PLOT_CROSSES : PLOT_SOLID};
+    series[1] = (plot_series){"trials", "trial", .x = x, .y = y};
+    series[1].style = (plot_style){PLOT_PART, 0, PLOT_POINTS};
+    c.caption = (plot_caption){r->name, r->name};
+    c.x = (plot_axis){r->name, r->name, .is_logarithmic = r->by_logarithm,
+                      .categories = choices};
+    c.y = (plot_axis){"validation loss", "loss", .may_be_logarithmic = true};
+    TALLY_TRY(tally_arena_check(&v->page.memory, "%zu trials", s->count));
+    for (int i = 0; i < r->count && i < TALLY_CHOSEN_MOST; i++) {
         tally_range_print(r, (i + 0.5) / r->count, texts[i]);
-        words[i + 1] = texts[i];
+        choices[c.x.category_count++] = texts[i];
     }
-    add_axes(v, r, &plot.script);
-    add_points(v, d, &plot.script);
-    report_add(&plot.description,
-               "Validation loss against %s. Each dot is a trial; the line is the "
-               "expected loss, averaged over the other hyperparameters.",
-               r->name);
-    return report_draw(&v->page, &plot, r->name, "");
+    for (int i = 0; i < TALLY_EFFECT_PLACES; i++)
+        places[i] = axis_value(r, (double)i / (TALLY_EFFECT_PLACES - 1));
+    for (const tally_trial *t = s->trials; t < s->trials + s->count; t++) {
+        if (!has_loss(t)) continue;
+        x[series[1].count] = axis_value(r, t->at[d]);
+        y[series[1].count++] = t->loss;
+    }
+    return report_draw_chart(&v->page, &c);
 }
 
 /* ---- sections ---- */
@@ -165,7 +127,6 @@ static tally_status write_effects(view *v)
         sheet_words(s, text);
     }
     sheet_table_end(s);
-    if (!v->page.draws) return TALLY_OK;
     sheet_pictures_begin(s);
     for (size_t d = 0; d < v->search->range_count; d++)
         TALLY_TRY(draw(v, d));
@@ -277,8 +238,6 @@ tally_status tune_page_write(const tune_plan *plan, const tally_search *s,
     tally_status status = tally_effects_find(s, v->effects, &v->known);
     if (!status && to) print_importance(v, to);
     if (!status && plan->out) {
-        v->page.draws = report_plot_try() == TALLY_OK;
-        tally_error_clear();
         status = write_sheet(v, tally_search_best(s));
         if (!status) status = tally_path(path, "%s/report.html", plan->out);
         if (!status)
@@ -287,6 +246,7 @@ tally_status tune_page_write(const tune_plan *plan, const tally_search *s,
         if (!status && to) cli_say(to, "The report is in ", path);
     }
     tally_strbuf_close(&v->page.sheet.text);
+    tally_arena_free(&v->page.memory);
     free(v);
     return status;
 }

@@ -7,8 +7,7 @@ static const char hostile[] = "</title><script>alert(1)</script>\"'&|`";
 /* Every way for words to come onto a page. */
 static void write_everything(report_sheet *s)
 {
-    const char *heads[] = {hostile, hostile}, *names[] = {hostile};
-    const size_t colours[] = {0};
+    const char *heads[] = {hostile, hostile};
     const sheet_link links[] = {
         {"id", hostile},
         {NULL, NULL   }
@@ -25,7 +24,6 @@ static void write_everything(report_sheet *s)
     sheet_facts_begin(s);
     sheet_fact(s, hostile, hostile);
     sheet_facts_end(s);
-    sheet_legend(s, 1, colours, names);
     sheet_pictures_begin(s);
     sheet_picture(s, "<svg/>", hostile, hostile);
     sheet_pictures_end(s);
@@ -57,7 +55,7 @@ Test(report_sheet, no_words_become_markup)
     expect_ok(tally_strbuf_status(&s.text));
     cr_assert(eq(sz, count(s.text.at, "<script"), 0));
     cr_assert(eq(sz, count(s.text.at, "</title>"), 1));
-    cr_assert(eq(sz, count(s.text.at, "&lt;script&gt;alert(1)&lt;/script&gt;"), 19));
+    cr_assert(eq(sz, count(s.text.at, "&lt;script&gt;alert(1)&lt;/script&gt;"), 18));
     tally_strbuf_close(&s.text);
 }
 

@@ -56,6 +56,7 @@ typedef struct bench_row {
     const bench_candidate *candidate; /* as it was given, or `adjusted` */
     bench_candidate *adjusted;        /* owned */
     json_t *record;                   /* owned; on rank 0, keys for the row's JSON */
+    size_t color;                     /* on rank 0, of its strategy in plots */
 } bench_row;
 
 /* Applies the flags of a fair comparison, before the row's first run.  c has the row's ranks.

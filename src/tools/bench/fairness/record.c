@@ -8,6 +8,7 @@
 #include "tools/bench/fairness/fairness.h"
 #include "tools/bench/scaling/measurement.h"
 #include "tools/console/json.h"
+#include "tools/report/charts.h"
 #include "train/row_server/service.h"
 #include "train/server/coding.h"
 #include "train/trainer.h"
@@ -137,6 +138,8 @@ tally_status bench_row_record(bench_row *row, const tally_run *run, bool has_end
     json_t *r = row->record;
 
     if (run->comm->rank != 0) return TALLY_OK;
+    row->color = report_color_of(run->options->trainer, run->options->mix,
+                                 run->options->exchange, run->options->codec);
     if (has_ended) scaling_read_quality(run, &result);
     if ((!json_object_get(r, "seeds") && add_recipe(r, run)) ||
         (has_ended && json_object_set_new(r, "quality_split",

@@ -4,21 +4,34 @@
 
 #include "base/scalar.h"
 
+#include <math.h>
 #include <string.h>
 
-enum { LABEL_CHARACTERS = 14 };
-
-static tally_status add_point(report_run *run, const json_t *point, const char *metric)
+/* The points have the bytes of rank 0, which are scaled to the mean of all ranks.  If it sent
+ * nothing, the steps are. */
+static double bytes_per_rank(const json_t *row, const json_t *points, size_t k)
 {
-    const char *const keys[] = {metric, "seconds", "bytes"}, *const names[] = {
-                                                                 metric,
-                                                                 "train/seconds",
-                                                                 "exchange/bytes_sent"};
+    const json_t *last = json_array_get(points, json_array_size(points) - 1);
+    const char *key = html_number(last, "bytes") > 0 ? "bytes" : "step";
+    double total = html_number(row, "curve_bytes");
 
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+    if (isnan(total))
+        total = html_number(row, "bytes_sent") * html_number(last, "step");
+    return plot_amount(total / html_number(last, key) *
+                       html_number(json_array_get(points, k), key));
+}
+
+static tally_status add_point(report_run *run, const json_t *point, const char *metric,
+                              double bytes)
+{
+    const char *const names[] = {metric, "train/seconds", "exchange/bytes_sent"};
+    const double values[] = {html_number(point, metric), html_number(point, "seconds"),
+                             bytes};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         json_auto_t *json =
-            json_pack("{s:O s:s s:O}", "step", json_object_get(point, "step"), "name",
-                      names[i], "value", json_object_get(point, keys[i]));
+            json_pack("{s:O s:s s:f}", "step", json_object_get(point, "step"), "name",
+                      names[i], "value", values[i]);
         TALLY_SCOPED char *line = json_dumps(json, JSON_COMPACT);
 
         if (!line) return TALLY_FAIL(MEMORY, "no memory for a learning curve");
@@ -27,37 +40,26 @@ static tally_status add_point(report_run *run, const json_t *point, const char *
     return TALLY_OK;
 }
 
-/* A long name is cut to its last option or that option's value; the legend has all of it. */
-static const char *short_label(report_page *r, const char *name)
-{
-    for (const char *at = name; at; at = strpbrk(at, ":,=")) {
-        at += at > name;
-        if (strlen(at) <= LABEL_CHARACTERS) return at;
-    }
-    return report_shorten(r, name, LABEL_CHARACTERS);
-}
-
 static tally_status draw(html_page *p, const report_chart *chart)
 {
     report_page *r = &p->report;
     const json_t *curves = json_object_get(p->result, "curves");
-    const char *names[REPORT_RUNS_MOST];
 
     for (size_t i = 0; i < r->count; i++) {
-        names[i] = html_text(json_array_get(p->rows, i), p->label.key);
-        r->label[i] = short_label(r, names[i]);
-        r->colour[i] = PLOT_RUN + i % PLOT_RUNS;
-        const json_t *points = json_object_get(curves, names[i]);
+        const json_t *row = json_array_get(p->rows, i);
+
+        r->name[i] = r->legend[i] = html_text(row, p->label.key);
+        r->style[i] = (plot_style){html_color(p, row)};
+        report_choose_marker(r->style, i);
+        const json_t *points = json_object_get(curves, r->name[i]);
 
         for (size_t k = 0; k < json_array_size(points); k++)
-            TALLY_TRY(
-                add_point(&r->runs[i], json_array_get(points, k), chart->metrics[0]));
+            TALLY_TRY(add_point(&r->runs[i], json_array_get(points, k),
+                                chart->metrics[0], bytes_per_rank(row, points, k)));
     }
-    sheet_legend(&r->sheet, r->count, r->colour, names);
-    sheet_pictures_begin(&r->sheet);
-    TALLY_TRY(report_draw_lines(r, chart));
-    sheet_pictures_end(&r->sheet);
-    return TALLY_OK;
+    TALLY_TRY(report_draw_lines(r, chart, REPORT_TIME));
+    TALLY_TRY(report_draw_lines(r, chart, REPORT_BYTES));
+    return report_draw_lines(r, chart, REPORT_STEPS);
 }
 
 tally_status html_curves(html_page *p, const report_chart *chart)

@@ -48,19 +48,54 @@ const char *html_cell_text(const json_t *object, const char *key,
 
 /* ---- tables and charts ---- */
 
-void html_table(html_page *p, const char *caption, bool folded,
-                const html_field *fields)
+size_t html_color(const html_page *p, const json_t *row)
+{
+    const json_t *color = json_object_get(row, "color");
+
+    return color ? (size_t)json_integer_value(color)
+                 : report_color_of_strategy(html_text(row, p->label.key));
+}
+
+static bool has_cell(const json_t *row, const char *key)
+{
+    char buffer[HTML_MAX_TEXT];
+    const char *text = html_cell_text(row, key, buffer);
+
+    return text ? text[strspn(text, " -")] != '\0' : isfinite(html_number(row, key));
+}
+
+static bool has_row(const json_t *row, const html_field *fields)
+{
+    while (fields->key && !has_cell(row, fields->key))
+        fields++;
+    return fields->key != NULL;
+}
+
+static bool has_column(const json_t *rows, const char *key)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (has_cell(json_array_get(rows, i), key)) return true;
+    return false;
+}
+
+void html_table(html_page *p, const char *caption, bool folded, const html_field *all)
 {
     report_sheet *s = &p->report.sheet;
     const char *heads[1 + HTML_MAX_FIELDS] = {p->label.title};
-    size_t count = 1;
+    html_field fields[HTML_MAX_FIELDS + 1] = {0};
+    size_t count = 0;
 
-    for (const html_field *f = fields; f->key; f++)
-        heads[count++] = report_format(&p->report, "#%s", f->title);
-    sheet_table_begin(s, folded, caption, count, heads);
+    for (const html_field *f = all; f->key; f++) {
+        if (!has_column(p->rows, f->key)) continue;
+        fields[count++] = *f;
+        heads[count] = report_format(&p->report, "#%s", f->title);
+    }
+    if (count == 0) return;
+    sheet_table_begin(s, folded, caption, 1 + count, heads);
     for (size_t i = 0; i < json_array_size(p->rows); i++) {
         const json_t *row = json_array_get(p->rows, i);
 
+        if (!has_row(row, fields)) continue;
         sheet_words(s, html_text(row, p->label.key));
         for (const html_field *f = fields; f->key; f++) {
             const double x = html_number(row, f->key);
@@ -75,6 +110,13 @@ void html_table(html_page *p, const char *caption, bool folded,
         }
     }
     sheet_table_end(s);
+}
+
+const char *html_clock_note(const html_page *p)
+{
+    return json_is_true(json_object_get(p->result, "simulated"))
+               ? "The hosts are simulated."
+               : NULL;
 }
 
 /* Keeps the sum. */
@@ -94,17 +136,15 @@ tally_status html_bars(html_page *p, const html_chart *c)
 {
     const char *labels[HTML_MAX_ROWS], *names[HTML_MAX_FIELDS];
     double values[HTML_MAX_ROWS * HTML_MAX_FIELDS];
-    size_t colors[HTML_MAX_FIELDS];
-    report_bars bars = {.title = c->title,
-                        .axis = c->unit,
-                        .labels = labels,
-                        .names = names,
-                        .colours = colors,
-                        .value = values};
+    size_t colors[HTML_MAX_ROWS];
+    const plot_caption caption = {c->name, c->title, html_clock_note(p)};
+    plot_bars bars = {caption,        c->unit,          p->label.key,
+                      c->part_column, c->unit,          .labels = labels,
+                      .names = names, .colors = colors, .value = values};
 
     for (; c->parts[bars.parts].key; bars.parts++) {
         names[bars.parts] = c->parts[bars.parts].title;
-        colors[bars.parts] = c->first_color + bars.parts;
+        colors[bars.parts] = PLOT_PART + bars.parts;
     }
     for (size_t i = 0; i < json_array_size(p->rows); i++) {
         const json_t *row = json_array_get(p->rows, i);
@@ -114,14 +154,10 @@ tally_status html_bars(html_page *p, const html_chart *c)
             values[bars.rows * bars.parts + k] =
                 c->scale * html_number(row, c->parts[k].key);
         remove_negative(values + bars.rows * bars.parts, bars.parts);
+        if (!c->part_column) colors[bars.rows] = html_color(p, row);
         labels[bars.rows++] = html_text(row, p->label.key);
     }
-    if (!p->report.draws || !bars.rows) return TALLY_OK;
-    if (bars.parts > 1) sheet_legend(&p->report.sheet, bars.parts, colors, names);
-    sheet_pictures_begin(&p->report.sheet);
-    TALLY_TRY(report_draw_bars(&p->report, &bars, c->title));
-    sheet_pictures_end(&p->report.sheet);
-    return TALLY_OK;
+    return report_draw_bars(&p->report, &bars);
 }
 
 /* ---- sections ---- */
@@ -166,19 +202,16 @@ tally_status html_command(html_page *p)
 }
 
 static tally_status write_page(html_page *p, const html_section *sections,
-                               const char *path)
+                               html_output output)
 {
     report_sheet *s = &p->report.sheet;
     sheet_link links[HTML_MAX_SECTIONS + 1] = {0};
 
     for (size_t i = 0; sections[i].id; i++)
         links[i] = (sheet_link){sections[i].id, sections[i].title};
+    p->report.files.path = output.plots;
     sheet_begin(s, p->title);
     sheet_contents(s, links);
-    p->report.draws = report_plot_try() == TALLY_OK;
-    if (!p->report.draws)
-        sheet_say(s, "Plots other than learning curves are left out: %s.",
-                  tally_error_sentence());
     for (size_t i = 0; sections[i].id; i++) {
         sheet_section(s, sections[i].id, sections[i].title);
         TALLY_TRY(sections[i].write(p));
@@ -186,14 +219,18 @@ static tally_status write_page(html_page *p, const html_section *sections,
     sheet_end(s, "Written by tally " TALLY_VERSION ".");
     TALLY_TRY(tally_arena_check(&p->report.memory, "the page"));
     TALLY_TRY(tally_strbuf_status(&s->text));
-    return tally_file_replace(path, s->text.at, s->text.n);
+    if (output.page) TALLY_TRY(tally_file_replace(output.page, s->text.at, s->text.n));
+    return output.plots ? plot_files_write(&p->report.files) : TALLY_OK;
 }
 
-tally_status html_check_path(const char *path)
+static tally_status check_page(const char *path)
 {
     char copy[TALLY_PATH_MOST];
     struct stat facts;
 
+    if (strchr(path, '.')) TALLY_TRY(plot_files_refuse_image(path));
+    if (tally_name_ends_in(path, ".svg .csv"))
+        return TALLY_FAIL(OPTION, "--html writes HTML; use --plots %s", path);
     TALLY_TRY(tally_name_check(path, ".html .htm", "--html writes HTML"));
     TALLY_TRY(tally_path(copy, "%s", path));
     if (!*path || (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode)))
@@ -205,10 +242,18 @@ tally_status html_check_path(const char *path)
     return TALLY_OK;
 }
 
-tally_status html_write(html_page *p, const html_section *sections, const char *path)
+tally_status html_check(html_output output)
 {
-    const tally_status status = write_page(p, sections, path);
+    if (output.page) TALLY_TRY(check_page(output.page));
+    return output.plots ? plot_files_check(&(plot_files){output.plots}) : TALLY_OK;
+}
 
+tally_status html_write(html_page *p, const html_section *sections, html_output output)
+{
+    const tally_status status =
+        output.page || output.plots ? write_page(p, sections, output) : TALLY_OK;
+
+    plot_files_close(&p->report.files);
     tally_strbuf_close(&p->report.sheet.text);
     tally_arena_free(&p->report.memory);
     return status;

@@ -27,11 +27,21 @@ typedef struct html_section {
     tally_status (*write)(html_page *p);
 } html_section;
 
+/* The values of --html and --plots, or NULL. */
+typedef struct html_output {
+    const char *page, *plots;
+} html_output;
+
+#define HTML_PLOTS_FLAG(path)                                                          \
+    {                                                                                  \
+        .name = "plots", .text = &(path), .value = "DIR", .help = PLOT_FILES_HELP      \
+    }
+
 /* Stacked bars. */
 typedef struct html_chart {
-    const char *title, *unit;
+    const char *name, *title, *unit;
+    const char *part_column; /* of the CSV; NULL: one part, in the color of each row */
     double scale;
-    size_t first_color;
     const html_field *parts;
 } html_chart;
 
@@ -45,20 +55,27 @@ enum { HTML_MAX_TEXT = 1024 };
 const char *html_cell_text(const json_t *object, const char *key,
                            char buffer[HTML_MAX_TEXT]);
 
+/* The row's "color", or else that of the strategy that it names. */
+size_t html_color(const html_page *p, const json_t *row);
+
+/* For a plot: says so if the result is simulated, or is NULL. */
+const char *html_clock_note(const html_page *p);
+
+/* Columns and rows without any value are left out. */
 void html_table(html_page *p, const char *caption, bool folded,
                 const html_field *fields);
 
-/* A row without its first part has no bar.  Negative parts shorten the others in proportion. */
+/* Adds to the open row of pictures.  A row without its first part has no bar.  Negative parts shorten the others in proportion. */
 tally_status html_bars(html_page *p, const html_chart *c);
 
 /* Sections: the result's list "failed", and the command line. */
 tally_status html_failures(html_page *p);
 tally_status html_command(html_page *p);
 
-/* Whether a page could be written there.  Returns TALLY_OPTION or TALLY_FILE. */
-tally_status html_check_path(const char *path);
+/* Whether the output could be written.  Returns TALLY_OPTION or TALLY_FILE. */
+tally_status html_check(html_output output);
 
-/* Writes the file and frees p->report.  Returns TALLY_FILE or TALLY_MEMORY. */
-tally_status html_write(html_page *p, const html_section *sections, const char *path);
+/* Writes whatever the output names, and frees p->report.  Returns TALLY_FILE or TALLY_MEMORY. */
+tally_status html_write(html_page *p, const html_section *sections, html_output output);
 
 #endif

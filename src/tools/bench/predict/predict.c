@@ -162,10 +162,10 @@ static void simulate_threads(const bench_predictor *b)
 
 static tally_status run(bench_predictor *b)
 {
-    const char *html = b->job->strategies.html;
+    const html_output html = {b->job->strategies.html, b->job->strategies.plots};
     tally_comm *c = b->comm;
 
-    TALLY_TRY(tally_agree(c, html && c->rank == 0 ? html_check_path(html) : TALLY_OK));
+    TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(html) : TALLY_OK));
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, choose_ranks(b)));
     b->plan.methods.skips_search = b->job->failure_model.between > 0;

@@ -18,11 +18,11 @@ static tally_status choose_table(bench_request *j)
     const strategies_job *s = &j->strategies;
 
     j->shows_all |= j->stages > 1 || j->failure_flags.failures ||
-                    !(s->parameters || s->hosts.count || s->html ||
+                    !(s->parameters || s->hosts.count || s->html || s->plots ||
                       (j->call.network.link && !j->rank_words));
-    if (j->shows_all && s->html)
-        return TALLY_FAIL(OPTION,
-                          "--html has no page for --all, --pipeline or --failures");
+    if (j->shows_all && (s->html || s->plots))
+        return TALLY_FAIL(OPTION, "%s for --all, --pipeline or --failures",
+                          s->html ? "--html has no page" : "--plots has no plots");
     if (!j->shows_all && j->factor_words)
         return TALLY_FAIL(OPTION, "--factors is for the row powersgd; add --all");
     if (!j->shows_all && strcmp(j->scaling, "strong") == 0)

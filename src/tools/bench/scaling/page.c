@@ -5,48 +5,52 @@
 
 #include <math.h>
 
-enum { CURVE_HEIGHT = 260 };
-
 /* Both axes are logarithmic, so the ideal is a straight line and a slowdown stays visible. */
 static tally_status draw_curve(html_page *p)
 {
-    static const char *const names[] = {"speedup"};
-    report_plot plot = {
-        .height = CURVE_HEIGHT, .title = "Speedup of the whole run", .words = names};
-    double hosts = 1, min = 1, max = 1;
+    enum { ALL, SAME, WORSE, IDEAL, SERIES };
 
-    report_add(&plot.script, "$curve << EOD\n");
-    for (size_t i = 0; i < json_array_size(p->rows); i++) {
+    const size_t rows = json_array_size(p->rows);
+    const size_t color = html_color(p, json_array_get(p->rows, rows - 1));
+    const char *unit = report_format(&p->report, "%ss", html_text(p->result, "unit"));
+    double x[IDEAL][HTML_MAX_ROWS], y[IDEAL][HTML_MAX_ROWS], ideal[] = {1, 1};
+    plot_series series[SERIES] = {0};
+    plot_chart c = {.name_column = "quality", .count = SERIES, .series = series};
+
+    series[ALL].style.color = color;
+    series[SAME] = (plot_series){"same", "same quality"};
+    series[SAME].style = (plot_style){color, 0, PLOT_POINTS};
+    series[WORSE] = (plot_series){"worse", "worse model"};
+    series[WORSE].style = (plot_style){color, PLOT_HOLLOW_CIRCLE, PLOT_POINTS};
+    series[IDEAL] = plot_guide("ideal", ideal, ideal);
+    for (size_t i = 0; i < rows && i < HTML_MAX_ROWS; i++) {
         const json_t *row = json_array_get(p->rows, i);
-        const double speedup = html_number(row, "speedup");
+        const int both[] = {
+            ALL, json_is_true(json_object_get(row, "same_quality")) ? SAME : WORSE};
 
-        if (!(speedup > 0)) continue;
-        hosts = html_number(row, "hosts");
-        min = fmin(min, speedup);
-        max = fmax(max, fmax(hosts, speedup));
-        report_add(&plot.script, "%.0f %.10g %d\n", hosts, speedup,
-                   json_is_true(json_object_get(row, "same_quality")));
-        report_add(&plot.description, "%.3g on %s. ", speedup, html_text(row, "label"));
+        for (const int *k = both; k < both + 2; k++) {
+            series[*k].x = x[*k];
+            series[*k].y = y[*k];
+            x[*k][series[*k].count] = ideal[1] = html_number(row, "hosts");
+            y[*k][series[*k].count++] = html_number(row, "speedup");
+        }
     }
-    report_add(
-        &plot.script,
-        "EOD\nset lmargin at screen 0.18\nset rmargin at screen 0.95\n"
-        "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
-        "set xlabel '%ss' offset 0, 0.4 tc rgb '#010101'\nset logscale xy 2\nset format y '%%.4g'\n"
-        "set xrange [0.9:%.10g]\nset yrange [%.10g:%.10g]\n"
-        "plot x lc rgb '#010102' lw 1.4 dt (6,5)",
-        html_text(p->result, "unit"), 1.1 * hosts, 0.8 * min, 1.2 * max);
-    report_add(&plot.script,
-               ", $curve with linespoints lw 2.2 pt 6 ps 0.9 lc rgb '%s' title '@0@'",
-               plot_colour(PLOT_RUN));
-    report_add(
-        &plot.script,
-        ", $curve using 1:($3 > 0 ? $2 : NaN) with points pt 7 ps 0.9 lc rgb '%s' notitle\n",
-        plot_colour(PLOT_RUN));
+    c.caption =
+        (plot_caption){"speedup", "Speedup of the whole run", html_clock_note(p)};
+    c.x = (plot_axis){unit, unit, PLOT_COUNT, .is_logarithmic = true};
+    c.y = (plot_axis){"speedup", "speedup", .is_logarithmic = true};
+    return report_draw_chart(&p->report, &c);
+}
+
+static tally_status draw(html_page *p)
+{
+    static const html_chart causes = {"time", "Seconds by cause", "seconds", "cause",
+                                      1,      scaling_parts};
+
     sheet_pictures_begin(&p->report.sheet);
-    TALLY_TRY(
-        report_draw(&p->report, &plot, plot.title,
-                    "The dashed line is ideal. A hollow point has a worse model."));
+    if (html_number(json_array_get(p->rows, 0), "speedup") > 0)
+        TALLY_TRY(draw_curve(p));
+    TALLY_TRY(html_bars(p, &causes));
     sheet_pictures_end(&p->report.sheet);
     return TALLY_OK;
 }
@@ -63,9 +67,8 @@ static tally_status write_speedup(html_page *p)
     char text[SCALING_TEXT_MAX];
 
     sheet_say(&p->report.sheet, "%s", scaling_conclusion(p->result, text));
+    TALLY_TRY(draw(p));
     sheet_say(&p->report.sheet, "%s", scaling_method(p->result, text));
-    if (p->report.draws && html_number(json_array_get(p->rows, 0), "speedup") > 0)
-        TALLY_TRY(draw_curve(p));
     html_table(p, "The whole run", false, fields);
     return TALLY_OK;
 }
@@ -90,16 +93,13 @@ static tally_status write_quality(html_page *p)
 
 static tally_status write_time(html_page *p)
 {
-    static const html_chart chart = {"Seconds by cause", "seconds", 1, PLOT_PART,
-                                     scaling_parts};
-
     sheet_say(
         &p->report.sheet,
         "Ideal is the work of the first row, divided evenly. Extra samples come from more epochs. Link is the "
         "wait for transfers, and imbalance that for slower ranks. Fixed work, such as updates, compression and the CPU time of sending, "
         "does not shrink with a rank's batch; it is negative where a sample became cheaper.");
-    html_table(p, chart.title, false, scaling_parts);
-    return html_bars(p, &chart);
+    html_table(p, "Seconds by cause", false, scaling_parts);
+    return TALLY_OK;
 }
 
 static tally_status write_runs(html_page *p)
@@ -128,7 +128,7 @@ static tally_status write_runs(html_page *p)
     return TALLY_OK;
 }
 
-tally_status scaling_page_write(const char *path, const json_t *result,
+tally_status scaling_page_write(html_output output, const json_t *result,
                                 const bench_call *call)
 {
     static const html_section sections[] = {
@@ -149,5 +149,5 @@ tally_status scaling_page_write(const char *path, const json_t *result,
         .call = call
     };
 
-    return html_write(&p, sections, path);
+    return html_write(&p, sections, output);
 }

@@ -9,7 +9,7 @@
 
 /* Shared by the ranks of a process. */
 typedef struct scaling_request {
-    const char *round_text, *baseline_text, *html;
+    const char *round_text, *baseline_text, *html, *plots;
     bool quiet;
     bench_fairness fairness;
     bench_call call;

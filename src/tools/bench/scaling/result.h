@@ -26,7 +26,7 @@ void scaling_print_text(const json_t *result);
 void scaling_print_csv(const json_t *result);
 
 /* page.c.  Returns TALLY_FILE or TALLY_MEMORY. */
-tally_status scaling_page_write(const char *path, const json_t *result,
+tally_status scaling_page_write(html_output output, const json_t *result,
                                 const bench_call *call);
 
 #endif

@@ -211,7 +211,11 @@ static tally_status report(const bench *b)
     if (r->call.style == CLI_CSV) scaling_print_csv(result);
     if (r->call.style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(result)));
     fflush(stdout);
-    return r->html ? scaling_page_write(r->html, result, &r->call) : TALLY_OK;
+    for (const point *p = b->points; p < b->points + b->count; p++)
+        if (!p->failed && json_object_set_new(p->row, "color",
+                                              json_integer((json_int_t)p->entry.color)))
+            return TALLY_FAIL(MEMORY, "no memory for the page");
+    return scaling_page_write((html_output){r->html, r->plots}, result, &r->call);
 }
 
 /* ---- the command ---- */
@@ -234,7 +238,7 @@ static tally_status prepare(bench *b)
             p->runs = tally_arena_allocate(&b->memory, r->rounds, sizeof *p->runs);
     }
     TALLY_TRY(tally_arena_check(&b->memory, "the results"));
-    return r->html && reports ? html_check_path(r->html) : TALLY_OK;
+    return reports ? html_check((html_output){r->html, r->plots}) : TALLY_OK;
 }
 
 static tally_status run_rounds(bench *b)
@@ -309,6 +313,7 @@ tally_status bench_scaling(cli_failure *failure, int count, char *const *words)
          .text = &r.html,
          .value = "FILE",
          .help = "also write an HTML page with the speedup curve"},
+        HTML_PLOTS_FLAG(r.plots),
         {.name = "quiet",                                                   .set = &r.quiet,                                                     .help = "print no progress"                            },
         BENCH_FAIRNESS_FLAGS(r.fairness),
         CLI_PLUGIN_FLAG,

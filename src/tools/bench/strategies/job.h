@@ -3,12 +3,13 @@
 #ifndef TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
 #define TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
 
-#include "tools/bench/bench.h"
+#include "tools/bench/html/html.h"
 
 enum { STRATEGIES_MAX = 4, STRATEGIES_HIDDEN_LAYERS = 8, STRATEGIES_STEPS = 1000 };
 
 typedef struct strategies_job {
     const char *parameter_text, *compute_text, *html; /* as given, or NULL */
+    const char *plots;
     bool bare;
     /* The other fields are set by strategies_job_read. */
     uint64_t parameters; /* 0: the options name the model */
@@ -27,7 +28,7 @@ typedef struct strategies_job {
          .text = &(call).network.hosts,                                                \
          .value = "COUNTS",                                                            \
          .help = "numbers of hosts, as a list or a range that doubles: 8..256"},       \
-        CLI_LINK_FLAGS((call).network),                                                \
+        CLI_LINK_FLAGS((call).network), HTML_PLOTS_FLAG((job).plots),                  \
     {                                                                                  \
         .name = "html", .text = &(job).html, .value = "FILE",                          \
         .help = "also write an HTML page with plots of the four strategies"            \

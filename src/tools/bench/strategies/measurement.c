@@ -147,8 +147,8 @@ static tally_status run(bench *b)
     tally_comm *c = b->comm;
 
     TALLY_TRY(tally_agree(c, bench_subset_check(c, &j->hosts)));
-    TALLY_TRY(
-        tally_agree(c, j->html && c->rank == 0 ? html_check_path(j->html) : TALLY_OK));
+    TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check((html_output){j->html, j->plots})
+                                          : TALLY_OK));
     if (!j->hosts.count) TALLY_TRY(measure_on(b, bench_subset_hosts(c)));
     for (size_t i = 0; i < j->hosts.count; i++)
         TALLY_TRY(measure_on(b, (int)j->hosts.at[i]));

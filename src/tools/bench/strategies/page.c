@@ -6,8 +6,6 @@
 #include <math.h>
 #include <string.h>
 
-enum { PLOT_HEIGHT = 260 };
-
 static const html_field fields[] = {
     {"hosts",          "Hosts"         },
     {"bytes_per_host", "Bytes per host"},
@@ -18,73 +16,36 @@ static const html_field fields[] = {
     {NULL,             NULL            }
 };
 
-typedef struct curves {
-    const char *names[STRATEGIES_MAX];
-    size_t colors[STRATEGIES_MAX], count;
-} curves;
-
-static curves curves_of(const json_t *rows)
+/* A line for each strategy, of the rows' values of y.column. */
+static tally_status draw(html_page *p, plot_caption caption, plot_axis y)
 {
-    curves c = {0};
+    plot_series lines[STRATEGIES_MAX] = {0};
+    plot_style styles[STRATEGIES_MAX];
+    double hosts[STRATEGIES_MAX][HTML_MAX_ROWS], values[STRATEGIES_MAX][HTML_MAX_ROWS];
+    const plot_axis x = {"hosts", "hosts", PLOT_COUNT, .is_logarithmic = true};
+    plot_chart c = {caption, "strategy", x, y, .series = lines};
 
-    for (size_t i = 0; i < json_array_size(rows) && c.count < STRATEGIES_MAX; i++) {
-        const char *name = html_text(json_array_get(rows, i), "strategy");
+    for (size_t i = 0; i < json_array_size(p->rows); i++) {
+        const json_t *row = json_array_get(p->rows, i);
+        const char *name = html_text(row, "strategy");
         size_t k = 0;
 
-        while (k < c.count && strcmp(c.names[k], name) != 0)
+        while (k < c.count && strcmp(lines[k].name, name) != 0)
             k++;
-        c.names[k] = name;
-        c.colors[k] = PLOT_RUN + k;
-        c.count += k == c.count;
-    }
-    return c;
-}
-
-/* A share has a linear axis up to 1, and values that differ tenfold have a logarithmic one. */
-static tally_status draw(html_page *p, const curves *c, html_field field, double scale,
-                         bool is_share)
-{
-    report_plot plot = {.height = PLOT_HEIGHT, .title = field.title, .words = c->names};
-    double min = HUGE_VAL, max = 0, hosts = 1;
-
-    for (size_t k = 0; k < c->count; k++) {
-        report_add(&plot.script, "$c%zu << EOD\n", k);
-        for (size_t i = 0; i < json_array_size(p->rows); i++) {
-            const json_t *row = json_array_get(p->rows, i);
-            const double y = scale * html_number(row, field.key);
-
-            hosts = html_number(row, "hosts");
-            if (!(y > 0) || strcmp(html_text(row, "strategy"), c->names[k]) != 0)
-                continue;
-            min = fmin(min, y);
-            max = fmax(max, y);
-            report_add(&plot.script, "%.0f %.10g\n", hosts, y);
-            report_add(&plot.description, "%s on %.0f hosts: %.3g. ", c->names[k],
-                       hosts, y);
+        if (k == STRATEGIES_MAX || lines[k].count == HTML_MAX_ROWS) continue;
+        if (k == c.count) {
+            styles[c.count++] = (plot_style){html_color(p, row), 0, PLOT_LINE_POINTS};
+            report_choose_marker(styles, k);
+            lines[k] = (plot_series){name, name, .style = styles[k], .x = hosts[k],
+                                     .y = values[k]};
         }
-        report_add(&plot.script, "EOD\n");
+        hosts[k][lines[k].count] = html_number(row, "hosts");
+        values[k][lines[k].count++] = html_number(row, y.column);
     }
-    report_add(&plot.script,
-               "set lmargin at screen 0.18\nset rmargin at screen 0.95\n"
-               "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
-               "set xlabel 'hosts' offset 0, 0.4 tc rgb '#010101'\nset logscale x 2\n"
-               "set format y '%%g'\nset xrange [%.10g:%.10g]\n",
-               0.9 * html_number(json_array_get(p->rows, 0), "hosts"), 1.1 * hosts);
-    if (is_share || !(max > 0))
-        report_add(&plot.script, "set yrange [0:1.05]\n");
-    else if (max < 10 * min)
-        report_add(&plot.script, "set yrange [0:%.10g]\n", 1.1 * max);
-    else
-        report_add(&plot.script, "set logscale y\nset yrange [1e%.0f:1e%.0f]\n",
-                   floor(log10(min)), floor(log10(max)) + 1);
-    for (size_t k = 0; k < c->count; k++)
-        report_add(
-            &plot.script,
-            "%s $c%zu with linespoints lw 2.2 pt %zu ps 0.7 lc rgb '%s' title '@%zu@'",
-            k ? "," : "plot", k, 5 + 2 * k, plot_colour(c->colors[k]), k);
-    report_add(&plot.script, "\n");
-    return report_draw(&p->report, &plot, plot.title,
-                       is_share ? "Higher is better." : "Lower is better.");
+    c.caption.note = report_format(&p->report, "The %s cost. %s is better.",
+                                   html_text(p->result, "basis"),
+                                   y.unit == PLOT_SHARE ? "Higher" : "Lower");
+    return report_draw_chart(&p->report, &c);
 }
 
 static void write_lines(html_page *p, const char *key)
@@ -97,18 +58,17 @@ static void write_lines(html_page *p, const char *key)
 
 static tally_status write_costs(html_page *p)
 {
-    const curves c = curves_of(p->rows);
-
-    if (p->report.draws) {
-        sheet_legend(&p->report.sheet, c.count, c.colors, c.names);
-        sheet_pictures_begin(&p->report.sheet);
-        TALLY_TRY(
-            draw(p, &c, (html_field){"step_ms", "Milliseconds per step"}, 1, false));
-        TALLY_TRY(draw(p, &c, (html_field){"bytes_per_host", "MB per host and step"},
-                       1e-6, false));
-        TALLY_TRY(draw(p, &c, (html_field){"efficiency", "Efficiency"}, 1, true));
-        sheet_pictures_end(&p->report.sheet);
-    }
+    sheet_pictures_begin(&p->report.sheet);
+    TALLY_TRY(draw(p, (plot_caption){"step-time", "Time per step"},
+                   (plot_axis){"milliseconds", "step_ms", .may_be_logarithmic = true,
+                               .includes_zero = true}));
+    TALLY_TRY(draw(p, (plot_caption){"bytes", "Bytes per host and step"},
+                   (plot_axis){"bytes sent", "bytes_per_host", PLOT_BYTES,
+                               .may_be_logarithmic = true, .includes_zero = true}));
+    TALLY_TRY(draw(
+        p, (plot_caption){"efficiency", "Efficiency"},
+        (plot_axis){"efficiency", "efficiency", PLOT_SHARE, .includes_zero = true}));
+    sheet_pictures_end(&p->report.sheet);
     html_table(p, "One step", false, fields);
     write_lines(p, "notes");
     return TALLY_OK;
@@ -137,5 +97,5 @@ tally_status strategies_page_write(const strategies_table *t)
 
     p.title = report_format(&p.report, "Tally benchmark: the %s cost of each strategy",
                             html_text(t->result, "basis"));
-    return html_write(&p, sections, t->job->html);
+    return html_write(&p, sections, (html_output){t->job->html, t->job->plots});
 }

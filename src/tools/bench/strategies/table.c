@@ -355,5 +355,5 @@ tally_status strategies_report(strategies_table *t)
         append(t, "notes", json_string(legend[i]));
     if (t->call->style == CLI_TEXT) print_text(t->result);
     if (t->call->style == CLI_JSON) TALLY_TRY(cli_json_print(json_incref(t->result)));
-    return t->job->html ? strategies_page_write(t) : TALLY_OK;
+    return strategies_page_write(t);
 }

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { HEIGHT = 270, CONTOURS = 8, BYTES_MOST = 1 << 26 };
+enum { CONTOURS = 8, BYTES_MOST = 1 << 26 };
 
 /* RUN/probes/NAME-STEP.csv */
 typedef struct landscape {
@@ -141,52 +141,10 @@ static frame measure(const report_page *p, const landscape *of)
     return f;
 }
 
-static void add_axes(const landscape *t, const frame *f, tally_strbuf *script)
-{
-    report_add(script,
-               "set lmargin at screen 0.2\nset rmargin at screen 0.96\n"
-               "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
-               "set xlabel '@0@' offset 0, 0.4 tc rgb '#010101'\n"
-               "set ylabel '@1@' offset 1, 0 tc rgb '#010101'\n"
-               "set xrange [%.10g:%.10g]\nset yrange [%.10g:%.10g]\nset xtics %.10g\n",
-               f->least[0], f->most[0], f->least[1],
-               t->width == 2 && !f->logarithmic ? 1.05 * f->most[1] : f->most[1],
-               plot_tick(f->most[0] - f->least[0], 4));
-    if (t->width == 2 && f->logarithmic)
-        report_add(script, "set logscale y\nset format y '%%.0e'\n");
-}
-
-/* gnuplot needs a blank line between the rows of a surface's grid. */
-static void add_data(const landscape *t, tally_strbuf *script)
-{
-    report_add(script, "$d << EOD\n");
-    for (size_t i = 0; i < t->rows; i++) {
-        const double *row = t->cells + i * t->width;
-
-        if (t->width == 3 && i && (row[1] > row[-2] || row[1] < row[-2]))
-            report_add(script, "\n");
-        for (size_t c = 0; c < t->width; c++)
-            report_add(script, "%s%.6g", c ? " " : "", row[c]);
-        report_add(script, "\n");
-    }
-    report_add(script, "EOD\n");
-}
-
 /* Half of the height, a quarter, an eighth, ... */
 static double contour(const frame *f, int i)
 {
     return f->least[2] + (f->most[2] - f->least[2]) / (double)(1 << i);
-}
-
-static void add_surface(const frame *f, const char *colour, tally_strbuf *script)
-{
-    report_add(script, "set contour base\nunset surface\nset view map\nset cntrlabel "
-                       "onecolor\nset cntrparam levels discrete ");
-    for (int i = CONTOURS; i > 0; i--)
-        report_add(script, "%s%.10g", i < CONTOURS ? ", " : "", contour(f, i));
-    report_add(script,
-               "\nsplot $d using 1:2:3 with lines lw 1.6 lc rgb '%s' title '@2@'\n",
-               colour);
 }
 
 static const char *describe(report_page *p, const landscape *t, const frame *f)
@@ -200,7 +158,6 @@ static const char *describe(report_page *p, const landscape *t, const frame *f)
     const char *text = report_format(p, "%s from %.4g to %.4g.",
                                      t->columns[t->width - 1], least, most);
 
-    if (t->width == 2) return text;
     for (int i = CONTOURS; i > 0; i--)
         text = report_format(p, "%s%s %.3g", text, i < CONTOURS ? "," : " Contours at",
                              contour(f, i));
@@ -210,22 +167,37 @@ static const char *describe(report_page *p, const landscape *t, const frame *f)
 static tally_status draw_one(report_page *p, const char *name, size_t k,
                              const landscape *t, const frame *f)
 {
-    const char *words[] = {t->columns[0], t->columns[1], p->label[k]};
-    const char *colour = plot_colour(p->colour[k]);
-    const char *text = describe(p, t, f);
-    const char *caption = report_format(p, "%s of %s, step %llu", name, p->label[k],
-                                        (unsigned long long)t->step);
-    report_plot plot = {.title = caption, .height = HEIGHT, .words = words};
+    const bool is_surface = t->width == 3;
+    TALLY_SCOPED double *columns = calloc(t->rows * t->width, sizeof *columns);
+    double levels[CONTOURS];
 
-    add_axes(t, f, &plot.script);
-    add_data(t, &plot.script);
-    report_add(&plot.description, "%s", text);
-    if (t->width == 3)
-        add_surface(f, colour, &plot.script);
-    else
-        report_add(&plot.script, "plot $d with lines lw 2.2 lc rgb '%s' title '@2@'\n",
-                   colour);
-    return report_draw(p, &plot, caption, t->width == 3 ? text : "");
+    if (!columns) return TALLY_FAIL(MEMORY, "no memory to plot %s", name);
+    for (size_t i = 0; i < t->rows * t->width; i++)
+        columns[i % t->width * t->rows + i / t->width] = t->cells[i];
+    for (int i = 0; i < CONTOURS; i++)
+        levels[i] = contour(f, i + 1);
+    plot_series series = {p->name[k], .count = t->rows, .x = columns,
+                          .y = columns + t->rows};
+    plot_chart chart = {.name_column = "run", .count = 1, .series = &series};
+
+    series.style.color = p->style[k].color;
+    chart.caption.name = report_format(p, "%s %s", name, p->name[k]);
+    chart.caption.title = report_format(p, "%s of %s, step %llu", name, p->name[k],
+                                        (unsigned long long)t->step);
+    chart.x = (plot_axis){t->columns[0], t->columns[0], .min = f->least[0],
+                          .max = f->most[0]};
+    chart.y = (plot_axis){t->columns[1], t->columns[1], .min = f->least[1],
+                          .max = f->most[1]};
+    chart.y.is_logarithmic = !is_surface && f->logarithmic;
+    if (is_surface) {
+        series.style.stroke = PLOT_CONTOURS;
+        series.z = columns + 2 * t->rows;
+        chart.caption.note = describe(p, t, f);
+        chart.z_column = t->columns[2];
+        chart.level_count = CONTOURS;
+        chart.levels = levels;
+    }
+    return report_draw_chart(p, &chart);
 }
 
 tally_status report_draw_landscapes(report_page *p, const char *probe)

@@ -4,12 +4,13 @@
  *              |          exchange          |
  *
  * Run folders of older versions know the exchange as a whole, and so do trainers other
- * than lockstep. */
+ * than lockstep.  Hogwild, and servers of older versions, log them only for each worker. */
 
 #include "tools/report/page.h"
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 const char *const report_part_names[REPORT_PARTS] = {
     "gradient", "encode", "wait", "wire", "decode", "exchange", "apply"};
@@ -29,13 +30,42 @@ static void divide(double seconds[REPORT_PARTS])
     seconds[REPORT_EXCHANGE] = rest > 0.001 * all ? rest : 0;
 }
 
+/* A worker's exchange is its wait for the server. */
+static const char *metric_of_rank(const report_run *r, size_t part)
+{
+    const bool waits =
+        part == REPORT_WAIT && report_run_has_entries(r, "server/pushes");
+
+    return report_part_metrics[waits ? REPORT_EXCHANGE : part];
+}
+
+bool report_part_total(const report_run *r, report_part part, double *seconds)
+{
+    const char *metric = metric_of_rank(r, part);
+    double sum = 0, workers = 0;
+
+    if (report_run_column(r, report_part_metrics[REPORT_GRADIENT]) ||
+        report_run_column(r, report_part_metrics[REPORT_EXCHANGE])) {
+        *seconds = report_run_last(r, report_part_metrics[part]);
+        return report_run_column(r, report_part_metrics[part]) != NULL;
+    }
+    for (const report_entry *e = r->entries; e < r->entries + r->entry_count; e++) {
+        if (strcmp(e->name, metric) != 0) continue;
+        sum += e->value;
+        workers++;
+    }
+    *seconds = sum / workers;
+    return workers > 0;
+}
+
 bool report_parts_of_step(const report_run *r, double seconds[REPORT_PARTS])
 {
     bool any = false;
 
-    for (size_t i = 0; i < REPORT_PARTS; i++) {
+    for (report_part i = 0; i < REPORT_PARTS; i++) {
         double x = report_run_per_step(r, report_part_metrics[i]);
 
+        if (isnan(x) && report_part_total(r, i, &x)) x /= (double)r->entries_steps;
         any = any || isfinite(x);
         seconds[i] = isfinite(x) ? x : 0;
     }
@@ -50,7 +80,7 @@ bool report_parts_of_rank(const report_run *r, uint64_t rank,
 
     for (size_t i = 0; i < REPORT_PARTS; i++) {
         double x;
-        bool found = report_run_entry(r, report_part_metrics[i], rank, &x);
+        bool found = report_run_entry(r, metric_of_rank(r, i), rank, &x);
 
         any = any || found;
         seconds[i] = found && isfinite(x) ? x : 0;
@@ -59,19 +89,18 @@ bool report_parts_of_rank(const report_run *r, uint64_t rank,
     return any;
 }
 
-static bool is_used(const report_bars *b, size_t part)
+static bool is_used(const plot_bars *b, size_t part)
 {
     for (size_t row = 0; row < b->rows; row++)
         if (b->value[row * REPORT_PARTS + part] > 0) return true;
     return false;
 }
 
-tally_status report_draw_parts(report_page *p, const report_bars *bars,
-                               const char *caption)
+tally_status report_draw_parts(report_page *p, const plot_bars *bars)
 {
     const char *names[REPORT_PARTS];
     size_t colours[REPORT_PARTS], from[REPORT_PARTS], used = 0;
-    report_bars some = *bars;
+    plot_bars some = *bars;
 
     for (size_t i = 0; i < REPORT_PARTS; i++) {
         if (!is_used(bars, i)) continue;
@@ -87,42 +116,7 @@ tally_status report_draw_parts(report_page *p, const report_bars *bars,
             value[row * used + i] = bars->value[row * REPORT_PARTS + from[i]];
     some.parts = used;
     some.names = names;
-    some.colours = colours;
+    some.colors = colours;
     some.value = value;
-    return report_draw_bars(p, &some, caption);
-}
-
-/* Whether some run's steps have the part. */
-static bool is_there(const report_page *p, size_t part)
-{
-    double seconds[REPORT_PARTS];
-
-    for (size_t k = 0; k < p->count; k++) {
-        for (uint64_t rank = 0; rank < 2; rank++) /* a server's workers begin at 1 */
-            if (report_parts_of_rank(&p->runs[k], rank, seconds) && seconds[part] > 0)
-                return true;
-        if (report_parts_of_step(&p->runs[k], seconds) && seconds[part] > 0)
-            return true;
-    }
-    return false;
-}
-
-void report_write_parts(report_page *p)
-{
-    const char *names[REPORT_PARTS];
-    size_t colours[REPORT_PARTS], used = 0;
-
-    sheet_say(&p->sheet,
-              "Gradient: forward and backward pass. Encode: compressing and "
-              "posting messages. Wait: waiting for the slowest rank's gradient. "
-              "Wire: data transfer after that. Decode: decompressing and "
-              "reducing. Apply: the optimizer step. Exchange: communication that "
-              "is not broken down further, such as waiting for a parameter server.");
-    if (!p->draws) return;
-    for (size_t i = 0; i < REPORT_PARTS; i++) {
-        if (!is_there(p, i)) continue;
-        names[used] = report_part_names[i];
-        colours[used++] = PLOT_PART + i;
-    }
-    if (used) sheet_legend(&p->sheet, used, colours, names);
+    return report_draw_bars(p, &some);
 }

@@ -46,12 +46,10 @@ static bool has_history(const report_page *p, const char *name)
 static tally_status draw_lines(report_page *p)
 {
     for (size_t i = 0, drawn = 0; i < p->metric_count && drawn < LINES_MOST; i++) {
-        report_chart chart = {.title = figure_of(p, i),
-                              .metrics = {p->metrics[i]},
-                              .by_step_alone = true};
+        report_chart chart = {.title = figure_of(p, i), .metrics = {p->metrics[i]}};
 
         if (!chart.title || !has_history(p, p->metrics[i])) continue;
-        TALLY_TRY(report_draw_lines(p, &chart));
+        TALLY_TRY(report_draw_lines(p, &chart, REPORT_STEPS));
         drawn++;
     }
     return TALLY_OK;
@@ -76,7 +74,7 @@ static tally_status draw_landscapes(report_page *p)
 tally_status report_write_probes(report_page *p)
 {
     write_metrics(p);
-    if (p->draws) {
+    if (report_draws(p)) {
         TALLY_TRY(draw_landscapes(p));
         sheet_pictures_begin(&p->sheet);
         TALLY_TRY(draw_lines(p));

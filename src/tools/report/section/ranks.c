@@ -101,39 +101,45 @@ static tally_status gather(report_page *p, crew *c, const report_run *r)
 static tally_status draw_seconds(report_page *p, const crew *c, const char *of)
 {
     double value[RANKS_DRAWN * REPORT_PARTS];
-    report_bars bars = {.title = "Time per rank",
-                        .axis = "seconds of all steps",
-                        .rows = c->count,
-                        .labels = c->labels,
-                        .value = value};
+    const plot_caption caption = {
+        report_format(p, "rank-time %s", of),
+        report_format(p, "%s: total time by rank%s", of, c->note)};
+    const char *axis = report_is_simulated(c->run) ? "simulated seconds of all steps"
+                                                   : "seconds of all steps";
+    plot_bars bars = {caption,
+                      axis,
+                      "rank",
+                      "phase",
+                      "seconds",
+                      .rows = c->count,
+                      .labels = c->labels,
+                      .value = value};
 
     for (size_t row = 0; row < c->count; row++)
         report_parts_of_rank(c->run, c->rank[row], &value[row * REPORT_PARTS]);
-    return report_draw_parts(p, &bars,
-                             report_format(p, "%s: total time by rank%s", of, c->note));
+    return report_draw_parts(p, &bars);
 }
 
 static tally_status draw_bytes(report_page *p, const crew *c, const char *of,
                                size_t colour)
 {
-    static const char *const names[] = {"sent"};
     double value[RANKS_DRAWN] = {0}, sum = 0;
-    report_bars bars = {.title = "Megabytes sent by each rank",
-                        .axis = "megabytes sent in all steps",
-                        .rows = c->count,
-                        .parts = 1,
-                        .labels = c->labels,
-                        .names = names,
-                        .colours = &colour,
-                        .value = value};
+    size_t colors[RANKS_DRAWN];
+    const plot_caption caption = {
+        report_format(p, "rank-bytes %s", of),
+        report_format(p, "%s: megabytes sent, by rank%s", of, c->note)};
+    plot_bars bars = {caption,          "megabytes sent in all steps",
+                      "rank",           NULL,
+                      "megabytes",      .rows = c->count,
+                      .parts = 1,       .labels = c->labels,
+                      .colors = colors, .value = value};
 
     for (size_t row = 0; row < c->count; row++) {
         report_run_entry(c->run, "exchange/bytes_sent", c->rank[row], &value[row]);
-        sum += value[row] *= 1e-6;
+        sum += value[row] /= 1e6;
+        colors[row] = colour;
     }
-    const char *caption =
-        report_format(p, "%s: megabytes sent, by rank%s", of, c->note);
-    return sum > 0 ? report_draw_bars(p, &bars, caption) : TALLY_OK;
+    return sum > 0 ? report_draw_bars(p, &bars) : TALLY_OK;
 }
 
 static tally_status draw_run(report_page *p, size_t k)
@@ -141,8 +147,8 @@ static tally_status draw_run(report_page *p, size_t k)
     crew c;
 
     TALLY_TRY(gather(p, &c, &p->runs[k]));
-    TALLY_TRY(draw_seconds(p, &c, p->label[k]));
-    return draw_bytes(p, &c, p->label[k], p->colour[k]);
+    TALLY_TRY(draw_seconds(p, &c, p->name[k]));
+    return draw_bytes(p, &c, p->name[k], p->style[k].color);
 }
 
 /* ---- tables ---- */
@@ -181,9 +187,9 @@ tally_status report_write_ranks(report_page *p)
         any = any || ranks_of(&p->runs[k]) > 1;
     if (!any) return TALLY_OK;
     sheet_part(&p->sheet, "Per rank");
-    if (p->draws && p->count > REPORT_DRAWN_MOST)
+    if (report_draws(p) && p->count > REPORT_DRAWN_MOST)
         sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
-    else if (p->draws) {
+    else if (report_draws(p)) {
         sheet_pictures_begin(&p->sheet);
         for (size_t k = 0; k < p->count; k++)
             if (ranks_of(&p->runs[k]) > 1) TALLY_TRY(draw_run(p, k));

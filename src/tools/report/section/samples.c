@@ -3,12 +3,13 @@
 #include "base/file.h"
 #include "tools/report/page.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* Each pixel becomes an SVG shape, so their number is limited. */
 enum {
-    HEIGHT = 340,
+    IMAGES_HEIGHT = 300,
     POINTS_MOST = 1000,
     PIXELS_PREFERRED = 1600,
     PIXELS_MOST = 4 * 28 * 28,
@@ -67,49 +68,71 @@ static size_t count_features(const char *text)
     return n;
 }
 
-static void add_points(const double *x, size_t count, const char *colour,
-                       tally_strbuf *script)
+static plot_caption caption_of(report_page *p, size_t k)
 {
-    report_add(script, "set size square\n$d << EOD\n");
-    for (size_t i = 0; i + 2 <= count; i += 2)
-        report_add(script, "%.4g %.4g\n", x[i], x[i + 1]);
-    report_add(script, "EOD\nplot $d with points pt 7 ps 0.15 lc rgb '%s'\n", colour);
+    return (plot_caption){report_format(p, "samples %s", p->name[k]),
+                          report_format(p, "Samples of %s", p->name[k])};
+}
+
+static tally_status draw_points(report_page *p, size_t k, const double *pairs,
+                                size_t count)
+{
+    double x[POINTS_MOST], y[POINTS_MOST];
+    const plot_style style = {p->style[k].color, 0, PLOT_SMALL_POINTS};
+    const plot_series points = {p->name[k], .style = style, .count = count, .x = x,
+                                .y = y};
+    const plot_axis across = {"feature 1", "x"}, up = {"feature 2", "y"};
+
+    for (size_t i = 0; i < count; i++) {
+        x[i] = pairs[2 * i];
+        y[i] = pairs[2 * i + 1];
+    }
+    return report_draw_chart(
+        p, &(plot_chart){caption_of(p, k), "run", across, up, 1, &points});
 }
 
 /* Undoes the input normalization; white is 255 if the manifest does not record it. */
-static void add_range(const report_run *r, tally_strbuf *script)
+static unsigned gray_of(const report_run *r, double value)
 {
     const json_t *schema = json_object_get(r->manifest, "schema");
     double from = json_number_value(json_object_get(schema, "from")),
            by = json_number_value(json_object_get(schema, "by")),
            white = json_number_value(json_object_get(schema, "white"));
 
-    report_add(script, "set cbrange [%.10g:%.10g]\n", plot_value(-from / by),
-               plot_value(((white > 0 ? white : 255) - from) / by));
+    const double share = (value * by + from) / (white > 0 ? white : 255);
+
+    return (unsigned)(16 + 224 * fmin(fmax(share, 0), 1));
 }
 
-/* A square grid of images with a one-pixel gap, written from the top row down. */
-static void add_images(const double *x, size_t tiles, const size_t size[2],
-                       tally_strbuf *script)
+/* A square grid of images with a one-pixel gap. */
+static tally_status draw_images(report_page *p, size_t k, const double *x, size_t tiles,
+                                const size_t size[2])
 {
-    const size_t height = size[0] + 1, width = size[1] + 1;
+    const double height = (double)(tiles * (size[0] + 1)),
+                 width = (double)(tiles * (size[1] + 1)),
+                 scale = IMAGES_HEIGHT / fmax(height, width);
+    plot_figure f = {caption_of(p, k), .wants_csv = true, .height = IMAGES_HEIGHT};
 
-    report_add(script, "set size ratio -1\nunset tics\nunset border\nunset colorbox\n"
-                       "set yrange [] reverse\n"
-                       "set palette defined (0 '#101010', 1 '#f0f0f0')\n$d << EOD\n");
-    for (size_t row = 0; row + 1 < tiles * height; row++) {
-        for (size_t column = 0; column + 1 < tiles * width; column++) {
-            size_t tile = row / height * tiles + column / width, i = row % height,
-                   k = column % width;
+    report_add(&f.description, "Images generated from noise.");
+    report_add(&f.csv, "sample,row,column,value\n");
+    report_add(
+        &f.elements,
+        "<g transform=\"translate(%.1f,0) scale(%.3f)\" shape-rendering=\"crispEdges\">\n",
+        (PLOT_WIDTH - scale * width) / 2, scale);
+    for (size_t i = 0; i < tiles * tiles * size[0] * size[1]; i++) {
+        const size_t tile = i / size[1] / size[0], row = i / size[1] % size[0],
+                     column = i % size[1];
 
-            if (i < size[0] && k < size[1])
-                report_add(script, "%.3g ", x[(tile * size[0] + i) * size[1] + k]);
-            else
-                report_add(script, "nan ");
-        }
-        report_add(script, "\n");
+        report_add(
+            &f.elements,
+            "<rect x=\"%zu\" y=\"%zu\" width=\"1\" height=\"1\" fill=\"#%06x\"/>\n",
+            tile % tiles * (size[1] + 1) + column, tile / tiles * (size[0] + 1) + row,
+            0x010101 * gray_of(&p->runs[k], x[i]));
+        report_add(&f.csv, "%zu,%zu,%zu,", tile, row, column);
+        plot_csv_number(&f, x[i], '\n');
     }
-    report_add(script, "EOD\nplot $d matrix with image pixels\n");
+    report_add(&f.elements, "</g>\n");
+    return report_add_figure(p, &f);
 }
 
 static tally_status draw(report_page *p, size_t k, const char *path)
@@ -117,28 +140,19 @@ static tally_status draw(report_page *p, size_t k, const char *path)
     TALLY_SCOPED char *text = NULL;
     double x[PIXELS_MOST] = {0};
     size_t bytes, size[2], tiles = 1;
-    report_plot plot = {.title = report_format(p, "Samples of %s", p->label[k]),
-                        .height = HEIGHT};
 
     TALLY_TRY(tally_file_read(path, BYTES_MOST, &text, &bytes));
     const size_t features = count_features(text);
-    if (features == 2) {
-        add_points(x, parse(text, 2 * (size_t)POINTS_MOST, x),
-                   plot_colour(p->colour[k]), &plot.script);
-    } else if (is_image(&p->runs[k], features, size)) {
-        while (tiles < 2 || (tiles + 1) * (tiles + 1) * features <= PIXELS_PREFERRED)
-            tiles++;
-        size_t there = parse(text, tiles * tiles * features, x) / features;
+    if (features == 2)
+        return draw_points(p, k, x, parse(text, 2 * (size_t)POINTS_MOST, x) / 2);
+    if (!is_image(&p->runs[k], features, size)) return TALLY_OK;
+    while (tiles < 2 || (tiles + 1) * (tiles + 1) * features <= PIXELS_PREFERRED)
+        tiles++;
+    size_t there = parse(text, tiles * tiles * features, x) / features;
 
-        while (tiles * tiles > there && tiles > 0)
-            tiles--;
-        if (tiles) add_range(&p->runs[k], &plot.script);
-        if (tiles) add_images(x, tiles, size, &plot.script);
-    }
-    if (!plot.script.n) return TALLY_OK;
-    report_add(&plot.description, "%s generated from noise.",
-               features == 2 ? "Points" : "Images");
-    return report_draw(p, &plot, plot.title, "");
+    while (tiles * tiles > there && tiles > 0)
+        tiles--;
+    return tiles ? draw_images(p, k, x, tiles, size) : TALLY_OK;
 }
 
 tally_status report_write_samples(report_page *p)
@@ -148,7 +162,7 @@ tally_status report_write_samples(report_page *p)
     sheet_say(
         &p->sheet,
         "Output of the generator: the first samples of samples.csv in the run folder.");
-    if (!p->draws) return TALLY_OK;
+    if (!report_draws(p)) return TALLY_OK;
     sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
         if (find(&p->runs[k], path)) TALLY_TRY(draw(p, k, path));

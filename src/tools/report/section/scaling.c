@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { HEIGHT = 270, STEPS_LEAST = 10 };
+enum { STEPS_LEAST = 10 };
 
 typedef struct point {
     size_t run, series;
@@ -265,94 +265,71 @@ static size_t sort(const scaling *s, size_t i, const point *points[])
     return n;
 }
 
-/* Mean speed-up, or efficiency in percent, for each number of ranks of each series. */
-static void add_data(const scaling *s, bool efficiency, tally_strbuf *script,
-                     tally_strbuf *text)
+/* Mean speed-up, or efficiency, for each number of ranks of series i; returns how many. */
+static size_t find_means(const scaling *s, size_t i, bool efficiency, double *x,
+                         double *y)
 {
     const point *points[REPORT_RUNS_MOST];
+    size_t n = sort(s, i, points), count = 0;
 
-    for (size_t i = 0; i < s->count; i++) {
-        size_t n = sort(s, i, points);
-        double last = 0;
+    for (size_t k = 0; k < n; k++) {
+        const double ranks = points[k]->ranks;
 
-        report_add(script, "$s%zu << EOD\n", i);
-        report_add(text, "%s:", s->names[i]);
-        for (size_t k = 0; k < n; k++) {
-            double ranks = points[k]->ranks;
-            double y = mean_speed(s, i, ranks) / s->all[i].base_speed;
-
-            if (fabs(ranks - last) < 0.5) continue;
-            last = ranks;
-            if (efficiency) y *= 100 * s->all[i].base / ranks;
-            report_add(script, "%.10g %.10g\n", ranks, y);
-            report_add(text, " %.3g%s on %.0f ranks,", y, efficiency ? " %" : "",
-                       ranks);
-        }
-        report_add(script, "EOD\n");
-        report_add(text, " end of series. ");
+        if (count && fabs(ranks - x[count - 1]) < 0.5) continue;
+        x[count] = ranks;
+        y[count++] = mean_speed(s, i, ranks) / s->all[i].base_speed *
+                     (efficiency ? s->all[i].base / ranks : 1);
     }
+    return count;
 }
 
-/* What the pictures have to hold; an efficiency above 1 is a cache's, or noise. */
-static void span(const scaling *s, double ranks[2], double *best)
+static plot_chart chart_of(report_page *page, bool efficiency)
 {
-    ranks[0] = (double)INFINITY;
-    ranks[1] = 0;
-    *best = 1;
-    for (size_t k = 0; k < s->page->count; k++) {
-        if (s->points[k].series == ALONE) continue;
-        ranks[0] = fmin(ranks[0], s->points[k].ranks);
-        ranks[1] = fmax(ranks[1], s->points[k].ranks);
-        *best = fmax(*best, s->points[k].efficiency);
-    }
-}
+    const char *name = efficiency ? "efficiency" : "speedup";
+    plot_chart c = {.name_column = "series"};
 
-/* Ranks and speed-up by powers of two; the dashed line is what is ideal. */
-static void add_plot(const scaling *s, bool efficiency, tally_strbuf *script)
-{
-    double ranks[2], best;
-
-    span(s, ranks, &best);
-    report_add(script,
-               "set lmargin at screen 0.16\nset rmargin at screen 0.95\n"
-               "set tmargin at screen 0.95\nset bmargin at screen 0.2\n"
-               "set xlabel 'ranks' offset 0, 0.4 tc rgb '#010101'\nset logscale x 2\n"
-               "set xrange [%.10g:%.10g]\n",
-               0.9 * ranks[0], 1.1 * ranks[1]);
-    if (efficiency)
-        report_add(script, "set yrange [0:%.10g]\nset format y '%%g%%%%'\nplot 100",
-                   105 * best);
-    else
-        report_add(script, "set logscale y 2\nset yrange [*:%.10g]\nplot x / %.10g",
-                   1.2 * best * ranks[1] / ranks[0], ranks[0]);
-    report_add(script, " lc rgb '#010102' lw 1.4 dt (6,5)");
-    for (size_t i = 0; i < s->count; i++)
-        report_add(script,
-                   ", $s%zu with linespoints lw 2.2 pt 7 ps 0.6 lc rgb '%s' title "
-                   "'@%zu@'",
-                   i, plot_colour(PLOT_RUN + i % PLOT_RUNS), i);
-    report_add(script, "\n");
+    c.caption.name = name;
+    c.caption.title = efficiency ? "Efficiency against ranks" : "Speedup against ranks";
+    c.caption.note = report_format(page, "Relative to the fewest ranks, by %s.",
+                                   report_time_label(page, "training time"));
+    c.x = (plot_axis){"ranks", "ranks", PLOT_COUNT, .is_logarithmic = true};
+    c.y = (plot_axis){name, name, efficiency ? PLOT_SHARE : PLOT_NUMBER,
+                      .is_logarithmic = !efficiency, .includes_zero = true};
+    return c;
 }
 
 static tally_status draw(report_page *page, const scaling *s, bool efficiency)
 {
-    const char *title =
-        efficiency ? "Efficiency against ranks" : "Speedup against ranks";
-    report_plot plot = {.height = HEIGHT, .title = title, .words = s->names};
+    double x[REPORT_RUNS_MOST], y[REPORT_RUNS_MOST], ends[2] = {(double)INFINITY, 0};
+    plot_series lines[REPORT_RUNS_MOST + 1];
+    plot_style styles[REPORT_RUNS_MOST];
+    plot_chart c = chart_of(page, efficiency);
 
-    add_data(s, efficiency, &plot.script, &plot.description);
-    add_plot(s, efficiency, &plot.script);
-    return report_draw(page, &plot, title, "");
+    for (size_t i = 0, used = 0; i < s->count; used += lines[i++].count) {
+        styles[i] =
+            (plot_style){page->style[s->all[i].first].color, 0, PLOT_LINE_POINTS};
+        report_choose_marker(styles, i);
+        lines[i] =
+            (plot_series){s->names[i],
+                          s->names[i],
+                          .style = styles[i],
+                          .count = find_means(s, i, efficiency, x + used, y + used),
+                          .x = x + used,
+                          .y = y + used};
+        ends[0] = fmin(ends[0], x[used]);
+        ends[1] = fmax(ends[1], x[used + lines[i].count - 1]);
+    }
+    const double ideal[] = {1, efficiency ? 1 : ends[1] / ends[0]};
+
+    lines[s->count] = plot_guide("ideal", ends, ideal);
+    c.series = lines;
+    c.count = s->count + 1;
+    return report_draw_chart(page, &c);
 }
 
 static tally_status draw_both(report_page *p, const scaling *s)
 {
-    size_t colours[REPORT_RUNS_MOST];
-
-    if (!p->draws) return TALLY_OK;
-    for (size_t i = 0; i < s->count; i++)
-        colours[i] = PLOT_RUN + i % PLOT_RUNS;
-    sheet_legend(&p->sheet, s->count, colours, s->names);
+    if (!report_draws(p)) return TALLY_OK;
     sheet_pictures_begin(&p->sheet);
     TALLY_TRY(draw(p, s, false));
     TALLY_TRY(draw(p, s, true));

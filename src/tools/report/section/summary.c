@@ -103,8 +103,10 @@ static double newest(const report_run *r, const char *name, const char *other)
     return report_run_last(r, is_later ? other : name);
 }
 
-static void write_facts(report_sheet *s, const report_run *r)
+void report_write_facts(report_page *p)
 {
+    report_sheet *s = &p->sheet;
+    const report_run *r = &p->runs[0];
     bool tested = report_run_column(r, "test/accuracy") != NULL;
     double step = report_run_per_step(r, "train/seconds");
     char time[CLI_QUANTITY_MOST];
@@ -309,7 +311,6 @@ static void say_unfinished(report_page *p, size_t k)
 
 tally_status report_write_summary(report_page *p)
 {
-    if (p->count == 1) write_facts(&p->sheet, &p->runs[0]);
     write_table(p);
     write_methods(p);
     for (size_t k = 0; k < p->count; k++)

@@ -22,7 +22,7 @@ static double weights_of(const report_run *r)
 static const char ledger_metric[] = "ledger/same_node/sent"; /* every ledger has it */
 static const char *const links[] = {"same_node", "other_node"};
 static const char *const link_names[] = {"same node", "other node"};
-static const size_t link_colours[] = {PLOT_LINK, PLOT_LINK + 1};
+static const size_t link_colours[] = {PLOT_PART, PLOT_PART + 3};
 
 enum { LINKS = sizeof links / sizeof *links };
 
@@ -54,24 +54,27 @@ static tally_status draw_ledger(report_page *p, const report_run *r, const char 
 {
     const char *labels[DRAWN];
     double value[DRAWN * LINKS], sum = 0;
-    report_bars bars = {.title = "Megabytes sent per tensor",
-                        .axis = "megabytes sent by all ranks in all steps",
-                        .parts = LINKS,
-                        .labels = labels,
-                        .names = link_names,
-                        .colours = link_colours,
-                        .value = value};
+    const plot_caption caption = {
+        report_format(p, "tensor-bytes %s", label),
+        report_format(p, "%s: megabytes by tensor and link%s", label,
+                      r->tensor_count > DRAWN ? " (the first 24)" : "")};
+    plot_bars bars = {caption,
+                      "megabytes sent by all ranks in all steps",
+                      "tensor",
+                      "link",
+                      "megabytes",
+                      .parts = LINKS,
+                      .labels = labels,
+                      .names = link_names,
+                      .colors = link_colours,
+                      .value = value};
 
     for (size_t i = 0; i < r->tensor_count && i < DRAWN; i++, bars.rows++) {
         labels[i] = r->tensors[i].name;
         for (size_t k = 0; k < LINKS; k++)
-            sum += value[i * LINKS + k] = 1e-6 * entry_of(r, k, "sent", i);
+            sum += value[i * LINKS + k] = entry_of(r, k, "sent", i) / 1e6;
     }
-    if (sum <= 0) return TALLY_OK;
-    const char *caption =
-        report_format(p, "%s: megabytes by tensor and link%s", label,
-                      r->tensor_count > DRAWN ? " (the first 24)" : "");
-    return report_draw_bars(p, &bars, caption);
+    return sum > 0 ? report_draw_bars(p, &bars) : TALLY_OK;
 }
 
 static void write_ledger(report_page *p, const report_run *r, const char *label)
@@ -98,28 +101,26 @@ static void write_ledger(report_page *p, const report_run *r, const char *label)
 
 static tally_status draw_shares(report_page *p, size_t run)
 {
-    static const char *const name[] = {"share"};
     const report_run *r = &p->runs[run];
     const char *labels[DRAWN];
     double value[DRAWN], all = weights_of(r);
-    report_bars bars = {.title = "Share of the weights, by tensor",
-                        .axis = "percent of the weights",
-                        .parts = 1,
-                        .labels = labels,
-                        .names = name,
-                        .colours = &p->colour[run],
-                        .value = value};
+    size_t colors[DRAWN];
+    const plot_caption caption = {
+        report_format(p, "tensor-weights %s", p->name[run]),
+        report_format(p, "%s: percent of the weights, by tensor%s", p->name[run],
+                      r->tensor_count > DRAWN ? " (the first 24)" : "")};
+    plot_bars bars = {caption,          "percent of the weights",
+                      "tensor",         NULL,
+                      "percent",        .parts = 1,
+                      .labels = labels, .colors = colors,
+                      .value = value};
 
     for (size_t i = 0; i < r->tensor_count && i < DRAWN; i++) {
         labels[i] = r->tensors[i].name;
         value[i] = 100 * (double)r->tensors[i].weights / all;
-        bars.rows++;
+        colors[bars.rows++] = p->style[run].color;
     }
-    if (bars.rows == 0 || all <= 0) return TALLY_OK;
-    const char *caption =
-        report_format(p, "%s: percent of the weights, by tensor%s", p->label[run],
-                      r->tensor_count > DRAWN ? " (the first 24)" : "");
-    return report_draw_bars(p, &bars, caption);
+    return all > 0 ? report_draw_bars(p, &bars) : TALLY_OK;
 }
 
 static void write_shares(report_page *p, const report_run *r, const char *label)
@@ -144,19 +145,17 @@ static void write_shares(report_page *p, const report_run *r, const char *label)
     sheet_table_end(&p->sheet);
 }
 
-/* The pictures of all runs, and what the colours of links are. */
+/* The pictures of all runs. */
 static tally_status draw(report_page *p)
 {
-    if (!p->draws) return TALLY_OK;
+    if (!report_draws(p)) return TALLY_OK;
     if (p->count > REPORT_DRAWN_MOST) {
         sheet_say(&p->sheet, "Too many runs to plot; see the tables.");
         return TALLY_OK;
     }
-    if (report_has_entries(p, ledger_metric))
-        sheet_legend(&p->sheet, LINKS, link_colours, link_names);
     sheet_pictures_begin(&p->sheet);
     for (size_t k = 0; k < p->count; k++)
-        TALLY_TRY(has_ledger(&p->runs[k]) ? draw_ledger(p, &p->runs[k], p->label[k])
+        TALLY_TRY(has_ledger(&p->runs[k]) ? draw_ledger(p, &p->runs[k], p->name[k])
                                           : draw_shares(p, k));
     sheet_pictures_end(&p->sheet);
     return TALLY_OK;

@@ -23,10 +23,10 @@ static bool are_far_apart(const double *seconds, size_t count)
 
 /* Stacked pieces would lie on a logarithmic axis: bars of one length tell how each
  * step divides, and the numbers at their ends how long it is.  Changes the values. */
-static tally_status draw_shares(report_page *p, const report_bars *bars, double *value)
+static tally_status draw_shares(report_page *p, const plot_bars *bars, double *value)
 {
     double total[REPORT_RUNS_MOST] = {0};
-    report_bars shares = *bars;
+    plot_bars shares = *bars;
 
     for (size_t k = 0; k < bars->rows; k++)
         for (size_t i = 0; i < REPORT_PARTS; i++)
@@ -35,20 +35,24 @@ static tally_status draw_shares(report_page *p, const report_bars *bars, double 
     for (size_t k = 0; k < bars->rows; k++)
         for (size_t i = 0; i < REPORT_PARTS && total[k] > 0; i++)
             value[k * REPORT_PARTS + i] *= 100 / total[k];
-    shares.title = "Phases of a step";
+    shares.caption = (plot_caption){"phase-shares", "Phases of a step",
+                                    "In percent; labels give milliseconds."};
     shares.axis = "percent of a step";
+    shares.value_column = "percent";
     shares.ends = total;
-    return report_draw_parts(p, &shares, "In percent; labels give milliseconds");
+    return report_draw_parts(p, &shares);
 }
 
 static tally_status draw_runs(report_page *p)
 {
     const char *labels[REPORT_RUNS_MOST];
     double value[REPORT_RUNS_MOST * REPORT_PARTS];
-    report_bars bars = {.title = "Step time by phase",
-                        .axis = "milliseconds per step",
-                        .labels = labels,
-                        .value = value};
+    const plot_caption caption = {"phases", "Step time by phase",
+                                  "On rank 0, or the mean of asynchronous workers."};
+    plot_bars bars = {caption,        report_time_label(p, "milliseconds per step"),
+                      "run",          "phase",
+                      "milliseconds", .labels = labels,
+                      .value = value};
 
     for (size_t k = 0; k < p->count; k++) {
         double *v = &value[bars.rows * REPORT_PARTS];
@@ -56,34 +60,50 @@ static tally_status draw_runs(report_page *p)
         if (!report_parts_of_step(&p->runs[k], v)) continue;
         for (size_t i = 0; i < REPORT_PARTS; i++)
             v[i] *= 1000;
-        labels[bars.rows++] = p->label[k];
+        labels[bars.rows++] = p->name[k];
     }
-    if (!p->draws || bars.rows == 0) return TALLY_OK;
+    if (!report_draws(p) || bars.rows == 0) return TALLY_OK;
     sheet_pictures_begin(&p->sheet);
-    TALLY_TRY(report_draw_parts(p, &bars, "Milliseconds per step on rank 0"));
+    TALLY_TRY(report_draw_parts(p, &bars));
     TALLY_TRY(draw_shares(p, &bars, value));
     sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }
 
+static bool is_logged(const report_page *p, report_part part)
+{
+    double seconds;
+
+    for (size_t k = 0; k < p->count; k++)
+        if (report_part_total(&p->runs[k], part, &seconds)) return true;
+    return false;
+}
+
 static void write_runs(report_page *p)
 {
-    const char *metrics[REPORT_PARTS], *heads[2 + REPORT_PARTS] = {"run", "#seconds"};
+    const char *heads[2 + REPORT_PARTS] = {"run", "#seconds"};
+    report_part parts[REPORT_PARTS];
     size_t n = 0;
 
-    for (size_t i = 0; i < REPORT_PARTS; i++) {
-        if (!report_has_metric(p, report_part_metrics[i])) continue;
+    for (report_part i = 0; i < REPORT_PARTS; i++) {
+        if (!is_logged(p, i)) continue;
         heads[2 + n] = report_format(p, "#%s", report_part_metrics[i]);
-        metrics[n++] = report_part_metrics[i];
+        parts[n++] = i;
     }
-    sheet_table_begin(&p->sheet, true, "Total seconds on rank 0", 2 + n, heads);
+    sheet_table_begin(&p->sheet, true,
+                      "Total seconds on rank 0, or the mean of asynchronous workers",
+                      2 + n, heads);
     for (size_t k = 0; k < p->count; k++) {
         const report_run *r = &p->runs[k];
 
         sheet_words(&p->sheet, p->label[k]);
         sheet_number(&p->sheet, report_run_last(r, "train/seconds"));
-        for (size_t i = 0; i < n; i++)
-            report_write_last(&p->sheet, r, metrics[i]);
+        for (size_t i = 0; i < n; i++) {
+            double seconds;
+            const bool known = report_part_total(r, parts[i], &seconds);
+
+            sheet_number_if(&p->sheet, known, seconds);
+        }
     }
     sheet_table_end(&p->sheet);
 }
@@ -157,7 +177,13 @@ static tally_status write_stragglers(report_page *p)
 
 tally_status report_write_time(report_page *p)
 {
-    report_write_parts(p);
+    sheet_say(
+        &p->sheet,
+        "Gradient: forward and backward pass. Encode: compressing and "
+        "posting messages. Wait: waiting for the slowest rank's gradient, or for a parameter server. "
+        "Wire: data transfer after that. Decode: decompressing and "
+        "reducing. Apply: the optimizer step. Exchange: communication that "
+        "is not broken down further.");
     TALLY_TRY(draw_runs(p));
     sheet_tables_begin(&p->sheet);
     write_runs(p);

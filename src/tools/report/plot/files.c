@@ -1,0 +1,284 @@
+/* files.c — the plots of a page as SVG and CSV files.
+ *
+ * The user names only the folder, so its file .tally-plots lists the checksums of what has been
+ * written there.  Any other file, or one that was edited since, is the user's. */
+
+#include "tools/report/plot/files.h"
+
+#include "base/allocation.h"
+#include "base/file.h"
+#include "data/io/file_name.h"
+#include "run/checkpoint/rewind/location.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { MAX_READ_BYTES = 1 << 30 };
+
+static const char *const extensions[PLOT_FORMATS] = {".svg", ".csv"};
+
+/* ---- the destination ---- */
+
+static bool is_directory(const char *path)
+{
+    struct stat facts;
+
+    return stat(path, &facts) == 0 && S_ISDIR(facts.st_mode);
+}
+
+static bool is_one_file(const char *path)
+{
+    return strcmp(path, "-") == 0 ||
+           (tally_name_ends_in(path, ".svg .csv") && !is_directory(path));
+}
+
+static bool is_wanted(const plot_files *files, plot_format format)
+{
+    if (files->format) return strcmp(files->format, extensions[format] + 1) == 0;
+    return !is_one_file(files->path) ||
+           tally_name_ends_in(files->path, ".csv") == (format == PLOT_CSV);
+}
+
+bool plot_files_are_named(const char *path)
+{
+    return tally_name_ends_in(path, ".svg .csv /") || is_directory(path);
+}
+
+tally_status plot_files_refuse_image(const char *name)
+{
+    static const char vector[] = ".pdf .eps .ps",
+                      raster[] = ".png .jpg .jpeg .gif .webp .tif .tiff .bmp";
+    char file[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(file, "plot.%s", name));
+    const char *format = tally_name_ends_in(file, vector) ? "pdf" : "png";
+
+    if (!tally_name_ends_in(file, vector) && !tally_name_ends_in(file, raster))
+        return TALLY_OK;
+    return TALLY_FAIL(
+        OPTION,
+        "plots are written as .svg, not as %s; use --plots plot.svg, and convert it with "
+        "rsvg-convert -f %s plot.svg -o plot.%s",
+        name, format, format);
+}
+
+tally_status plot_files_check(const plot_files *files)
+{
+    const char *path = files->path;
+    char copy[TALLY_PATH_MOST], *folder = copy;
+    struct stat facts;
+
+    if (!*path)
+        return TALLY_FAIL(OPTION, "--plots needs the name of a folder or a file");
+    if (strcmp(path, "-") == 0) return TALLY_OK;
+    TALLY_TRY(tally_path(copy, "%s", path));
+    if (is_one_file(path)) {
+        if (files->format &&
+            !tally_name_ends_in(path, extensions[is_wanted(files, PLOT_CSV)]))
+            return TALLY_FAIL(
+                OPTION, "--format %s cannot write %s; use a name that ends in .%s",
+                files->format, path, files->format);
+        if (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode))
+            return TALLY_FAIL(
+                FILE, "cannot write the plot to %s: it is not a regular file", path);
+        TALLY_TRY(location_check_file(path));
+        folder = dirname(copy);
+    } else if (!is_directory(path)) {
+        if (strchr(path, '.')) TALLY_TRY(plot_files_refuse_image(path));
+        TALLY_TRY(tally_name_check(path, ".svg .csv",
+                                   "plots go to a folder, or to a .svg or .csv file"));
+        while (access(folder, F_OK) != 0 && strcmp(folder, ".") != 0)
+            folder = dirname(folder);
+    }
+    if (!is_directory(folder) && access(folder, F_OK) == 0)
+        return TALLY_FAIL(FILE, "cannot write plots to %s: %s is not a folder", path,
+                          folder);
+    if (access(folder, W_OK | X_OK) != 0)
+        return TALLY_FAIL(FILE, "cannot write plots to %s: %s", path, strerror(errno));
+    return TALLY_OK;
+}
+
+/* ---- collecting ---- */
+
+/* "Ranks of a/b" becomes "ranks-of-a-b".  Returns the length, which leaves room for a number. */
+static size_t make_name(plot_file *file, const char *text)
+{
+    size_t n = 0;
+
+    for (; *text && n + 16 < sizeof file->name; text++) {
+        if ((unsigned char)*text < 0x80 && isalnum((unsigned char)*text))
+            file->name[n++] = (char)tolower((unsigned char)*text);
+        else if (n > 0 && file->name[n - 1] != '-')
+            file->name[n++] = '-';
+    }
+    n -= n > 0 && file->name[n - 1] == '-';
+    file->name[n] = '\0';
+    return n;
+}
+
+static bool is_taken(const plot_files *files, const char *name)
+{
+    for (size_t i = 0; i < files->count; i++)
+        if (strcmp(files->at[i].name, name) == 0) return true;
+    return false;
+}
+
+tally_status plot_files_add(plot_files *files, const plot_figure *f)
+{
+    TALLY_TRY(tally_array_reserve(&files->at, &files->capacity, files->count + 1,
+                                  sizeof *files->at));
+    plot_file *file = &files->at[files->count];
+
+    *file = (plot_file){0};
+    const size_t n = make_name(file, f->caption.name);
+
+    for (int copy = 2; is_taken(files, file->name); copy++)
+        snprintf(file->name + n, sizeof file->name - n, "-%d", copy);
+    files->count++;
+    plot_figure_standalone(f, &file->contents[PLOT_SVG]);
+    tally_strbuf_add(&file->contents[PLOT_CSV], f->csv.at, f->csv.n);
+    TALLY_TRY(tally_strbuf_status(&file->contents[PLOT_SVG]));
+    return tally_strbuf_status(&file->contents[PLOT_CSV]);
+}
+
+void plot_files_close(plot_files *files)
+{
+    for (size_t i = 0; i < files->count; i++)
+        for (plot_format k = 0; k < PLOT_FORMATS; k++)
+            tally_strbuf_close(&files->at[i].contents[k]);
+    free(files->at);
+    *files = (plot_files){0};
+}
+
+/* ---- one file ---- */
+
+static const plot_file *choose_plot(const plot_files *files)
+{
+    const char *slash = strrchr(files->path, '/');
+    plot_file wanted;
+    const size_t length = make_name(&wanted, slash ? slash + 1 : files->path);
+    const size_t n = length > 4 ? length - 4 : 0; /* without "-svg" */
+    const plot_file *first = NULL;
+
+    for (const plot_file *file = files->at; n && file < files->at + files->count;
+         file++) {
+        if (strncmp(file->name, wanted.name, n) != 0) continue;
+        if (!file->name[n]) return file;
+        if (!first && file->name[n] == '-') first = file;
+    }
+    return first ? first : files->at;
+}
+
+static tally_status write_one(const plot_files *files)
+{
+    const plot_file *file = choose_plot(files);
+    const tally_strbuf *text = &file->contents[is_wanted(files, PLOT_CSV)];
+    const bool is_printed = strcmp(files->path, "-") == 0;
+
+    if (is_printed)
+        fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
+    else
+        TALLY_TRY(tally_file_replace(files->path, text->at, text->n));
+    fprintf(stderr, "The plot %s is in %s\n", file->name,
+            is_printed ? "standard output" : files->path);
+    if (files->count == 1 || strstr(files->path, file->name)) return TALLY_OK;
+    fputs("--plots FOLDER writes all plots, and a file's name chooses one:", stderr);
+    for (size_t i = 0; i < files->count && i < 8; i++)
+        fprintf(stderr, "%s %s", i ? "," : "", files->at[i].name);
+    fputs(files->count > 8 ? ", ...\n" : "\n", stderr);
+    return TALLY_OK;
+}
+
+/* ---- a folder ---- */
+
+/* A line of the list: the FNV-1a hash of the contents. */
+static const char *checksum_of(const char *bytes, size_t n, char line[20])
+{
+    uint64_t hash = 0xcbf29ce484222325;
+
+    for (size_t i = 0; i < n; i++)
+        hash = (hash ^ (unsigned char)bytes[i]) * 0x100000001b3;
+    snprintf(line, 20, "%016" PRIx64 "\n", hash);
+    return line;
+}
+
+/* The list gets the checksums before the files are written, so an interruption leaves none unlisted. */
+static tally_status extend_list(const plot_files *files, tally_strbuf *list)
+{
+    char path[TALLY_PATH_MOST], line[20];
+    TALLY_SCOPED char *old = NULL;
+    size_t n = 0;
+
+    TALLY_TRY(tally_path(path, "%s/.tally-plots", files->path));
+    if (tally_file_exists(path))
+        TALLY_TRY(tally_file_read(path, MAX_READ_BYTES, &old, &n));
+    if (n) tally_strbuf_add(list, old, n);
+    for (size_t i = 0; i < files->count * PLOT_FORMATS; i++) {
+        const tally_strbuf *text =
+            &files->at[i / PLOT_FORMATS].contents[i % PLOT_FORMATS];
+
+        if (!strstr(tally_strbuf_text(list).at, checksum_of(text->at, text->n, line)))
+            tally_strbuf_add_text(list, line);
+    }
+    TALLY_TRY(tally_strbuf_status(list));
+    return tally_file_replace(path, list->at, list->n);
+}
+
+static bool may_replace(const char *path, const tally_strbuf *list)
+{
+    TALLY_SCOPED char *old = NULL;
+    struct stat facts;
+    char line[20];
+    size_t n;
+
+    if (lstat(path, &facts) != 0) return true;
+    if (!tally_file_read(path, MAX_READ_BYTES, &old, &n))
+        return strstr(tally_strbuf_text(list).at, checksum_of(old, n, line)) != NULL;
+    tally_error_clear();
+    return false;
+}
+
+static tally_status write_folder(const plot_files *files)
+{
+    TALLY_SCOPED_STRBUF list = {0};
+    TALLY_SCOPED_STRBUF kept = {0};
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_directory_make(files->path));
+    TALLY_TRY(extend_list(files, &list));
+    for (const plot_file *file = files->at; file < files->at + files->count; file++)
+        for (plot_format k = 0; k < PLOT_FORMATS; k++) {
+            if (!is_wanted(files, k)) continue;
+            TALLY_TRY(
+                tally_path(path, "%s/%s%s", files->path, file->name, extensions[k]));
+            if (may_replace(path, &list))
+                TALLY_TRY(tally_file_replace(path, file->contents[k].at,
+                                             file->contents[k].n));
+            else
+                report_add(&kept, " %s%s", file->name, extensions[k]);
+        }
+    if (kept.n || kept.failed)
+        return TALLY_FAIL(
+            FILE,
+            "%s has files that tally did not write or that were edited; they are not "
+            "replaced, so remove them or name another folder:%s",
+            files->path, tally_strbuf_text(&kept).at);
+    fprintf(stderr, "The plots are in %s\n", files->path);
+    return TALLY_OK;
+}
+
+tally_status plot_files_write(const plot_files *files)
+{
+    if (files->count == 0)
+        return TALLY_FAIL(FILE, "cannot write plots to %s: there are no values to plot",
+                          files->path);
+    return is_one_file(files->path) ? write_one(files) : write_folder(files);
+}
