@@ -76,18 +76,18 @@ static bool is_mostly_known(const json_t *rows, const char *key)
 
 /* ---- text ---- */
 
-/* Indented lines, which break before a flag. */
-static void print_flags(const char *flags)
+/* Indented lines, which break at a separator that begins with a space. */
+static void print_wrapped(const char *text, const char *separator)
 {
-    while (*flags) {
+    while (*text) {
         char line[MAX_TEXT];
-        size_t n = strlen(flags);
+        size_t n = strlen(text);
 
         for (size_t i = n; i > 0 && n > SCREEN - 6; i--)
-            if (strncmp(flags + i, " --", 3) == 0) n = i;
-        snprintf(line, sizeof line, "%.*s", (int)n, flags);
+            if (strncmp(text + i, separator, strlen(separator)) == 0) n = i;
+        snprintf(line, sizeof line, "%.*s", (int)n, text);
         cli_say(stdout, "      ", line);
-        flags += n + (flags[n] == ' ');
+        text += n + (text[n] == ' ');
     }
 }
 
@@ -121,9 +121,8 @@ static void print_recipes(const json_t *rows, const char *label)
         const json_t *row = json_array_get(rows, i);
 
         print_row(&table, row);
-        if (*html_text(row, "method"))
-            cli_say(stdout, "      ", html_text(row, "method"));
-        print_flags(html_text(row, "recipe_flags"));
+        print_wrapped(html_text(row, "method"), " ");
+        print_wrapped(html_text(row, "recipe_flags"), " --");
         if (*html_text(row, "tuned"))
             printf("      best of %.0f trials: %s%s\n", html_number(row, "trials"),
                    html_text(row, "tuned"),
