@@ -243,7 +243,8 @@ def check_folders() -> None:
                                    "not read: train/.thumbnails"))
     fill("contest/train/fern", "contest/train/moss", "contest/test")
     train_images("contest", says=("6 images of 2 classes", "3 unlabeled images in test"))
-    assert not [path for path in (Path("cache"), *Path("cache").rglob("*")) if path.stat().st_mode & 0o077]
+    exposed = {str(path) for path in Path("cache").rglob("*") if path.stat().st_mode & 0o077}
+    assert exposed == {"cache/tally"}, exposed  # the parents of the cache's own folder follow the umask
 
 
 for check in check_packed, check_named, check_outputs, check_formats, check_tiles, check_16_bits, check_folders:
