@@ -49,9 +49,9 @@ bool report_part_total(const report_run *r, report_part part, double *seconds)
         *seconds = report_run_last(r, report_part_metrics[part]);
         return report_run_column(r, report_part_metrics[part]) != NULL;
     }
-    for (const report_entry *e = r->entries; e < r->entries + r->entry_count; e++) {
-        if (strcmp(e->name, metric) != 0) continue;
-        sum += e->value;
+    for (size_t i = 0; i < r->entry_count; i++) {
+        if (strcmp(r->entries[i].name, metric) != 0) continue;
+        sum += r->entries[i].value;
         workers++;
     }
     *seconds = sum / workers;
