@@ -70,6 +70,7 @@ def check_curves() -> None:
             assert found == wanted, (run, name, found, wanted)
     assert {"steps", "training", "vote", "async"} <= set(texts("few/loss-steps.svg"))
     assert "validation" in texts("all/loss-steps.svg")
+    assert "A series without finite values is not shown." in " ".join(texts("all/loss-steps.svg"))
 
 
 def check_totals() -> None:
@@ -109,8 +110,13 @@ def check_colors() -> None:
     assert color("scaling/speedup.svg", "same") == color(report, "vote")
     for path, names in ("few/loss-steps.svg", ("allreduce", ODD)), ("train/accuracy-time.svg", ("vote", "vote:lr=1e-9")):
         assert color(path, names[0]) == color(path, names[1])
-        shapes = [{re.sub(r"^M[^m]*", "", mark.attrib["d"]) for mark in marks(path, name)} for name in names]
-        assert shapes[0] != shapes[1], (path, shapes)
+    # In print, only the markers tell series apart.
+    for path, names in (("few/loss-steps.svg", ("allreduce", "vote", "async", ODD)),
+                        ("train/accuracy-time.svg", ("allreduce", "vote", "async", "vote:lr=1e-9")),
+                        ("predict/step-time.svg", ("allreduce", "vote", "async", "pdadmm"))):
+        shapes = [frozenset(re.sub(r"^M[^m]*", "", mark.attrib["d"]) for mark in marks(path, name)
+                            if mark.attrib["fill"] != "none") for name in names]
+        assert len(set(shapes)) == len(names), (path, shapes)
 
 
 def check_benchmarks() -> None:

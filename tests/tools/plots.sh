@@ -25,7 +25,7 @@ cp -r runs/async runs/running
 sed -i '/\/[0-9]*","value"/d' runs/running/metrics.jsonl
 cp -r runs/async runs/stored # as 0.9 logged it
 sed -i '/"\(gradient\|exchange\|wait\)\/seconds"/d' runs/stored/metrics.jsonl
-echo '{"step":9999,"name":"test/loss","value":"nan"}' >>runs/vote/metrics.jsonl
+printf '{"step":9999,"name":"%s/loss","value":"nan"}\n' test validate >>runs/vote/metrics.jsonl
 
 tally report runs --plots all -o page.html
 tally report runs/vote runs/async runs/allreduce "runs/$odd" -o few/

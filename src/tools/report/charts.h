@@ -78,7 +78,7 @@ size_t report_color_of(const char *trainer, const char *mix, const char *exchang
                        const char *codec);
 size_t report_color_of_strategy(const char *name);
 
-/* Gives styles[i] a marker that no earlier style of its color has. */
+/* Gives styles[i] a marker that no earlier style has, and a shade that none of its color has. */
 void report_choose_marker(plot_style *styles, size_t i);
 
 #endif

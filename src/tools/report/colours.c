@@ -1,10 +1,11 @@
 /* colours.c — which color and marker a run has.
  *
- * The color is that of its strategy, in every report and benchmark.  Runs of one color differ in
- * their markers.  More than eight runs share them by what tells them apart: how ranks agree, or
+ * The color is that of its strategy, in every report and benchmark.  Each run has its own
+ * marker.  More than eight runs share them by what tells them apart: how ranks agree, or
  * else the first option of two to eight values. */
 
 #include "base/aliases.h"
+#include "base/scalar.h"
 #include "run/config/precedence.h"
 #include "tools/report/page.h"
 
@@ -51,12 +52,13 @@ size_t report_color_of_strategy(const char *name)
 
 void report_choose_marker(plot_style *styles, size_t i)
 {
-    size_t next = 0;
+    plot_style *s = &styles[i];
 
-    for (size_t k = 0; k < i; k++)
-        if (styles[k].color == styles[i].color && styles[k].marker >= next)
-            next = styles[k].marker + 1;
-    styles[i].marker = next;
+    for (const plot_style *earlier = styles; earlier < s; earlier++) {
+        s->marker = tally_max(s->marker, earlier->marker + 1);
+        if (earlier->color == s->color)
+            s->shade = tally_max(s->shade, earlier->shade + 1);
+    }
 }
 
 /* How ranks agree (option is NULL), or an option's text. */

@@ -108,9 +108,9 @@ void plot_add_segment(plot_figure *f, plot_point from, plot_point to, const char
 /* Lines of one color differ in their opacity too, since they often lie close together. */
 static const char *opacity_of(plot_style style)
 {
-    static const char *const opacities[] = {"1", "0.45", "0.7"};
+    static const char *const opacities[] = {"1", "0.55", "0.78"};
 
-    return opacities[style.marker % 3];
+    return opacities[style.shade % 3];
 }
 
 void plot_begin_path(plot_figure *f, plot_style style)
@@ -142,8 +142,9 @@ void plot_add_marker(plot_figure *f, plot_style style, plot_point at)
 
     if (style.stroke == PLOT_CROSSES) {
         plot_begin_path(f, style);
-        report_add(&f->elements, "M%.1f,%.1fm-4,-4l8,8m0,-8l-8,8\"/>\n", at.x, at.y);
-        return;
+        report_add(&f->elements, "M%.1f,%.1fm-6,-6l12,12m0,-12l-12,12\"/>\n", at.x,
+                   at.y);
+        if (!style.marker) return;
     }
     report_add(&f->elements,
                "<path d=\"M%.1f,%.1f%s\" stroke=\"var(--c%zu)\" stroke-width=\"1.3\" ",
@@ -164,9 +165,9 @@ void plot_begin_box(plot_figure *f, plot_style style, plot_point corner,
         &f->elements,
         "<rect x=\"%.2f\" y=\"%.2f\" width=\"%.2f\" height=\"%.2f\" fill=\"var(--c%zu)\"",
         corner.x, corner.y, size.x, size.y, style.color);
-    if (style.marker)
+    if (style.shade)
         report_add(&f->elements, " fill-opacity=\"%s\" stroke=\"var(--c%zu)\"",
-                   opacities[style.marker % 6], style.color);
+                   opacities[style.shade % 6], style.color);
 }
 
 static void add_sample(plot_figure *f, plot_style style, plot_point center)

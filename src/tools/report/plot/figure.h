@@ -10,8 +10,8 @@
 
 enum { PLOT_WIDTH = 480, PLOT_MARGIN = 8, PLOT_LINE_HEIGHT = 18 }; /* pixels */
 
-/* Markers tell apart the series of one color.  0 is none on a line, and a disk as a point.
- * The shapes repeat after ten. */
+/* Markers tell series apart without their colors, as in print.  0 is none on a line, and a disk
+ * as a point.  The shapes repeat after ten. */
 enum { PLOT_HOLLOW_CIRCLE = 5 };
 
 typedef enum plot_stroke {
@@ -30,11 +30,11 @@ typedef enum plot_stroke {
 typedef struct plot_style {
     size_t color, marker;
     plot_stroke stroke;
+    size_t shade; /* tells apart the series of one color; 0 is opaque */
 } plot_style;
 
 typedef struct plot_caption {
-    const char
-        *name; /* of its files, before it is reduced to letters, digits and hyphens */
+    const char *name; /* of its files, which keep only its letters and digits */
     const char *title;
     const char *note; /* under the plot, or NULL */
 } plot_caption;

@@ -14,9 +14,8 @@ typedef struct plot_file {
 
 /* A zeroed struct is empty, and has no destination. */
 typedef struct plot_files {
-    const char *path; /* a folder, FILE.svg, FILE.csv, or "-" for standard output */
-    const char
-        *format; /* "svg" or "csv"; NULL: what the path says, and both in a folder */
+    const char *path;   /* a folder, FILE.svg, FILE.csv, or "-" for standard output */
+    const char *format; /* "svg" or "csv"; NULL: by the path, and both in a folder */
     plot_file *at;
     size_t count, capacity;
 } plot_files;

@@ -92,7 +92,7 @@ static bool fit_frame(plot_figure *to, const plot_chart *c, plot_frame *f)
 {
     const double top = top_of(c, f);
     range x = empty, y = empty;
-    bool is_cut = false, skips_zeros = false;
+    bool is_cut = false, skips_zeros = false, skips_nan = false;
 
     for (const plot_series *s = c->series; s < c->series + c->count; s++) {
         for (size_t i = 0; i < s->count; i++) {
@@ -101,8 +101,9 @@ static bool fit_frame(plot_figure *to, const plot_chart *c, plot_frame *f)
             if (s->y[i] <= top) widen(&y, s->y[i]);
             is_cut |= plot_value(s->y[i]) > top;
         }
-        skips_zeros |= s->count && s->x && isinf(highest(f, s)) &&
-                       (s->x[s->count - 1] <= 0 || s->y[s->count - 1] <= 0);
+        if (!s->count || !s->x || !isinf(highest(f, s))) continue;
+        skips_zeros |= s->x[s->count - 1] <= 0 || s->y[s->count - 1] <= 0;
+        skips_nan |= !isfinite(s->y[s->count - 1]);
     }
     if (!(x.min <= x.max && y.min <= y.max)) return false;
     if (is_cut)
@@ -110,6 +111,8 @@ static bool fit_frame(plot_figure *to, const plot_chart *c, plot_frame *f)
                    " Values far above those of the other runs are cut off.");
     if (skips_zeros)
         report_add(&to->remarks, " A series of zeros is not shown on a log scale.");
+    if (skips_nan)
+        report_add(&to->remarks, " A series without finite values is not shown.");
     fit_axis(&f->x, x, 0.02);
     fit_axis(&f->y, y, 0.05);
     f->left = plot_axis_width(&f->y);
