@@ -19,12 +19,15 @@ train pdadmm --hosts 4 --strategy pdadmm --steps 4
 train "$odd" --hosts 2 --epochs 2 --validate 100
 train pipeline --hosts 4 --pipeline 2 --epochs 1
 train servers --hosts 4 --trainer server:servers=2 --steps 10
-tally train --resume runs/servers --hosts 4 --steps 20
+cp -r runs/servers runs/upgraded
+cp -r runs/async runs/stored
+sed -i '/"\(gradient\|exchange\|wait\)\/seconds"/d' runs/{stored,upgraded}/metrics.jsonl # as 0.9 logged them
+for run in servers upgraded; do
+    tally train --resume runs/$run --hosts 4 --steps 20
+done
 train hogwild --comm sim:ranks=2,node=2 --trainer hogwild --epochs 1
 cp -r runs/async runs/running
 sed -i '/\/[0-9]*","value"/d' runs/running/metrics.jsonl
-cp -r runs/async runs/stored # as 0.9 logged it
-sed -i '/"\(gradient\|exchange\|wait\)\/seconds"/d' runs/stored/metrics.jsonl
 printf '{"step":9999,"name":"%s/loss","value":"nan"}\n' test validate >>runs/vote/metrics.jsonl
 
 tally report runs --plots all -o page.html

@@ -51,12 +51,11 @@ typedef struct report_run {
     double counted_bytes,
         counted_own_bytes; /* of all ranks and of rank 0, in the processes that ended */
     size_t entry_count, entry_room;
-    report_entry *entries; /* by name, then index */
-    uint64_t entries_step; /* of the last one */
-    uint64_t process_step; /* at which the last process took over */
-    uint64_t
-        entries_steps; /* of the processes that ended, which the entries are about */
-    bool torn;         /* the last line was cut off and is left out */
+    report_entry *entries;  /* by name, then index */
+    uint64_t entries_step;  /* of the last one */
+    uint64_t process_step;  /* at which the last process took over */
+    uint64_t entries_steps; /* of the processes that ended */
+    bool torn;              /* the last line was cut off and is left out */
     size_t tensor_count, tensor_room;
     report_tensor *tensors; /* of the newest checkpoint; none: see `note` */
     uint64_t saved_step;    /* of that checkpoint; 0: there is none */

@@ -39,23 +39,28 @@ static const char *metric_of_rank(const report_run *r, size_t part)
     return report_part_metrics[waits ? REPORT_EXCHANGE : part];
 }
 
-bool report_part_total(const report_run *r, report_part part, double *seconds)
+/* Of the processes that ended; NAN unless they were asynchronous and logged the part. */
+static double mean_of_workers(const report_run *r, report_part part)
 {
     const char *metric = metric_of_rank(r, part);
     double sum = 0, workers = 0;
 
-    if (report_run_column(r, report_part_metrics[REPORT_GRADIENT]) ||
-        report_run_column(r, report_part_metrics[REPORT_EXCHANGE])) {
-        *seconds = report_run_last(r, report_part_metrics[part]);
-        return report_run_column(r, report_part_metrics[part]) != NULL;
-    }
+    if (!report_run_has_entries(r, "server/pushes")) return (double)NAN;
     for (size_t i = 0; i < r->entry_count; i++) {
         if (strcmp(r->entries[i].name, metric) != 0) continue;
         sum += r->entries[i].value;
         workers++;
     }
-    *seconds = sum / workers;
-    return workers > 0;
+    return workers > 0 ? sum / workers : (double)NAN;
+}
+
+/* The column lacks the processes of older versions, and the mean those that have not ended. */
+bool report_part_total(const report_run *r, report_part part, double *seconds)
+{
+    const double mean = mean_of_workers(r, part);
+
+    *seconds = fmax(report_run_last(r, report_part_metrics[part]), mean);
+    return report_run_column(r, report_part_metrics[part]) || !isnan(mean);
 }
 
 bool report_parts_of_step(const report_run *r, double seconds[REPORT_PARTS])
@@ -63,9 +68,9 @@ bool report_parts_of_step(const report_run *r, double seconds[REPORT_PARTS])
     bool any = false;
 
     for (report_part i = 0; i < REPORT_PARTS; i++) {
-        double x = report_run_per_step(r, report_part_metrics[i]);
+        double x = mean_of_workers(r, i) / (double)r->entries_steps;
 
-        if (isnan(x) && report_part_total(r, i, &x)) x /= (double)r->entries_steps;
+        if (!isfinite(x)) x = report_run_per_step(r, report_part_metrics[i]);
         any = any || isfinite(x);
         seconds[i] = isfinite(x) ? x : 0;
     }
