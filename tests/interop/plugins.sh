@@ -42,6 +42,8 @@ own=(--plugin restated.py --compression my_topk)
 "$TALLY" info compressor --plugin restated.py | grep -q "my_topk *The largest values" || fail "info"
 exchange() { "$TALLY" bench exchange --comm sim:ranks=3 --exchange gather --sizes 16KiB --repeats 1 --csv "$@" | sed s/my_//; }
 [[ $(exchange "${own[@]}") == "$(exchange --compression topk | tee out)" && -s out ]] || fail "bench exchange"
+"$TALLY" bench exchange --plugin restated.py --comm sim:ranks=2 --sizes 16KiB --repeats 1 >out
+grep -q "gather.*my_topk" out || fail "bench exchange has no row for a plugin: $(<out)"
 "$TALLY" bench train "${job[@]}" --plugin restated.py --comm sim:ranks=3 --rounds 1 --csv \
     --compare my_topk:k=0.1,allreduce:exchange=gather,exchange.back=full,compression=topk:k=0.1 >out
 # A time is a difference of readings of the simulated clock, so 0 may have a rounding error.

@@ -2,6 +2,7 @@
 
 #include "tools/bench/entries.h"
 
+#include "base/declaration.h"
 #include "tools/bench/contender.h"
 
 #include <stdio.h>
@@ -50,13 +51,24 @@ static tally_status add_entry(bench_entries *e, const char *spec, const char *co
     return TALLY_OK;
 }
 
+static tally_status add_default_codecs(bench_entries *e, const char *spec)
+{
+    const tally_about *about;
+
+    TALLY_TRY(add_entry(e, spec, NULL));
+    for (size_t k = 0; (about = tally_family_at(&tally_codec_family, k)); k++)
+        if (!tally_family_has_built_in(&tally_codec_family, about->name))
+            TALLY_TRY(add_entry(e, spec, about->name));
+    return TALLY_OK;
+}
+
 /* An exchange that has a codec: with each that was asked for. */
 static tally_status add_codecs(bench_entries *e, const char *spec,
                                const char *const *codecs)
 {
     const tally_about *about;
 
-    if (!codecs[0]) return add_entry(e, spec, NULL);
+    if (!codecs[0]) return add_default_codecs(e, spec);
     for (size_t i = 0; codecs[i]; i++) {
         if (strcmp(codecs[i], "all") != 0) {
             TALLY_TRY(add_entry(e, spec, codecs[i]));
