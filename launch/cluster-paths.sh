@@ -77,7 +77,8 @@ parse_links() {
             ;;
         --link)
             [[ ${2:-} == ?*,?* ]] || fail "--link ${2:-}: expected a bandwidth and a one-way latency, such as 100mbit,20ms"
-            value=${2,,}
+            value=$(sed -E 's/ //g; s/^([0-9.]+[kKmMgGtT]?)(bits?\/s|bps|b\/s),/\1bit,/; s/,tcp$//I' <<<"$2")
+            value=${value,,}
             set -- --rate "${value%%,*}" --latency "${value#*,}" "${@:3}"
             ;;
         --latency | --jitter | --loss | --rate)

@@ -14,6 +14,7 @@
 #include "comm/nodes.h"
 #include "comm/transport/mpi/rdma_use.h"
 #include "comm/transport/mpi/settings.h"
+#include "comm/transport/mpi/transport.h"
 #include "comm/transport/sim/links.h"
 
 #include <stdio.h>
@@ -132,6 +133,7 @@ static tally_status find_links(tally_comm *c, link_survey *s)
 
     first.net.known = true;
     first.net.eager_bytes = find_eager_bytes();
+    if (tally_transport_of(c).is_tcp) first.net.protocol = TALLY_PROTOCOL_TCP;
     first.checks_rdma = c->rank == 0 && tally_rdma_wants_check(c);
     if (!status && c->rank == 0)
         status = tally_network_override(&first.net, &first.given);

@@ -5,6 +5,7 @@
 #include "base/status.h"
 #include "comm/nodes.h"
 
+#include <ctype.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,6 +43,14 @@ tally_link_cost tally_network_slowest(const tally_network *net)
         link.beta = fmax(link.beta, net->link[TALLY_BETWEEN_NODES].beta);
     if (net->nodes > net->racks.nodes) link.beta = fmax(link.beta, net->racks.beta);
     return link;
+}
+
+/* TCP could not reach a lower latency than its own time for a message. */
+bool tally_network_uses_tcp(const tally_network *net)
+{
+    return net->protocol ? net->protocol == TALLY_PROTOCOL_TCP
+                         : net->link[TALLY_BETWEEN_NODES].alpha >
+                               0.999 * tcp_gap; /* "10us" rounds down */
 }
 
 tally_network tally_network_healthy(const tally_network *net)
@@ -122,47 +131,94 @@ typedef struct unit {
     double factor;
 } unit;
 
-/* Reads a number with one of the units, up to a comma or the end; NAN if it is none. */
-static double read_quantity(const char *text, const unit *units)
+/* The factor of the unit that the text has up to a comma or its end; NAN if it is none. */
+static double read_unit(const char *text, const unit *units)
 {
+    text += strspn(text, " ");
+    const size_t length = strcspn(text, ",");
+
+    for (const unit *u = units; u->name; u++)
+        if (strlen(u->name) == length && strncasecmp(text, u->name, length) == 0)
+            return u->factor;
+    return (double)NAN;
+}
+
+/* In bits per second.  A capital B without "it" stands for bytes, as in GB/s. */
+static double read_bandwidth(const char *text)
+{
+    static const char prefixes[] = "kmgt";
+    static const unit bits[] = {
+        {"bit",    1},
+        {"bit/s",  1},
+        {"bits/s", 1},
+        {"bps",    1},
+        {"b/s",    1},
+        {NULL,     0}
+    };
+    char *end;
+    double number = strtod(text, &end);
+
+    end += strspn(end, " ");
+    const char *prefix = *end ? strchr(prefixes, tolower((unsigned char)*end)) : NULL;
+
+    if (prefix) {
+        number *= pow(1000, (double)(prefix - prefixes + 1));
+        end++;
+    }
+    return number * read_unit(end, bits) *
+           (*end == 'B' && strncasecmp(end, "bit", 3) != 0 ? 8 : 1);
+}
+
+static double read_latency(const char *text)
+{
+    static const unit times[] = {
+        {"s",   1   },
+        {"ms",  1e-3},
+        {"us",  1e-6},
+        {"µs", 1e-6},
+        {"μs", 1e-6},
+        {"ns",  1e-9},
+        {NULL,  0   }
+    };
     char *end;
     const double number = strtod(text, &end);
-    const size_t length = strcspn(end, ",");
 
-    for (const unit *u = units; end > text && u->name; u++)
-        if (strlen(u->name) == length && strncasecmp(end, u->name, length) == 0)
-            return number * u->factor;
-    return (double)NAN;
+    return end > text ? number * read_unit(end, times) : (double)NAN;
+}
+
+tally_status tally_network_parse(const char *name, const char *text, tally_network *net)
+{
+    static const unit protocols[] = {
+        {"tcp",  TALLY_PROTOCOL_TCP },
+        {"rdma", TALLY_PROTOCOL_RDMA},
+        {NULL,   0                  }
+    };
+    const char *second = strchr(text, ','),
+               *third = second ? strchr(second + 1, ',') : NULL;
+    const double rate = read_bandwidth(text),
+                 latency = second ? read_latency(second + 1) : (double)NAN,
+                 protocol = third ? read_unit(third + 1, protocols) : net->protocol;
+
+    if (!(rate >= 1e3 && rate <= 1e13 && latency >= 0 && latency <= 60) ||
+        isnan(protocol) || (third && strchr(third + 1, ',')))
+        return TALLY_FAIL(
+            OPTION,
+            "%s %.80s: expected a bandwidth of 1kbit to 10000gbit, a one-way "
+            "latency of at most 60s and optionally tcp or rdma, such as 100mbit,20ms or 25Gbit/s,2us,rdma",
+            name, text);
+    net->link[TALLY_BETWEEN_NODES] =
+        tally_link_cost_of(latency, 8 / rate, fmin(tcp_gap, latency));
+    net->protocol = (tally_protocol)protocol;
+    return TALLY_OK;
 }
 
 tally_status tally_link_cost_parse(const char *name, const char *text,
                                    tally_link_cost *link)
 {
-    static const unit rates[] = {
-        {"bit",  1  },
-        {"kbit", 1e3},
-        {"mbit", 1e6},
-        {"gbit", 1e9},
-        {NULL,   0  }
-    };
-    static const unit times[] = {
-        {"s",  1   },
-        {"ms", 1e-3},
-        {"us", 1e-6},
-        {NULL, 0   }
-    };
-    const char *comma = strchr(text, ',');
-    const double rate = read_quantity(text, rates);
-    const double latency = comma && !strchr(comma + 1, ',')
-                               ? read_quantity(comma + 1, times)
-                               : (double)NAN;
+    tally_network net = {0};
 
-    if (!(rate >= 1e3 && rate <= 1e13 && latency >= 0 && latency <= 60))
-        return TALLY_FAIL(OPTION,
-                          "%s %.80s: expected a bandwidth of 1kbit to 10000gbit and a "
-                          "one-way latency of at most 60s, such as 100mbit,20ms",
-                          name, text);
-    *link = tally_link_cost_of(latency, 8 / rate, fmin(tcp_gap, latency));
+    TALLY_TRY(tally_network_parse(name, text, &net));
+    *link = net.link[TALLY_BETWEEN_NODES];
     return TALLY_OK;
 }
 
@@ -173,8 +229,7 @@ tally_status tally_network_override(tally_network *net, bool *given)
     *given = text && *text;
     if (!*given) return TALLY_OK;
     net->slow = (tally_slow_hosts){0};
-    TALLY_TRY(
-        tally_link_cost_parse("TALLY_LINK", text, &net->link[TALLY_BETWEEN_NODES]));
+    TALLY_TRY(tally_network_parse("TALLY_LINK", text, net));
     net->link[TALLY_BETWEEN_SITES] = net->link[TALLY_BETWEEN_NODES];
     return TALLY_OK;
 }

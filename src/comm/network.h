@@ -22,6 +22,13 @@ typedef enum tally_tier {
     TALLY_TIERS
 } tally_tier;
 
+/* How messages travel between nodes. */
+typedef enum tally_protocol {
+    TALLY_PROTOCOL_UNKNOWN,
+    TALLY_PROTOCOL_TCP,
+    TALLY_PROTOCOL_RDMA
+} tally_protocol;
+
 /* Hosts whose own links are much slower than those of the others. */
 typedef struct tally_slow_hosts {
     int count;               /* 0: there are none, and the other fields are not set */
@@ -41,6 +48,7 @@ typedef struct tally_racks {
 typedef struct tally_network {
     int ranks, nodes, sites;
     tally_link_cost link[TALLY_TIERS];
+    tally_protocol protocol;
     bool known; /* measured, given or simulated; else the links are a guess */
     bool
         has_perfect_switch; /* as in the simulator: it drops nothing, and has no uplink */
@@ -59,6 +67,9 @@ tally_network tally_network_of(const tally_comm *c);
 
 /* The link of the outermost tier that the ranks span. */
 tally_link_cost tally_network_slowest(const tally_network *net);
+
+/* Whether the nodes communicate over TCP.  If that is unknown, the latency decides. */
+bool tally_network_uses_tcp(const tally_network *net);
 
 /* The same network if all its hosts had healthy links. */
 tally_network tally_network_healthy(const tally_network *net);
@@ -85,7 +96,12 @@ size_t tally_network_piece(const tally_comm *c);
 /* A link with the cost per message of TCP. */
 tally_link_cost tally_link_cost_of(double alpha, double beta, double gap);
 
-/* Parses "100mbit,20ms".  `name` begins the message of TALLY_OPTION. */
+/* Parses "100mbit,20ms" or "25Gbit/s,2us,rdma" into net's link between nodes, and into its protocol
+ * if the text names one.  `name` begins the message of TALLY_OPTION. */
+tally_status tally_network_parse(const char *name, const char *text,
+                                 tally_network *net);
+
+/* The same for the link alone. */
 tally_status tally_link_cost_parse(const char *name, const char *text,
                                    tally_link_cost *link);
 

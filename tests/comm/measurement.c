@@ -232,14 +232,46 @@ Test(measurement, the_variable_replaces_it)
 
 Test(measurement, a_link_needs_a_bandwidth_and_a_latency_with_units)
 {
-    static const char *const bad[] = {"",           "100mbit",       "100,20ms",
-                                      "100mbit,20", "0mbit,1ms",     "1gbit,-1ms",
-                                      "nanbit,1ms", "1gbit,1ms,1us", "20ms,100mbit"};
+    static const char *const bad[] = {"",           "100mbit",           "100,20ms",
+                                      "100mbit,20", "0mbit,1ms",         "1gbit,-1ms",
+                                      "nanbit,1ms", "1gbit,1ms,1us",     "20ms,100mbit",
+                                      "1gbit,1ms,", "1gbit,1ms,tcp,tcp", "gbit,1ms",
+                                      "1gbit,ms",   "25g,1ms",           "1gbit,tcp"};
     tally_link_cost link;
 
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         expect_fail(tally_link_cost_parse("--link", bad[i], &link), OPTION,
                     "such as 100mbit,20ms");
+}
+
+Test(measurement, a_link_has_the_usual_spellings)
+{
+    static const char *const same[] = {
+        "24gbit,2us",      "24Gbit/s,2us", "24 Gbit/s, 2 µs", "24Gbps,2000ns",
+        "24Gb/s,0.002ms",  "24GBIT,2US",   "3GB/s,2us",       "3000MBps,2us",
+        "0.024Tbit/s,2us", "24e9bit,2e-6s"};
+    tally_link_cost link;
+
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
+        expect_ok(tally_link_cost_parse("--link", same[i], &link));
+        cr_assert(epsilon_eq(dbl, link.beta * 3e9, 1, 1e-9), "%s", same[i]);
+        cr_assert(epsilon_eq(dbl, link.alpha, 2e-6, 1e-15), "%s", same[i]);
+    }
+}
+
+static bool uses_tcp(const char *link)
+{
+    tally_network net = {0};
+
+    expect_ok(tally_network_parse("--link", link, &net));
+    return tally_network_uses_tcp(&net);
+}
+
+Test(measurement, the_latency_selects_the_protocol_unless_it_is_named)
+{
+    cr_assert(uses_tcp("25gbit,10us") && uses_tcp("25gbit,2us,TCP"));
+    cr_assert(not(uses_tcp("25gbit,9us")));
+    cr_assert(not(uses_tcp("25gbit,50us,rdma")));
 }
 
 static tally_status split_twice(tally_comm *c, void *context)

@@ -55,7 +55,7 @@ static const char usage[] =
     "--interface confines the job's IP traffic to one network interface (wg0) or subnet\n"
     "(10.9.0.0/24), as does the variable TALLY_INTERFACE.  Only a tunnel turns RDMA off.\n"
     "--link 100mbit,20ms gives the bandwidth and one-way latency between hosts in place of\n"
-    "measuring them, as does the variable TALLY_LINK.\n"
+    "measuring them, as does the variable TALLY_LINK.  A third field may say tcp or rdma.\n"
     "With --survive the other ranks keep running when one dies; --trainer server can then\n"
     "continue without that worker.  train --snapshot-every turns this on automatically.\n"
     "Options before PROGRAM are passed to mpirun; your own binding, mapping or oversubscription\n"

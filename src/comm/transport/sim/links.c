@@ -92,6 +92,14 @@ int sim_site_of(const sim *options, int rank)
     return options->site ? sim_node_of(options, rank) / (int)options->site : 0;
 }
 
+/* Only the CPU clock charges for TCP. */
+static tally_protocol protocol_of(const sim *o)
+{
+    if (o->clock != SIM_CLOCK_CPU) return TALLY_PROTOCOL_UNKNOWN;
+    return o->tcp_byte > 0 || o->tcp_message > 0 ? TALLY_PROTOCOL_TCP
+                                                 : TALLY_PROTOCOL_RDMA;
+}
+
 static tally_network tiers_of(const sim *o)
 {
     const int last = (int)o->ranks - 1;
@@ -104,6 +112,7 @@ static tally_network tiers_of(const sim *o)
         .link = {{o->alpha_node, o->beta_node, fmin(o->gap_node, o->alpha_node)},
                  {o->alpha, framing * o->beta, fmin(o->gap, o->alpha)},
                  {o->alpha_site, framing * o->beta_site, fmin(o->gap, o->alpha_site)}},
+        .protocol = protocol_of(o),
         .known = true,
         .has_perfect_switch = true
     };
