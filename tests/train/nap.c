@@ -19,6 +19,14 @@ Test(nap, simulated_ranks_are_charged)
                    "sim:ranks=3,alpha=0,beta=0", 2.5);
 }
 
+/* Without a link's delay, buckets and micro-batches only divide the nap. */
+Test(nap, the_backward_pass_has_its_share)
+{
+    expect_seconds(
+        "trainer=lockstep:nap=0.25,flops=1e18 model=mlp:hidden=64x64 bucket=1 batch=1 accumulate=2 steps=10",
+        "sim:ranks=3,alpha=0,beta=0", 2.5);
+}
+
 /* Ten naps, each ten times as long for one of them, whom all wait for. */
 Test(nap, a_straggler_by_factor_takes_so_many_times_as_long)
 {

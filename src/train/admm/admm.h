@@ -51,7 +51,7 @@ typedef struct admm_options {
     double eps, eps_least;
     uint64_t refresh, every, groups;
     bool check, precondition, uneven;
-    double flops;
+    double flops, nap_flops;
 } admm_options;
 
 /* The sums of one layer that make up Lagrangian, objective and residual. */
@@ -536,6 +536,9 @@ tally_status admm_share_weights(const admm *a);
 /* FLOPs of one iteration of a layer with n rows. */
 double admm_layer_flops(const admm_options *o, const admm_shape *shape, size_t index,
                         size_t n);
+
+/* Charges a simulated rank for so many FLOPs, and sleeps for them at nap_flops. */
+void admm_spend(const admm *a, double flops);
 
 /* Charges a simulated rank for an iteration of a sequential method. */
 void admm_charge_sweeps(const admm *a);

@@ -7,6 +7,7 @@
 
 #include "base/shares/shares.h"
 #include "train/admm/admm.h"
+#include "train/nap.h"
 #include "train/stages/cut.h"
 
 #include <math.h>
@@ -77,6 +78,12 @@ tally_status admm_partition(const admm *a, const char *shares, admm_shape *shape
     return TALLY_OK;
 }
 
+void admm_spend(const admm *a, double flops)
+{
+    tally_spend(a->comm, flops / a->o->flops);
+    if (a->o->nap_flops > 0) trainer_nap(a->comm, flops / a->o->nap_flops);
+}
+
 void admm_charge_sweeps(const admm *a)
 {
     for (size_t i = 0; i < a->count; i++) {
@@ -84,8 +91,7 @@ void admm_charge_sweeps(const admm *a)
         const admm_shape shape = {
             .in = l->in, .out = l->out, .last = i + 1 == a->count};
 
-        tally_spend(a->comm, a->method->sweeps *
-                                 admm_layer_flops(a->o, &shape, l->index, a->n) /
-                                 a->o->flops);
+        admm_spend(a,
+                   a->method->sweeps * admm_layer_flops(a->o, &shape, l->index, a->n));
     }
 }

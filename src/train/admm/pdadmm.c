@@ -83,8 +83,7 @@ static void spend(const admm *a, const admm_layer *l, double share)
 {
     admm_shape shape = {.in = l->in, .out = l->out, .last = !l->q};
 
-    tally_spend(a->comm,
-                share * admm_layer_flops(a->o, &shape, l->index, a->n) / a->o->flops);
+    admm_spend(a, share * admm_layer_flops(a->o, &shape, l->index, a->n));
 }
 
 /* Waits for q of the layer below and brings the copy of u up to date. */

@@ -322,6 +322,9 @@ static void borrow(train_loop *l, tally_run *run, train_speed speed)
                               .observer = &run->observer,
                               .delayed = &run->attack.lingered,
                               .nap = speed.nap};
+    /* Only the last micro-batch sends, and a single bucket leaves after it. */
+    if (run->plan_count > 1 && run->options->accumulate)
+        l->timing.overlapped_share = 1 / (double)run->options->accumulate;
     l->agreement = (step_agreement){.comm = run->comm,
                                     .layout = &run->f->layout,
                                     .exchange = &run->exchange,

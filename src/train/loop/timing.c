@@ -47,13 +47,22 @@ void step_timing_begin_step(step_timing *t, uint64_t number)
 /* The backward pass is two thirds of the work. */
 void step_timing_begin_gradient(step_timing *t, double seconds, bool overlaps)
 {
-    trainer_nap(t->comm.comm, t->nap);
+    t->nap_left = t->backward_nap = overlaps ? t->nap * 2 / 3 * t->overlapped_share : 0;
+    trainer_nap(t->comm.comm, t->nap - t->backward_nap);
     t->backward = seconds * 2 / 3;
     tally_spend(t->comm.comm, overlaps ? seconds / 3 : seconds);
 }
 
+static void continue_nap(step_timing *t, double seconds)
+{
+    if (!(seconds > 0)) return;
+    trainer_nap(t->comm.comm, seconds);
+    t->nap_left -= seconds;
+}
+
 void step_timing_backward(step_timing *t, double share)
 {
+    continue_nap(t, fmin(t->backward_nap * share, t->nap_left));
     tally_spend(t->comm.comm, t->backward * share);
 }
 
@@ -62,6 +71,7 @@ void step_timing_end_gradient(step_timing *t, compute_time *report)
     tally_comm *c = t->comm.comm;
     double idle = t->idle ? *t->idle - t->at_start.idle : 0;
 
+    continue_nap(t, t->nap_left);
     comm_timer_add_statistics(&t->comm);
     t->comm.wait += idle;
     t->comm.exposed += idle;

@@ -16,7 +16,8 @@ typedef struct step_timing {
     const double *delayed;          /* seconds for which an attack has slept so far */
     /* idle: seconds that gradients have waited for other stages; or NULL. */
     const double *idle;
-    double nap; /* seconds of sleep before each gradient */
+    double nap;              /* seconds of sleep for each gradient */
+    double overlapped_share; /* of the backward passes, beside which buckets are sent */
 
     struct {
         double time, cpu, exposed, delayed, idle;
@@ -24,9 +25,11 @@ typedef struct step_timing {
 
     /* backward: simulated seconds of the backward pass that are still to spend. */
     double backward;
-    double starved;                 /* seconds without a CPU since the last report */
-    double reported;                /* spent->gradient at the last report */
-    double unreported;              /* seconds of the steps since the last agreement */
+    double backward_nap,
+        nap_left;      /* its seconds of sleep: all, and those still to come */
+    double starved;    /* seconds without a CPU since the last report */
+    double reported;   /* spent->gradient at the last report */
+    double unreported; /* seconds of the steps since the last agreement */
     double wait_began, wire_before; /* when this rank began to wait for the reports */
     trainer_pace pace;
     trainer_straggler straggler;

@@ -15,7 +15,7 @@ static const tally_option options[] = {
     TALLY_OPTION(REAL, train_speed, flops, "1e11", "(0, inf)",
                  "speed of a rank in FLOP/s; used only with --comm sim"),
     TALLY_OPTION(REAL, train_speed, nap, "0", "[0, 3600]",
-                 "seconds of sleep before each gradient, to emulate compute time"),
+                 "seconds of sleep in each gradient, to emulate compute time"),
     TALLY_END,
 };
 
