@@ -12,11 +12,6 @@
 
 #include <math.h>
 
-/* The time that a core needs to send a byte over TCP and receive one: in the copies alone, and while
- * it also computes. */
-static const double tcp_seconds_per_byte = 6e-10;
-static const double host_seconds_per_byte = 6e-9;
-
 cost_sizes cost_sizes_of(const tally_objective *f, size_t powersgd_rank)
 {
     cost_sizes sizes = {.weights = f->layout.length,
@@ -70,11 +65,16 @@ static tally_status exchange_on_links(const cost_job *job, size_t parts,
     return exchange_cost_of(job->options->zero ? direct : spec, &x, cost);
 }
 
-/* TCP could not reach a lower latency than its own time for a message; such a link has RDMA. */
-static bool uses_tcp(const cost_job *job)
+bool cost_uses_tcp(const cost_job *job)
 {
     return job->pass > 0 && job->network.nodes > 1 &&
-           job->network.link[TALLY_BETWEEN_NODES].alpha >= COST_MESSAGE_SECONDS / 2;
+           tally_network_uses_tcp(&job->network);
+}
+
+double cost_tcp_seconds(const cost_job *job, tally_transfer transfer)
+{
+    return cost_uses_tcp(job) ? (transfer.bytes - transfer.local) * COST_BYTE_SECONDS
+                              : 0;
 }
 
 /* One thread of each rank does TCP's work, however many it has.  Those threads limit an exchange as
@@ -82,7 +82,7 @@ static bool uses_tcp(const cost_job *job)
 tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost)
 {
     TALLY_TRY(exchange_on_links(job, parts, cost));
-    if (!uses_tcp(job)) return TALLY_OK;
+    if (!cost_uses_tcp(job)) return TALLY_OK;
     const double ranks = tally_ranks_per_node(&job->network);
     cost_job serial = *job;
     exchange_cost tcp;
@@ -90,7 +90,7 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
     serial.network = tally_network_healthy(&job->network);
     serial.network.sites = 1;
     serial.network.link[TALLY_BETWEEN_NODES] =
-        (tally_link_cost){COST_MESSAGE_SECONDS / ranks, tcp_seconds_per_byte / ranks,
+        (tally_link_cost){COST_MESSAGE_SECONDS / ranks, COST_BYTE_SECONDS / ranks,
                           COST_MESSAGE_SECONDS / ranks};
     TALLY_TRY(exchange_on_links(&serial, parts, &tcp));
     cost->transfer.seconds = fmax(cost->transfer.seconds, tcp.transfer.seconds);
@@ -99,9 +99,10 @@ tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *
 
 double cost_host_seconds(const cost_job *job, tally_transfer transfer)
 {
-    return job->pass > 0
-               ? fmin(transfer.bytes * host_seconds_per_byte, transfer.seconds)
-               : 0;
+    const double copies =
+        job->pass > 0 ? transfer.local * job->network.link[TALLY_WITHIN_NODE].beta : 0;
+
+    return fmin(cost_tcp_seconds(job, transfer) + copies, transfer.seconds);
 }
 
 double cost_of_touched_rows(const cost_job *job, int ranks)

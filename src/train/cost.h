@@ -12,8 +12,10 @@
 #include "parallel/exchange/cost.h"
 #include "train/table_cost.h"
 
-/* The time that a core needs to send a message over TCP and receive one. */
+/* The time that a core needs to send a message over TCP and receive one; and the same for a byte
+ * (bench/overlap).  The simulator's CPU clock charges half of each at either end. */
 #define COST_MESSAGE_SECONDS 20e-6
+#define COST_BYTE_SECONDS    6e-10
 
 /* What communication depends on in a model.  It has no pointers, so ranks can gather it. */
 typedef struct cost_sizes {
@@ -95,7 +97,11 @@ tally_status cost_of_mix(const cost_job *job, step_cost *cost);
 /* The job's exchange on one of `parts` equal parts of the weights. */
 tally_status cost_of_exchange(const cost_job *job, size_t parts, exchange_cost *cost);
 
-/* The seconds of a transfer that no computation can overlap, because it takes the processor. */
+/* Whether TCP takes the time of the job's processors; and so many seconds for a transfer's bytes. */
+bool cost_uses_tcp(const cost_job *job);
+double cost_tcp_seconds(const cost_job *job, tally_transfer transfer);
+
+/* The seconds of a transfer that no computation can overlap: TCP, and the copies within a node. */
 double cost_host_seconds(const cost_job *job, tally_transfer transfer);
 
 /* The rows of the table that so many ranks touch in a step, and the seconds to copy rows. */

@@ -3,6 +3,8 @@
 #include "train/cost.h"
 #include "train/trainer.h"
 
+#include <math.h>
+
 static cost_function *function_of(const tally_about *about)
 {
     if (about == &tally_trainer_lockstep.about) return lockstep_cost;
@@ -16,6 +18,10 @@ static cost_function *function_of(const tally_about *about)
 tally_status train_cost(const cost_job *job, step_cost *cost)
 {
     *cost = (step_cost){.compute = job->compute, .workers = job->network.ranks};
-    return cost_of_member(function_of, &tally_trainer_family, job->options->trainer,
-                          job, cost);
+    TALLY_TRY(cost_of_member(function_of, &tally_trainer_family, job->options->trainer,
+                             job, cost));
+    /* However fast the link is, every trainer pays for TCP. */
+    cost->exchange.seconds = fmax(cost->exchange.seconds,
+                                  cost->hidden + cost_tcp_seconds(job, cost->exchange));
+    return TALLY_OK;
 }

@@ -378,9 +378,11 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
     const bool colocated = t.servers == t.net->ranks;
 
     cost->workers = t.workers;
-    const double tcp = job->pass > 0 && t.net->nodes > 1 ? 2 * COST_MESSAGE_SECONDS : 0;
+    const double tcp = cost_uses_tcp(job) ? 2 * COST_MESSAGE_SECONDS : 0;
+    /* train_cost charges the workers for their bytes. */
+    const tally_transfer served = {.bytes = colocated ? 0 : (t.push + t.reply) / 2};
 
-    t.service = service_seconds(&t, job, tcp);
+    t.service = service_seconds(&t, job, tcp + cost_tcp_seconds(job, served));
     if (t.updates > 0)
         cost->compute = fmax(job->compute - job->update, job->compute / 4);
     cost->work =

@@ -9,7 +9,7 @@
 #include <math.h>
 
 /* The backward pass is two thirds of a gradient.  Only that of the last micro-batch sends, and
- * the last bucket leaves after it. */
+ * the last bucket leaves after it.  The link stays busy while the processor does its part of a transfer. */
 static tally_status dense_cost(const cost_job *job, step_cost *cost)
 {
     const uint64_t micro_batches = job->options->accumulate;
@@ -19,15 +19,16 @@ static tally_status dense_cost(const cost_job *job, step_cost *cost)
 
     TALLY_TRY(cost_of_exchange(job, 1, &all));
     TALLY_TRY(cost_of_exchange(job, job->buckets, &last));
-    const double overlap = fmin(backward * (1 - 1 / (double)job->buckets),
-                                all.transfer.seconds - last.transfer.seconds);
+    const double sending = 1 - 1 / (double)job->buckets;
+    const double exposed =
+        last.transfer.seconds + sending * cost_host_seconds(job, all.transfer);
     const double coding =
         job->work * exchange_coding_fraction(job->options->exchange,
                                              job->options->codec, &job->network);
 
     cost->work = coding + all.passes * job->pass;
     cost->exchange = all.transfer;
-    cost->hidden = fmax(overlap - cost_host_seconds(job, all.transfer), 0);
+    cost->hidden = fmax(fmin(sending * backward, all.transfer.seconds - exposed), 0);
     cost->statistics = batch_statistics_cost(job);
     cost->control = step_agreement_cost(&job->network, all.transfer.seconds);
     return TALLY_OK;
