@@ -16,9 +16,15 @@ def tally(words):
     assert done.returncode == 0, (words, done.stderr)
     return json.loads(done.stdout)
 
-def predict(options, ranks=4):
-    said = tally(f"bench predict {options} --ranks {ranks} --net sim:{NET} --compute 0.02 --matmul 100 --memory 10 --bare")
-    return {row["exchange"]: row for row in said["rows"]}
+def table(options, ranks, compute):
+    return tally(f"bench predict {options} --ranks {ranks} --net sim:{NET} --compute {compute} --matmul 100 --memory 10 --bare")
+
+def predict(options, ranks=4, compute=0.02):
+    return {row["exchange"]: row for row in table(options, ranks, compute)["rows"]}
+
+def predict_admm(options, ranks=4):
+    """At the simulator's 100 GFLOP/s."""
+    return predict(options, ranks, table(options, ranks, 1)["compute_gflop"] / 100)
 
 def compare(row, options, bytes_error=0.05):
     run = tally(f"train {options} --comm sim:ranks={row['ranks']:.0f},{NET} --quiet")
@@ -41,7 +47,7 @@ compare(predict(f"{DERIVED} --trainer server")["server, asynchronous"], f"{DERIV
 compare(rows["async"], f"{RUN} --strategy async")
 compare(rows["server, asynchronous"], f"{RUN} --strategy async")
 compare(rows["server:servers=all"], f"{RUN} --trainer server:servers=all")
-rows = predict(MLP)
+rows = predict_admm(MLP)
 compare(rows["pdadmm"], f"{MLP} --strategy pdadmm")
 for name in ("dladmm", "mdlam", "altmin"):
     compare(rows[name], f"{MLP} --strategy {name} --steps 10")
@@ -61,7 +67,7 @@ for options in ("--trainer server --consistency lookahead --optimizer adamw", "-
     compare(predict(f"{MLP} {options}")["server, asynchronous" if "lookahead" in options else "server, custom"], f"{RUN} {options}", 0.15)
 for ranks, keys in ((4, ""), (3, ",quantize=pq"), (3, ",quantize=change,bits=4"), (4, ",nu=0.01")):
     options = f"{MLP} --strategy pdadmm --trainer admm:iterations=40{keys}"
-    compare(predict(options, ranks)["custom"], options, 0.1)  # a new stage sends its first values
+    compare(predict_admm(options, ranks)["custom"], options, 0.1)  # a new stage sends its first values
 
 for options in ("", "--batch-norm sync"):
     rows = predict(f"{RESNET} {options}")

@@ -28,12 +28,53 @@ for net in sim:ranks=4,beta=4e-7,slow_node=2,slow_factor=5 sim:ranks=4,node=2,be
         predict "${job[@]}" "${core[@]}" --comm $net
 done
 # The table of all methods has the same row async.
-holds "[abs(x['overlapped_ms'] / json.load(open('$work/seen'))['rows'][2]['step_ms'] - 1) < 0.25 for x in rows if x['exchange'] == 'async'] == [True]" \
+holds "[abs(x['step_ms'] / json.load(open('$work/seen'))['rows'][2]['step_ms'] - 1) < 0.25 for x in rows if x['exchange'] == 'async'] == [True]" \
     predict "${job[@]}" "${core[@]}" --net "$net" --hosts 2 --all
+
+# --compute means the same in both: with overlap, for a shared batch, and for pdADMM's FLOPs.
+for flags in "--batch-size 1" "--batch-size 1 --accumulate 2" "--global-batch-size 64"; do
+    read -ra slow <<<"--parameters 100k $flags --bucket 32 --hosts 2 --link 100mbit,25us --compute 0.06 --threads 1 --precision float --bare"
+    "$TALLY" bench exchange "${slow[@]}" --repeats 20 --quiet --json >"$work/seen" || fail "exchange with $flags"
+    holds "len(rows) == 4 and all(abs(x['step_ms'] / y['step_ms'] - 1) < 0.15
+        for x, y in zip(rows, json.load(open('$work/seen'))['rows']) if x['strategy'] != 'async')" predict "${slow[@]}"
+done
+holds "rows[0]['exchange_ms'] < 0.3 * 8e3 * rows[0]['bytes_per_host'] / 100e6" exchange "${slow[@]}" --compute 0.2 --strategy allreduce --quiet
+
+# ---- the transport, and rows that compare ----
+python3 - "$TALLY" <<'PYTHON' || fail "the assumptions of the rows"
+import json, os, subprocess, sys
+
+def predict(flags, link="25gbit,25us", compute=2, **environment):
+    words = f"bench predict --parameters 25M --hosts 8 --link {link} --compute {compute} --precision float --json {flags}".split()
+    said = json.loads(subprocess.check_output([sys.argv[1], *words], env={**os.environ, **environment}))
+    return said, {row.get("strategy") or row["exchange"]: row for row in said["rows"]}
+
+# A long backward pass hides all but the CPU time of TCP, which is 0.6 ns per byte.
+for link, transport, ns in ("25gbit,25us", "tcp", 0.6), ("25gbit,2us,tcp", "tcp", 0.6), ("25gbit,2us", "rdma", 0), ("25gbit,25us,rdma", "rdma", 0):
+    said, rows = predict("--strategy allreduce --threads 64", link)
+    assert said["transport"] == transport and transport.upper() in str(said["assumptions"]) and said["threads"] == 64, said
+    assert abs(1e6 * rows["allreduce"]["exchange_ms"] / rows["allreduce"]["payload_per_host"] - ns) < 0.1, said
+
+for flags in "", "--compression bf16 --ranks-per-host 2", "--strategy pdadmm":
+    (said, rows), (_, more) = predict(flags), predict(f"{flags} --all")
+    assert said == predict(flags, OMP_NUM_THREADS="1")[0], flags
+    for name, row in rows.items():
+        assert all(more[name][key] == row[key] for key in ("step_ms", "exchange_ms", "efficiency", "bytes_per_host", "idle_hosts")), (row, more[name])
+
+# pdADMM computes at the speed of the other rows.
+def computing(flags, compute):
+    row = predict(f"--strategy pdadmm {flags}", compute=compute)[1]["pdadmm"]
+    return row["step_ms"] - row["exchange_ms"]
+
+assert computing("", 2) > 1000 and abs(computing("--matmul 5000", 4) / computing("", 2) - 2) < 1e-6
+PYTHON
+"$TALLY" bench predict --parameters 100k --hosts 8 --link 1mbit,20ms --compute 1e-4 --strategy async >"$work/out"
+[[ $(awk '$2 == "async" { print $8 }' "$work/out") == 6 ]] || fail "no idle hosts: $(<"$work/out")"
+holds "r['transport'] == 'rdma'" exchange --parameters 10k --hosts 2 --link 25gbit,25us,rdma --strategy allreduce --quiet
 
 # ---- one spelling ----
 seconds() { "$TALLY" train --data digits --model mlp:hidden=8 --steps 3 --quiet --json "$@" | field seconds; }
-short=$(seconds --hosts 3 --ranks-per-host 2 --link 100mbit,20ms)
+short=$(seconds --hosts 3 --ranks-per-host 2 --link "100 Mbit/s,20ms,tcp")
 [[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8)" ]] || fail "train --link differs from --comm"
 holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and rows[0]['median_us'] > 2e4" \
     exchange --hosts 2..4 --link 1gbit,20ms --sizes 8kB --exchange allreduce

@@ -207,8 +207,9 @@ static void assess(auto_conditions *c, const tally_run *exact, size_t method,
         auto_options_on(c, auto_count_hosts(c), flags, &plan) ||
         !auto_keeps_options(exact, &plan, sets_optimizer) ||
         !(m->sends_signs || suits_optimizer(plan.options)) ||
-        (clock && timing_of_compression(clock, plan.options, t->load.sizes.weights,
-                                        &t->work[method], &t->serve[method])))
+        (clock &&
+         timing_of_compression(clock, c->rates, plan.options, t->load.sizes.weights,
+                               &t->work[method], &t->serve[method])))
         t->work[method] = (double)INFINITY;
     tally_config_close(&plan);
     tally_error_clear();
@@ -263,9 +264,9 @@ tally_status auto_time_passes(auto_conditions *c, const tally_comm *clock)
 {
     auto_timings *t = &c->timings;
 
-    if (c->facts) TALLY_TRY(timing_of_flop(clock, &t->flop));
-    TALLY_TRY(timing_of_update(clock, t->load.sizes.weights, &t->update));
-    return timing_of_pass(clock, t->load.sizes.weights, &t->pass);
+    if (c->facts) TALLY_TRY(timing_of_flop(clock, c->rates, &t->flop));
+    TALLY_TRY(timing_of_update(clock, c->rates, t->load.sizes.weights, &t->update));
+    return timing_of_pass(clock, c->rates, t->load.sizes.weights, &t->pass);
 }
 
 tally_status auto_assess_methods(auto_conditions *c, const tally_comm *clock)

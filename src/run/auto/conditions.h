@@ -29,8 +29,10 @@ typedef struct auto_conditions {
     size_t base; /* the method of the request as it is: all-reduce, or the server */
     bool may_drop_hosts;
     bool may_dedicate, may_colocate; /* servers on their own ranks, or on all */
-    auto_timings timings;            /* of the slowest rank */
-    const double *times; /* of each rank of comm, relative to that; NULL: equal */
+    const rank_rates
+        *rates;           /* from which the timings follow; NULL: they are measured */
+    auto_timings timings; /* of the slowest rank */
+    const double *times;  /* of each rank of comm, relative to that; NULL: equal */
     auto_speeds speeds;
     double step_samples;   /* of each of the given steps, on any workers; or 0 */
     double samples;        /* on which one rank would train; 0: not known */

@@ -300,7 +300,7 @@ static void take_load(run_forecast *f, const tally_run *run, double gradient)
     if (shares && shares->counts[0])
         gradient *= (double)run->sampler.batch / (double)shares->counts[0];
     f->load = workload_of_steps(run, gradient, 0);
-    if (workload_add_update(&f->load, run)) tally_error_clear();
+    if (workload_add_update(&f->load, run, NULL)) tally_error_clear();
 }
 
 /* Gives the workload the speed of rank 0 in the timed steps.  Returns how much longer the

@@ -197,7 +197,7 @@ void auto_predict(const auto_conditions *c, const tally_config *o, auto_plan *pl
     job.update = time * c->timings.update;
     if (has_servers && c->times && c->comm) job.first_rank_speed = time / c->times[0];
     /* A compressed exchange has two messages for each peer, too short for the link to hide that. */
-    if (job.work > 0 && net.nodes > 1 && !has_servers)
+    if (job.work > 0 && cost_uses_tcp(&job) && !has_servers)
         job.work += 2 * (net.ranks - 1) * COST_MESSAGE_SECONDS;
     plan->compute = job.compute;
     plan->step_seconds = step_seconds(job);
@@ -246,7 +246,7 @@ tally_status auto_time_given(auto_conditions *c, const tally_config *o,
     auto_timings *t = &c->timings;
 
     TALLY_TRY(auto_time_passes(c, clock));
-    return timing_of_compression(clock, o, t->load.sizes.weights,
+    return timing_of_compression(clock, c->rates, o, t->load.sizes.weights,
                                  &t->work[method_of(o)], &t->serve[method_of(o)]);
 }
 

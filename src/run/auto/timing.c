@@ -81,7 +81,8 @@ static tally_status update(void *context, uint64_t repeat, tally_real *v)
         (tally_span){0, count}, v, (tally_view){.values = v + count}, NULL);
 }
 
-tally_status timing_of_update(const tally_comm *c, size_t weights, double *seconds)
+tally_status timing_of_update(const tally_comm *c, const rank_rates *rates,
+                              size_t weights, double *seconds)
 {
     enum { MAX_GROWTH = 8 };
 
@@ -92,6 +93,10 @@ tally_status timing_of_update(const tally_comm *c, size_t weights, double *secon
 
     *seconds = 0;
     if (sim_counts_flops(c) || count == 0) return TALLY_OK;
+    if (rates) {
+        *seconds = rates_update_seconds(rates, weights);
+        return TALLY_OK;
+    }
     tally_status status = tally_layout_add(&layout, "w", TALLY_WEIGHT, 1, &count);
 
     if (!status) status = tally_rule_open(&optimizer, "adamw", &layout);
@@ -121,8 +126,13 @@ static tally_status time_product(const tally_comm *c, size_t side, double *secon
     return TALLY_OK;
 }
 
-tally_status timing_of_flop(const tally_comm *c, double *seconds)
+tally_status timing_of_flop(const tally_comm *c, const rank_rates *rates,
+                            double *seconds)
 {
+    if (rates && !sim_counts_flops(c)) {
+        *seconds = 1 / rates->products;
+        return TALLY_OK;
+    }
     return time_product(
         c, SIDE * (size_t)lround(cbrt((double)tally_gemm_thread_count())), seconds);
 }
@@ -199,7 +209,8 @@ static tally_status time_weights(exchange_trial t, size_t weights, double *worke
     return TALLY_OK;
 }
 
-tally_status timing_of_pass(const tally_comm *c, size_t weights, double *seconds)
+tally_status timing_of_pass(const tally_comm *c, const rank_rates *rates,
+                            size_t weights, double *seconds)
 {
     enum { GATHER_PASSES = 3 }; /* of an uncompressed gather on one rank */
 
@@ -208,14 +219,19 @@ tally_status timing_of_pass(const tally_comm *c, size_t weights, double *seconds
 
     *seconds = 0;
     if (sim_counts_flops(c)) return TALLY_OK;
+    if (rates) {
+        *seconds = rates_pass_seconds(rates, weights);
+        return TALLY_OK;
+    }
     TALLY_TRY(time_weights(trial, weights, seconds, &server));
     *seconds /= GATHER_PASSES;
     return TALLY_OK;
 }
 
 /* Gossip and the row server have no exchange, but encode and decode as gather does. */
-tally_status timing_of_compression(const tally_comm *c, const tally_config *o,
-                                   size_t weights, double *worker, double *server)
+tally_status timing_of_compression(const tally_comm *c, const rank_rates *rates,
+                                   const tally_config *o, size_t weights,
+                                   double *worker, double *server)
 {
     const bool is_exact =
         tally_spec_provides(&tally_exchange_family, o->exchange, "exact_mean");
@@ -226,5 +242,8 @@ tally_status timing_of_compression(const tally_comm *c, const tally_config *o,
         return TALLY_OK;
     if (!tally_trainer_spec_has(o->trainer, TALLY_HAS_CONSISTENCY))
         trial.exchange = is_exact ? "gather" : o->exchange;
-    return time_weights(trial, weights, worker, server);
+    if (!rates) return time_weights(trial, weights, worker, server);
+    *worker = rates_coding_seconds(rates, trial.exchange, o->codec, weights);
+    *server = trial.exchange ? 0 : *worker;
+    return TALLY_OK;
 }

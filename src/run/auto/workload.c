@@ -270,7 +270,8 @@ static void cache_features(const tally_run *run, double per_flop, workload *w)
 }
 
 /* Scattered rows miss the cache, and take longer than as many dense weights. */
-tally_status workload_add_update(workload *w, const tally_run *run)
+tally_status workload_add_update(workload *w, const tally_run *run,
+                                 const rank_rates *rates)
 {
     enum { SCATTER_FACTOR = 3, MIN_WIDTH = 8 };
 
@@ -278,13 +279,13 @@ tally_status workload_add_update(workload *w, const tally_run *run)
     const double batch = (double)run->sampler.batch;
     double seconds = 0;
 
-    if (!(w->per_flop > 0)) TALLY_TRY(timing_of_flop(run->comm, &w->per_flop));
+    if (!(w->per_flop > 0)) TALLY_TRY(timing_of_flop(run->comm, rates, &w->per_flop));
     TALLY_TRY(timing_of_update(
-        run->comm, w->sizes.weights - (w->updates_rows ? t->rows * t->width : 0),
+        run->comm, rates, w->sizes.weights - (w->updates_rows ? t->rows * t->width : 0),
         &seconds));
     w->update += seconds;
     if (!w->updates_rows) return TALLY_OK;
-    TALLY_TRY(timing_of_update(run->comm,
+    TALLY_TRY(timing_of_update(run->comm, rates,
                                (size_t)cost_table_touched(t, batch) *
                                    tally_max(t->width, MIN_WIDTH),
                                &seconds));
@@ -307,7 +308,7 @@ tally_status workload_measure(const tally_run *run, double samples, workload *w)
     if (sim_counts_flops(run->comm) || run_internals_of(run)->is_described)
         w->per_flop = per_flop;
     if (run_will_cache_features(run)) cache_features(run, per_flop, w);
-    TALLY_TRY(workload_add_update(w, run));
+    TALLY_TRY(workload_add_update(w, run, NULL));
     w->update += sleep_seconds(run);
     return TALLY_OK;
 }

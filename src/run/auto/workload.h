@@ -3,6 +3,7 @@
 #ifndef TALLY_RUN_AUTO_WORKLOAD_H
 #define TALLY_RUN_AUTO_WORKLOAD_H
 
+#include "run/rates.h"
 #include "train/cost.h"
 
 /* It has no pointers, so ranks can gather it. */
@@ -51,7 +52,8 @@ void workload_count_evaluations(workload *w, const tally_run *run,
 /* The sizes of an objective, with the default rank of PowerSGD. */
 cost_sizes workload_sizes_of(const tally_objective *f);
 
-/* Adds the seconds of the optimizer's update, and sets per_flop unless it is known. */
-tally_status workload_add_update(workload *w, const tally_run *run);
+/* Adds the seconds of the optimizer's update, and sets per_flop unless it is known.  rates: as in timing.h. */
+tally_status workload_add_update(workload *w, const tally_run *run,
+                                 const rank_rates *rates);
 
 #endif

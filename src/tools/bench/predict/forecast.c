@@ -7,42 +7,73 @@
 #include <stdarg.h>
 #include <string.h>
 
-static const cli_column columns[] = {
-    {"ranks",            "ranks",       6,   0},
-    {"exchange",         "exchange",    -27, 0},
-    {"exchange_ms",      "exchange ms", 11,  3},
-    {"work_ms",          "work ms",     8,   3},
-    {"step_ms",          "step ms",     10,  3},
-    {"overlapped_ms",    "overlapped",  10,  3},
-    {"samples_per_s",    "samples/s",   12,  0},
-    {"speedup",          "speedup",     8,   2},
-    {"efficiency",       "efficiency",  10,  2},
-    {"behind",           "slowdown",    8,   2},
-    {"bytes_per_step",   "bytes/step",  12,  0},
-    {"statistics_bytes", "statistics",  10,  0},
-    {"control_bytes",    "control",     8,   0},
-    {"batch",            "batch",       6,   0},
-    {NULL,               NULL,          0,   0},
+enum {
+    TEXT = 1 << CLI_TEXT,
+    CSV = 1 << CLI_CSV,
+    JSON = 1 << CLI_JSON,
+    ALL = TEXT | CSV | JSON
 };
+
+/* The columns of CSV are fixed.  overlapped_ms is another name of step_ms. */
+static const struct {
+    cli_column column;
+    int styles;
+} columns[BENCH_MAX_COLUMNS] = {
+    {{"ranks", "ranks", 6, 0},                  ALL        },
+    {{"exchange", "exchange", -27, 0},          ALL        },
+    {{"exchange_ms", "exchange ms", 11, 3},     ALL        },
+    {{"work_ms", "work ms", 8, 3},              ALL        },
+    {{"step_ms", "step ms", 10, 3},             ALL        },
+    {{"overlapped_ms", "", 0, 3},               CSV | JSON },
+    {{"samples_per_s", "samples/s", 12, 0},     ALL        },
+    {{"speedup", "speedup", 8, 2},              ALL        },
+    {{"efficiency", "efficiency", 10, 2},       ALL        },
+    {{"behind", "slowdown", 8, 2},              ALL        },
+    {{"bytes_per_step", "bytes/rank", 12, 0},   ALL        },
+    {{"statistics_bytes", "statistics", 10, 0}, ALL        },
+    {{"control_bytes", "control", 8, 0},        ALL        },
+    {{"batch", "batch", 6, 0},                  ALL        },
+    {{"bytes_per_host", "bytes/host", 12, 0},   TEXT | JSON},
+    {{"idle_hosts", "idle", 4, 0},              TEXT | JSON},
+};
+
+static const cli_column *choose_columns(bench_predictor *b, cli_style style)
+{
+    for (size_t i = 0, count = 0; i < BENCH_MAX_COLUMNS; i++)
+        if (columns[i].styles & 1 << style) b->columns[count++] = columns[i].column;
+    return b->columns;
+}
 
 static void write_row(bench_predictor *b, int ranks, const bench_step *o, double best)
 {
-    cli_table *t = &b->table;
+    enum { NAME = 1 };
 
-    cli_table_number(t, ranks);
-    cli_table_text(t, o->name);
-    cli_table_number(t, 1e3 * o->exchange);
-    cli_table_number(t, 1e3 * o->work);
-    cli_table_number(t, 1e3 * o->step);
-    cli_table_number(t, 1e3 * o->overlapped);
-    cli_table_number(t, o->samples);
-    cli_table_number(t, o->speedup);
-    cli_table_number(t, o->speedup / ranks);
-    cli_table_number(t, o->cost.workers ? best / o->samples : (double)NAN);
-    cli_table_number(t, step_cost_communication(&o->cost).bytes);
-    cli_table_number(t, o->cost.statistics.bytes);
-    cli_table_number(t, o->cost.control.bytes);
-    cli_table_number(t, o->batch);
+    const tally_network net = bench_largest_network(b);
+    const strategies_row row = bench_row_of(o, &b->cluster, ranks);
+    const strategies_figures figures = strategies_figures_of(&row);
+    const double cells[BENCH_MAX_COLUMNS] = {
+        ranks,
+        0,
+        1e3 * figures.exchange,
+        1e3 * o->work,
+        1e3 * o->step,
+        1e3 * o->step,
+        o->samples,
+        o->speedup,
+        figures.efficiency,
+        o->cost.workers ? best / o->samples : (double)NAN,
+        step_cost_communication(&o->cost).bytes,
+        o->cost.statistics.bytes,
+        o->cost.control.bytes,
+        o->batch,
+        row.payload * strategies_header_factor(&b->job->strategies, &net),
+        figures.idle_hosts};
+
+    for (size_t i = 0; i < BENCH_MAX_COLUMNS; i++)
+        if (i == NAME)
+            cli_table_text(&b->table, o->name);
+        else if (columns[i].styles & 1 << b->table.style)
+            cli_table_number(&b->table, cells[i]);
 }
 
 static void note(bench_predictor *b, const char *format, ...) TALLY_PRINTF(2, 3);
@@ -121,7 +152,10 @@ static void note_meaning(bench_predictor *b)
              given->name);
     note(
         b,
-        "bytes are the mean that a rank sends, including batch statistics and control messages");
+        "exchange is the part of a step without computation; it includes work, such as encoding");
+    note(
+        b,
+        "bytes/rank includes batch statistics and control messages, and bytes/host also packet headers");
     note(
         b,
         "a faster step may learn less, and a step of ADMM takes all samples; compare them with tally bench train --target");
@@ -178,7 +212,8 @@ void bench_forecast_write(bench_predictor *b, cli_style style)
 {
     bool fails = b->job->failure_model.between > 0;
 
-    cli_table_open(&b->table, style, fails ? bench_goodput_columns : columns);
+    cli_table_open(&b->table, style,
+                   fails ? bench_goodput_columns : choose_columns(b, style));
     if (fails)
         write_goodput(b);
     else

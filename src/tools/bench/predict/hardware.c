@@ -13,12 +13,15 @@ static const char *const link_names[TALLY_TIERS] = {"same node", "other node",
 
 tally_network bench_largest_network(const bench_predictor *b)
 {
-    return bench_network_of(&b->cluster, (int)b->ranks.at[b->ranks.count - 1]);
+    bench_cluster nominal = b->cluster;
+
+    nominal.headers = 0;
+    return bench_network_of(&nominal, (int)b->ranks.at[b->ranks.count - 1]);
 }
 
-static const char *measured(double given)
+const char *bench_rate_basis(const bench_predictor *b, double given)
 {
-    return isnan(given) ? " (measured)" : "";
+    return !isnan(given) ? "" : b->plan.assumes_rates ? " (assumed)" : " (measured)";
 }
 
 /* Whether any two ranks are so far apart. */
@@ -32,9 +35,11 @@ void bench_print_core(const bench_predictor *b)
 {
     const bench_plan *p = &b->plan;
 
-    printf("a rank reaches %.1f GFLOP/s in matmul%s and %.1f GB/s from memory%s\n",
-           p->core.products / 1e9, measured(b->job->given.core.products),
-           p->core.memory / 1e9, measured(b->job->given.core.memory));
+    printf(
+        "a rank of %zu thread%s reaches %.1f GFLOP/s in matmul%s and %.1f GB/s from memory%s\n",
+        p->threads, tally_text_plural(p->threads), p->core.products / 1e9,
+        bench_rate_basis(b, b->job->given.core.products), p->core.memory / 1e9,
+        bench_rate_basis(b, b->job->given.core.memory));
 }
 
 void bench_print_links(const bench_predictor *b)
@@ -48,6 +53,8 @@ void bench_print_links(const bench_predictor *b)
             printf("%s: alpha %s, beta %.4f ns per byte%s\n", link_names[k],
                    cli_words_seconds(net.link[k].alpha, time), 1e9 * net.link[k].beta,
                    c->given ? "" : " (measured)");
+    if (net.nodes > 1 && b->job->stages == 1)
+        puts(strategies_describe_transport(&b->job->strategies, &net));
     if (net.racks.nodes)
         puts(tally_describe_racks(net.racks, net.link[TALLY_BETWEEN_NODES], racks));
     if (c->node)

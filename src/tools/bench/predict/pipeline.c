@@ -76,17 +76,18 @@ static void write_row(forecast *f, int replicas, const bench_step *step)
     const double stages = (double)f->graphs->partition.count,
                  share = step->batch / f->b->plan.batch,
                  alone = f->b->plan.compute * share;
+    const double seconds = step->step + step->cost.hidden; /* without overlap */
     cli_table *t = &f->b->table;
 
     cli_table_number(t, stages * replicas);
     cli_table_number(t, replicas);
     cli_table_text(t, replicas > 1 ? step->name : "none");
-    cli_table_number(t, 1e3 * step->exchange);
-    cli_table_number(t, 1e3 * step->step);
-    cli_table_number(t, 1 - alone / (stages * step->step));
-    cli_table_number(t, step->samples);
-    cli_table_number(t, replicas * share * f->tokens / step->step);
-    cli_table_number(t, replicas * alone / step->step);
+    cli_table_number(t, 1e3 * step_cost_communication(&step->cost).seconds);
+    cli_table_number(t, 1e3 * seconds);
+    cli_table_number(t, 1 - alone / (stages * seconds));
+    cli_table_number(t, step->samples * step->step / seconds);
+    cli_table_number(t, replicas * share * f->tokens / seconds);
+    cli_table_number(t, replicas * alone / seconds);
     cli_table_number(t, step->cost.exchange.bytes);
     cli_table_number(t, step->batch);
 }

@@ -6,7 +6,7 @@
  *     work        what each exchange computes, on one rank alone
  *
  * Every rank measures by itself and all do at once, as they will compute; the slowest
- * counts. */
+ * counts.  Nothing is measured if both the computing and the links are given. */
 
 #include "tools/bench/predict/plan.h"
 
@@ -53,8 +53,9 @@ static tally_status measure_method(const planner *m, bench_method *method)
              tally_options_find(exchange, "rank") ? "%s:rank=%llu" : "%s",
              exchange->name, (unsigned long long)m->given->factors);
     o.exchange = spec;
-    return timing_of_compression(m->plan->clock, &o, m->plan->job.sizes.weights,
-                                 &method->work, &method->serve);
+    return timing_of_compression(m->plan->clock, bench_assumed_rates(m->plan), &o,
+                                 m->plan->job.sizes.weights, &method->work,
+                                 &method->serve);
 }
 
 /* The measured run is synchronous, at the speed that the given trainer has. */
@@ -165,7 +166,8 @@ static tally_status time_step(const planner *m, tally_run *run)
 
     if (p->is_compute_given) {
         p->work = workload_of_steps(run, p->compute, 0);
-        return p->clock ? workload_add_update(&p->work, run) : TALLY_OK;
+        return p->clock ? workload_add_update(&p->work, run, bench_assumed_rates(p))
+                        : TALLY_OK;
     }
     TALLY_TRY(workload_measure(run, TIMED_BATCHES * batch, &p->work));
     p->compute = workload_step(&p->work, batch, p->batch / batch);
@@ -175,6 +177,22 @@ static tally_status time_step(const planner *m, tally_run *run)
         p->orthogonalization = p->work.matrix_flops * p->work.per_flop / p->compute;
     p->compute *= 1 + p->orthogonalization;
     return TALLY_OK;
+}
+
+/* The given rates, and for those that are missing the typical ones if nothing is measured. */
+static void describe_core(const bench_given *given, const tally_config *o,
+                          bench_plan *p)
+{
+    p->assumes_rates = p->is_compute_given && given->is_elsewhere;
+    p->threads = o->threads         ? (size_t)o->threads
+                 : p->assumes_rates ? 1
+                                    : tally_gemm_thread_count();
+    p->core = given->core;
+    if (!p->assumes_rates) return;
+    const rank_rates typical = rates_of_threads(p->threads, given->max_memory);
+
+    if (isnan(p->core.products)) p->core.products = typical.products;
+    if (isnan(p->core.memory)) p->core.memory = typical.memory;
 }
 
 static tally_status look_at(planner *m, tally_run *run)
@@ -190,14 +208,15 @@ static tally_status look_at(planner *m, tally_run *run)
     run_describe_statistics(run, &p->job);
     p->facts = &run_internals_of(run)->facts;
     p->is_compute_given = !isnan(m->given->compute);
+    describe_core(m->given, p->methods.request->options, p);
     p->strong = m->given->strong || o->global_batch || !o->accumulate;
     p->batch = (double)(o->accumulate ? o->batch * o->accumulate : p->job.samples);
     for (size_t k = 0; k < p->methods.count && p->clock; k++)
         TALLY_TRY(measure_method(m, &p->methods.at[k]));
     if (p->clock)
-        TALLY_TRY(timing_of_update(p->clock, p->job.sizes.weights, &p->job.update));
+        TALLY_TRY(timing_of_update(p->clock, bench_assumed_rates(p),
+                                   p->job.sizes.weights, &p->job.update));
     p->load = load_of(run);
-    p->core = m->given->core;
     p->compute = m->given->compute;
     if (isnan(p->compute) || isnan(p->core.products) || isnan(p->core.memory))
         TALLY_TRY(measure_core(m));
@@ -244,11 +263,10 @@ tally_status bench_plan_measure(tally_comm *c, const json_t *options,
     if (!status) status = agree_on_least(c, p);
     if (!status) move_to_core(&m);
     if (status || given->bare) return status;
-    if (tally_gemm_thread_count() > 1 && isnan(given->core.memory))
+    if (!p->assumes_rates && tally_gemm_thread_count() > 1 && isnan(given->core.memory))
         return tally_agree(
-            c, timing_of_pass(p->clock, p->job.sizes.weights, &p->job.pass));
-    p->job.pass =
-        2 * (double)(p->job.sizes.weights * sizeof(tally_real)) / p->core.memory;
+            c, timing_of_pass(p->clock, NULL, p->job.sizes.weights, &p->job.pass));
+    p->job.pass = rates_pass_seconds(&p->core, p->job.sizes.weights);
     return TALLY_OK;
 }
 

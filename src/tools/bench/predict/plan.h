@@ -9,12 +9,14 @@
 
 /* What is not measured, or not here. */
 typedef struct bench_given {
-    double compute;   /* seconds of a step on one rank; NAN: measure */
-    bench_core core;  /* where it will run; NAN: as here */
-    uint64_t factors; /* columns of powersgd's */
-    bool strong;      /* the ranks share one batch */
-    bool bare;        /* leave out what an exchange computes */
-    bool estimates;   /* the model is not built, even if it fits */
+    double compute;    /* seconds of a step on one rank; NAN: measure */
+    bench_core core;   /* where it will run; NAN: as here */
+    uint64_t factors;  /* columns of powersgd's */
+    bool strong;       /* the ranks share one batch */
+    bool bare;         /* leave out what an exchange computes */
+    bool is_elsewhere; /* the links are given, so this machine need not be a host */
+    double max_memory; /* bytes per second that a rank gets from its node */
+    bool estimates;    /* the model is not built, even if it fits */
 } bench_given;
 
 /* options: of a run, resolved.  p has only its methods, and is closed by the

@@ -35,7 +35,12 @@ static tally_status measure_net(bench_predictor *b)
     bench_cluster *c = &b->cluster;
 
     if (j->net_words) {
-        *c = (bench_cluster){(int)j->net.node, &j->net};
+        *c = (bench_cluster){(int)j->net.node, &j->net, .protocol = j->protocol};
+        const tally_network two_hosts = bench_network_of(c, 2 * c->node + !c->node);
+
+        /* A measured or simulated bandwidth is that of the payload already. */
+        if (j->call.network.link && j->stages == 1)
+            c->headers = strategies_header_factor(&j->strategies, &two_hosts) - 1;
         return TALLY_OK;
     }
     if (b->comm->nodes <= 1)
@@ -70,16 +75,20 @@ static void print_head(const bench_predictor *b)
 
 static tally_status print_json(bench_predictor *b)
 {
+    const tally_network net = bench_largest_network(b);
+
     return bench_print_json(
-        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:o s:O s:O}", "bench",
-                  "predict", "weights", (json_int_t)b->plan.job.sizes.weights, "batch",
-                  b->plan.batch, "compute_ms", 1e3 * b->plan.compute, "compute_gflop",
-                  b->plan.load.flops / 1e9, "compute_mb",
+        json_pack("{s:s s:I s:f s:f s:f s:f s:f s:f s:i s:s s:I s:s s:o s:O s:O}",
+                  "bench", "predict", "weights", (json_int_t)b->plan.job.sizes.weights,
+                  "batch", b->plan.batch, "compute_ms", 1e3 * b->plan.compute,
+                  "compute_gflop", b->plan.load.flops / 1e9, "compute_mb",
                   (b->plan.load.sample_bytes + b->plan.load.weight_bytes) / 1e6,
                   "product_gflop_per_s", b->plan.core.products / 1e9, "memory_gb_per_s",
                   b->plan.core.memory / 1e9, "ranks_a_node", b->cluster.node, "scaling",
-                  b->plan.strong ? "strong" : "weak", "links", bench_describe_links(b),
-                  "notes", b->notes, "plans", b->plans),
+                  b->plan.strong ? "strong" : "weak", "threads",
+                  (json_int_t)b->plan.threads, "transport", strategies_transport(&net),
+                  "links", bench_describe_links(b), "notes", b->notes, "plans",
+                  b->plans),
         &b->table);
 }
 
@@ -106,7 +115,7 @@ static cli_sizes ranks_of(const bench_predictor *b)
 
     if (j->ranks.count) return j->ranks;
     if (!n.count && j->stages > 1) return (cli_sizes){1, {j->stages}};
-    if (!n.count && j->shows_all)
+    if (!n.count && !j->has_strategies)
         return (cli_sizes){
             4, {8, 64, 512, 4096}
         };
@@ -147,17 +156,21 @@ static tally_status check_given_method(const bench_predictor *b)
 }
 
 /* Threads that this machine has no cores for are simulated, as is a given memory bandwidth. */
-static void simulate_threads(const bench_predictor *b)
+static bench_given describe_rank(const bench_predictor *b)
 {
     const bench_request *j = b->job;
     const sim node = {.ranks = b->ranks.at[0],
                       .node = (uint64_t)b->cluster.node,
                       .memory_bandwidth =
                           j->net_words ? j->net.memory_bandwidth : (double)NAN};
+    bench_given given = j->given;
 
+    given.is_elsewhere = j->net_words || b->comm->ops->spend;
+    given.max_memory = sim_memory_bandwidth(&node);
     if (!isnan(node.memory_bandwidth) ||
         j->strategies.request.options->threads > tally_topology_cpus(1))
-        simulated_team_set(sim_memory_bandwidth(&node));
+        simulated_team_set(given.max_memory);
+    return given;
 }
 
 static tally_status run(bench_predictor *b)
@@ -171,8 +184,13 @@ static tally_status run(bench_predictor *b)
     b->plan.methods.skips_search = b->job->failure_model.between > 0;
     TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
                                                 &b->job->strategies.request)));
-    simulate_threads(b);
-    TALLY_TRY(bench_plan_measure(c, b->job->options, &b->job->given, &b->plan));
+    const bench_given given = describe_rank(b);
+
+    if (b->job->has_strategies) {
+        b->plan.strategies = &b->job->strategies;
+        b->plan.first_timings = &b->first_timings;
+    }
+    TALLY_TRY(bench_plan_measure(c, b->job->options, &given, &b->plan));
     if (b->job->stages > 1) return c->rank == 0 ? bench_predict_pipeline(b) : TALLY_OK;
     TALLY_TRY(tally_agree(
         c, bench_plan_fix_batch(&b->plan, &b->cluster, (int)b->ranks.at[0])));
@@ -221,16 +239,8 @@ static tally_status check_compression(const tally_run *run)
 
 static tally_status describe_measured_run(bench_request *j)
 {
-    const tally_run *request = &j->strategies.request;
-    tally_config o = *request->options;
-
-    o.warmup = 0; /* a derived one may exceed the steps of one rank */
-    j->options = tally_config_json(&o);
+    j->options = strategies_job_options(&j->strategies);
     if (!j->options) return TALLY_FAIL(OPTION, "%s", tally_error_sentence());
-    if (o.global_batch && !tally_config_says(request, "batch"))
-        json_object_del(j->options, "batch");
-    if (o.global_batch && !tally_config_says(request, "accumulate"))
-        json_object_del(j->options, "accumulate");
     bench_call_adopt(&j->call, j->options);
     return TALLY_OK;
 }
@@ -289,7 +299,8 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 .text = &j.strategies.compute_text,
                                 .value = "X",
                                 .unaliased = true,
-                                .help = "compute time of a step on one rank, in seconds (measured here)"                                            },
+                                .help =
+             "seconds of a step on one rank (measured here); with --link, nothing is timed"                                                         },
         {"products",        &j.product_words,          NULL,               "X",           "the same as --matmul"             },
         {"matmul",          &j.product_words,          NULL,               "X",
                                 "matmul GFLOP/s of a target rank (measured here)"                                                                   },

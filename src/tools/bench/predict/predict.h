@@ -4,11 +4,12 @@
 #define TALLY_TOOLS_BENCH_PREDICT_PREDICT_H
 
 #include "comm/transport/sim/sim.h"
+#include "run/auto/conditions.h"
 #include "tools/bench/predict/goodput.h"
 #include "tools/bench/predict/plan.h"
 #include "tools/bench/strategies/job.h"
 
-enum { BENCH_MAX_RANKS = 1 << 24 };
+enum { BENCH_MAX_RANKS = 1 << 24, BENCH_MAX_COLUMNS = 16 };
 
 /* The command line, as text and parsed. */
 typedef struct bench_request {
@@ -20,12 +21,14 @@ typedef struct bench_request {
     uint64_t ranks_per_host; /* 0: not given */
     uint64_t stages;         /* of --pipeline */
     sim net;                 /* of --net or --link */
+    tally_protocol protocol; /* that --link names */
     bench_failure_flags failure_flags;
     bench_failures failure_model; /* between is 0 without --failures */
     json_t *options;              /* of the run that is measured; owned */
     bench_call call;
     strategies_job strategies;
-    bool shows_all; /* every method and column, in place of the four strategies */
+    bool has_strategies; /* the flags describe the job of the four strategies */
+    bool shows_all;      /* every method and column */
 } bench_request;
 
 /* The state of `bench predict` on one rank. */
@@ -37,6 +40,8 @@ typedef struct bench_predictor {
     cli_sizes ranks; /* for which it predicts, ascending */
     json_t *notes;   /* owned: an array of strings */
     json_t *plans;   /* owned: an array of choices of --strategy auto */
+    auto_timings first_timings;
+    cli_column columns[BENCH_MAX_COLUMNS + 1]; /* of the table */
     cli_table table;
 } bench_predictor;
 
@@ -59,6 +64,7 @@ tally_status bench_predict_pipeline(bench_predictor *b);
 
 /* hardware.c: the rates of b->plan.core, and the links of b->cluster. */
 tally_network bench_largest_network(const bench_predictor *b);
+const char *bench_rate_basis(const bench_predictor *b, double given);
 void bench_print_core(const bench_predictor *b);
 void bench_print_links(const bench_predictor *b);
 json_t *bench_describe_links(const bench_predictor *b);

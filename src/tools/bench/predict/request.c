@@ -17,9 +17,10 @@ static tally_status choose_table(bench_request *j)
 {
     const strategies_job *s = &j->strategies;
 
-    j->shows_all |= j->stages > 1 || j->failure_flags.failures ||
-                    !(s->parameters || s->hosts.count || s->html || s->plots ||
-                      (j->call.network.link && !j->rank_words));
+    j->has_strategies = j->stages == 1 && !j->failure_flags.failures &&
+                        (s->parameters || s->hosts.count || s->html || s->plots ||
+                         (j->call.network.link && !j->rank_words));
+    j->shows_all |= !j->has_strategies;
     if (j->shows_all && (s->html || s->plots))
         return TALLY_FAIL(OPTION, "%s for --all, --pipeline or --failures",
                           s->html ? "--html has no page" : "--plots has no plots");
@@ -28,6 +29,7 @@ static tally_status choose_table(bench_request *j)
     if (!j->shows_all && strcmp(j->scaling, "strong") == 0)
         return TALLY_FAIL(OPTION,
                           "for strong scaling give --global-batch-size, or add --all");
+    j->has_strategies &= strcmp(j->scaling, "strong") != 0;
     return TALLY_OK;
 }
 
@@ -80,7 +82,7 @@ static tally_status read_net(bench_request *j)
 static tally_status read_links(bench_request *j)
 {
     const char **text = &j->call.network.link;
-    tally_link_cost link;
+    tally_network net = {0};
 
     if (*text && j->net_words) return TALLY_FAIL(OPTION, "give either --link or --net");
     if (j->net_words && isdigit((unsigned char)*j->net_words)) *text = j->net_words;
@@ -88,9 +90,10 @@ static tally_status read_links(bench_request *j)
     TALLY_TRY(read_net(j));
     if (j->ranks_per_host) j->net.node = j->ranks_per_host;
     if (!*text) return TALLY_OK;
-    TALLY_TRY(tally_link_cost_parse("--link", *text, &link));
-    j->net.alpha = link.alpha;
-    j->net.beta = link.beta;
+    TALLY_TRY(tally_network_parse("--link", *text, &net));
+    j->net.alpha = net.link[TALLY_BETWEEN_NODES].alpha;
+    j->net.beta = net.link[TALLY_BETWEEN_NODES].beta;
+    j->protocol = net.protocol;
     return TALLY_OK;
 }
 

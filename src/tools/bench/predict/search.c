@@ -15,6 +15,7 @@ auto_conditions bench_conditions(const bench_plan *p, const tally_run *request,
                          .job = p->job,
                          .base = auto_is_async(request) ? AUTO_SERVER : AUTO_EXACT,
                          .may_drop_hosts = auto_suits_fewer_hosts(request),
+                         .rates = bench_assumed_rates(p),
                          .timings.load = p->work};
     const double batches = fmax((double)p->run.options->accumulate, 1);
 

@@ -1,7 +1,6 @@
 /* step.c — a step of every exchange, on ranks that are not there.
  *
- *     step       = computing + work + exchange
- *     overlapped = step - what the backward pass hides
+ *     step = computing + work + exchange - what the backward pass hides
  *
  *     computing    a step on one rank; of a share s of its batch (--scaling strong:
  *                  1/n, rounded up to whole samples) so much less as the rates of
@@ -22,6 +21,7 @@
 #include "run/auto/prediction.h"
 #include "run/auto/timing.h"
 #include "run/config/config.h"
+#include "run/config/validation.h"
 #include "run/plan/plan.h"
 #include "run/step_cost.h"
 #include "tools/bench/predict/search.h"
@@ -39,7 +39,10 @@ tally_network bench_network_of(const bench_cluster *c, int ranks)
         sim options = *c->given;
 
         options.ranks = (uint64_t)ranks;
-        return sim_network_of(&options);
+        options.beta *= 1 + c->headers;
+        net = sim_network_of(&options);
+        net.protocol = c->protocol;
+        return net;
     }
     if (ranks == net.ranks && c->node == tally_ranks_per_node(&net)) return net;
     net.ranks = ranks;
@@ -62,11 +65,17 @@ static double compute_of_share(const bench_plan *p, double share)
            bench_load_seconds(&p->load, &p->core, 1);
 }
 
-/* Of the one of so many ranks that has most of the batch which they share. */
-static double compute_of(const bench_plan *p, int ranks)
+double bench_compute_seconds(const bench_plan *p, int ranks)
 {
     return p->strong ? compute_of_share(p, ceil(p->batch / ranks) / p->batch)
                      : p->compute;
+}
+
+/* A given compute time sets the speed of every row. */
+double bench_flops(const bench_plan *p)
+{
+    return p->is_compute_given && p->load.flops > 0 ? p->load.flops / p->compute
+                                                    : p->core.products;
 }
 
 /* Samples of a step of so many ranks. */
@@ -94,16 +103,16 @@ static tally_status cost_of(const bench_plan *p, const bench_cluster *c, int ran
 
     job.options = m->run->options;
     job.network = bench_network_of(c, ranks);
-    job.compute = compute_of(p, ranks);
+    job.compute = bench_compute_seconds(p, ranks);
     job.work = m->work;
     job.serve = m->serve;
-    job.flops = p->core.products;
+    job.flops = bench_flops(p);
     if (p->clock && ranks > 1 && tally_config_is_default("mix", job.options->mix) &&
         tally_spec_provides(&tally_trainer_family, job.options->trainer, "synchronous"))
         return synchronous_cost_of(p, job, cost);
     TALLY_TRY(run_step_cost(job, cost));
     if (!p->strong || cost->workers == ranks || cost->workers == 0) return TALLY_OK;
-    job.compute = compute_of(p, cost->workers);
+    job.compute = bench_compute_seconds(p, cost->workers);
     return run_step_cost(job, cost);
 }
 
@@ -125,10 +134,10 @@ static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
                       .is_lockstep = tally_spec_provides(&tally_trainer_family,
                                                          o->trainer, "synchronous")};
     TALLY_TRY(cost_of(p, c, ranks, m, &s->cost));
-    s->exchange = step_cost_communication(&s->cost).seconds;
     s->work = s->cost.work;
-    s->step = s->cost.compute + s->work + s->exchange;
-    s->overlapped = step_cost_seconds(&s->cost);
+    s->step = step_cost_seconds(&s->cost);
+    s->compute = s->cost.compute;
+    s->workers = s->cost.workers;
     s->batch = s->cost.workers ? samples_of(p, s->cost.workers) / s->cost.workers
                                : (double)NAN;
     s->samples = samples_of(p, s->cost.workers) / s->step;
@@ -138,6 +147,8 @@ static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
     TALLY_TRY(cost_of(p, c, 1, m, &alone));
     if (!s->cost.workers) s->samples = (double)p->job.samples / s->step;
     s->speedup = alone.compute / s->step;
+    s->compute = s->cost.workers ? alone.compute / ranks : s->cost.mean_compute;
+    s->workers = ranks;
     return TALLY_OK;
 }
 
@@ -210,8 +221,10 @@ static bool chooses_batch(const auto_choice *choice)
            strstr(choice->flags, "--accumulate");
 }
 
-tally_status bench_step_of_run(const bench_plan *p, const bench_cluster *c, int ranks,
-                               const bench_method *m, tally_run *planned, bench_step *s)
+/* A step of the run that tally train makes of the request m->run. */
+static tally_status predict_run(const bench_plan *p, const bench_cluster *c, int ranks,
+                                const bench_method *m, tally_run *planned,
+                                bench_step *s)
 {
     bench_method row = *m;
     bench_plan plan = *p;
@@ -225,8 +238,9 @@ tally_status bench_step_of_run(const bench_plan *p, const bench_cluster *c, int 
         row.serve = conditions.job.serve;
     }
     if (p->clock && !(row.work > 0))
-        TALLY_TRY(timing_of_compression(p->clock, planned->options,
-                                        p->job.sizes.weights, &row.work, &row.serve));
+        TALLY_TRY(timing_of_compression(p->clock, bench_assumed_rates(p),
+                                        planned->options, p->job.sizes.weights,
+                                        &row.work, &row.serve));
     row.is_strategy = true;
     if (chooses_batch(&choice)) plan.is_compute_given = false;
     TALLY_TRY(predict_planned(&plan, c, ranks - choice.idle_ranks, &row,
@@ -243,7 +257,66 @@ static tally_status predict_strategy(const bench_plan *p, const bench_cluster *c
     TALLY_TRY(bench_method_request(&p->methods, &row, &request));
     TALLY_TRY(plan_resolve(&request));
     row.run = &request;
-    return bench_step_of_run(p, c, ranks, &row, &planned, s);
+    return predict_run(p, c, ranks, &row, &planned, s);
+}
+
+/* With the data set that --parameters stands for.  The result borrows *facts. */
+static bench_plan with_samples(bench_plan p, const tally_run *request, int ranks,
+                               plan_facts *facts)
+{
+    const uint64_t samples =
+        p.strategies ? strategies_job_samples(p.strategies, request, ranks) : 0;
+
+    if (!samples) return p;
+    *facts = *p.facts;
+    facts->rows = facts->held_out + (double)samples;
+    p.facts = facts;
+    p.job.samples = samples;
+    p.work.rows = (double)samples;
+    return p;
+}
+
+/* A preset of the same name has timed the exchange already. */
+static bench_method method_of_request(const bench_methods *all, const char *name,
+                                      tally_run *request)
+{
+    for (const bench_method *m = all->at; m < all->at + all->count; m++)
+        if (strcmp(m->name, name) == 0 && !tally_config_says(request, "codec"))
+            return (bench_method){
+                .name = name, .run = request, .work = m->work, .serve = m->serve};
+    return (bench_method){.name = name, .run = request};
+}
+
+tally_status bench_step_of_strategy(const bench_plan *p, const bench_cluster *c,
+                                    int ranks, const char *name, tally_run *planned,
+                                    bench_step *s)
+{
+    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    plan_facts facts;
+
+    TALLY_TRY(strategies_job_request(p->strategies, name, ranks, &request));
+    TALLY_TRY(tally_config_check(&request, ranks));
+    const bench_method method = method_of_request(&p->methods, name, &request);
+    const bench_plan plan = with_samples(*p, &request, ranks, &facts);
+
+    return predict_run(&plan, c, ranks, &method, planned, s);
+}
+
+strategies_row bench_row_of(const bench_step *s, const bench_cluster *c, int ranks)
+{
+    const tally_network net = bench_network_of(c, ranks - s->choice.idle_ranks);
+    const tally_transfer sent = step_cost_communication(&s->cost);
+
+    return (strategies_row){.strategy = s->name,
+                            .hosts = bench_network_of(c, ranks).nodes,
+                            .ranks = ranks,
+                            .workers = s->workers,
+                            .payload = net.nodes > 1 ? (sent.bytes - sent.local) *
+                                                           net.ranks / net.nodes
+                                                     : 0,
+                            .step = s->step,
+                            .compute = s->compute,
+                            .choice = &s->choice};
 }
 
 /* With the options that tally train derives on so many ranks. */
@@ -263,6 +336,28 @@ static tally_status predict(const bench_plan *p, const bench_cluster *c, int ran
     return status;
 }
 
+static bool is_compared(const strategies_job *j, const char *name)
+{
+    for (size_t i = 0; j && j->names[i]; i++)
+        if (strcmp(j->names[i], name) == 0) return true;
+    return false;
+}
+
+/* A row that the table of the strategies has too is the same in both. */
+static tally_status predict_row(const bench_plan *p, const bench_cluster *c, int ranks,
+                                const bench_method *m, bench_step *s)
+{
+    __attribute__((cleanup(tally_config_close))) tally_run planned = {0};
+    plan_facts facts;
+
+    if (is_compared(p->strategies, m->name) &&
+        !bench_step_of_strategy(p, c, ranks, m->name, &planned, s))
+        return TALLY_OK;
+    const bench_plan plan = with_samples(*p, m->run, ranks, &facts);
+
+    return predict(&plan, c, ranks, m, s);
+}
+
 static int by_samples(const void *a, const void *b)
 {
     const bench_step *x = a, *y = b;
@@ -280,7 +375,7 @@ int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,
         const bench_method *m = &p->methods.at[k];
 
         if (m->is_hierarchical && !(c->node > 1 && c->node < ranks)) continue;
-        count += predict(p, c, ranks, m, &steps[count]) == TALLY_OK;
+        count += predict_row(p, c, ranks, m, &steps[count]) == TALLY_OK;
         tally_error_clear();
     }
     qsort(steps, (size_t)count, sizeof *steps, by_samples);
@@ -293,7 +388,7 @@ tally_status bench_steps_check(const bench_plan *p, const bench_cluster *c, int 
     char reason[512];
     bench_step step;
 
-    if (!given || !predict(p, c, ranks, given, &step)) return TALLY_OK;
+    if (!given || !predict_row(p, c, ranks, given, &step)) return TALLY_OK;
     snprintf(reason, sizeof reason, "%s", tally_error_sentence());
     return TALLY_FAIL(OPTION, "%s", reason);
 }

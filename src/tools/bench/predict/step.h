@@ -8,19 +8,21 @@
 #include "run/auto/workload.h"
 #include "tools/bench/bench.h"
 #include "tools/bench/predict/methods.h"
+#include "tools/bench/strategies/table.h"
 
 /* So many ranks on each node, and what a message costs between them. */
 typedef struct bench_cluster {
     int node;         /* 0: all on one */
     const sim *given; /* borrowed; NULL: the links are measured */
     tally_network measured;
+    /* Of --link: its protocol, and the share that packet headers add to its bytes. */
+    tally_protocol protocol;
+    double headers;
 } bench_cluster;
 
 /* What a rank computes with: operations a second of large products, bytes a second from
  * memory. */
-typedef struct bench_core {
-    double products, memory;
-} bench_core;
+typedef rank_rates bench_core;
 
 /* What a step on one rank asks of its core: operations, and bytes moved for each sample
  * and for the weights, however few samples there are.  All 0: nobody knows. */
@@ -39,18 +41,23 @@ typedef struct bench_plan {
     bench_core core;
     const plan_facts *facts; /* of `run`; NULL: every row has `batch` */
     bool is_compute_given;   /* for `batch`, which all rows then have */
-    bool is_estimated;       /* the model is too large to build */
-    bool strong;             /* the ranks share one batch; else each has one */
-    tally_run run;           /* that was measured; it owns job.net */
-    tally_comm *alone;       /* of that run; owned */
-    const tally_comm *clock; /* the same; NULL: only gradients take time */
+    bool assumes_rates;      /* nothing is timed; all times follow from `core` */
+    size_t threads;          /* of a rank */
+    const strategies_job *strategies; /* whose rows these include; may be NULL */
+    bool is_estimated;                /* the model is too large to build */
+    bool strong;                      /* the ranks share one batch; else each has one */
+    tally_run run;                    /* that was measured; it owns job.net */
+    tally_comm *alone;                /* of that run; owned */
+    const tally_comm *clock;          /* the same; NULL: only gradients take time */
     struct auto_timings *first_timings; /* of a search, for later ones; may be NULL */
 } bench_plan;
 
 /* Seconds of a step by one exchange; samples a second, of all ranks. */
 typedef struct bench_step {
     const char *name;
-    double exchange, work, step, overlapped, samples;
+    double work, step, samples;
+    double compute; /* as a mean over the workers */
+    int workers;    /* the ranks that compute */
     double batch;   /* samples of a worker */
     double speedup; /* over one rank */
     step_cost cost;
@@ -60,17 +67,31 @@ typedef struct bench_step {
 
 tally_network bench_network_of(const bench_cluster *c, int ranks);
 
+static inline const rank_rates *bench_assumed_rates(const bench_plan *p)
+{
+    return p->assumes_rates ? &p->core : NULL;
+}
+
+/* The seconds for which the busiest of so many ranks computes in a step. */
+double bench_compute_seconds(const bench_plan *p, int ranks);
+
+/* The FLOP/s of ADMM, whose step is no gradient. */
+double bench_flops(const bench_plan *p);
+
 /* Seconds that a core would need for so much of a batch by its rates alone. */
 double bench_load_seconds(const bench_load *l, const bench_core *core, double share);
 
 /* A given compute time is that of the batch which tally train derives on so many ranks. */
 tally_status bench_plan_fix_batch(bench_plan *p, const bench_cluster *c, int ranks);
 
-/* A step of the run that tally train makes of the request m->run.  *planned <- its options, which
- * the caller closes, after a failure too. */
-tally_status bench_step_of_run(const bench_plan *p, const bench_cluster *c, int ranks,
-                               const bench_method *m, tally_run *planned,
-                               bench_step *s);
+/* A step of a strategy of p->strategies.  *planned <- the options of its run, which the caller closes,
+ * after a failure too. */
+tally_status bench_step_of_strategy(const bench_plan *p, const bench_cluster *c,
+                                    int ranks, const char *name, tally_run *planned,
+                                    bench_step *s);
+
+/* The row borrows from s, and has neither options nor layers. */
+strategies_row bench_row_of(const bench_step *s, const bench_cluster *c, int ranks);
 
 /* All methods that suit so many ranks, fastest first, but full-batch trainers last: how many. */
 int bench_steps(const bench_plan *p, const bench_cluster *c, int ranks,

@@ -56,7 +56,7 @@ static tally_status open_candidate(scaling_request *r, const char *entry,
 {
     TALLY_TRY(bench_candidate_read(x, &r->call, entry));
     if (cli_network_may_simulate(&x->given))
-        TALLY_TRY(cli_network_use_cpu_clock(&x->given));
+        TALLY_TRY(cli_network_use_cpu_clock(&r->call.network, &x->given));
     TALLY_TRY(bench_candidate_resolve(x, &r->call, true));
     TALLY_TRY(x->refusal);
     const tally_config *o = x->given.options;

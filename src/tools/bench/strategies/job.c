@@ -136,13 +136,30 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
     return plan_resolve(request);
 }
 
-/* Each frame has headers of Ethernet, IP and TCP.  An acknowledgement is as long, and follows every
- * second frame, or on a faster link the frames of about a millisecond. */
-double strategies_header_factor(const strategies_job *j, double beta)
+json_t *strategies_job_options(const strategies_job *j)
 {
-    static const double header = 66, segment = 1448;
+    const tally_run *request = &j->request;
+    tally_config o = *request->options;
 
-    return j->bare
-               ? 1
-               : 1 + header / segment + header * fmin(1 / (2 * segment), beta / 1e-3);
+    o.warmup = 0; /* a derived one may exceed the steps of one rank */
+    json_t *options = tally_config_json(&o);
+
+    if (o.global_batch && !tally_config_says(request, "batch"))
+        json_object_del(options, "batch");
+    if (o.global_batch && !tally_config_says(request, "accumulate"))
+        json_object_del(options, "accumulate");
+    return options;
+}
+
+/* Each frame has headers of Ethernet, IP and TCP.  An acknowledgement is as long, and follows every
+ * second frame, or on a faster link the frames of about a millisecond.  RDMA has InfiniBand's packets. */
+double strategies_header_factor(const strategies_job *j, const tally_network *net)
+{
+    static const double header = 66, segment = 1448, rdma_header = 26,
+                        rdma_packet = 4096;
+    const double beta = tally_network_healthy(net).link[TALLY_BETWEEN_NODES].beta;
+
+    if (j->bare || net->nodes == 1) return 1;
+    if (!tally_network_uses_tcp(net)) return 1 + rdma_header / rdma_packet;
+    return 1 + header / segment + header * fmin(1 / (2 * segment), beta / 1e-3);
 }

@@ -3,6 +3,8 @@
 #ifndef TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
 #define TALLY_TOOLS_BENCH_STRATEGIES_JOB_H
 
+#include "comm/network.h"
+#include "tools/bench/bench.h"
 #include "tools/bench/html/html.h"
 
 enum { STRATEGIES_MAX = 4, STRATEGIES_HIDDEN_LAYERS = 8, STRATEGIES_STEPS = 1000 };
@@ -47,7 +49,10 @@ tally_status strategies_job_request(const strategies_job *j, const char *name,
 uint64_t strategies_job_samples(const strategies_job *j, const tally_run *request,
                                 int ranks);
 
-/* The bytes on a link of beta seconds per byte, for each byte of a long message. */
-double strategies_header_factor(const strategies_job *j, double beta);
+/* The options of the run that stands for one rank's computation.  The caller owns them.  NULL: see the error. */
+json_t *strategies_job_options(const strategies_job *j);
+
+/* The bytes on a link between the hosts, for each byte of a long message. */
+double strategies_header_factor(const strategies_job *j, const tally_network *net);
 
 #endif

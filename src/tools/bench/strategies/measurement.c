@@ -5,11 +5,11 @@
 
 #include "comm/measurement.h"
 
-#include "base/declaration.h"
-#include "base/option.h"
 #include "base/scalar.h"
 #include "comm/collective/blocking.h"
+#include "comm/subset.h"
 #include "comm/transport/sim/sim.h"
+#include "kernels/gemm/gemm.h"
 #include "run/auto/auto.h"
 #include "run/auto/hosts.h"
 #include "run/config/config.h"
@@ -22,6 +22,7 @@
 #include "tools/bench/html/html.h"
 #include "tools/bench/rounds.h"
 #include "tools/bench/scaling/subset.h"
+#include "tools/bench/strategies/nap.h"
 #include "tools/bench/strategies/table.h"
 #include "tools/console/plugin/flag.h"
 
@@ -44,28 +45,18 @@ typedef struct bench {
     tally_comm *comm;
     strategies_table table; /* complete on rank 0 */
     strategies_row row;     /* that is being measured */
-    size_t weights;
+    strategies_nap nap;     /* on its hosts; zero without --compute */
+    bool sleeps;            /* its trainer does */
+    size_t weights, threads;
 } bench;
 
-/* A trainer that takes gradients sleeps for --compute.  The FLOP clock then charges nothing else. */
-static tally_status set_compute(const char *seconds, tally_run *request)
-{
-    if (!seconds ||
-        !tally_options_find(
-            tally_spec_member(&tally_trainer_family, request->options->trainer), "nap"))
-        return TALLY_OK;
-    TALLY_TRY(tally_run_set(request, "trainer.nap", seconds));
-    TALLY_TRY(tally_run_set(request, "trainer.flops", "1e18"));
-    return plan_resolve(request);
-}
-
-static tally_status set_options(const bench *b, int ranks, tally_run *run)
+static tally_status set_options(bench *b, int ranks, tally_run *run)
 {
     __attribute__((cleanup(tally_config_close))) tally_run request = {0};
     const strategies_job *j = &b->job->strategies;
 
     TALLY_TRY(strategies_job_request(j, b->row.strategy, ranks, &request));
-    TALLY_TRY(set_compute(j->compute_text, &request));
+    TALLY_TRY(strategies_nap_set(b->nap, &request, &b->sleeps));
     TALLY_TRY(tally_config_check(&request, ranks));
     TALLY_TRY(request_hand_over(&request, run, NULL));
     auto_allow_fewer_hosts(run);
@@ -104,13 +95,27 @@ static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
     row.options = run->options;
     row.choice = auto_choice_of(run);
     strategies_add(&b->table, &row);
+    if (b->job->strategies.compute_text && !b->sleeps)
+        strategies_assume(&b->table,
+                          "warning: %s on %d hosts does not follow --compute: %s",
+                          row.strategy, row.hosts,
+                          b->nap.seconds > 0 ? "its trainer cannot sleep"
+                                             : "a step takes longer here");
+    b->threads = run->options->threads ? (size_t)run->options->threads
+                                       : tally_gemm_thread_count();
     b->weights = tally_max(b->weights, run->f->layout.length);
     return TALLY_OK;
 }
 
 static tally_status measure_on(bench *b, int hosts)
 {
-    for (const char *const *name = b->job->strategies.names; *name; name++) {
+    const strategies_job *j = &b->job->strategies;
+    const int first = j->hosts.count ? (int)j->hosts.at[0] : hosts;
+
+    if (j->compute_text)
+        TALLY_TRY(strategies_nap_measure(b->comm, j, subset_count_ranks(b->comm, first),
+                                         subset_count_ranks(b->comm, hosts), &b->nap));
+    for (const char *const *name = j->names; *name; name++) {
         b->row = (strategies_row){*name, hosts};
         const tally_status status =
             bench_subset_run(b->comm, hosts, b->job->call.failure, measure_row, b);
@@ -130,8 +135,9 @@ static tally_status report(bench *b)
     strategies_assume_model(&b->table, b->weights);
     strategies_assume(&b->table, "compute: %s%s%s%s",
                       sim_counts_flops(b->comm) ? "counted in FLOPs" : "timed here",
-                      compute ? "; a gradient sleeps for " : "", compute ? compute : "",
-                      compute ? " s" : "");
+                      compute ? "; sleep extends a step of one rank to " : "",
+                      compute ? compute : "", compute ? " s" : "");
+    strategies_assume_threads(&b->table, b->threads);
     if (b->comm->nodes > 1)
         strategies_assume_links(&b->table, html_text(b->table.result, "basis"));
     else
@@ -149,6 +155,7 @@ static tally_status run(bench *b)
     TALLY_TRY(tally_agree(c, bench_subset_check(c, &j->hosts)));
     TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check((html_output){j->html, j->plots})
                                           : TALLY_OK));
+    TALLY_TRY(tally_agree(c, tally_comm_explore(c)));
     if (!j->hosts.count) TALLY_TRY(measure_on(b, bench_subset_hosts(c)));
     for (size_t i = 0; i < j->hosts.count; i++)
         TALLY_TRY(measure_on(b, (int)j->hosts.at[i]));
@@ -179,7 +186,7 @@ static tally_status read_values(void *context, const tally_run *given)
     TALLY_TRY(strategies_job_read(&j->strategies, &j->call, given));
     TALLY_TRY(cli_network_simulate(&j->call.network, request));
     if (cli_network_may_simulate(request) && !j->strategies.bare)
-        TALLY_TRY(cli_network_use_cpu_clock(request));
+        TALLY_TRY(cli_network_use_cpu_clock(&j->call.network, request));
     TALLY_TRY(plan_resolve(request));
     j->call.comm = request->options->comm;
     return bench_check_steps(request->options);
@@ -213,7 +220,7 @@ tally_status bench_strategies(cli_failure *failure, int count, char *const *word
     const cli_flag flags[] = {
         STRATEGIES_FLAGS(j.strategies, j.call),
         {.name = "compute", .text = &j.strategies.compute_text, .value = "X", .unaliased = true,
-         .help = "seconds for which a gradient sleeps, to stand for a slower model"},
+         .help = "seconds of a step on one rank, as in tally bench predict; sleep fills them"},
         {.name = "bare", .set = &j.strategies.bare,
          .help = "add no packet headers; on simulated hosts, count FLOPs and not CPU time"},
         {.name = "repeats", .text = &j.repeat_text, .value = "N",

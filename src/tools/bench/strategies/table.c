@@ -28,6 +28,7 @@ enum { WIDTH = 100, METHOD_MAX = 96, LINK_MAX = 96 };
 static const char *const legend[] = {
     "exchange: the time of a step in which a worker does not compute, but encodes, serves or waits",
     "efficiency: the share of all ranks' time in which they compute",
+    "idle: the hosts that do not train",
     "The strategies learn differently from a step: compare that with tally bench train --target."};
 
 strategies_table strategies_table_open(const strategies_job *job,
@@ -101,6 +102,32 @@ static const char *describe_link(tally_link_cost link, char text[LINK_MAX])
     return text;
 }
 
+void strategies_assume_threads(strategies_table *t, size_t threads)
+{
+    json_object_set_new(t->result, "threads", json_integer((json_int_t)threads));
+    strategies_assume(t, "threads: %zu per rank%s", threads,
+                      t->job->request.options->threads ? "" : " (see --threads)");
+}
+
+const char *strategies_transport(const tally_network *net)
+{
+    return tally_network_uses_tcp(net) ? "tcp" : "rdma";
+}
+
+const char *strategies_describe_transport(const strategies_job *job,
+                                          const tally_network *net)
+{
+    if (job->bare)
+        return "transport: no packet headers and no CPU time, for TCP and RDMA alike (--bare)";
+    if (tally_network_uses_tcp(net))
+        return net->protocol
+                   ? "transport: TCP, on one thread of each rank"
+                   : "transport: TCP, on one thread of each rank (assumed from the latency; see --link)";
+    return net->protocol
+               ? "transport: RDMA, without CPU time"
+               : "transport: RDMA, without CPU time (assumed from the latency; see --link)";
+}
+
 void strategies_assume_links(strategies_table *t, const char *basis)
 {
     const tally_network *net = &t->network;
@@ -111,6 +138,8 @@ void strategies_assume_links(strategies_table *t, const char *basis)
         t, "links: %s (%s), with %d rank%s per host",
         describe_link(tally_network_healthy(net).link[TALLY_BETWEEN_NODES], text),
         basis, ranks, tally_text_plural((uint64_t)ranks));
+    json_object_set_new(t->result, "transport", json_string(strategies_transport(net)));
+    strategies_assume(t, "%s", strategies_describe_transport(t->job, net));
     if (net->slow.count)
         strategies_assume(t, "slow link: host %s has %s%s", net->slow.name,
                           describe_link(net->link[TALLY_BETWEEN_NODES], text),
@@ -124,9 +153,16 @@ void strategies_assume_links(strategies_table *t, const char *basis)
 
 static double header_factor(const strategies_table *t)
 {
-    if (t->network.nodes == 1) return 1;
-    return strategies_header_factor(
-        t->job, tally_network_healthy(&t->network).link[TALLY_BETWEEN_NODES].beta);
+    return strategies_header_factor(t->job, &t->network);
+}
+
+strategies_figures strategies_figures_of(const strategies_row *row)
+{
+    const double compute = fmin(row->compute, row->step);
+
+    return (strategies_figures){
+        row->step - compute, row->workers * compute / (row->ranks * row->step),
+        row->choice->idle_ranks ? row->hosts - row->choice->hosts : 0};
 }
 
 /* Appends the key of a spec between two texts, unless it is missing or 0. */
@@ -228,21 +264,20 @@ static void explain_method(strategies_table *t, const strategies_row *row)
 
 void strategies_add(strategies_table *t, const strategies_row *row)
 {
-    const double compute = fmin(row->compute, row->step);
+    const strategies_figures figures = strategies_figures_of(row);
     char method[METHOD_MAX] = "";
 
     append(t, "rows",
-           json_pack("{s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s}", "hosts",
+           json_pack("{s:i s:i s:i s:i s:s s:o s:o s:o s:o s:o s:s s:s}", "hosts",
                      row->hosts, "ranks", row->ranks, "training_hosts",
-                     row->choice->idle_ranks ? row->choice->hosts : row->hosts,
+                     row->hosts - figures.idle_hosts, "idle_hosts", figures.idle_hosts,
                      "strategy", row->strategy, "bytes_per_host",
                      cli_json_number(row->payload * header_factor(t)),
                      "payload_per_host", cli_json_number(row->payload), "exchange_ms",
-                     cli_json_number(1e3 * (row->step - compute)), "step_ms",
+                     cli_json_number(1e3 * figures.exchange), "step_ms",
                      cli_json_number(1e3 * row->step), "efficiency",
-                     cli_json_number(row->workers * compute / (row->ranks * row->step)),
-                     "method", abbreviate_method(row, method), "flags",
-                     row->choice->flags));
+                     cli_json_number(figures.efficiency), "method",
+                     abbreviate_method(row, method), "flags", row->choice->flags));
     explain_method(t, row);
     if (row->choice->idle_ranks)
         append(
@@ -296,15 +331,17 @@ static void print_text(const json_t *result)
 
     printf("The %s cost of a training step\n", html_text(result, "basis"));
     print_lines(stdout, json_object_get(result, "assumptions"));
-    puts("\nhosts  strategy   bytes/host  exchange ms    step ms  efficiency  method");
+    puts(
+        "\nhosts  strategy   bytes/host exchange ms   step ms efficiency idle  method");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
 
-        printf("%5.0f  %-10s %10s  %11.1f %10.1f  %10.2f  %s\n",
+        printf("%5.0f  %-10s %10s %11.1f %9.1f %10.2f %4.0f  %s\n",
                html_number(row, "hosts"), html_text(row, "strategy"),
                cli_scaled(html_number(row, "bytes_per_host"), "B", bytes),
                html_number(row, "exchange_ms"), html_number(row, "step_ms"),
-               html_number(row, "efficiency"), html_text(row, "method"));
+               html_number(row, "efficiency"), html_number(row, "idle_hosts"),
+               html_text(row, "method"));
     }
     putchar('\n');
     print_lines(stdout, json_object_get(result, "notes"));

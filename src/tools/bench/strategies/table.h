@@ -19,6 +19,20 @@ typedef struct strategies_row {
     const auto_choice *choice;
 } strategies_row;
 
+/* What follows from a row, in every table. */
+typedef struct strategies_figures {
+    double exchange; /* seconds */
+    double efficiency;
+    int idle_hosts;
+} strategies_figures;
+
+strategies_figures strategies_figures_of(const strategies_row *row);
+
+/* "tcp" or "rdma"; and a line that says what that costs and why it is assumed. */
+const char *strategies_transport(const tally_network *net);
+const char *strategies_describe_transport(const strategies_job *job,
+                                          const tally_network *net);
+
 typedef struct strategies_table {
     const strategies_job *job;
     const bench_call *call;
@@ -35,6 +49,7 @@ void strategies_table_close(strategies_table *t);
 /* These add to the assumptions, which stand above the rows. */
 void strategies_assume(strategies_table *t, const char *format, ...) TALLY_PRINTF(2, 3);
 void strategies_assume_model(strategies_table *t, size_t weights);
+void strategies_assume_threads(strategies_table *t, size_t threads);
 void strategies_assume_links(strategies_table *t, const char *basis);
 
 void strategies_add(strategies_table *t, const strategies_row *row);

@@ -93,13 +93,30 @@ static tally_status set_key(tally_run *run, const char *flag, const char *key, d
     return tally_run_set(run, name, value);
 }
 
+/* The CPU clock charges for TCP, which a link with RDMA does not use. */
+static tally_status set_protocol(tally_run *run, const char *text)
+{
+    static const char *const keys[] = {"tcp_message", "tcp_byte", "tcp_headers"};
+    const char *clock = value_of_key(run, "clock");
+    tally_network net = {0};
+
+    TALLY_TRY(tally_network_parse("--link", text, &net));
+    if (tally_network_uses_tcp(&net) || !clock || strncmp(clock, "cpu", 3) != 0)
+        return TALLY_OK;
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (net.protocol || !cli_network_gives_key(run, keys[i]))
+            TALLY_TRY(set_key(run, "link", keys[i], 0));
+    return TALLY_OK;
+}
+
 static tally_status set_link(tally_run *run, const char *text)
 {
     tally_link_cost link;
 
     TALLY_TRY(tally_link_cost_parse("--link", text, &link));
     TALLY_TRY(set_key(run, "link", "alpha", link.alpha));
-    return set_key(run, "link", "beta", link.beta);
+    TALLY_TRY(set_key(run, "link", "beta", link.beta));
+    return set_protocol(run, text);
 }
 
 static tally_status set_hosts(tally_run *run, size_t hosts)
@@ -160,10 +177,10 @@ tally_status cli_network_apply(const cli_network *n, tally_run *run)
     return cli_network_simulate(&rest, run);
 }
 
-tally_status cli_network_use_cpu_clock(tally_run *run)
+tally_status cli_network_use_cpu_clock(const cli_network *n, tally_run *run)
 {
     TALLY_TRY(select_simulator(run));
-    return cli_network_gives_key(run, "clock")
-               ? TALLY_OK
-               : tally_run_set(run, "comm.clock", "cpu");
+    if (cli_network_gives_key(run, "clock")) return TALLY_OK;
+    TALLY_TRY(tally_run_set(run, "comm.clock", "cpu"));
+    return n->link ? set_protocol(run, n->link) : TALLY_OK;
 }

@@ -19,7 +19,7 @@ typedef struct cli_network {
     {.name = "link",                                                                   \
      .text = &(network).link,                                                          \
      .value = "LINK",                                                                  \
-     .help = "bandwidth and one-way latency of each host: 10gbit,25us"},               \
+     .help = "bandwidth, one-way latency and optionally tcp or rdma: 10gbit,25us"},    \
     {                                                                                  \
         .name = "ranks-per-host", .text = &(network).ranks_per_host, .value = "N",     \
         .help = "ranks that share the link of a simulated host (1)"                    \
@@ -56,6 +56,6 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run);
 tally_status cli_network_apply(const cli_network *n, tally_run *run);
 
 /* Selects the simulator, with the CPU clock unless another is given. */
-tally_status cli_network_use_cpu_clock(tally_run *run);
+tally_status cli_network_use_cpu_clock(const cli_network *n, tally_run *run);
 
 #endif
