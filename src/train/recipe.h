@@ -74,7 +74,7 @@ void rounds_choose_last(recipe *r);
 /* preset: the steps of a round in the strategy. */
 void rounds_adapt(recipe *r, double preset);
 
-/* ---- admm/recipe.c: for pdADMM ---- */
+/* ---- admm/plan/recipe.c: for pdADMM ---- */
 
 /* Whether a given key was chosen for the trainer's own defaults of the others.  accepts_near: not
  * if it is within a factor of 2 of the recipe's value. */

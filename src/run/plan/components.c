@@ -6,7 +6,7 @@
 #include "base/option.h"
 #include "base/spec/pairs.h"
 #include "run/plan/job.h"
-#include "train/admm/layout.h"
+#include "train/admm/plan/layout.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 
 #include "run/config/derived.h"
 #include "run/plan/facts.h"
-#include "train/admm/layout.h"
+#include "train/admm/plan/layout.h"
 #include "train/recipe.h"
 
 typedef enum recipe_kind {

@@ -9,7 +9,7 @@
 #include "run/plan/scaling.h"
 #include "run/plan/sparse.h"
 #include "run/plan/table/length.h"
-#include "train/admm/layout.h"
+#include "train/admm/plan/layout.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 
 #include "train/recipe.h"
 
-#include "train/admm/layout.h"
+#include "train/admm/plan/layout.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  * cost model compares the layouts that divide the layers.  The choice changes the rounding, so it assumes
  * fixed links and processors: no timing may change a run's bits. */
 
-#include "train/admm/layout.h"
+#include "train/admm/plan/layout.h"
 
 #include "model/net.h"
 #include "train/admm/admm.h"

@@ -1,7 +1,7 @@
 /* layout.h — the parts of pdADMM's recipe that depend on the sizes of the job. */
 
-#ifndef TALLY_TRAIN_ADMM_LAYOUT_H
-#define TALLY_TRAIN_ADMM_LAYOUT_H
+#ifndef TALLY_TRAIN_ADMM_PLAN_LAYOUT_H
+#define TALLY_TRAIN_ADMM_PLAN_LAYOUT_H
 
 #include "train/recipe.h"
 
