@@ -97,6 +97,12 @@ for job in ("--data digits --model mlp:hidden=8192x8192x8192x8192 --pipeline 4",
     dry = dry_run(job, 4, FAST)
     assert "was not built" in dry and re.search(r"expected time: .* on one host", dry), dry
 
+# The steps of ADMM are the iterations of its growth stages, whether or not the model is built.
+for method, steps in ("pdadmm", 40), ("pdadmm --recipe fixed", 150), ("dladmm --trainer.iterations 7", 7):
+    job = f"--data digits --model mlp:hidden=16384x16384 --strategy {method}"
+    said = [dry_run(f"{job} {flags}", 2, FAST) for flags in ("", f"--steps {steps}")]
+    assert "was not built" in said[0] and len({re.search(r"expected time: .*", text)[0] for text in said}) == 1, said
+
 # A run that is slower than one host warns, unless it takes a few seconds.
 for text in check(f"{DEEP} --epochs 2", "--pipeline 4", "alpha=0.02,beta=8e-6"):
     assert "warning: the expected speedup" in (text if isinstance(text, str) else text["said"]), text

@@ -14,6 +14,7 @@
 #include "run/setup/buckets.h"
 #include "run/setup/setup.h"
 #include "run/setup/sparse.h"
+#include "train/admm/driver.h"
 #include "train/learner/byzantine.h"
 
 #include <stdlib.h>
@@ -141,7 +142,9 @@ tally_status run_describe_optimization(tally_run *run)
 
     TALLY_TRY(open_length(run, rule));
     TALLY_TRY(run_choose_row_updates(run));
-    return open_schedule(run);
+    TALLY_TRY(open_schedule(run));
+    return tally_provides(&run->trainer->about, NULL, "full_batch") ? admm_describe(run)
+                                                                    : TALLY_OK;
 }
 
 tally_status run_open_optimization(tally_run *run)

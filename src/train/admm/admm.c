@@ -218,6 +218,13 @@ static tally_status check_method(const admm_options *o)
         admm_method_of(o)->name);
 }
 
+static void set_length(tally_run *run, const admm_options *o, const admm_growth *plan)
+{
+    run->steps_per_epoch = o->every;
+    run->sampler.batch = run->sampler.train_count; /* a step takes all rows */
+    if (run->options->steps == 0) run->steps = plan->begins[plan->stages];
+}
+
 static tally_status open(tally_run *run)
 {
     admm_driver *l = calloc(1, sizeof *l);
@@ -235,9 +242,21 @@ static tally_status open(tally_run *run)
     l->after_step = run->after_step;
     run->snapshot = admm_snapshot;
     run->score = admm_score;
-    run->steps_per_epoch = l->options.every;
-    run->sampler.batch = run->sampler.train_count; /* a step takes all rows */
-    if (run->options->steps == 0) run->steps = l->plan.begins[l->plan.stages];
+    set_length(run, &l->options, &l->plan);
+    return TALLY_OK;
+}
+
+tally_status admm_describe(tally_run *run)
+{
+    const admm_options o = options_of(run);
+    admm_shape shapes[ADMM_LAYERS_MOST];
+    admm_growth plan;
+    size_t count;
+
+    TALLY_TRY(check_method(&o));
+    TALLY_TRY(admm_read_net(&(admm){.o = &o, .net = &run->net}, shapes, &count));
+    admm_plan_growth(&plan, &o, shapes, count);
+    set_length(run, &o, &plan);
     return TALLY_OK;
 }
 
