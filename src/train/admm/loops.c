@@ -13,58 +13,72 @@ enum { SUM_LANES = 8 };
 
 /* ---- sums ---- */
 
-static double add_lanes(const double *lane)
-{
-    double sum = 0;
+typedef double sum_term(const tally_real *u, const tally_real *a, const tally_real *b,
+                        size_t i);
 
+/* The terms of several rounds of lanes are computed together, which fills the widest registers. */
+static inline __attribute__((always_inline)) double sum_of(sum_term *term, size_t count,
+                                                           const tally_real *u,
+                                                           const tally_real *a,
+                                                           const tally_real *b)
+{
+    enum { TERMS = 2 * SUM_LANES };
+
+    double lane[SUM_LANES] = {0}, sum = 0;
+    size_t i = 0;
+
+    for (; i + TERMS <= count; i += TERMS) {
+        double terms[TERMS];
+
+        for (size_t k = 0; k < TERMS; k++)
+            terms[k] = term(u, a, b, i + k);
+        for (size_t first = 0; first < TERMS; first += SUM_LANES)
+            for (size_t k = 0; k < SUM_LANES; k++)
+                lane[k] += terms[first + k];
+    }
+    for (; i < count; i++)
+        lane[i % SUM_LANES] += term(u, a, b, i);
     for (size_t k = 0; k < SUM_LANES; k++)
         sum += lane[k];
     return sum;
 }
 
-static double dot(size_t count, const tally_real *a, const tally_real *b)
+static inline double dot_term(const tally_real *u, const tally_real *a,
+                              const tally_real *b, size_t i)
 {
-    double lane[SUM_LANES] = {0};
-    size_t i = 0;
-
-    for (; i + SUM_LANES <= count; i += SUM_LANES)
-        for (size_t k = 0; k < SUM_LANES; k++)
-            lane[k] += (double)a[i + k] * (double)b[i + k];
-    for (; i < count; i++)
-        lane[i % SUM_LANES] += (double)a[i] * (double)b[i];
-    return add_lanes(lane);
+    (void)u;
+    return (double)a[i] * (double)b[i];
 }
 
-static double square(double x)
+static inline double distance_term(const tally_real *u, const tally_real *a,
+                                   const tally_real *b, size_t i)
 {
-    return x * x;
+    const double difference = (double)a[i] - (double)b[i];
+
+    (void)u;
+    return difference * difference;
+}
+
+static inline double lean_term(const tally_real *u, const tally_real *a,
+                               const tally_real *b, size_t i)
+{
+    return (double)u[i] * ((double)a[i] - (double)b[i]);
+}
+
+static double dot(size_t count, const tally_real *a, const tally_real *b)
+{
+    return sum_of(dot_term, count, NULL, a, b);
 }
 
 static double distance(size_t count, const tally_real *a, const tally_real *b)
 {
-    double lane[SUM_LANES] = {0};
-    size_t i = 0;
-
-    for (; i + SUM_LANES <= count; i += SUM_LANES)
-        for (size_t k = 0; k < SUM_LANES; k++)
-            lane[k] += square((double)a[i + k] - (double)b[i + k]);
-    for (; i < count; i++)
-        lane[i % SUM_LANES] += square((double)a[i] - (double)b[i]);
-    return add_lanes(lane);
+    return sum_of(distance_term, count, NULL, a, b);
 }
 
 static double lean(size_t count, const tally_real *u, const tally_real *a,
                    const tally_real *b)
 {
-    double lane[SUM_LANES] = {0};
-    size_t i = 0;
-
-    for (; i + SUM_LANES <= count; i += SUM_LANES)
-        for (size_t k = 0; k < SUM_LANES; k++)
-            lane[k] += (double)u[i + k] * ((double)a[i + k] - (double)b[i + k]);
-    for (; i < count; i++)
-        lane[i % SUM_LANES] += (double)u[i] * ((double)a[i] - (double)b[i]);
-    return add_lanes(lane);
+    return sum_of(lean_term, count, u, a, b);
 }
 
 /* Four rows a turn: a sum is read and written once for four additions in order. */

@@ -71,7 +71,7 @@ static void newton(row *r)
     for (int k = 0; k < NEWTON_MOST; k++, before = steepest) {
         double slope = direction(r, &steepest), t = 1, f_next = f;
 
-        if (steepest < 1e-9 && steepest > before / 2) return;
+        if (steepest < 1e-14 || (steepest < 1e-9 && steepest > before / 2)) return;
         for (;; t /= 2) {
             for (size_t i = 0; i < r->classes; i++)
                 r->next[i] = r->z[i] + t * r->d[i];

@@ -18,7 +18,7 @@
 
 #include <string.h>
 
-enum { BLOCK_ROWS = 256 };
+enum { BLOCK_ROWS = 256, PANELS = 4, PANEL_UNIT = 128 };
 
 static const double damping = 0.01;
 
@@ -77,6 +77,32 @@ static void center_rows(const void *context, size_t first, size_t end)
                 c.l->p[(c.first_row + i) * in + j] - c.l->mean[j];
 }
 
+/* Adds these centered rows to the lower triangle of l->inverse, in panels that reach the diagonal. */
+static void add_lower_triangle(const admm *a, const admm_layer *l, tally_span rows)
+{
+    const size_t each = tally_divide_up(l->in, PANELS * PANEL_UNIT) * PANEL_UNIT;
+
+    for (size_t first = 0; first < l->in; first += each) {
+        const size_t end = tally_min(first + each, l->in);
+        tally_gemm g =
+            tally_gemm_of(TALLY_TN, (tally_product){end - first, end, rows.count},
+                          a->centered + first, a->centered, l->inverse + first * l->in);
+
+        g.row_a = g.row_b = g.row_c = l->in;
+        g.add = rows.first > 0;
+        tally_gemm_share(&g);
+    }
+}
+
+static void mirror_rows(const void *context, size_t first, size_t end)
+{
+    const admm_layer *l = context;
+
+    for (size_t i = first; i < end; i++)
+        for (size_t j = i + 1; j < l->in; j++)
+            l->inverse[i * l->in + j] = l->inverse[j * l->in + i];
+}
+
 /* l->inverse <- C */
 static tally_status compute_covariance(admm *a, const admm_layer *l)
 {
@@ -84,9 +110,9 @@ static tally_status compute_covariance(admm *a, const admm_layer *l)
         const size_t rows = tally_min(a->n - first, BLOCK_ROWS);
 
         tally_share_range(rows, l->in, center_rows, &(layer_job){a, l, first});
-        tally_gemm_tn((tally_product){l->in, l->in, rows}, a->centered, a->centered,
-                      first > 0, l->inverse);
+        add_lower_triangle(a, l, (tally_span){first, rows});
     }
+    tally_share_range(l->in, l->in, mirror_rows, l);
     return admm_sum_values(a, l->inverse, l->in * l->in);
 }
 
@@ -172,7 +198,7 @@ static void measure_fits(const void *context, size_t first, size_t end)
 
 double admm_precondition(const admm *a, const admm_layer *l)
 {
-    enum { MAX_ROWS = 4096 };
+    enum { MAX_ROWS = 2048 };
 
     double fit = 0, of_row[MAX_ROWS];
 
@@ -182,11 +208,11 @@ double admm_precondition(const admm *a, const admm_layer *l)
     else
         tally_vector_copy(l->gradient, l->out * l->in, l->direction);
     tally_share_range(l->out, l->in, find_bias_direction, &(layer_job){a, l});
-    tally_gemm_nt((tally_product){a->n, l->out, l->in}, l->p, l->direction, false,
-                  l->gw);
     for (size_t first = 0; first < a->n; first += MAX_ROWS) {
         const size_t rows = tally_min(a->n - first, MAX_ROWS);
 
+        tally_gemm_nt((tally_product){rows, l->out, l->in}, l->p + first * l->in,
+                      l->direction, false, l->gw + first * l->out);
         tally_share_range(rows, l->out, measure_fits,
                           &(layer_job){a, l, first, of_row});
         for (size_t i = 0; i < rows; i++)
