@@ -85,6 +85,7 @@ typedef struct admm_layer {
 
     /* Workspace of its steps: those of the admm, unless layers step together. */
     tally_real *g, *gw, *gradient, *trial;
+    void *codes; /* of a quantized step of p that stays on this rank */
     admm_phase phase;
 
     /* preconditioner.c: m, H (NULL: the identity), D and D m. */
@@ -195,6 +196,7 @@ struct admm {
     admm_scalars *scalars;                /* part of the state */
     tally_codec grid;                     /* open when something is quantised */
     void *codes;                          /* room for rounding */
+    void *start_codes;                    /* of a new layer's q, with quantize=change */
     admm_wire p_down, p_up, q_up, q_down; /* p to the rank below, from above; q ... */
     tally_request *weight_requests;       /* owned: two for each rank, of weights.c */
     tally_real *r, *g, *gw; /* room: n × out, n × in, n × out of the widest */
@@ -219,6 +221,12 @@ struct admm {
     char (*names)[TALLY_NAME_MOST]; /* owned */
     admm_bytes *counted; /* borrowed; if set, arrays are counted instead of allocated */
 };
+
+/* Whether the layer below is another rank's. */
+static inline bool admm_is_first(const admm *a, const admm_layer *l)
+{
+    return a->first > 0 && a->chain[a->first] == l;
+}
 
 /* ---- methods.c: methods and ranks ---- */
 
@@ -280,6 +288,16 @@ static inline stage_quantizer admm_quantizer(const admm_options *o, size_t rows,
                                              size_t width)
 {
     return (stage_quantizer){.rows = rows, .width = width, .bits = (unsigned)o->bits};
+}
+
+/* Of the first q of a layer, which is larger than any later change.  Only quantize=change codes it. */
+static inline stage_quantizer admm_start_quantizer(const admm_options *o, size_t rows,
+                                                   size_t width)
+{
+    const unsigned bits = o->bits > 2 ? 8 : 4;
+
+    return (stage_quantizer){
+        .rows = rows, .width = width, .bits = o->quantize == ADMM_CHANGE ? bits : 0};
 }
 
 /* The rows of a block that stays in the cache during several elementwise passes. */
@@ -402,8 +420,8 @@ void admm_residual(admm *a, const admm_layer *l, double scale, const tally_real 
 /* y <- W p. */
 void admm_product(const admm *a, const admm_layer *l);
 
-/* l->g <- r W, or (add) l->g + r W. */
-void admm_pull_back(admm *a, const admm_layer *l, bool add);
+/* g <- nu (y + b - z) W of these rows. */
+void admm_pull_back(admm *a, const admm_layer *l, tally_span rows, tally_real *g);
 
 /* tau for a curvature of `ratio` along the gradient; INFINITY: do not move. */
 double admm_step(const admm *a, double ratio);
@@ -460,11 +478,6 @@ void admm_solve_rows(admm_layer *l, const tally_real *q, admm_prox prox,
 /* v <- the nearest levels of the grid. */
 tally_status admm_round(admm *a, tally_real *v, size_t count);
 
-/* v <- v + Q(target - v); both point to the first of these rows.  The codes stay in the wire,
- * if one is given.  Threads may take different rows. */
-void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
-                       const tally_real *target, tally_real *v);
-
 /* |W p + b - z|^2, whose terms stay in a->r;  |v - f(z)|^2;  |W|^2, or 0 where mu is. */
 double admm_fit(admm *a, const admm_layer *l);
 double admm_activation_gap(const admm *a, const admm_layer *l, const tally_real *v);
@@ -473,6 +486,18 @@ double admm_ridge(const admm *a, const admm_layer *l);
 /* R + nu/2 (fit + activation) + mu/2 ridge;  and that + dual + rho/2 residual. */
 double admm_objective(const admm *a, const admm_terms *t);
 double admm_lagrangian(const admm *a, const admm_terms *t);
+
+/* ---- changes.c: quantize=change ---- */
+
+/* v <- v + Q(target - v); both point to the first of these rows.  The codes stay in the wire,
+ * if one is given.  Threads may take different rows. */
+void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
+                       const tally_real *target, tally_real *v);
+
+/* The step of p, after which y = W p again.  Of admm_is_first's layer, l->g must be r W already;
+ * if a->arriving, the codes of its q must have arrived and are applied here; and the codes of
+ * its p stay in a->p_down. */
+tally_status admm_change_inputs(admm *a, admm_layers layers);
 
 /* ---- output.c: the last z ---- */
 
@@ -567,7 +592,7 @@ size_t admm_find_peers(const admm *a, int group, size_t bytes,
                        admm_peer peers[ADMM_PEERS_MAX]);
 
 /* A message has begun to leave, or to be awaited; v must stay as it is, and is written
- * by arrive. */
+ * by arrive, which leaves the codes in the wire if v is NULL. */
 tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_real *v,
                        size_t count);
 tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real *v,

@@ -20,19 +20,26 @@
 
 #include "base/scalar.h"
 #include "kernels/gemm/gemm.h"
-#include "kernels/vector/ranges.h"
 #include "train/admm/admm.h"
 
 #include <math.h>
 #include <string.h>
 
-void admm_residual(admm *a, const admm_layer *l, double scale, const tally_real *minus)
+/* The start of a->r <- the residual of these rows. */
+static void find_residual(admm *a, const admm_layer *l, double scale,
+                          const tally_real *minus, tally_span rows)
 {
     const admm_loops *loops = admm_loops_used();
+    const size_t at = rows.first * l->out;
 
-    loops->residual((admm_size){a->n, l->out}, (tally_real)scale, l->y, l->b, l->z,
-                    a->r);
-    if (minus) loops->add(a->n * l->out, -1, minus, a->r);
+    loops->residual((admm_size){rows.count, l->out}, (tally_real)scale, l->y + at, l->b,
+                    l->z + at, a->r);
+    if (minus) loops->add(rows.count * l->out, -1, minus + at, a->r);
+}
+
+void admm_residual(admm *a, const admm_layer *l, double scale, const tally_real *minus)
+{
+    find_residual(a, l, scale, minus, (tally_span){0, a->n});
 }
 
 void admm_product(const admm *a, const admm_layer *l)
@@ -40,26 +47,15 @@ void admm_product(const admm *a, const admm_layer *l)
     tally_gemm_nt((tally_product){a->n, l->out, l->in}, l->p, l->w, false, l->y);
 }
 
-void admm_pull_back(admm *a, const admm_layer *l, bool add)
+void admm_pull_back(admm *a, const admm_layer *l, tally_span rows, tally_real *g)
 {
-    tally_gemm_nn((tally_product){a->n, l->in, l->out}, a->r, l->w, add, l->g);
+    find_residual(a, l, a->scalars->nu, NULL, rows);
+    tally_gemm_nn((tally_product){rows.count, l->in, l->out}, a->r, l->w, false, g);
 }
 
 tally_status admm_round(admm *a, tally_real *v, size_t count)
 {
     return tally_codec_round(&a->grid, (tally_piece){.count = count}, v, a->codes);
-}
-
-void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
-                       const tally_real *target, tally_real *v)
-{
-    const stage_quantizer q = admm_quantizer(a->o, rows.count, width),
-                          before = admm_quantizer(a->o, rows.first, width);
-    void *codes =
-        (char *)(wire ? wire->codes : a->codes) + stage_quantizer_bytes(&before);
-
-    stage_quantize(&q, a->iteration, target, v, codes);
-    stage_dequantize(&q, codes, v, v);
 }
 
 /* x <- x + factor d */
@@ -102,41 +98,12 @@ static tally_status measure_move(admm *a, const admm_layer *l, const admm_bound 
     return TALLY_OK;
 }
 
-typedef struct layer_job {
-    admm *a;
-    const admm_layer *l;
-} layer_job;
-
-/* p <- p + Q(-g / tau) in these rows.  A step of length 0 has codes too. */
-static void take_quantized_step(const void *context, size_t first, size_t end)
-{
-    admm *a = ((const layer_job *)context)->a;
-    const admm_layer *l = ((const layer_job *)context)->l;
-    const admm_wire *wire = a->first > 0 && l == a->chain[a->first] ? &a->p_down : NULL;
-    const size_t each = admm_cached_rows(l->in);
-    tally_real *target = a->trial + first * l->in;
-
-    for (size_t i = first; i < end; i += each) {
-        const tally_span rows = {i, tally_min(end - i, each)};
-        tally_real *p = l->p + i * l->in;
-
-        memcpy(target, p, rows.count * l->in * sizeof *p);
-        add(rows.count * l->in, -1 / l->tau, l->g + i * l->in, target);
-        admm_round_change(a, wire, l->in, rows, target, p);
-    }
-}
-
 /* square: |g|^2; curvature: Q(g).  With a bound, that step is the first trial. */
 static void take_gradient_step(admm *a, admm_layer *l, bool bounded, double square,
                                double curvature)
 {
     l->tau = admm_step(a, square > 0 ? curvature / square : 0);
     l->phase = bounded && !isinf(l->tau) ? ADMM_TRIAL : ADMM_MOVED;
-    if (a->o->quantize == ADMM_CHANGE) {
-        tally_share_range(a->n, l->in, take_quantized_step, &(layer_job){a, l});
-        admm_product(a, l);
-        return;
-    }
     if (bounded || isinf(l->tau)) return;
     l->moved = square / (l->tau * l->tau);
     add(a->n * l->in, -1 / l->tau, l->g, l->p);
@@ -209,7 +176,7 @@ tally_status admm_descend_inputs(admm *a, admm_layers layers, double scale, doub
 tally_status admm_move_input(admm *a, admm_layer *l, double scale, double pull,
                              const admm_bound *bound)
 {
-    admm_pull_back(a, l, true);
+    tally_gemm_nn((tally_product){a->n, l->in, l->out}, a->r, l->w, true, l->g);
     return admm_descend_inputs(a, (admm_layers){&l, 1}, scale, pull, bound);
 }
 
@@ -226,6 +193,41 @@ tally_status admm_move_activation(admm *a, admm_layer *l, double scale,
 }
 
 /* ---- W and b ---- */
+
+/* The rows from `first` on whose residual is summed at once.  Many rows are taken in blocks that
+ * stay in the cache, which also speeds up r^T p.  With X X^T, a->r is needed whole. */
+static tally_span next_rows(const admm *a, const admm_layer *l, size_t first)
+{
+    enum { BLOCK_ROWS = 192, MANY_ROWS = 1024 };
+
+    const size_t each =
+        a->n > MANY_ROWS && !(l->index == 1 && a->gram) ? BLOCK_ROWS : a->n;
+
+    return (tally_span){first, tally_min(a->n - first, each)};
+}
+
+/* l->gradient <- r^T p */
+static void find_gradient(admm *a, const admm_layer *l, double scale,
+                          const tally_real *minus)
+{
+    for (tally_span rows = next_rows(a, l, 0); rows.count;
+         rows = next_rows(a, l, rows.first + rows.count)) {
+        find_residual(a, l, scale, minus, rows);
+        tally_gemm_tn((tally_product){l->out, l->in, rows.count}, a->r,
+                      l->p + rows.first * l->in, rows.first > 0, l->gradient);
+    }
+}
+
+static void sum_residual(admm *a, const admm_layer *l, double scale,
+                         const tally_real *minus, double *sums)
+{
+    memset(sums, 0, l->out * sizeof *sums);
+    for (tally_span rows = next_rows(a, l, 0); rows.count;
+         rows = next_rows(a, l, rows.first + rows.count)) {
+        find_residual(a, l, scale, minus, rows);
+        admm_loops_used()->add_columns((admm_size){rows.count, l->out}, a->r, sums);
+    }
+}
 
 /* l->gw <- G p.  Of layer 1 with few rows G p = r^T (X X^T) + mu W X, which reads no
  * vector of the samples' width.  There is no team then, so a->r is still this layer's. */
@@ -262,13 +264,8 @@ static tally_status move_weights(admm *a, admm_layers layers, double scale,
 {
     double *fits = a->column;
 
-    for (size_t i = 0; i < layers.count; i++) {
-        const admm_layer *l = layers.at[i];
-
-        admm_residual(a, l, scale, minus);
-        tally_gemm_tn((tally_product){l->out, l->in, a->n}, a->r, l->p, false,
-                      l->gradient);
-    }
+    for (size_t i = 0; i < layers.count; i++)
+        find_gradient(a, layers.at[i], scale, minus);
     TALLY_TRY(admm_sum_gradients(a, layers));
     for (size_t i = 0; i < layers.count; i++) {
         const admm_layer *l = layers.at[i];
@@ -294,12 +291,8 @@ static tally_status move_biases(admm *a, admm_layers layers, double scale,
     double *sums = a->column;
 
     for (size_t i = 0; i < layers.count; i++) {
-        const admm_layer *l = layers.at[i];
-
-        admm_residual(a, l, scale, minus);
-        memset(sums, 0, l->out * sizeof *sums);
-        admm_loops_used()->add_columns((admm_size){a->n, l->out}, a->r, sums);
-        sums += l->out;
+        sum_residual(a, layers.at[i], scale, minus, sums);
+        sums += layers.at[i]->out;
     }
     TALLY_TRY(admm_sum_team(a, a->column, (size_t)(sums - a->column)));
     sums = a->column;

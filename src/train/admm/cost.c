@@ -29,7 +29,6 @@ double admm_layer_flops(const admm_options *o, const admm_shape *s, size_t index
     rest += 2 * size * (double)s->out;
     if (index > 1 && size > 0)
         rest += 2 * size * (double)(n + s->in) / (double)o->refresh;
-    if (index > 1 && o->quantize == ADMM_CHANGE) rest += product;
     if (index > 1) return 4 * product + rest;
     return product + (gram < product && !o->precondition ? gram : product) + rest;
 }

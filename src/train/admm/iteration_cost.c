@@ -144,9 +144,10 @@ static tally_transfer cut_cost(const layout *l, int group, size_t width)
     tally_link_cost link = tally_link_at(&net, local < team ? node : 0);
 
     if (local < team) link.beta *= fmin(team - local, node);
-    /* A stage begins with an unquantized q, which is accounted as state. */
+    /* A stage begins with a whole q, which is accounted as state. */
+    const stage_quantizer first_q = admm_start_quantizer(l->o, l->samples, width);
     const double start =
-        tally_message_seconds(link, (double)(l->samples * width * sizeof(tally_real)));
+        tally_message_seconds(link, (double)stage_quantizer_bytes(&first_q));
 
     return (tally_transfer){2 * tally_message_seconds(link, bytes / 2) +
                                 stage_frequency(l) * start,

@@ -16,7 +16,8 @@
  * MLPs Based on Gradient-Free ADMM Framework, 2021, arXiv:2105.09837; Wang et al.,
  * Toward Model Parallelism for Deep Neural Network based on Gradient-free ADMM
  * Framework, 2020, arXiv:2009.02868.  With quantize=p each p is the nearest point of a
- * grid, with pq each q too; with quantize=change each update is x <- x + Q(x_new - x).
+ * grid, with pq each q too; with quantize=change each update is x <- x + Q(x_new - x),
+ * as in changes.c.
  * R is the summed loss.  The guarantees, of which check.c verifies the first three:
  *
  *     with quantize=                                            none  p    q, pq  change
@@ -68,11 +69,6 @@ static void open(admm *a)
 
 /* ---- one layer ---- */
 
-static bool is_first(const admm *a, const admm_layer *l)
-{
-    return a->first > 0 && a->chain[a->first] == l;
-}
-
 /* Whether the layer above is another rank's. */
 static bool is_cut(const admm *a, const admm_layer *l)
 {
@@ -99,18 +95,23 @@ static tally_status take_q(admm *a)
     return TALLY_OK;
 }
 
-/* q from below is needed after the first of two products. */
+/* q from below is needed after the first of two products.  With quantized changes, the step
+ * does the rest of this while its rows are in the cache. */
 static tally_status find_p_gradient(admm *a, admm_layer *l)
 {
+    const bool is_first = admm_is_first(a, l), is_whole = a->o->quantize != ADMM_CHANGE;
+
     admm_solve_for(a, "p", l);
-    admm_residual(a, l, a->scalars->nu, NULL);
-    admm_pull_back(a, l, false);
+    if (is_first || is_whole) admm_pull_back(a, l, (tally_span){0, a->n}, l->g);
     spend(a, l, 0.25);
-    if (is_first(a, l)) TALLY_TRY(take_q(a));
+    if (is_first)
+        TALLY_TRY(is_whole || a->o->check ? take_q(a)
+                                          : admm_arrive(a, &a->q_down, NULL, 0));
     admm_check_begin(a, l);
-    admm_loops_used()->pull(a->n * l->in, (tally_real)a->scalars->rho,
-                            (admm_cut){l->p, l->q_below, l->u_below}, l->g);
-    return is_first(a, l) ? admm_sent(a, &a->p_down) : TALLY_OK;
+    if (is_whole)
+        admm_loops_used()->pull(a->n * l->in, (tally_real)a->scalars->rho,
+                                (admm_cut){l->p, l->q_below, l->u_below}, l->g);
+    return is_first ? admm_sent(a, &a->p_down) : TALLY_OK;
 }
 
 /* Steps are checked only where layers take them one by one. */
@@ -121,8 +122,11 @@ static tally_status update_p(admm *a, admm_layers layers)
 
     for (size_t i = layers.count; i-- > 0;)
         TALLY_TRY(find_p_gradient(a, layers.at[i]));
-    TALLY_TRY(admm_descend_inputs(a, layers, a->scalars->nu, a->scalars->rho,
-                                  quantised ? &grid : NULL));
+    if (a->o->quantize == ADMM_CHANGE)
+        TALLY_TRY(admm_change_inputs(a, layers));
+    else
+        TALLY_TRY(admm_descend_inputs(a, layers, a->scalars->nu, a->scalars->rho,
+                                      quantised ? &grid : NULL));
     for (size_t i = 0; i < layers.count; i++)
         spend(a, layers.at[i], 0.25);
     return admm_check_step(a, layers.at[0], 'p');
@@ -324,11 +328,11 @@ static tally_status finish_cut(admm *a)
     return admm_send(a, &a->q_up, a->chain[a->end]->owner, Q_TAG, l->q, a->n * l->out);
 }
 
-/* A stage begins with new preconditioners, and the inputs of layer 1 never change. */
-static tally_status refresh(admm *a, const admm_layer *l, uint64_t iteration)
+/* The inputs of layer 1 never change. */
+static tally_status refresh(admm *a, const admm_layer *l)
 {
     admm_product(a, l);
-    if (!a->o->precondition || l->index == 1 || iteration == 0) return TALLY_OK;
+    if (!a->o->precondition || l->index == 1) return TALLY_OK;
     return admm_update_preconditioner(a, l);
 }
 
@@ -339,8 +343,8 @@ static tally_status iterate(admm *a, uint64_t iteration)
     if (a->first == a->end) return TALLY_OK;
     admm_begin_looking(a);
     for (size_t i = a->first; i < a->end; i++)
-        if (iteration % a->o->refresh == 0)
-            TALLY_TRY(refresh(a, a->chain[i], iteration));
+        if (iteration > 0 && iteration % a->o->refresh == 0)
+            TALLY_TRY(refresh(a, a->chain[i]));
     if (!top)
         TALLY_TRY(admm_await(a, &a->p_up, a->chain[a->end]->owner, P_TAG,
                              a->chain[a->end - 1]->p_copy,

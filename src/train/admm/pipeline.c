@@ -151,7 +151,7 @@ tally_status admm_sent(admm *a, admm_wire *wire)
 tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
 {
     TALLY_TRY(wait_for(a, wire));
-    if (!wire->codes) return TALLY_OK;
+    if (!wire->codes || !v) return TALLY_OK;
     double begin = a->seen;
     const stage_quantizer changes = admm_quantizer(a->o, a->n, count / a->n);
 

@@ -143,13 +143,20 @@ static void open_codes(admm *a, size_t bytes, bool p, bool q)
 
 static tally_status open_changes(admm *a)
 {
-    const stage_quantizer q = admm_quantizer(a->o, a->n, a->widest);
+    const stage_quantizer q = admm_quantizer(a->o, a->n, a->widest),
+                          start = admm_start_quantizer(a->o, a->n, a->widest);
 
     if (q.bits != 8 && q.bits != 4 && q.bits != 2)
         return TALLY_FAIL(OPTION,
                           "trainer admm: quantize=change takes bits=8, 4 or 2, not %u",
                           q.bits);
-    open_codes(a, stage_quantizer_bytes(&q), a->groups > 1, a->groups > 1);
+    const size_t bytes = stage_quantizer_bytes(&q);
+
+    open_codes(a, bytes, a->groups > 1, a->groups > 1);
+    a->start_codes = admm_workspace(a, stage_quantizer_bytes(&start), 1);
+    for (admm_layer *l = a->layers + 1; l < a->layers + a->count; l++)
+        if (l->owner == a->group)
+            l->codes = a->together ? admm_workspace(a, bytes, 1) : a->codes;
     return TALLY_OK;
 }
 

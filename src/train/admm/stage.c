@@ -56,26 +56,37 @@ static bool remote_above(const admm *a, size_t i)
     return i + 1 == a->end && i + 1 < a->depth;
 }
 
-static tally_status pass(admm *a, int to, int number, const tally_real *v, size_t count)
+static tally_status pass_bytes(admm *a, int to, int number, const void *rows,
+                               size_t bytes)
 {
     admm_peer peers[ADMM_PEERS_MAX];
-    const size_t n = admm_find_peers(a, to, count * sizeof *v, peers);
+    const size_t n = admm_find_peers(a, to, bytes, peers);
 
     for (size_t i = 0; i < n; i++)
         TALLY_TRY(tally_send(a->comm, peers[i].rank, TALLY_TAG(TALLY_STATE, number),
-                             (const char *)v + peers[i].first, peers[i].bytes));
+                             (const char *)rows + peers[i].first, peers[i].bytes));
     return TALLY_OK;
+}
+
+static tally_status take_bytes(admm *a, int from, int number, void *rows, size_t bytes)
+{
+    admm_peer peers[ADMM_PEERS_MAX];
+    const size_t n = admm_find_peers(a, from, bytes, peers);
+
+    for (size_t i = 0; i < n; i++)
+        TALLY_TRY(tally_receive(a->comm, peers[i].rank, TALLY_TAG(TALLY_STATE, number),
+                                (char *)rows + peers[i].first, peers[i].bytes));
+    return TALLY_OK;
+}
+
+static tally_status pass(admm *a, int to, int number, const tally_real *v, size_t count)
+{
+    return pass_bytes(a, to, number, v, count * sizeof *v);
 }
 
 static tally_status take(admm *a, int from, int number, tally_real *v, size_t count)
 {
-    admm_peer peers[ADMM_PEERS_MAX];
-    const size_t n = admm_find_peers(a, from, count * sizeof *v, peers);
-
-    for (size_t i = 0; i < n; i++)
-        TALLY_TRY(tally_receive(a->comm, peers[i].rank, TALLY_TAG(TALLY_STATE, number),
-                                (char *)v + peers[i].first, peers[i].bytes));
-    return TALLY_OK;
+    return take_bytes(a, from, number, v, count * sizeof *v);
 }
 
 /* The changes of p are added to a copy in the layer below.  From layer `kept` on, p = q. */
@@ -140,6 +151,45 @@ static void start_output(const admm *a, admm_layer *l, admm_output output)
         }
 }
 
+/* Whether q of layer i of the chain starts from codes.  It then does so at a cut and within a
+ * rank, so that the bits do not depend on the cuts. */
+static bool starts_quantized(const admm *a, size_t i, size_t kept)
+{
+    return a->o->quantize == ADMM_CHANGE && i >= kept && i + 1 < a->depth;
+}
+
+static void quantize_first_q(admm *a, const admm_layer *l)
+{
+    const stage_quantizer q = admm_start_quantizer(a->o, a->n, l->out);
+
+    stage_quantize(&q, 0, l->q, NULL, a->start_codes);
+    stage_dequantize(&q, a->start_codes, NULL, l->q);
+}
+
+static tally_status pass_first_q(admm *a, size_t i, size_t kept)
+{
+    const admm_layer *l = a->chain[i];
+    const stage_quantizer q = admm_start_quantizer(a->o, a->n, l->out);
+    const int to = a->chain[i + 1]->owner;
+
+    if (!starts_quantized(a, i, kept))
+        return pass(a, to, Q_NUMBER, l->q, a->n * l->out);
+    return pass_bytes(a, to, Q_NUMBER, a->start_codes, stage_quantizer_bytes(&q));
+}
+
+static tally_status take_first_q(admm *a, size_t i, size_t kept)
+{
+    const admm_layer *l = a->chain[i];
+    const stage_quantizer q = admm_start_quantizer(a->o, a->n, l->in);
+    const int from = a->chain[i - 1]->owner;
+
+    if (!starts_quantized(a, i - 1, kept))
+        return take(a, from, Q_NUMBER, l->q_copy, a->n * l->in);
+    TALLY_TRY(take_bytes(a, from, Q_NUMBER, a->start_codes, stage_quantizer_bytes(&q)));
+    stage_dequantize(&q, a->start_codes, NULL, l->q_copy);
+    return TALLY_OK;
+}
+
 /* q of a quantised q, and p of a quantised p, start on the grid: the first p step may
  * not raise the Lagrangian. */
 static tally_status start_layer(admm *a, size_t i, bool kept, admm_output output)
@@ -171,13 +221,12 @@ tally_status admm_begin(admm *a, size_t kept, admm_output output)
         admm_layer *l = a->chain[i];
 
         if (remote_below(a, i)) {
-            TALLY_TRY(
-                take(a, a->chain[i - 1]->owner, Q_NUMBER, l->q_copy, a->n * l->in));
+            TALLY_TRY(take_first_q(a, i, kept));
             memset(l->u_copy, 0, a->n * l->in * sizeof *l->u_copy);
         }
         TALLY_TRY(start_layer(a, i, i < kept, output));
-        if (remote_above(a, i))
-            TALLY_TRY(pass(a, a->chain[i + 1]->owner, Q_NUMBER, l->q, a->n * l->out));
+        if (starts_quantized(a, i, kept)) quantize_first_q(a, l);
+        if (remote_above(a, i)) TALLY_TRY(pass_first_q(a, i, kept));
     }
     for (size_t i = a->first; a->o->precondition && i < a->end; i++)
         TALLY_TRY(admm_update_preconditioner(a, a->chain[i]));

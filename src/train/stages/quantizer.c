@@ -44,3 +44,16 @@ void stage_dequantize(const stage_quantizer *q, const void *codes,
     else
         memcpy(x, codes, stage_quantizer_bytes(q));
 }
+
+void stage_scale_codes(const stage_quantizer *q, double factor, void *codes)
+{
+    for (size_t i = 0; i < q->rows; i++) {
+        char *row = (char *)codes + i * quantizer_offset(q, q->width);
+        quantizer_levels levels;
+
+        memcpy(&levels, row, sizeof levels);
+        levels.low *= (float)factor;
+        levels.spacing *= (float)factor;
+        memcpy(row, &levels, sizeof levels);
+    }
+}

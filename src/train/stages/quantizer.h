@@ -24,4 +24,7 @@ void stage_quantize(const stage_quantizer *q, uint64_t step, const tally_real *x
 void stage_dequantize(const stage_quantizer *q, const void *codes,
                       const tally_real *base, tally_real *x);
 
+/* Multiplies the values that the codes stand for.  Needs q->bits > 0. */
+void stage_scale_codes(const stage_quantizer *q, double factor, void *codes);
+
 #endif

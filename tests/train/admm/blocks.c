@@ -335,6 +335,65 @@ Test(admm_blocks, the_sum_is_that_of_a_plain_loop)
     cr_assert(fabs(admm_dot(a, b, 1003) - sum) < 1e-12);
 }
 
+/* ---- the quantized step of p ---- */
+
+static tally_status expect_products_kept(small *s)
+{
+    for (uint64_t k = 0; k < 10; k++)
+        expect_ok(admm_pdadmm.iterate(&s->a, k));
+    for (const admm_layer *l = s->a.layers; l < s->a.layers + s->a.count; l++)
+        for (size_t k = 0; k < s->a.n * l->out; k++) {
+            const double product =
+                admm_dot(l->p + k / l->out * l->in, l->w + k % l->out * l->in, l->in);
+
+            cr_assert(epsilon_eq(dbl, l->y[k], product, 1e-5), "layer %zu", l->index);
+        }
+    return TALLY_OK;
+}
+
+Test(admm_blocks, quantized_changes_keep_the_product_of_w_and_p)
+{
+    admm_options o = small_options();
+
+    o.quantize = ADMM_CHANGE;
+    for (o.bits = 2; o.bits <= 8; o.bits *= 2)
+        run(o, expect_products_kept);
+}
+
+/* Right after the start, p = q and u = 0, so that r W is the whole gradient. */
+static tally_status compare_with_exact_step(small *s)
+{
+    enum { COUNT = 9 * 4 };
+
+    admm *a = &s->a;
+    admm_layer *l = &a->layers[2];
+    tally_real before[COUNT], quantized[COUNT];
+    double largest = 0;
+
+    memcpy(before, l->p, sizeof before);
+    expect_ok(admm_change_inputs(a, (admm_layers){&l, 1}));
+    memcpy(quantized, l->p, sizeof quantized);
+
+    memcpy(l->p, before, sizeof before);
+    admm_product(a, l);
+    admm_pull_back(a, l, (tally_span){0, a->n}, l->g);
+    expect_ok(admm_descend_inputs(a, (admm_layers){&l, 1}, s->o.nu, s->o.rho, NULL));
+    for (size_t i = 0; i < COUNT; i++)
+        largest = fmax(largest, fabs((double)(l->p[i] - before[i])));
+    cr_assert(gt(dbl, largest, 0.01));
+    for (size_t i = 0; i < COUNT; i++)
+        cr_assert(epsilon_eq(dbl, quantized[i], l->p[i], largest / 128));
+    return TALLY_OK;
+}
+
+Test(admm_blocks, a_change_in_8_bits_is_within_a_level_of_the_exact_step)
+{
+    admm_options o = small_options();
+
+    o.quantize = ADMM_CHANGE;
+    run(o, compare_with_exact_step);
+}
+
 /* ---- layers to ranks ---- */
 
 static double heaviest(const admm_shape *shapes, size_t count, size_t n, int ranks)
