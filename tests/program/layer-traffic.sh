@@ -26,7 +26,30 @@ for flag in --trainer.quantize=none --trainer.check=true --recipe=fixed --comm=s
     plans "quantize=none,.*groups=0" 3 "${tall[@]}" $flag
 done
 
-# ---- a resumed run keeps both, and virtual ranks count as hosts ----
+# ---- the first pass is quantized: two cuts, and rows of 16 values in 4 bits with 8 bytes of range ----
+
+setup() { on 3 "${tall[@]}" --strategy pdadmm --steps 1 --json "$@" | nested traffic between_hosts setup; }
+equal "bytes saved in the first pass" $(($(setup --trainer.quantize none) - $(setup))) $((2 * 3000 * (64 - 16)))
+
+# ---- warnings: of keys that end quantization, and of many samples ----
+
+warns() { # TIMES WORDS RANKS OPTIONS...
+    equal "warnings in ${*:3}" "$1" "$(on "${@:3}" --strategy pdadmm --steps 1 2>&1 | grep -c "warning: .*$2")"
+}
+for flag in --trainer.{rho=0.1,nu=0.001,mu=1,first=0.01}; do
+    warns 1 quantization 3 "${tall[@]}" "$flag"
+done
+for flag in --recipe=derived --trainer.quantize={none,change} --comm=sim:ranks=3,node=0; do
+    warns 0 quantization 3 "${tall[@]}" --trainer.rho 0.1 "$flag"
+done
+plans "quantize=change,bits=2" 3 "${tall[@]}" --trainer.rho 0.1 --recipe derived
+warns 0 "" 3 "${tall[@]}" --trainer.rho 0.08
+for count in 1 3; do
+    warns 1 layerwise $count "${tall[@]}" --data.train 6000
+done
+warns 0 layerwise 3 "${tall[@]}" --data.train 6000 --model.activation step
+
+# ---- a resumed run keeps its layout and quantization, and virtual ranks count as hosts ----
 
 resumes() { # FIRST_RANKS LATER_RANKS OPTIONS...
     local options=(--strategy pdadmm "${@:3}")

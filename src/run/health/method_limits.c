@@ -7,6 +7,7 @@
 
 #include "comm/two_level.h"
 #include "data/shards.h"
+#include "model/net.h"
 #include "parallel/exchange/exchange.h"
 #include "run/internals.h"
 #include "run/plan/job.h"
@@ -108,14 +109,35 @@ static void check_language_model(const tally_run *run)
              "use --consistency lookahead, which communicates in every step");
 }
 
-static void check_layer_methods(const tally_run *run)
+static bool has_gradients(const tally_run *run)
 {
-    enum { MANY_ROWS = 5000, MANY_CLASSES = 100 };
+    size_t count;
+    const tally_layer *layers = tally_net_layers(&run->net, &count);
 
-    if (has(run, "parallel_admm") && has(run, "csv_columns") &&
-        run->source.classes > 1 && run->source.train_count > MANY_ROWS)
-        warn(run, "pdADMM learns the rare classes of a large table poorly",
-             "use --strategy layerwise");
+    for (size_t i = 0; i < count; i++)
+        if (layers[i].ops->flat) return false;
+    return true;
+}
+
+/* On MNIST, pdADMM is no more accurate with 60,000 images than with 5,000. */
+static void check_pdadmm(const tally_run *run)
+{
+    enum { MANY_ROWS = 5000 };
+
+    if (!has(run, "parallel_admm") || run->source.train_count <= MANY_ROWS ||
+        !has_gradients(run))
+        return;
+    warn(run,
+         has(run, "csv_columns") && run->source.classes > 1
+             ? "pdADMM learns the rare classes of a large table poorly"
+             : "pdADMM gains little from more than a few thousand samples",
+         "use --strategy layerwise, which learns more from many samples");
+}
+
+static void check_layerwise(const tally_run *run)
+{
+    enum { MANY_CLASSES = 100 };
+
     if (has(run, "proximal_layers") && run->source.classes > MANY_CLASSES &&
         run->steps < SHORT_RUN_STEPS)
         warn(run, "layerwise training needs more steps for this many classes",
@@ -252,12 +274,13 @@ void run_warn_of_method_limits(const tally_run *run)
     if (run->like || !run->f->source || run->objective) return;
     if (w->classes) check_class_weights(run, w->classes);
     if (w->texts) check_tokens(run, w);
+    check_pdadmm(run);
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_recipe(run);
     check_aggregate(run);
     check_language_model(run);
-    check_layer_methods(run);
+    check_layerwise(run);
     if (tally_sampler_is_partitioned(&run->sampler) && run->workers > 1)
         check_shards(run);
 }

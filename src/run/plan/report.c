@@ -85,6 +85,40 @@ static void warn_of_kept_seed(const tally_run *run)
             seed, run->options->seed);
 }
 
+static admm_layout_job admm_job_of(const tally_run *run)
+{
+    const plan_job j = plan_job_of(run, &run_internals_of(run)->facts);
+    admm_layout_job job = plan_admm_job(&j);
+
+    job.keys = run->trainer_options; /* with the derived ones */
+    return job;
+}
+
+static bool is_pdadmm(const tally_run *run)
+{
+    const settings *s = run->config;
+
+    return run->trainer_options && tally_selection_has(&s->selection, "parallel_admm");
+}
+
+static bool could_quantize(const tally_run *run)
+{
+    const plan_job j = plan_job_of(run, NULL);
+    const admm_layout_job job = admm_job_of(run);
+
+    return !j.recipe.given(&j.recipe, "trainer.quantize").at &&
+           admm_find_alternatives(&job).can_quantize;
+}
+
+/* Whether keys such as a penalty replaced a recipe that would have quantized. */
+static bool has_lost_quantization(const tally_run *run)
+{
+    const settings *s = run->config;
+
+    return is_pdadmm(run) && s->mode.why_fixed && plan_is_given(s, "strategy") &&
+           admm_job_of(run).hosts > 1 && could_quantize(run);
+}
+
 void plan_warn(const tally_run *run)
 {
     const settings *s = run->config;
@@ -106,6 +140,11 @@ void plan_warn(const tally_run *run)
     if (run->resume || run->like) return;
     warn_of_dropout(run);
     warn_of_size(run);
+    if (has_lost_quantization(run))
+        run_warn(
+            run,
+            "these keys of --trainer turn off pdADMM's recipe and its quantization, so the layers send floats between hosts; add --recipe derived, or --trainer.quantize change --trainer.bits %d",
+            ADMM_DEFAULT_BITS);
     if (run->options->recipe == RECIPE_DERIVED &&
         !tally_selection_has(&s->selection, "parallel_admm") && !s->mode.derives)
         run_warn(
@@ -124,10 +163,7 @@ void plan_warn(const tally_run *run)
 static void print_admm_alternatives(FILE *to, const tally_run *run)
 {
     static const double min_speedup = 1.05;
-    const plan_job j = plan_job_of(run, &run_internals_of(run)->facts);
-    admm_layout_job job = plan_admm_job(&j);
-
-    job.keys = run->trainer_options; /* with the derived ones */
+    const admm_layout_job job = admm_job_of(run);
     const admm_alternatives other = admm_find_alternatives(&job);
 
     if (other.needs_uneven_groups)
@@ -135,7 +171,7 @@ static void print_admm_alternatives(FILE *to, const tally_run *run)
             to,
             "%d ranks form no equal groups; --trainer.uneven true divides the layers\n",
             job.ranks);
-    if (other.can_quantize && !j.recipe.given(&j.recipe, "trainer.quantize").at)
+    if (could_quantize(run) && !has_lost_quantization(run))
         fprintf(
             to,
             "to quantize the messages between layers, add --trainer.quantize change --trainer.bits %d\n",
@@ -161,8 +197,7 @@ void plan_print_notes(FILE *to, const tally_run *run)
     if (s->mode.why_fixed)
         fprintf(to, "fixed defaults, since %s; --recipe derived derives the others\n",
                 s->mode.why_fixed);
-    if (run->trainer_options && tally_selection_has(&s->selection, "parallel_admm"))
-        print_admm_alternatives(to, run);
+    if (is_pdadmm(run)) print_admm_alternatives(to, run);
     if (s->warnings.higher_rate > 0)
         fprintf(
             to,
