@@ -79,6 +79,7 @@ parse_links() {
             [[ ${2:-} == ?*,?* ]] || fail "--link ${2:-}: expected a bandwidth and a one-way latency, such as 100mbit,20ms"
             value=$(sed -E 's/ //g; s/^([0-9.]+[kKmMgGtT]?)(bits?\/s|bps|b\/s),/\1bit,/; s/,tcp$//I' <<<"$2")
             value=${value,,}
+            [[ $value != *,*,* ]] || fail "--link $2: emulated hosts have only TCP"
             set -- --rate "${value%%,*}" --latency "${value#*,}" "${@:3}"
             ;;
         --latency | --jitter | --loss | --rate)

@@ -15,6 +15,7 @@ expect 1 "expected 0% to 100%" cluster up 2 1gbit --loss 101%
 expect 1 "there is no host 2-3" cluster up 2 --host 2-3 --loss 1%
 expect 1 "host 2 is in both groups" cluster up 3 --between 1-2 2-3 --loss 1%
 expect 1 "selects links for the options after it" cluster up 2 --latency 1ms --host 2
+expect 1 "emulated hosts have only TCP" cluster up 2 --link 25Gbit/s,2us,rdma
 expect 1 "is not an option of links" cluster up 2 --delay 1ms
 expect 1 "is not a bandwidth" cluster with 2 fast --latency 1ms -n 2 true
 

@@ -70,7 +70,11 @@ assert computing("", 2) > 1000 and abs(computing("--matmul 5000", 4) / computing
 PYTHON
 "$TALLY" bench predict --parameters 100k --hosts 8 --link 1mbit,20ms --compute 1e-4 --strategy async >"$work/out"
 [[ $(awk '$2 == "async" { print $8 }' "$work/out") == 6 ]] || fail "no idle hosts: $(<"$work/out")"
-holds "r['transport'] == 'rdma'" exchange --parameters 10k --hosts 2 --link 25gbit,25us,rdma --strategy allreduce --quiet
+for clock in "" --bare; do
+    holds "r['transport'] == 'rdma'" exchange --parameters 10k --hosts 2 --link 25gbit,25us,rdma --strategy allreduce --quiet $clock
+done
+"$TALLY" train --data digits --steps 1 --hosts 2 --link 25gbit,2us,tcp >"$work/out" 2>&1 || fail "train with tcp"
+grep -q "TCP only with --comm sim:clock=cpu" "$work/out" || fail "the FLOP clock ignores tcp silently"
 
 # ---- one spelling ----
 seconds() { "$TALLY" train --data digits --model mlp:hidden=8 --steps 3 --quiet --json "$@" | field seconds; }

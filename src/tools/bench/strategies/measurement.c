@@ -167,10 +167,13 @@ static tally_status on_rank(tally_comm *c, const void *context)
     const job *j = context;
 
     TALLY_TRY(tally_network_measure(c));
+    tally_network net = tally_network_of(c);
+
+    /* The FLOP clock does not know the protocol. */
+    if (!net.protocol) net.protocol = cli_network_protocol(&j->call.network);
     bench b = {j, c,
                strategies_table_open(&j->strategies, &j->call,
-                                     c->ops->spend ? "simulated" : "measured",
-                                     tally_network_of(c))};
+                                     c->ops->spend ? "simulated" : "measured", net)};
     const tally_status status = run(&b);
 
     strategies_table_close(&b.table);

@@ -4,7 +4,6 @@
 
 #include "base/declaration.h"
 #include "base/spec/pairs.h"
-#include "comm/network.h"
 #include "comm/transport/mpi/launcher.h"
 #include "run/config/precedence.h"
 
@@ -93,16 +92,21 @@ static tally_status set_key(tally_run *run, const char *flag, const char *key, d
     return tally_run_set(run, name, value);
 }
 
+static bool has_cpu_clock(const tally_run *run)
+{
+    const char *clock = value_of_key(run, "clock");
+
+    return clock && strncmp(clock, "cpu", 3) == 0;
+}
+
 /* The CPU clock charges for TCP, which a link with RDMA does not use. */
 static tally_status set_protocol(tally_run *run, const char *text)
 {
     static const char *const keys[] = {"tcp_message", "tcp_byte", "tcp_headers"};
-    const char *clock = value_of_key(run, "clock");
     tally_network net = {0};
 
     TALLY_TRY(tally_network_parse("--link", text, &net));
-    if (tally_network_uses_tcp(&net) || !clock || strncmp(clock, "cpu", 3) != 0)
-        return TALLY_OK;
+    if (tally_network_uses_tcp(&net) || !has_cpu_clock(run)) return TALLY_OK;
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (net.protocol || !cli_network_gives_key(run, keys[i]))
             TALLY_TRY(set_key(run, "link", keys[i], 0));
@@ -164,6 +168,22 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run)
     return node ? set_hosts(run, DEFAULT_HOSTS) : TALLY_OK;
 }
 
+tally_protocol cli_network_protocol(const cli_network *n)
+{
+    tally_network net = {0};
+
+    if (n->link && tally_network_parse("--link", n->link, &net)) tally_error_clear();
+    return net.protocol;
+}
+
+void cli_network_warn_of_clock(const cli_network *n, const tally_run *run)
+{
+    if (cli_network_protocol(n) == TALLY_PROTOCOL_TCP && !has_cpu_clock(run))
+        fputs(
+            "tally: warning: the simulator charges for TCP only with --comm sim:clock=cpu\n",
+            stderr);
+}
+
 tally_status cli_network_apply(const cli_network *n, tally_run *run)
 {
     cli_network rest = *n;
@@ -174,7 +194,9 @@ tally_status cli_network_apply(const cli_network *n, tally_run *run)
             return TALLY_FAIL(MEMORY, "no memory for --link");
         rest.link = NULL;
     }
-    return cli_network_simulate(&rest, run);
+    TALLY_TRY(cli_network_simulate(&rest, run));
+    cli_network_warn_of_clock(&rest, run);
+    return TALLY_OK;
 }
 
 tally_status cli_network_use_cpu_clock(const cli_network *n, tally_run *run)
