@@ -75,6 +75,11 @@ for clock in "" --bare; do
 done
 "$TALLY" train --data digits --steps 1 --hosts 2 --link 25gbit,2us,tcp >"$work/out" 2>&1 || fail "train with tcp"
 grep -q "TCP only with --comm sim:clock=cpu" "$work/out" || fail "the FLOP clock ignores tcp silently"
+# Nine layers fill five hosts of two ranks.
+for bench in predict exchange; do
+    holds "rows[0]['idle_hosts'] == 1 and 'one batch' in str(r['notes'])" \
+        $bench --parameters 10k --hosts 6 --ranks-per-host 2 --link 1gbit,25us --compute 0.01 --strategy layerwise --bare
+done
 
 # ---- one spelling ----
 seconds() { "$TALLY" train --data digits --model mlp:hidden=8 --steps 3 --quiet --json "$@" | field seconds; }

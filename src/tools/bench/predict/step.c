@@ -149,6 +149,7 @@ static tally_status predict_as_is(const bench_plan *p, const bench_cluster *c,
     s->speedup = alone.compute / s->step;
     s->compute = s->cost.workers ? alone.compute / ranks : s->cost.mean_compute;
     s->workers = ranks;
+    s->stages = strategies_count_stages(o, &p->run.net, ranks);
     return TALLY_OK;
 }
 
@@ -311,6 +312,7 @@ strategies_row bench_row_of(const bench_step *s, const bench_cluster *c, int ran
                             .hosts = bench_network_of(c, ranks).nodes,
                             .ranks = ranks,
                             .workers = s->workers,
+                            .stages = s->stages,
                             .payload = net.nodes > 1 ? (sent.bytes - sent.local) *
                                                            net.ranks / net.nodes
                                                      : 0,

@@ -58,6 +58,7 @@ typedef struct bench_step {
     double work, step, samples;
     double compute; /* as a mean over the workers */
     int workers;    /* the ranks that compute */
+    int stages;     /* as from strategies_count_stages */
     double batch;   /* samples of a worker */
     double speedup; /* over one rank */
     step_cost cost;

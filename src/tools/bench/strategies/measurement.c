@@ -92,6 +92,7 @@ static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
     row.step = a.step;
     row.compute = a.part[BENCH_COMPUTE] + fmax(a.part[BENCH_APPLY], 0);
     row.layers = method_count_layers(&run->net);
+    row.stages = strategies_count_stages(run->options, &run->net, run->comm->size);
     row.options = run->options;
     row.choice = auto_choice_of(run);
     strategies_add(&b->table, &row);

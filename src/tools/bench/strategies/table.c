@@ -9,9 +9,11 @@
 
 #include "base/declaration.h"
 #include "base/digits.h"
+#include "base/scalar.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "comm/collective/cost.h"
+#include "run/method.h"
 #include "tools/bench/html/html.h"
 #include "tools/console/json.h"
 #include "tools/console/words.h"
@@ -156,13 +158,24 @@ static double header_factor(const strategies_table *t)
     return strategies_header_factor(t->job, &t->network);
 }
 
+int strategies_count_stages(const tally_config *o, const tally_objective *net,
+                            int ranks)
+{
+    return tally_spec_provides(&tally_trainer_family, o->trainer, "proximal_layers")
+               ? (int)tally_min(method_count_layers(net), (size_t)ranks)
+               : 0;
+}
+
 strategies_figures strategies_figures_of(const strategies_row *row)
 {
     const double compute = fmin(row->compute, row->step);
+    const int running = row->choice->idle_ranks ? row->choice->hosts : row->hosts;
+    const int training =
+        row->stages ? (row->stages - 1) * row->hosts / row->ranks + 1 : running;
 
     return (strategies_figures){
         row->step - compute, row->workers * compute / (row->ranks * row->step),
-        row->choice->idle_ranks ? row->hosts - row->choice->hosts : 0};
+        row->payload * running / training, row->hosts - training};
 }
 
 /* Appends the key of a spec between two texts, unless it is missing or 0. */
@@ -256,6 +269,10 @@ static void explain_method(strategies_table *t, const strategies_row *row)
     if (has_sharded_server(row))
         note_once(t,
                   "sharded: each worker is also the server of a part of the weights");
+    if (row->stages)
+        note_once(
+            t,
+            "layerwise: each rank has whole layers, and a step takes only one batch for all ranks");
     if (groups && groups < row->ranks)
         note_once(
             t,
@@ -272,9 +289,9 @@ void strategies_add(strategies_table *t, const strategies_row *row)
                      row->hosts, "ranks", row->ranks, "training_hosts",
                      row->hosts - figures.idle_hosts, "idle_hosts", figures.idle_hosts,
                      "strategy", row->strategy, "bytes_per_host",
-                     cli_json_number(row->payload * header_factor(t)),
-                     "payload_per_host", cli_json_number(row->payload), "exchange_ms",
-                     cli_json_number(1e3 * figures.exchange), "step_ms",
+                     cli_json_number(figures.payload * header_factor(t)),
+                     "payload_per_host", cli_json_number(figures.payload),
+                     "exchange_ms", cli_json_number(1e3 * figures.exchange), "step_ms",
                      cli_json_number(1e3 * row->step), "efficiency",
                      cli_json_number(figures.efficiency), "method",
                      abbreviate_method(row, method), "flags", row->choice->flags));

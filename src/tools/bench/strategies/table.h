@@ -11,8 +11,9 @@ typedef struct strategies_row {
     const char *strategy;
     int hosts, ranks;
     int workers; /* the ranks that compute */
+    int stages;  /* as from strategies_count_stages */
     double
-        payload; /* bytes that a host sends to others in a step, as a mean over those that train */
+        payload; /* bytes that a host sends to others in a step, as a mean over those of the run */
     double step, compute; /* seconds; the latter as a mean over the workers */
     size_t layers;        /* the dense layers of the model */
     const tally_config *options;
@@ -23,8 +24,13 @@ typedef struct strategies_row {
 typedef struct strategies_figures {
     double exchange; /* seconds */
     double efficiency;
+    double payload; /* of a host that is not idle */
     int idle_hosts;
 } strategies_figures;
+
+/* The ranks that have layers, if the trainer passes one batch through them; otherwise 0. */
+int strategies_count_stages(const tally_config *o, const tally_objective *net,
+                            int ranks);
 
 strategies_figures strategies_figures_of(const strategies_row *row);
 
