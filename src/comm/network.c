@@ -197,7 +197,8 @@ tally_status tally_network_parse(const char *name, const char *text, tally_netwo
                *third = second ? strchr(second + 1, ',') : NULL;
     const double rate = read_bandwidth(text),
                  latency = second ? read_latency(second + 1) : (double)NAN,
-                 protocol = third ? read_unit(third + 1, protocols) : net->protocol;
+                 protocol =
+                     third ? read_unit(third + 1, protocols) : (double)net->protocol;
 
     if (!(rate >= 1e3 && rate <= 1e13 && latency >= 0 && latency <= 60) ||
         isnan(protocol) || (third && strchr(third + 1, ',')))
