@@ -15,6 +15,7 @@ same() {
         # shellcheck disable=SC2086
         "$TALLY" train $options --dry-run >"resolved-$i" 2>err || fail "$options: $(cat err)"
         ! grep -q '^tally: warning' err || fail "$options: $(cat err)"
+        sed -i '/^# derived: exchange = /d' "resolved-$i" # why it was chosen; its value has its own line
     done
     cmp -s resolved-1 resolved-2 || fail "$1 differs from $2: $(diff resolved-1 resolved-2)"
 }
