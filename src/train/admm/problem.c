@@ -72,9 +72,9 @@ tally_real *admm_room(admm *a, size_t count)
     return admm_workspace(a, count, sizeof(tally_real));
 }
 
-/* The neighbours of a layer change from stage to stage, and with them whether they are
- * remote: the copies are there from the start.  A sequential method has no cut. */
-static void open_layer(admm *a, admm_layer *l)
+/* A layer has copies of its remote neighbors' variables.  Growth stages change the neighbors, so
+ * with them it has all copies from the start.  A sequential method has no cut. */
+static void open_layer(admm *a, admm_layer *l, const admm_shape *shape)
 {
     size_t in = a->n * l->in, out = a->n * l->out;
 
@@ -83,12 +83,18 @@ static void open_layer(admm *a, admm_layer *l)
     l->z = admm_keep(a, "z", l->index, out);
     l->p = l->index == 1 ? a->x : admm_keep(a, "p", l->index, in);
     if (a->groups == 1) return;
-    if (l->index > 1) l->q_copy = admm_room(a, in);
-    if (l->index > 1) l->u_copy = admm_room(a, in);
-    if (l->index < a->count) l->p_copy = admm_room(a, out);
+    const bool grows = a->o->grow.count > 0;
+
+    if (l->index > 1 && (grows || shape[-1].owner != l->owner)) {
+        l->q_copy = admm_room(a, in);
+        l->u_copy = admm_room(a, in);
+    }
+    if (l->index < a->count && (grows || shape[1].owner != l->owner))
+        l->p_copy = admm_room(a, out);
 }
 
-/* Layers that step together need a workspace each; one of them takes the common one. */
+/* Layers that step together need a workspace each; one of them takes the common one.
+ * A quantized change keeps its gradient only as codes. */
 static void open_layer_workspaces(admm *a)
 {
     const bool has_trials =
@@ -99,7 +105,7 @@ static void open_layer_workspaces(admm *a)
         if (l->owner != a->group) continue;
         const size_t in = l->index > 1 ? a->n * l->in : 0;
 
-        l->g = is_taken ? admm_room(a, in) : a->g;
+        l->g = is_taken && a->o->quantize != ADMM_CHANGE ? admm_room(a, in) : a->g;
         l->gw = is_taken ? admm_room(a, a->n * l->out) : a->gw;
         l->gradient = is_taken ? admm_room(a, l->in * l->out) : a->gradient;
         l->trial = is_taken && has_trials ? admm_room(a, in) : a->trial;
@@ -214,7 +220,7 @@ tally_status admm_open(admm *a, const admm_shape *shapes, size_t count, size_t n
                                     .b = shapes[i].b,
                                     .owner = shapes[i].owner};
         a->widest = tally_max(a->widest, shapes[i].out);
-        if (shapes[i].owner == a->group) open_layer(a, &a->layers[i]);
+        if (shapes[i].owner == a->group) open_layer(a, &a->layers[i], &shapes[i]);
     }
     open_room(a);
     TALLY_TRY(a->o->quantize == ADMM_CHANGE ? open_changes(a) : open_grid(a));
