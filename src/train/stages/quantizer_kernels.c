@@ -168,18 +168,45 @@ static void unpack(block b, const uint8_t *restrict from, int32_t *restrict code
         }
 }
 
-static inline void decode_lanes(block b, const int32_t *codes, tally_span s,
+static inline void decode_lanes(quantizer_levels levels, int_lanes code, tally_span s,
                                 const tally_real *base, tally_real *x)
 {
-    int_lanes code;
-
-    memcpy(&code, codes + (s.first - b.first), sizeof code);
     const float_lanes level =
-        b.levels.low + b.levels.spacing * __builtin_convertvector(code, float_lanes);
+        levels.low + levels.spacing * __builtin_convertvector(code, float_lanes);
     tally_lanes v = __builtin_convertvector(level, tally_lanes);
 
     if (base) v += tally_lanes_load(base + s.first, s.count);
     tally_lanes_store(v, x + s.first, s.count);
+}
+
+/* The bytes of a full block are whole vectors, so their codes need not be unpacked into memory. */
+static inline void decode_full_block(block b, const uint8_t *restrict from,
+                                     const tally_real *base, tally_real *x)
+{
+    const int32_t mask = (1 << b.bits) - 1;
+
+    for (size_t i = 0; i < b.bytes; i += TALLY_LANES) {
+        int32_t widened[TALLY_LANES];
+        int_lanes bytes;
+
+        for (size_t k = 0; k < TALLY_LANES; k++)
+            widened[k] = from[i + k];
+        memcpy(&bytes, widened, sizeof bytes);
+        for (size_t at = i; at < BLOCK; at += b.bytes, bytes >>= (int)b.bits)
+            decode_lanes(b.levels, bytes & mask,
+                         (tally_span){b.first + at, TALLY_LANES}, base, x);
+    }
+}
+
+static void decode_last_block(block b, const int32_t *codes, const tally_real *base,
+                              tally_real *x)
+{
+    int_lanes code;
+
+    for (size_t at = b.first; at < b.end; at += TALLY_LANES) {
+        memcpy(&code, codes + (at - b.first), sizeof code);
+        decode_lanes(b.levels, code, (tally_span){at, b.end - at}, base, x);
+    }
 }
 
 static void decode(const stage_quantizer *q, const uint8_t *from,
@@ -192,13 +219,14 @@ static void decode(const stage_quantizer *q, const uint8_t *from,
         memcpy(&levels, from, sizeof levels);
         for (size_t column = 0; column < q->width; column += BLOCK) {
             const block b = block_at(q, row, column, levels);
-            size_t at = b.first;
+            const uint8_t *bytes = from + quantizer_offset(q, column);
 
-            unpack(b, from + quantizer_offset(q, column), codes);
-            for (; at + TALLY_LANES <= b.end; at += TALLY_LANES)
-                decode_lanes(b, codes, (tally_span){at, TALLY_LANES}, base, x);
-            if (at < b.end)
-                decode_lanes(b, codes, (tally_span){at, b.end - at}, base, x);
+            if (b.end - b.first == BLOCK) {
+                decode_full_block(b, bytes, base, x);
+                continue;
+            }
+            unpack(b, bytes, codes);
+            decode_last_block(b, codes, base, x);
         }
     }
 }
