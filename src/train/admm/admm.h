@@ -209,7 +209,8 @@ struct admm {
     /* check: the layer before its step, and how large the terms of the sum were. */
     double before, size;
     tally_real *before_z, *before_b, *before_grid;
-    bool arriving; /* q of the layer below is on its way */
+    bool arriving;      /* q of the layer below is on its way */
+    size_t pulled_rows; /* of the first layer: those whose r W was computed meanwhile */
     /* Seconds in which messages were on their way: while this rank computed, and while
      * it waited; when they were last added up. */
     double hidden, exposed, seen;
@@ -290,7 +291,7 @@ static inline stage_quantizer admm_quantizer(const admm_options *o, size_t rows,
     return (stage_quantizer){.rows = rows, .width = width, .bits = (unsigned)o->bits};
 }
 
-/* Of the first q of a layer, which is larger than any later change.  Only quantize=change codes it. */
+/* Of a layer's first q, which is larger than any later change.  Floats, unless quantize=change. */
 static inline stage_quantizer admm_start_quantizer(const admm_options *o, size_t rows,
                                                    size_t width)
 {
@@ -494,9 +495,11 @@ double admm_lagrangian(const admm *a, const admm_terms *t);
 void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span rows,
                        const tally_real *target, tally_real *v);
 
-/* The step of p, after which y = W p again.  Of admm_is_first's layer, l->g must be r W already;
- * if a->arriving, the codes of its q must have arrived and are applied here; and the codes of
- * its p stay in a->p_down. */
+/* l->g <- r W of admm_is_first's layer, for as many rows as it takes until its q has arrived. */
+tally_status admm_pull_back_until_arrival(admm *a, const admm_layer *l);
+
+/* The step of p, after which y = W p again.  If a->arriving, the codes of the first layer's q must
+ * have arrived, and are applied here.  The codes of its p stay in a->p_down. */
 tally_status admm_change_inputs(admm *a, admm_layers layers);
 
 /* ---- output.c: the last z ---- */
@@ -597,6 +600,7 @@ tally_status admm_send(admm *a, admm_wire *wire, int to, int tag, const tally_re
                        size_t count);
 tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real *v,
                         size_t count);
+bool admm_is_under_way(const admm_wire *wire);
 tally_status admm_sent(admm *a, admm_wire *wire);
 tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count);
 

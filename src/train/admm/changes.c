@@ -28,7 +28,7 @@ void admm_round_change(admm *a, const admm_wire *wire, size_t width, tally_span 
     stage_dequantize(&q, codes, v, v);
 }
 
-/* The rows between two products stay in the outer cache, and the values of a block in the inner. */
+/* A batch stays in the last-level cache between two products, and a block in the L1 cache. */
 enum { BATCH_ROWS = 1024, BLOCK_VALUES = 512 };
 
 typedef struct layer_job {
@@ -80,11 +80,30 @@ static void quantize_rows(const void *context, size_t first, size_t end)
         quantize_block(c, (tally_span){i, tally_min(end - i, each)});
 }
 
+static tally_span batch_at(const admm *a, size_t row)
+{
+    return (tally_span){row, tally_min(a->n - row, BATCH_ROWS)};
+}
+
+/* The batches are those of the step, so the bits do not depend on when q arrives. */
+tally_status admm_pull_back_until_arrival(admm *a, const admm_layer *l)
+{
+    for (a->pulled_rows = 0; a->pulled_rows < a->n;) {
+        const tally_span rows = batch_at(a, a->pulled_rows);
+
+        TALLY_TRY(admm_poll(a));
+        if (!admm_is_under_way(&a->q_down)) break;
+        admm_pull_back(a, l, rows, l->g + rows.first * l->in);
+        a->pulled_rows += rows.count;
+    }
+    return TALLY_OK;
+}
+
 /* Adds |g|^2 and |W d|^2 of these rows to the sums, and l->gw <- W d. */
 static void measure_direction(admm *a, const admm_layer *l, tally_span rows,
                               double sums[2])
 {
-    const bool has_product = admm_is_first(a, l);
+    const bool has_product = admm_is_first(a, l) && rows.first < a->pulled_rows;
     tally_real *g = l->g + (has_product ? rows.first * l->in : 0),
                *gw = l->gw + rows.first * l->out;
     double squares[BATCH_ROWS];
@@ -98,7 +117,7 @@ static void measure_direction(admm *a, const admm_layer *l, tally_span rows,
     sums[1] += admm_dot(gw, gw, rows.count * l->out);
 }
 
-/* A step of length 0 has codes too. */
+/* p <- p - d / tau.  The codes are scaled first, so that the layer below adds the same values. */
 static void move_rows(const void *context, size_t first, size_t end)
 {
     const layer_job c = *(const layer_job *)context;
@@ -117,9 +136,7 @@ tally_status admm_change_inputs(admm *a, admm_layers layers)
     for (size_t i = 0; i < layers.count; i++) {
         sums[2 * i] = sums[2 * i + 1] = 0;
         for (size_t row = 0; row < a->n; row += BATCH_ROWS)
-            measure_direction(a, layers.at[i],
-                              (tally_span){row, tally_min(a->n - row, BATCH_ROWS)},
-                              sums + 2 * i);
+            measure_direction(a, layers.at[i], batch_at(a, row), sums + 2 * i);
         if (admm_is_first(a, layers.at[i])) a->arriving = false;
     }
     TALLY_TRY(admm_sum_team(a, sums, 2 * layers.count));

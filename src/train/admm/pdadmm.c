@@ -102,7 +102,8 @@ static tally_status find_p_gradient(admm *a, admm_layer *l)
     const bool is_first = admm_is_first(a, l), is_whole = a->o->quantize != ADMM_CHANGE;
 
     admm_solve_for(a, "p", l);
-    if (is_first || is_whole) admm_pull_back(a, l, (tally_span){0, a->n}, l->g);
+    if (is_whole) admm_pull_back(a, l, (tally_span){0, a->n}, l->g);
+    if (is_first && !is_whole) TALLY_TRY(admm_pull_back_until_arrival(a, l));
     spend(a, l, 0.25);
     if (is_first)
         TALLY_TRY(is_whole || a->o->check ? take_q(a)
@@ -166,7 +167,7 @@ static tally_status update_last_z(admm *a, admm_layer *l)
     return a->o->check ? admm_check_output(a, l, a->scalars->nu, NULL) : TALLY_OK;
 }
 
-/* t <- t + the terms of the Lagrangian of these rows.  r: a workspace of their size. */
+/* t <- t + the terms of the Lagrangian of these rows.  r: their f(z), which is overwritten. */
 static void measure_rows(const admm_layer *l, tally_span rows, tally_real *r,
                          admm_terms *t)
 {
@@ -174,10 +175,9 @@ static void measure_rows(const admm_layer *l, tally_span rows, tally_real *r,
     size_t at = rows.first * l->out, n = rows.count * l->out;
     const tally_real *z = l->z + at, *p = l->p_above + at, *q = l->q + at;
 
+    t->activation += loops->distance(n, q, r);
     loops->residual((admm_size){rows.count, l->out}, 1, l->y + at, l->b, z, r);
     t->fit += loops->dot(n, r, r);
-    loops->activate(n, l->f, z, r);
-    t->activation += loops->distance(n, q, r);
     t->dual += loops->lean(n, l->u + at, p, q);
     t->residual += loops->distance(n, p, q);
 }
@@ -371,7 +371,10 @@ static tally_status settle(admm *a)
 static void measure(admm *a, const admm_layer *l, admm_terms *t)
 {
     *t = l->measured ? l->terms : (admm_terms){0};
-    if (l->q && !l->measured) measure_rows(l, (tally_span){0, a->n}, a->r, t);
+    if (l->q && !l->measured) {
+        admm_activate(a, l, a->r);
+        measure_rows(l, (tally_span){0, a->n}, a->r, t);
+    }
     if (!l->q) {
         t->fit = admm_fit(a, l);
         t->risk = admm_risk(a, l);

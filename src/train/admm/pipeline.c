@@ -5,7 +5,7 @@
  * both sides of a cut know p and q, so each applies u += rho (p - q) itself, to the
  * same bits.  A value on the grid comes back as the same value.
  *
- * The codes of a change are made by the update, in admm_round_change, and add a range per row.
+ * The codes of a change are made by the update, in changes.c, and add a range per row.
  *
  * A message is under way from its sending until its sender notices that it has left.
  * That time is hidden while this rank computes, and exposed while it waits. */
@@ -44,7 +44,7 @@ size_t admm_find_peers(const admm *a, int group, size_t bytes,
     return count;
 }
 
-static bool is_under_way(const admm_wire *wire)
+bool admm_is_under_way(const admm_wire *wire)
 {
     for (int i = 0; i < ADMM_PEERS_MAX; i++)
         if (pipeline_message_is_under_way(&wire->messages[i])) return true;
@@ -55,7 +55,7 @@ static bool is_under_way(const admm_wire *wire)
 static void look(admm *a, bool waited)
 {
     double now = tally_now(a->comm);
-    bool sending = is_under_way(&a->p_down) || is_under_way(&a->q_up);
+    bool sending = admm_is_under_way(&a->p_down) || admm_is_under_way(&a->q_up);
 
     if (waited)
         a->exposed += now - a->seen;
@@ -145,7 +145,7 @@ tally_status admm_await(admm *a, admm_wire *wire, int from, int tag, tally_real 
 
 tally_status admm_sent(admm *a, admm_wire *wire)
 {
-    return is_under_way(wire) ? wait_for(a, wire) : TALLY_OK;
+    return admm_is_under_way(wire) ? wait_for(a, wire) : TALLY_OK;
 }
 
 tally_status admm_arrive(admm *a, admm_wire *wire, tally_real *v, size_t count)
