@@ -49,6 +49,15 @@ for count in 1 3; do
 done
 warns 0 layerwise 3 "${tall[@]}" --data.train 6000 --model.activation step
 
+# ---- the bits depend neither on the cuts nor on when q arrives, also with a last batch of two rows ----
+
+uneven=("${tall[@]}" --data.train 1026 --model.hidden 100x900 --strategy pdadmm --steps 3
+    --trainer.quantize change --trainer.bits 2 --trainer.groups 0)
+uncut=$(weights 1 "${uneven[@]}")
+for link in alpha=1e-6,beta=1e-12 alpha=1,beta=1e-5; do
+    equal "cuts at $link" "$uncut" "$(weights 3 "${uneven[@]}" --comm "sim:ranks=3,$link" 2>/dev/null)"
+done
+
 # ---- a resumed run keeps its layout and quantization, and virtual ranks count as hosts ----
 
 resumes() { # FIRST_RANKS LATER_RANKS OPTIONS...
