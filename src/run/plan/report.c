@@ -143,7 +143,7 @@ void plan_warn(const tally_run *run)
     if (has_lost_quantization(run))
         run_warn(
             run,
-            "these keys of --trainer turn off pdADMM's recipe and its quantization, so the layers send floats between hosts; add --recipe derived, or --trainer.quantize change --trainer.bits %d",
+            "the given --trainer options turn off pdADMM's recipe and its quantization, so the layers send floats between hosts; add --recipe derived, or --trainer.quantize change --trainer.bits %d",
             ADMM_DEFAULT_BITS);
     if (run->options->recipe == RECIPE_DERIVED &&
         !tally_selection_has(&s->selection, "parallel_admm") && !s->mode.derives)
