@@ -1,5 +1,6 @@
 #include "tools/console/progress.h"
 
+#include "comm/comm.h"
 #include "support/expect.h"
 
 #include <criterion/redirect.h>
@@ -19,7 +20,7 @@ static tally_config config = {.rule = "momentum:beta=0.9",
                               .mix = "none",
                               .pipeline = 1,
                               .rate = 0.1};
-static tally_comm comm = {.size = 1};
+static tally_comm comm = {.ops = &tally_comm_self, .size = 1};
 
 /* 100 rows in batches of 10: ten steps an epoch, two epochs. */
 static tally_run sample_run(void)
