@@ -380,7 +380,7 @@ static tally_status compare_with_exact_step(small *s)
     expect_ok(admm_descend_inputs(a, (admm_layers){&l, 1}, s->o.nu, s->o.rho, NULL));
     for (size_t i = 0; i < COUNT; i++)
         largest = fmax(largest, fabs((double)(l->p[i] - before[i])));
-    cr_assert(gt(dbl, largest, 0.01));
+    cr_assert(lt(dbl, 0.01, largest));
     for (size_t i = 0; i < COUNT; i++)
         cr_assert(epsilon_eq(dbl, quantized[i], l->p[i], largest / 128));
     return TALLY_OK;
