@@ -55,6 +55,11 @@ tally_status cli_sizes_parameters(const char *text, size_t bytes_each, uint64_t 
                                        : floor(number * u->bytes / (double)bytes_each),
                      count))
         return TALLY_OK;
+    if (strchr(text, ',') || strstr(text, ".."))
+        return TALLY_FAIL(
+            OPTION,
+            "--parameters %s: it takes one size, such as 25M, and no list or range; run the command once for each size",
+            text);
     return TALLY_FAIL(
         OPTION,
         "--parameters %s: expected a count of at most 1T, such as 25M or 7B, or a size such as 100MB",

@@ -66,6 +66,8 @@ Test(sizes, parameters_are_a_count_or_a_size)
         cr_assert(eq(u64, n, 25000000));
     }
     expect_fail(cli_sizes_parameters("2T", 4, &n), OPTION, "at most 1T");
+    expect_fail(cli_sizes_parameters("25M,1B", 4, &n), OPTION, "takes one size");
+    expect_fail(cli_sizes_parameters("25M..1B", 4, &n), OPTION, "takes one size");
 }
 
 Test(sizes, a_range_of_counts_doubles)
