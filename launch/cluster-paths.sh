@@ -76,7 +76,8 @@ parse_links() {
             shift 3
             ;;
         --link)
-            [[ ${2:-} == ?*,?* ]] || fail "--link ${2:-}: expected a bandwidth and a one-way latency, such as 100mbit,20ms"
+            [[ ${2:-} == ?*,?* ]] ||
+                fail "--link ${2:-}: expected a bandwidth and a one-way latency, such as 1gbit,25us for Ethernet or 100mbit,20ms between sites"
             value=$(sed -E 's/ //g; s/^([0-9.]+[kKmMgGtT]?)(bits?\/s|bps|b\/s),/\1bit,/; s/,tcp$//I' <<<"$2")
             value=${value,,}
             [[ $value != *,*,* ]] || fail "--link $2: emulated hosts have only TCP"

@@ -199,9 +199,18 @@ tally_status tally_network_parse(const char *name, const char *text, tally_netwo
                  latency = second ? read_latency(second + 1) : (double)NAN,
                  protocol =
                      third ? read_unit(third + 1, protocols) : (double)net->protocol;
+    const bool has_rate = rate >= 1e3 && rate <= 1e13;
+    const int width = (int)strcspn(text, ",");
 
-    if (!(rate >= 1e3 && rate <= 1e13 && latency >= 0 && latency <= 60) ||
-        isnan(protocol) || (third && strchr(third + 1, ',')))
+    if (has_rate && isnan(latency))
+        return TALLY_FAIL(
+            OPTION,
+            "%s %.80s: add the one-way latency with its unit, such as %.*s,25us for Ethernet with TCP, "
+            "%.*s,2us for RDMA or %.*s,20ms between sites; a latency below %.0fus also selects RDMA, "
+            "and any other TCP, unless ,tcp or ,rdma follows",
+            name, text, width, text, width, text, width, text, 1e6 * tcp_gap);
+    if (!(has_rate && latency >= 0 && latency <= 60) || isnan(protocol) ||
+        (third && strchr(third + 1, ',')))
         return TALLY_FAIL(
             OPTION,
             "%s %.80s: expected a bandwidth of 1kbit to 10000gbit, a one-way "

@@ -232,16 +232,28 @@ Test(measurement, the_variable_replaces_it)
 
 Test(measurement, a_link_needs_a_bandwidth_and_a_latency_with_units)
 {
-    static const char *const bad[] = {"",           "100mbit",           "100,20ms",
-                                      "100mbit,20", "0mbit,1ms",         "1gbit,-1ms",
-                                      "nanbit,1ms", "1gbit,1ms,1us",     "20ms,100mbit",
-                                      "1gbit,1ms,", "1gbit,1ms,tcp,tcp", "gbit,1ms",
-                                      "1gbit,ms",   "25g,1ms",           "1gbit,tcp"};
+    static const char *const bad[] = {"",
+                                      "100,20ms",
+                                      "0mbit,1ms",
+                                      "1gbit,-1ms",
+                                      "nanbit,1ms",
+                                      "1gbit,1ms,1us",
+                                      "20ms,100mbit",
+                                      "1gbit,1ms,",
+                                      "1gbit,1ms,tcp,tcp",
+                                      "gbit,1ms",
+                                      "25g,1ms"};
+    static const char *const no_latency[] = {"1gbit", "1gbit,", "1gbit,20", "1gbit,ms",
+                                             "1gbit,tcp"};
     tally_link_cost link;
 
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         expect_fail(tally_link_cost_parse("--link", bad[i], &link), OPTION,
                     "such as 100mbit,20ms");
+    for (size_t i = 0; i < sizeof no_latency / sizeof *no_latency; i++)
+        expect_fail(
+            tally_link_cost_parse("--link", no_latency[i], &link), OPTION,
+            "1gbit,25us for Ethernet with TCP, 1gbit,2us for RDMA or 1gbit,20ms between sites");
 }
 
 Test(measurement, a_link_has_the_usual_spellings)

@@ -99,6 +99,11 @@ expect 0 "8 ranks on 4 hosts" "$TALLY" "${tiny[@]}" --ranks-per-host 2
 expect 0 "3 ranks on 3 hosts" "$TALLY" "${tiny[@]}" --ranks 3
 expect 0 "link has no effect" "$TALLY" "${tiny[@]}" --comm self
 expect 2 "such as 100mbit,20ms" "$TALLY" bench net --link 10
+for command in train "launch -n 2" "bench "{predict,exchange,train,scaling,net,collective}; do
+    read -ra words <<<"$command --link 25gbit"
+    [[ $command != launch* ]] || words+=(true)
+    expect 2 "25gbit,2us for RDMA.* below 10us also selects RDMA" "$TALLY" "${words[@]}"
+done
 expect 2 "takes one count" "$TALLY" bench train --hosts 2..8
 expect 2 "these ranks are real" "$TALLY" train --comm self --hosts 2
 expect 2 "either --parameters" "$TALLY" bench exchange --parameters 1M --model mlp
