@@ -62,6 +62,14 @@ for link, transport, ns in ("25gbit,25us", "tcp", 0.6), ("25gbit,2us,tcp", "tcp"
     assert said["transport"] == transport and transport.upper() in str(said["assumptions"]) and said["threads"] == 64, said
     assert abs(1e6 * rows["allreduce"]["exchange_ms"] / rows["allreduce"]["payload_per_host"] - ns) < 0.1, said
 
+# Where TCP is slower than the link, the output has the bandwidth that the all-reduce reaches.
+for link, ranks, limit in ("10gbit,25us", 1, ""), ("25gbit,25us", 1, 13.3), ("25gbit,25us", 2, ""), ("400gbit,25us", 2, 26.7):
+    said, rows = predict(f"--strategy allreduce --ranks-per-host {ranks}", link, 1e-3)
+    assert (f"limits a host to {limit}" in str(said["assumptions"])) == bool(limit), said
+    assert not limit or 0.85 < 8e-6 * rows["allreduce"]["payload_per_host"] / rows["allreduce"]["exchange_ms"] / limit < 1.01, said
+for flags, link in ("--bare", "25gbit,25us"), ("--threads 1", "25gbit,25us,rdma"), ("--memory 10", "25gbit,2us"):
+    assert "limit:" not in str(predict(f"--strategy vote {flags}", link)[0]), flags
+
 for flags in "", "--compression bf16 --ranks-per-host 2", "--strategy pdadmm":
     (said, rows), (_, more) = predict(flags), predict(f"{flags} --all")
     assert said == predict(flags, OMP_NUM_THREADS="1")[0], flags
@@ -77,6 +85,10 @@ assert computing("", 2) > 1000 and abs(computing("--matmul 5000", 4) / computing
 PYTHON
 "$TALLY" bench predict --parameters 100k --hosts 8 --link 1mbit,20ms --compute 1e-4 --strategy async >"$work/out"
 [[ $(awk '$2 == "async" { print $8 }' "$work/out") == 6 ]] || fail "no idle hosts: $(<"$work/out")"
+for table in "" --all; do
+    "$TALLY" bench predict --parameters 100k --hosts 2 --link 25gbit,25us --compute 0.1 $table >"$work/out"
+    [[ $(tr '\n' ' ' <"$work/out") == *"one is assumed"*--threads*"13.3 Gbit/s"*,rdma* ]] || fail "no limits: $(<"$work/out")"
+done
 for clock in "" --bare; do
     holds "r['transport'] == 'rdma'" exchange --parameters 10k --hosts 2 --link 25gbit,25us,rdma --strategy allreduce --quiet $clock
 done

@@ -42,6 +42,53 @@ void bench_print_core(const bench_predictor *b)
         bench_rate_basis(b, b->job->given.core.memory));
 }
 
+static bool assumes_one_thread(const bench_predictor *b)
+{
+    return b->plan.assumes_rates && b->plan.clock &&
+           !b->job->strategies.request.options->threads &&
+           isnan(b->job->given.core.memory);
+}
+
+json_t *bench_describe_limits(const bench_predictor *b)
+{
+    json_t *limits = json_array();
+    cost_job job = b->plan.job;
+    char rate[CLI_SCALED_MAX];
+
+    job.network = bench_largest_network(b);
+    const double tcp_beta = COST_BYTE_SECONDS / tally_ranks_per_node(&job.network);
+
+    if (assumes_one_thread(b))
+        json_array_append_new(
+            limits,
+            json_string(
+                "limit: --compute does not set the threads, so one is assumed for encoding, decoding "
+                "and the server's update, which slows async most; give your ranks' --threads"));
+    if (!cost_uses_tcp(&job) || job.network.link[TALLY_BETWEEN_NODES].beta >= tcp_beta)
+        return limits;
+    json_array_append_new(
+        limits,
+        json_sprintf(
+            "limit: TCP's CPU time of %g ns per byte, not the link, limits a host to %s; "
+            "for RDMA end --link with ,rdma, or divide the work with --ranks-per-host",
+            1e9 * COST_BYTE_SECONDS, cli_scaled(8 / tcp_beta, "bit/s", rate)));
+    json_array_append_new(
+        limits,
+        json_string(
+            "algorithms: chosen for the link alone, so on a faster link the vote and the all-reduce may "
+            "send more bytes between hosts, which takes longer over TCP"));
+    return limits;
+}
+
+static void print_limits(const bench_predictor *b)
+{
+    json_t *limits = bench_describe_limits(b);
+
+    for (size_t i = 0; i < json_array_size(limits); i++)
+        puts(json_string_value(json_array_get(limits, i)));
+    json_decref(limits);
+}
+
 void bench_print_links(const bench_predictor *b)
 {
     const bench_cluster *c = &b->cluster;
@@ -55,6 +102,7 @@ void bench_print_links(const bench_predictor *b)
                    c->given ? "" : " (measured)");
     if (net.nodes > 1 && b->job->stages == 1)
         puts(strategies_describe_transport(&b->job->strategies, &net));
+    print_limits(b);
     if (net.racks.nodes)
         puts(tally_describe_racks(net.racks, net.link[TALLY_BETWEEN_NODES], racks));
     if (c->node)

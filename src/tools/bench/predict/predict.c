@@ -300,7 +300,8 @@ tally_status bench_predict(cli_failure *failure, int count, char *const *words)
                                 .value = "X",
                                 .unaliased = true,
                                 .help =
-             "seconds of a step on one rank (measured here); with --link, nothing is timed"                                                         },
+             "seconds of a step on one rank (measured here); with --link, nothing is timed"
+             ", and one thread encodes and updates a server unless you give --threads"                                                              },
         {"products",        &j.product_words,          NULL,               "X",           "the same as --matmul"             },
         {"matmul",          &j.product_words,          NULL,               "X",
                                 "matmul GFLOP/s of a target rank (measured here)"                                                                   },

@@ -69,4 +69,7 @@ void bench_print_core(const bench_predictor *b);
 void bench_print_links(const bench_predictor *b);
 json_t *bench_describe_links(const bench_predictor *b);
 
+/* Sentences about the assumptions that may dominate the times; the caller owns the array. */
+json_t *bench_describe_limits(const bench_predictor *b);
+
 #endif

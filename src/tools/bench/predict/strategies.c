@@ -27,6 +27,7 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
 {
     const bench_plan *p = &b->plan;
     const tally_network *net = &b->cluster.measured;
+    json_t *limits = bench_describe_limits(b);
     char time[CLI_QUANTITY_MOST], racks[TALLY_SLOW_TEXT_MAX];
 
     strategies_assume_model(t, p->job.sizes.weights);
@@ -48,6 +49,8 @@ static void add_assumptions(const bench_predictor *b, strategies_table *t)
         net->racks.nodes
             ? tally_describe_racks(net->racks, net->link[TALLY_BETWEEN_NODES], racks)
             : "on a switch that is not oversubscribed");
+    json_array_extend(json_object_get(t->result, "assumptions"), limits);
+    json_decref(limits);
 }
 
 tally_status bench_predict_strategies(const bench_predictor *b)
