@@ -247,9 +247,13 @@ def check_date_spellings(rng):
                          (day.dt.strftime("%d %b %Y").str.replace("May", "maj"), "count as missing"),
                          (day.dt.strftime("janv.-%y"), "no known format"),
                          (day.dt.strftime("%Y年%m月%d日"), "no known format"),
+                         (day.dt.strftime("янв.%y"), "no known format"),
+                         (day.dt.strftime("1.%-m.%y"), "ambiguous"),
                          ([f"{40 + i % 19}-0{1 + i % 7}-1{i % 5}" for i in range(2000)], "read as text"),
                          ([f"17-MAR-{50 + i % 40}" for i in range(2000)], "century")]:
         assert words in fit(texts, "--quiet")[1], words
+    said = fit([f"{1 + i % 3}.{i % 10}.{i % 29}" for i in range(2000)])[1]
+    assert "day (date)" not in said and "dates of column" not in said, said
 
 
 def check_counts(rng):

@@ -11,6 +11,7 @@
  *
  * An option or a declared type overrides these rules.  If they change the plan, the units are read again. */
 
+#include "base/scalar.h"
 #include "base/text.h"
 #include "data/blocks/hosts.h"
 #include "data/messages/advice.h"
@@ -140,13 +141,19 @@ static void find_stray_word(const tally_table_merger *m, tally_merged_column *c)
         memcpy(c->stray_word, word, strlen(word) + 1);
 }
 
+/* Many versions, such as 3.8.18, are valid dates, but seldom nearly all of a column. */
 static bool has_unread_dates(const tally_table_merger *m, const tally_merged_column *c)
 {
     const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
+    const uint64_t values = m->total.rows - g->missing, *readable = g->dates.readable;
+    const bool may_be_codes =
+        g->dates.traits & TALLY_DATE_MAY_BE_CODE &&
+        2 * tally_max(readable[TALLY_DAY_FIRST], readable[TALLY_SHORT_YEAR_FIRST]) <=
+            values;
 
     return m->total.options->dates && !c->slot.to->declared &&
            !c->slot.to->date.order &&
-           2 * g->dates.readable[TALLY_NO_DATE] > m->total.rows - g->missing;
+           10 * readable[TALLY_NO_DATE] > (may_be_codes ? 9 : 5) * values;
 }
 
 static void warn_of_dates(const tally_table_merger *m, const tally_merged_column *c,

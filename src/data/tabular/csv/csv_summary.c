@@ -231,7 +231,8 @@ static void add_undated(text *t, const tally_csv_values *v, size_t k,
     ADD(t,
         "column %s has values that are no dates and count as missing, such as \"%s\"",
         column, example);
-    if (traits > TALLY_DATE_LIKE && !(traits >> TALLY_YEAR_FIRST & 1))
+    if ((traits & ~(uint32_t)TALLY_DATE_MAY_BE_CODE) > TALLY_DATE_LIKE &&
+        !(traits >> TALLY_YEAR_FIRST & 1))
         ADD(t, "; --data.date_order gives the order of day and month");
     else if (v->gaps[k].has_other_format)
         ADD(t, "; write dates like 2024-03-31");

@@ -7,10 +7,13 @@
  *
  *     24/03/31   24-03-31   31.03.24   31-MAR-24   March 31st, 2024   Mar-24   Sun Mar 31 14:05:00 2024
  *
+ * Other spellings, such as 1.3.24, 2024-03 or months in other languages, are recognized only for a warning.
+ *
  * strptime is not used, since it depends on the locale and accepts 31 February. */
 
 #include "data/tabular/csv/cells.h"
 #include "data/tabular/features/dates.h"
+#include "data/unicode/utf8.h"
 
 #include <string.h>
 
@@ -31,6 +34,11 @@ static void skip(scanner *s, const char *set)
 {
     while (take(s, set))
         continue;
+}
+
+static bool is_at_non_ascii(const scanner *s)
+{
+    return s->at < s->end && *s->at & 0x80;
 }
 
 /* Up to four digits; -1 if there is none. */
@@ -79,8 +87,16 @@ static void take_offset(scanner *s, tally_time *t)
 /* A filler is a weekday, or a word such as "of". */
 enum { MONTHS = 12, FILLER, FOREIGN_MONTH, UNKNOWN_NAME, NO_NAME };
 
-/* text <- the cell in ASCII capitals, with '?' for other letters, and without the points of abbreviations
- * or a final remark in parentheses.  The cell is shorter than TEXT_MAX. */
+/* For Greek and Cyrillic capitals. */
+static int32_t lower_case(int32_t u)
+{
+    if (u >= 0x400 && u < 0x410) return u + 0x50;
+    return (u >= 0x391 && u < 0x3ac) || (u >= 0x410 && u < 0x430) ? u + 0x20 : u;
+}
+
+/* text <- the cell without the points of abbreviations or a final remark in parentheses.  ASCII letters become
+ * capitals, the alphabets from Greek to Devanagari stay UTF-8 in lower case, and other letters become '?'.
+ * The cell is shorter than TEXT_MAX. */
 static scanner normalize(const tally_cell *c, char text[TEXT_MAX])
 {
     size_t n = 0;
@@ -89,7 +105,11 @@ static scanner normalize(const tally_cell *c, char text[TEXT_MAX])
         const int32_t u = c->at[i] & 0x80 ? tally_cell_character(c, &i) : c->at[i++];
 
         if (u == '(' && c->at[c->n - 1] == ')') break;
-        if (u == '.' && n && text[n - 1] >= '?') continue;
+        if (u == '.' && n && (uint8_t)text[n - 1] >= '?') continue;
+        if (u >= 0x370 && u < 0x980) {
+            n += tally_utf8_write(text + n, (uint32_t)lower_case(u));
+            continue;
+        }
         text[n++] = (char)(u >= 'a' && u <= 'z'       ? u - 'a' + 'A'
                            : u == 0xa0 || u == 0x202f ? ' '
                            : u == 0x2019              ? '\''
@@ -100,7 +120,7 @@ static scanner normalize(const tally_cell *c, char text[TEXT_MAX])
     return (scanner){text, text + n, true};
 }
 
-/* These names are only reported, for which half of a column suffices.  So SET and GEN can be left out. */
+/* These names are only reported, for which half of a column suffices.  So SET, GEN and LED can be left out. */
 static bool starts_foreign_month(const char *word, size_t n)
 {
     static const char names[] =
@@ -109,7 +129,23 @@ static bool starts_foreign_month(const char *word, size_t n)
         " ENERO FEBRERO MARZO ABRIL MAYO JUNIO JULIO AGOSTO SEPTIEMBRE OCTUBRE NOVIEMBRE DICIEMBRE"
         " FEBBRAIO APRILE GIUGNO LUGLIO OTTOBRE DICEMBRE"
         " JANEIRO FEVEREIRO MAR?O MAIO JUNHO JULHO NOVEMBRO DEZEMBRO"
-        " STYCZE? LUTY KWIECIE? CZERWIEC SIERPIE? WRZESIE? PA?DZIERNIK GRUDZIE?";
+        " STYCZE? LUTY KWIECIE? CZERWIEC SIERPIE? WRZESIE? PA?DZIERNIK GRUDZIE?"
+        " ?NOR B?EZEN DUBEN KV?TEN ?ERVENEC SRPEN ??JEN LISTOPAD"
+        " SIJE?ANJ VELJA?A O?UJAK SVIBANJ LIPANJ SRPANJ KOLOVOZ RUJAN"
+        " JANU?R FEBRU?R M?RCIUS ?PRILIS M?JUS J?NIUS J?LIUS AUGUSZTUS SZEPTEMBER OKT?BER"
+        " IANUARIE FEBRUARIE MARTIE APRILIE IUNIE IULIE SEPTEMBRIE OCTOMBRIE NOIEMBRIE DECEMBRIE"
+        " TAMMIKUU HELMIKUU MAALISKUU HUHTIKUU TOUKOKUU KES?KUU HEIN?KUU SYYSKUU LOKAKUU JOULUKUU"
+        " OCAK ?UBAT NISAN MAY?S HAZIRAN TEMMUZ A?USTOS EYL?L EKIM KAS?M ARAL?K"
+        " январь февраль апрель май июнь июль сентябрь октябрь ноябрь декабрь"
+        " января февраля марта апреля мая июня июля августа сентября октября ноября декабря"
+        " січень лютий березень квітень травень червень липень серпень вересень жовтень листопад грудень"
+        " януари февруари април юни юли септември октомври ноември декември"
+        " јануар фебруар мај јун јул септембар октобар новембар децембар"
+        " ιανουάριος φεβρουάριος μάρτιος απρίλιος μάιος ιούνιος ιούλιος αύγουστος σεπτέμβριος"
+        " οκτώβριος νοέμβριος δεκέμβριος μαρ μαϊ ιουν ιουλ αυγ νοε"
+        " ינואר פברואר מרץ אפריל מאי יוני יולי אוגוסט ספטמבר אוקטובר נובמבר דצמבר"
+        " يناير فبراير مارس أبريل مايو يونيو يوليو أغسطس سبتمبر أكتوبر نوفمبر ديسمبر"
+        " जनवरी मार्च अप्रैल जून जुलाई अगस्त सितंबर अक्टूबर नवंबर दिसंबर";
     char key[TEXT_MAX + 1];
 
     key[0] = ' ';
@@ -127,12 +163,14 @@ static int take_name(scanner *s)
                                      "MONDAY",    "TUESDAY",  "WEDNESDAY", "THURSDAY",
                                      "FRIDAY",    "SATURDAY", "SUNDAY",    "THE"};
     const char *word = s->at;
+    size_t letters = 0;
 
-    while ((*s->at >= 'A' && *s->at <= 'Z') || *s->at == '?')
-        s->at++;
+    for (; (*s->at >= 'A' && *s->at <= 'Z') || *s->at == '?' || is_at_non_ascii(s);
+         s->at++)
+        letters += (*s->at & 0xc0) != 0x80;
     const size_t n = (size_t)(s->at - word);
 
-    if (n < 3)
+    if (letters < 3)
         return take_word(&(scanner){word, s->at}, "OF") ||
                        take_word(&(scanner){word, s->at}, "DE")
                    ? FILLER
@@ -237,22 +275,18 @@ static fields arrange(field first, int second, field last)
     return f;
 }
 
-/* 1.2.10 is more often a version, and 24-3-1 a score.  Marks outside ASCII, as in Chinese, give no date. */
+/* 1.2.10 is more often a version, and 24-3-1 a score. */
 static bool take_numeric(scanner *s, fields *f, bool is_legacy)
 {
-    const char *marks = s->is_normalized ? "-/.?" : "-/.";
-
     skip(s, " ");
     const field first = take_field(s);
-    const int mark = take(s, marks);
+    const int mark = take(s, "-/.");
     const field second = take_field(s);
 
-    if (!mark || take(s, marks) != mark) return false;
+    if (!mark || take(s, "-/.") != mark) return false;
     const field last = take_field(s);
 
     *f = arrange(first, second.value, last);
-    f->is_unreadable = mark == '?';
-    if (f->is_unreadable) return first.digits == 4;
     if (is_legacy || (mark != '/' && last.digits != 2)) f->first_year = 0;
     if (is_legacy) f->traits = 0;
     if (mark == '/' || last.digits != 2 || first.value > 99) {
@@ -263,6 +297,54 @@ static bool take_numeric(scanner *s, fields *f, bool is_legacy)
         if (is_legacy || (f->is_unreadable && first.value <= MONTHS)) return false;
     }
     return take_time(s, &f->time);
+}
+
+/* Punctuation, or a sign such as the Chinese one for "year". */
+static bool take_separator(scanner *s)
+{
+    const char *first = s->at;
+
+    if (!take(s, "-/."))
+        while (is_at_non_ascii(s))
+            s->at++;
+    const bool is_found = s->at > first;
+
+    skip(s, " ");
+    return is_found;
+}
+
+static bool is_long_year(field f)
+{
+    return tally_year_is_in_range(f.value);
+}
+
+static bool is_month_and_day(field month, int day)
+{
+    return month.digits <= 2 && month.value >= 1 && month.value <= MONTHS && day >= 1 &&
+           day <= 31;
+}
+
+/* Numbers that are not read, but may be a date: 1.3.24, 24-3-1, 1. 3. 2024, 2024-03, 03/2024. */
+static bool resembles_date(scanner *s)
+{
+    field n[3];
+    int count = 0;
+
+    skip(s, " ");
+    do
+        n[count] = take_field(s);
+    while (n[count].digits && ++count < 3 && take_separator(s));
+    if (count < 2) return false;
+    take(s, ".");
+    skip(s, " ");
+    if (!is_at_non_ascii(s) && !take_time(s, &(tally_time){0})) return false;
+    if (count == 2)
+        return (is_long_year(n[0]) && is_month_and_day(n[1], 1)) ||
+               (is_long_year(n[1]) && is_month_and_day(n[0], 1));
+    return ((is_long_year(n[0]) || n[0].digits == 2) &&
+            is_month_and_day(n[1], n[2].value)) ||
+           ((is_long_year(n[2]) || n[2].digits == 2) &&
+            (is_month_and_day(n[0], n[1].value) || is_month_and_day(n[1], n[0].value)));
 }
 
 /* In Mar 31 14:05:00 2024 the year follows the time.  It is erased from the text. */
@@ -290,7 +372,9 @@ static bool take_parts(scanner *s, char *text, named_date *d)
 {
     while (d->count < 2 || !d->month) {
         skip(s, " ,-./");
-        if (s->at == s->end || d->count == 2) break;
+        if (s->at == s->end || d->count == 2 ||
+            (d->count && d->month && is_at_non_ascii(s)))
+            break;
         d->has_apostrophe |= d->month && take(s, "'");
         const char *start = s->at;
         field number = take_field(s);
@@ -348,9 +432,12 @@ static fields arrange_month(const named_date *d)
 static bool take_named(scanner *s, char *text, fields *f)
 {
     named_date d = {0};
-    tally_time time;
+    tally_time time = {0};
 
-    if (!take_parts(s, text, &d) || !take_time(s, &time)) return false;
+    if (!take_parts(s, text, &d)) return false;
+    skip(s, " ");
+    d.is_foreign |= is_at_non_ascii(s); /* such as the Russian word for "year" */
+    if (!is_at_non_ascii(s) && !take_time(s, &time)) return false;
     const field first = d.number[0], last = d.number[1];
 
     if (d.has_unknown_name && last.digits != 4 && !(last.digits && strchr(text, '-')))
@@ -431,10 +518,15 @@ uint32_t tally_date_scan(const tally_cell *c, bool is_legacy,
     uint32_t orders = 0;
     fields f;
 
-    if (!find_fields(c, is_legacy, &f)) return 0;
-    for (tally_date_order order = TALLY_YEAR_FIRST; order < TALLY_DATE_ORDERS; order++)
-        orders |= (uint32_t)assemble(&f, order, &t[order]) << order;
-    if (!orders || f.is_unreadable) return orders ? TALLY_DATE_LIKE : 0;
+    if (find_fields(c, is_legacy, &f))
+        for (tally_date_order order = TALLY_YEAR_FIRST; order < TALLY_DATE_ORDERS;
+             order++)
+            orders |= (uint32_t)assemble(&f, order, &t[order]) << order;
+    if (!orders)
+        return !is_legacy && resembles_date(&(scanner){c->at, c->at + c->n})
+                   ? TALLY_DATE_LIKE | TALLY_DATE_MAY_BE_CODE
+                   : 0;
+    if (f.is_unreadable) return TALLY_DATE_LIKE;
     return TALLY_DATE_LIKE | orders | f.traits |
            (f.time.seconds >= HOUR_SECONDS ? TALLY_DATE_HAS_HOUR : 0);
 }
