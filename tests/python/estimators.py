@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import unittest
+import warnings
 from pathlib import Path
 
 import joblib
@@ -74,6 +75,18 @@ class Copies(unittest.TestCase):
                 np.testing.assert_array_equal(other.predict_labels(x), model.predict_labels(x), strict=True)
             np.testing.assert_array_equal(tally.load("command.safetensors").labels, model.labels, strict=True)
         self.assertGreater((tally.train(x, y, init_from=others[0], **QUICK).predict_labels(x) == y).mean(), 0.9)
+
+    def test_save_warns_of_a_suffix_of_another_format(self):
+        model = tally.train(X, IS_HIGH, **QUICK)
+        for name, advice in ("m.pt", "load_file"), ("m.PKL", "pickle.dump"), ("m.onnx", "export"), ("m.h5", "export"):
+            with self.assertWarnsRegex(UserWarning, f"{name} is a safetensors file.*{advice}") as caught:
+                model.save(name)
+            self.assertEqual(caught.filename, __file__)
+            np.testing.assert_array_equal(tally.load(name).predict(X), model.predict(X))
+        with warnings.catch_warnings():
+            warnings.simplefilter("error")
+            for name in "m.safetensors", "m.v2", "m":
+                model.save(name)
 
     def test_a_stored_pickle(self):
         model = pickle.loads((GOLDEN.parent / "compat/8/model.pickle").read_bytes())

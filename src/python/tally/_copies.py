@@ -21,6 +21,16 @@ from tally._library import TallyError
 if TYPE_CHECKING:
     from tally._inference import Model
 
+# Suffixes that name other formats, and how to get those.
+_OTHER_FORMATS = {
+    (".pt", ".pth", ".bin", ".ckpt"):
+        'for PyTorch, call export("model.safetensors") and read that with safetensors.torch.load_file',
+    (".pkl", ".pickle", ".joblib"): "for a pickle, pass the model to pickle.dump or joblib.dump",
+    (".onnx", ".gguf"): "call export instead of save for that format",
+    (".h5", ".hdf5", ".keras", ".pb", ".tflite", ".mlmodel", ".npy", ".npz", ".json", ".zip"):
+        'for other programs, call export("model.onnx") or export("model.safetensors")',
+}
+
 
 def _export(model: Model, path: Path) -> bool:
     """Whether the file is all that the model needs."""
@@ -68,6 +78,10 @@ def save(model: Model, path: Path) -> None:
         raise FileExistsError(f"{path} is a folder; save replaces only a file")
     with tempfile.TemporaryDirectory(prefix=".tally-", dir=path.parent) as folder:
         os.replace(write(model, Path(folder)), path)
+    for suffixes, advice in _OTHER_FORMATS.items():
+        if path.suffix.lower() in suffixes:
+            written = "a folder" if path.is_dir() else "a safetensors file"
+            warnings.warn(f"{path} is {written} for tally.load, not a {path.suffix} file; {advice}", stacklevel=3)
 
 
 def pack(model: Model) -> dict[str, bytes]:

@@ -280,7 +280,8 @@ class Model:
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Writes a copy for `tally.load` that needs no run folder: a safetensors file, or for a pretrained model a
-        folder.  A pickle holds the same.  Frozen tensors stay in the base model's files, which must still exist."""
+        folder.  A pickle holds the same.  Frozen tensors stay in the base model's files, which must still exist.
+        A suffix such as .pt or .onnx does not change the format, and causes a warning; see `export`."""
         _copies.save(self, Path(path))
 
     def close(self) -> None:
