@@ -401,8 +401,9 @@ static bool compares_strategies(int count, char *const *words)
 {
     return has_flag(count, words, "--parameters --strategy --html --plots") ||
            (has_flag(count, words, "--hosts --link") &&
-            !has_flag(count, words,
-                      "--sizes --exchange --ranks --factor --update --percentiles"));
+            !has_flag(
+                count, words,
+                "--sizes --exchange --ranks --factor --update --percentiles --compare"));
 }
 
 tally_status bench_exchange(cli_failure *failure, int count, char *const *words)

@@ -187,10 +187,11 @@ static const cli_flag *own_flag(const cli_flag *flags, const char *name)
 static const char *find_synonym(const cli_flag *flags, const char *name)
 {
     static const char *const synonyms[][2] = {
-        {"hosts",      "nodes"                        },
-        {"link",       "net network bandwidth latency"},
-        {"parameters", "params weights sizes"         },
-        {"all",        "compare"                      }
+        {"hosts",       "nodes"                        },
+        {"link",        "net network bandwidth latency"},
+        {"parameters",  "params weights sizes"         },
+        {"all",         "compare"                      },
+        {"compression", "compare"                      }
     };
 
     for (size_t i = 0; i < sizeof synonyms / sizeof *synonyms; i++)
