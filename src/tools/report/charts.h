@@ -25,6 +25,8 @@ typedef struct report_page {
     size_t metric_count;
     const char *name[REPORT_RUNS_MOST];  /* of each run, and unique */
     const char *label[REPORT_RUNS_MOST]; /* the same, short enough for a table */
+    /* annotations.h: texts of each run for its plots, or NULL. */
+    const char *used_ranks[REPORT_RUNS_MOST], *samples[REPORT_RUNS_MOST];
     /* colours.c: runs with the same entry in a legend have the same style. */
     const char *legend[REPORT_RUNS_MOST];
     plot_style style[REPORT_RUNS_MOST];
@@ -51,6 +53,7 @@ typedef struct report_chart {
     const char *strokes[CHART_METRICS_MOST]; /* the legend of several metrics */
     const char *y_label;                     /* NULL: the first metric */
     double target;                           /* a horizontal line; 0: none */
+    const char *time_note;                   /* under the plot against time, or NULL */
 } report_chart;
 
 typedef enum report_over {

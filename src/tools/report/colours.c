@@ -7,6 +7,7 @@
 #include "base/aliases.h"
 #include "base/scalar.h"
 #include "run/config/precedence.h"
+#include "tools/report/annotations.h"
 #include "tools/report/page.h"
 
 #include <string.h>
@@ -87,7 +88,7 @@ static bool group_by(report_page *p, const char *option)
     size_t groups = 0;
 
     for (size_t k = 0; k < p->count; k++) {
-        p->legend[k] = feature_of(p, &p->runs[k], option);
+        p->legend[k] = report_with_used_ranks(p, k, feature_of(p, &p->runs[k], option));
         groups += first_of(p, k) == k;
         if (p->style[first_of(p, k)].color != p->style[k].color) return false;
     }
@@ -117,7 +118,8 @@ void report_choose_colours(report_page *p)
             report_run_option(r, "exchange"), report_run_option(r, "codec"));
     }
     if (p->count <= NAMED_MOST || !(group_by(p, NULL) || group_by_option(p)))
-        memcpy(p->legend, p->name, sizeof p->legend);
+        for (size_t k = 0; k < p->count; k++)
+            p->legend[k] = report_with_used_ranks(p, k, p->name[k]);
     for (size_t k = 0; k < p->count; k++) {
         if (first_of(p, k) == k)
             report_choose_marker(p->style, k);

@@ -246,3 +246,17 @@ double report_run_number(const report_run *r, const char *name)
 {
     return json_number_value(json_object_get(r->manifest, name));
 }
+
+int report_run_ranks(const report_run *r)
+{
+    return (int)fmin(fmax(report_run_number(r, "ranks"), 1), 1e9);
+}
+
+size_t report_run_matrices(const report_run *r)
+{
+    size_t matrices = 0;
+
+    for (size_t i = 0; i < r->tensor_count; i++)
+        matrices += strchr(r->tensors[i].shape, 'x') != NULL;
+    return matrices;
+}

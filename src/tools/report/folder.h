@@ -111,6 +111,10 @@ json_t *report_used_options(json_t *options);
 /* A number of the manifest; 0 when there is none. */
 double report_run_number(const report_run *r, const char *name);
 
+/* The ranks that trained, at least 1; the matrices among the tensors. */
+int report_run_ranks(const report_run *r);
+size_t report_run_matrices(const report_run *r);
+
 /* Adds one line of metrics.jsonl; where: "runs/a/metrics.jsonl:3", for sentences. */
 tally_status report_run_add_line(report_run *r, const char *where, const char *line,
                                  size_t n);

@@ -2,6 +2,7 @@
  *
  * A color and a marker are a run, a stroke (solid, dashed, crosses, dotted) a metric. */
 
+#include "tools/report/annotations.h"
 #include "tools/report/page.h"
 
 #include <math.h>
@@ -87,9 +88,12 @@ tally_status report_draw_lines(report_page *p, const report_chart *chart,
     TALLY_SCOPED_ARENA arena = {0};
     plot_series series[CURVES_MOST + 1];
     plot_chart c = describe(p, chart, by);
+    report_values samples = {0};
 
     c.series = series;
-    for (size_t k = 0; k < p->count; k++)
+    for (size_t k = 0; k < p->count; k++) {
+        const size_t before = c.count;
+
         for (size_t m = 0; m < CHART_METRICS_MOST && chart->metrics[m]; m++) {
             const report_column *column =
                 report_run_curve(&p->runs[k], chart->metrics[m]);
@@ -102,6 +106,10 @@ tally_status report_draw_lines(report_page *p, const report_chart *chart,
             TALLY_TRY(read_points(s, &arena, &p->runs[k], column, axes[by].metric));
             c.count += s->count > 0;
         }
+        if (c.count > before) report_values_add(&samples, p->name[k], p->samples[k]);
+    }
+    if (by == REPORT_STEPS) c.caption.note = report_note_of_steps(p, NULL, &samples);
+    if (by == REPORT_TIME) c.caption.note = chart->time_note;
     if (ratio_of_ends(&c) <= 0) return TALLY_OK;
     c.x.is_logarithmic = by != REPORT_STEPS && ratio_of_ends(&c) > 8;
     if (chart->target > 0)

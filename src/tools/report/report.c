@@ -6,6 +6,7 @@
  *     landscape.c               curves and surfaces that probes have kept
  *     indexed.c                 adaptation and staleness
  *     lines.c, charts.c, plot/  plots, on the page and as files; colours.c
+ *     annotations.c             idle ranks and unequal steps, for the plots
  *     events.c                  instead of a page, what TensorBoard reads
  *     sheet.c, text.c, style.c  HTML or Markdown, everything escaped
  *
@@ -16,6 +17,7 @@
 #include "base/file.h"
 #include "data/io/file_name.h"
 #include "run/checkpoint/rewind/location.h"
+#include "tools/report/annotations.h"
 #include "tools/report/events.h"
 #include "tools/report/page.h"
 
@@ -247,6 +249,7 @@ static tally_status write_report(report_job *j, report_page *p)
     if (j->out) TALLY_TRY(check_place(j));
     TALLY_TRY(read_runs(j, p));
     label_runs(p);
+    report_annotate_runs(p);
     report_choose_colours(p);
     TALLY_TRY(report_page_write(p));
     if (has_page) TALLY_TRY(put(j, &p->sheet.text));

@@ -7,7 +7,7 @@
 #include <math.h>
 #include <stdio.h>
 
-enum { ROW_HEIGHT = 24, BAR_HEIGHT = 16, MAX_LABEL_WIDTH = 190 };
+enum { ROW_HEIGHT = 24, SUBLABEL_HEIGHT = 16, BAR_HEIGHT = 16, MAX_LABEL_WIDTH = 190 };
 
 static double piece(const plot_bars *b, size_t row, size_t part)
 {
@@ -21,6 +21,21 @@ static double length_of(const plot_bars *b, size_t row)
     for (size_t i = 0; i < b->parts; i++)
         sum += piece(b, row, i);
     return sum;
+}
+
+static const char *sublabel_of(const plot_bars *b, size_t row)
+{
+    return b->sublabels ? b->sublabels[row] : "";
+}
+
+/* Of the rows before this one. */
+static double height_before(const plot_bars *b, size_t row)
+{
+    double height = 0;
+
+    while (row-- > 0)
+        height += ROW_HEIGHT + (*sublabel_of(b, row) ? SUBLABEL_HEIGHT : 0);
+    return height;
 }
 
 /* Three digits, and all before the point. */
@@ -39,6 +54,7 @@ static plot_frame frame_of(const plot_bars *b)
 
     for (size_t row = 0; row < b->rows; row++) {
         label_width = fmax(label_width, plot_text_width(b->labels[row]));
+        label_width = fmax(label_width, plot_text_width(sublabel_of(b, row)));
         end_width = fmax(end_width, plot_text_width(print_end(b, row, text)));
         max = fmax(max, length_of(b, row));
     }
@@ -47,18 +63,21 @@ static plot_frame frame_of(const plot_bars *b)
         .left = PLOT_MARGIN + fmin(label_width, MAX_LABEL_WIDTH) + 6,
         .right = PLOT_WIDTH - PLOT_MARGIN - end_width - 6,
         .top = 4,
-        .bottom = 6 + ROW_HEIGHT * (double)b->rows
+        .bottom = 6 + height_before(b, b->rows)
     };
 }
 
 static void add_row(plot_figure *to, const plot_frame *f, const plot_bars *b,
                     size_t row)
 {
-    const double y = f->top + ROW_HEIGHT * ((double)row + 0.5);
+    const double y = f->top + height_before(b, row) + ROW_HEIGHT / 2.0;
     double x = f->left, sum = 0;
     char text[32];
 
     plot_add_text(to, (plot_point){x - 6, y}, "end", MAX_LABEL_WIDTH, b->labels[row]);
+    if (*sublabel_of(b, row))
+        plot_add_text(to, (plot_point){x - 6, y + SUBLABEL_HEIGHT}, "end",
+                      MAX_LABEL_WIDTH, sublabel_of(b, row));
     for (size_t i = 0; i < b->parts; i++) {
         if (piece(b, row, i) <= 0) continue;
         const double end = plot_pixel_x(f, sum += piece(b, row, i));
@@ -84,7 +103,8 @@ static void tabulate(plot_figure *to, const plot_bars *b)
     plot_csv_text(to, b->value_column, '\n');
     report_add(&to->description, "In %s. ", b->axis);
     for (size_t row = 0; row < b->rows; row++) {
-        report_add(&to->description, "%s:", b->labels[row]);
+        report_add(&to->description, "%s%s%s:", b->labels[row],
+                   *sublabel_of(b, row) ? " " : "", sublabel_of(b, row));
         for (size_t i = 0; i < b->parts; i++) {
             plot_csv_text(to, b->labels[row], ',');
             if (b->part_column) {

@@ -7,6 +7,7 @@
 
 #include "base/allocation.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "data/io/file_name.h"
 #include "run/checkpoint/rewind/location.h"
 
@@ -187,6 +188,7 @@ static tally_status write_one(const plot_files *files)
         fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
     else
         TALLY_TRY(tally_file_replace(files->path, text->at, text->n));
+    fflush(stdout); /* it may share a pipe with standard error */
     fprintf(stderr, "The plot %s is in %s\n", file->name,
             is_printed ? "standard output" : files->path);
     if (files->count == 1 || strstr(files->path, file->name)) return TALLY_OK;
@@ -252,6 +254,7 @@ static tally_status write_folder(const plot_files *files)
     TALLY_SCOPED_STRBUF kept = {0};
     char path[TALLY_PATH_MOST];
 
+    fflush(stdout);
     TALLY_TRY(tally_directory_make(files->path));
     TALLY_TRY(extend_list(files, &list));
     for (const plot_file *file = files->at; file < files->at + files->count; file++)
@@ -271,7 +274,12 @@ static tally_status write_folder(const plot_files *files)
             "%s has files that tally did not write or that were edited; they are not "
             "replaced, so remove them or name another folder:%s",
             files->path, tally_strbuf_text(&kept).at);
-    fprintf(stderr, "The plots are in %s\n", files->path);
+    const size_t written = files->count * (files->format ? 1 : PLOT_FORMATS);
+
+    fprintf(stderr,
+            "The plots are in %s (%zu file%s); --plots %s%s writes only that one\n",
+            files->path, written, tally_text_plural(written), files->at->name,
+            extensions[!is_wanted(files, PLOT_SVG)]);
     return TALLY_OK;
 }
 

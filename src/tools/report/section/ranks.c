@@ -3,6 +3,7 @@
  * Ranks from RANKS_MOST on, which no run has, are left out. */
 
 #include "base/scalar.h"
+#include "tools/report/annotations.h"
 #include "tools/report/page.h"
 
 #include <stdlib.h>
@@ -50,7 +51,8 @@ typedef struct crew {
     uint64_t rank[RANKS_DRAWN];
     const char *labels[RANKS_DRAWN];
     size_t count;
-    const char *note; /* for captions, if ranks are left out */
+    const char *title; /* of the run */
+    const char *note;  /* for captions, if ranks are left out */
 } crew;
 
 typedef struct worker {
@@ -103,7 +105,7 @@ static tally_status draw_seconds(report_page *p, const crew *c, const char *of)
     double value[RANKS_DRAWN * REPORT_PARTS];
     const plot_caption caption = {
         report_format(p, "rank-time %s", of),
-        report_format(p, "%s: total time by rank%s", of, c->note)};
+        report_format(p, "%s: total time by rank%s", c->title, c->note)};
     const char *axis = report_is_simulated(c->run) ? "simulated seconds of all steps"
                                                    : "seconds of all steps";
     plot_bars bars = {caption,
@@ -127,7 +129,7 @@ static tally_status draw_bytes(report_page *p, const crew *c, const char *of,
     size_t colors[RANKS_DRAWN];
     const plot_caption caption = {
         report_format(p, "rank-bytes %s", of),
-        report_format(p, "%s: megabytes sent, by rank%s", of, c->note)};
+        report_format(p, "%s: megabytes sent, by rank%s", c->title, c->note)};
     plot_bars bars = {caption,          "megabytes sent in all steps",
                       "rank",           NULL,
                       "megabytes",      .rows = c->count,
@@ -147,6 +149,7 @@ static tally_status draw_run(report_page *p, size_t k)
     crew c;
 
     TALLY_TRY(gather(p, &c, &p->runs[k]));
+    c.title = report_with_used_ranks(p, k, p->name[k]);
     TALLY_TRY(draw_seconds(p, &c, p->name[k]));
     return draw_bytes(p, &c, p->name[k], p->style[k].color);
 }

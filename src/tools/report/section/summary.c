@@ -210,14 +210,10 @@ static const char *describe_method(const report_run *r, char text[METHOD_TEXT_MA
         .pipeline = tally_max(strtoull(report_run_option(r, "pipeline"), NULL, 10), 1),
         .zero = strcmp(report_run_option(r, "zero"), "true") == 0,
     };
-    size_t matrices = 0;
 
     if (arena.failed) return "";
-    for (size_t i = 0; i < r->tensor_count; i++)
-        matrices += strchr(r->tensors[i].shape, 'x') != NULL;
-    return method_describe(&options,
-                           (int)fmin(fmax(report_run_number(r, "ranks"), 1), 1e9), 0,
-                           matrices, text);
+    return method_describe(&options, report_run_ranks(r), 0, report_run_matrices(r),
+                           text);
 }
 
 static void write_methods(report_page *p)

@@ -2,6 +2,7 @@
  */
 
 #include "base/scalar.h"
+#include "tools/report/annotations.h"
 #include "tools/report/page.h"
 
 #include <math.h>
@@ -23,7 +24,8 @@ static bool are_far_apart(const double *seconds, size_t count)
 
 /* Stacked pieces would lie on a logarithmic axis: bars of one length tell how each
  * step divides, and the numbers at their ends how long it is.  Changes the values. */
-static tally_status draw_shares(report_page *p, const plot_bars *bars, double *value)
+static tally_status draw_shares(report_page *p, const plot_bars *bars, double *value,
+                                const report_values *samples)
 {
     double total[REPORT_RUNS_MOST] = {0};
     plot_bars shares = *bars;
@@ -35,8 +37,9 @@ static tally_status draw_shares(report_page *p, const plot_bars *bars, double *v
     for (size_t k = 0; k < bars->rows; k++)
         for (size_t i = 0; i < REPORT_PARTS && total[k] > 0; i++)
             value[k * REPORT_PARTS + i] *= 100 / total[k];
-    shares.caption = (plot_caption){"phase-shares", "Phases of a step",
-                                    "In percent; labels give milliseconds."};
+    shares.caption = (plot_caption){
+        "phase-shares", "Phases of a step",
+        report_note_of_steps(p, "In percent; labels give milliseconds.", samples)};
     shares.axis = "percent of a step";
     shares.value_column = "percent";
     shares.ends = total;
@@ -45,14 +48,15 @@ static tally_status draw_shares(report_page *p, const plot_bars *bars, double *v
 
 static tally_status draw_runs(report_page *p)
 {
-    const char *labels[REPORT_RUNS_MOST];
+    const char *labels[REPORT_RUNS_MOST], *sublabels[REPORT_RUNS_MOST];
+    report_values samples = {0};
     double value[REPORT_RUNS_MOST * REPORT_PARTS];
     const plot_caption caption = {"phases", "Step time by phase",
                                   "On rank 0, or the mean of asynchronous workers."};
     plot_bars bars = {caption,        report_time_label(p, "milliseconds per step"),
                       "run",          "phase",
                       "milliseconds", .labels = labels,
-                      .value = value};
+                      .value = value, .sublabels = sublabels};
 
     for (size_t k = 0; k < p->count; k++) {
         double *v = &value[bars.rows * REPORT_PARTS];
@@ -60,12 +64,15 @@ static tally_status draw_runs(report_page *p)
         if (!report_parts_of_step(&p->runs[k], v)) continue;
         for (size_t i = 0; i < REPORT_PARTS; i++)
             v[i] *= 1000;
+        report_values_add(&samples, p->name[k], p->samples[k]);
+        sublabels[bars.rows] = p->used_ranks[k];
         labels[bars.rows++] = p->name[k];
     }
     if (!report_draws(p) || bars.rows == 0) return TALLY_OK;
+    bars.caption.note = report_note_of_steps(p, caption.note, &samples);
     sheet_pictures_begin(&p->sheet);
     TALLY_TRY(report_draw_parts(p, &bars));
-    TALLY_TRY(draw_shares(p, &bars, value));
+    TALLY_TRY(draw_shares(p, &bars, value, &samples));
     sheet_pictures_end(&p->sheet);
     return TALLY_OK;
 }
