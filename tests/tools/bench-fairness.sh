@@ -21,6 +21,12 @@ holds "{k: (x['optimizer'], x['replies'], x['final_loss']) for k, x in named.ite
     'fp16': ('adamw', 'compressed', None), 'sign': ('sgd', 'compressed', None), 'vote': ('signum', 'compressed', None)}" \
     train "${sim[@]}" --rounds 1 --compare allreduce,fp16,sign,vote
 expect 0 "differ in their optimizer" "$TALLY" bench train "${sim[@]}" --rounds 1 --target 0.2 --compare allreduce,sign
+"$TALLY" bench train "${sim[@]}" --rounds 1 --steps 2 --batch-size 8 --finish --compare allreduce,fp16,vote:batch=16,pdadmm \
+    >"$work/out" 2>"$work/err"
+for part in "optimizer:.* signum in vote" "global batch:.* 32 in (allreduce, fp16|fp16, allreduce)" \
+    "global batch:.* 64 in vote" "global batch:.* the whole training set in pdadmm"; do
+    grep -qE "$part" "$work/err" || fail "the warning lacks $part: $(<"$work/err")"
+done
 holds "len(rows) == 5 and len({$recipe for x in $every}) == 1" \
     train "${sim[@]}" --rounds 1 --epochs 1 --same-recipe --compare allreduce,topk,sign,diloco,async
 holds "named['vote']['optimizer'] == 'signum' and named['topk']['lr'] == 0.5 and {x['global_batch'] for x in $every} == {64}" \

@@ -317,6 +317,14 @@ expect 2 "either --target or --target-loss" "$TALLY" bench train --target 0.5 --
 expect 2 "target-loss=0 is not a positive number" "$TALLY" bench train --target-loss 0
 expect 2 "look-every=5 needs --target" "$TALLY" bench train --look-every 5
 expect 2 "has no test set" "$TALLY" bench train --comm self --target 0.5 --compare allreduce --data csv:train="$work/rows.csv",label=y
+for entries in pdadmm vote,async,pdadmm; do # errors in the shared options are not those of an entry
+    expect 2 "^tally: data csv: label is required" "$TALLY" bench train --comm self --compare $entries --data "$work/rows.csv"
+    expect 3 "^tally: cannot open" "$TALLY" bench train --hosts 2 --compare $entries --data "$work/absent.csv"
+done
+expect 2 "^tally: validate=100000 leaves" "$TALLY" bench train --comm self --data digits --validate 100000 --compare allreduce,vote
+expect 2 "^tally: vote:label=z: " "$TALLY" bench train --comm self --data "$work/rows.csv" --compare vote:label=z
+expect 2 "did you mean --compression" "$TALLY" bench exchange --compare topk
+expect 2 "did you mean --compression" "$TALLY" bench exchange --hosts 2 --compare topk
 expect 2 "share one communicator" "$TALLY" bench train --compare allreduce:comm=self
 expect 2 "allreduce:out=x: tally bench does not use out" "$TALLY" bench train --compare allreduce:out=x
 expect 2 "compare: vote:rate=fast: .*rate=fast is not a number" "$TALLY" bench train --compare allreduce,vote:rate=fast

@@ -68,7 +68,7 @@ def check_curves() -> None:
             found = {int(row["step"]): repr(float(row["value"])) for row in rows
                      if (row["run"], row["metric"]) == (cell(run), name)}
             assert found == wanted, (run, name, found, wanted)
-    assert {"steps", "training", "vote", "async"} <= set(texts("few/loss-steps.svg"))
+    assert {"steps", "training", "vote"} <= set(texts("few/loss-steps.svg"))
     assert "validation" in texts("all/loss-steps.svg")
     assert "A series without finite values is not shown." in " ".join(texts("all/loss-steps.svg"))
 
@@ -135,8 +135,33 @@ def check_benchmarks() -> None:
         {(row["strategy"], row["hosts"]): row["bytes_per_host"] for row in load("predict.json")["rows"]}
 
 
+def check_annotations() -> None:
+    """Idle ranks and unequal steps are shown in the SVG, and leave the names in the CSV alone."""
+    used = f"({load('async.json')['ranks']} of 8 ranks)"
+    assert {f"async {used}", "allreduce"} <= set(texts("few/accuracy-time.svg"))
+    assert {"async", used, "(4 of 4 ranks)"} & set(texts("few/phases.svg")) == {"async", used}
+    for path in "all/loss-time.svg", "all/phases.svg", "final/time.svg", "final/final-accuracy.svg":
+        assert "(4 of 5 ranks)" in " ".join(texts(path)), path  # layerwise, with four layers
+    for plot in *pathlib.Path("all").glob("*.csv"), *pathlib.Path("final").glob("*.csv"):
+        assert " ranks)" not in plot.read_text(encoding="utf-8"), plot
+    for path in "all/phases.svg", "all/loss-steps.svg", "final/time.svg", "final/bytes.svg", "final/phases.svg":
+        assert "the whole training set in pdadmm" in " ".join(texts(path)), path
+    note = " ".join(texts("final/time.svg"))
+    assert all(part in note for part in ("40 in allreduce", "80 in vote:batch=16", "--comm.clock cpu")), note
+
+
+def check_final_quality() -> None:
+    result = load("final.json")
+    rows = result["rows"] + [result["one_host"]]
+    for metric, column, scale in ("accuracy", "percent", 100), ("loss", "loss", 1):
+        assert [(row["strategy"], float(row[column])) for row in table(f"final/final-{metric}.csv")] == \
+            [(row["strategy"], scale * row[f"final_{metric}"]) for row in rows], metric
+    assert {"Final test accuracy", "The mean of 2 seeds."} <= set(texts("final/final-accuracy.svg"))
+    assert "clock" not in result and not any({"used_ranks", "step_samples"} & set(row) for row in rows)
+
+
 def main() -> None:
-    for folder in "all", "few", "train", "scaling", "predict":
+    for folder in "all", "few", "train", "final", "scaling", "predict":
         plots = list(pathlib.Path(folder).glob("*.svg"))
         assert len(plots) >= 2, folder
         for path in plots:
@@ -149,6 +174,8 @@ def main() -> None:
     check_phases()
     check_colors()
     check_benchmarks()
+    check_annotations()
+    check_final_quality()
 
 
 main()

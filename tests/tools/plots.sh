@@ -11,9 +11,10 @@ odd='=学习率 <b>&"x", a name that is much too long for the legend of any plot
 train() { "$TALLY" train "${job[@]}" --json --output "runs/$1" "${@:2}" >"$1.json" 2>err || fail "$1: $(cat err)"; }
 tally() { "$TALLY" "$@" >out 2>err || fail "$*: $(cat err)"; }
 
-for strategy in allreduce vote layerwise sparseloco; do
+for strategy in allreduce vote sparseloco; do
     train $strategy --hosts 4 --strategy $strategy --epochs 2
 done
+train layerwise --hosts 5 --strategy layerwise --epochs 2 # one more than it has layers
 train async --hosts 8 --link 100mbit,5ms --strategy async --epochs 2 # leaves hosts idle
 train pdadmm --hosts 4 --strategy pdadmm --steps 4
 train "$odd" --hosts 2 --epochs 2 --validate 100
@@ -39,11 +40,27 @@ tally bench scaling "${job[@]}" --hosts 2,4 --strategy vote --epochs 1 --json --
 mv out scaling.json
 tally bench predict --parameters 1M --compute 0.1 --hosts 2..4 --link 10gbit,25us --json --plots predict
 mv out predict.json
+tally bench train "${job[@]}" --hosts 5 --rounds 2 --steps 4 --batch-size 8 --finish --json --plots final \
+    --compare allreduce,vote:batch=16,layerwise,pdadmm
+mv out final.json
+grep -q -- "--comm.clock cpu charges" err || fail "the clock is not explained beside JSON: $(cat err)"
+tally bench train "${job[@]}" --hosts 2 --link 100mbit,50us --comm.clock cpu --rounds 1 --steps 2 --plots equal \
+    --compare allreduce,vote --batch-size 8 --baseline none
+! grep -q "comm.clock" out equal/time.svg || fail "the CPU clock charges for compression: $(cat out)"
+! grep -q "Samples per step" equal/*.svg || fail "a note on equal steps"
 python3 -B "$here/plots.py" "$odd" || fail "the plots"
 
 # A target that nobody reaches leaves no table of dashes.
 tally bench train "${job[@]}" --hosts 2 --rounds 1 --target 1 --steps 2 --compare allreduce,vote
 ! grep -q "to the target" out || fail "tables without values: $(cat out)"
+
+# In one pipe, the messages follow the tables.
+"$TALLY" bench train "${job[@]}" --hosts 2 --rounds 1 --compare allreduce,vote --plots speed 2>&1 | cat >out
+grep -q "^Compression, plug-ins .* --comm.clock cpu" out || fail "the clock is not explained: $(cat out)"
+[[ $(tail -n 2 out) == "--plots DIR plots the final accuracy with --finish"*"(6 files); --plots time.svg writes only"* ]] ||
+    fail "the last lines: $(cat out)"
+files=(speed/*)
+[ ${#files[@]} -eq 6 ] || fail "not 6 files: ${files[*]}"
 
 # ---- one file ----
 tally report runs -o figure.svg

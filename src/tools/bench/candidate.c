@@ -7,6 +7,7 @@
 
 #include "run/config/config.h"
 #include "run/config/validation.h"
+#include "run/internals.h"
 #include "run/plan/job.h"
 #include "run/plan/plan.h"
 #include "run/plan/request.h"
@@ -15,6 +16,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 enum { DEFAULT_STEPS = 20 };
 
@@ -83,6 +85,18 @@ const char *bench_candidate_outcome(tally_status status)
     if (status == TALLY_DIVERGED) return "diverged";
     if (status == TALLY_MEMORY) return "out of memory";
     return status == TALLY_OPTION || status == TALLY_UNSUPPORTED ? "refused" : NULL;
+}
+
+bool bench_candidate_lacks_shared_data(const bench_candidate *x, const tally_run *run,
+                                       tally_status status)
+{
+    const settings *s = x->given.config;
+    const run_internals *in = run_internals_of(run);
+
+    for (size_t i = x->entry.first; i < x->entry.first + x->entry.count; i++)
+        if (strncmp(s->at[i].name, "data", strlen("data")) == 0) return false;
+    /* The facts are gathered when all ranks have opened the data. */
+    return status == TALLY_FILE || (in && in->files && in->facts.ranks == 0);
 }
 
 void bench_candidate_close(bench_candidate *x)

@@ -32,6 +32,10 @@ tally_status bench_candidate_resolve(bench_candidate *x, bench_call *call,
 /* A word for a failure that concerns only one candidate; NULL for any other status. */
 const char *bench_candidate_outcome(tally_status status);
 
+/* Whether the run has failed to read a file or the data, for which the entry has no options. */
+bool bench_candidate_lacks_shared_data(const bench_candidate *x, const tally_run *run,
+                                       tally_status status);
+
 /* Opens the run of a round, which is added to the seed.  The caller closes it.  Collective. */
 tally_status bench_candidate_open_run(const bench_candidate *x, tally_comm *c,
                                       uint64_t round, tally_run *run);

@@ -81,6 +81,7 @@ static tally_status draw_curves(html_page *p)
     chart.y_label =
         report_format(&p->report, "%s %s", html_text(p->result, "target_rows"), metric);
     chart.target = html_number(p->result, is_by_loss(p) ? "target_loss" : "target");
+    chart.time_note = html_time_note(p);
     return html_curves(p, &chart);
 }
 
@@ -89,19 +90,30 @@ static tally_status write_plots(html_page *p)
     const bool target = has_target(p);
     const times time = times_of(p);
     const purposes bytes = purposes_of(target);
+    const report_values samples = bench_values_of_rows(p->rows, "step_samples");
+    const char *step_time =
+                   report_note_of_steps(&p->report, html_time_note(p), &samples),
+               *step_bytes =
+                   report_note_of_steps(&p->report, html_clock_note(p), &samples);
     const html_chart by_time = {
-        "time", title_of_time(p), target ? "seconds" : "milliseconds", NULL,
-        1,      time.median};
-    const html_chart by_bytes = {"bytes",   title_of_bytes(p),    target ? "MB" : "kB",
-                                 "purpose", target ? 1e-6 : 1e-3, bytes.at};
+        "time", title_of_time(p), target ? "seconds" : "milliseconds",   NULL,
+        1,      time.median,      target ? html_time_note(p) : step_time};
+    const html_chart by_bytes = {"bytes",
+                                 title_of_bytes(p),
+                                 target ? "MB" : "kB",
+                                 "purpose",
+                                 target ? 1e-6 : 1e-3,
+                                 bytes.at,
+                                 target ? NULL : step_bytes};
     const html_chart by_phase = {
-        "phases", "Phases of a step", "milliseconds", "phase", 1, phases};
+        "phases", "Phases of a step", "milliseconds", "phase", 1, phases, step_time};
 
     sheet_pictures_begin(&p->report.sheet);
     if (target) TALLY_TRY(draw_curves(p));
     TALLY_TRY(html_bars(p, &by_time));
     TALLY_TRY(html_bars(p, &by_bytes));
     TALLY_TRY(html_bars(p, &by_phase));
+    TALLY_TRY(bench_draw_qualities(p));
     sheet_pictures_end(&p->report.sheet);
     if (target)
         sheet_say(&p->report.sheet, "The curves show the first run of each strategy.");

@@ -22,6 +22,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/transport/mpi/transport.h"
+#include "comm/transport/sim/sim.h"
 #include "run/setup/stages.h"
 #include "tools/bench/candidate.h"
 #include "tools/bench/fairness/fairness.h"
@@ -187,13 +188,26 @@ static void warn_of_failures(const bench *b, const char *ending)
     }
 }
 
+/* Whether all other strategies were left out for the reason of the current error. */
+static bool have_all_failed_alike(const bench *b)
+{
+    int alike = 0;
+
+    for (size_t i = 0; i < json_array_size(b->failed); i++)
+        alike += strcmp(html_text(json_array_get(b->failed, i), "reason"),
+                        tally_error_sentence()) == 0;
+    return alike > 0 && alike + 1 == b->job->count;
+}
+
 static tally_status take(bench *b, int k, uint64_t round)
 {
     tally_run run = {0};
     tally_status status = train(b, k, round, &run);
 
     if (can_go_on(b, status)) status = leave_out(b, k, round, status);
-    if (status) name_failure(b->job->names[k]);
+    if (status && !have_all_failed_alike(b) &&
+        !bench_candidate_lacks_shared_data(&b->job->candidates[k], &run, status))
+        name_failure(b->job->names[k]);
     tally_run_close(&run);
     return status;
 }
@@ -235,6 +249,7 @@ static void write_head(const bench *b)
            tally_text_plural((uint64_t)c->size), c->nodes,
            tally_text_plural((uint64_t)c->nodes), c->ops->about.name,
            c->ops->spend ? " (virtual clock)" : "");
+    if (sim_counts_flops(c)) puts(HTML_FLOPS_CLOCK_NOTE);
     bench_print_transport(c);
     if (b->weights) printf("%llu parameters, ", (unsigned long long)b->weights);
     if (b->batch) printf("batch size %llu per rank, ", (unsigned long long)b->batch);
@@ -280,22 +295,46 @@ static double first_bytes(const bench *b, int k)
 }
 
 /* Keys for the page, which are added after the JSON is printed. */
-static tally_status add_plot_keys(const bench *b, const json_t *rows)
+static tally_status add_plot_keys(const bench *b, json_t *result, const json_t *rows)
 {
+    if (sim_counts_flops(b->comm) &&
+        json_object_set_new(result, "clock", json_string("flops")))
+        return TALLY_FAIL(MEMORY, "no memory for the page");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
 
         for (int k = 0; k <= b->job->count; k++) {
             const bench_row *e = &b->entries[k];
 
-            if (!e->name || strcmp(e->name, html_text(row, "strategy")) != 0) continue;
-            if (json_object_set_new(row, "color", json_integer((json_int_t)e->color)) ||
+            if (!e->annotations || strcmp(e->name, html_text(row, "strategy")) != 0)
+                continue;
+            if (json_object_update(row, e->annotations) ||
+                json_object_set_new(row, "color", json_integer((json_int_t)e->color)) ||
                 json_object_set_new(row, "curve_bytes",
                                     cli_json_number(first_bytes(b, k))))
                 return TALLY_FAIL(MEMORY, "no memory for the page");
         }
     }
     return TALLY_OK;
+}
+
+/* Beside JSON and CSV, they go to standard error. */
+static void write_hints(const bench *b)
+{
+    const job *j = b->job;
+    const bool is_text = j->call.style == CLI_TEXT,
+               draws = j->html.page || j->html.plots;
+
+    if (is_text && !j->finishes)
+        puts(
+            "\n--finish trains each run to its end, for the final quality of each seed");
+    if (!has_target(b) && (draws || (is_text && !j->finishes)))
+        fputs(
+            "--plots DIR plots the final accuracy with --finish, and accuracy against time with --target X\n",
+            is_text ? stdout : stderr);
+    fflush(stdout);
+    if (!is_text && sim_counts_flops(b->comm))
+        fputs(HTML_FLOPS_CLOCK_NOTE "\n", stderr);
 }
 
 static tally_status report(bench *b)
@@ -305,7 +344,6 @@ static tally_status report(bench *b)
 
     if (j->call.style == CLI_TEXT) write_head(b);
     if (!j->call.json) bench_ranking_write(&b->ranking, j->call.style);
-    fflush(stdout);
     bench_ranking_write(&b->ranking, CLI_JSON);
     if (json_object_set_new(result, "rows", cli_table_take(&b->ranking.table)) ||
         json_object_set_new(result, "one_host", bench_ranking_baseline(&b->ranking)) ||
@@ -314,15 +352,15 @@ static tally_status report(bench *b)
     if (j->call.json) TALLY_TRY(cli_json_print(json_incref(result)));
     json_auto_t *rows = json_copy(json_object_get(result, "rows"));
 
-    if (judges_quality(j)) bench_warn_of_recipes(rows, j->fairness.same_recipe);
     if (!rows || (b->ranking.baseline &&
                   json_array_append(rows, json_object_get(result, "one_host"))))
         return TALLY_FAIL(MEMORY, "no memory for the table as JSON");
+    TALLY_TRY(add_plot_keys(b, result, rows));
+    fflush(stdout); /* it may share a pipe with standard error */
+    if (judges_quality(j))
+        bench_warn_of_recipes(json_object_get(result, "rows"), j->fairness.same_recipe);
     if (j->call.style == CLI_TEXT) bench_print_records(rows, "strategy");
-    if (j->call.style == CLI_TEXT && !j->finishes)
-        puts(
-            "\n--finish trains each run to its end, for the final quality of each seed");
-    TALLY_TRY(add_plot_keys(b, rows));
+    write_hints(b);
     return bench_page_write(j->html, result, rows, &j->call);
 }
 

@@ -157,4 +157,5 @@ void bench_row_close(bench_row *row)
     if (row->adjusted) bench_candidate_close(row->adjusted);
     free(row->adjusted);
     json_decref(row->record);
+    json_decref(row->annotations);
 }

@@ -57,6 +57,7 @@ typedef struct bench_row {
     bench_candidate *adjusted;        /* owned */
     json_t *record;                   /* owned; on rank 0, keys for the row's JSON */
     size_t color;                     /* on rank 0, of its strategy in plots */
+    json_t *annotations; /* owned; on rank 0, keys for the page but not for the JSON */
 } bench_row;
 
 /* Applies the flags of a fair comparison, before the row's first run.  c has the row's ranks.

@@ -5,10 +5,11 @@
 #include "parallel/exchange/gather.h"
 #include "run/config/precedence.h"
 #include "run/method.h"
+#include "run/setup/stages.h"
 #include "tools/bench/fairness/fairness.h"
 #include "tools/bench/scaling/measurement.h"
 #include "tools/console/json.h"
-#include "tools/report/charts.h"
+#include "tools/report/annotations.h"
 #include "train/row_server/service.h"
 #include "train/server/coding.h"
 #include "train/trainer.h"
@@ -101,6 +102,24 @@ static int add_recipe(json_t *record, const tally_run *run)
     return json_object_update(record, optimizer) || json_object_update(record, rest);
 }
 
+/* ---- annotations ---- */
+
+static json_t *annotations_of(const tally_run *run)
+{
+    const tally_layout *model = run_model_layout(run);
+    const char *trainer = run->options->trainer;
+    const uint64_t global_batch = run->sampler.batch * (uint64_t)run->workers;
+    char ranks[REPORT_ANNOTATION_MAX], samples[REPORT_ANNOTATION_MAX];
+    size_t matrices = 0;
+
+    for (size_t i = 0; i < model->count; i++)
+        matrices += model->tensors[i].dimensions > 1;
+    return json_pack("{s:s s:s}", "used_ranks",
+                     report_used_ranks(trainer, run->comm->size, 0, matrices, ranks),
+                     "step_samples",
+                     report_step_samples(trainer, global_batch, samples));
+}
+
 /* ---- quality ---- */
 
 static double number_at(const json_t *list, size_t i)
@@ -140,8 +159,9 @@ tally_status bench_row_record(bench_row *row, const tally_run *run, bool has_end
     if (run->comm->rank != 0) return TALLY_OK;
     row->color = report_color_of(run->options->trainer, run->options->mix,
                                  run->options->exchange, run->options->codec);
+    if (!row->annotations) row->annotations = annotations_of(run);
     if (has_ended) scaling_read_quality(run, &result);
-    if ((!json_object_get(r, "seeds") && add_recipe(r, run)) ||
+    if (!row->annotations || (!json_object_get(r, "seeds") && add_recipe(r, run)) ||
         (has_ended && json_object_set_new(r, "quality_split",
                                           json_string(scaling_quality_split(run)))) ||
         json_array_append_new(json_object_get(r, "seeds"),

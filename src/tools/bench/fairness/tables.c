@@ -162,35 +162,70 @@ void bench_print_records(const json_t *rows, const char *label)
     print_quality(rows, label, qualities[1], "loss");
 }
 
-static bool differ_in(const json_t *a, const json_t *b, const char *key)
+report_values bench_values_of_rows(const json_t *rows, const char *key)
 {
-    return json_object_get(a, key) && json_object_get(b, key) &&
-           !json_equal(json_object_get(a, key), json_object_get(b, key));
+    report_values values = {0};
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+
+        report_values_add(&values, html_text(row, "strategy"), html_text(row, key));
+    }
+    return values;
+}
+
+static void print_difference(const char *title, const report_values *values)
+{
+    TALLY_SCOPED_STRBUF list = {0};
+
+    report_values_list(values, &list);
+    fprintf(stderr, "  %s: %s\n", title, tally_strbuf_text(&list).at);
 }
 
 void bench_warn_of_recipes(const json_t *rows, bool same_recipe)
 {
-    const json_t *first = json_array_get(rows, 0);
+    const report_values optimizers = bench_values_of_rows(rows, "optimizer"),
+                        batches = bench_values_of_rows(rows, "step_samples");
+    const bool optimizer = report_values_differ(&optimizers),
+               batch = report_values_differ(&batches);
 
-    for (size_t i = 1; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const bool optimizer = differ_in(first, row, "optimizer"),
-                   batch = differ_in(first, row, "global_batch");
-
-        if (!optimizer && !batch) continue;
-        fprintf(stderr, "tally: warning: %s and %s differ in their %s%s\n",
-                html_text(first, "strategy"), html_text(row, "strategy"),
-                !batch      ? "optimizer"
-                : optimizer ? "optimizer and batch size"
-                            : "batch size",
-                same_recipe
-                    ? ", which a method or an entry decides despite --same-recipe"
-                    : "; --same-recipe gives all rows one recipe");
-        return;
-    }
+    if (!optimizer && !batch) return;
+    fprintf(stderr, "tally: warning: the rows differ in their %s%s\n",
+            !batch      ? "optimizer"
+            : optimizer ? "optimizer and batch size"
+                        : "batch size",
+            same_recipe ? ", which a method or an entry decides despite --same-recipe"
+                        : "; --same-recipe gives all rows one recipe");
+    if (optimizer) print_difference("optimizer", &optimizers);
+    if (batch) print_difference("global batch", &batches);
 }
 
 /* ---- HTML ---- */
+
+/* unit: also the column of the CSV. */
+static tally_status draw_quality(html_page *p, const html_field *fields,
+                                 const char *metric, const char *unit, double scale)
+{
+    const json_t *first = find_number(p->rows, fields->key);
+    const size_t seeds = json_array_size(json_object_get(first, "seeds"));
+    const html_field mean[] = {
+        fields[0], {NULL, NULL}
+    };
+    html_chart chart = {fields->key, .unit = unit, .scale = scale, .parts = mean};
+
+    if (!is_mostly_known(p->rows, fields->key)) return TALLY_OK;
+    chart.title = report_format(&p->report, "Final %s %s",
+                                html_text(first, "quality_split"), metric);
+    chart.note = seeds > 1 ? report_format(&p->report, "The mean of %zu seeds.", seeds)
+                           : "One seed.";
+    return html_bars(p, &chart);
+}
+
+tally_status bench_draw_qualities(html_page *p)
+{
+    TALLY_TRY(draw_quality(p, qualities[0], "accuracy", "percent", 100));
+    return draw_quality(p, qualities[1], "loss", "loss", 1);
+}
 
 tally_status bench_html_records(html_page *p)
 {

@@ -4,6 +4,7 @@
 #define TALLY_TOOLS_BENCH_FAIRNESS_TABLES_H
 
 #include "tools/bench/html/html.h"
+#include "tools/report/annotations.h"
 
 enum { BENCH_RECORD_COLUMNS = 16 };
 
@@ -16,8 +17,14 @@ void bench_write_cells(cli_table *t, const json_t *row, const cli_column *column
 /* label: the key of a row's name. */
 void bench_print_records(const json_t *rows, const char *label);
 
-/* Warns if the strategies differ in their optimizer or batch size. */
+/* The strategies, each with its text under this key. */
+report_values bench_values_of_rows(const json_t *rows, const char *key);
+
+/* Warns if the strategies differ in their optimizer or batch size, and lists those of each. */
 void bench_warn_of_recipes(const json_t *rows, bool same_recipe);
+
+/* Adds bars of the final accuracy and loss to the open row of pictures, if most rows have them. */
+tally_status bench_draw_qualities(html_page *p);
 
 /* A section of the page. */
 tally_status bench_html_records(html_page *p);

@@ -3,6 +3,7 @@
 #include "tools/bench/html/curves.h"
 
 #include "base/scalar.h"
+#include "tools/report/annotations.h"
 
 #include <math.h>
 #include <string.h>
@@ -48,7 +49,10 @@ static tally_status draw(html_page *p, const report_chart *chart)
     for (size_t i = 0; i < r->count; i++) {
         const json_t *row = json_array_get(p->rows, i);
 
-        r->name[i] = r->legend[i] = html_text(row, p->label.key);
+        r->name[i] = html_text(row, p->label.key);
+        r->used_ranks[i] = html_text(row, "used_ranks");
+        r->samples[i] = html_text(row, "step_samples");
+        r->legend[i] = report_with_used_ranks(r, i, r->name[i]);
         r->style[i] = (plot_style){html_color(p, row)};
         report_choose_marker(r->style, i);
         const json_t *points = json_object_get(curves, r->name[i]);

@@ -119,6 +119,13 @@ const char *html_clock_note(const html_page *p)
                : NULL;
 }
 
+const char *html_time_note(const html_page *p)
+{
+    return strcmp(html_text(p->result, "clock"), "flops") == 0
+               ? "The hosts are simulated. " HTML_FLOPS_CLOCK_NOTE
+               : html_clock_note(p);
+}
+
 /* Keeps the sum. */
 static void remove_negative(double *parts, size_t count)
 {
@@ -134,10 +141,12 @@ static void remove_negative(double *parts, size_t count)
 
 tally_status html_bars(html_page *p, const html_chart *c)
 {
-    const char *labels[HTML_MAX_ROWS], *names[HTML_MAX_FIELDS];
+    const char *labels[HTML_MAX_ROWS], *sublabels[HTML_MAX_ROWS],
+        *names[HTML_MAX_FIELDS];
     double values[HTML_MAX_ROWS * HTML_MAX_FIELDS];
     size_t colors[HTML_MAX_ROWS];
-    const plot_caption caption = {c->name, c->title, html_clock_note(p)};
+    const plot_caption caption = {c->name, c->title,
+                                  c->note ? c->note : html_clock_note(p)};
     plot_bars bars = {caption,        c->unit,          p->label.key,
                       c->part_column, c->unit,          .labels = labels,
                       .names = names, .colors = colors, .value = values};
@@ -155,8 +164,11 @@ tally_status html_bars(html_page *p, const html_chart *c)
                 c->scale * html_number(row, c->parts[k].key);
         remove_negative(values + bars.rows * bars.parts, bars.parts);
         if (!c->part_column) colors[bars.rows] = html_color(p, row);
+        sublabels[bars.rows] = html_text(row, "used_ranks");
         labels[bars.rows++] = html_text(row, p->label.key);
     }
+    bars.sublabels = sublabels;
+    if (bars.parts == 1) bars.ends = values; /* a loss may be negative */
     return report_draw_bars(&p->report, &bars);
 }
 

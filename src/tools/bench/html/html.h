@@ -43,6 +43,7 @@ typedef struct html_chart {
     const char *part_column; /* of the CSV; NULL: one part, in the color of each row */
     double scale;
     const html_field *parts;
+    const char *note; /* under the plot; NULL: html_clock_note */
 } html_chart;
 
 /* NAN or "" if there is none. */
@@ -61,11 +62,19 @@ size_t html_color(const html_page *p, const json_t *row);
 /* For a plot: says so if the result is simulated, or is NULL. */
 const char *html_clock_note(const html_page *p);
 
+/* What the simulator's default clock does not charge, and the remedy. */
+#define HTML_FLOPS_CLOCK_NOTE                                                          \
+    "Compression, plug-ins and updates take no time on this clock; --comm.clock cpu charges them."
+
+/* For a plot of times: the same, but with that note if the result's "clock" is "flops". */
+const char *html_time_note(const html_page *p);
+
 /* Columns and rows without any value are left out. */
 void html_table(html_page *p, const char *caption, bool folded,
                 const html_field *fields);
 
-/* Adds to the open row of pictures.  A row without its first part has no bar.  Negative parts shorten the others in proportion. */
+/* Adds to the open row of pictures.  A row without its first part has no bar.  Negative parts shorten the others in proportion.
+ * A row's "used_ranks" stand under its label. */
 tally_status html_bars(html_page *p, const html_chart *c);
 
 /* Sections: the result's list "failed", and the command line. */
