@@ -14,6 +14,8 @@
 #include "comm/comm.h"
 #include "comm/measurement.h"
 #include "comm/monitor/watch.h"
+#include "comm/recovery/snapshots.h"
+#include "comm/transport/mpi/launcher.h"
 #include "comm/transport/virtual/pool.h"
 #include "kernels/gemm/gemm.h"
 #include "kernels/machine/isa.h"
@@ -264,6 +266,23 @@ static tally_status watch_setup(tally_run *run)
     return TALLY_OK;
 }
 
+/* If the launcher ignores a rank that dies while it reads its data, the watchdog must notice.  The
+ * comm keeps its limit for other waits. */
+static tally_status watch_loading(tally_run *run, tally_status earlier)
+{
+    tally_comm *c = run->comm;
+    const double limit = c->limit;
+
+    if (!tally_launcher_survives(getenv) || tally_snapshots_enabled(c) ||
+        run->objective || run->like)
+        return earlier;
+    TALLY_TRY(tally_agree(c, earlier));
+    TALLY_TRY(watch_setup(run));
+    tally_watch_limit_silence(c, 0);
+    c->limit = limit;
+    return TALLY_OK;
+}
+
 /* A rank that has failed still takes part in sharing the data, so that none waits for it. */
 static tally_status open_data(tally_run *run, tally_saved_schema *earlier, bool is_dry)
 {
@@ -275,6 +294,7 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier, bool 
         c->limit = SETUP_TIMEOUT_FACTOR * run->options->patience;
     else if (c->patience > 0)
         c->patience = fmax(c->patience, setup_stall_seconds);
+    status = watch_loading(run, status);
     status = tally_precision_agree(run, status);
     status = tally_rows_open(run, status, earlier->schema);
     TALLY_TRY(gather_facts(run, status, earlier));

@@ -6,6 +6,8 @@
  *                rank that has moved in between is not late
  *     result     survey.c names who holds up the run.  The leader warns, prints the table, or
  *                makes all ranks exit, by default not while some rank makes progress
+ *     death      a launcher may let the others outlive a rank.  Only its own host knows that it is
+ *                dead, so a waiting rank there leads a survey, which ends a run that needs all ranks
  *     abort      a rank that aborts prints the table of a single, short round
  *
  * A rank makes progress if it receives a message, or if its CPU clock advances outside a wait, so no
@@ -46,6 +48,7 @@ static const double short_round_seconds =
     0.2; /* where a launcher is about to kill them */
 static const double retry_seconds = 0.1, batch_seconds = 0.002, exit_seconds = 0.01;
 static const double max_alarm_seconds = 5; /* between alarms beyond a timeout */
+static const double death_seconds = 3;     /* most launchers end the job sooner */
 static const double grace_seconds =
     3; /* of a rank that is cut off, times log2(1 + rank) */
 static const double stop_seconds =
@@ -116,7 +119,7 @@ struct stall_detector {
 
     purpose accepted; /* the most urgent alarm of others that awaits its survey */
     double reported[PURPOSES]; /* when the last survey of each purpose ended */
-    double next_timeout_alarm, stopping_since;
+    double next_timeout_alarm, next_death_check, stopping_since;
     double cut_off_since; /* beyond a timeout; infinite: it is not */
     bool has_raised_stop, has_begun_abort;
     atomic_bool allows_abort;
@@ -237,6 +240,20 @@ static const char *exceeded_limit(const stall_detector *d, tally_status status)
     return stalled >= timeout ? "timeout" : NULL;
 }
 
+/* A rank that is still working may be writing a checkpoint, or finishing a run that the dead one has
+ * completed. */
+static bool is_blocked_by_death(const stall_detector *d)
+{
+    const survey_state *s = &d->survey;
+    bool has_dead_rank = false;
+
+    for (int r = 0; r < d->config.size; r++) {
+        if (s->rows[r].answered && !s->rows[r].waits) return false;
+        has_dead_rank |= s->fates[r] == TALLY_GONE;
+    }
+    return has_dead_rank && d->own.needs_all_ranks;
+}
+
 /* Whether other ranks may be about to report the same: most are silent, and so is a lower one that
  * may be running. */
 static bool is_cut_off(const stall_detector *d)
@@ -297,9 +314,13 @@ static void conclude(stall_detector *d, bool moves, double now)
         print(d, status == TALLY_NETWORK && (moves || tally_survey_moves(&answers))
                      ? "no rank has been waiting long for another"
                      : sentence);
-    if (d->purpose != TIMEOUT || !option) return;
-    tally_text_append(sentence, sizeof sentence, &used, "; the run ends (--%s)",
-                      option);
+    if (d->purpose != TIMEOUT || !(option || is_blocked_by_death(d))) return;
+    if (option)
+        tally_text_append(sentence, sizeof sentence, &used, "; the run ends (--%s)",
+                          option);
+    else
+        tally_text_append(sentence, sizeof sentence, &used,
+                          "; the run needs all its ranks, and ends");
     print(d, sentence);
     d->exit_code = (int)status;
     d->config.ops->report_abort(d->config.context, d->exit_code);
@@ -538,6 +559,17 @@ static bool has_waited_too_long(stall_detector *d, double now)
     return true;
 }
 
+static bool finds_dead_rank(stall_detector *d, double now)
+{
+    if (!d->own.needs_all_ranks || !d->own.waits || now < d->next_death_check ||
+        fmax(d->own.age, now - d->progressed) < death_seconds)
+        return false;
+    d->next_death_check = now + death_seconds;
+    for (int r = 0; r < d->config.size; r++)
+        if (d->config.ops->query(d->config.context, r) == TALLY_GONE) return true;
+    return false;
+}
+
 static bool take_request(bool *is_open)
 {
     const bool was_open = *is_open;
@@ -591,6 +623,8 @@ double stall_detector_tick(stall_detector *d, const rank_sample *sample, double 
     if (d->own.is_aborting && !d->has_begun_abort && d->phase != EXITING) {
         d->has_begun_abort = true;
         if (!begin_survey(d, ABORT, now)) allow_abort(d);
+    } else if (d->phase == IDLE && finds_dead_rank(d, now)) {
+        lead(d, TIMEOUT, now);
     } else if (d->phase == IDLE) {
         const purpose why = next_alarm(d, now);
 

@@ -49,6 +49,7 @@ typedef struct rank_sample {
     bool is_stopping;  /* a signal has asked it to */
     bool is_aborting;
     bool wants_warning, wants_report; /* requested since the last tick */
+    bool needs_all_ranks;             /* a dead rank ends the run, before any timeout */
 
     double
         max_silence; /* a wait this long ends the run if some rank does not respond */

@@ -26,6 +26,7 @@
 #include "comm/monitor/trail.h"
 #include "comm/progress.h"
 #include "comm/recovery/process.h"
+#include "comm/recovery/snapshots.h"
 #include "comm/transport/sim/sim.h"
 
 #include <errno.h>
@@ -67,7 +68,7 @@ struct tally_watch {
     _Atomic uint64_t received;
     _Atomic double max_silence, period;
     atomic_int receivers;
-    atomic_bool asked, dying;
+    atomic_bool asked, dying, may_lose_ranks;
 
     pthread_t thread;
     bool has_thread;
@@ -199,7 +200,9 @@ double tally_watch_timeout(const tally_comm *c)
 
 void tally_watch_limit_silence(tally_comm *c, double seconds)
 {
-    if (c->watch) c->watch->max_silence = seconds > 0 ? seconds : timeout_of(c->watch);
+    if (!c->watch) return;
+    c->watch->max_silence = seconds > 0 ? seconds : timeout_of(c->watch);
+    c->watch->may_lose_ranks = isinf(seconds) || tally_snapshots_enabled(c);
 }
 
 void tally_watch_send_heartbeats(tally_comm *c, int receivers, double stall_timeout)
@@ -406,6 +409,7 @@ static rank_sample sample_rank(tally_watch *w)
                          .is_aborting = w->dying,
                          .wants_warning = atomic_exchange(&w->asked, false),
                          .wants_report = tally_report_requested(),
+                         .needs_all_ranks = !w->may_lose_ranks,
                          .max_silence = w->max_silence,
                          .receivers = receivers,
                          .period = w->period};
@@ -527,6 +531,7 @@ tally_status tally_watch_open(tally_comm *c, const tally_watch_terms *terms)
     w->rank = c->rank;
     w->terms = *terms;
     w->max_silence = timeout_of(w);
+    w->may_lose_ranks = tally_snapshots_enabled(c);
     w->is_virtual = c->ops == &tally_comm_hosted;
     w->bell[0] = w->bell[1] = -1;
     tally_trail_open(&w->trail);

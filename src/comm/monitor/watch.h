@@ -48,7 +48,8 @@ bool tally_watch_has_thread(const tally_comm *c);
 /* The seconds after which a wait may end the run, with or without a thread; infinity: never. */
 double tally_watch_timeout(const tally_comm *c);
 
-/* A wait of so many seconds ends the run if some rank does not respond; 0: the timeout. */
+/* A wait of so many seconds ends the run if some rank does not respond; 0: the timeout.
+ * With infinity the caller handles lost ranks, and not even a dead one ends the run. */
 void tally_watch_limit_silence(tally_comm *c, double seconds);
 
 /* From now on the thread sends heartbeats to the first `receivers` ranks, whatever its rank does,

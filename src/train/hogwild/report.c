@@ -163,7 +163,10 @@ static tally_status send_summary(worker *h)
 
     tally_trace_do(c, "wait");
     if (c->rank == 0) return wait_for_summaries(h);
-    return tally_send(c, 0, HOGWILD_SUMMARY_TAG, &h->mine, sizeof h->mine);
+    tally_watch_limit_silence(c, 0); /* the watchdog notices if rank 0 is dead */
+    TALLY_TRY(tally_send(c, 0, HOGWILD_SUMMARY_TAG, &h->mine, sizeof h->mine));
+    tally_watch_limit_silence(c, (double)INFINITY);
+    return TALLY_OK;
 }
 
 static void add_to_stats(tally_tale *stats, int rank, const summary *f)

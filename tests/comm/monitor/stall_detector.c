@@ -56,10 +56,12 @@ typedef struct scenario {
     double max_silence; /* 0: the timeout */
     double stall;       /* --stall-timeout; 0: no rank asks for warnings */
     bool heartbeats;    /* to rank 0 */
+    bool needs_all;     /* a dead rank ends the run */
     bool is_killed;     /* the launcher ends all ranks once one has exited */
     int loss_percent;
     int host_size; /* datagrams pass only within hosts of so many ranks; 0: everywhere */
-    int away;      /* the first so many ranks are unreachable */
+    int kernel_size; /* a rank sees only the processes of its host of so many; 0: all */
+    int away;        /* the first so many ranks are unreachable */
     double stop_at, report_at; /* a signal to all ranks; 0: none */
 
     /* What is expected.  The run takes that many seconds, and if it has an exit code, less than
@@ -146,6 +148,7 @@ static rank_sample sample_of(node *n)
                          .is_aborting = e.does == ABORTS,
                          .wants_warning = asks,
                          .wants_report = reports,
+                         .needs_all_ranks = s->needs_all,
                          .max_silence = s->max_silence ? s->max_silence
                                         : s->timeout   ? s->timeout
                                                        : 600,
@@ -212,9 +215,11 @@ static const char *host_of(void *context, int rank)
 
 static tally_fate query(void *context, int rank)
 {
+    const node *n = context;
+    const int size = sim.s->kernel_size;
     const activity does = episode_of(&sim.nodes[rank]).does;
 
-    (void)context;
+    if (size && n->rank / size != rank / size) return TALLY_UNKNOWN;
     if (does == IS_STOPPED) return TALLY_STOPPED_SHORT;
     return does == IS_DEAD ? TALLY_GONE : TALLY_UNKNOWN;
 }
@@ -437,6 +442,33 @@ Test(stall_detector, a_timeout_ends_all_ranks_and_names_the_cause)
         {"without UDP each rank ends by itself", 2, {{RECEIVES}}, .loss_percent = 100,
          .timeout = 10, .seconds = 12, .delay = 1.2, .code = TALLY_NETWORK, .prints = 2,
          .says = "tally: rank 1 does not respond*tally: rank 0 does not respond*"},
+    };
+
+    check_all(table, sizeof table);
+}
+
+Test(stall_detector, a_dead_rank_ends_a_run_that_needs_it)
+{
+    static const char ends[] = "tally: rank * not respond (dead); *; the run needs all its ranks, and ends\n*";
+    static const scenario table[] = {
+        {"rank 1", 3, {{BARRIER, 0, 2}}, {{1, {{IS_DEAD}}}}, .needs_all = true,
+         .seconds = 3, .delay = 0.6, .code = TALLY_NETWORK, .prints = 1, .says = ends},
+        {"rank 0, with --timeout 0", 3, {{RECEIVES}}, {{0, {{IS_DEAD}}}}, .needs_all = true,
+         .timeout = (double)INFINITY,
+         .seconds = 3, .delay = 0.6, .code = TALLY_NETWORK, .prints = 1, .says = ends},
+        {"on a host without a leader", 16, {{BARRIER, 0, 2}}, {{5, {{IS_DEAD}}}}, .needs_all = true,
+         .kernel_size = 2,
+         .seconds = 3, .delay = 0.6, .code = TALLY_NETWORK, .prints = 1, .says = ends},
+        {"the others poll", 3, {{POLLS}}, {{1, {{IS_DEAD}}}}, .needs_all = true,
+         .seconds = 3, .delay = 4, .code = TALLY_NETWORK, .prints = 1, .says = ends},
+        {"another rank finishes its work first", 3, {{BARRIER, 0, 2}},
+         {{0, {{COMPUTES, 0, 1}, {BARRIER, 50, 2}}}, {1, {{IS_DEAD}}}}, .needs_all = true,
+         .seconds = 50, .delay = 4, .code = TALLY_NETWORK, .prints = 1, .says = ends},
+        {"a stopped rank keeps the timeout", 3, {{BARRIER, 0, 2}}, {{1, {{IS_STOPPED}}}},
+         .needs_all = true, .seconds = 599},
+        {"so does an unreachable one", 3, {{BARRIER, 0, 2}}, {{1, {{IS_AWAY}}}},
+         .needs_all = true, .seconds = 599},
+        {"a run that may lose ranks", 3, {{RECEIVES}}, {{1, {{IS_DEAD}}}}, .seconds = 599},
     };
 
     check_all(table, sizeof table);
