@@ -14,8 +14,10 @@
 
 #include "comm/transport/mpi/mpi.h"
 
+#include "base/system/rank_report.h"
 #include "comm/pieces.h"
 #include "comm/polling.h"
+#include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/smpi.h"
 
 #ifdef OPEN_MPI
@@ -428,8 +430,11 @@ static void spend(tally_comm *c, double seconds)
     doze(&length);
 }
 
+/* A launcher that survives ranks drops the code, and may let the others go on. */
 static void abort_all(tally_comm *c, int code)
 {
+    if (code == TALLY_NETWORK && tally_launcher_survives(getenv))
+        tally_rank_report(RANK_EXCLUDED, code);
     MPI_Abort(comm_of(c), code);
 }
 
