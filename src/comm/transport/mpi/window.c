@@ -2,9 +2,11 @@
  *
  * It is an MPI shared window.  Some configurations have none, such as Open MPI with
  * osc=ucx; the ranks then map a file in the folder for shared memory themselves.  So they do
- * for large windows, which must be aligned to get huge pages. */
+ * for large windows, which must be aligned to get huge pages, and in a job that survives ranks:
+ * there Open MPI 5 warns of any window, and no parameter turns that off. */
 
 #include "base/scalar.h"
+#include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/library.h"
 #include "comm/transport/mpi/mpi.h"
 
@@ -177,19 +179,20 @@ static tally_status open_window(tally_comm *c, mpi_window *w)
     mpi_state *s = c->inner;
     size_t bytes = w->outer.bytes;
     char path[TALLY_SHARED_MOST];
+    const bool prefers_file = is_large(w) || tally_launcher_survives(getenv);
     bool fits = true;
     int error = 0;
     int code = free_unused(s);
 
     if (code == MPI_SUCCESS)
         code = check_space(s, c->node_rank == 0, (MPI_Aint)file_bytes(w), &fits);
-    if (code == MPI_SUCCESS && fits && is_large(w)) code = map_file(s, w, &error);
+    if (code == MPI_SUCCESS && fits && prefers_file) code = map_file(s, w, &error);
     if (error == ENOSPC) fits = false; /* another communicator has taken the space */
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = allocate_window(s, w);
     if (code == MPI_SUCCESS && fits && !w->outer.base) code = map_file(s, w, &error);
     if (code != MPI_SUCCESS)
         return mpi_failed(code, "allocating shared memory on this node");
-    if (w->mapped && !is_large(w)) tally_library_note_no_windows();
+    if (w->mapped && !prefers_file) tally_library_note_no_windows();
     if (w->outer.base) return TALLY_OK;
     c->cramped = true;
     tally_library_shared(path);
