@@ -99,6 +99,8 @@ within 0.2 "$(field test_accuracy <"$work/out")" 0.9 || fail "a poor model: $(ca
 # The manual's example survives its fault.
 read -ra example < <(sed -n 's/^    tally \(train .*fault=kill.*\)/\1/p' "$golden/../../docs/communication-cost.md")
 expect 0 "worker rank 3 has been silent" "$TALLY" "${example[@]}" --threads 1 --precision float
+grep -q "mean step" "$work/err" && ! grep -qE "waiting for the network|waited for the server" "$work/err" ||
+    fail "after a lost worker: $(tail -n 3 "$work/err")"
 
 # Only Open MPI lets a job outlive a rank.  As mpiexec, version 4 calls itself OpenRTE.
 if [[ -z $MPIEXEC ]] || ! ${MPIEXEC%% *} --version 2>&1 | grep -qE "Open MPI|OpenRTE"; then
@@ -145,22 +147,46 @@ with open(sys.argv[1], "rb") as f:
 END
 goes_on
 
-# Rank 2 dies while it reads its data: the others end, too.  It has a long file of its own, or it would
+# Rank 2 stops or dies while it reads its data: the others end, too.  It has a long file of its own, or it would
 # get the table from rank 0.
 rm -rf "$work/run" "$work/err"
 printf 'a,b,y\n1,2,0\n2,1,1\n3,2,0\n4,4,1\n' >"$work/0.csv"
 { echo a,b,y && yes 1,2,0 | head -n 10000000; } >"$work/1.csv"
-mark
-timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 \
-    bash -c 'exec "$@" --data "csv:train=$0/$((OMPI_COMM_WORLD_RANK == 2)).csv,label=y"' "$work" \
-    "$TALLY" train --strategy async --model mlp:hidden=4 --threads 1 --patience 0.2 --out "$work/run" \
-    >"$work/out" 2>"$work/err" &
-pid=$!
 is_reading() { reader=${reader:-$(rank_process 2)} && readlink /proc/"$reader"/fd/* | grep -q '/1.csv$'; }
-await is_reading
+start_reading() {
+    reader=
+    mark
+    timeout -k 5 200 $MPIEXEC --enable-recovery -n 3 \
+        bash -c 'exec "$@" --data "csv:train=$0/$((OMPI_COMM_WORLD_RANK == 2)).csv,label=y"' "$work" \
+        "$TALLY" train "$@" --model mlp:hidden=4 --threads 1 --out "$work/run" >"$work/out" 2>"$work/err" &
+    pid=$!
+    await is_reading
+}
+start_reading --strategy async --patience 0.2
+kill -STOP "$reader"
+said "a rank has failed or is unreachable, and the run ends"
+kill -9 "$reader" 2>/dev/null
+wait $pid
+start_reading --strategy vote
 kill -9 "$reader"
 wait $pid
-said "a rank has failed or is unreachable, and the run ends"
+said "rank 2 does not respond (dead).*the run needs all its ranks, and ends"
+
+# A run that needs rank 0 ends long before its timeout, and the launcher names the remedies.
+for strategy in vote async; do
+    mark
+    rm "$work/err"
+    MPIEXEC=${MPIEXEC%% *} timeout -k 5 100 "$TALLY" launch -n 3 --survive train --data digits --strategy $strategy \
+        --epochs 100000 --threads 1 --patience 1 >"$work/out" 2>"$work/err" &
+    pid=$!
+    await grep -qs "training loss" "$work/err"
+    kill -9 "$(rank_process 0)"
+    wait $pid
+    code=$?
+    [ $code = 6 ] && grep -q -- "--resume.*--elastic.*--snapshot-every.*async" "$work/err" ||
+        fail "$strategy under --survive: exit $code: $(tail "$work/err")"
+    ! rank_process 1 && ! rank_process 2 || fail "$strategy: a rank outlives the launch"
+done
 
 start
 kill -9 "$(rank_process 0)"

@@ -8,7 +8,7 @@
 
 #include <math.h>
 
-/* Waiting for a slower rank does not count, where the trainer can tell the two apart. */
+/* Waiting for a slower or lost rank does not count, where the trainer can tell the two apart. */
 static double waiting_share(const tally_run *run)
 {
     const tally_tale *servers = run->result.tale;
@@ -18,6 +18,8 @@ static double waiting_share(const tally_run *run)
     if (!servers)
         return (isnan(s->wire) ? s->exchange - s->encode - s->decode : s->wire) /
                s->steps;
+    if (servers->lost || servers->returned)
+        return 0; /* waits include --stall-timeout */
     for (size_t i = 0; i < servers->count; i++) {
         waiting += servers->worker[i].waiting;
         computing += servers->worker[i].computing;

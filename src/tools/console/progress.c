@@ -24,6 +24,7 @@
 #include "run/internals.h"
 #include "run/method.h"
 #include "run/plan/report.h"
+#include "run/rows/sharded_table.h"
 #include "run/training/cycles.h"
 #include "run/training/score.h"
 #include "tools/console/cost/usage.h"
@@ -478,6 +479,9 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
     char step[CLI_QUANTITY_MOST], sent[CLI_QUANTITY_MOST];
 
     if (!p->to || run->comm->rank != 0) return;
+    /* Asynchronous trainers know only the total time. */
+    const bool times_steps = !r->tale && !run_has_sharded_table(run);
+
     cli_progress_release(p);
     cli_usage_print(p->to, run);
     print_score(p->to, run, TALLY_VALIDATE, r->validate_accuracy, r->validate_loss);
@@ -488,9 +492,9 @@ void cli_progress_end(cli_progress *p, const tally_run *run, const cli_facts *fa
             p->to);
     fprintf(
         p->to,
-        "%llu step%s in %.2f s%s, median step %s, %s sent per rank and step, peak memory %.0f MiB\n",
+        "%llu step%s in %.2f s%s, %s step %s, %s sent per rank and step, peak memory %.0f MiB\n",
         (unsigned long long)r->steps, tally_text_plural(r->steps), r->seconds,
-        facts->simulated ? " (simulated)" : "",
+        facts->simulated ? " (simulated)" : "", times_steps ? "median" : "mean",
         cli_words_seconds(r->step_median_seconds, step),
         cli_words_bytes(r->bytes_sent_per_step, sent), facts->peak_rss_mib);
     cli_stages_print_idle(p->to, run);

@@ -156,6 +156,7 @@ static void warn_of_idle_workers(const tally_store *s)
         computing += t->worker[m].computing;
         waiting += t->worker[m].waiting;
     }
+    if (t->lost || t->returned) return; /* waits include --stall-timeout */
     if (t->worker->rank != 0 || s->job->comm->nodes < 2 || waiting <= computing ||
         share * (s->count - 1) < min_lead * (1 - share))
         return;
