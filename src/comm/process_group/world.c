@@ -53,6 +53,8 @@ static tally_status open_comm(tally_pg_world *world, tally_comm *c,
                                .spins = true,
                                .done = true};
     TALLY_TRY(tally_watch_open(world->comm, &terms));
+    /* A lost rank fails the calls that need it, and the program decides what follows. */
+    tally_watch_limit_silence(world->comm, (double)INFINITY);
     return tally_messenger_open(&world->messenger, world->comm);
 }
 
