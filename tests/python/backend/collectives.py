@@ -277,8 +277,11 @@ def gloo_groups() -> None:
 def exit_before_barrier() -> None:
     dist.destroy_process_group()
     dist.init_process_group("tally")
+    with mock.patch.dict(os.environ, GLOO_SOCKET_IFNAME="lo"):
+        remaining = dist.new_group(list(RANKS)[:-1], datetime.timedelta(seconds=60), "gloo")
     dist.barrier()
     if RANK != LAST:
+        dist.barrier(remaining)  # one rank's failure also ends the first barrier of a slower rank
         raises(f"rank {LAST} has exited", dist.barrier)
 
 
