@@ -10,4 +10,6 @@ use_package
 runner 3 "$root/tests/python/backend/frameworks.py" "$work" "$golden/lm/llama3-rope" &&
     [[ $(grep -c ' passed$' "$work/out") == 9 ]] || fail "$(tail -n 40 "$work/out")"
 ! grep "tally: WARNING" "$work/out" || fail "the runner warns"
+
+runner 2 --strategy vote --group-size 1 "$root/tests/python/backend/accumulation.py" || fail "$(tail -n 40 "$work/out")"
 finish

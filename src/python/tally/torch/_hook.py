@@ -12,6 +12,7 @@ import torch.distributed as dist
 from tally._comm import Comm, default
 from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
+from tally.torch._earlier import EarlierResult
 from tally.torch._segment import Method, Segment, real_shape
 
 
@@ -25,6 +26,7 @@ class Hook:
     With error feedback, all gradients become NaN if one has overflowed on any rank.  Under a ``GradScaler``
     nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
+    If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result.
     The hook also works over gloo.  It cannot follow a loss scale that the program applies itself.
 
     Args:
@@ -45,6 +47,7 @@ class Hook:
         self._segment: Segment | None = None
         self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._index: dict[torch.Tensor, int] = {}
+        self._earlier: dict[torch.Tensor, EarlierResult] = {}
         self._buckets: list[tuple[torch.Tensor, list[torch.Tensor], torch.Tensor, Any]] = []  # of this step
         self._shares_memory = False
         self._bypassed: set[torch.Tensor] = set()
@@ -81,6 +84,8 @@ class Hook:
             for host, _, gradients, waiting in self._buckets:
                 _staging.from_host(gradients, host)
                 waiting.set_result(gradients)
+            for earlier in self._earlier.values():
+                earlier.after_exchange()
             self._buckets = []
         return future
 
@@ -89,8 +94,10 @@ class Hook:
 
     def _add(self, segment: Segment, host: torch.Tensor, parameters: list[torch.Tensor]) -> None:
         indices = [self._index[parameter] for parameter in parameters]
-        for i, gradient in zip(indices, host.split([segment.sizes[i] for i in indices])):
-            segment.add(i, gradient, sends=not self._holds_back())
+        for i, parameter, gradient in zip(indices, parameters, host.split([segment.sizes[i] for i in indices])):
+            if earlier := self._earlier.get(parameter):
+                earlier.update()
+            segment.add(i, gradient, not self._holds_back(), earlier.values if earlier else None)
 
     def _average_in_group(self, buffer: torch.Tensor, parameters: list[torch.Tensor]) -> torch.Tensor:
         if not self._bypassed and not self._method.exact:
@@ -103,7 +110,7 @@ class Hook:
     def _sum(self, values: torch.Tensor) -> None:
         if self._uses_backend():
             dist.all_reduce(values)
-        elif self.scale_signs or self._method.needs_finite:
+        elif self.scale_signs or not self._method.exact:
             self.comm.all_reduce(values.numpy())
 
     def _next_hook(self) -> Hook:
@@ -128,6 +135,7 @@ class Hook:
     def _open(self) -> Segment:
         parameters = [p for _, in_bucket, *_ in reversed(self._buckets) for p in in_bucket]
         self._index = {parameter: i for i, parameter in enumerate(parameters)}
+        self._earlier = {} if self._method.exact else {parameter: EarlierResult(parameter) for parameter in parameters}
         if self._uses_backend():
             local_size = torch.tensor(self.comm.local_size)
             dist.all_reduce(local_size, dist.ReduceOp.MAX)
@@ -147,7 +155,7 @@ class Hook:
 
         :meta private:
         """
-        self._names, self._index, self._bypassed, self._buckets = {}, {}, set(), []
+        self._names, self._index, self._earlier, self._bypassed, self._buckets = {}, {}, {}, set(), []
 
     def close(self) -> None:
         """Completes the run folder and frees the exchange, as the program's end does.  Collective."""
@@ -155,7 +163,7 @@ class Hook:
             self._segment.exchange.close()
         if self._next is not None:
             self._next.close()
-        self._segment = None
+        self._segment, self._earlier = None, {}
 
     # ---- checkpoints ----
 

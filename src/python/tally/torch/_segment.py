@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import os
 import re
+import zlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -139,6 +140,7 @@ class Segment:
         self._unsent: dict[int, torch.Tensor] | None = None  # parts of the exchange's input, during a step
         self.added: dict[int, torch.Tensor] = {}
         self._measured: dict[int, float] = {}  # the mean magnitudes of those, as far as they are needed
+        self._earlier: dict[int, torch.Tensor] = {}  # the parts of those that are not sent
         self._rescale, self._is_stale = 1.0, False
         self._magnitudes: dict[int, float] = {}
 
@@ -180,25 +182,35 @@ class Segment:
         self._unsent = None
         return torch.from_numpy(self.exchange.finish()).split(self.sizes)
 
-    def add(self, i: int, values: torch.Tensor, sends: bool = False) -> None:
+    def add(self, i: int, values: torch.Tensor, sends: bool = False, earlier: torch.Tensor | None = None) -> None:
         """Adds a flat CPU tensor that :meth:`complete` replaces by its result.  If it replaces one that was sent,
-        the step is repeated."""
+        the step is repeated.  ``earlier`` is the part of it that earlier steps have returned: if all ranks have
+        the same, only the rest is exchanged."""
         if not self.added and not self.method.exact:
             scale = _loss_scale.current()
             self._rescale = (self.loss_scale or scale) / scale
         self._is_stale |= self._unsent is not None and i not in self._unsent
         self.added[i] = values
+        if earlier is not None:
+            self._earlier[i] = earlier
+        self._measure(i)
+        if sends and earlier is None:
+            self._send_added(i)
+
+    def _new_part(self, i: int) -> torch.Tensor:
+        return self.added[i] - self._earlier[i] if i in self._earlier else self.added[i]
+
+    def _measure(self, i: int) -> None:
+        values = self._new_part(i)
         if self._scales_signs:
             total = sum(float(chunk.abs().sum(dtype=REAL_DTYPE)) for chunk in values.split(_CHUNK_VALUES))
             self._measured[i] = total / max(len(values), 1)
         else:
             self._measured[i] = math.nan if self.withholds_overflow and has_overflowed(values) else 0.0
-        if sends:
-            self._send_added(i)
 
     def _send_added(self, i: int) -> None:
         is_withheld = self.withholds_overflow and not math.isfinite(self._measured[i])
-        self.send(i, None if is_withheld else self.added[i], self.exchange.comm.share * self._rescale)
+        self.send(i, None if is_withheld else self._new_part(i), self.exchange.comm.share * self._rescale)
 
     def _scale_of_vote(self, i: int, magnitude: float) -> float:
         """Votes with error feedback may stand for earlier gradients, so their scale is a running mean.  The majority
@@ -218,9 +230,17 @@ class Segment:
             may_skip: Nothing was sent.  If all ranks say so, a withheld overflow leaves the state unchanged.
         """
         measured = [self.exchange.comm.share * self._measured.get(i, 0.0) for i in range(len(self.sizes))]
-        sums = torch.tensor([not may_skip, self._is_stale, *measured], dtype=torch.float64, device="cpu")
+        digest = 0
+        for i in sorted(self._earlier):
+            digest = zlib.crc32(self._earlier[i].numpy().data, digest)
+        sums = torch.tensor([not may_skip, self._is_stale, digest, *measured], dtype=torch.float64, device="cpu")
         add_up(sums)
-        is_needed, is_stale, *magnitudes = sums.tolist()
+        is_needed, is_stale, digests, *magnitudes = sums.tolist()
+        if digests != digest * self.exchange.comm.size:  # a rank has added values of its own, which must be exchanged
+            self._earlier = {}
+            for i in self.added:
+                self._measure(i)
+            return self.complete(add_up, may_skip)
         overflowed = self.withholds_overflow and not math.isfinite(sum(magnitudes))
         if is_needed or not overflowed:
             self.loss_scale = self.loss_scale or _loss_scale.current()
@@ -237,6 +257,8 @@ class Segment:
                 torch.mul(results[i], scale, out=values)
             else:
                 torch.mul(results[i], 1.0 if self.method.signs else 1 / self._rescale, out=values)
+            if i in self._earlier:
+                values.add_(self._earlier.pop(i))
 
     def state_dict(self) -> dict[str, Any]:
         """Returns this rank's state between two steps."""

@@ -163,6 +163,8 @@ class GroupedDDP:
             dist.all_reduce(buffer.div_(dist.get_world_size()))
             future.set_result(buffer)
         else:
+            if self._models.exchange is not None:
+                self._models.exchange.prepare(replica for replica in replicas if replica.owner == self._groups.position)
             work: Any = dist.all_reduce(buffer.div_(self._groups.size), group=self._groups.inside, async_op=True)
             shapes = [replica.values.shape for replica in replicas]
             parts = _replicas.local_values(buffer).view(-1).split([shape.numel() for shape in shapes])

@@ -11,6 +11,7 @@ from torch.distributed.device_mesh import DeviceMesh, init_device_mesh
 
 from tally._library import TallyError
 from tally.torch import _staging, _torch_internals
+from tally.torch._backend._work import is_in_backward
 from tally.torch._runner import _cuda_fallback, _invariants, _replicas
 from tally.torch._runner._grouped_models import GroupedModels
 from tally.torch._torch_internals import local_tensor, patch, patch_private
@@ -82,6 +83,8 @@ class GroupedFSDP:
                 parameter.requires_grad_(is_trained)
         if new:
             self._groups.copy_from_first_group([replica.values for replica in new], [None] * len(new))
+        if self._models.exchange is not None and is_in_backward():
+            self._models.exchange.prepare(_replicas.find(parameter for _, parameter in _torch_internals.sharded_parameters(unit)))
         self._models.before_forward(torch.is_grad_enabled())
         return original(unit, *args, **kwargs)
 

@@ -23,6 +23,7 @@ from torch.optim import Optimizer
 from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
 from tally.torch._consensus import compare
+from tally.torch._earlier import EarlierResult
 from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import say
@@ -50,8 +51,16 @@ class PeerExchange:
         self._segments: list[Segment] = []
         self._opened = 0
         self._places: weakref.WeakKeyDictionary[Replica, tuple[Segment, int]] = weakref.WeakKeyDictionary()
+        self._earlier: weakref.WeakKeyDictionary[Replica, EarlierResult] = weakref.WeakKeyDictionary()
         self._loaded: weakref.WeakKeyDictionary[Optimizer, dict[int, Any]] = weakref.WeakKeyDictionary()
         _loss_scale.watch()
+
+    def prepare(self, replicas: Iterable[Replica]) -> None:
+        """Finds what their gradients hold of earlier results.  Precedes the reduction inside the group."""
+        for replica in () if self.method.exact else replicas:
+            if replica not in self._earlier:
+                self._earlier[replica] = EarlierResult(replica.parameter)
+            self._earlier[replica].update()
 
     def start(self, gradients: Mapping[Replica, Tensor], wait: Callable[[], Any]) -> None:
         """Adds gradients that have their values once ``wait`` has returned.  Does not block."""
@@ -75,6 +84,8 @@ class PeerExchange:
             segment.complete(functools.partial(self._add_up, segment))
         for replica in mine:
             _staging.from_host(*self._staged.pop(replica))
+            if replica in self._earlier:
+                self._earlier[replica].after_exchange()
 
     def close(self) -> None:
         """Frees the exchanges and the thread.  Collective."""
@@ -93,7 +104,8 @@ class PeerExchange:
                 segment, i = self._places[replica]
                 if not segment.added and self.method.exact and self._comm.local_size == self._comm.size:
                     self._groups.peers.allreduce([torch.zeros(1, device="cpu")]).wait()  # a sum in shared memory waits to begin
-                segment.add(i, self._staged[replica][1].view(-1), sends=not replica.is_repeated and not self._find_loaded(segment))
+                segment.add(i, self._staged[replica][1].view(-1), not replica.is_repeated and not self._find_loaded(segment),
+                            self._earlier[replica].values if replica in self._earlier else None)
 
     def _open(self, members: list[Replica], options: Mapping[str, Any]) -> None:
         """Also closes the segments of freed models.  Garbage is collected at another time on each rank."""
