@@ -240,6 +240,17 @@ static const char *exceeded_limit(const stall_detector *d, tally_status status)
     return stalled >= timeout ? "timeout" : NULL;
 }
 
+/* A silent rank of this host that is not dead is stopped, or has closed its watchdog. */
+static bool may_continue(const stall_detector *d, int rank)
+{
+    const survey_state *s = &d->survey;
+    const tally_row *row = &s->rows[rank];
+
+    if (row->answered) return !row->waits || row->stalled < death_seconds / 2;
+    return s->fates[rank] != TALLY_GONE &&
+           strcmp(s->hosts[rank], s->hosts[d->config.rank]) == 0;
+}
+
 /* A rank that is still working may be writing a checkpoint, or finishing a run that the dead one has
  * completed. */
 static bool is_blocked_by_death(const stall_detector *d)
@@ -248,7 +259,7 @@ static bool is_blocked_by_death(const stall_detector *d)
     bool has_dead_rank = false;
 
     for (int r = 0; r < d->config.size; r++) {
-        if (s->rows[r].answered && !s->rows[r].waits) return false;
+        if (may_continue(d, r)) return false;
         has_dead_rank |= s->fates[r] == TALLY_GONE;
     }
     return has_dead_rank && d->own.needs_all_ranks;

@@ -464,10 +464,18 @@ Test(stall_detector, a_dead_rank_ends_a_run_that_needs_it)
         {"another rank finishes its work first", 3, {{BARRIER, 0, 2}},
          {{0, {{COMPUTES, 0, 1}, {BARRIER, 50, 2}}}, {1, {{IS_DEAD}}}}, .needs_all = true,
          .seconds = 50, .delay = 4, .code = TALLY_NETWORK, .prints = 1, .says = ends},
+        {"and one on another host is silent", 4, {{BARRIER, 0, 2}},
+         {{1, {{IS_DEAD}}}, {3, {{IS_AWAY}}}}, .needs_all = true,
+         .seconds = 3, .delay = 3, .code = TALLY_NETWORK, .prints = 1,
+         .says = "tally: rank 1 * rank 3 *; the run needs all its ranks, and ends\n*"},
         {"a stopped rank keeps the timeout", 3, {{BARRIER, 0, 2}}, {{1, {{IS_STOPPED}}}},
          .needs_all = true, .seconds = 599},
         {"so does an unreachable one", 3, {{BARRIER, 0, 2}}, {{1, {{IS_AWAY}}}},
          .needs_all = true, .seconds = 599},
+        {"one has finished, and the others still receive", 3, {{IS_FED}},
+         {{0, {{BARRIER, 0, 2}}}, {1, {{IS_DEAD}}}}, .needs_all = true, .seconds = 599},
+        {"one has finished, and another is stopped", 3, {{RECEIVES}},
+         {{1, {{IS_STOPPED}}}, {2, {{IS_DEAD}}}}, .needs_all = true, .seconds = 599},
         {"a run that may lose ranks", 3, {{RECEIVES}}, {{1, {{IS_DEAD}}}}, .seconds = 599},
     };
 
