@@ -202,7 +202,7 @@ void tally_watch_limit_silence(tally_comm *c, double seconds)
 {
     if (!c->watch) return;
     c->watch->max_silence = seconds > 0 ? seconds : timeout_of(c->watch);
-    c->watch->may_lose_ranks = isinf(seconds) || tally_snapshots_enabled(c);
+    c->watch->may_lose_ranks = seconds > 0 || tally_snapshots_enabled(c);
 }
 
 void tally_watch_send_heartbeats(tally_comm *c, int receivers, double stall_timeout)

@@ -49,7 +49,7 @@ bool tally_watch_has_thread(const tally_comm *c);
 double tally_watch_timeout(const tally_comm *c);
 
 /* A wait of so many seconds ends the run if some rank does not respond; 0: the timeout.
- * With infinity the caller handles lost ranks, and not even a dead one ends the run. */
+ * A caller with a limit of its own may lose ranks, so a dead one does not end the run sooner. */
 void tally_watch_limit_silence(tally_comm *c, double seconds);
 
 /* From now on the thread sends heartbeats to the first `receivers` ranks, whatever its rank does,
