@@ -12,6 +12,7 @@
 #include "cli/launch/advice.h"
 #include "comm/monitor/watch.h"
 #include "comm/transport/mpi/launcher.h"
+#include "comm/transport/virtual/pool.h"
 #include "data/io/file_name.h"
 #include "run/auto/forecast.h"
 #include "run/auto/hosts.h"
@@ -181,6 +182,10 @@ static tally_status on_rank(tally_comm *c, void *context)
     tally_status status = train(j, &run, c, &progress, &elastic);
 
     if (!elastic.has_final_status) status = auto_rejoin(&run, status);
+    /* Under --survive an idle process exits at once, and the run may still fail. */
+    if (auto_is_idle(&run) && tally_launcher_survives(getenv) && !c->ops->spend &&
+        tally_pool_placement(c).ranks == 1)
+        tally_rank_omit_exit_report();
     cli_progress_release(&progress);
     elastic_report(c, status);
     if (status == TALLY_STOPPED && elastic.restarts)

@@ -188,6 +188,21 @@ for strategy in vote async; do
     ! rank_process 1 && ! rank_process 2 || fail "$strategy: a rank outlives the launch"
 done
 
+# The exit of an idle rank is not the result of the run.
+"$TALLY" train --data digits --model mlp:hidden=8 --threads 1 --comm sim:ranks=2,alpha=1 --strategy auto --epochs 1 \
+    --output "$work/idle" --quiet
+resume_with_idle_rank() {
+    MPIEXEC=${MPIEXEC%% *} timeout -k 5 100 "$TALLY" launch -n 2 --survive train --resume "$work/idle" "$@"
+}
+expect 0 "uses 1 of 2 ranks" resume_with_idle_rank --epochs 2
+mark
+rm "$work/err"
+resume_with_idle_rank --epochs 100000 --trainer.nap 0.01 >"$work/out" 2>"$work/err" &
+pid=$!
+await grep -qs "training loss" "$work/err"
+kill -9 "$(rank_process 0)"
+! wait $pid || fail "a killed run with an idle rank has the exit code 0"
+
 start
 kill -9 "$(rank_process 0)"
 wait $pid

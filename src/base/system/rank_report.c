@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool reports_exit; /* constant after the start */
+static bool reports_exit;
 
 void tally_rank_report(tally_rank_event event, int code)
 {
@@ -43,6 +43,11 @@ bool tally_rank_reports_training(void)
     const char *events = getenv(TALLY_REPORT_EVENTS);
 
     return events && strchr(events, RANK_TRAINING);
+}
+
+void tally_rank_omit_exit_report(void)
+{
+    reports_exit = false;
 }
 
 bool tally_rank_reports_exit(void)

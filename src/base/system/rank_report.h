@@ -30,4 +30,7 @@ void tally_rank_report_start(void);
 bool tally_rank_reports_exit(void);
 bool tally_rank_reports_training(void);
 
+/* For a process whose exit says nothing of the run's result. */
+void tally_rank_omit_exit_report(void);
+
 #endif
