@@ -201,59 +201,69 @@ static const char *find_synonym(const cli_flag *flags, const char *name)
     return NULL;
 }
 
-/* text <- a clause that names the commands with this flag, or "".  The flags of train are left out. */
-static void find_owners(const char *name, char *text, size_t capacity)
+/* text <- a clause that names the commands with this flag, or "".  The flags of train are left out.
+ * So are those that `command` takes in another of its modes. */
+static void find_owners(const char *command, const char *name, char *text,
+                        size_t capacity)
 {
     /* clang-format off */
     static const char *const owners[][2] = {
-        {"launch", "elastic survive sync sync-include sync-exclude sync-list sync-cache hostfile "
-                   "interface remote-shell start-timeout host-discovery-script min-hosts "
-                   "max-restarts host-timeout host-wait"},
-        {"bench train", "compare baseline rounds target-accuracy target-loss look-every html "
-                        "finish plots same-recipe trials vary csv"},
-        {"bench scaling", "baseline rounds html plots same-recipe trials vary csv"},
-        {"bench predict", "parameters plots html all net products matmul memory scaling factors "
-                          "own-links bare failures takeover restart save learners csv"},
-        {"bench exchange", "sizes update percentiles factor repeats csv"},
-        {"bench collective", "op sizes factor repeats csv"},
-        {"bench kernel", "only seconds csv"},
-        {"bench net", "sizes rounds table all-pairs factor csv"},
-        {"report", "plots format tensorboard"},
-        {"eval", "checkpoint like split"},
-        {"predict", "edges format probabilities omit-node read like"},
-        {"export", "format dtype names"},
-        {"generate", "prompt chat system template template-arguments tools tokens temperature "
-                     "top-k top-p kv-cache quantize"},
-        {"tune", "vary trials search together"},
-        {"info", "markdown"},
-        {"probe", "probe"},
-        {"hvp", "vector split"},
-        {"play", "speed"},
+        {"tally launch", "elastic survive sync sync-include sync-exclude sync-list sync-cache hostfile "
+                         "interface remote-shell start-timeout host-discovery-script min-hosts "
+                         "max-restarts host-timeout host-wait"},
+        {"tally bench train", "compare baseline rounds target-accuracy target-loss look-every html "
+                              "finish plots same-recipe trials vary csv"},
+        {"tally bench scaling", "baseline rounds html plots same-recipe trials vary csv"},
+        {"tally bench predict", "parameters plots html all net products matmul memory scaling factors "
+                                "own-links bare failures takeover restart save learners csv"},
+        {"tally bench exchange", "sizes update percentiles factor repeats csv"},
+        {"tally bench collective", "op sizes factor repeats csv"},
+        {"tally bench kernel", "only seconds csv"},
+        {"tally bench net", "sizes rounds table all-pairs factor csv"},
+        {"tally report", "plots format tensorboard"},
+        {"tally eval", "checkpoint like split"},
+        {"tally predict", "edges format probabilities omit-node read like"},
+        {"tally export", "format dtype names"},
+        {"tally generate", "prompt chat system template template-arguments tools tokens temperature "
+                           "top-k top-p kv-cache quantize"},
+        {"tally tune", "vary trials search together"},
+        {"tally info", "markdown"},
+        {"tally probe", "probe"},
+        {"tally hvp", "vector split"},
+        {"tally play", "speed"},
     };
     /* clang-format on */
     size_t used = 0;
 
     text[0] = '\0';
-    for (size_t i = 0; i < sizeof owners / sizeof *owners; i++)
-        if (tally_config_field_is_of(name, owners[i][1]))
-            tally_text_append(text, capacity, &used, "%stally %s",
-                              used ? ", " : "; it belongs to ", owners[i][0]);
+    for (size_t i = 0; i < sizeof owners / sizeof *owners; i++) {
+        if (!tally_config_field_is_of(name, owners[i][1])) continue;
+        if (strcmp(command, owners[i][0]) == 0) {
+            text[0] = '\0';
+            return;
+        }
+        tally_text_append(text, capacity, &used, "%s%s",
+                          used ? ", " : "; it belongs to ", owners[i][0]);
+    }
 }
 
-/* No such flag: the commands that have it, and what it is called here or the nearest of the
+/* No such flag: what it is called here; or else the commands that have it, and the nearest of the
  * command's own and of the run's options. */
 static tally_status unknown(const cli_grammar *g, const char *name, const char *nearest)
 {
     const char *advice = tally_alias_advice(TALLY_ALIAS_FLAG, NULL, name);
-    char near[64], owners[192];
+    const char *synonym = find_synonym(g->flags, name);
+    char near[64], owners[192] = "";
 
     if (advice)
         return TALLY_FAIL(OPTION, "%s has no option --%s; %s", g->command, name,
                           advice);
     for (const cli_flag *f = g->flags; f->name; f++)
         tally_text_nearer(name, f->name, &nearest);
-    if (find_synonym(g->flags, name)) nearest = find_synonym(g->flags, name);
-    find_owners(name, owners, sizeof owners);
+    if (synonym)
+        nearest = synonym;
+    else
+        find_owners(g->command, name, owners, sizeof owners);
     if (!nearest)
         return TALLY_FAIL(OPTION, "%s has no option --%s%s", g->command, name, owners);
     snprintf(near, sizeof near, "%s", nearest);
