@@ -248,6 +248,7 @@ def check_date_spellings(rng):
                          (day.dt.strftime("janv.-%y"), "no known format"),
                          (day.dt.strftime("%Y年%m月%d日"), "no known format"),
                          (day.dt.strftime("янв.%y"), "no known format"),
+                         (day.dt.strftime("%m/%y"), "no known format"),
                          (day.dt.strftime("1.%-m.%y"), "ambiguous"),
                          ([f"{40 + i % 19}-0{1 + i % 7}-1{i % 5}" for i in range(2000)], "read as text"),
                          ([f"17-MAR-{50 + i % 40}" for i in range(2000)], "century")]:

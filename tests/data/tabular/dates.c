@@ -121,16 +121,19 @@ Test(dates, other_text_is_refused)
 Test(dates, unread_spellings_are_recognized)
 {
     static const char *const dates[] = {
-        "янв.24",        "ЯНВАРЬ 2024 г.", "15 января 2024 года",
-        "1 мая 24",      "Січ-24",         "2024 Јун",
-        "Ιαν-24",        "يناير 2024",     "Şubat 2024",
-        "2024. március", "1.3.24",         "3.17.24 14:05",
-        "24.3.1",        "24-3-1",         "1. 3. 2024",
-        "2024. 03. 17.", "17.03.2024 г.",  "2024-03",
-        "03/2024",       "2024年3月",      "2024년 3월 17일"};
+        "янв.24",        "ЯНВАРЬ 2024 г.",  "15 января 2024 года",
+        "1 мая 24",      "Січ-24",          "2024 Јун",
+        "Ιαν-24",        "يناير 2024",      "Şubat 2024",
+        "2024. március", "1.3.24",          "3.17.24 14:05",
+        "24.3.1",        "24-3-1",          "1. 3. 2024",
+        "2024. 03. 17.", "17.03.2024 г.",   "2024-03",
+        "03/2024",       "2024年3月",       "2024년 3월 17일",
+        "05/22",         "\xff\xed\xe2.24", "\xcc\xe0\xe9 2024"};
     static const char *const others[] = {
-        "Дом 12", "Москва 2024", "Маршрут 24", "ИЮ-21",   "5 шт",  "1.0.24",
-        "1.2.3",  "1.3.24-beta", "10.1.12.4",  "2023-24", "10-12", "555-2024"};
+        "Дом 12", "Москва 2024", "Маршрут 24",  "ИЮ-21",     "5 шт",
+        "1.0.24", "1.2.3",       "1.3.24-beta", "10.1.12.4", "2023-24",
+        "10-12",  "555-2024",    "10/12",       "5/22",      "05/06",
+        "05/221", "05-22",       "LIST-01",     "KES 50",    "\xc4\xee\xec 12"};
 
     for (size_t i = 0; i < sizeof dates / sizeof *dates; i++) {
         cr_expect_eq(traits_of(dates[i], false) % TALLY_DATE_HAS_HOUR, TALLY_DATE_LIKE,
@@ -139,6 +142,16 @@ Test(dates, unread_spellings_are_recognized)
     }
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         cr_expect_eq(traits_of(others[i], false), 0, "%s", others[i]);
+}
+
+Test(dates, a_long_cell_in_windows_1251_is_no_date)
+{
+    char text[256] = "1 ";
+
+    for (size_t n = strlen(text); n + 1 < sizeof text; n++) {
+        text[n] = '\xff';
+        cr_expect_eq(traits_of(text, false), 0, "%zu bytes", n + 1);
+    }
 }
 
 Test(dates, an_ambiguous_order_is_not_guessed)

@@ -7,7 +7,7 @@
  *
  *     24/03/31   24-03-31   31.03.24   31-MAR-24   March 31st, 2024   Mar-24   Sun Mar 31 14:05:00 2024
  *
- * Other spellings, such as 1.3.24, 2024-03 or months in other languages, are recognized only for a warning.
+ * Other spellings, such as 1.3.24, 2024-03, 03/24 or months in other languages, are recognized only for a warning.
  *
  * strptime is not used, since it depends on the locale and accepts 31 February. */
 
@@ -17,7 +17,7 @@
 
 #include <string.h>
 
-enum { HOUR_SECONDS = 3600, DAY_SECONDS = 24 * HOUR_SECONDS, TEXT_MAX = 96 };
+enum { HOUR_SECONDS = 3600, DAY_SECONDS = 24 * HOUR_SECONDS, TEXT_MAX = 192 };
 
 typedef struct scanner {
     const char *at, *end;
@@ -87,6 +87,13 @@ static void take_offset(scanner *s, tally_time *t)
 /* A filler is a weekday, or a word such as "of". */
 enum { MONTHS = 12, FILLER, FOREIGN_MONTH, UNKNOWN_NAME, NO_NAME };
 
+static bool has_any(const tally_cell *c, char first, char last)
+{
+    for (uint32_t i = 0; i < c->n; i++)
+        if (c->at[i] >= first && c->at[i] <= last) return true;
+    return false;
+}
+
 /* For Greek and Cyrillic capitals. */
 static int32_t lower_case(int32_t u)
 {
@@ -96,14 +103,16 @@ static int32_t lower_case(int32_t u)
 
 /* text <- the cell without the points of abbreviations or a final remark in parentheses.  ASCII letters become
  * capitals, the alphabets from Greek to Devanagari stay UTF-8 in lower case, and other letters become '?'.
- * The cell is shorter than TEXT_MAX. */
+ * Accented letters without any ASCII one are taken for Windows-1251.  The text may be twice as long as the cell. */
 static scanner normalize(const tally_cell *c, char text[TEXT_MAX])
 {
+    const bool is_latin = has_any(c, 'a', 'z') || has_any(c, 'A', 'Z');
     size_t n = 0;
 
     for (int32_t i = 0; i < (int32_t)c->n;) {
-        const int32_t u = c->at[i] & 0x80 ? tally_cell_character(c, &i) : c->at[i++];
+        int32_t u = c->at[i] & 0x80 ? tally_cell_character(c, &i) : c->at[i++];
 
+        if (!is_latin && u >= 0xc0 && u <= 0xff) u += 0x410 - 0xc0;
         if (u == '(' && c->at[c->n - 1] == ')') break;
         if (u == '.' && n && (uint8_t)text[n - 1] >= '?') continue;
         if (u >= 0x370 && u < 0x980) {
@@ -120,7 +129,8 @@ static scanner normalize(const tally_cell *c, char text[TEXT_MAX])
     return (scanner){text, text + n, true};
 }
 
-/* These names are only reported, for which half of a column suffices.  So SET, GEN and LED can be left out. */
+/* These names are only reported, for which half of a column suffices.  So those that start like
+ * common codes, such as SET, GEN, LED and LIST, are left out. */
 static bool starts_foreign_month(const char *word, size_t n)
 {
     static const char names[] =
@@ -130,12 +140,12 @@ static bool starts_foreign_month(const char *word, size_t n)
         " FEBBRAIO APRILE GIUGNO LUGLIO OTTOBRE DICEMBRE"
         " JANEIRO FEVEREIRO MAR?O MAIO JUNHO JULHO NOVEMBRO DEZEMBRO"
         " STYCZE? LUTY KWIECIE? CZERWIEC SIERPIE? WRZESIE? PA?DZIERNIK GRUDZIE?"
-        " ?NOR B?EZEN DUBEN KV?TEN ?ERVENEC SRPEN ??JEN LISTOPAD"
+        " ?NOR B?EZEN DUBEN KV?TEN ?ERVENEC SRPEN ??JEN"
         " SIJE?ANJ VELJA?A O?UJAK SVIBANJ LIPANJ SRPANJ KOLOVOZ RUJAN"
         " JANU?R FEBRU?R M?RCIUS ?PRILIS M?JUS J?NIUS J?LIUS AUGUSZTUS SZEPTEMBER OKT?BER"
         " IANUARIE FEBRUARIE MARTIE APRILIE IUNIE IULIE SEPTEMBRIE OCTOMBRIE NOIEMBRIE DECEMBRIE"
-        " TAMMIKUU HELMIKUU MAALISKUU HUHTIKUU TOUKOKUU KES?KUU HEIN?KUU SYYSKUU LOKAKUU JOULUKUU"
-        " OCAK ?UBAT NISAN MAY?S HAZIRAN TEMMUZ A?USTOS EYL?L EKIM KAS?M ARAL?K"
+        " TAMMIKUU MAALISKUU HUHTIKUU TOUKOKUU HEIN?KUU SYYSKUU LOKAKUU JOULUKUU"
+        " OCAK ?UBAT NISAN MAY?S HAZIRAN A?USTOS EYL?L EKIM KAS?M ARAL?K"
         " январь февраль апрель май июнь июль сентябрь октябрь ноябрь декабрь"
         " января февраля марта апреля мая июня июля августа сентября октября ноября декабря"
         " січень лютий березень квітень травень червень липень серпень вересень жовтень листопад грудень"
@@ -347,6 +357,17 @@ static bool resembles_date(scanner *s)
             (is_month_and_day(n[0], n[1].value) || is_month_and_day(n[1], n[0].value)));
 }
 
+/* 05/22.  Without the zero it may be a size or a score, as 10/12 is, and 05/06 may be a season. */
+static bool is_padded_month(scanner *s)
+{
+    skip(s, " ");
+    const field month = take_field(s), year = take(s, "/") ? take_field(s) : (field){0};
+
+    skip(s, " ");
+    return s->at == s->end && month.digits == 2 && month.value >= 1 &&
+           month.value <= 9 && year.digits == 2 && year.value != month.value + 1;
+}
+
 /* In Mar 31 14:05:00 2024 the year follows the time.  It is erased from the text. */
 static field cut_year(char *text)
 {
@@ -459,20 +480,13 @@ static bool take_named(scanner *s, char *text, fields *f)
     return true;
 }
 
-static bool has_digit(const tally_cell *c)
-{
-    for (uint32_t i = 0; i < c->n; i++)
-        if (c->at[i] >= '0' && c->at[i] <= '9') return true;
-    return false;
-}
-
 static bool find_fields(const tally_cell *c, bool is_legacy, fields *f)
 {
     char text[TEXT_MAX];
 
     if (c->n < sizeof "Mar24" - 1) return false;
     if (take_numeric(&(scanner){c->at, c->at + c->n}, f, is_legacy)) return true;
-    if (is_legacy || c->n >= TEXT_MAX || !has_digit(c)) return false;
+    if (is_legacy || c->n >= TEXT_MAX / 2 || !has_any(c, '0', '9')) return false;
     scanner s = normalize(c, text), again = s;
 
     skip_weekday(&s);
@@ -522,10 +536,11 @@ uint32_t tally_date_scan(const tally_cell *c, bool is_legacy,
         for (tally_date_order order = TALLY_YEAR_FIRST; order < TALLY_DATE_ORDERS;
              order++)
             orders |= (uint32_t)assemble(&f, order, &t[order]) << order;
+    if (!orders && is_legacy) return 0;
+    if (!orders && resembles_date(&(scanner){c->at, c->at + c->n}))
+        return TALLY_DATE_LIKE | TALLY_DATE_MAY_BE_CODE;
     if (!orders)
-        return !is_legacy && resembles_date(&(scanner){c->at, c->at + c->n})
-                   ? TALLY_DATE_LIKE | TALLY_DATE_MAY_BE_CODE
-                   : 0;
+        return is_padded_month(&(scanner){c->at, c->at + c->n}) ? TALLY_DATE_LIKE : 0;
     if (f.is_unreadable) return TALLY_DATE_LIKE;
     return TALLY_DATE_LIKE | orders | f.traits |
            (f.time.seconds >= HOUR_SECONDS ? TALLY_DATE_HAS_HOUR : 0);
