@@ -109,6 +109,7 @@ holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and ro
 tiny=(train --data digits --model mlp:hidden=8 --steps 1 --threads 1 --link "1gbit,1ms")
 expect 0 "8 ranks on 4 hosts" "$TALLY" "${tiny[@]}" --ranks-per-host 2
 expect 0 "3 ranks on 3 hosts" "$TALLY" "${tiny[@]}" --ranks 3
+expect 0 "tcp_byte and tcp_headers have no effect" "$TALLY" bench predict --parameters 1k --compute 1 --hosts 2 --net sim:tcp_byte=0
 expect 0 "link has no effect" "$TALLY" "${tiny[@]}" --comm self
 expect 2 "such as 100mbit,20ms" "$TALLY" bench net --link 10
 for command in train "launch -n 2" "bench "{predict,exchange,train,scaling,net,collective}; do

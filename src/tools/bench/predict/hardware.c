@@ -70,7 +70,7 @@ json_t *bench_describe_limits(const bench_predictor *b)
         limits,
         json_sprintf(
             "limit: TCP's CPU time of %g ns per byte, not the link, limits a host to %s; "
-            "for RDMA end --link with ,rdma, or divide the work with --ranks-per-host",
+            "for RDMA give a --link that ends in ,rdma, or divide the work with --ranks-per-host",
             1e9 * COST_BYTE_SECONDS, cli_scaled(8 / tcp_beta, "bit/s", rate)));
     json_array_append_new(
         limits,

@@ -181,6 +181,11 @@ static tally_status run(bench_predictor *b)
     TALLY_TRY(tally_agree(c, c->rank == 0 ? html_check(html) : TALLY_OK));
     TALLY_TRY(tally_agree(c, measure_net(b)));
     TALLY_TRY(tally_agree(c, choose_ranks(b)));
+    if (c->rank == 0 && b->job->net_words && strstr(b->job->net_words, "tcp_"))
+        fputs(
+            "tally: warning: --net: tcp_message, tcp_byte and tcp_headers have no effect on a prediction; "
+            "simulate them with tally bench train --comm sim:clock=cpu\n",
+            stderr);
     b->plan.methods.skips_search = b->job->failure_model.between > 0;
     TALLY_TRY(tally_agree(c, bench_methods_open(&b->plan.methods, b->job->options,
                                                 &b->job->strategies.request)));
