@@ -50,6 +50,17 @@ tally bench train "${job[@]}" --hosts 2 --link 100mbit,50us --comm.clock cpu --r
 ! grep -q "Samples per step" equal/*.svg || fail "a note on equal steps"
 python3 -B "$here/plots.py" "$odd" || fail "the plots"
 
+# A resumed run is labeled with the ranks of its last job.
+cp -r runs/async resumed
+used=$(sed -n 's/^  "ranks": \([0-9]*\),$/\1/p' resumed/manifest.json)
+epochs=2
+for step in "9:($used of 9 ranks)" 1:; do
+    tally train --resume resumed --comm "sim:ranks=${step%%:*}" --epochs $((++epochs))
+    tally report resumed --plots "resumed-$epochs.svg"
+    label=$(grep -o "([0-9]* of [0-9]* ranks)" "resumed-$epochs.svg" | sort -u)
+    [[ $label == "${step#*:}" ]] || fail "resumed on ${step%%:*} ranks: $label"
+done
+
 # A target that nobody reaches leaves no table of dashes.
 tally bench train "${job[@]}" --hosts 2 --rounds 1 --target 1 --steps 2 --compare allreduce,vote
 ! grep -q "to the target" out || fail "tables without values: $(cat out)"

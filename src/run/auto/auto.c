@@ -331,6 +331,7 @@ static tally_status resume_on_same_ranks(tally_run *run, tally_status earlier,
         choice->idle_ranks = 0;
     if (choice->idle_ranks) choice->ranks = (int)fmin(choice->ranks, run->comm->size);
     if (!choice->idle_ranks || run->comm->size <= choice->ranks) return TALLY_OK;
+    choice->idle_ranks = run->comm->size - choice->ranks;
     TALLY_TRY(auto_open_hosts(run));
     if (auto_is_idle(run)) return TALLY_OK;
     report_idle_ranks(run);

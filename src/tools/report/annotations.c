@@ -105,6 +105,8 @@ void report_annotate_runs(report_page *p)
         auto_choice choice;
 
         auto_choice_read(&choice, json_object_get(r->manifest, "auto"));
+        /* The run was resumed on other ranks than it had chosen. */
+        if (choice.ranks != report_run_ranks(r)) choice.idle_ranks = 0;
         p->used_ranks[k] = report_format(
             p, "%s",
             report_used_ranks(trainer, report_run_ranks(r), choice.idle_ranks,
