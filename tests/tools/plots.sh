@@ -44,6 +44,7 @@ tally bench train "${job[@]}" --hosts 5 --rounds 2 --steps 4 --batch-size 8 --fi
     --compare allreduce,vote:batch=16,layerwise,pdadmm
 mv out final.json
 grep -q -- "--comm.clock cpu charges" err || fail "the clock is not explained beside JSON: $(cat err)"
+! grep -q -- "with --finish" err || fail "the advice repeats a given flag: $(cat err)"
 tally bench train "${job[@]}" --hosts 2 --link 100mbit,50us --comm.clock cpu --rounds 1 --steps 2 --plots equal \
     --compare allreduce,vote --batch-size 8 --baseline none
 ! grep -q "comm.clock" out equal/time.svg || fail "the CPU clock charges for compression: $(cat out)"

@@ -330,7 +330,9 @@ static void write_hints(const bench *b)
             "\n--finish trains each run to its end, for the final quality of each seed");
     if (!has_target(b) && (draws || (is_text && !j->finishes)))
         fputs(
-            "--plots DIR plots the final accuracy with --finish, and accuracy against time with --target X\n",
+            j->finishes
+                ? "--target X plots accuracy against time and bytes\n"
+                : "--plots DIR plots the final accuracy with --finish, and accuracy against time with --target X\n",
             is_text ? stdout : stderr);
     fflush(stdout);
     if (!is_text && sim_counts_flops(b->comm))

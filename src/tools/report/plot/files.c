@@ -277,7 +277,7 @@ static tally_status write_folder(const plot_files *files)
     const size_t written = files->count * (files->format ? 1 : PLOT_FORMATS);
 
     fprintf(stderr,
-            "The plots are in %s (%zu file%s); --plots %s%s writes only that one\n",
+            "The plots are in %s (%zu file%s); --plots %s%s writes only that plot\n",
             files->path, written, tally_text_plural(written), files->at->name,
             extensions[!is_wanted(files, PLOT_SVG)]);
     return TALLY_OK;
