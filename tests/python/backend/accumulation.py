@@ -4,6 +4,7 @@ Each backward pass must add what it would return on its own.  An exchange must n
 """
 
 import gc
+import warnings
 import weakref
 
 import torch
@@ -86,8 +87,18 @@ def test_the_runner():
 
 
 def test_the_hook():
-    expect_sum(lambda: hooked(exchange="vote"))
+    expect_sum(lambda: hooked(exchange="vote", scale_signs=True))
     expect_sum(lambda: hooked(exchange="vote:feedback=0.8", scale_signs=True))
+
+
+def test_unscaled_signs_stay_signs():
+    model = hooked(exchange="vote")
+    for number, x in enumerate(X):
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            backward(model, x)
+        assert gradient(model).abs().eq(1).all()
+        assert any("no_sync()" in str(warning.message) for warning in caught) == (number > 0)
 
 
 def test_a_program_that_scales_the_result():

@@ -26,7 +26,8 @@ class Hook:
     With error feedback, all gradients become NaN if one has overflowed on any rank.  Under a ``GradScaler``
     nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
-    If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result.
+    If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result;
+    only unscaled signs without error feedback stay +1 or -1, and need ``no_sync()``.
     The hook also works over gloo.  It cannot follow a loss scale that the program applies itself.
 
     Args:
@@ -44,6 +45,7 @@ class Hook:
         self.comm, self.options, self.scale_signs = comm or default(), options, scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
         self._method, self._names = Method(options), names or {}
+        self._keeps_signs = self._method.signs and not scale_signs and not self._method.votes_with_feedback
         self._segment: Segment | None = None
         self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._index: dict[torch.Tensor, int] = {}
@@ -97,7 +99,12 @@ class Hook:
         for i, parameter, gradient in zip(indices, parameters, host.split([segment.sizes[i] for i in indices])):
             if earlier := self._earlier.get(parameter):
                 earlier.update()
-            segment.add(i, gradient, not self._holds_back(), earlier.values if earlier else None)
+            values = earlier.values if earlier else None
+            if values is not None and self._keeps_signs:  # a sum of signs would multiply the program's learning rate
+                warnings.warn("the gradients hold the signs of an earlier backward pass, which outweigh values below 1: "
+                              "accumulate under no_sync(), or pass scale_signs=True", stacklevel=2)
+                values = None
+            segment.add(i, gradient, not self._holds_back(), values)
 
     def _average_in_group(self, buffer: torch.Tensor, parameters: list[torch.Tensor]) -> torch.Tensor:
         if not self._bypassed and not self._method.exact:
@@ -110,7 +117,7 @@ class Hook:
     def _sum(self, values: torch.Tensor) -> None:
         if self._uses_backend():
             dist.all_reduce(values)
-        elif self.scale_signs or not self._method.exact:
+        elif self.scale_signs or not (self._method.exact or self._keeps_signs):
             self.comm.all_reduce(values.numpy())
 
     def _next_hook(self) -> Hook:
