@@ -4,6 +4,7 @@ Each backward pass must add what it would return on its own.  An exchange must n
 """
 
 import gc
+import io
 import warnings
 import weakref
 
@@ -142,6 +143,14 @@ def test_values_that_one_rank_adds_are_exchanged():
         parameter.grad += SIZE * (RANK == 0)
     (0 * model(X[1])).backward()
     torch.testing.assert_close(gradient(model), before + 1, rtol=0, atol=0.03)
+
+
+def test_the_parameters_are_saved_without_a_warning():
+    model = fsdp()
+    backward(model, X[0])
+    with warnings.catch_warnings():
+        warnings.filterwarnings("error", "backward hook")
+        torch.save(list(model.parameters()), io.BytesIO())
 
 
 def test_the_parameters_are_freed():

@@ -45,6 +45,7 @@ class EarlierResult:
     def _hook(self) -> None:
         reference = weakref.ref(self)  # the hook must not keep its parameter alive
 
+        @torch.utils.hooks.unserializable_hook  # type: ignore[untyped-decorator]  # torch.save() would warn of it
         def before_accumulation(_: torch.Tensor) -> None:
             if (alive := reference()) is not None:
                 alive.update()
