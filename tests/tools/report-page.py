@@ -1,5 +1,5 @@
 """report-page.py AXE PAGE... — looks at pages of `tally report` in Chromium; AXE is axe-core's script,
-or empty.  The appearance of the first three (with TALLY_TEST_FULL, of all) is checked, and the structure of all.
+or empty.  The appearance of the first four (with TALLY_TEST_FULL, of all) is checked, and the structure of all.
 Then the first page is spoilt in several ways, and each must be found."""
 
 import os
@@ -14,6 +14,9 @@ import browser
 AXE = pathlib.Path(sys.argv[1]).read_text(encoding="utf-8")
 WIDTHS = 1280, 390
 GROUND = {"light": (255, 255, 255), "dark": (15, 19, 24)}
+# A run has the color of its strategy.  The first run of a page uses all-reduce, unless it is listed.
+ALLREDUCE, VOTE = "--c0", "--c1"
+FIRST_COLOR = {"evil.html": VOTE}
 
 # What the page is made of, as a browser has understood it.  Each sentence is a fault.
 STRUCTURE = r"""(() => {
@@ -104,11 +107,12 @@ def pixels(png):
         yield [tuple(line[i:i + 3]) for i in range(0, stride, channels)]
 
 
-def look(page, scheme):
+def look(page, scheme, variable):
     """Faults of how the first picture looks: ground, ink, the first run's colour."""
-    box = page.evaluate("""(() => { const box = document.querySelector("svg").getBoundingClientRect();
+    box = page.evaluate("""(name => { const box = document.querySelector("svg").getBoundingClientRect();
         const style = getComputedStyle(document.documentElement);
-        return [box.left + scrollX, box.top + scrollY, box.width, box.height, style.getPropertyValue("--c0")]; })()""")
+        return [box.left + scrollX, box.top + scrollY, box.width, box.height, style.getPropertyValue(name)]; })"""
+                        f"({variable!r})")
     colour = tuple(bytes.fromhex(box.pop().strip()[1:]))
     counts = {}
     for row in pixels(page.screenshot(*box)):
@@ -173,12 +177,12 @@ def check(page):
     return page.evaluate(CHECK)
 
 
-def appearance_faults(page):
+def appearance_faults(page, variable):
     """Faults for screen readers, in both color schemes and on paper."""
     faults = read_aloud(page)
     for scheme in "light", "dark":
         page.show(scheme)
-        faults += look(page, scheme)
+        faults += look(page, scheme, variable)
         faults += [f"in {scheme}: {fault}" for fault in check(page)]
     page.show("dark", "print")
     if page.evaluate("getComputedStyle(document.body).backgroundColor") != "rgb(255, 255, 255)":
@@ -196,7 +200,7 @@ def wide_faults(chromium, path, appearance=True):
     faults = walk(page)
     page.evaluate(OPEN)
     faults += page.evaluate(STRUCTURE)
-    faults += appearance_faults(page) if appearance else []
+    faults += appearance_faults(page, FIRST_COLOR.get(path.name, ALLREDUCE)) if appearance else []
     faults += page.complaints()
     page.close()
     return faults
