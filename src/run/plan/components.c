@@ -12,6 +12,19 @@
 
 static const char adamw[] = "adamw";
 
+/* A key that a default lacks, as AdamW does in --optimizer.beta 0.8, selects the member that has it. */
+static bool keys_suit(const settings *s, const char *option, const char *member)
+{
+    const tally_about *about = tally_spec_member(tally_settings_family(option), member);
+
+    for (size_t i = 0; i < s->count; i++) {
+        const char *key = tally_setting_key(&s->at[i], option);
+
+        if (key && !tally_options_find(about, key)) return false;
+    }
+    return true;
+}
+
 /* ---- training with an optimizer ---- */
 
 static bool trains_model_on_data(const tally_selection *s)
@@ -52,19 +65,6 @@ static bool is_general_default(const tally_selection *s, const tally_choice *opt
         return tally_provides(optimizer->member, NULL, "plain_sgd");
     return !optimizer->implied_by || optimizer->is_fallback ||
            optimizer->implied_by == tally_selection_option(s, "trainer");
-}
-
-/* A key that AdamW lacks, as in --optimizer.beta 0.8, selects the optimizer that has it. */
-static bool keys_suit_adamw(const settings *s)
-{
-    const tally_about *about = tally_spec_member(&tally_rule_family, adamw);
-
-    for (size_t i = 0; i < s->count; i++) {
-        const char *key = tally_setting_key(&s->at[i], "rule");
-
-        if (key && !tally_options_find(about, key)) return false;
-    }
-    return true;
 }
 
 /* Whether the option has a whole spec, as a run prints and stores it. */
@@ -133,7 +133,7 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
                        *model = plan_choice(j, "model"), *rate = plan_choice(j, "rate");
     const bool is_named = plan_is_given(s, "rule");
     const bool is_general = !is_named && is_general_default(&s->selection, optimizer);
-    const bool is_replaceable = is_general && keys_suit_adamw(s);
+    const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
     const bool is_standard = suits_adaptive_optimizer(&s->selection);
     const bool has_rules = is_general ? is_replaceable : plan_derives_rate(j);
     const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
@@ -246,6 +246,16 @@ static void choose_for_admm(plan_job *j)
 
 /* ---- all components ---- */
 
+/* The facts select the row server for --strategy async (plan.c), but its keys are resolved before them. */
+static tally_status choose_server_by_keys(settings *s)
+{
+    if (!plan_strategy_has(s, "fitted_server") || tally_settings_winner(s, "trainer") ||
+        keys_suit(s, "trainer", "server") || !keys_suit(s, "trainer", "row_server"))
+        return TALLY_OK;
+    return tally_derived_add(
+        s, (derived_value){"trainer", "row_server", "it has the given keys"});
+}
+
 /* The components follow from what the fixed defaults select.  That selection leaves out the keys
  * that may be meant for a member that the recipe chooses. */
 tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
@@ -257,6 +267,7 @@ tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd)
     s->derived_count = 0;
     if (!tally_config_says(request, "recipe") && !s->request.derives_precision)
         return tally_config_resolve(request);
+    TALLY_TRY(choose_server_by_keys(s));
     s->is_provisional = true;
     const tally_status status = tally_config_resolve(request);
 

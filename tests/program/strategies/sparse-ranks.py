@@ -233,10 +233,10 @@ class Rows(unittest.TestCase):
 
     def test_async_shards_the_table_unless_an_option_prevents_it(self):
         flags = f"{DATA} --strategy async --epochs 3 --comm sim:ranks=3"
-        for more in "--consistency ssp", "--trainer.servers 1":
+        for more in "--consistency ssp", "--consistency async", "--trainer.servers 1":
             train(f"{flags} {more}")
             self.assertEqual(trainer(), "server")
-        for more in "--clip 1", "--compression qsgd", "--compression sign", "":
+        for more in "--clip 1", "--compression qsgd", "--compression sign", "--trainer.round 5", "":
             self.assertGreater(train(f"{flags} {more}")["test_accuracy"], 0.95, more)
             self.assertEqual(trainer(), "row_server")
         run("--resume run --strategy async --epochs 4 --comm sim:ranks=3")
