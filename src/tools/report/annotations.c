@@ -6,6 +6,7 @@
 
 #include "base/declaration.h"
 #include "run/auto/choice.h"
+#include "run/config/config.h"
 #include "run/config/micro_batches.h"
 
 #include <inttypes.h>
@@ -91,7 +92,7 @@ static uint64_t global_batch_of(const report_run *r)
     resumed_batch stored = {0};
 
     if (!*report_run_used(r, "batch") && !*report_run_used(r, "global_batch")) return 0;
-    if (*schedule && strcmp(schedule, "constant") != 0) return 0;
+    if (*schedule && !tally_config_is_default("batch_schedule", schedule)) return 0;
     tally_micro_batches_read(&stored, r->manifest);
     return stored.global;
 }
