@@ -202,7 +202,9 @@ TALLY_API void tally_alltoall_close(tally_alltoall *a);
 
 /* ---- blocking, for set-up.  Collective; one at a time per comm ---- */
 
+/* Returns once every rank has called it. */
 TALLY_API tally_status tally_barrier(tally_comm *c);
+/* Copies the n bytes at p on rank root to p on every other rank. */
 TALLY_API tally_status tally_broadcast(tally_comm *c, int root, void *p, size_t n);
 /* all: size records of n bytes, in rank order. */
 TALLY_API tally_status tally_gather_all(tally_comm *c, const void *mine, size_t n,

@@ -36,6 +36,8 @@ extern "C" {
 
 typedef struct tally_dist_optimizer tally_dist_optimizer;
 
+/* Allocates an optimizer with the default options and no tensors; tally_dist_optimizer_close
+ * frees it.  On failure *o is NULL.  Local. */
 TALLY_API tally_status tally_dist_optimizer_new(tally_dist_optimizer **o);
 
 /* Before open, sets an option of `tally train`: strategy, trainer, consistency, optimizer,

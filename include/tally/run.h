@@ -343,6 +343,8 @@ TALLY_API tally_status tally_run_train(tally_run *run);
 TALLY_API tally_status tally_run_score(tally_run *run, tally_split split,
                                        tally_score *score);
 
+/* Frees all that the run holds, also after a failed call, and zeroes *run.  Close the comm
+ * afterwards. */
 TALLY_API void tally_run_close(tally_run *run);
 
 /* For the start of a program, before anything is read or ranks have met: a SIGUSR1 that

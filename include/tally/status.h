@@ -65,9 +65,11 @@ typedef enum tally_status {
             return tally_pass(tally_try_, __FILE__, __LINE__, __func__);               \
     } while (0)
 
+/* What TALLY_FAIL calls: sets this thread's error message, starts its trace, and returns status. */
 TALLY_API tally_status tally_fail(tally_status status, const char *file, int line,
                                   const char *function, const char *format, ...)
     TALLY_PRINTF(5, 6);
+/* What TALLY_TRY calls: adds a source location to this thread's trace, and returns status. */
 TALLY_API tally_status tally_pass(tally_status status, const char *file, int line,
                                   const char *function);
 
