@@ -23,7 +23,7 @@ report_values bench_values_of_rows(const json_t *rows, const char *key);
 /* Warns if the strategies differ in their optimizer or batch size, and lists those of each. */
 void bench_warn_of_recipes(const json_t *rows, bool same_recipe);
 
-/* Adds bars of the final accuracy and loss to the open row of pictures, if most rows have them. */
+/* Adds bars of the final accuracy and loss to the open row of plots, if most rows have them. */
 tally_status bench_draw_qualities(html_page *p);
 
 /* A section of the page. */

@@ -6,7 +6,7 @@
 #include "tools/bench/html/html.h"
 
 /* Draws the result's "curves", which has a list for each row's name: the chart's metric against the
- * "step", "seconds" and "bytes" of each point.  Adds to the open row of pictures. */
+ * "step", "seconds" and "bytes" of each point.  Adds to the open row of plots. */
 tally_status html_curves(html_page *p, const report_chart *chart);
 
 #endif

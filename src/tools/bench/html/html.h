@@ -73,7 +73,7 @@ const char *html_time_note(const html_page *p);
 void html_table(html_page *p, const char *caption, bool folded,
                 const html_field *fields);
 
-/* Adds to the open row of pictures.  A row without its first part has no bar.  Negative parts shorten the others in proportion.
+/* Adds to the open row of plots.  A row without its first part has no bar.  Negative parts shorten the others in proportion.
  * A row's "used_ranks" stand under its label. */
 tally_status html_bars(html_page *p, const html_chart *c);
 
