@@ -226,7 +226,7 @@ static tally_status gather_facts(tally_run *run, tally_status opened,
     if (run->resume)
         memcpy(facts->stored_exchange, earlier->exchange, sizeof earlier->exchange);
     if (is_local) return TALLY_OK;
-    tally_memory_mark();
+    tally_memory_mark(tally_snapshots_restarted(run->comm));
     uint64_t limits[] = {run_max_shuffled_bytes(run),
                          tally_footprint_max_micro_batch(run, facts)};
 

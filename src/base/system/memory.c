@@ -1,17 +1,19 @@
 /* memory.c — memory limits, and a check that an allocation fits.
  *
- *     machine      /proc/meminfo: MemTotal, SwapTotal, MemAvailable
+ *     machine      /proc/meminfo: MemTotal, MemAvailable, SwapTotal, SwapFree
  *     process      ulimit -v and -d
- *     cgroup v2    memory.max, memory.current
- *     cgroup v1    memory.limit_in_bytes, memory.usage_in_bytes
+ *     cgroup v2    memory.max, memory.current, memory.swap.max
+ *     cgroup v1    memory.limit_in_bytes, memory.usage_in_bytes, memory.memsw.limit_in_bytes
  *
  * The smallest limit of the group and its ancestors applies (cgroup.h).  A group's usage
  * includes page cache and cached directory entries, which the kernel reclaims when memory
- * runs short.  Files in tmpfs are on neither list of file pages, and so count as used. */
+ * runs short.  Files in tmpfs are on neither list of file pages, and so count as used.
+ * Version 1 does not report the directory entries, so only its anonymous pages surely stay. */
 
 #include "base/system/memory.h"
 
 #include "base/digits.h"
+#include "base/scalar.h"
 #include "base/system/cgroup.h"
 
 #include <inttypes.h>
@@ -44,20 +46,22 @@ static const file_names version_2 = {
     "memory.current",
     {"inactive_file ", "active_file ", "slab_reclaimable "}
 };
+static const char *const version_1_anonymous[] = {
+    "total_inactive_anon ", "total_active_anon ", "total_unevictable ", NULL};
 
-typedef enum quantity { LIMIT, HARD_LIMIT, LEFT } quantity;
+typedef enum quantity { LIMIT, HARD_LIMIT, LEFT, HARD_LEFT } quantity;
 
 /* Whether this process has the first rank of its host. */
 enum { RANKS_UNKNOWN, HAS_FIRST_RANK, HAS_OTHER_RANKS };
 
 typedef struct search {
-    bool left;      /* find the free memory, not the limit */
-    uint64_t bytes; /* minimum so far */
+    quantity wanted;
+    uint64_t bytes, swap; /* minima so far */
 } search;
 
 static atomic_int sharers = 1, role = RANKS_UNKNOWN;
 static atomic_bool has_warned;
-static _Atomic uint64_t marked_left = UINT64_MAX;
+static _Atomic uint64_t marked_left = UINT64_MAX, marked_hard_left = UINT64_MAX;
 
 /* Reads the number after `key` at the start of a line; false if there is none
  * ("max"). */
@@ -75,8 +79,17 @@ static bool read_number(const char *path, const char *key, uint64_t *number)
     return found;
 }
 
-/* The group's limit or, with `left`, the free memory under it. */
-static uint64_t group_bytes(const char *folder, const file_names *n, bool left)
+/* The sum of those values in a memory.stat; the keys end with NULL. */
+static uint64_t sum_of(const char *path, const char *const *keys)
+{
+    uint64_t sum = 0, bytes;
+
+    for (; *keys; keys++)
+        if (read_number(path, *keys, &bytes)) sum += bytes;
+    return sum;
+}
+
+static uint64_t group_bytes(const char *folder, const file_names *n, quantity q)
 {
     char path[PATH];
     uint64_t limit, used = 0, bytes;
@@ -84,37 +97,70 @@ static uint64_t group_bytes(const char *folder, const file_names *n, bool left)
     snprintf(path, sizeof path, "%s/%s", folder, n->limit);
     if (!read_number(path, "", &limit)) return UINT64_MAX;
     snprintf(path, sizeof path, "%s/%s", folder, n->usage);
-    if (left) read_number(path, "", &used);
+    if (q == LEFT || q == HARD_LEFT) read_number(path, "", &used);
     snprintf(path, sizeof path, "%s/memory.stat", folder);
     /* Version 1 reports the limit of ancestors that a container cannot see. */
     if (n == &version_1 && read_number(path, "hierarchical_memory_limit ", &bytes) &&
         bytes < limit)
         limit = bytes;
-    for (const char *const *key = n->reclaimable; left && *key; key++)
-        if (read_number(path, *key, &bytes)) used -= bytes < used ? bytes : used;
+    if (q == HARD_LEFT && n == &version_1)
+        used = sum_of(path, version_1_anonymous);
+    else if (used)
+        used -= tally_min(sum_of(path, n->reclaimable), used);
     return limit > used ? limit - used : 0;
+}
+
+/* The limit of version 1 is that of memory and swap together. */
+static uint64_t group_swap(const char *folder, bool unified)
+{
+    char path[PATH];
+    uint64_t bytes;
+
+    snprintf(path, sizeof path, "%s/%s", folder,
+             unified ? "memory.swap.max" : "memory.memsw.limit_in_bytes");
+    if (!read_number(path, "", &bytes)) return UINT64_MAX;
+    if (unified) return bytes;
+    const uint64_t memory = group_bytes(folder, &version_1, LIMIT);
+
+    return bytes - tally_min(memory, bytes);
 }
 
 static void visit_group(void *context, const char *folder, bool unified)
 {
     search *s = context;
-    uint64_t bytes = group_bytes(folder, unified ? &version_2 : &version_1, s->left);
+    uint64_t bytes = group_bytes(folder, unified ? &version_2 : &version_1, s->wanted);
 
     if (bytes < s->bytes) s->bytes = bytes;
+    if (s->swap) s->swap = tally_min(s->swap, group_swap(folder, unified));
+}
+
+static uint64_t meminfo_bytes(const char *root, const char *key, uint64_t otherwise)
+{
+    char path[PATH];
+    uint64_t kib;
+
+    snprintf(path, sizeof path, "%s/proc/meminfo", root);
+    return read_number(path, key, &kib) ? 1024 * kib : otherwise;
+}
+
+static uint64_t saturated_sum(uint64_t a, uint64_t b)
+{
+    return a + tally_min(b, UINT64_MAX - a);
 }
 
 static uint64_t min_bytes(const char *root, quantity q)
 {
-    char path[PATH];
-    uint64_t kib, swap_kib = 0;
-    search s = {q == LEFT, UINT64_MAX};
+    search s = {q, UINT64_MAX, 0};
 
-    snprintf(path, sizeof path, "%s/proc/meminfo", root);
-    if (q == HARD_LIMIT) read_number(path, "SwapTotal:", &swap_kib);
-    if (read_number(path, q == LEFT ? "MemAvailable:" : "MemTotal:", &kib))
-        s.bytes = 1024 * (kib + swap_kib);
+    if (q == HARD_LEFT)
+        s.swap = meminfo_bytes(root, "SwapFree:", 0);
+    else
+        s.bytes =
+            meminfo_bytes(root, q == LEFT ? "MemAvailable:" : "MemTotal:", s.bytes);
+    if (q == HARD_LIMIT)
+        s.bytes = saturated_sum(s.bytes, meminfo_bytes(root, "SwapTotal:", 0));
     tally_cgroup_each(root, "memory", visit_group, &s);
-    return s.bytes;
+    return saturated_sum(s.bytes, s.swap);
 }
 
 /* What this process holds and the kernel cannot drop. */
@@ -142,6 +188,11 @@ uint64_t tally_memory_left_below(const char *root)
     return min_bytes(root, LEFT);
 }
 
+uint64_t tally_memory_hard_left_below(const char *root)
+{
+    return min_bytes(root, HARD_LEFT);
+}
+
 uint64_t tally_memory_limit(void)
 {
     return min_bytes("", LIMIT);
@@ -163,20 +214,27 @@ void tally_memory_share(int ranks, bool is_first)
 
     atomic_store(&sharers, ranks > 1 ? ranks : 1);
     atomic_store(&marked_left, UINT64_MAX);
+    atomic_store(&marked_hard_left, UINT64_MAX);
     if (is_first)
         atomic_store(&role, HAS_FIRST_RANK);
     else
         atomic_compare_exchange_strong(&role, &unknown, HAS_OTHER_RANKS);
 }
 
-void tally_memory_mark(void)
+void tally_memory_mark(bool is_restart)
 {
     atomic_store(&marked_left, tally_memory_left());
+    atomic_store(&marked_hard_left, is_restart ? UINT64_MAX : min_bytes("", HARD_LEFT));
 }
 
 double tally_memory_left_for_ranks(double left)
 {
     return fmax(left, (double)atomic_load(&marked_left));
+}
+
+double tally_memory_hard_left_for_ranks(void)
+{
+    return (double)tally_max(min_bytes("", HARD_LEFT), atomic_load(&marked_hard_left));
 }
 
 double tally_memory_process_limit(char *flag)
@@ -247,6 +305,12 @@ tally_status tally_memory_check(double bytes, const char *what, ...)
             "%s take %s GB%s; this machine or its cgroup has %s GB, of which this process holds %s",
             subject, TALLY_DIGITS(1e-9 * bytes, 3), each, TALLY_DIGITS(1e-9 * limit, 3),
             TALLY_DIGITS(1e-9 * held, 3));
+    const double hard_left = tally_memory_hard_left_for_ranks();
+
+    if (bytes * ranks > hard_left)
+        return TALLY_FAIL(MEMORY, "%s take %s GB%s; this cgroup has %s GB left",
+                          subject, TALLY_DIGITS(1e-9 * bytes, 3), each,
+                          TALLY_DIGITS(1e-9 * hard_left, 3));
     tally_memory_warn("%s take %s GB%s; this machine or its cgroup has %s GB left",
                       subject, TALLY_DIGITS(1e-9 * bytes, 3), each,
                       TALLY_DIGITS(1e-9 * left, 3));

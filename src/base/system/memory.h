@@ -1,8 +1,9 @@
 /* memory.h — memory limits, and a check that an allocation fits before it is made.
  *
  * Linux overcommits memory and later kills the process that touches it, so a successful
- * malloc proves nothing.  Only hard limits refuse an allocation.  The available memory is an estimate,
- * which omits swap and caches such as that of ZFS, so exceeding it gives a warning.  Local; thread-safe. */
+ * malloc proves nothing.  Only hard limits refuse an allocation; once a training has opened its data, what its cgroup
+ * holds counts against them too.  The available memory is an estimate, which omits swap and caches such as that of
+ * ZFS, so exceeding it gives a warning.  Local; thread-safe. */
 
 #ifndef TALLY_BASE_MEMORY_H
 #define TALLY_BASE_MEMORY_H
@@ -29,18 +30,24 @@ double tally_memory_process_limit(char *flag);
 uint64_t tally_memory_limit_below(const char *root);
 uint64_t tally_memory_hard_limit_below(const char *root);
 uint64_t tally_memory_left_below(const char *root);
+uint64_t tally_memory_hard_left_below(const char *root);
 
 /* Sets how many ranks allocate equal amounts from this memory; the default is 1.
  * is_first: the caller is the first rank of its host.  A process that has only others does not warn. */
 void tally_memory_share(int ranks, bool is_first);
 
 /* Notes what is left for those ranks together.  Call it before a collective that precedes their large
- * allocations: later, what a faster rank has taken would count twice. */
-void tally_memory_mark(void);
+ * allocations: later, what a faster rank has taken would count twice.
+ * is_restart: the ranks still hold some of what they need, so what is left must not refuse them. */
+void tally_memory_mark(bool is_restart);
 
 /* The bytes that those ranks may take together: what was marked, or `left` (tally_memory_left) if that is
  * more.  Without a mark there is no such limit. */
 double tally_memory_left_for_ranks(double left);
+
+/* The same for the bytes beyond which the kernel kills one of them: the cgroup's limit, less what cannot be
+ * reclaimed, plus the free swap that it may use.  There is no such limit outside of cgroups. */
+double tally_memory_hard_left_for_ranks(void);
 
 /* Warns on stderr that memory is short, once in the life of the process. */
 void tally_memory_warn(const char *format, ...) TALLY_PRINTF(1, 2);
@@ -48,8 +55,8 @@ void tally_memory_warn(const char *format, ...) TALLY_PRINTF(1, 2);
 /* Whether this process stays within the hard limit with so many more bytes.  May warn. */
 bool tally_memory_allows(uint64_t bytes);
 
-/* Returns TALLY_MEMORY if `bytes` more on each of those ranks exceed the hard limit, or the ulimit
- * of this one.  May warn.  what: printf format of a plural subject for the message,
+/* Returns TALLY_MEMORY if `bytes` more on each of those ranks exceed the hard limit, what is left of
+ * it, or the ulimit of this one.  May warn.  what: printf format of a plural subject for the message,
  * such as "activations of 32 samples". */
 tally_status tally_memory_check(double bytes, const char *what, ...) TALLY_PRINTF(2, 3);
 

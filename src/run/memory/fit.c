@@ -90,6 +90,7 @@ typedef struct assessment {
     int ranks;
     double ulimit, allowed, machine;
     double left, host_left; /* for this rank; for all ranks of the host */
+    double host_resident;   /* the part of host_left that they hold already */
     char flag;              /* of ulimit */
     /* spare: bytes that each rank could add and keep a margin; may be negative. */
     double spare;
@@ -111,7 +112,8 @@ static tally_status assess(const memory_job *job, const tally_comm *c, size_t st
                       .machine = (double)tally_memory_limit(),
                       .left = available + job->resident.now,
                       .host_left =
-                          tally_memory_left_for_ranks(available) + host_resident};
+                          tally_memory_left_for_ranks(available) + host_resident,
+                      .host_resident = host_resident};
     a->ulimit = tally_memory_process_limit(&a->flag);
     a->allowed = a->ulimit - blas_buffers_bytes();
     TALLY_TRY(memory_plan_stage(job, stage, &a->m));
@@ -234,11 +236,24 @@ tally_status memory_fit_micro_batch(const memory_job *job, const tally_comm *c,
 
 /* ---- a refusal or a warning ---- */
 
-static bool exceeds_hard_limit(assessment a, char text[TEXT_MOST])
+/* A run exceeds what its cgroup has left only beyond the error of the plan, and apart from frozen weights, which may be
+ * a mapped file.  c NULL: the ranks would run on other hosts, where the usage of this cgroup does not count. */
+static bool exceeds_hard_limit(assessment a, const tally_comm *c, char text[TEXT_MOST])
 {
-    a.machine = (double)tally_memory_hard_limit();
-    a.left = a.host_left = (double)INFINITY;
-    return exceeds(&a, text);
+    const double left = c ? tally_memory_hard_left_for_ranks() : (double)INFINITY;
+    assessment total = a;
+
+    total.machine = (double)tally_memory_hard_limit();
+    total.left = total.host_left = (double)INFINITY;
+    if (exceeds(&total, text)) return true;
+    if (usable_share * (a.host - a.m.frozen) <= left + a.host_resident) return false;
+    snprintf(
+        text, TEXT_MOST,
+        ", and all ranks on this host %s GB, but their cgroup has %s GB left of %s",
+        TALLY_DIGITS(1e-9 * a.host, 3),
+        TALLY_DIGITS(1e-9 * (left + a.host_resident), 3),
+        TALLY_DIGITS(1e-9 * total.machine, 3));
+    return true;
 }
 
 /* Smaller micro-batches on the same hosts come first: they cost least. */
@@ -275,7 +290,7 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
     /* The first rank of a host warns for all, also if its own stage is small. */
     if (c && c->node_rank == 0 && a.ranks == 1)
         TALLY_TRY(plan_host(job, c, stage, &a.m, &a.host, &a.ranks));
-    const bool is_refused = exceeds_hard_limit(a, limit);
+    const bool is_refused = exceeds_hard_limit(a, c, limit);
 
     if (!is_refused && !exceeds(&a, limit)) return TALLY_OK;
     advise(job, c, stage, a, advice);

@@ -83,6 +83,43 @@ Test(memory, version_1_counts_the_cache_of_children_and_the_limit_of_ancestors)
     system_remove();
 }
 
+Test(memory, only_what_a_group_cannot_reclaim_or_swap_counts_against_its_limit)
+{
+    const char *root = system_make();
+    system_put("/proc/meminfo", "MemTotal: 2000 kB\\nMemAvailable: 1 kB\\n");
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), UINT64_MAX));
+    system_put("/proc/self/cgroup", "0::/job\\n");
+    system_put("/sys/fs/cgroup/job/memory.max", "100000\\n");
+    system_put("/sys/fs/cgroup/job/memory.current", "99000\\n");
+    system_put("/sys/fs/cgroup/job/memory.stat",
+               "active_file 6000\\nslab_reclaimable 3000\\n");
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), 10000));
+    system_put("/proc/meminfo",
+               "MemTotal: 2000 kB\\nSwapTotal: 90 kB\\nSwapFree: 50 kB\\n");
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), 10000 + 50 * 1024));
+    system_put("/sys/fs/cgroup/job/memory.swap.max", "700\\n");
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), 10700));
+    system_remove();
+}
+
+/* The 60,000 bytes that memory.stat omits may be cached directory entries. */
+Test(memory, only_anonymous_pages_count_against_a_limit_of_version_1)
+{
+    const char *root = system_make();
+    system_put("/proc/self/cgroup", "4:memory:/docker/abc\\n");
+    system_put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "100000\\n");
+    system_put("/sys/fs/cgroup/memory/memory.usage_in_bytes", "99000\\n");
+    system_put("/sys/fs/cgroup/memory/memory.stat",
+               "total_inactive_anon 20000\\ntotal_active_anon 8000\\n"
+               "total_active_file 10000\\ntotal_unevictable 1000\\n");
+    cr_assert(eq(u64, tally_memory_left_below(root), 11000));
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), 71000));
+    system_put("/proc/meminfo", "SwapFree: 50 kB\\n");
+    system_put("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", "100700\\n");
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), 71700));
+    system_remove();
+}
+
 /* ---- what fits ---- */
 
 Test(memory, an_oversized_request_is_refused_by_name)

@@ -9,12 +9,15 @@ cc -shared -fPIC -o host.so -x c - -ldl <<'END' || skip "needs a C compiler"
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <string.h>
+#include <unistd.h>
 void *open_file(const char *path, const char *mode) __asm__("fopen");
 void *fopen64(const char *, const char *) __attribute__((alias("fopen")));
 void *open_file(const char *path, const char *mode)
 {
     void *(*real)(const char *, const char *) = dlsym(RTLD_NEXT, "fopen");
-    return real(strcmp(path, "/proc/meminfo") ? path : "meminfo", mode);
+    const char *name = strrchr(path, '/');
+    const int is_of_system = !strncmp(path, "/proc/", 6) || !strncmp(path, "/sys/fs/cgroup/", 15);
+    return real(is_of_system && !access(name + 1, R_OK) ? name + 1 : path, mode);
 }
 END
 # train_with MEGABYTES OPTIONS...: on a host with that much memory.
@@ -43,6 +46,39 @@ expect 0 "$short" on_host 4000 1 0 ranks 2 train --data digits --steps 1 --threa
 on_host 4000 3000 0 "$TALLY" train --data digits --steps 1 --threads 1 >out 2>err
 ! grep "$short" err || fail "a warning with enough memory"
 rm -r large
+
+# in_cgroup USED SWAP COMMAND...: in one of 1,000 MB on a large host, in megabytes.
+in_cgroup() {
+    echo 0::/ >cgroup
+    echo 1000000000 >memory.max
+    echo "${1}000000" >memory.current
+    echo "inactive_file 0" >memory.stat
+    printf '%s: %d000 kB\n' MemTotal 8000 MemAvailable 8000 SwapFree "$2" >meminfo
+    LD_PRELOAD=$work/host.so "${@:3}"
+}
+medium=(train --data digits --model mlp:hidden=2048x2048 --steps 1 --batch-size 1 --threads 1 --strategy vote)
+expect 5 "their cgroup has 0\.[0-9]* GB left of 1;" in_cgroup 950 0 "$TALLY" "${large[@]}"
+expect 0 "$short" in_cgroup 950 4000 "$TALLY" "${large[@]}"
+expect 0 "$short" in_cgroup 950 0 "$TALLY" "${large[@]}" --dry-run --comm sim:ranks=2
+in_cgroup 850 0 "$TALLY" "${medium[@]}" >out 2>err || fail "one rank does not fit: $(<err)"
+[ -z "$MPIEXEC" ] || expect 5 "all ranks on this host .* GB left" in_cgroup 850 0 ranks 4 "${medium[@]}"
+
+# After a loss, what the cgroup holds is the run's own snapshots.
+if [[ -n $MPIEXEC && $MPIEXEC != *mpiexec.mpich* ]]; then
+    mark
+    MPIEXEC=${MPIEXEC%% *} in_cgroup 0 0 timeout 300 "$TALLY" launch -n 3 --oversubscribe --bind-to none train \
+        --data digits --model mlp:hidden=1024x1024 --steps 1000000 --threads 1 --snapshot-every 2 --log-every 1 \
+        --output lost >out 2>err </dev/null &
+    launcher=$!
+    await grep -qs '"step": *5,' lost/metrics.jsonl
+    echo 1000000000 >memory.current
+    kill -KILL "$(rank_process 2)"
+    await grep -q "2 of 3 processes are left" err
+    kill -USR1 "$(rank_process 0)"
+    wait "$launcher"
+    (($? == 75)) || fail "no recovery in a full cgroup: $(tail -n 5 err)"
+fi
+rm cgroup memory.*
 
 # ---- micro-batches ----
 
