@@ -38,6 +38,7 @@
 #include "run/data/order.h"
 #include "run/dataset.h"
 #include "run/dry_run.h"
+#include "run/elastic/supervision.h"
 #include "run/footprint.h"
 #include "run/health/binding.h"
 #include "run/health/identity.h"
@@ -226,7 +227,8 @@ static tally_status gather_facts(tally_run *run, tally_status opened,
     if (run->resume)
         memcpy(facts->stored_exchange, earlier->exchange, sizeof earlier->exchange);
     if (is_local) return TALLY_OK;
-    tally_memory_mark(tally_snapshots_restarted(run->comm));
+    tally_memory_mark(tally_snapshots_restarted(run->comm) ||
+                      supervision_find().failures > 0);
     uint64_t limits[] = {run_max_shuffled_bytes(run),
                          tally_footprint_max_micro_batch(run, facts)};
 

@@ -56,7 +56,7 @@ enum { RANKS_UNKNOWN, HAS_FIRST_RANK, HAS_OTHER_RANKS };
 
 typedef struct search {
     quantity wanted;
-    uint64_t bytes, swap; /* minima so far */
+    uint64_t bytes, swap, with_swap; /* minima so far */
 } search;
 
 static atomic_int sharers = 1, role = RANKS_UNKNOWN;
@@ -110,19 +110,22 @@ static uint64_t group_bytes(const char *folder, const file_names *n, quantity q)
     return limit > used ? limit - used : 0;
 }
 
-/* The limit of version 1 is that of memory and swap together. */
-static uint64_t group_swap(const char *folder, bool unified)
+/* Version 2 limits the swap, and version 1 memory and swap together. */
+static void limit_swap(search *s, const char *folder, bool unified)
 {
     char path[PATH];
-    uint64_t bytes;
+    uint64_t limit;
 
     snprintf(path, sizeof path, "%s/%s", folder,
              unified ? "memory.swap.max" : "memory.memsw.limit_in_bytes");
-    if (!read_number(path, "", &bytes)) return UINT64_MAX;
-    if (unified) return bytes;
-    const uint64_t memory = group_bytes(folder, &version_1, LIMIT);
-
-    return bytes - tally_min(memory, bytes);
+    if (!read_number(path, "", &limit)) return;
+    if (unified) {
+        s->swap = tally_min(s->swap, limit);
+        return;
+    }
+    snprintf(path, sizeof path, "%s/memory.stat", folder);
+    limit -= tally_min(sum_of(path, version_1_anonymous), limit);
+    s->with_swap = tally_min(s->with_swap, limit);
 }
 
 static void visit_group(void *context, const char *folder, bool unified)
@@ -131,7 +134,7 @@ static void visit_group(void *context, const char *folder, bool unified)
     uint64_t bytes = group_bytes(folder, unified ? &version_2 : &version_1, s->wanted);
 
     if (bytes < s->bytes) s->bytes = bytes;
-    if (s->swap) s->swap = tally_min(s->swap, group_swap(folder, unified));
+    if (s->swap) limit_swap(s, folder, unified);
 }
 
 static uint64_t meminfo_bytes(const char *root, const char *key, uint64_t otherwise)
@@ -150,7 +153,7 @@ static uint64_t saturated_sum(uint64_t a, uint64_t b)
 
 static uint64_t min_bytes(const char *root, quantity q)
 {
-    search s = {q, UINT64_MAX, 0};
+    search s = {q, UINT64_MAX, 0, UINT64_MAX};
 
     if (q == HARD_LEFT)
         s.swap = meminfo_bytes(root, "SwapFree:", 0);
@@ -160,7 +163,7 @@ static uint64_t min_bytes(const char *root, quantity q)
     if (q == HARD_LIMIT)
         s.bytes = saturated_sum(s.bytes, meminfo_bytes(root, "SwapTotal:", 0));
     tally_cgroup_each(root, "memory", visit_group, &s);
-    return saturated_sum(s.bytes, s.swap);
+    return tally_min(saturated_sum(s.bytes, s.swap), s.with_swap);
 }
 
 /* What this process holds and the kernel cannot drop. */

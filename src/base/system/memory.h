@@ -38,7 +38,7 @@ void tally_memory_share(int ranks, bool is_first);
 
 /* Notes what is left for those ranks together.  Call it before a collective that precedes their large
  * allocations: later, what a faster rank has taken would count twice.
- * is_restart: the ranks still hold some of what they need, so what is left must not refuse them. */
+ * is_restart: the ranks or their predecessors may hold some of what they need, so what is left must not refuse them. */
 void tally_memory_mark(bool is_restart);
 
 /* The bytes that those ranks may take together: what was marked, or `left` (tally_memory_left) if that is

@@ -59,34 +59,12 @@ static bool plans_host(const tally_comm *c, double own, double machine)
     return c->rank == 0 || own * count_ranks_here(c, 0, (size_t)c->size) > machine;
 }
 
-/* *bytes <- the memory of all ranks on this host. */
-static tally_status plan_host(const memory_job *job, const tally_comm *c, size_t stage,
-                              const rank_memory *own, double *bytes, int *ranks)
-{
-    const size_t each = (size_t)c->size / (size_t)job->options.pipeline;
-    rank_memory m = *own;
-
-    *bytes = 0;
-    *ranks = 0;
-    for (size_t s = 0; s < job->options.pipeline; s++) {
-        const int here = count_ranks_here(c, s * each, (s + 1) * each);
-
-        if (!here) continue;
-        if (s == stage)
-            m = *own;
-        else
-            TALLY_TRY(memory_plan_stage(job, s, &m));
-        *bytes += here * rank_memory_total(&m) - (here - 1) * m.surplus;
-        *ranks += here;
-    }
-    return TALLY_OK;
-}
-
 /* ---- one size of micro-batches ---- */
 
 typedef struct assessment {
     rank_memory m;
-    double host; /* bytes of its ranks; those of one rank if they surely fit */
+    double host;        /* bytes of its ranks; those of one rank if they surely fit */
+    double host_frozen; /* the frozen weights among those */
     int ranks;
     double ulimit, allowed, machine;
     double left, host_left; /* for this rank; for all ranks of the host */
@@ -95,6 +73,27 @@ typedef struct assessment {
     /* spare: bytes that each rank could add and keep a margin; may be negative. */
     double spare;
 } assessment;
+
+/* Replaces the figures of one rank in *a by those of all ranks on this host. */
+static tally_status plan_host(const memory_job *job, const tally_comm *c, size_t stage,
+                              assessment *a)
+{
+    const size_t each = (size_t)c->size / (size_t)job->options.pipeline;
+
+    a->host = a->host_frozen = 0;
+    a->ranks = 0;
+    for (size_t s = 0; s < job->options.pipeline; s++) {
+        const int here = count_ranks_here(c, s * each, (s + 1) * each);
+        rank_memory m = a->m;
+
+        if (!here) continue;
+        if (s != stage) TALLY_TRY(memory_plan_stage(job, s, &m));
+        a->host += here * rank_memory_total(&m) - (here - 1) * m.surplus;
+        a->host_frozen += m.frozen;
+        a->ranks += here;
+    }
+    return TALLY_OK;
+}
 
 /* c: NULL if the stage has this host to itself. */
 static tally_status assess(const memory_job *job, const tally_comm *c, size_t stage,
@@ -124,7 +123,8 @@ static tally_status assess(const memory_job *job, const tally_comm *c, size_t st
         usable_share * (a->allowed - fmin(untouched_bytes, a->allowed / 4));
     const bool is_summed = c && plans_host(c, own, usable);
 
-    if (is_summed) TALLY_TRY(plan_host(job, c, stage, &a->m, &a->host, &a->ranks));
+    a->host_frozen = a->m.frozen;
+    if (is_summed) TALLY_TRY(plan_host(job, c, stage, a));
     a->spare = fmin(mappable / in_process - own,
                     (usable - (is_summed ? a->host : here * own)) / here);
     return TALLY_OK;
@@ -246,7 +246,7 @@ static bool exceeds_hard_limit(assessment a, const tally_comm *c, char text[TEXT
     total.machine = (double)tally_memory_hard_limit();
     total.left = total.host_left = (double)INFINITY;
     if (exceeds(&total, text)) return true;
-    if (usable_share * (a.host - a.m.frozen) <= left + a.host_resident) return false;
+    if (usable_share * (a.host - a.host_frozen) <= left + a.host_resident) return false;
     snprintf(
         text, TEXT_MOST,
         ", and all ranks on this host %s GB, but their cgroup has %s GB left of %s",
@@ -288,8 +288,7 @@ static tally_status check_stage(const memory_job *job, const tally_comm *c,
 
     TALLY_TRY(assess(job, c, stage, &a));
     /* The first rank of a host warns for all, also if its own stage is small. */
-    if (c && c->node_rank == 0 && a.ranks == 1)
-        TALLY_TRY(plan_host(job, c, stage, &a.m, &a.host, &a.ranks));
+    if (c && c->node_rank == 0 && a.ranks == 1) TALLY_TRY(plan_host(job, c, stage, &a));
     const bool is_refused = exceeds_hard_limit(a, c, limit);
 
     if (!is_refused && !exceeds(&a, limit)) return TALLY_OK;

@@ -120,6 +120,19 @@ Test(memory, only_anonymous_pages_count_against_a_limit_of_version_1)
     system_remove();
 }
 
+Test(memory, an_ancestor_with_equal_limits_leaves_a_group_of_version_1_its_swap)
+{
+    const char *root = system_make();
+    system_put("/proc/meminfo", "SwapFree: 50 kB\\n");
+    system_put("/proc/self/cgroup", "4:memory:/job\\n");
+    system_put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "900000\\n");
+    system_put("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", "900000\\n");
+    system_put("/sys/fs/cgroup/memory/job/memory.limit_in_bytes", "1000\\n");
+    system_put("/sys/fs/cgroup/memory/job/memory.memsw.limit_in_bytes", "5000\\n");
+    cr_assert(eq(u64, tally_memory_hard_left_below(root), 5000));
+    system_remove();
+}
+
 /* ---- what fits ---- */
 
 Test(memory, an_oversized_request_is_refused_by_name)
