@@ -9,7 +9,8 @@ many=10
 case $MPIEXEC in *oversubscribe* | "") ;; *) many=4 ;; esac # ranks of other launchers spin
 
 hash_of() { # RANKS OPTIONS...
-    ranks "$@" 2>"$work/err" | field final_weights_xxh3
+    ranks "$@" 2>"$work/err" | field final_weights_xxh3 | grep . ||
+        echo "no hash, with exit code ${PIPESTATUS[0]}: $*: $(<"$work/err")" >&2
 }
 
 same() { # WHAT ONE OTHER
