@@ -46,12 +46,13 @@ INLINE tally_real sum_magnitudes(const tally_lanes v[VECTORS])
 
     UNROLLED
     for (size_t half = TALLY_LANES / 2; half > 0; half /= 2) {
-        tally_lanes other = sum;
+        /* With a vector here, GCC 14 emits longer code and a false warning. */
+        tally_real other[TALLY_LANES];
 
         UNROLLED
         for (size_t lane = 0; lane < TALLY_LANES; lane++)
             other[lane] = sum[lane ^ half];
-        sum += other;
+        sum += tally_lanes_load(other, TALLY_LANES);
     }
     return sum[0];
 }
