@@ -20,6 +20,9 @@ enum { TEXT_MOST = 256 };
 /* The usable part of a rank's memory; the rest is a margin for the error of the plan. */
 static const double usable_share = 0.9;
 
+/* The plan is accurate to within the larger of these. */
+static const double plan_relative_error = 0.15, plan_absolute_error = 50e6;
+
 /* Stacks and OpenBLAS's buffers count for ulimit, but are not in the plan. */
 static const double untouched_bytes = 256e6;
 
@@ -241,12 +244,14 @@ tally_status memory_fit_micro_batch(const memory_job *job, const tally_comm *c,
 static bool exceeds_hard_limit(assessment a, const tally_comm *c, char text[TEXT_MOST])
 {
     const double left = c ? tally_memory_hard_left_for_ranks() : (double)INFINITY;
+    const double planned = a.host - a.host_frozen;
+    const double error = fmax(plan_relative_error * planned, plan_absolute_error);
     assessment total = a;
 
     total.machine = (double)tally_memory_hard_limit();
     total.left = total.host_left = (double)INFINITY;
     if (exceeds(&total, text)) return true;
-    if (usable_share * (a.host - a.host_frozen) <= left + a.host_resident) return false;
+    if (planned - error <= left + a.host_resident) return false;
     snprintf(
         text, TEXT_MOST,
         ", and all ranks on this host %s GB, but their cgroup has %s GB left of %s",

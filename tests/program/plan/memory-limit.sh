@@ -61,6 +61,7 @@ expect 5 "their cgroup has 0\.[0-9]* GB left of 1;" in_cgroup 950 0 "$TALLY" "${
 expect 0 "$short" in_cgroup 950 4000 "$TALLY" "${large[@]}"
 expect 0 "$short" in_cgroup 950 0 "$TALLY" "${large[@]}" --dry-run --comm sim:ranks=2
 in_cgroup 850 0 "$TALLY" "${medium[@]}" >out 2>err || fail "one rank does not fit: $(<err)"
+expect 0 "$short" in_cgroup 945 0 "$TALLY" "${medium[@]}" # short by less than the error of the plan
 [ -z "$MPIEXEC" ] || expect 5 "all ranks on this host .* GB left" in_cgroup 850 0 ranks 4 "${medium[@]}"
 
 # After a loss, what the cgroup holds is the run's own snapshots.
