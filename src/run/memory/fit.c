@@ -275,7 +275,7 @@ static void advise(const memory_job *job, const tally_comm *c, size_t stage,
             TALLY_DIGITS(1e-9 * a.m.program, 3));
     else if (job->options.pipeline == 1 &&
              !shrink(&smaller, c, stage, (memory_limits){.of_host = true}, &a) &&
-             a.spare >= 0)
+             a.spare >= 0 && smaller.options.batch < job->options.batch)
         snprintf(advice, TEXT_MOST,
                  "it would fit in %s GB with --batch-size %llu --accumulate %llu",
                  TALLY_DIGITS(1e-9 * rank_memory_total(&a.m), 3),
