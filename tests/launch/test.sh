@@ -74,6 +74,18 @@ prints 0 "earlier double" "^2 passed, 0 failed, 0 skipped$"
 background_build_ended() { ! pgrep --pidfile pid --runstates S,R,D >/dev/null; }
 await background_build_ended
 
+# Open MPI's session directory outlasts a job, and is removed after the last test.
+if [[ $(mpirun --version 2>&1) == *"(Open MPI) 4."* ]]; then
+    mkdir tmp
+    cat >session <<'END'
+used=$(mpirun --allow-run-as-root -n 1 printenv OMPI_MCA_orte_top_session_dir) && test -d "$used"
+END
+    echo "tally_check(session TIER all COMMAND sh $work/session)" >extra.cmake
+    TMPDIR=$work/tmp prints 0 session "^1 passed, 0 failed, 0 skipped$"
+    rmdir tmp || fail "left in TMPDIR: $(find tmp)"
+    rm extra.cmake
+fi
+
 # ---- tiers ----
 
 for tier in "" --quick; do
