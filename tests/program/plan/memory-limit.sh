@@ -46,6 +46,9 @@ expect 0 "$short" on_host 4000 1 0 ranks 2 train --data digits --steps 1 --threa
 on_host 4000 3000 0 "$TALLY" train --data digits --steps 1 --threads 1 >out 2>err
 ! grep "$short" err || fail "a warning with enough memory"
 rm -r large
+# Slightly short of memory, with a batch size that cannot be reduced.
+[ -z "$MPIEXEC" ] || expect 0 "would fit in [0-9.]* GB with one rank per host" on_host 4000 450 0 ranks 8 train \
+    --data digits --model mlp:hidden=2048x2048 --batch-size 1 --validate 0 --threads 1 --dry-run
 
 # in_cgroup USED SWAP COMMAND...: in one of 1,000 MB on a large host, in megabytes.
 in_cgroup() {
