@@ -10,7 +10,8 @@
  *               2 (n-1) 8 ceil(w / n) bytes a rank at most: 1/32 of what an fp32 ring
  *               sends, up to padding, and it does not grow with n
  *     server    rank 0 counts all, as published: 8 w bytes from each other rank and
- *               8 w (n-1) from rank 0
+ *               8 w (n-1) from rank 0.  With levels=2 the first rank of each host
+ *               collects its ballot, and only those ranks send
  *     hier      the words are dealt inside each node; an owner adds up its node, sends
  *               the count (p bits a coordinate, no more than the node's weight needs)
  *               to those of its words in the other nodes, dealt once more, and the
@@ -454,6 +455,10 @@ static vote_route choose_route(const vote *o, const tally_network *net,
                                vote_sizes sizes)
 {
     if (o->form == AUTO_FORM) return vote_route_choose(net, sizes);
+    if (o->form == SERVER)
+        return (vote_route){.groups = sizes.by_hosts ? net->nodes : 0,
+                            .counters = 1,
+                            .is_central = true};
     return (vote_route){o->form == ALL,
                         o->form == HIER || sizes.by_hosts ? net->nodes : 0};
 }
@@ -467,7 +472,7 @@ static tally_status seat(tally_exchange *x, vote_sizes sizes)
     uint64_t node;
 
     p->levels = (vote_levels){1, 1, {{tally_group_all(x->comm)}}};
-    if (o->form == SERVER) p->levels.at[0].group.owners = 1;
+    if (route.is_central) p->levels.at[0].group.owners = 1;
     if (route.one_hop) p->levels.at[0].group.owners = 0;
     if (route.groups) {
         TALLY_TRY(tally_comm_explore(x->comm));
@@ -496,9 +501,8 @@ static tally_status open(tally_exchange *x)
 
     x->inner = p;
     if (!p) return TALLY_FAIL(MEMORY, "no memory for the vote");
-    if (o->levels == 2 && (o->weights.count || o->form == SERVER))
-        return TALLY_FAIL(OPTION,
-                          "exchange vote: weights and form=server need levels=1");
+    if (o->levels == 2 && o->weights.count)
+        return TALLY_FAIL(OPTION, "exchange vote: weights need levels=1");
     TALLY_TRY(voter_open(&p->voter, x, o->levels == 2, o->feedback));
     const vote_sizes sizes = sizes_of(o, x->layout->length, tally_max(x->plan_count, 1),
                                       voter_is_host(&p->voter));
@@ -582,10 +586,7 @@ tally_status exchange_cost_vote(const void *chosen, const exchange_job *job,
         sizes_of(o, job->values * job->buckets, job->buckets,
                  o->levels == 2 && two_level_applies(net->ranks, net->nodes));
 
-    cost->transfer = o->form == SERVER
-                         ? tally_cost_rooted(net, s.words * (double)s.up,
-                                             s.words * (double)s.down, s.buckets)
-                         : vote_route_cost(net, choose_route(o, net, s), s);
+    cost->transfer = vote_route_cost(net, choose_route(o, net, s), s);
     if (s.by_hosts)
         cost->transfer = tally_transfer_add(
             cost->transfer,
@@ -598,7 +599,7 @@ static const char declaration[] =
     "rule=signum\n" EXCHANGE_LEVELS_DECLARATION
     "provides own_compression row_exchange row_votes optional_state optional_feedback\n"
     "if form=server provides central_count\n"
-    "if levels=2 rejects attack .weights central_count: it needs the vote of each rank; use --exchange.levels 1";
+    "if levels=2 rejects attack .weights: it needs the vote of each rank; use --exchange.levels 1";
 
 const tally_exchange_ops tally_exchange_vote = {
     .about = {.name = "vote",
@@ -617,7 +618,8 @@ const tally_exchange_ops tally_exchange_vote = {
         "form=hier     (w - s) u + (m - 1) s v inside a node of m ranks, m owners;\n"
         "              8 p (s - t) + (k - 1) t v to the other k - 1 nodes, t = s / k,\n"
         "              p = bits of a node's greatest count\n"
-        "levels=2      as form=hier with p = 1, and (m - 1) / m 4 d within the host",
+        "levels=2      as form=hier with p = 1, and (m - 1) / m 4 d within the host;\n"
+        "              form=server then has one owner in each host, and rank 0 above them",
     .form = TALLY_BITS,
     .open = open,
     .offer = offer,

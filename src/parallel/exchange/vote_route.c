@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "comm/collective/cost.h"
 #include "comm/collective/route/congestion.h"
+#include "comm/two_level.h"
 #include "kernels/bits/bits.h"
 
 #include <math.h>
@@ -53,6 +54,17 @@ static tally_transfer cost_of(const tally_network *net, round_trip t, size_t buc
         bytes, bytes * tally_local_fraction(net, t.inner, t.outer)};
 }
 
+/* The first rank of each host sends its ballot to rank 0, and has the link to itself.  That
+ * costs as much as if all ranks of the host sent equal parts. */
+static tally_transfer cost_among_first_ranks(const tally_network *net, vote_sizes sizes)
+{
+    const tally_network peers = two_level_peer_network(net);
+    const double words = sizes.words * net->nodes / net->ranks;
+
+    return tally_cost_rooted(&peers, words * (double)sizes.up,
+                             words * (double)sizes.down, sizes.buckets);
+}
+
 tally_transfer vote_route_cost(const tally_network *net, vote_route route,
                                vote_sizes sizes)
 {
@@ -63,11 +75,16 @@ tally_transfer vote_route_cost(const tally_network *net, vote_route route,
     round_trip t = {1, width, words * (double)sizes.up, words * (double)sizes.down,
                     counters / width};
 
+    if (route.is_central && !route.groups)
+        return tally_cost_rooted(net, sizes.words * (double)sizes.up,
+                                 sizes.words * (double)sizes.down, sizes.buckets);
     if (route.one_hop && !route.groups)
         return tally_cost_all_to_all(net, sizes.words * (double)sizes.up,
                                      sizes.buckets);
     tally_transfer cost = cost_of(net, t, sizes.buckets);
 
+    if (route.is_central)
+        return tally_transfer_add(cost, cost_among_first_ranks(net, sizes));
     for (int later = route.middle_levels, blocks = route.groups; blocks > 1; later--) {
         const int joined = count_joined(blocks, later), owners = blocks / joined;
 
@@ -202,7 +219,9 @@ vote_levels vote_route_levels(vote_route route, const tally_nodes *groups, int r
         g = (tally_group){.ranks = peers + first,
                           .size = first_block(own + 1, blocks, joined) - first,
                           .me = block - first,
-                          .owners = route.one_hop ? 0 : blocks / joined};
+                          .owners = route.is_central ? 1
+                                    : route.one_hop  ? 0
+                                                     : blocks / joined};
         levels.at[levels.joined++] = (vote_level){g, tally_bits_planes(totals.group)};
         totals.group *= (uint64_t)first_block(1, blocks, joined);
         if (totals.group > totals.all) totals.group = totals.all;

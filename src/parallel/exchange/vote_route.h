@@ -16,6 +16,7 @@ typedef struct vote_route {
     int groups;        /* that count first, as in form=hier; 0: none */
     int counters;      /* ranks of a node that count its votes; 0: all */
     int middle_levels; /* between the count of a group and that of all */
+    bool is_central;   /* the first member of the last level counts all */
 } vote_route;
 
 typedef struct vote_sizes {

@@ -100,7 +100,8 @@ Test(voter, a_host_votes_as_one_rank_with_its_sum)
     static const char *const specs[] = {
         "vote:levels=2", "vote:levels=2,zero=minus,form=all,tie=previous",
         "vote:levels=2,zero=skip,tie=zero,form=sharded",
-        "vote:levels=2,zero=skip,form=all"};
+        "vote:levels=2,zero=skip,form=all", "vote:levels=2,form=server",
+        "vote:levels=2,zero=skip,tie=zero,form=server"};
 
     for (size_t k = 0; k < sizeof specs / sizeof *specs; k++) {
         expect_one_vote_per_host(specs[k], 5, 4, "alpha=0.02");
@@ -111,9 +112,9 @@ Test(voter, a_host_votes_as_one_rank_with_its_sum)
     expect_one_vote_per_host("vote:levels=2,zero=skip,feedback=2", 54, 2, "gap=50e-6");
 }
 
-Test(voter, a_host_sends_the_bytes_of_one_rank_as_predicted)
+static void expect_bytes_of_one_rank(const char *spec)
 {
-    const trial job = {"vote:form=sharded,feedback=2,levels=2", noise, 1};
+    const trial job = {spec, noise, 1};
     const trial one = run("sim:ranks=3", job), two = run("sim:ranks=6,node=2", job);
     exchange_cost cost;
 
@@ -125,6 +126,12 @@ Test(voter, a_host_sends_the_bytes_of_one_rank_as_predicted)
               0.01); /* the last word is short */
     cr_assert(fabs(6 * (cost.transfer.bytes - cost.transfer.local) -
                    (double)two.bytes_away) < 1);
+}
+
+Test(voter, a_host_sends_the_bytes_of_one_rank_as_predicted)
+{
+    expect_bytes_of_one_rank("vote:form=sharded,feedback=2,levels=2");
+    expect_bytes_of_one_rank("vote:form=server,feedback=2,levels=2");
 }
 
 static tally_real four_against_one(int rank, uint64_t step, size_t i)

@@ -35,7 +35,7 @@ resolves 32 "batch=4 epochs=11" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "rule=signum.* schedule=cosine.* rate=0.006" "${mlp[@]}" --strategy vote --optimizer signum
 resolves 4 "rule=signum.* exchange=vote.*feedback=2,levels=2 rate=0.0099" "${mlp[@]}" --strategy vote
-for published in --optimizer=signsgd --optimizer.beta2=0.99 --exchange.form=server --attack=sign_flip:ranks=1; do
+for published in --optimizer=signsgd --optimizer.beta2=0.99 --attack=sign_flip:ranks=1; do
     resolves 4 "exchange=vote.*weights=none" "${mlp[@]}" --strategy vote "$published"
 done
 resolves 4 "exchange=vote.*weights=2x1x1x1" "${mlp[@]}" --strategy vote --exchange.weights 2x1x1x1
