@@ -77,9 +77,10 @@ void rounds_adapt(recipe *r, double preset);
 /* ---- admm/plan/recipe.c: for pdADMM ---- */
 
 /* Whether a given key was chosen for the trainer's own defaults of the others.  accepts_near: not
- * if it is within a factor of 2 of the recipe's value. */
+ * if it is within a factor of 2 of the recipe's value, or only selects a fixed grid. */
 bool admm_is_hand_tuned(const recipe *r, bool accepts_near);
 void admm_choose_keys(recipe *r);
+void admm_choose_grid(recipe *r); /* after the other keys */
 
 /* penalty: per row, the largest that a ridge regression on the table tolerates. */
 void admm_adapt_to_table(recipe *r, double features, double penalty);

@@ -13,6 +13,7 @@
 #include "run/plan/job.h"
 #include "run/rows/exchange.h"
 #include "run/setup/batch_norm.h"
+#include "train/admm/admm.h"
 #include "train/learner/learner.h"
 #include "train/observer.h"
 
@@ -132,6 +133,24 @@ static void check_pdadmm(const tally_run *run)
              ? "pdADMM learns the rare classes of a large table poorly"
              : "pdADMM gains little from more than a few thousand samples",
          "use --strategy layerwise, which learns more from many samples");
+}
+
+/* p stays where its step is below half a level.  Graphs learn with fewer levels than other data. */
+static void check_grid(const tally_run *run)
+{
+    enum { MIN_LEVELS = 256, MIN_GRAPH_LEVELS = 16 };
+
+    if (!has(run, "fixed_grid") || !has(run, "parallel_admm")) return;
+    const admm_options *o = run->trainer_options;
+    const double levels = o->levels ? (double)o->levels : ldexp(1, (int)o->bits);
+
+    if (has(run, "graph_nodes")
+            ? levels < MIN_GRAPH_LEVELS || o->high - o->low > (levels - 1) / 2
+            : levels < MIN_LEVELS)
+        run_warn(
+            run,
+            "pdADMM's fixed grid of %.0f levels from %.3g to %.3g is coarse, so the run may end with a worse model; use a grid of 8 bits, or --trainer.quantize change --trainer.bits 2",
+            levels, o->low, o->high);
 }
 
 static void check_layerwise(const tally_run *run)
@@ -275,6 +294,7 @@ void run_warn_of_method_limits(const tally_run *run)
     if (w->classes) check_class_weights(run, w->classes);
     if (w->texts) check_tokens(run, w);
     check_pdadmm(run);
+    check_grid(run);
     if (run->comm->size < 2) return;
     check_compressor(run);
     check_recipe(run);

@@ -55,6 +55,7 @@ static void adapt_admm(plan_job *j)
         admm_adapt_to_table(&j->recipe, f->features, f->ridge.penalty);
     if (!plan_is_new(j->settings) || !plan_has_admm_recipe(j)) return;
     if (plan_has(j, "graph_nodes")) admm_adapt_to_graph(&j->recipe, f->features);
+    admm_choose_grid(&j->recipe);
     admm_choose_layout(&j->recipe, &job);
 }
 

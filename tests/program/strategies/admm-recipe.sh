@@ -29,7 +29,7 @@ near "the scale of the inputs" 0.01 "$loss" "$(on 1 "${small[@]}" --steps 12 --d
 
 for keys in iterations=14,quantize=none iterations=14,quantize=change,bits=4 grow=3,iterations=7,quantize=change,bits=2; do
     rm -rf run
-    on 4 "${small[@]}" --recipe derived --trainer "admm:$keys" --steps 3 --output run >/dev/null
+    on 4 "${small[@]}" --recipe derived --trainer "admm:$keys,groups=0" --steps 3 --output run >/dev/null
     on 2 --resume run --steps 7 --strategy pdadmm >/dev/null
     on 2 --resume run --steps 9 --pipeline-shares 1x9 >/dev/null
     equal "$keys" "$(weights 1 "${small[@]}" --recipe derived --trainer "admm:$keys")" \
@@ -55,9 +55,27 @@ above "simulated seconds without --balance" "$(on "${unequal[@]}" | field second
     "$(on "${unequal[@]}" --balance --output balanced | field seconds | awk '{ print $1 ? 1.3 * $1 : 1e9 }')"
 on 3 --resume balanced --steps 5 >/dev/null || fail "--balance binds the number of ranks"
 
+# ---- quantize and bits change only the quantization ----
+
+other_keys() {
+    on 8 --strategy pdadmm --model mlp:hidden=16x16x16x16x16x16x16 "$@" --dry-run 2>/dev/null | grep '^trainer = ' |
+        sed -E 's/,(quantize|bits|high)=[^,]*//g'
+}
+[[ $(other_keys) == *precondition=true*groups=[1-9]* ]] || fail "no recipe with derived groups: $(other_keys)"
+for keys in quantize={none,change,p,q,pq} quantize=pq,bits=4 bits=8; do
+    equal "other keys with $keys" "$(other_keys)" "$(other_keys --trainer "admm:$keys")"
+done
+[[ $(other_keys --trainer admm:quantize=pq,rho=1) == *precondition=false* ]] || fail "a tuned rho has the recipe"
+
+images=(--strategy pdadmm --data mnist1k --model mlp:hidden=128x128x128)
+near "the loss on a grid of 8 bits" 0.05 "$(on 1 "${images[@]}" --trainer.quantize pq | field test_loss)" \
+    "$(on 1 "${images[@]}" | field test_loss)"
+expect 0 "grid of 4 levels from 0 to 1 is coarse" on 1 "${small[@]}" --trainer admm:quantize=pq,bits=2 --steps 1
+! on 1 "${small[@]}" --trainer.quantize pq --steps 1 2>&1 | grep "fixed grid" || fail "a warning of 8 bits"
+
 # ---- the fixed defaults, and errors ----
 
-for flag in --recipe=fixed --trainer.{nu=0.1,quantize=p,iterations=5x5,variant=released} --strategy=dladmm; do
+for flag in --recipe=fixed --trainer.{nu=0.1,iterations=5x5,variant=released} --strategy=dladmm; do
     on 1 "${small[@]}" "$flag" --dry-run 2>&1 | grep -q precondition=false || fail "$flag has the derived recipe"
 done
 expect 2 "bits=8, 4 or 2, not 3" on 1 "${small[@]}" --trainer admm:quantize=change,bits=3

@@ -57,10 +57,13 @@ static double iteration_seconds(const admm_layout_job *job, admm_options o,
     return HUGE_VAL;
 }
 
-/* Returns 0 for as many groups as possible, which also suits a resume on other ranks. */
+/* Returns 0 for as many groups as possible, which also suits a resume on other ranks.  It assumes the
+ * default quantization, so that a given one changes nothing else. */
 static uint64_t fastest_groups(const admm_layout_job *job, admm_options o,
                                admm_shape *shapes, size_t layers)
 {
+    o.quantize = ADMM_NONE;
+    o.bits = ADMM_DEFAULT_BITS;
     if (quantizes(job, &o, layers)) o.quantize = ADMM_CHANGE;
     double best_seconds = iteration_seconds(job, o, shapes, layers);
     uint64_t best = 0;
@@ -80,12 +83,13 @@ static uint64_t fastest_groups(const admm_layout_job *job, admm_options o,
 
 static void choose_quantization(recipe *r, const char *reason)
 {
+    if (!r->is_open(r, "trainer.quantize")) return;
     r->choose(r, "trainer.quantize", "change", reason);
     recipe_set_count(r, "trainer.bits", ADMM_DEFAULT_BITS, "%s", reason);
 }
 
-/* Up to one rank per layer, the result does not depend on the ranks if they are on one host, if the run
- * is reproducible, or if `quantize` is given.  `check` verifies descent only for unquantized steps on
+/* Up to one rank per layer, the result does not depend on the ranks if they are on one host, or if the
+ * run is reproducible.  `check` verifies descent only for unquantized steps on
  * all samples.  Speeds can only move the boundaries between layers. */
 void admm_choose_layout(recipe *r, const admm_layout_job *job)
 {
@@ -95,7 +99,7 @@ void admm_choose_layout(recipe *r, const admm_layout_job *job)
     r->choose(r, "trainer.uneven", "true",
               "the layers are divided on any number of ranks");
     o.uneven |= r->is_open(r, "trainer.uneven");
-    if (o.check || !r->is_open(r, "trainer.quantize")) return;
+    if (o.check) return;
     if (job->ranks == 1 && !job->is_reproducible) return;
     const size_t layers = read_sizes(job, shapes);
 

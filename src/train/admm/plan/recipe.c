@@ -53,7 +53,8 @@ bool admm_is_hand_tuned(const recipe *r, bool accepts_near)
 
         if (!accepts_near || ratio < 0.5 || ratio > 2) return true;
     }
-    return r->given(r, "trainer.deviation").at || r->has(r, "fixed_grid") ||
+    return r->given(r, "trainer.deviation").at ||
+           (r->has(r, "fixed_grid") && !accepts_near) ||
            (has_growth_stages(r) && !r->has(r, "graph_nodes"));
 }
 
@@ -69,6 +70,19 @@ void admm_choose_class_keys(recipe *r)
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (keys[i].for_classes)
             r->choose(r, keys[i].name, keys[i].for_classes, "as stored");
+}
+
+/* p moves only by whole levels, so the grid should end where the activations do.  Their size follows the
+ * random start of layer 1, which is nearly zero on graphs. */
+void admm_choose_grid(recipe *r)
+{
+    if (!r->has(r, "fixed_grid") || !r->is_open(r, "trainer.low")) return;
+    recipe_set(
+        r, "trainer.high",
+        r->has(r, "graph_nodes")
+            ? 0.5
+            : fmax(2 * r->get(r, "trainer.first") * r->get(r, "trainer.input_norm"), 1),
+        "the grid covers the activations");
 }
 
 /* More features overfit sooner.  This decides the case of CiteSeer in bench/admm-graphs. */
