@@ -58,6 +58,7 @@ bool synchronous_raises_vote_rate(const recipe *r, bool is_transformer);
 /* growth: the steps of one rank whose work a step does.  width: of the hidden layers; 1 if there are none. */
 void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
                                 double width);
+void synchronous_adapt_to_row_votes(recipe *r);
 bool synchronous_sizes_buckets(const recipe *r);
 bool synchronous_averages_halves(const recipe *r);
 void synchronous_choose_buckets(recipe *r);

@@ -118,6 +118,8 @@ void sparse_set_rate(plan_job *j)
                     "%g / sqrt(%.0f nonzero features in a row)", SPARSE_RATE, entries);
     recipe_set(&j->recipe, "rule.epsilon", SPARSE_EPSILON / plan_base_batch(j),
                "a large epsilon shortens the steps of rare features");
+    if (j->settings->mode.derives_anew && !plan_is_given(j->settings, "rule"))
+        synchronous_adapt_to_row_votes(&j->recipe);
     if (f->model.matrices >= 2 && j->settings->mode.derives_anew)
         recipe_set(
             &j->recipe, "rule.decay",

@@ -52,6 +52,19 @@ void synchronous_adapt_to_signs(recipe *r, double growth, bool is_transformer,
                    "/ %.2g for sign updates", factor);
 }
 
+/* A row's momentum decays only in the steps that use the row, so the usual one keeps an old sign for many
+ * uses of a rare feature.  Adam moves such a row by nearly the whole rate, and not by SIGN_SHARE of it. */
+void synchronous_adapt_to_row_votes(recipe *r)
+{
+    static const double momentum = 0.5, table_ratio = 3;
+
+    if (!synchronous_has_vote_feedback(r) || !r->has(r, "sign_updates")) return;
+    recipe_set(r, "rule.beta", momentum,
+               "the momentum of a row decays only when it is used");
+    recipe_set(r, "rule.embedding_ratio", table_ratio,
+               "a row moves only when it is used");
+}
+
 static bool sends_gradients(const recipe *r)
 {
     return r->has(r, "synchronous") && !r->has(r, "mix");
