@@ -10,9 +10,11 @@
 #include "base/text.h"
 #include "comm/two_level.h"
 #include "model/net.h"
+#include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
+#include "run/rows/exchange.h"
 #include "train/admm/admm.h"
 #include "train/server/server.h"
 #include "train/trainer.h"
@@ -24,6 +26,7 @@
 typedef struct line {
     char *text;
     size_t used;
+    const tally_run *run; /* NULL: only the options are known */
 } line;
 
 #define APPEND(l, ...)                                                                 \
@@ -124,6 +127,31 @@ static void append_voters(line *l, const tally_config *o, int ranks, int hosts)
     if (feedback && strtod(feedback, NULL) > 0) APPEND(l, ", with error feedback");
 }
 
+static void append_vote(line *l, const tally_config *o)
+{
+    const tally_about *about;
+    void *keys;
+
+    if (tally_family_open(&tally_exchange_family, o->exchange, &about, &keys)) {
+        tally_error_clear();
+        append_member(l, ", exchange ", o->exchange);
+        return;
+    }
+    const double dense = tally_vote_bits(keys),
+                 bits = l->run ? run_vote_bits(l->run, dense) : dense;
+
+    if (bits < 1.05)
+        APPEND(l, ", %s", about->brief);
+    else if (bits == dense)
+        APPEND(l, ", signSGD majority vote, %g bits per coordinate", bits);
+    else
+        APPEND(
+            l,
+            ", signSGD majority vote, about %.2g bits per weight that all-reduce would send",
+            bits);
+    tally_options_close(about, keys);
+}
+
 static void describe_exchange(line *l, const tally_config *o, int ranks, int hosts)
 {
     const tally_about *exchange =
@@ -139,8 +167,10 @@ static void describe_exchange(line *l, const tally_config *o, int ranks, int hos
         APPEND(l, ranks > 1 ? "synchronous steps" : "steps on one rank");
     if (o->zero) APPEND(l, ", sharded optimizer state");
     if ((uint64_t)ranks <= o->pipeline || (mixes && mix && !mix->rounds)) return;
-    if (exchange && tally_config_is_default("codec", o->codec) &&
-        tally_config_is_default("aggregate", o->aggregate))
+    if (exchange == &tally_exchange_vote.about)
+        append_vote(l, o);
+    else if (exchange && tally_config_is_default("codec", o->codec) &&
+             tally_config_is_default("aggregate", o->aggregate))
         APPEND(l, ", %s", exchange->brief);
     else
         append_member(l, ", exchange ", o->exchange);
@@ -149,10 +179,10 @@ static void describe_exchange(line *l, const tally_config *o, int ranks, int hos
         append_voters(l, o, ranks, hosts);
 }
 
-const char *method_describe(const tally_config *o, int ranks, int hosts, size_t layers,
-                            char text[METHOD_TEXT_MAX])
+static const char *describe(line l, const tally_config *o, int ranks, int hosts,
+                            size_t layers)
 {
-    line l = {text};
+    char *text = l.text;
     const tally_about *trainer;
     void *keys;
 
@@ -176,6 +206,12 @@ const char *method_describe(const tally_config *o, int ranks, int hosts, size_t 
     return text;
 }
 
+const char *method_describe(const tally_config *o, int ranks, int hosts, size_t layers,
+                            char text[METHOD_TEXT_MAX])
+{
+    return describe((line){text}, o, ranks, hosts, layers);
+}
+
 size_t method_count_layers(const tally_objective *net)
 {
     admm_shape shapes[ADMM_LAYERS_MOST];
@@ -191,6 +227,6 @@ const char *method_of_run(const tally_run *run, char text[METHOD_TEXT_MAX])
     const bool is_virtual =
         c->ops && tally_provides(&c->ops->about, NULL, "virtual_ranks");
 
-    return method_describe(run->options, c->size, is_virtual ? c->size : c->nodes,
-                           method_count_layers(&run->net), text);
+    return describe((line){text, .run = run}, run->options, c->size,
+                    is_virtual ? c->size : c->nodes, method_count_layers(&run->net));
 }

@@ -19,6 +19,8 @@
  * State: 1 vector, private to the rank.  Elementwise; momentum and packing are one pass
  * over g and m. */
 
+#include "optim/optimizer/signum.h"
+
 #include "kernels/vector/sign_bits.h"
 #include "optim/optimizer/output_rate.h"
 #include "optim/optimizer/rule.h"
@@ -26,11 +28,7 @@
 
 #include <math.h>
 #include <stddef.h>
-
-typedef struct signum {
-    double beta, beta2, decay, embedding_ratio, output_ratio;
-    char *output;
-} signum;
+#include <string.h>
 
 static const tally_option options[] = {
     TALLY_OPTION(REAL, signum, beta, "0.9", "[0, 1)", "momentum factor"),
@@ -116,6 +114,26 @@ static void interpolate(tally_span s, const signum *o, tally_real *restrict g,
     }
 }
 
+static void propose_values(tally_span s, const signum *o, tally_real *g, tally_real *m)
+{
+    if (isnan(o->beta2))
+        remember(s, o->beta, g, m);
+    else
+        interpolate(s, o, g, m);
+}
+
+/* The momentum keeps its sign after the last gradient, and would move such a row in every step. */
+static void propose_used_word(size_t first, const signum *o, tally_real *g,
+                              tally_real *m)
+{
+    int used = 0;
+
+    for (size_t i = first; i < first + 64; i++)
+        used += g[i] != 0;
+    propose_values((tally_span){first, 64}, o, g, m);
+    if (!used) memset(g + first, 0, 64 * sizeof *g);
+}
+
 static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
                             tally_real *g, tally_view *v)
 {
@@ -123,15 +141,12 @@ static tally_status propose(tally_rule *r, const tally_step *t, tally_span s,
     tally_real *m = r->state.at[0];
 
     tally_signs_avoid_subnormals(t->number, isnan(o->beta2) ? o->beta : o->beta2, s, m);
-    if (!isnan(o->beta2)) {
-        interpolate(s, o, g, m);
-        return TALLY_OK;
-    }
-    if (v->bits) {
+    for (; s.first < o->table && s.count >= 64; s.first += 64, s.count -= 64)
+        propose_used_word(s.first, o, g, m);
+    if (v->bits && isnan(o->beta2))
         propose_bits(s, o->beta, g, m, v);
-        return TALLY_OK;
-    }
-    remember(s, o->beta, g, m);
+    else
+        propose_values(s, o, g, m);
     return TALLY_OK;
 }
 

@@ -42,6 +42,12 @@ const tally_sizes *tally_vote_weights(const tally_exchange *x);
 /* Whether x is a vote on anything but the signs of each rank's vector. */
 bool tally_vote_is_adapted(const tally_exchange *x);
 
+/* The first so many coordinates are a table on whose nonzero rows x votes; 0 for other exchanges. */
+size_t tally_vote_row_values(const tally_exchange *x);
+
+/* The bits per coordinate with these options of exchange vote, as the mean of ballot and result. */
+double tally_vote_bits(const void *chosen);
+
 void tally_entry_add(tally_entry *e, const tally_entry *more);
 
 /* Numbers in each of the two sums of exchange powersgd with factors of `rank` columns.

@@ -25,6 +25,7 @@
  *
  * voter.c has the keys levels and feedback.  With levels=2 each rank casts a slice of its
  * host's ballot and leaves the rest clear, so the count of a node is that ballot: p = 1.
+ * vote_rows.c has the key table.
  *
  * Bernstein, Zhao, Azizzadenesheli, Anandkumar, signSGD with Majority Vote is
  * Communication Efficient and Fault Tolerant, 2018, arXiv:1810.05291.  Departures:
@@ -59,6 +60,7 @@
 #include "parallel/exchange/levels.h"
 #include "parallel/exchange/vote_coins.h"
 #include "parallel/exchange/vote_route.h"
+#include "parallel/exchange/vote_rows.h"
 #include "parallel/exchange/vote_terms.h"
 #include "parallel/exchange/voter.h"
 
@@ -69,6 +71,7 @@ typedef struct vote {
     int form, zero, tie;
     tally_sizes weights;
     double feedback, levels;
+    char *table;
 } vote;
 
 enum { SHARDED, SERVER, HIER, ALL, AUTO_FORM };
@@ -98,6 +101,9 @@ static const tally_option options[] = {
     TALLY_OPTION(
         REAL, vote, levels, NULL, "[1, 2]",
         "1: each rank votes; 2: each host votes on the sum of its ranks; default: 2 for --strategy vote"),
+    TALLY_OPTION(
+        TEXT, vote, table, NULL, NULL,
+        "what is sent of an embedding table: the used rows, in two bits per value, or the whole; default: rows for sparse input, else set by --strategy vote"),
     TALLY_END,
 };
 
@@ -119,7 +125,8 @@ typedef struct stage {
 /* One span under way. */
 typedef struct ballot_box {
     tally_exchange *x;
-    stage *stages;    /* owned: one for each level that this rank joins */
+    stage *
+        stages; /* owned: one for each level that this rank joins; NULL: all words are rows */
     tally_span span;  /* its words */
     tally_span slice; /* the coordinates on which this rank votes */
     const tally_real
@@ -140,6 +147,7 @@ typedef struct polls {
     uint64_t coins;      /* the seed of this voter's coins for zeros */
     tally_nodes *groups; /* owned: hier, the ranks that count together first */
     voter voter;
+    vote_rows table;
     vote_levels levels;
     uint64_t all; /* what a vote comes to at most: all weights, twice with masks */
     size_t up_unit, down_unit; /* bytes that a word takes on its way */
@@ -153,7 +161,12 @@ bool tally_vote_is_adapted(const tally_exchange *x)
     const polls *p = x->inner;
 
     return x->ops == &tally_exchange_vote &&
-           (voter_is_host(&p->voter) || p->voter.vote_size > 0);
+           (voter_is_host(&p->voter) || p->voter.vote_size > 0 || p->voter.first > 0);
+}
+
+size_t tally_vote_row_values(const tally_exchange *x)
+{
+    return x->ops == &tally_exchange_vote ? ((const polls *)x->inner)->voter.first : 0;
 }
 
 static void offer(tally_exchange *x, size_t k, tally_view *v)
@@ -225,6 +238,8 @@ static tally_status start(tally_exchange *x, size_t k, uint64_t step, tally_view
     polls *p = x->inner;
     ballot_box *box = &p->boxes[k];
 
+    TALLY_TRY(vote_rows_start(&p->table, k, v.values));
+    if (!box->stages) return TALLY_OK;
     box->step = step;
     box->values = v.values;
     return voter_start(&p->voter, k, v.values, cast_ballot, box);
@@ -343,6 +358,9 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
     ballot_box *box = &p->boxes[k];
     const tally_span words = box->span;
 
+    *agreed = (tally_view){.bits = p->verdict, .mask = p->live, .scale = 1};
+    TALLY_TRY(vote_rows_finish(&p->table, k, p->verdict, p->live));
+    if (!box->stages) return TALLY_OK;
     TALLY_TRY(voter_wait(&p->voter, k));
     TALLY_TRY(tally_sharded_wait(&box->stages[0].sharded));
     for (size_t i = 0; box->down && i < words.count; i++) {
@@ -350,11 +368,16 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
         p->live[words.first + i] = box->down[2 * i + 1];
     }
     if (k + 1 == x->plan_count) tally_bits_trim(p->verdict, x->layout->length);
-    *agreed = (tally_view){.bits = p->verdict, .mask = p->live, .scale = 1};
     return TALLY_OK;
 }
 
 /* ---- set-up ---- */
+
+/* The number of the first collective of level l, after that of the rows. */
+static size_t first_number(const tally_exchange *x, int l)
+{
+    return (size_t)(l + (tally_vote_row_values(x) > 0)) * x->plan_count;
+}
 
 /* *words: those of the level; then this rank's shard of them. */
 static tally_status open_stage(tally_exchange *x, size_t k, int l, tally_span *words)
@@ -372,7 +395,7 @@ static tally_status open_stage(tally_exchange *x, size_t k, int l, tally_span *w
         t[-1].sharded.after = &t->sharded.task;
     }
     return tally_sharded_open_among(
-        &t->sharded, x->comm, level->group, x->channel, l * (int)x->plan_count + (int)k,
+        &t->sharded, x->comm, level->group, x->channel, (int)(first_number(x, l) + k),
         l > 0 ? 8 * level->planes : p->up_unit, p->down_unit, t->words.count,
         l + 1 < p->levels.count ? count_group : count_votes, t);
 }
@@ -384,10 +407,12 @@ static tally_status open_box(tally_exchange *x, size_t k)
     tally_arena *arena = &p->arena;
     ballot_box *box = &p->boxes[k];
     const vote_level *levels = p->levels.at;
-    const size_t words = tally_bits_words(x->plan[k].count);
-    tally_span mine = {x->plan[k].first / 64, words};
+    const tally_span bucket = voter_bucket(&p->voter, k);
+    const size_t words = tally_bits_words(bucket.count);
+    tally_span mine = {bucket.first / 64, words};
     size_t terms = vote_terms_most(&o->weights, levels[0].group.size);
 
+    if (words == 0 && p->voter.first > 0) return TALLY_OK;
     box->x = x;
     box->span = mine;
     box->slice = voter_slice(&p->voter, k);
@@ -493,6 +518,20 @@ static tally_status seat(tally_exchange *x, vote_sizes sizes)
     return TALLY_OK;
 }
 
+static tally_status open_table(tally_exchange *x)
+{
+    const vote *o = x->options;
+    polls *p = x->inner;
+
+    if (!o->table || strcmp(o->table, "whole") == 0) return TALLY_OK;
+    if (strcmp(o->table, "rows") != 0)
+        return TALLY_FAIL(OPTION, "exchange vote: table=%s, expected rows or whole",
+                          o->table);
+    TALLY_TRY(vote_rows_open(&p->table, x, &o->weights, o->levels == 2));
+    p->voter.first = p->table.rows.length;
+    return TALLY_OK;
+}
+
 static tally_status open(tally_exchange *x)
 {
     const vote *o = x->options;
@@ -504,24 +543,28 @@ static tally_status open(tally_exchange *x)
     if (o->levels == 2 && o->weights.count)
         return TALLY_FAIL(OPTION, "exchange vote: weights need levels=1");
     TALLY_TRY(voter_open(&p->voter, x, o->levels == 2, o->feedback));
-    const vote_sizes sizes = sizes_of(o, x->layout->length, tally_max(x->plan_count, 1),
-                                      voter_is_host(&p->voter));
+    TALLY_TRY(open_table(x));
+    const vote_sizes sizes =
+        sizes_of(o, x->layout->length - p->voter.first, tally_max(x->plan_count, 1),
+                 voter_is_host(&p->voter));
 
     p->up_unit = sizes.up;
     p->down_unit = sizes.down;
     TALLY_TRY(seat(x, sizes));
     p->bits = tally_arena_allocate(&p->arena, words, 8);
     if (o->zero != ZERO_PLUS) p->mask = tally_arena_allocate(&p->arena, words, 8);
-    if (o->tie == TIE_ZERO) p->live = tally_arena_allocate(&p->arena, words, 8);
+    if (o->tie == TIE_ZERO || p->voter.first > 0)
+        p->live = tally_arena_allocate(&p->arena, words, 8);
     TALLY_TRY(tally_arena_check(&p->arena, "votes on %zu weights", x->layout->length));
     /* Outside of its slice a rank must add nothing to the count, as an abstention would. */
     if (p->mask) memset(p->mask, 0xff, words * sizeof *p->mask);
+    if (p->live) memset(p->live, 0xff, words * sizeof *p->live);
     p->verdict = x->state.at[VOTE_VERDICT];
     p->coins = tally_random(x->seed, TALLY_FOR_ZERO, UINT64_MAX,
                             (uint64_t)p->voter.levels.peers.me);
     for (size_t k = 0; k < x->plan_count; k++)
         TALLY_TRY(open_box(x, k));
-    return voter_open_sums(&p->voter, (size_t)p->levels.count * x->plan_count);
+    return voter_open_sums(&p->voter, first_number(x, p->levels.count));
 }
 
 /* A message about words of a span; some coordinates of the last one may not exist. */
@@ -544,6 +587,8 @@ static void wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
     const polls *p = x->inner;
 
     (void)step;
+    if (k == 0 && p->voter.first > 0) used_rows_bill(&p->table.rows, bill);
+    if (!p->boxes[k].stages) return;
     voter_bill(&p->voter, k, bill);
     for (int l = 0; l < p->levels.joined; l++) {
         const stage *t = &p->boxes[k].stages[l];
@@ -563,10 +608,11 @@ static void close(tally_exchange *x)
     if (!p) return;
     tally_progress_enter(x->comm); /* a sum that ends would start a closed count */
     voter_close(&p->voter);
-    for (size_t k = 0; k < x->plan_count && p->boxes[k].stages; k++)
-        for (int l = p->levels.joined; l-- > 0;)
+    for (size_t k = 0; k < x->plan_count; k++)
+        for (int l = p->levels.joined; p->boxes[k].stages && l-- > 0;)
             tally_sharded_close(&p->boxes[k].stages[l].sharded);
     tally_progress_leave(x->comm);
+    used_rows_close(&p->table.rows);
     tally_nodes_close(p->groups);
     tally_arena_free(&p->arena);
     free(p);
@@ -575,6 +621,13 @@ static void close(tally_exchange *x)
 const tally_sizes *tally_vote_weights(const tally_exchange *x)
 {
     return x->ops == &tally_exchange_vote ? &((const vote *)x->options)->weights : NULL;
+}
+
+double tally_vote_bits(const void *chosen)
+{
+    const vote_sizes s = sizes_of(chosen, 0, 1, false);
+
+    return (double)(s.up + s.down) / 16;
 }
 
 tally_status exchange_cost_vote(const void *chosen, const exchange_job *job,
@@ -597,7 +650,9 @@ tally_status exchange_cost_vote(const void *chosen, const exchange_job *job,
 
 static const char declaration[] =
     "rule=signum\n" EXCHANGE_LEVELS_DECLARATION
-    "provides own_compression row_exchange row_votes optional_state optional_feedback\n"
+    "provides own_compression row_votes optional_state optional_feedback\n"
+    "if !table=whole provides row_exchange\n"
+    "if table=rows rejects mix: the rows of a table are sent in every step; use --exchange.table whole\n"
     "if form=server provides central_count\n"
     "if levels=2 rejects attack .weights: it needs the vote of each rank; use --exchange.levels 1";
 

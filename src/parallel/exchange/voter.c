@@ -90,9 +90,17 @@ static tally_span slice_of(const voter *v, int member, size_t count)
     return (tally_span){first, tally_min(64 * words.count, count - first)};
 }
 
+tally_span voter_bucket(const voter *v, size_t k)
+{
+    const tally_span s = v->x->plan[k];
+    const size_t first = tally_max(s.first, v->first);
+
+    return (tally_span){first, tally_max(s.first + s.count, first) - first};
+}
+
 tally_span voter_slice(const voter *v, size_t k)
 {
-    const tally_span bucket = v->x->plan[k],
+    const tally_span bucket = voter_bucket(v, k),
                      s = slice_of(v, v->levels.host.me, bucket.count);
 
     return (tally_span){bucket.first + s.first, s.count};
@@ -104,7 +112,8 @@ tally_status voter_start(voter *v, size_t k, tally_real *values,
     if (!voter_is_host(v)) return ready(context);
     v->sums[k].finished = ready;
     v->sums[k].context = context;
-    return shard_inboxes_start(&v->inboxes, &v->sums[k], values + v->x->plan[k].first);
+    return shard_inboxes_start(&v->inboxes, &v->sums[k],
+                               values + voter_bucket(v, k).first);
 }
 
 tally_status voter_wait(voter *v, size_t k)
@@ -116,7 +125,7 @@ void voter_bill(const voter *v, size_t k, tally_bill *bill)
 {
     if (voter_is_host(v))
         reduce_scatter_tell(&v->sums[k], tally_bill_values,
-                            &(tally_billed){bill, v->x->plan[k]});
+                            &(tally_billed){bill, voter_bucket(v, k)});
 }
 
 tally_status voter_open_sums(voter *v, size_t number)
@@ -131,8 +140,10 @@ tally_status voter_open_sums(voter *v, size_t number)
     v->sums = tally_arena_allocate(&v->arena, x->plan_count, sizeof *v->sums);
     TALLY_TRY(tally_arena_check(&v->arena, "the sums of %zu buckets", x->plan_count));
     for (size_t k = 0; k < x->plan_count; k++, parts += owners) {
-        const shard_layout layout = {v->levels.host, x->plan[k].count, parts, owners};
+        const shard_layout layout = {v->levels.host, voter_bucket(v, k).count, parts,
+                                     owners};
 
+        if (layout.n == 0) continue;
         for (int q = 0; q < layout.group.owners; q++)
             parts[q] = (shard_part){slice_of(v, q, layout.n), q};
         values = tally_max(values, reduce_scatter_inbox_among(&layout));

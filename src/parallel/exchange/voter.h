@@ -15,6 +15,7 @@ enum { VOTE_VERDICT, VOTE_RESIDUAL, VOTE_SCALE };
 /* A rank's part of its voter. */
 typedef struct voter {
     tally_exchange *x;
+    size_t first;         /* the coordinates before it have no ballot */
     two_level levels;     /* flat: the rank is a voter by itself */
     double vote_size;     /* in mean magnitudes; 0: no error feedback */
     shard_transfer *sums; /* of the host, for each bucket; NULL in the flat form */
@@ -33,6 +34,9 @@ static inline bool voter_is_host(const voter *v)
 {
     return !two_level_is_flat(&v->levels);
 }
+
+/* The coordinates of bucket k that have a ballot; there may be none. */
+tally_span voter_bucket(const voter *v, size_t k);
 
 /* Calls `ready` once this rank's slice of bucket k holds the voter's values: at once, or from a later
  * poll or wait.  A host's sum overwrites that slice.  Collective. */

@@ -10,7 +10,10 @@
 tally_status used_rows_open(used_rows *u, tally_comm *c, row_reduce_options options,
                             size_t length)
 {
-    *u = (used_rows){.set = {.width = options.width}, .length = length};
+    *u = (used_rows){.set = {.width = options.width},
+                     .length = length,
+                     .has_signs = options.votes != NULL,
+                     .skips_host_sum = options.votes && !options.wants_host_sums};
     return row_reduce_open(&u->reduce, c, options);
 }
 
@@ -32,6 +35,14 @@ static bool is_zero(const void *row, size_t bytes)
     return p[0] == 0 && memcmp(p, p + 1, bytes - 1) == 0;
 }
 
+/* A sum keeps the sign of a zero, but a vote does not. */
+static bool has_sign(const tally_real *row, size_t bytes)
+{
+    for (size_t i = 0; i < bytes / sizeof *row; i++)
+        if (row[i] != 0) return true;
+    return false;
+}
+
 tally_status used_rows_start(used_rows *u, tally_real *matrix)
 {
     tally_row_set *s = &u->set;
@@ -42,6 +53,7 @@ tally_status used_rows_start(used_rows *u, tally_real *matrix)
         const size_t bytes = bytes_of(u, row), at = s->count;
 
         if (is_zero(matrix + row * s->width, bytes)) continue;
+        if (u->has_signs && !has_sign(matrix + row * s->width, bytes)) continue;
         TALLY_TRY(tally_row_set_resize(s, at + 1));
         s->row[at] = (uint32_t)row;
         memcpy(s->value + at * s->width, matrix + row * s->width, bytes);
@@ -62,17 +74,20 @@ tally_status used_rows_finish(used_rows *u)
 
 /* To each other member of the group: so many messages, each with one of `parts` parts of all rows. */
 static void bill_group(const used_rows *u, tally_bill *bill, tally_group to, int parts,
-                       uint64_t messages)
+                       uint64_t messages, bool has_signs)
 {
     const size_t rows = tally_divide_up(u->length, u->set.width * (size_t)parts);
     const uint64_t values = messages * rows * u->set.width * sizeof(tally_real),
+                   encoded = has_signs
+                                 ? messages * rows * tally_divide_up(u->set.width, 4)
+                                 : values,
                    headers =
                        messages * (row_message_header_bytes(rows) + sizeof(uint64_t));
 
     for (int q = 0; q < to.size; q++)
         if (q != to.me)
             tally_bill_add(bill, tally_group_rank(&to, q), (tally_span){0, u->length},
-                           (tally_bytes){values, values, values + headers});
+                           (tally_bytes){values, encoded, encoded + headers});
 }
 
 void used_rows_bill(const used_rows *u, tally_bill *bill)
@@ -80,8 +95,13 @@ void used_rows_bill(const used_rows *u, tally_bill *bill)
     const two_level *l = row_reduce_levels(u->reduce);
     const int slices = l->host.owners;
 
-    bill_group(u, bill, (tally_group){l->host.ranks, slices, l->host.me}, slices, 1);
+    if (u->skips_host_sum && !two_level_is_flat(l))
+        bill_group(u, bill, (tally_group){NULL, bill->comm->size, bill->comm->rank},
+                   slices * l->peers.size, 1, true);
+    else
+        bill_group(u, bill, (tally_group){l->host.ranks, slices, l->host.me}, slices, 1,
+                   false);
     if (!two_level_owns_slice(l)) return;
-    bill_group(u, bill, l->peers, slices * l->peers.size, 2);
-    bill_group(u, bill, l->host, slices, 1);
+    bill_group(u, bill, l->peers, slices * l->peers.size, 2, u->has_signs);
+    bill_group(u, bill, l->host, slices, 1, u->has_signs);
 }

@@ -13,6 +13,7 @@ typedef struct used_rows {
     tally_row_set set;
     size_t length; /* in values; the last row may be incomplete */
     tally_real *matrix;
+    bool has_signs, skips_host_sum;
 } used_rows;
 
 /* Local. */
@@ -20,7 +21,7 @@ tally_status used_rows_open(used_rows *u, tally_comm *c, row_reduce_options opti
                             size_t length);
 void used_rows_close(used_rows *u);
 
-/* The sum replaces the matrix.  Collective. */
+/* The sum, or with options.votes the majority of the signs, replaces the matrix.  Collective. */
 tally_status used_rows_start(used_rows *u, tally_real *matrix);
 tally_status used_rows_finish(used_rows *u);
 

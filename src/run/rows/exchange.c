@@ -3,13 +3,17 @@
 #include "run/rows/exchange.h"
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "optim/clip/clip.h"
+#include "optim/optimizer/signum.h"
 #include "optim/rows/row_update.h"
 #include "parallel/exchange/exchange.h"
 #include "run/config/config.h"
 #include "run/rows/sharded_table.h"
 #include "run/training/subset.h"
 #include "train/learner/learner.h"
+
+#include <math.h>
 
 /* The first options give every row a gradient, or exchange something else.  The others only need a
  * dense gradient on each rank, which a token embedding has anyway. */
@@ -63,6 +67,9 @@ bool run_sends_rows(const tally_config *o, const cost_table *t,
                     const tally_network *net)
 {
     if (!t->has_tokens) return t->rows && !run_find_row_obstacle(o);
+    if (tally_spec_provides(&tally_exchange_family, o->exchange, "row_votes") &&
+        tally_substring_is(tally_spec_value(NULL, o->exchange, "table"), "rows"))
+        return true;
     const tally_rule_ops *rule =
         (const void *)tally_spec_member(&tally_rule_family, o->rule);
 
@@ -76,8 +83,34 @@ tally_status run_send_used_tokens(tally_run *run)
     const cost_table t = cost_table_of(run->f);
     const tally_network net = tally_network_of(run->comm);
 
+    signum_skip_unused_rows(&run->rule, tally_vote_row_values(&run->exchange));
     if (!t.has_tokens || !run_sends_rows(run->options, &t, &net)) return TALLY_OK;
     return tally_exchange_send_used_rows(&run->exchange);
+}
+
+/* A row travels with its number.  A rank sends its own rows, and returns those of all. */
+double run_vote_bits(const tally_run *run, double dense_bits)
+{
+    const tally_config *o = run->options;
+    const cost_table t = run->f ? run_cost_sizes(run, 0).table : (cost_table){0};
+    const tally_network net = tally_network_of(run->comm);
+    const double batch = (double)(o->batch * o->accumulate);
+    const bool votes_on_rows = t.rows && run_sends_rows(o, &t, &net),
+               sums_rows = !t.has_tokens
+                               ? t.rows && !find_dense_option(o, false)
+                               : net.nodes > 1 && !find_dense_option(o, true) &&
+                                     cost_table_sends_tokens(&t, batch, net.ranks);
+
+    if (!votes_on_rows && !sums_rows) return dense_bits;
+    const double table = (double)(t.rows * t.width), width = (double)t.width,
+                 rest = (double)run->f->layout.length - table,
+                 rows = (cost_table_touched(&t, batch) +
+                         cost_table_touched(&t, batch * net.ranks)) /
+                        2;
+
+    return (dense_bits * rest +
+            (votes_on_rows ? rows * (8 * ceil(width / 4) + 32) : dense_bits * table)) /
+           (rest + (sums_rows ? rows * (width + 1) : table));
 }
 
 cost_sizes run_cost_sizes(const tally_run *run, size_t powersgd_rank)

@@ -98,9 +98,11 @@ static void expect_one_vote_per_host(const char *spec, int ranks, int width,
 Test(voter, a_host_votes_as_one_rank_with_its_sum)
 {
     static const char *const specs[] = {
-        "vote:levels=2", "vote:levels=2,zero=minus,form=all,tie=previous",
+        "vote:levels=2",
+        "vote:levels=2,zero=minus,form=all,tie=previous",
         "vote:levels=2,zero=skip,tie=zero,form=sharded",
-        "vote:levels=2,zero=skip,form=all", "vote:levels=2,form=server",
+        "vote:levels=2,zero=skip,form=all",
+        "vote:levels=2,form=server",
         "vote:levels=2,zero=skip,tie=zero,form=server"};
 
     for (size_t k = 0; k < sizeof specs / sizeof *specs; k++) {

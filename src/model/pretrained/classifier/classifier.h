@@ -30,7 +30,7 @@ enum { TALLY_HEAD_AUTO, TALLY_HEAD_NEW, TALLY_HEAD_KEEP };
             REAL, tally_classifier, dropout, NULL, "[0, 1)",                            \
             "dropout probability in the blocks and the head; default: those of config.json")
 
-/* Embeddings of absent tokens have a gradient of 0, on which a vote must abstain. */
+/* Embeddings of absent tokens have a gradient of 0, on which a vote without error feedback must abstain. */
 #define TALLY_CLASSIFIER_DECLARATION(sign_rate)                                                                         \
     "provides pretrained pretrained_classifier\n"                                                                       \
     "if init=weights provides pretrained_weights\n"                                                                     \

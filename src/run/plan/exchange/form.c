@@ -97,6 +97,22 @@ static double vote_size(const plan_job *j)
                : MOMENTUM_VOTE_SIZE;
 }
 
+/* The models' own keys abstain on zeros, which takes a second bit.  With error feedback, every other
+ * step inverts the random signs, so a weight without a gradient does not drift. */
+static void choose_one_bit(plan_job *j)
+{
+    static const char reason[] = "one bit per weight, and random signs cancel";
+
+    if (!j->settings->mode.derives_anew || plan_is_given(j->settings, "rule") ||
+        !plan_has(j, "pretrained_weights"))
+        return;
+    set_key(j, "exchange.zero", "coin", reason);
+    set_key(j, "exchange.tie", "coin", reason);
+    if (plan_has(j, "text_encoder") &&
+        !has_any(j, "adapter model.backbone penalty estimator"))
+        set_key(j, "exchange.table", "rows", "a batch uses few token embeddings");
+}
+
 void plan_choose_vote(plan_job *j)
 {
     char size[16];
@@ -108,6 +124,7 @@ void plan_choose_vote(plan_job *j)
     j->status = tally_derived_apply(
         j->settings, (derived_value){"exchange.feedback", size,
                                      "error feedback keeps what few voters have seen"});
+    choose_one_bit(j);
 }
 
 /* ---- levels ---- */
@@ -133,8 +150,8 @@ static bool suits_two_levels(const plan_job *j)
     if (plan_promises_equal_bits(j)) return false;
     if (is_plain_vote(j))
         return !names_method(j) ||
-               !(optimizer_takes_bits(j) || (plan_has(j, "exchange.form") &&
-                                             !j->settings->request.has_full_plan));
+               !(optimizer_takes_bits(j) ||
+                 (plan_has(j, "exchange.form") && !j->settings->request.has_full_plan));
     return plan_has(j, "synchronous") && plan_has(j, "optional_levels") &&
            has_any(j, "encoded_messages zero groups") && !needs_each_rank(j) &&
            !plan_has(j, "optional_feedback");
