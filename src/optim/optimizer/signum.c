@@ -22,6 +22,7 @@
 #include "optim/optimizer/signum.h"
 
 #include "kernels/vector/sign_bits.h"
+#include "optim/optimizer/embedding_rate.h"
 #include "optim/optimizer/output_rate.h"
 #include "optim/optimizer/rule.h"
 #include "optim/optimizer/signs.h"
@@ -37,9 +38,7 @@ static const tally_option options[] = {
                  "default: beta"),
     TALLY_OPTION(REAL, signum, decay, "0", "[0, inf)",
                  "decoupled weight decay, after the vote"),
-    TALLY_OPTION(
-        REAL, signum, embedding_ratio, NULL, "(0, inf)",
-        "step size of tensors with embed in their name, as a multiple of --lr; default: 1"),
+    TALLY_EMBEDDING_RATE_OPTION(signum),
     TALLY_OUTPUT_RATE_OPTIONS(signum),
     TALLY_END};
 
@@ -155,16 +154,10 @@ static tally_status move(tally_rule *r, const tally_step *t, tally_span s,
 {
     const signum *o = r->options;
 
-    for (tally_span part; s.count > 0; s.first += part.count, s.count -= part.count) {
-        double rate = t->rate;
+    for (tally_span part; s.count > 0;) {
+        const double rate = t->rate * tally_embedding_rate_next(
+                                          r->layout, o->embedding_ratio, &s, &part);
 
-        part = s;
-        if (o->embedding_ratio > 0) {
-            const tally_tensor *x = tally_layout_tensor(r->layout, s.first);
-
-            part.count = tally_min(s.count, x->span.first + x->span.count - s.first);
-            if (strstr(x->name, "embed")) rate *= o->embedding_ratio;
-        }
         tally_signs_apply(tally_stretches_of(r->layout, part, 0, t->rate * o->decay),
                           rate, &agreed, w);
     }

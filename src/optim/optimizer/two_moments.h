@@ -7,9 +7,10 @@
 
 typedef struct tally_two_moments {
     double beta1, beta2, epsilon;
-    double l2;           /* coupled: added to the gradient */
-    double decay;        /* decoupled weight decay */
-    double output_ratio; /* of adamw: see output_rate.h */
+    double l2;    /* coupled: added to the gradient */
+    double decay; /* decoupled weight decay */
+    double embedding_ratio,
+        output_ratio; /* of adamw: see embedding_rate.h and output_rate.h */
     char *output;
 } tally_two_moments;
 
