@@ -35,7 +35,7 @@ enum { TALLY_HEAD_AUTO, TALLY_HEAD_NEW, TALLY_HEAD_KEEP };
     "provides pretrained pretrained_classifier\n"                                                                       \
     "if init=weights provides pretrained_weights\n"                                                                     \
     "rule=adamw schedule=cosine warmup=500 clip=norm:max=1 epochs=3 vote.zero=skip vote.tie=zero\n"                     \
-    "if backbone=frozen implies rate=0.002 sgd.rate=0.05 momentum.rate=0.005 nesterov.rate=0.005\n"                     \
+    "if backbone=frozen implies rate=0.002 sgd.rate=0.05 momentum.rate=0.005 nesterov.rate=0.005 signum.rate=0.0003\n"  \
     "if init=weights implies rate=5e-5 sgd.rate=0.005 momentum.rate=0.0005 nesterov.rate=0.0005 signum.rate=" sign_rate \
     "\n"                                                                                                                \
     "if backbone=frozen rejects adapter: an adapter changes the backbone\n"
