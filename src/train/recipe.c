@@ -68,3 +68,42 @@ void recipe_set_momentum(recipe *r, double momentum, const char *reason)
     recipe_set(r, "rule.beta", momentum, "%s", reason);
     recipe_set(r, "rule.beta1", momentum, "%s", reason);
 }
+
+void recipe_set_embedding_ratio(recipe *r, double ratio)
+{
+    if (r->has(r, "optional_embedding_rate"))
+        recipe_set(
+            r, "rule.embedding_ratio", ratio,
+            "the embeddings of a new transformer must outpace its hidden layers");
+}
+
+void recipe_scale_layers(recipe *r, double hidden, double embeddings, const char *cause)
+{
+    if (r->has(r, "optional_embedding_rate")) recipe_scale_rate(r, hidden, cause);
+    recipe_set_embedding_ratio(r, embeddings / hidden);
+}
+
+/* ---- the corrections of a method ---- */
+
+static bool averages_fresh_gradients(const recipe *r)
+{
+    return r->has(r, "synchronous") || r->has(r, "gathered_pushes");
+}
+
+batch_correction recipe_correct_batch(const recipe *r)
+{
+    if (r->has(r, "mix")) return local_correct_batch(r);
+    return averages_fresh_gradients(r) ? compression_correct_batch(r)
+                                       : server_correct_batch(r);
+}
+
+void recipe_correct(recipe *r)
+{
+    compression_choose_block(r);
+    if (r->has(r, "mix"))
+        local_correct_optimizer(r);
+    else if (averages_fresh_gradients(r))
+        compression_correct_optimizer(r);
+    else
+        server_correct_optimizer(r);
+}

@@ -1,6 +1,7 @@
-/* recipe.h — how a method of distributed training changes the recipe of one rank.
+/* recipe.h — how a method of distributed training changes the recipe of all-reduce.
  *
- * Each method has its rules in a recipe.c beside its cost.  run/plan calls them.
+ * run/plan derives the recipe of all-reduce for every method that uses gradients.  A method has only its
+ * corrections, in a recipe.c beside its cost, and each correction has the reason that a dry run prints.
  * All functions are local. */
 
 #ifndef TALLY_TRAIN_RECIPE_H
@@ -27,6 +28,9 @@ struct recipe {
     void (*choose)(recipe *r, const char *name, const char *value, const char *reason);
 
     double workers, hosts, weights;
+    bool learns_attention; /* the model is a transformer with random weights */
+    /* The run derives its options again when it resumes, so it keeps the rules of release 1.0. */
+    bool is_frozen;
     double steps, batch; /* of the run, and of one worker */
     double rate;         /* as derived so far, even if another is given */
     char rate_reason[RECIPE_REASON_MAX];
@@ -46,7 +50,30 @@ void recipe_scale_rate(recipe *r, double factor, const char *cause);
 /* Sets the momentum of Adam or Signum, or both of Muon's. */
 void recipe_set_momentum(recipe *r, double momentum, const char *reason);
 
+/* For a new transformer; no effect unless the optimizer has a learning rate for embeddings.  The second
+ * scales the rates of the hidden layers and of the embeddings. */
+void recipe_set_embedding_ratio(recipe *r, double ratio);
+void recipe_scale_layers(recipe *r, double hidden, double embeddings,
+                         const char *cause);
+
 double recipe_clamp(double x, double min, double max);
+
+/* The global batch size that a method tolerates, as a share of all-reduce's. */
+typedef struct batch_correction {
+    double share;       /* 0: each update has the batch of one worker */
+    const char *reason; /* NULL: the method has no correction */
+} batch_correction;
+
+batch_correction recipe_correct_batch(const recipe *r);
+
+/* Corrects all-reduce's learning rate and optimizer, and the keys of a compressor. */
+void recipe_correct(recipe *r);
+
+/* ---- synchronous/compression_recipe.c ---- */
+
+batch_correction compression_correct_batch(const recipe *r);
+void compression_correct_optimizer(recipe *r);
+void compression_choose_block(recipe *r);
 
 /* ---- synchronous/recipe.c ---- */
 
@@ -66,9 +93,13 @@ void synchronous_choose_buckets(recipe *r);
 /* ---- server/recipe.c ---- */
 
 void server_choose_consistency(recipe *r);
-void server_adapt_optimizer(recipe *r);
+batch_correction server_correct_batch(const recipe *r);
+void server_correct_optimizer(recipe *r);
 
-/* ---- local/recipe.c: for DiLoCo and SparseLoCo ---- */
+/* ---- local/recipe.c: for local steps and gossip ---- */
+
+batch_correction local_correct_batch(const recipe *r);
+void local_correct_optimizer(recipe *r);
 
 void rounds_choose_last(recipe *r);
 

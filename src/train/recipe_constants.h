@@ -232,6 +232,18 @@ static const double FEEDBACK_EMBEDDING_RATIO = 3;
 /* Muon and fine-tuning have rates of their own for signs, which error feedback raises by this factor. */
 static const double FEEDBACK_RATE_FACTOR = 1.5;
 
+/* ---- compressors ---- */
+
+/* Up to this density a compressor gets a share of the critical batch size. */
+static const double SPARSE_DENSITY = 0.1, SPARSE_BATCH_SHARE = 0.5;
+/* A scale for so many signs adds a quarter to their bytes. */
+static const double SIGNS_PER_SCALE = 128;
+/* Error feedback delays a gradient as momentum does, so the optimizer keeps little of its own. */
+static const double FEEDBACK_MOMENTUM = 0.2;
+/* As under the vote, a new transformer stays at the unigram loss unless its embeddings outpace its
+ * hidden layers.  These are shares of all-reduce's learning rate. */
+static const double COMPRESSED_HIDDEN_SHARE = 0.5, EMBEDDING_SHARE = 1.5;
+
 /* ---- gradient buckets ---- */
 
 /* All buckets but the last overlap the backward pass, and each message costs CPU time. */
@@ -240,6 +252,8 @@ static const double MODEL_BUCKETS = 8, MIN_BUCKET_KIB = 64,
 
 /* ---- the parameter server ---- */
 
+/* However low staleness makes the rate, the embeddings get at most this multiple. */
+static const double MAX_EMBEDDING_RATIO = 6;
 /* Staleness lowers the stable rate, which falls with this power of the updates per step; the square
  * root ends with a higher loss. */
 static const double LOOKAHEAD_EXPONENT = 0.75;
@@ -252,7 +266,12 @@ static const double PREDICTED_MAX_MOMENTUM = 0.8;
 /* A buffered update is a step or two late, and stable at this share of the rate. */
 static const double BUFFERED_RATE_SHARE = 0.4;
 
-/* ---- DiLoCo and SparseLoCo ---- */
+/* ---- local steps and gossip ---- */
+
+/* The learning rates grow with the workers up to so many. */
+static const double MAX_AVERAGED_WORKERS = 16;
+/* The hidden layers of a new transformer drift apart in a round, and get this share of the rate. */
+static const double ROUND_HIDDEN_SHARE = 0.7;
 
 /* A run needs so many rounds, but shorter rounds would save too little traffic. */
 static const double NEEDED_ROUNDS = 30, MIN_ROUND_STEPS = 15;

@@ -137,7 +137,7 @@ static double distortion(const tally_codec *k, size_t count)
     const chunk_topk *o = k->options;
 
     (void)count;
-    return o->values == FLOATS ? 1 - o->k + 1e-6 : 1;
+    return o->values != FLOATS ? 1 : (o->chunk > 1 ? 1 - o->k : 0) + 1e-6;
 }
 
 /* ---- selection ---- */

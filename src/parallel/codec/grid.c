@@ -252,7 +252,8 @@ const tally_codec_ops tally_codec_grid = {
               .brief =
                   "quantization to the nearest fixed level, 1 to 16 bits per value", .paper = "Wang et al. 2021 (pdADMM-G-Q), arXiv:2105.09837",
               .options = options,
-              .options_size = sizeof(codec_grid)},
+              .options_size = sizeof(codec_grid),
+              .brings = "if !bits=12|13|14|15|16 provides high_distortion"},
     .bytes = "ceil(n ceil(log2 levels) / 8)",
     .biased = true,
     .open = open,

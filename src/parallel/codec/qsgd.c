@@ -75,7 +75,7 @@ static double distortion(const tally_codec *k, size_t count)
     double n = (double)(count < bucket_of(k) ? count : bucket_of(k));
     double s = (double)o->levels;
 
-    return fmin(n / (s * s), sqrt(n) / s) + 1e-6;
+    return (n > 1 ? fmin(n / (s * s), sqrt(n) / s) : 0) + 1e-6;
 }
 
 static float euclidean_norm(const tally_real *v, size_t n)

@@ -61,7 +61,8 @@ static double distortion(const tally_codec *k, size_t count)
 {
     size_t n = count < block_of(k) ? count : block_of(k);
 
-    if (k->biased) return (double)INFINITY;
+    if (k->biased && ((const codec_ternary *)k->options)->clip < sqrt((double)n))
+        return (double)INFINITY; /* no value exceeds sqrt(n) standard deviations */
     return (sqrt((double)n) - 1) / 2 + 1e-6;
 }
 

@@ -83,8 +83,9 @@ static size_t bound(const tally_codec *k, size_t count)
 
 static double distortion(const tally_codec *k, size_t count)
 {
-    (void)k, (void)count;
-    return 1 + 1e-6;
+    const codec_threshold *o = k->options;
+
+    return (o->threshold > 0 || most_of(k, count) < count ? 1 : 0) + 1e-6;
 }
 
 /* The greatest number that is at most t: as good as t to compare values with. */

@@ -344,11 +344,14 @@ static int next_fewer(int hosts)
 }
 
 /* Whether a server's uncompressed messages take less time than a step of the fastest rank, which the
- * load of other hosts does not change.  plan: the default one on all hosts. */
+ * load of other hosts does not change.  For a transformer it is those in 4 bits, which cost it less quality
+ * than local steps.  plan: the default one on all hosts. */
 static bool has_fast_link(const auto_conditions *c, const auto_plan *plan)
 {
     const tally_link_cost link = tally_network_slowest(&c->job.network);
-    const double bytes = (double)(c->job.sizes.weights * sizeof(tally_real));
+    const bool is_transformer = c->facts && c->facts->model.is_transformer;
+    const double bytes =
+        (double)c->job.sizes.weights * (is_transformer ? 0.5 : sizeof(tally_real));
     const double mean = auto_relative_time(c, plan);
     double fastest = mean;
 

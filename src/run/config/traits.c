@@ -14,14 +14,15 @@
 
 #include "base/declaration.h"
 #include "base/option.h"
-#include "base/status.h"
 #include "optim/clip/clip.h"
+#include "parallel/codec/summary.h"
 #include "run/config/config.h"
 #include "train/server/store/store.h"
 #include "train/server/worker/local.h"
 #include "train/task/games/game.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -65,6 +66,8 @@ static void of_trainer(parts *p, const void *member)
         "rejects guard: under tally launch --survive this trainer continues without "
         "lost ranks\n"
         "if !tolerates_momentum !given:rate !given:rule implies rule=sgd");
+    add(p, !tally_family_has_built_in(&tally_trainer_family, t->about.name),
+        "provides sgd_defaults");
     add(p, t->objective != NULL, "rejects augment");
     add(p, steps && !t->objective, "reads adapter freeze task class_weights");
 }
@@ -80,6 +83,8 @@ static void of_consistency(parts *p, const void *member)
         "rejects balance: a step waits for equal batches; use --trainer lockstep\n"
         "rejects trainer.damp trainer.compensate: no gradient is stale");
     add(p, c->arrive == tally_store_apply && !c->local, "provides update_per_push");
+    add(p, !tally_family_has_built_in(&tally_consistency_family, c->about.name),
+        "provides sgd_defaults");
     add(p, averages,
         "rejects trainer.damp trainer.compensate: no gradient reaches a server\n"
         "rejects codec: workers send weights, not gradients");
@@ -108,6 +113,8 @@ static void of_mix(parts *p, const void *member)
     const tally_mix_ops *mix = member;
 
     add(p, mix->apart, "provides local_steps\nrejects batch_schedule");
+    add(p, !tally_family_has_built_in(&tally_mix_family, mix->about.name),
+        "provides sgd_defaults");
     add(p, mix->rounds != NULL, "reads outer");
     add(p, mix->owners != NULL,
         "rejects balance batch_shares: each client trains on batches of its own");
@@ -165,30 +172,26 @@ static void of_exchange(parts *p, const void *member)
         "if several_ranks needs shared_estimate: each rank would keep its own gradient");
 }
 
-/* A registered compressor gets the recipe of the built-in ones with its error and size.  The limits are
- * about the error of QSGD with 7 levels, and that of a truncated bfloat16.  The run reports a failure. */
+/* The recipe follows a compressor's error, so a registered one gets that of the built-in ones with its error
+ * and size.  The limits are about the errors of QSGD with 7 levels in either norm, and of a truncated bfloat16. */
 static void of_distortion(parts *p, const tally_codec_ops *ops)
 {
-    enum { VALUES = 1 << 16 };
-
+    const bool is_built_in =
+        tally_family_has_built_in(&tally_codec_family, ops->about.name);
     char spec[TALLY_SPEC_MOST];
-    tally_codec k = {0};
-    tally_error earlier;
 
-    tally_error_save(&earlier);
-    if (!tally_spec_print(&ops->about, p->keys, spec, sizeof spec) &&
-        !tally_codec_open(&k, spec, 1, 0, 0) &&
-        !tally_provides(&ops->about, NULL, "per_tensor_messages")) {
-        const double distortion = ops->distortion(&k, VALUES);
+    if (tally_spec_print(&ops->about, p->keys, spec, sizeof spec)) return;
+    const codec_summary c = codec_summarize(spec);
+    const bool is_low = tally_provides(&ops->about, p->keys, "low_distortion") ||
+                        (!is_built_in && c.distortion <= 0x1p-5);
 
-        add(p, distortion <= 0x1p-5, "provides low_distortion");
-        add(p,
-            distortion <= 0x1p-14 && !ops->summable &&
-                tally_codec_bound(&k, VALUES) / VALUES <= 2,
-            "provides half_precision");
-    }
-    tally_codec_close(&k);
-    tally_error_restore(&earlier);
+    add(p, is_low, "provides low_distortion");
+    add(p, !is_built_in && c.distortion <= 0x1p-14 && !ops->summable && c.bytes <= 2,
+        "provides half_precision");
+    add(p, !c.is_biased && isfinite(c.distortion) && c.distortion > 4,
+        "provides high_distortion");
+    add(p, !is_low && !c.is_lossless, "provides coarse_messages");
+    add(p, !is_low && !c.is_lossless && c.is_biased, "provides biased_messages");
 }
 
 static void of_codec(parts *p, const void *member)
@@ -203,9 +206,7 @@ static void of_codec(parts *p, const void *member)
         tally_provides(&ops->about, NULL, "per_tensor_messages") ||
             tally_provides(&ops->about, NULL, "per_sender_messages"),
         "rejects sharded_table: the compressor needs the whole table in each message");
-    if (!tally_family_has_built_in(&tally_codec_family, ops->about.name) &&
-        (p->keys || !ops->about.options))
-        of_distortion(p, ops);
+    if (p->keys || !ops->about.options) of_distortion(p, ops);
 }
 
 static void of_aggregate(parts *p, const void *member)

@@ -98,7 +98,7 @@ tally_status dist_resolve_options(tally_dist_optimizer *o)
     TALLY_TRY(apply_recipe(o, server_choose_consistency));
     if (plan_has(&j, "momentum_sgd") && plan_has(&j, "predicted_weights"))
         return adapt_momentum(o, &j.recipe);
-    return apply_recipe(o, server_adapt_optimizer);
+    return apply_recipe(o, server_correct_optimizer);
 }
 
 void dist_warn_of_options(const tally_dist_optimizer *o)

@@ -49,19 +49,42 @@ static bool is_too_short_for_compressor(const tally_run *run)
 
     if (!j.settings->mode.derives) return false;
     if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
-    return !has(run, "mix") && density > 0 && density < 1 &&
+    if (has(run, "mix"))
+        return has(run, "sgd_defaults") && run->steps < SHORT_RUN_STEPS;
+    return density > 0 && density < 1 &&
            density * (double)run->steps < MIN_SENDS_PER_WEIGHT * (is_slow ? 2 : 1);
 }
 
 static void check_compressor(const tally_run *run)
 {
-    if (!has(run, "codec") || has(run, "low_distortion")) return;
+    if (has(run, "momentum_correction") && has(run, "momentum_sgd"))
+        warn(run, "DGC and the optimizer both apply momentum", "use --optimizer sgd");
+    if (!has(run, "coarse_messages")) return;
     if (has(run, "worker_steps"))
         warn(run, "sparse or coarse replies cannot keep up with a server's local steps",
              "use --compression qsgd:norm=inf,levels=7, or --strategy sparseloco");
     else if (is_too_short_for_compressor(run))
         warn(run, "this compressor needs more steps to make up for its error",
-             "compress less, train longer, or use --strategy powersgd");
+             "train longer, or use --strategy powersgd");
+}
+
+/* On 16 workers, rounds cost an MLP 10 to 15 % in loss after 500 steps, and on 4 workers 2 to 4 %. */
+static void check_local_steps(const tally_run *run)
+{
+    const settings *s = run->config;
+
+    if (!s->mode.derives || has(run, "pretrained_weights") ||
+        run->steps >= SHORT_RUN_STEPS)
+        return;
+    if (has(run, "worker_steps") && has(run, "sgd_defaults"))
+        warn(run, "this consistency model needs a longer run",
+             "use --consistency lookahead");
+    else if (has(run, "averaged_rounds") && run->workers > MAX_LOCAL_WORKERS)
+        warn(run, "rounds of local steps need a longer run on this many workers",
+             "use at most 4 ranks, or --strategy powersgd");
+    else if (has(run, "local_steps") && run->workers > 2 * MAX_LOCAL_WORKERS)
+        warn(run, "the workers' own batches are too small in a run this short",
+             "use at most 16 ranks, or --strategy powersgd");
 }
 
 static void check_recipe(const tally_run *run)
@@ -83,9 +106,9 @@ static void check_aggregate(const tally_run *run)
              "use --optimizer signum, or --aggregate centered_clip");
 }
 
-/* A new language model starts slowly on a server, and catches up later.  With 16 workers and AdamW, the
- * loss of a small GPT was 9 % above one host's after 460 steps, and 0.5 % after 1,080.  Other rates
- * and moments do not close that gap, but Muon does. */
+/* A new language model starts slowly on a server, and catches up later.  With 16 workers and one learning
+ * rate for all layers, the loss of a small GPT was 9 % above one host's after 460 steps, and 0.5 % after
+ * 1,080.  A higher rate for the embeddings closes that gap, and so does Muon. */
 static void check_language_model(const tally_run *run)
 {
     enum { CATCH_UP_STEPS = 750 };
@@ -99,12 +122,13 @@ static void check_language_model(const tally_run *run)
     if (!j.settings->mode.derives || !has(run, "tokens") ||
         has(run, "pretrained_weights"))
         return;
-    if (has(run, "averaged_rounds") && has_many_workers && run->steps < SHORT_RUN_STEPS)
-        warn(run, "a language model needs more local steps on this many workers",
-             "use fewer ranks, train longer, or use --strategy vote");
-    else if (ends_early && has(run, "predicted_weights") && has_many_workers)
+    if (has(run, "update_per_push") && has(run, "coarse_messages"))
+        warn(run, "gradients that are stale and coarse slow a new language model down",
+             "use --compression qsgd:norm=inf");
+    else if (ends_early && has(run, "predicted_weights") && has_many_workers &&
+             !has(run, "rule.embedding_ratio"))
         warn(run, "stale gradients slow a new language model down in a run this short",
-             "train for 1000 steps or more, or use --optimizer muon with one server");
+             "train for 1000 steps or more, or use --optimizer adamw");
     else if (ends_early && has(run, "predicted_rounds") && run->workers > 1)
         warn(run, "local steps slow a new language model down in a run this short",
              "use --consistency lookahead, which communicates in every step");
@@ -186,7 +210,7 @@ static void check_shards(const tally_run *run)
         warn(run,
              "a server weights local steps by speed and not by the size of a shard",
              "use --strategy diloco");
-    else if (is_skewed && has(run, "codec") && !has(run, "low_distortion"))
+    else if (is_skewed && has(run, "coarse_messages"))
         warn(run, "compression errors are large on shards with different classes",
              "use --compression bf16, or --strategy powersgd");
     if (has(run, "server_ranks") && !has(run, "gathered_pushes") &&
@@ -248,9 +272,9 @@ static void check_bytes(const tally_run *run)
     const tally_exchange *x = &run->exchange;
     const tally_comm *c = x->comm;
     const bool is_virtual = has(run, "ranks") || has(run, "virtual_ranks");
-    const bool needs_each_rank =
-        has(run, "aggregate") || has(run, "attack") || has(run, "exchange.bucket") ||
-        has(run, "per_tensor_messages") || has(run, "per_sender_messages");
+    const bool needs_each_rank = has(run, "aggregate") || has(run, "exchange.bucket") ||
+                                 has(run, "per_tensor_messages") ||
+                                 has(run, "per_sender_messages");
 
     if (!x->ops || !two_level_applies(c->size, c->nodes) || needs_each_rank ||
         (has(run, "exchange.levels") && !is_virtual))
@@ -297,6 +321,7 @@ void run_warn_of_method_limits(const tally_run *run)
     check_grid(run);
     if (run->comm->size < 2) return;
     check_compressor(run);
+    check_local_steps(run);
     check_recipe(run);
     check_aggregate(run);
     check_language_model(run);

@@ -221,6 +221,12 @@ static double min_voter_batch(const sizes *z, double critical)
              max_local_batch(j)));
 }
 
+/* A new transformer loses more by a batch above the critical size than a rank does by a small one. */
+static bool has_strict_limit(const plan_job *j)
+{
+    return j->recipe.learns_attention && !j->recipe.is_frozen;
+}
+
 static void set_large_batch(sizes *z)
 {
     const plan_job *j = z->job;
@@ -230,7 +236,8 @@ static void set_large_batch(sizes *z)
     const double samples = saving * count_samples(z);
     const double critical = scaling_critical_batch(j, samples);
     const double limit = z->epochs.is_open ? scaling_max_batch(j, samples) : critical;
-    const double max = fmax(limit, SAFE_GROWTH * plan_default_batch(j));
+    const double max =
+        has_strict_limit(j) ? limit : fmax(limit, SAFE_GROWTH * plan_default_batch(j));
     const double batches = count_batches(z),
                  small = MIN_BATCH_SHARE * plan_default_batch(j);
     const double min = j->facts->model.needs_batches
@@ -254,7 +261,8 @@ static void set_large_batch(sizes *z)
     const double useful =
         fmax(MAX_USEFUL_GROWTH * critical, SAFE_GROWTH * plan_default_batch(j));
 
-    if (z->workers * small > useful && (z->batch.is_open || global_batch(z) > useful))
+    if (z->workers * small > useful &&
+        ((z->batch.is_open && !has_strict_limit(j)) || global_batch(z) > useful))
         z->warnings.useful_workers = (uint64_t)(useful / small);
 }
 
@@ -359,15 +367,19 @@ static double needed_steps(const sizes *z)
 
 static void derive(sizes *z)
 {
+    const char *correction = recipe_correct_batch(&z->job->recipe).reason;
+
     set_epochs(z, plan_base_batch(z->job));
     if (scaling_applies(z->job) && !(z->given_steps > 0)) {
         set_large_batch(z);
         scale_epochs(z);
-        return;
+    } else {
+        set_batch(z);
+        limit_batch(z, needed_steps(z));
+        add_epochs(z);
     }
-    set_batch(z);
-    limit_batch(z, needed_steps(z));
-    add_epochs(z);
+    if (correction && can_resize_batch(z) && z->workers > 1)
+        set(&z->batch, z->batch.value, "%s", correction);
 }
 
 /* Libraries and hand-tuned commands depend on the fixed defaults staying as they are. */

@@ -36,35 +36,31 @@ static bool trains_model_on_data(const tally_selection *s)
 /* These options define the update or its learning rate themselves. */
 static bool changes_update(const tally_selection *s)
 {
-    static const char *const specific[] = {
-        "estimator",           "prox",         "batch_schedule",    "rate_scaling",
-        "momentum_correction", "trainer.damp", "trainer.compensate"};
+    static const char *const specific[] = {"estimator",      "prox",
+                                           "batch_schedule", "rate_scaling",
+                                           "trainer.damp",   "trainer.compensate"};
 
     for (size_t i = 0; i < sizeof specific / sizeof *specific; i++)
         if (tally_selection_has(s, specific[i])) return true;
     return false;
 }
 
-static bool suits_adaptive_optimizer(const tally_selection *s)
+/* Whether the fixed defaults adapt to the job, as those of all-reduce do. */
+static bool is_standard_method(const tally_selection *s)
 {
-    if (changes_update(s)) return false;
-    if (tally_selection_has(s, "mix")) return tally_selection_has(s, "averaged_rounds");
-    return tally_selection_has(s, "synchronous") ||
-           tally_selection_has(s, "sharded_table") ||
-           tally_selection_has(s, "gathered_pushes") ||
-           tally_selection_has(s, "buffered_pushes") ||
-           tally_selection_has(s, "predicted_weights") ||
-           tally_selection_has(s, "asynchronous_rounds") ||
-           tally_selection_has(s, "update_per_push");
+    return !changes_update(s) && !tally_selection_has(s, "sgd_defaults") &&
+           !tally_selection_has(s, "momentum_correction");
 }
 
-/* The plain SGD of a parameter server stands for the default optimizer without its momentum. */
-static bool is_general_default(const tally_selection *s, const tally_choice *optimizer)
+/* The plain SGD of a parameter server or a compressor stands for the default optimizer without its
+ * momentum. */
+static bool is_general_default(const plan_job *j, const tally_choice *optimizer)
 {
     if (optimizer->strategy)
         return tally_provides(optimizer->member, NULL, "plain_sgd");
     return !optimizer->implied_by || optimizer->is_fallback ||
-           optimizer->implied_by == tally_selection_option(s, "trainer");
+           optimizer->implied_by == plan_choice(j, "trainer") ||
+           (optimizer->implied_by == plan_choice(j, "codec") && !j->recipe.is_frozen);
 }
 
 /* Whether the option has a whole spec, as a run prints and stores it. */
@@ -92,18 +88,20 @@ static bool model_says_sync(const plan_job *j)
 
 bool plan_compressor_needs_sgd(const plan_job *j)
 {
-    return plan_has(j, "synchronous") && !plan_has(j, "mix") &&
+    return j->recipe.is_frozen && plan_has(j, "synchronous") && !plan_has(j, "mix") &&
            tally_implied_default(plan_choice(j, "codec")->member, "rule").at;
 }
 
-/* A method that does not suit AdamW keeps its SGD.  An optimizer that has rules keeps them under every method. */
+/* Every method starts from the recipe of all-reduce, except in a frozen recipe. */
 static bool method_has_rules(const plan_job *j)
 {
     const tally_selection *s = &j->settings->selection;
 
+    if (changes_update(s)) return false;
+    if (!j->recipe.is_frozen) return true;
     return plan_derives_rate(j)
-               ? !changes_update(s)
-               : suits_adaptive_optimizer(s) && !plan_compressor_needs_sgd(j);
+               ? !plan_has(j, "momentum_correction")
+               : is_standard_method(s) && !plan_compressor_needs_sgd(j);
 }
 
 /* Why --recipe auto keeps the fixed defaults, or NULL.  has_rules: the optimizer has rules. */
@@ -114,6 +112,8 @@ static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for
                gives_rate = plan_is_given(s, "rate");
 
     if (names_optimizer && gives_rate) return "both --optimizer and --lr are given";
+    if (plan_has(j, "assumes_sgd") && !names_optimizer)
+        return "this method is designed for plain SGD";
     if (!method_has_rules(j)) return "the recipe has no rules for this method";
     if (!has_rules) return "the recipe has no rules for this optimizer";
     if (!s->request.has_full_plan && (names_optimizer || gives_rate))
@@ -132,9 +132,9 @@ static void choose_for_optimizer(plan_job *j, bool rate_is_for_sgd)
     const tally_choice *optimizer = plan_choice(j, "rule"),
                        *model = plan_choice(j, "model"), *rate = plan_choice(j, "rate");
     const bool is_named = plan_is_given(s, "rule");
-    const bool is_general = !is_named && is_general_default(&s->selection, optimizer);
+    const bool is_general = !is_named && is_general_default(j, optimizer);
     const bool is_replaceable = is_general && keys_suit(s, "rule", adamw);
-    const bool is_standard = suits_adaptive_optimizer(&s->selection);
+    const bool is_standard = is_standard_method(&s->selection);
     const bool has_rules = is_general ? is_replaceable : plan_derives_rate(j);
     const bool is_auto = s->resolved->recipe == RECIPE_AUTO;
 

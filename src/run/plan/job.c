@@ -201,11 +201,19 @@ plan_job plan_job_of(const tally_run *run, const plan_facts *facts)
     plan_job j = {
         .settings = run->config, .facts = facts, .kind = kind_of(run->config)};
 
-    j.recipe = (recipe){has, get, given, is_open, choose, .rate = run->options->rate};
+    j.recipe = (recipe){has,
+                        get,
+                        given,
+                        is_open,
+                        choose,
+                        .rate = run->options->rate,
+                        .is_frozen = !j.settings->request.has_full_plan};
     if (!facts) return j;
     j.recipe.workers = count_workers(&j);
     j.recipe.hosts = facts->hosts;
     j.recipe.weights = facts->model.weights;
+    j.recipe.learns_attention =
+        facts->model.is_transformer && !plan_has(&j, "pretrained_weights");
     return j;
 }
 

@@ -24,7 +24,7 @@ typedef struct plan_job {
     const plan_facts *facts;
     recipe_kind kind;
     bool keeps_steps;        /* the given learning rate is too low for a large batch */
-    double synchronous_rate; /* the derived rate, before stale gradients lower it */
+    double synchronous_rate; /* the derived rate, before the method corrects it */
     tally_status status;     /* of the first value that could not be set */
 } plan_job;
 
@@ -68,7 +68,7 @@ double plan_base_batch(const plan_job *j);
 /* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
 tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 
-/* components.c: whether gradients go through a compressor whose default optimizer is plain SGD. */
+/* components.c: whether a frozen recipe has a compressor whose default optimizer is plain SGD. */
 bool plan_compressor_needs_sgd(const plan_job *j);
 
 /* For a job with facts, whose trainer is pdADMM. */

@@ -143,9 +143,9 @@ static tally_status choose_with(tally_run *plan, const plan_facts *facts,
     return choose_numbers(j);
 }
 
-/* A higher rate is meant for SGD.  By choosing fewer hosts or local steps, --strategy async may
- * derive as much as the synchronous rate, and print it.  That choice follows timings, which must
- * not decide the optimizer. */
+/* A higher rate is meant for SGD.  The corrections of a synchronous method do not move that
+ * limit.  By choosing fewer hosts or local steps, --strategy async may derive as much as the synchronous
+ * rate, and print it.  That choice follows timings, which must not decide the optimizer. */
 static double max_adaptive_rate(const plan_job *j)
 {
     const double rounding = 1.05; /* to the two digits that are printed */
@@ -153,6 +153,8 @@ static double max_adaptive_rate(const plan_job *j)
         plan_fits_server(j->settings) && j->facts->hosts > 1 &&
         (plan_has(j, "predicted_weights") || plan_has(j, "predicted_rounds"));
 
+    if (plan_has(j, "synchronous") && !j->recipe.is_frozen)
+        return fmax(2 * j->synchronous_rate, rounding * j->recipe.rate);
     return fmax(2 * j->recipe.rate, may_rise ? rounding * j->synchronous_rate : 0);
 }
 

@@ -329,7 +329,7 @@ static void derive_rate(plan_job *j)
         recipe_set_momentum(&j->recipe, 0,
                             "the compressor's error feedback acts as momentum");
     j->synchronous_rate = j->recipe.rate;
-    server_adapt_optimizer(&j->recipe);
+    recipe_correct(&j->recipe);
     if (tunes && j->kind == RECIPE_CLASSIFIER && j->facts->model.gets_new_head)
         set_head_rate(j, base);
 }

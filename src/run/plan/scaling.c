@@ -16,15 +16,9 @@
 
 enum { MAX_SAMPLE_FACTOR = 2 };
 
-/* A server that averages pushes, or predicts the weights, makes about the progress of a synchronous
- * step with the same samples. */
-static bool averages_each_step(const plan_job *j)
+static bool takes_large_batches(const plan_job *j)
 {
-    return (plan_has(j, "synchronous") || plan_has(j, "sharded_table") ||
-            plan_has(j, "gathered_pushes") || plan_has(j, "predicted_weights") ||
-            plan_has(j, "buffered_pushes")) &&
-           !plan_has(j, "mix") &&
-           (!plan_has(j, "codec") || plan_has(j, "low_distortion"));
+    return recipe_correct_batch(&j->recipe).share > 0;
 }
 
 static bool has_muon_rules(const plan_job *j)
@@ -41,13 +35,15 @@ bool plan_derives_rate(const plan_job *j)
 
 bool scaling_applies(const plan_job *j)
 {
-    return j->settings->mode.derives && !j->keeps_steps && averages_each_step(j) &&
+    return j->settings->mode.derives && !j->keeps_steps && takes_large_batches(j) &&
            plan_derives_rate(j) && plan_has(j, "annealing") && j->kind != RECIPE_HEAD;
 }
 
 bool scaling_suits_muon(const plan_job *j)
 {
-    return averages_each_step(j) && !plan_has(j, "signs_only") && has_muon_rules(j);
+    return takes_large_batches(j) && !plan_has(j, "mix") &&
+           !plan_has(j, "coarse_messages") && !plan_has(j, "signs_only") &&
+           has_muon_rules(j);
 }
 
 /* The fewest steps that do the work of so many smaller ones. */
@@ -56,10 +52,7 @@ static double min_steps(const plan_job *j, double steps)
     if (j->kind == RECIPE_LANGUAGE_MODEL && plan_has(j, "pretrained_weights"))
         return fmax(LM_CRITICAL_STEPS * sqrt(steps),
                     fmin(steps / LM_SHORT_GROWTH, NEEDED_STEPS));
-    const bool learns_attention =
-        j->facts->model.is_transformer && !plan_has(j, "pretrained_weights");
-
-    return learns_attention
+    return j->recipe.learns_attention
                ? fmax(TRANSFORMER_CRITICAL_STEPS * sqrt(steps), TRANSFORMER_MIN_STEPS)
                : fmax(CRITICAL_STEPS * sqrt(steps), MIN_RUN_STEPS);
 }
@@ -68,8 +61,9 @@ double scaling_critical_batch(const plan_job *j, double samples)
 {
     const double base = plan_base_batch(j);
 
-    return fmax(base, fmin(samples / min_steps(j, samples / base),
-                           j->facts->rows / MIN_EPOCH_STEPS));
+    return fmax(base, recipe_correct_batch(&j->recipe).share *
+                          fmin(samples / min_steps(j, samples / base),
+                               j->facts->rows / MIN_EPOCH_STEPS));
 }
 
 double scaling_max_batch(const plan_job *j, double samples)

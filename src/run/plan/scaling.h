@@ -6,12 +6,12 @@
 
 #include "run/plan/job.h"
 
-/* Whether these rules hold for the job.  Local steps, sparse updates and uncorrected staleness need
+/* Whether these rules hold for the job.  A method whose updates have the batch of one worker needs
  * many steps instead, and so does a learning rate that cannot follow the batch size. */
 bool scaling_applies(const plan_job *j);
 
 /* Global batch sizes of a job in which one rank takes so many samples: the largest that needs no more
- * of them, and the largest for which more samples make up. */
+ * of them under the job's method, and the largest for which more samples make up. */
 double scaling_critical_batch(const plan_job *j, double samples);
 double scaling_max_batch(const plan_job *j, double samples);
 

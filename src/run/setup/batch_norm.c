@@ -13,6 +13,7 @@
 #include "data/sequences.h"
 #include "model/layer/norm.h"
 #include "model/net.h"
+#include "parallel/codec/summary.h"
 #include "parallel/partition/shards.h"
 #include "run/config/precedence.h"
 #include "train/learner/batch_statistics.h"
@@ -154,7 +155,7 @@ bool run_compresses_gradients(const tally_config *o)
 {
     return tally_spec_provides(&tally_exchange_family, o->exchange,
                                "own_compression") ||
-           !tally_config_is_default("codec", o->codec);
+           !codec_summarize(o->codec).is_lossless;
 }
 
 bool run_shares_batch_statistics(const tally_run *run)

@@ -378,7 +378,7 @@ tally_status hogwild_cost(const void *chosen, const cost_job *job, step_cost *co
 }
 
 static const char declaration[] =
-    "provides shared_weights batches_on_demand\n"
+    "provides shared_weights batches_on_demand sgd_defaults\n"
     "reads prox balance\n"
     "rejects false_gradients: a rank that shares the weights can write any value; use --trainer server\n"
     "rejects codec: ranks share the weights in memory and send nothing\n"

@@ -490,10 +490,11 @@ tally_status mix_cost_federated(const void *chosen, const cost_job *job,
     return mix_rounds_cost(job, schedule, cost);
 }
 
-static const char declaration[] = "rule=sgd\n"
-                                  "provides federated_rounds coupled_state\n"
-                                  "if method=fedprox uses pull\n"
-                                  "if !owned_samples ignores .passes: without --shards";
+static const char declaration[] =
+    "rule=sgd\n"
+    "provides federated_rounds coupled_state sgd_defaults assumes_sgd\n"
+    "if method=fedprox uses pull\n"
+    "if !owned_samples ignores .passes: without --shards";
 
 const tally_mix_ops tally_mix_federated = {
     .about = {.name = "federated",

@@ -230,7 +230,7 @@ tally_status mix_cost_gossip(const void *chosen, const cost_job *job, step_cost 
 }
 
 static const char declaration[] =
-    "provides coupled_state\n"
+    "provides coupled_state sgd_defaults\n"
     "if graph=file uses file\n"
     "if method=choco uses pull\n"
     "if method=clipped uses f tau\n"

@@ -1,15 +1,46 @@
-/* recipe.c — the recipe's rules for the rounds of DiLoCo and SparseLoCo. */
+/* recipe.c — how local steps and gossip correct the recipe of all-reduce. */
 
 #include "train/recipe.h"
 
 #include <math.h>
 
+batch_correction local_correct_batch(const recipe *r)
+{
+    return (batch_correction){r->is_frozen ? 0 : 1};
+}
+
+/* Each worker's Adam divides by the noise of its own small batch, so the mean of their steps is shorter
+ * than all-reduce's step, most of all for a token that few of them see.  Gossip averages after each
+ * step, and tolerates a rate that makes up for this.  Rounds leave it to the outer optimizer. */
+void local_correct_optimizer(recipe *r)
+{
+    const double shortening = sqrt(fmin(r->workers, MAX_AVERAGED_WORKERS));
+    const bool averages_each_step =
+        !r->has(r, "averaged_rounds") && !r->has(r, "federated_rounds");
+
+    if (r->is_frozen || r->workers < 2 || r->has(r, "sign_updates") ||
+        r->has(r, "orthogonal_updates"))
+        return;
+    if (r->get(r, "rule.beta2") <= SHORT_BETA2 &&
+        (!r->learns_attention || (averages_each_step && r->steps < AMPLE_STEPS)))
+        r->choose(
+            r, "rule.beta2", "0.999",
+            "a long second moment, since a worker's batches lack rare classes or tokens");
+    if (r->learns_attention)
+        recipe_scale_layers(r, averages_each_step ? 1 : ROUND_HIDDEN_SHARE, shortening,
+                            "attention with local steps");
+    else if (averages_each_step && !r->has(r, "coarse_messages") &&
+             !r->has(r, "pretrained_weights"))
+        recipe_scale_rate(r, sqrt(shortening), "the mean of the workers' steps");
+}
+
 /* Such a last round takes the plain mean of the ranks' updates. */
 static bool can_end_rounds(const recipe *r)
 {
     return !r->has(r, "aggregate") && !r->has(r, "signs_only") &&
-           !r->has(r, "false_gradients") && !r->has(r, "corrupt_messages") &&
-           !r->has(r, "outer_proposal");
+           !r->has(r, "outer_proposal") &&
+           !(r->is_frozen &&
+             (r->has(r, "false_gradients") || r->has(r, "corrupt_messages")));
 }
 
 void rounds_choose_last(recipe *r)
@@ -36,7 +67,7 @@ void rounds_adapt(recipe *r, double preset)
     if (momentum < r->get(r, "outer.beta"))
         recipe_set(r, "outer.beta", momentum, "less momentum for %.0f rounds", rounds);
     if (fabs(r->get(r, "mix.every") - fmin(every, preset)) > 0) return;
-    if (!r->has(r, "pretrained_weights") && !r->has(r, "groups"))
+    if (r->is_frozen && !r->has(r, "pretrained_weights") && !r->has(r, "groups"))
         recipe_scale_rate(r, fmin(sqrt(r->batch / RECIPE_SMALL_BATCH), 1),
                           "small local batches");
     if (density > r->get(r, "codec.k"))

@@ -10,9 +10,20 @@
 /* Sparse or coarse messages delay a part of each gradient by more than replies can predict. */
 void server_choose_consistency(recipe *r)
 {
-    if (r->has(r, "update_per_push") &&
-        (!r->has(r, "codec") || r->has(r, "low_distortion")))
+    if (r->has(r, "update_per_push") && !r->has(r, "coarse_messages"))
         r->choose(r, "consistency", "lookahead", "replies predict the weights");
+}
+
+/* A server that buffers pushes, or predicts the weights, makes about the progress of a synchronous
+ * step with the same samples. */
+batch_correction server_correct_batch(const recipe *r)
+{
+    if (r->has(r, "update_per_push") || r->has(r, "worker_steps") ||
+        r->has(r, "shared_weights"))
+        return (batch_correction){0, "each update has the batch of one worker"};
+    if (r->has(r, "coarse_messages"))
+        return (batch_correction){0, "stale and coarse gradients need many updates"};
+    return (batch_correction){1};
 }
 
 /* With a short second moment, Adam's steps do not shrink with the gradients.  Once a worker fits its
@@ -91,7 +102,7 @@ static void adapt_to_predicted_rounds(recipe *r)
 
 /* The update of a row server or of a buffered one has the batch size of a synchronous step, and is
  * one or two steps late. */
-void server_adapt_optimizer(recipe *r)
+static void adapt_to_consistency(recipe *r)
 {
     if (r->has(r, "update_per_push") || r->has(r, "shared_weights"))
         adapt_to_staleness(r);
@@ -107,4 +118,15 @@ void server_adapt_optimizer(recipe *r)
         recipe_scale_rate(r, BUFFERED_RATE_SHARE, "stale gradients");
     else if (r->has(r, "sharded_table"))
         recipe_set_momentum(r, SHORT_BETA1, "less momentum, since gradients are stale");
+}
+
+/* Staleness limits the rate of a new transformer's hidden layers, but not that of its embeddings. */
+void server_correct_optimizer(recipe *r)
+{
+    const double synchronous = r->rate;
+
+    adapt_to_consistency(r);
+    if (r->learns_attention && !r->is_frozen && r->rate < synchronous)
+        recipe_set_embedding_ratio(
+            r, fmin(EMBEDDING_SHARE * synchronous / r->rate, MAX_EMBEDDING_RATIO));
 }

@@ -95,7 +95,7 @@ bool synchronous_sizes_buckets(const recipe *r)
     return sends_gradients(r) &&
            (may_shrink_buckets(r) || r->has(r, "zero") || r->has(r, "signs_only") ||
             r->has(r, "encoded_messages")) &&
-           !r->has(r, "pipeline") && !r->has(r, "attack");
+           !r->has(r, "pipeline");
 }
 
 bool synchronous_averages_halves(const recipe *r)
@@ -108,7 +108,7 @@ static double compression_ratio(const recipe *r)
 {
     if (r->has(r, "half_precision")) return 2;
     if (r->has(r, "low_distortion")) return 4;
-    return r->has(r, "signs_only") || r->has(r, "codec") ? 32 : 1;
+    return r->has(r, "signs_only") || r->has(r, "coarse_messages") ? 32 : 1;
 }
 
 /* The messages that a bucket must be cut into.  The all-reduce chooses fewer by itself, matrices

@@ -92,7 +92,7 @@ for link in (SLOW, f"{SLOW},node=2"):
         assert alone.returncode and "stay idle" in said and len(re.findall("^tally: (?!warning)", said, re.M)) == 1, said
 
 # The forecast of a named strategy, and its advice.
-for link, flags in ((FAST, ""), (SLOW, ""), (SLOW, "--strategy vote"), (SLOW, "--strategy diloco")):
+for link, flags in ((FAST, ""), (SLOW, ""), (SLOW, "--strategy vote"), (SLOW, "--strategy diloco --mix.every 4")):
     run = train(4, link, flags)
     expected = run["forecast"]
     near(expected["expected_seconds"], run)

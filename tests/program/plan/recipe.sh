@@ -35,7 +35,7 @@ resolves 32 "batch=4 epochs=11" "${mlp[@]}"
 grep -q "too small for 32 ranks.*at most 18 ranks" err || fail "no warning on 32 ranks: $(cat err)"
 resolves 4 "rule=signum.* schedule=cosine.* rate=0.006" "${mlp[@]}" --strategy vote --optimizer signum
 resolves 4 "rule=signum.* exchange=vote.*feedback=2,levels=2 rate=0.0099" "${mlp[@]}" --strategy vote
-for published in --optimizer=signsgd --optimizer.beta2=0.99 --attack=sign_flip:ranks=1; do
+for published in --optimizer=signsgd --optimizer.beta2=0.99; do
     resolves 4 "exchange=vote.*weights=none" "${mlp[@]}" --strategy vote "$published"
 done
 resolves 4 "exchange=vote.*weights=2x1x1x1" "${mlp[@]}" --strategy vote --exchange.weights 2x1x1x1
@@ -61,7 +61,12 @@ resolves 32 "batch=8" --data digits --model 'file:lines=dense out=16;batch_norm;
 # ---- large batches ----
 
 resolves 4 "epochs=15" "${mlp[@]}" --batch-size 50
-resolves 4 "batch=8 epochs=10 rule=adamw:beta1=0.9,.*" "${mlp[@]}" --compression topk
+resolves 4 "batch=12 epochs=10 rule=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
+resolves 4 "batch=24 rule=adamw:beta1=0.2,.* codec=sign:block=128,.*" "${mlp[@]}" --compression sign
+resolves 4 "rule=sgd.* codec=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
+resolves 4 "rule=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
+resolves 4 "batch=24 rule=adamw.* rate=0.028" "${mlp[@]}" --mix gossip
+resolves 4 "rule=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05
 resolves 4 "batch=8" "${mlp[@]}" --schedule constant
 resolves 1 "rule=muon:beta=0.8,.* schedule=cosine.* epochs=7" "${mlp[@]}" --optimizer muon
 resolves 1 "epochs=4" --data synthetic:train=6400 --model mlp:hidden=8 --optimizer muon

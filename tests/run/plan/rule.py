@@ -81,7 +81,7 @@ class Rule(unittest.TestCase):
             self.assertNotIn("far too small", other.stderr)
 
     def test_exceptions_say_so(self):
-        for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lion", "--optimizer.beta 0.8", "--mix gossip", \
+        for flags in "--optimizer adamw --lr 0.02", "--lr 0.041", "--optimizer lion", "--optimizer.beta 0.8", "--mix federated", \
                 "--strategy pdadmm --trainer.nu 0.1":
             done = dry_run(f"{MLP} {flags}")
             self.assertEqual(done.stderr.count("--recipe derived"), 1, flags)

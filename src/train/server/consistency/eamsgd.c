@@ -93,6 +93,7 @@ static const tally_local_ops local = {.turn = turn,
                                       .elastic = true};
 
 static const char declaration[] =
+    "provides sgd_defaults assumes_sgd\n"
     "needs plain_sgd: the workers apply their own momentum\n"
     "ignores rule.l2 rule.decay: with --consistency eamsgd; use --penalty l2";
 

@@ -87,7 +87,7 @@ const tally_consistency_ops tally_consistency_easgd = {
               .paper = "Zhang et al. 2015, arXiv:1412.6651",
               .options = options,
               .options_size = sizeof(easgd),
-              .brings = "provides tolerates_momentum"},
+              .brings = "provides tolerates_momentum sgd_defaults"},
     .local = &local,
     .arrive = arrive,
 };

@@ -1,0 +1,46 @@
+/* compression_recipe.c — how compressed gradients correct the recipe of all-reduce.
+ *
+ * The rules follow a compressor's error (run/config/traits.c), so a lossless setting has none, and a
+ * new compressor needs no rule of its own.  bench/recipes measures the result. */
+
+#include "train/recipe.h"
+
+/* Each weight is sent about once in 1 / k steps. */
+static bool is_sparse(const recipe *r)
+{
+    const double density = r->get(r, "codec.k");
+
+    return (r->has(r, "largest_values") || r->has(r, "summable_messages")) &&
+           density > 0 && density <= SPARSE_DENSITY;
+}
+
+batch_correction compression_correct_batch(const recipe *r)
+{
+    if (r->is_frozen && r->has(r, "codec") && !r->has(r, "low_distortion"))
+        return (batch_correction){0};
+    if (!is_sparse(r)) return (batch_correction){1};
+    return (batch_correction){SPARSE_BATCH_SHARE,
+                              "sparse messages need more steps to send each weight"};
+}
+
+void compression_choose_block(recipe *r)
+{
+    if (!r->is_frozen && r->has(r, "scaled_signs"))
+        recipe_set_count(
+            r, "codec.block", SIGNS_PER_SCALE * (r->has(r, "two_scales") ? 2 : 1),
+            "short blocks separate the scales of rare and frequent tokens or classes");
+}
+
+/* The vote and Signum have their own rules in recipe.c. */
+void compression_correct_optimizer(recipe *r)
+{
+    if (r->is_frozen || r->has(r, "signs_only") || r->has(r, "sign_updates")) return;
+    if (r->has(r, "momentum_correction"))
+        recipe_set_momentum(r, 0, "DGC applies the momentum before the compression");
+    else if (r->has(r, "biased_messages"))
+        recipe_set_momentum(r, FEEDBACK_MOMENTUM, "error feedback acts as momentum");
+    if (r->learns_attention &&
+        (r->has(r, "coarse_messages") || r->has(r, "own_compression")))
+        recipe_scale_layers(r, COMPRESSED_HIDDEN_SHARE, EMBEDDING_SHARE,
+                            "attention with compressed gradients");
+}
