@@ -12,7 +12,8 @@
 #define OWNER_UPDATE_CODEC "qsgd:levels=7,norm=inf"
 
 /* The words of a declaration that rule it out. */
-#define OWNER_OBSTACLES "global_clipping aggregate attack mix pipeline own_objective"
+#define OWNER_OBSTACLES                                                                \
+    "global_clipping aggregate corrupt_messages mix pipeline own_objective"
 
 typedef struct owner_work {
     size_t count;

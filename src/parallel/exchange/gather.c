@@ -195,7 +195,7 @@ static tally_status finish(tally_exchange *x, size_t k, tally_view *agreed)
 }
 
 static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
-    "if levels=2 rejects aggregate attack .bucket per_tensor_messages per_sender_messages: it needs the message of each rank; use --exchange.levels 1\n"
+    "if levels=2 rejects aggregate .bucket per_tensor_messages per_sender_messages: it needs the message of each rank; use --exchange.levels 1\n"
     "if levels=2 memory=dgc rejects local_steps: momentum correction needs the residual of each rank; use --exchange.levels 1\n"
     "if levels=2 back=coded rejects groups: the ranks of a group need the same state; use --exchange.levels 1\n"
     "provides optional_state optional_replies\n"

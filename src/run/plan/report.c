@@ -3,6 +3,7 @@
 #include "run/plan/report.h"
 
 #include "base/text.h"
+#include "comm/two_level.h"
 #include "data/json.h"
 #include "run/config/precedence.h"
 #include "run/internals.h"
@@ -210,6 +211,12 @@ void plan_print_notes(FILE *to, const tally_run *run)
         tally_selection_has(&s->selection, "trainer.servers"))
         fputs("each worker clips its own gradient, since no server has a whole one\n",
               to);
+    if (tally_selection_has(&s->selection, "false_gradients") &&
+        tally_selection_has(&s->selection, "host_sums") &&
+        two_level_applies(run->comm->size, run->comm->nodes))
+        fputs(
+            "an attacker falsifies the sum of its host; --exchange.levels 1 gives each rank its own vote or message\n",
+            to);
     if (s->request.omits_dropout)
         fputs("the dropout of --init-from is not used with a preference loss\n", to);
 }

@@ -8,6 +8,7 @@
 #include "optim/optimizer/signum.h"
 #include "optim/rows/row_update.h"
 #include "parallel/exchange/exchange.h"
+#include "parallel/exchange/levels.h"
 #include "run/config/config.h"
 #include "run/rows/sharded_table.h"
 #include "run/training/subset.h"
@@ -15,17 +16,29 @@
 
 #include <math.h>
 
+/* An attack on gradients or messages needs the whole vector.  Release 1.0 gave any attack the dense step
+ * and one level, and the state that such a run has stored suits only that step. */
+static bool attack_needs_dense_step(const tally_config *o)
+{
+    const tally_attack_ops *attack =
+        (const void *)tally_spec_member(&tally_attack_family, o->attack);
+
+    return attack && (attack->lie || attack->tamper || attack->insight != TALLY_OWN ||
+                      (tally_spec_provides(&tally_exchange_family, o->exchange,
+                                           "optional_state") &&
+                       !exchange_wants_two_levels(o->exchange)));
+}
+
 /* The first options give every row a gradient, or exchange something else.  The others only need a
  * dense gradient on each rank, which a token embedding has anyway. */
 static const char *find_dense_option(const tally_config *o, bool has_tokens)
 {
-    enum { FOR_TOKENS = 4 };
+    enum { FOR_TOKENS = 3 };
 
     const struct {
         const char *name, *value, *phrase;
     } options[] = {
         {"mix",       o->mix,       "model averaging"},
-        {"attack",    o->attack,    "--attack"       },
         {"penalty",   o->penalty,   "--penalty"      },
         {"estimator", o->estimator, "--estimator"    },
         {"aggregate", o->aggregate, "--aggregate"    },
@@ -39,6 +52,7 @@ static const char *find_dense_option(const tally_config *o, bool has_tokens)
 
     if (!tally_spec_provides(&tally_trainer_family, o->trainer, "synchronous"))
         return "this training method";
+    if (attack_needs_dense_step(o)) return "this --attack";
     for (size_t i = 0; i < count; i++)
         if (!tally_config_is_default(options[i].name, options[i].value))
             return options[i].phrase;

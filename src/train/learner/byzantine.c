@@ -11,15 +11,27 @@
 #include "parallel/attack/attack.h"
 #include "train/nap.h"
 
+#include <string.h>
+
+double byzantine_begin_gradient(const tally_learner *l)
+{
+    return l->attack ? trainer_busy(l->attack->comm) : 0;
+}
+
 /* A straggler is slower by a factor on this time. */
+static void count_work(tally_learner *l, double begin)
+{
+    l->attack->worked += l->declared + trainer_busy(l->attack->comm) - begin;
+}
+
 static tally_status timed_gradient(tally_learner *l, const tally_real *at,
                                    tally_samples s, tally_listener listener,
                                    tally_score *score)
 {
-    double begin = trainer_busy(l->attack->comm);
+    double begin = byzantine_begin_gradient(l);
 
     TALLY_TRY(l->f->ops->gradient(l->f, at, s, l->g, listener, score));
-    l->attack->worked += l->declared + trainer_busy(l->attack->comm) - begin;
+    count_work(l, begin);
     return TALLY_OK;
 }
 
@@ -28,6 +40,22 @@ static tally_status attack(tally_learner *l, const tally_step *t)
     TALLY_TRY(
         tally_attack_say(l->attack, l->optimizer_start + t->number - 1, l->g, &l->g));
     l->attack->worked = 0;
+    return TALLY_OK;
+}
+
+tally_status byzantine_end_gradient(tally_learner *l, const tally_step *t, double begin)
+{
+    if (!l->attack) return TALLY_OK;
+    count_work(l, begin);
+    return attack(l, t);
+}
+
+tally_status byzantine_falsify(tally_learner *l, uint64_t step, tally_real *v)
+{
+    tally_real *sent = v;
+
+    if (l->attack) TALLY_TRY(tally_attack_say(l->attack, step, v, &sent));
+    if (sent != v) memcpy(v, sent, l->attack->length * sizeof *v);
     return TALLY_OK;
 }
 

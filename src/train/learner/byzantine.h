@@ -19,4 +19,13 @@ void byzantine_wrap_rounds(tally_learner *l, tally_attack *a);
 /* The caller takes over a straggler's delay after each gradient. */
 void byzantine_defer_delay(tally_learner *l);
 
+/* For a step that bypasses tally_learner_gradient.  The first returns the time at which the gradient
+ * begins, and the second delays a straggler after it. */
+double byzantine_begin_gradient(const tally_learner *l);
+tally_status byzantine_end_gradient(tally_learner *l, const tally_step *t,
+                                    double begin);
+
+/* Applies l's attack to v in place, for a message that bypasses tally_learner_submit.  Collective. */
+tally_status byzantine_falsify(tally_learner *l, uint64_t step, tally_real *v);
+
 #endif

@@ -12,7 +12,7 @@
 
 /* A clause for a mix whose last round bypasses the outer optimizer. */
 #define MIX_NEEDS_PLAIN_MEAN                                                           \
-    "rejects aggregate signs_only false_gradients corrupt_messages outer_proposal: "   \
+    "rejects aggregate signs_only outer_proposal: "                                    \
     "the last round takes the plain mean of the updates; use --mix.last outer\n"
 
 typedef struct mix_rounds {

@@ -30,6 +30,7 @@
 #include "base/scalar.h"
 #include "parallel/exchange/levels.h"
 #include "train/cost.h"
+#include "train/learner/byzantine.h"
 #include "train/local/flush.h"
 #include "train/local/fragments.h"
 #include "train/local/mix.h"
@@ -257,6 +258,7 @@ static tally_status flush(tally_mix *m, tally_real *w)
 
         r->v[i] = isfinite(owed) ? owed : 0;
     }
+    TALLY_TRY(byzantine_falsify(&r->common, (uint64_t)*r->count, r->v));
     TALLY_TRY(mix_flush_sum(
         x->comm, x->comm != m->comm || exchange_compresses_host_sums(x), r->v, length));
     mix_rounds_remove_copies(r, (tally_span){0, length});

@@ -10,6 +10,7 @@
 #include "parallel/exchange/exchange.h"
 #include "parallel/exchange/levels.h"
 #include "parallel/rows/reduce.h"
+#include "train/learner/byzantine.h"
 #include "train/learner/shared_weights.h"
 #include "train/loop/shared_batch.h"
 
@@ -38,6 +39,8 @@ static tally_status compute_gradient(row_loop *r)
     const tally_real *w;
 
     TALLY_TRY(train_loop_begin_gradient(l, s, false, &w));
+    const double begin = byzantine_begin_gradient(l->learner);
+
     TALLY_TRY(tally_working_set_load(&r->set, l->learner->f, s));
     tally_rows_gather(w, rows->width, rows->row, rows->count, r->set.weights);
     TALLY_TRY(tally_working_set_gradient(&r->set, l->learner->f, w + r->dense.first,
@@ -45,7 +48,7 @@ static tally_status compute_gradient(row_loop *r)
     step_agreement_check(&l->agreement, r->dense, r->g);
     step_agreement_check(&l->agreement, (tally_span){0, rows->count * rows->width},
                          rows->value);
-    return TALLY_OK;
+    return byzantine_end_gradient(l->learner, &l->t, begin);
 }
 
 static void clip(const row_loop *r, const tally_row_set *rows, tally_clip_scope scope)

@@ -48,7 +48,8 @@ has_levels() {
 }
 
 has_levels 2 ranks=3,node=2 --zero
-for option in "--exchange.levels 1" "--aggregate median" "--attack sign_flip:ranks=1" "--optimizer signum" "--ranks 4"; do
+has_levels 2 ranks=4,node=2 --compression bf16 --attack sign_flip:ranks=1
+for option in "--exchange.levels 1" "--aggregate median" "--optimizer signum" "--ranks 4"; do
     read -ra words <<<"$option"
     has_levels 1 ranks=4,node=2 --compression bf16 "${words[@]}"
 done
@@ -124,7 +125,7 @@ warns "remove --compression, or remove --reproducible" --compression bf16 --repr
 warns "remove --zero" --zero --reproducible || fail "no warning of the bytes of --zero"
 warns "remove --compression" --strategy diloco --compression bf16 --reproducible || fail "no warning of a round's bytes"
 ! warns "" --compression sign --reproducible || fail "a warning of bytes for signs"
-! warns "" --compression bf16 --attack sign_flip:ranks=1 || fail "a remedy that an attack refuses"
+! warns "" --compression bf16 --attack sign_flip:ranks=1 || fail "a warning of bytes under an attack"
 ! warns "" --compression bf16 || fail "a warning of bytes in two levels"
 
 expect 2 "exchange.levels 1" "$TALLY" train --comm sim:ranks=4,node=2 --aggregate median --exchange.levels 2

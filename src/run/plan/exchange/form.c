@@ -82,8 +82,8 @@ static bool names_method(const plan_job *j)
 static bool is_plain_vote(const plan_job *j)
 {
     return plan_has(j, "optional_feedback") && plan_has(j, "synchronous") &&
-           !has_any(j, "exchange.weights attack mix task") &&
-           (j->settings->request.has_full_plan || !plan_has(j, "central_count"));
+           !has_any(j, "exchange.weights mix task") &&
+           !(j->recipe.is_frozen && plan_has(j, "central_count"));
 }
 
 static double vote_size(const plan_job *j)
@@ -131,7 +131,7 @@ void plan_choose_vote(plan_job *j)
 
 static bool needs_each_rank(const plan_job *j)
 {
-    return has_any(j, "aggregate attack exchange.bucket sign_updates outer_proposal "
+    return has_any(j, "aggregate exchange.bucket sign_updates outer_proposal "
                       "per_tensor_messages per_sender_messages") ||
            (plan_has(j, "local_steps") && plan_has(j, "momentum_correction")) ||
            (plan_has(j, "groups") && plan_has(j, "coded_replies")) ||
@@ -151,7 +151,7 @@ static bool suits_two_levels(const plan_job *j)
     if (is_plain_vote(j))
         return !names_method(j) ||
                !(optimizer_takes_bits(j) ||
-                 (plan_has(j, "exchange.form") && !j->settings->request.has_full_plan));
+                 (plan_has(j, "exchange.form") && j->recipe.is_frozen));
     return plan_has(j, "synchronous") && plan_has(j, "optional_levels") &&
            has_any(j, "encoded_messages zero groups") && !needs_each_rank(j) &&
            !plan_has(j, "optional_feedback");
