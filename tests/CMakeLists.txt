@@ -94,7 +94,8 @@ tally_test(estimator optim/estimator/conformance.c optim/estimator/finite_sum.c 
 tally_test(rule optim/optimizer/rule.c optim/optimizer/decay.c optim/optimizer/signum.c optim/optimizer/onebit_adam.c optim/optimizer/golden.c
   optim/optimizer/conformance.c optim/optimizer/rmsprop.c optim/optimizer/one_weight.c optim/optimizer/amsgrad.c optim/optimizer/bounds.c
   optim/optimizer/rprop.c optim/optimizer/int_madam.c optim/optimizer/moments.c optim/optimizer/trust_ratio.c optim/optimizer/lion.c optim/optimizer/function_oracle.c
-  optim/optimizer/quasi_newton.c optim/optimizer/wolfe.c optim/optimizer/third_order.c optim/optimizer/muon.c optim/optimizer/subnormals.c IN double)
+  optim/optimizer/quasi_newton.c optim/optimizer/wolfe.c optim/optimizer/third_order.c optim/optimizer/muon.c optim/optimizer/subnormals.c
+  optim/optimizer/embedding_rate.c IN double)
 tally_test(schedule optim/schedule/schedule.c optim/schedule/conformance.c IN double)
 tally_test(clip optim/clip/clip.c optim/clip/conformance.c IN double)
 
@@ -323,6 +324,7 @@ tally_test(placement run/placement.c)
 tally_test(pacing run/training/pacing.c)
 tally_test(plan_continuity run/plan/continuity.c)
 tally_test(plan_buckets run/plan/buckets.c)
+tally_test(plan_neutral run/plan/neutral.c)
 tally_test(run_config run/config/config.c run/config/strategy.c run/config/validation.c IN nompi)
 tally_test(families run/families.c IN nompi)
 

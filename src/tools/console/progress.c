@@ -343,9 +343,9 @@ static void print_decay(FILE *to, const char *optimizer)
                      number_in(optimizer, "l2") + number_in(optimizer, "coupled_decay");
 
     if (l2 > 0 && decay > 0)
-        fprintf(to, "weight decay %g and %g (L2)\n", decay, l2);
+        fprintf(to, "weight decay %g and %g (L2)", decay, l2);
     else
-        fprintf(to, "weight decay %g%s\n", decay + l2, l2 > 0 ? " (L2)" : "");
+        fprintf(to, "weight decay %g%s", decay + l2, l2 > 0 ? " (L2)" : "");
 }
 
 /* With the optimizer and its learning rate, which print_way has. */
@@ -363,6 +363,8 @@ static void print_recipe(FILE *to, const tally_run *run)
     if (o->warmup) fprintf(to, "%llu of warm-up, ", (unsigned long long)o->warmup);
     fprintf(to, "%.*s schedule, ", name_length(o->schedule), o->schedule);
     print_decay(to, o->rule);
+    plan_print_differences(to, run);
+    fputc('\n', to);
 }
 
 static void print_frozen(FILE *to, const tally_net *net)

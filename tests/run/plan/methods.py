@@ -19,11 +19,13 @@ OPTIMIZERS = ["adamw", "adam", "signum", "muon"]
 # Each of these has four workers.
 LARGE_BATCHES = ["--compression bf16 --comm sim:ranks=4", "--aggregate median --comm sim:ranks=4",
                  "--trainer server --comm sim:ranks=4",
+                 *(f"{flags} --comm sim:ranks=4" for flags in (
+                     "--strategy diloco", "--strategy sparseloco", "--strategy powersgd", "--compression sign", "--mix gossip",
+                     "--mix federated")),
                  *(f"{SERVER} {flags} --comm sim:ranks=5"
                    for flags in ("--compression qsgd:norm=inf", "--consistency bsp", "--aggregate median"))]
 MANY_STEPS = [f"{flags} --comm sim:ranks=4" for flags in (
-    "--strategy diloco", "--strategy sparseloco", "--compression topk", "--compression sign", "--mix gossip",
-    "--mix federated", "--trainer hogwild --comm.node 4",
+    "--compression topk", "--trainer hogwild --comm.node 4",
     *(f"{SERVER} --consistency {name}" for name in ("ssp", "local_sgd", "local_sgd:form=predicted", "downpour")))]
 
 
@@ -81,6 +83,45 @@ class Methods(unittest.TestCase):
         advised = train(f"{job} {re.search('use (--optimizer [a-z_]+)', plain['said'])[1]}")
         self.assertNotIn("worse model", advised["said"])
         self.assertLess(advised["test_loss"], 1.1 * plain["test_loss"])
+
+    def test_lossy_methods_learn_a_language_as_all_reduce_does(self):
+        job = "--data book.txt --model transformer:layers=1,heads=1,width=16,block=8 --epochs 5 --hosts 4"
+        exact = train(job)["test_loss"]
+        for method in "--compression sign", "--compression topk:k=0.02", "--strategy powersgd", "--mix gossip", "--trainer server":
+            run = train(f"{job} {method}")
+            self.assertLess(run["test_loss"], 1.08 * exact, method)
+            self.assertNotIn("worse model", run["said"], method)
+
+    def test_the_recipe_line_names_the_differences_from_all_reduce(self):
+        def differences(flags):
+            line = re.search("(?m)^recipe: .*", train(f"{MLP} --epochs 1 --hosts 4 {flags}")["said"])[0]
+            return line.partition("; unlike all-reduce, ")[2]
+
+        self.assertEqual(differences("--compression sign"), "--optimizer.beta1 0.2 (0.9)")
+        self.assertRegex(differences("--strategy vote"), r"^--optimizer signum \(adamw\), --lr [\d.]+ \(0.02\)$")
+        for flags in "", "--compression topk:k=1", "--attack straggler:ranks=1", "--compression sign --optimizer.beta1 0.5":
+            self.assertEqual(differences(flags), "", flags)
+
+    def test_a_straggler_changes_only_the_time(self):
+        Path("rows.svm").write_text("".join(f"{i % 2} {1 + i % 20}:1 {21 + 31 * i}:1\n" for i in range(600)), encoding="utf-8")
+        for job in (f"{MLP} --strategy vote", f"{MLP} --compression topk", f"{MLP} --strategy sparseloco",
+                    f"{MLP} --optimizer muon --compression bf16", "--data rows.svm", "--data rows.svm --strategy vote"):
+            job += " --steps 20 --hosts 2 --ranks-per-host 2 --trainer.flops 1e6"
+            steady, late = train(job), train(f"{job} --attack straggler:ranks=1,factor=10")
+            self.assertEqual(steady["final_weights_xxh3"], late["final_weights_xxh3"], job)
+            self.assertGreater(late["seconds"], 2 * steady["seconds"], job)
+
+    def test_an_attack_reaches_the_sum_of_a_host_and_the_last_round(self):
+        for method in "vote", "diloco", "sparseloco":
+            job = f"{MLP} --strategy {method} --steps 1 --hosts 2 --ranks-per-host 2"
+            honest, attacked = train(job), train(f"{job} --attack sign_flip:ranks=1,factor=10")
+            self.assertNotEqual(honest["final_weights_xxh3"], attacked["final_weights_xxh3"], method)
+            self.assertEqual("falsifies the sum of its host" in attacked["said"], method != "diloco", method)
+
+    def test_dgc_applies_momentum_once(self):
+        job = f"{MLP} --hosts 4 --compression topk:k=0.05 --exchange.memory dgc"
+        self.assertGreater(train(job)["test_accuracy"], 0.85)
+        self.assertIn("use --optimizer sgd", dry_run(f"{job} --lr 0.1").stderr)
 
     def test_adamw_learns_with_a_coarse_compressor(self):
         run = train("--data digits --model mlp:hidden=64x64 --comm sim:ranks=4 --compression two_bit --optimizer adamw")
