@@ -62,6 +62,7 @@ double recipe_clamp(double x, double min, double max);
 typedef struct batch_correction {
     double share;       /* 0: each update has the batch of one worker */
     const char *reason; /* NULL: the method has no correction */
+    double min_steps;   /* that the batch size must leave; 0: as many as all-reduce's */
 } batch_correction;
 
 batch_correction recipe_correct_batch(const recipe *r);

@@ -234,8 +234,9 @@ static const double FEEDBACK_RATE_FACTOR = 1.5;
 
 /* ---- compressors ---- */
 
-/* Up to this density a compressor gets a share of the critical batch size. */
-static const double SPARSE_DENSITY = 0.1, SPARSE_BATCH_SHARE = 0.5;
+/* Up to this density a compressor gets a share of the critical batch size, and less if a short run
+ * would not send each weight so many times. */
+static const double SPARSE_DENSITY = 0.1, SPARSE_BATCH_SHARE = 0.5, SPARSE_SENDS = 5;
 /* A scale for so many signs adds a quarter to their bytes. */
 static const double SIGNS_PER_SCALE = 128;
 /* Error feedback delays a gradient as momentum does, so the optimizer keeps little of its own. */
@@ -270,6 +271,8 @@ static const double BUFFERED_RATE_SHARE = 0.4;
 
 /* The learning rates grow with the workers up to so many. */
 static const double MAX_AVERAGED_WORKERS = 16;
+/* So many steps leave enough rounds. */
+static const double MIN_LOCAL_STEPS = 400;
 /* The hidden layers of a new transformer drift apart in a round, and get this share of the rate. */
 static const double ROUND_HIDDEN_SHARE = 0.7;
 

@@ -59,11 +59,12 @@ static double min_steps(const plan_job *j, double steps)
 
 double scaling_critical_batch(const plan_job *j, double samples)
 {
+    const batch_correction method = recipe_correct_batch(&j->recipe);
     const double base = plan_base_batch(j);
+    const double exact =
+        fmin(samples / min_steps(j, samples / base), j->facts->rows / MIN_EPOCH_STEPS);
 
-    return fmax(base, recipe_correct_batch(&j->recipe).share *
-                          fmin(samples / min_steps(j, samples / base),
-                               j->facts->rows / MIN_EPOCH_STEPS));
+    return fmax(base, fmin(method.share * exact, samples / fmax(method.min_steps, 1)));
 }
 
 double scaling_max_batch(const plan_job *j, double samples)

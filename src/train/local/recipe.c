@@ -6,7 +6,10 @@
 
 batch_correction local_correct_batch(const recipe *r)
 {
-    return (batch_correction){r->is_frozen ? 0 : 1};
+    if (r->is_frozen) return (batch_correction){0};
+    if (!r->has(r, "averaged_rounds")) return (batch_correction){1};
+    return (batch_correction){1, "a short run needs enough rounds of local steps",
+                              MIN_LOCAL_STEPS};
 }
 
 /* Each worker's Adam divides by the noise of its own small batch, so the mean of their steps is shorter

@@ -20,7 +20,8 @@ batch_correction compression_correct_batch(const recipe *r)
         return (batch_correction){0};
     if (!is_sparse(r)) return (batch_correction){1};
     return (batch_correction){SPARSE_BATCH_SHARE,
-                              "sparse messages need more steps to send each weight"};
+                              "sparse messages need more steps to send each weight",
+                              SPARSE_SENDS / r->get(r, "codec.k")};
 }
 
 void compression_choose_block(recipe *r)
