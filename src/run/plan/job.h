@@ -68,7 +68,7 @@ double plan_base_batch(const plan_job *j);
 /* components.c: plan_resolve, with the answer for a mode that depends on the rate. */
 tally_status plan_choose_components(tally_run *request, bool rate_is_for_sgd);
 
-/* components.c: whether a frozen recipe has a compressor whose default optimizer is plain SGD. */
+/* components.c: whether the legacy rules apply to a compressor whose default optimizer is plain SGD. */
 bool plan_compressor_needs_sgd(const plan_job *j);
 
 /* For a job with facts, whose trainer is pdADMM. */

@@ -153,7 +153,7 @@ static double max_adaptive_rate(const plan_job *j)
         plan_fits_server(j->settings) && j->facts->hosts > 1 &&
         (plan_has(j, "predicted_weights") || plan_has(j, "predicted_rounds"));
 
-    if (plan_has(j, "synchronous") && !j->recipe.is_frozen)
+    if (plan_has(j, "synchronous") && !j->recipe.is_legacy)
         return fmax(2 * j->synchronous_rate, rounding * j->recipe.rate);
     return fmax(2 * j->recipe.rate, may_rise ? rounding * j->synchronous_rate : 0);
 }

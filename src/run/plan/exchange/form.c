@@ -78,12 +78,12 @@ static bool names_method(const plan_job *j)
 }
 
 /* A residual or a host's vote needs one gradient in each of many steps, which rounds and tasks do not provide.
- * Without the full plan, a count on rank 0 selects the paper's method. */
+ * Under the legacy rules, a count on rank 0 selects the paper's method. */
 static bool is_plain_vote(const plan_job *j)
 {
     return plan_has(j, "optional_feedback") && plan_has(j, "synchronous") &&
            !has_any(j, "exchange.weights mix task") &&
-           !(j->recipe.is_frozen && plan_has(j, "central_count"));
+           !(j->recipe.is_legacy && plan_has(j, "central_count"));
 }
 
 static double vote_size(const plan_job *j)
@@ -144,14 +144,14 @@ bool plan_promises_equal_bits(const plan_job *j)
 }
 
 /* The plain all-reduce, which PowerSGD also uses, has its own levels (butterfly/shape.h).  The papers'
- * votes keep one vote per rank, as does a given form of counting without the full plan. */
+ * votes keep one vote per rank, as does a given form of counting under the legacy rules. */
 static bool suits_two_levels(const plan_job *j)
 {
     if (plan_promises_equal_bits(j)) return false;
     if (is_plain_vote(j))
         return !names_method(j) ||
                !(optimizer_takes_bits(j) ||
-                 (plan_has(j, "exchange.form") && j->recipe.is_frozen));
+                 (plan_has(j, "exchange.form") && j->recipe.is_legacy));
     return plan_has(j, "synchronous") && plan_has(j, "optional_levels") &&
            has_any(j, "encoded_messages zero groups") && !needs_each_rank(j) &&
            !plan_has(j, "optional_feedback");
