@@ -3,12 +3,12 @@
 #include "run/rows/exchange.h"
 
 #include "base/declaration.h"
+#include "base/option.h"
 #include "base/spec/pairs.h"
 #include "optim/clip/clip.h"
 #include "optim/optimizer/signum.h"
 #include "optim/rows/row_update.h"
 #include "parallel/exchange/exchange.h"
-#include "parallel/exchange/levels.h"
 #include "run/config/config.h"
 #include "run/rows/sharded_table.h"
 #include "run/training/subset.h"
@@ -16,20 +16,17 @@
 
 #include <math.h>
 
-/* An attack on gradients or messages needs the whole vector.  Release 1.0 gave any attack the dense step
- * and one level, and the state that such a run has stored suits only that step. */
-static bool attack_needs_dense_step(const tally_config *o)
+/* An attack on gradients or messages needs the whole vector.  The others have the key `rows`. */
+static bool attack_needs_dense_step(const char *spec, bool has_tokens)
 {
-    const tally_attack_ops *attack =
-        (const void *)tally_spec_member(&tally_attack_family, o->attack);
+    const tally_about *attack = tally_spec_member(&tally_attack_family, spec);
 
-    return attack && (attack->lie || attack->tamper || attack->insight != TALLY_OWN ||
-                      (tally_spec_provides(&tally_exchange_family, o->exchange,
-                                           "optional_state") &&
-                       !exchange_wants_two_levels(o->exchange)));
+    if (!attack) return false;
+    return has_tokens ? !tally_options_find(attack, "rows")
+                      : !tally_substring_is(tally_spec_value(NULL, spec, "rows"), "1");
 }
 
-/* The first options give every row a gradient, or exchange something else.  The others only need a
+/* The first options of the table give every row a gradient, or exchange something else.  The others only need a
  * dense gradient on each rank, which a token embedding has anyway. */
 static const char *find_dense_option(const tally_config *o, bool has_tokens)
 {
@@ -52,7 +49,7 @@ static const char *find_dense_option(const tally_config *o, bool has_tokens)
 
     if (!tally_spec_provides(&tally_trainer_family, o->trainer, "synchronous"))
         return "this training method";
-    if (attack_needs_dense_step(o)) return "this --attack";
+    if (attack_needs_dense_step(o->attack, has_tokens)) return "this --attack";
     for (size_t i = 0; i < count; i++)
         if (!tally_config_is_default(options[i].name, options[i].value))
             return options[i].phrase;

@@ -35,6 +35,10 @@ def train(flags):
     return dict(json.loads(done.stdout), said=done.stderr)
 
 
+def write_sparse_rows():
+    Path("rows.svm").write_text("".join(f"{i % 2} {1 + i % 20}:1 {21 + 31 * i}:1\n" for i in range(600)), encoding="utf-8")
+
+
 class Methods(unittest.TestCase):
     def derived(self, flags):
         done = dry_run(flags)
@@ -103,13 +107,20 @@ class Methods(unittest.TestCase):
             self.assertEqual(differences(flags), "", flags)
 
     def test_a_straggler_changes_only_the_time(self):
-        Path("rows.svm").write_text("".join(f"{i % 2} {1 + i % 20}:1 {21 + 31 * i}:1\n" for i in range(600)), encoding="utf-8")
+        write_sparse_rows()
         for job in (f"{MLP} --strategy vote", f"{MLP} --compression topk", f"{MLP} --strategy sparseloco",
-                    f"{MLP} --optimizer muon --compression bf16", "--data rows.svm", "--data rows.svm --strategy vote"):
+                    f"{MLP} --optimizer muon --compression bf16", "--data rows.svm", "--data rows.svm --strategy vote",
+                    "--data rows.svm --strategy vote --optimizer signum"):
             job += " --steps 20 --hosts 2 --ranks-per-host 2 --trainer.flops 1e6"
             steady, late = train(job), train(f"{job} --attack straggler:ranks=1,factor=10")
             self.assertEqual(steady["final_weights_xxh3"], late["final_weights_xxh3"], job)
             self.assertGreater(late["seconds"], 2 * steady["seconds"], job)
+
+    def test_an_attack_without_the_key_rows_keeps_the_dense_step(self):
+        write_sparse_rows()
+        job = "--data rows.svm --hosts 2 --attack straggler:ranks=1"
+        self.assertNotIn("each step processes the weights of all", dry_run(job).stderr)
+        self.assertIn("each step processes the weights of all", dry_run(f"{job},rows=0").stderr)
 
     def test_an_attack_reaches_the_sum_of_a_host_and_the_last_round(self):
         for method in "vote", "diloco", "sparseloco":
