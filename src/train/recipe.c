@@ -92,6 +92,7 @@ static bool averages_fresh_gradients(const recipe *r)
 
 batch_correction recipe_correct_batch(const recipe *r)
 {
+    if (r->keeps_batch) return (batch_correction){1};
     if (r->has(r, "mix")) return local_correct_batch(r);
     return averages_fresh_gradients(r) ? compression_correct_batch(r)
                                        : server_correct_batch(r);

@@ -31,6 +31,7 @@ struct recipe {
     bool learns_attention; /* the model is a transformer with random weights */
     /* The run derives its options again when it resumes, so it keeps the legacy rules of release 1.0. */
     bool is_legacy;
+    bool keeps_batch;    /* of all-reduce, to compare with it */
     double steps, batch; /* of the run, and of one worker */
     double rate;         /* as derived so far, even if another is given */
     char rate_reason[RECIPE_REASON_MAX];

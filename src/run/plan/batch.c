@@ -367,9 +367,9 @@ static double needed_steps(const sizes *z)
 
 static void derive(sizes *z)
 {
-    const char *correction = recipe_correct_batch(&z->job->recipe).reason;
-
     set_epochs(z, plan_base_batch(z->job));
+    const char *correction = scaling_batch_reason(z->job, count_samples(z));
+
     if (scaling_applies(z->job) && !(z->given_steps > 0)) {
         set_large_batch(z);
         scale_epochs(z);

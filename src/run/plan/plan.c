@@ -158,6 +158,16 @@ static double max_adaptive_rate(const plan_job *j)
     return fmax(2 * j->recipe.rate, may_rise ? rounding * j->synchronous_rate : 0);
 }
 
+/* A smaller batch has a lower rate, which must not turn an --lr that all-reduce accepts into one for SGD. */
+static double uncorrected_rate(tally_run *plan, const plan_facts *facts)
+{
+    plan_job j;
+
+    if (begin_job(plan, facts, false, &j)) return 0;
+    j.recipe.keeps_batch = true;
+    return choose_numbers(&j) ? 0 : j.synchronous_rate;
+}
+
 static tally_status choose_all(tally_run *plan, const plan_facts *facts)
 {
     plan_job j = {0};
@@ -166,8 +176,13 @@ static tally_status choose_all(tally_run *plan, const plan_facts *facts)
     if (!depends_on_rate(plan)) return status;
     if (!status && !has_conflict(plan) && plan->options->rate <= max_adaptive_rate(&j))
         return TALLY_OK;
+    const bool is_adaptive = !status && !has_conflict(plan) &&
+                             plan_has(&j, "synchronous") && !j.recipe.is_legacy &&
+                             recipe_correct_batch(&j.recipe).reason &&
+                             plan->options->rate <= 2 * uncorrected_rate(plan, facts);
+
     tally_error_clear();
-    return choose_with(plan, facts, true, &j);
+    return choose_with(plan, facts, !is_adaptive, &j);
 }
 
 static tally_status copy_request(const tally_run *request, const char *candidate,

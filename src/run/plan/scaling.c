@@ -67,6 +67,16 @@ double scaling_critical_batch(const plan_job *j, double samples)
     return fmax(base, fmin(method.share * exact, samples / fmax(method.min_steps, 1)));
 }
 
+const char *scaling_batch_reason(const plan_job *j, double samples)
+{
+    plan_job exact = *j;
+
+    exact.recipe.keeps_batch = true;
+    return scaling_critical_batch(j, samples) < scaling_critical_batch(&exact, samples)
+               ? recipe_correct_batch(&j->recipe).reason
+               : NULL;
+}
+
 double scaling_max_batch(const plan_job *j, double samples)
 {
     return scaling_critical_batch(j, samples) * (j->kind == RECIPE_LANGUAGE_MODEL

@@ -15,6 +15,9 @@ bool scaling_applies(const plan_job *j);
 double scaling_critical_batch(const plan_job *j, double samples);
 double scaling_max_batch(const plan_job *j, double samples);
 
+/* Why the job's method has a smaller critical batch size than all-reduce, or NULL. */
+const char *scaling_batch_reason(const plan_job *j, double samples);
+
 /* The samples with which the job's optimizer reaches the quality of AdamW, divided by AdamW's. */
 double scaling_optimizer_factor(const plan_job *j, double samples);
 

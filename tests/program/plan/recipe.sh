@@ -64,6 +64,7 @@ resolves 4 "epochs=15" "${mlp[@]}" --batch-size 50
 resolves 4 "batch=12 epochs=10 rule=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
 resolves 4 "batch=24 rule=adamw:beta1=0.2,.* codec=sign:block=128,.*" "${mlp[@]}" --compression sign
 resolves 4 "rule=sgd.* codec=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
+resolves 8 "rule=adamw:beta1=0.2,.* rate=0.025" --data digits --compression topk --lr 0.025
 resolves 4 "rule=adamw:beta1=0,.*" "${mlp[@]}" --compression topk --exchange.memory dgc
 resolves 4 "batch=24 rule=adamw.* rate=0.028" "${mlp[@]}" --mix gossip
 resolves 4 "rule=momentum.* schedule=constant" "${mlp[@]}" --mix gossip --lr 0.05
