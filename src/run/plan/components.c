@@ -112,7 +112,7 @@ static const char *why_fixed(const plan_job *j, bool has_rules, bool rate_is_for
                gives_rate = plan_is_given(s, "rate");
 
     if (names_optimizer && gives_rate) return "both --optimizer and --lr are given";
-    if (plan_has(j, "assumes_sgd") && !names_optimizer)
+    if (plan_has(j, "assumes_sgd") && !plan_derives_rate(j))
         return "this method is designed for plain SGD";
     if (!method_has_rules(j)) return "the recipe has no rules for this method";
     if (!has_rules) return "the recipe has no rules for this optimizer";

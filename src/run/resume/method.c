@@ -291,6 +291,7 @@ tally_status method_change(const resumed_request *r, const char *folder)
         {ends_strategy, "strategy", ""},
         {(codec || optimizer) && stored_provides(&w, "consistency", "predicted_weights"), "", "consistency rule rate"},
         {changes_default_optimizer(&w, "codec") || changes_default_optimizer(&w, "exchange"), "", "rule rate"},
+        {changes_default_optimizer(&w, "codec") && json_object_get(r->changed, "codec"), "codec", ""},
         {optimizer, other_rate ? "rate" : "", "rule rate"},
         {other_rate && !json_object_get(r->flags, "rule"), "rule", ""},
         /* Stale gradients act as momentum. */
