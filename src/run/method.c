@@ -147,7 +147,7 @@ static void append_vote(line *l, const tally_config *o)
     else
         APPEND(
             l,
-            ", signSGD majority vote, about %.2g bits per weight that all-reduce would send",
+            ", signSGD majority vote, about %.1f bits per weight that all-reduce would send",
             bits);
     tally_options_close(about, keys);
 }

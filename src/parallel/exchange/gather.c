@@ -201,6 +201,7 @@ static const char declaration[] = EXCHANGE_LEVELS_DECLARATION
     "provides optional_state optional_replies\n"
     "if back=coded provides coded_replies\n"
     "if !memory=dgc bucket=1 !table=whole provides row_exchange\n"
+    "if memory=none provides no_feedback\n"
     "if memory=dgc provides momentum_correction\n"
     "if memory=auto|error|dgc uses decay\n"
     "if form=owner provides matrix_owners\n"

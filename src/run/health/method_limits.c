@@ -49,10 +49,23 @@ static bool is_too_short_for_compressor(const tally_run *run)
 
     if (!j.settings->mode.derives) return false;
     if (has(run, "high_distortion")) return run->steps < SHORT_RUN_STEPS;
-    if (has(run, "mix"))
-        return has(run, "sgd_defaults") && run->steps < SHORT_RUN_STEPS;
+    if (has(run, "mix")) /* CHOCO */
+        return !has(run, "averaged_rounds") && run->workers > MAX_LOCAL_WORKERS &&
+               run->steps < SHORT_RUN_STEPS;
     return density > 0 && density < 1 &&
            density * (double)run->steps < MIN_SENDS_PER_WEIGHT * (is_slow ? 2 : 1);
+}
+
+/* A scale that suits neither the gradients nor their rare values. */
+static bool has_coarse_scale(const tally_run *run)
+{
+    static const double max_threshold = 0.01, max_block = 1024;
+    const plan_job j = plan_job_of(run, NULL);
+
+    return j.settings->mode.derives && !has(run, "mix") &&
+           (j.recipe.get(&j.recipe, "codec.threshold") > max_threshold ||
+            (has(run, "scaled_signs") &&
+             j.recipe.get(&j.recipe, "codec.block") > max_block));
 }
 
 static void check_compressor(const tally_run *run)
@@ -63,6 +76,11 @@ static void check_compressor(const tally_run *run)
     if (has(run, "worker_steps"))
         warn(run, "sparse or coarse replies cannot keep up with a server's local steps",
              "use --compression qsgd:norm=inf,levels=7, or --strategy sparseloco");
+    else if (has(run, "biased_messages") && has(run, "no_feedback"))
+        warn(run, "this compressor is biased, and has no error feedback",
+             "remove --exchange.memory none");
+    else if (has_coarse_scale(run))
+        warn(run, "the compressor's threshold or block is large", "use its default");
     else if (is_too_short_for_compressor(run))
         warn(run, "this compressor needs more steps to make up for its error",
              "train longer, or use --strategy powersgd");
@@ -73,13 +91,12 @@ static void check_local_steps(const tally_run *run)
 {
     const settings *s = run->config;
 
-    if (!s->mode.derives || has(run, "pretrained_weights") ||
-        run->steps >= SHORT_RUN_STEPS)
-        return;
-    if (has(run, "worker_steps") && has(run, "sgd_defaults"))
-        warn(run, "this consistency model needs a longer run",
+    if (!s->mode.derives || has(run, "pretrained_weights")) return;
+    if (has(run, "worker_steps") && !has(run, "asynchronous_rounds"))
+        warn(run, "this consistency model learns more slowly than the default",
              "use --consistency lookahead");
-    else if (has(run, "averaged_rounds") && run->workers > MAX_LOCAL_WORKERS)
+    if (run->steps >= SHORT_RUN_STEPS) return;
+    if (has(run, "averaged_rounds") && run->workers > MAX_LOCAL_WORKERS)
         warn(run, "rounds of local steps need a longer run on this many workers",
              "use at most 4 ranks, or --strategy powersgd");
     else if (has(run, "local_steps") && run->workers > 2 * MAX_LOCAL_WORKERS)
@@ -168,12 +185,11 @@ static void check_grid(const tally_run *run)
     const admm_options *o = run->trainer_options;
     const double levels = o->levels ? (double)o->levels : ldexp(1, (int)o->bits);
 
-    if (has(run, "graph_nodes")
-            ? levels < MIN_GRAPH_LEVELS || o->high - o->low > (levels - 1) / 2
-            : levels < MIN_LEVELS)
+    if (levels < (has(run, "graph_nodes") ? MIN_GRAPH_LEVELS : MIN_LEVELS) ||
+        (o->high - o->low) / (levels - 1) > (has(run, "graph_nodes") ? 0.5 : 0.25))
         run_warn(
             run,
-            "pdADMM's fixed grid of %.0f levels from %.3g to %.3g is coarse, so the run may end with a worse model; use a grid of 8 bits, or --trainer.quantize change --trainer.bits 2",
+            "pdADMM's fixed grid of %.0f levels from %.3g to %.3g is coarse, so the run may end with a worse model; use the default range with 8 bits, or --trainer.quantize change --trainer.bits 2",
             levels, o->low, o->high);
 }
 

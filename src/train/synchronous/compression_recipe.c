@@ -38,7 +38,7 @@ void compression_correct_optimizer(recipe *r)
     if (r->is_legacy || r->has(r, "signs_only") || r->has(r, "sign_updates")) return;
     if (r->has(r, "momentum_correction"))
         recipe_set_momentum(r, 0, "DGC applies the momentum before the compression");
-    else if (r->has(r, "biased_messages"))
+    else if (r->has(r, "biased_messages") && !r->has(r, "no_feedback"))
         recipe_set_momentum(r, FEEDBACK_MOMENTUM, "error feedback acts as momentum");
     if (r->learns_attention &&
         (r->has(r, "coarse_messages") || r->has(r, "own_compression")))

@@ -129,6 +129,13 @@ class Methods(unittest.TestCase):
             self.assertNotEqual(honest["final_weights_xxh3"], attacked["final_weights_xxh3"], method)
             self.assertEqual("falsifies the sum of its host" in attacked["said"], method != "diloco", method)
 
+    def test_settings_that_learn_badly_warn(self):
+        for flags in ("--compression threshold:threshold=1", "--compression sign:block=4096", "--compression qsgd:levels=1",
+                      "--compression sign --exchange.memory none", "--trainer server --consistency downpour --epochs 500"):
+            self.assertIn("worse model", dry_run(f"{MLP} --hosts 4 {flags}").stderr, flags)
+        for flags in "--compression threshold", "--compression topk", "--mix gossip:method=choco --compression sign":
+            self.assertNotIn("worse model", dry_run(f"{MLP} --hosts 4 {flags}").stderr, flags)
+
     def test_dgc_applies_momentum_once(self):
         job = f"{MLP} --hosts 4 --compression topk:k=0.05 --exchange.memory dgc"
         self.assertGreater(train(job)["test_accuracy"], 0.85)
