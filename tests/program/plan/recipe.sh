@@ -61,7 +61,7 @@ resolves 32 "batch=8" --data digits --model 'file:lines=dense out=16;batch_norm;
 # ---- large batches ----
 
 resolves 4 "epochs=15" "${mlp[@]}" --batch-size 50
-resolves 4 "batch=12 epochs=10 rule=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
+resolves 4 "batch=8 epochs=10 rule=adamw:beta1=0.2,.*" "${mlp[@]}" --compression topk
 resolves 4 "batch=24 rule=adamw:beta1=0.2,.* codec=sign:block=128,.*" "${mlp[@]}" --compression sign
 resolves 4 "rule=sgd.* codec=sign:block=4096,.*" "${mlp[@]}" --compression sign --lr 0.1
 resolves 8 "rule=adamw:beta1=0.2,.* rate=0.025" --data digits --compression topk --lr 0.025

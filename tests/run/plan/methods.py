@@ -19,13 +19,11 @@ OPTIMIZERS = ["adamw", "adam", "signum", "muon"]
 # Each of these has four workers.
 LARGE_BATCHES = ["--compression bf16 --comm sim:ranks=4", "--aggregate median --comm sim:ranks=4",
                  "--trainer server --comm sim:ranks=4",
-                 *(f"{flags} --comm sim:ranks=4" for flags in (
-                     "--strategy diloco", "--strategy sparseloco", "--strategy powersgd", "--compression sign", "--mix gossip",
-                     "--mix federated")),
+                 *(f"{flags} --comm sim:ranks=4" for flags in ("--strategy powersgd", "--compression sign", "--mix gossip", "--mix federated")),
                  *(f"{SERVER} {flags} --comm sim:ranks=5"
                    for flags in ("--compression qsgd:norm=inf", "--consistency bsp", "--aggregate median"))]
 MANY_STEPS = [f"{flags} --comm sim:ranks=4" for flags in (
-    "--compression topk", "--trainer hogwild --comm.node 4",
+    "--strategy diloco", "--strategy sparseloco", "--compression topk", "--trainer hogwild --comm.node 4",
     *(f"{SERVER} --consistency {name}" for name in ("ssp", "local_sgd", "local_sgd:form=predicted", "downpour")))]
 
 
@@ -118,9 +116,9 @@ class Methods(unittest.TestCase):
 
     def test_an_attack_without_the_key_rows_keeps_the_dense_step(self):
         write_sparse_rows()
-        job = "--data rows.svm --hosts 2 --attack straggler:ranks=1"
-        self.assertNotIn("each step processes the weights of all", dry_run(job).stderr)
-        self.assertIn("each step processes the weights of all", dry_run(f"{job},rows=0").stderr)
+        job = "--data rows.svm --hosts 2 --steps 2 --attack straggler:ranks=1"
+        self.assertNotIn("each step processes the weights of all", train(job)["said"])
+        self.assertIn("each step processes the weights of all", train(f"{job},rows=0")["said"])
 
     def test_an_attack_reaches_the_sum_of_a_host_and_the_last_round(self):
         for method in "vote", "diloco", "sparseloco":
