@@ -44,6 +44,18 @@ static const char options[] =
     "strategy exchange codec aggregate bucket seed patience timeout out log_every trace "
     "trace_spans";
 
+tally_status sync_refuse_admm(const char *trainer, tally_status status,
+                              const char *strategies)
+{
+    if (!trainer || !tally_spec_provides(&tally_trainer_family, trainer, "full_batch"))
+        return TALLY_OK;
+    return tally_fail(
+        status, __FILE__, __LINE__, __func__,
+        "pdADMM and the other ADMM strategies solve for the weights and activations of each "
+        "layer and use no gradient, so a program with its own gradient needs strategy %s",
+        strategies);
+}
+
 static tally_status check_strategy(const char *name)
 {
     const tally_about *strategy = tally_spec_member(&tally_strategy_family, name);
@@ -51,6 +63,8 @@ static tally_status check_strategy(const char *name)
     if (!strategy || (tally_strategy_value(strategy, "exchange") &&
                       !tally_strategy_value(strategy, "mix")))
         return TALLY_OK;
+    TALLY_TRY(sync_refuse_admm(tally_strategy_value(strategy, "trainer"), TALLY_OPTION,
+                               "allreduce, vote or powersgd"));
     return TALLY_FAIL(OPTION,
                       "strategy %s is more than an exchange of gradients; choose "
                       "allreduce, vote or powersgd. For async and local steps, use "

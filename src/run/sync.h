@@ -42,6 +42,10 @@ struct tally_sync {
     tally_spent spent;
 };
 
+/* Returns `status` if that trainer, which may be NULL, is ADMM.  The message recommends `strategies`. */
+tally_status sync_refuse_admm(const char *trainer, tally_status status,
+                              const char *strategies);
+
 /* Returns the status of a part of a step.  After a failure only close is left. */
 tally_status sync_guard(tally_sync *s, tally_status status);
 

@@ -16,6 +16,7 @@
 #include "run/internals.h"
 #include "run/plan/exchange/form.h"
 #include "run/plan/plan.h"
+#include "run/sync.h"
 #include "train/trainer.h"
 
 #include <inttypes.h>
@@ -154,6 +155,9 @@ static tally_status choose_driver(tally_dist_optimizer *o, const dist_driver **d
     const char *trainer = run->options->trainer;
     bool serves = tally_trainer_spec_has(trainer, TALLY_HAS_CONSISTENCY);
 
+    TALLY_TRY(
+        sync_refuse_admm(trainer, TALLY_UNSUPPORTED,
+                         "allreduce, vote, powersgd, async, diloco or sparseloco"));
     if (!serves && !tally_spec_provides(&tally_trainer_family, trainer, "synchronous"))
         return TALLY_FAIL(UNSUPPORTED,
                           "trainer %s is not available to a program with its own loop: "

@@ -410,8 +410,9 @@ static tally_status misuse(tally_comm *c, void *context)
     expect_fail(train(c, (options){"epochs", "3"}, 1, w), OPTION, "cannot set epochs");
     expect_fail(train(c, (options){"strategy", "auto"}, 1, w), UNSUPPORTED,
                 "name a strategy");
-    expect_fail(train(c, (options){"strategy", "pdadmm"}, 1, w), UNSUPPORTED,
-                "trainer admm");
+    expect_fail(
+        train(c, (options){"strategy", "pdadmm"}, 1, w), UNSUPPORTED,
+        "use no gradient, so a program with its own gradient needs strategy allreduce");
     expect_fail(train(c, (options){"trainer", "server:servers=1,computes=true"}, 1, w),
                 OPTION, "servers=all");
     expect_fail(train(c, (options){"strategy", "async", "consistency", "bsp"}, 1, w),
