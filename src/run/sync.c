@@ -420,6 +420,7 @@ tally_status tally_sync_restore(tally_sync *s, const void *bytes, size_t size)
     tally_program_state state;
 
     TALLY_TRY(describe_state(s, &state));
+    s->gradient.had_no_rate = false;
     TALLY_TRY(tally_program_state_adopt(&s->settings, &s->exchange, NULL, bytes, size));
     TALLY_TRY(describe_state(s, &state));
     exchange_note_restore(&s->exchange);

@@ -6,11 +6,25 @@
 
 #include "parallel/buckets/gradient_sync.h"
 
+#include <string.h>
+
+/* A rate of 0 leaves these residuals in units of gradients, and the next step would divide them by its rate. */
+static void convert_residuals(const tally_state *state, tally_real rate)
+{
+    for (size_t k = 0; k < state->count; k++)
+        if (!strcmp(state->slots[k].name, "error") ||
+            !strcmp(state->slots[k].name, "owner"))
+            for (size_t i = 0; i < state->bytes[k] / sizeof rate; i++)
+                ((tally_real *)state->at[k])[i] *= rate;
+}
+
 tally_status gradient_sync_begin(gradient_sync *s, uint64_t round, double rate,
                                  tally_real **g)
 {
     tally_exchange *x = s->exchange;
 
+    if (s->had_no_rate && rate > 0) convert_residuals(&x->state, (tally_real)rate);
+    s->had_no_rate = !(rate > 0);
     x->rate = rate;
     TALLY_TRY(comm_timer_enter(s->timer, COMM_MEET));
     TALLY_TRY(tally_exchange_room(x, &s->g));

@@ -32,6 +32,7 @@ typedef struct gradient_sync {
 
     tally_real *g;
     uint64_t round;
+    bool had_no_rate;  /* the last use had a rate of 0 */
     size_t unsent;     /* buckets [0, unsent) have not been started */
     size_t unfinished; /* buckets [0, unfinished) have not been received */
 } gradient_sync;
