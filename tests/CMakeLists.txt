@@ -625,7 +625,7 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
   function(tally_package_test name)
     tally_program_test(${name} FOLDER python NEEDS tally ENVIRONMENT LIBRARY=$<TARGET_FILE:tally> SECONDS 50 ${ARGN})
   endfunction()
-  foreach(name inference graph-input python-frameworks python-accelerator)
+  foreach(name inference graph-input python-feedback python-frameworks python-accelerator)
     tally_package_test(${name} TIER ci USES torch)
   endforeach()
   tally_package_test(python-train TIER ci USES hosts jupyter)

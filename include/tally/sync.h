@@ -2,7 +2,7 @@
  *
  *     tally_comm_open(&comm, "auto");
  *     tally_sync_new(&s);
- *     tally_sync_set(s, "exchange", "vote");                  as on the command line
+ *     tally_sync_set(s, "strategy", "vote");                  as on the command line
  *     tally_sync_add(s, "dense1.weight", TALLY_WEIGHT, 2, (size_t[]){512, 784});
  *     tally_sync_open(s, comm);
  *     for (;;) {
@@ -13,6 +13,9 @@
  *     tally_sync_end(s);
  *     tally_sync_close(s);
  *     tally_comm_close(comm);
+ *
+ * Strategy vote has the error feedback that training needs.  Exchange vote returns the plain
+ * majority of the signs, which loses rare classes, unless it has a key such as feedback=1.6.
  *
  * The library prints nothing, installs no signal handlers and changes no thread counts.
  * All ranks must declare the same tensors and options, and take the same steps. */

@@ -241,12 +241,28 @@ def test_errors_of_one_rank_are_raised_on_all():
         sparse(torch.tensor([1])).sum().backward()
     with raises("sparse=False"):
         optimizer.step()
-    optimizer = tally.DistributedOptimizer(sgd(model), model, codec="topk:k=0.5", overlap=True)
-    optimizer.zero_grad()
-    loss_of(model, MINE).backward()
-    model[0].weight.grad.data.mul_(1 + RANK)
-    with raises("pass overlap=False"):
-        optimizer.step()
+
+
+def test_a_gradient_that_changes_after_it_was_sent_leaves_no_error_feedback():
+    results = []
+    for overlap in False, True:
+        model = net()
+        optimizer = tally.DistributedOptimizer(sgd(model), model, codec="topk:k=0.5", overlap=overlap)
+        for _ in range(4):
+            optimizer.zero_grad()
+            loss_of(model, MINE).backward()
+            model[0].weight.grad.data.mul_(2 + RANK)
+            optimizer.step()
+        results.append(weights(model))
+    assert torch.equal(*results)
+
+
+def test_other_arguments_of_horovod_are_refused_by_name():
+    model = net()
+    with raises("DistributedOptimizer() does not have Horovod's sparse_as_dense"):
+        tally.DistributedOptimizer(sgd(model), model, sparse_as_dense=True)
+    with raises("allreduce() does not have Horovod's postscale_factor and prescale_factor"):
+        tally.allreduce(torch.ones(1), prescale_factor=2, postscale_factor=2)
 
 
 def test_wrapping_twice_and_closing():

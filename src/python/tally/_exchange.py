@@ -61,7 +61,8 @@ class Exchange:
     """Synchronizes a fixed set of named tensors once per step.  Creating one is collective.
 
     `strategy` is "allreduce", "powersgd" or "vote".  The vote returns signs, and as in the command it has error
-    feedback and one voter per host; exchange="vote" is the plain majority of the ranks.
+    feedback and one voter per host; a training loop needs that, or a key such as exchange="vote:feedback=1.6".
+    Without the key, exchange="vote" is the plain majority of the ranks, which loses rare classes.
 
     Args:
         shapes: A dict of shapes, or of arrays that have them; it may be nested.

@@ -10,10 +10,10 @@ import torch
 import torch.distributed as dist
 
 from tally._comm import Comm, default
-from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
 from tally.torch._earlier import EarlierResult
-from tally.torch._segment import Method, Segment, real_shape
+from tally.torch._routes import Method
+from tally.torch._segment import Segment, real_shape
 
 
 class Hook:
@@ -23,11 +23,12 @@ class Hook:
     factors) survives when DDP rebuilds its buckets.  The first backward pass discovers them.  From
     then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
 
+    The vote has error feedback unless it is ``"vote:feedback=0"``.  It returns +1 or -1, except for embedding tables.
     With error feedback, all gradients become NaN if one has overflowed on any rank.  Under a ``GradScaler``
     nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
     If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result;
-    only unscaled signs without error feedback stay +1 or -1, and need ``no_sync()``.
+    only unscaled signs without the key ``feedback`` stay +1 or -1, and need ``no_sync()``.
     The hook also works over gloo.  It cannot follow a loss scale that the program applies itself.
 
     Args:
@@ -45,7 +46,7 @@ class Hook:
         self.comm, self.options, self.scale_signs = comm or default(), options, scale_signs
         self.__name__ = self.__qualname__ = "tally.torch.Hook"  # PyTorch logs them
         self._method, self._names = Method(options), names or {}
-        self._keeps_signs = self._method.signs and not scale_signs and not self._method.votes_with_feedback
+        self._keeps_signs = self._method.signs and not scale_signs and not self._method.given_vote_size
         self._segment: Segment | None = None
         self._saved: Mapping[str, Any] = {}  # a loaded state, until the exchange is open
         self._index: dict[torch.Tensor, int] = {}
@@ -82,7 +83,9 @@ class Hook:
                 self._add(self._segment, *self._buckets[-1][:2])
         if bucket.is_last():
             self._segment = self._segment or self._open()
-            self._segment.complete(self._sum, may_skip=self._holds_back())
+            self._segment.complete(self._sum)
+            for exchange in self._segment.feedback.routes.exchanges:
+                exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
             for host, _, gradients, waiting in self._buckets:
                 _staging.from_host(gradients, host)
                 waiting.set_result(gradients)
@@ -90,9 +93,6 @@ class Hook:
                 earlier.after_exchange()
             self._buckets = []
         return future
-
-    def _holds_back(self) -> bool:
-        return self._method.needs_finite and _loss_scale.is_active()
 
     def _add(self, segment: Segment, host: torch.Tensor, parameters: list[torch.Tensor]) -> None:
         indices = [self._index[parameter] for parameter in parameters]
@@ -104,7 +104,7 @@ class Hook:
                 warnings.warn("the gradients hold the signs of an earlier backward pass, which outweigh values below 1: "
                               "accumulate under no_sync(), or pass scale_signs=True", stacklevel=2)
                 values = None
-            segment.add(i, gradient, not self._holds_back(), values)
+            segment.add(i, gradient, not (segment.withholds_overflow and _loss_scale.is_active()), values)
 
     def _average_in_group(self, buffer: torch.Tensor, parameters: list[torch.Tensor]) -> torch.Tensor:
         if not self._bypassed and not self._method.exact:
@@ -117,7 +117,7 @@ class Hook:
     def _sum(self, values: torch.Tensor) -> None:
         if self._uses_backend():
             dist.all_reduce(values)
-        elif self.scale_signs or not (self._method.exact or self._keeps_signs):
+        elif self.scale_signs or not self._method.exact:
             self.comm.all_reduce(values.numpy())
 
     def _next_hook(self) -> Hook:
@@ -130,15 +130,6 @@ class Hook:
         neither notice a rank that has exited nor advance the backend's operations."""
         return dist.group.WORLD is not None and dist.group.WORLD.name() == "tally" and self.comm.size == dist.get_world_size()
 
-    def _restore(self, segment: Segment) -> None:
-        """The state of another rank is refused, but selects the messages of the release that saved it."""
-        saved, self._saved = self._saved, {}
-        try:
-            segment.load_state_dict(saved)
-        except TallyError:
-            if saved["rank"] == self.comm.rank:
-                raise
-
     def _open(self) -> Segment:
         parameters = [p for _, in_bucket, *_ in reversed(self._buckets) for p in in_bucket]
         self._index = {parameter: i for i, parameter in enumerate(parameters)}
@@ -149,10 +140,10 @@ class Hook:
             self._shares_memory = bool(local_size > 1)
         shapes = {f"{i}.{self._names.get(parameter, 'parameter')}": real_shape(parameter)
                   for i, parameter in enumerate(parameters)}
-        segment = Segment(shapes, self.comm, self.options, self.scale_signs)
-        segment.exchange.is_checked_by_world = self._uses_backend() and self.comm is default()
+        segment = Segment(shapes, parameters, self.comm, self.options, self.scale_signs)
         if self._saved:
-            self._restore(segment)
+            segment.feedback.load_state_dict(self._saved)
+            self._saved = {}
         for host, in_bucket, *_ in self._buckets:
             self._add(segment, host, in_bucket)
         return segment
@@ -167,7 +158,7 @@ class Hook:
     def close(self) -> None:
         """Completes the run folder and frees the exchange, as the program's end does.  Collective."""
         if self._segment is not None:
-            self._segment.exchange.close()
+            self._segment.feedback.routes.close()
         if self._next is not None:
             self._next.close()
         self._segment, self._earlier = None, {}
@@ -181,16 +172,16 @@ class Hook:
                 "world_size": self.comm.size, "next": self._next.state_dict() if self._next else None}
 
     def load_state_dict(self, state_dict: Mapping[str, Any]) -> None:
-        """Restores a result of :meth:`state_dict`.  Warns and ignores that of another rank."""
+        """Restores a result of :meth:`state_dict`.  That of another rank gives a warning, and clears the state."""
         state, saved_on = state_dict["state"].numel(), (state_dict["rank"], state_dict["world_size"])
         if state and saved_on != (self.comm.rank, self.comm.size):
             warnings.warn(f"the hook's state was saved on rank {saved_on[0]} of {saved_on[1]}, so "
                           f"rank {self.comm.rank} of {self.comm.size} starts without it",
                           stacklevel=2)
-        if state and saved_on[1] == self.comm.size:
-            self._saved = dict(state_dict)
-            if self._segment is not None:
-                self._restore(self._segment)
+        if self._segment is None:
+            self._saved = dict(state_dict) if state else {}
+        else:
+            self._segment.feedback.load_state_dict(dict(state_dict) if state else {})
         if state_dict["next"]:
             self._next_hook().load_state_dict(state_dict["next"])
 

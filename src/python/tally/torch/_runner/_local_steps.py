@@ -23,6 +23,7 @@ from tally._comm import default
 from tally.torch._backend._process_group import start_maximum
 from tally.torch._consensus import compare
 from tally.torch._flat import average_buffers
+from tally.torch._routes import numbered
 from tally.torch._runner import _invariants, _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._groups import Groups
@@ -31,7 +32,6 @@ from tally.torch._runner._pauses import Pauses
 from tally.torch._runner._replicas import Replica
 from tally.torch._runner._rounds import Rounds
 from tally.torch._runner._strategy import Strategy
-from tally.torch._segment import numbered
 
 _NEW_ROUND = "the checkpoint does not have the state of every rank, so the groups start a new round from its weights"
 _PENDING = "a pending backward pass needs {}; if none follows, compute under torch.no_grad()"

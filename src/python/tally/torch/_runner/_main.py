@@ -24,8 +24,8 @@ from tally._comm import Comm, use
 from tally._exchange import Exchange
 from tally._library import LIBRARY, TallyError
 from tally._plugins import load_plugin
+from tally.torch._routes import RECORDS
 from tally.torch._runner import _checks, _program, _strategy
-from tally.torch._segment import RECORDS
 
 _MIX_OPTIONS = ("mix.every", "mix.overlap", "mix.rate", "outer")
 

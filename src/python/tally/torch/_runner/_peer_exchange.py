@@ -22,14 +22,14 @@ from torch.optim import Optimizer
 
 from tally._library import TallyError
 from tally.torch import _loss_scale, _staging
-from tally.torch._consensus import compare
 from tally.torch._earlier import EarlierResult
+from tally.torch._routes import Method, numbered
 from tally.torch._runner import _replicas
 from tally.torch._runner._groups import Groups
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._replicas import Replica
 from tally.torch._runner._strategy import Strategy
-from tally.torch._segment import Method, Segment, numbered
+from tally.torch._segment import Segment
 
 _NARROW_CODECS = {torch.bfloat16: "bf16", torch.float16: "fp16"}  # an all-reduce keeps the width of the gradient
 
@@ -81,6 +81,7 @@ class PeerExchange:
         for codec, members in new.items():
             self._open(members, {"exchange": "gather", "codec": codec} if codec else {})
         for segment in dict.fromkeys(self._places[replica][0] for replica in mine if replica not in wide):
+            self._load(segment)
             segment.complete(functools.partial(self._add_up, segment))
         for replica in mine:
             _staging.from_host(*self._staged.pop(replica))
@@ -91,7 +92,7 @@ class PeerExchange:
         """Frees the exchanges and the thread.  Collective."""
         self._thread.shutdown()
         while self._segments:
-            self._segments.pop().exchange.close()
+            self._segments.pop().feedback.routes.close()
 
     def _send(self, gradients: Mapping[Replica, Tensor], wait: Callable[[], Any]) -> None:
         with _staging.on_stream(_staging.side_stream(next(iter(gradients.values())).device)):
@@ -114,28 +115,27 @@ class PeerExchange:
         self._groups.peers.allreduce([counts]).wait()
         for segment in [segment for segment, count in zip(self._segments, counts) if not count]:
             self._segments.remove(segment)
-            segment.exchange.close()
+            segment.feedback.routes.close()
         self._opened += 1
-        segment = Segment({f"{i}.{replica.name}": self._staged[replica][1].shape for i, replica in enumerate(members)}, self._comm,
+        segment = Segment({f"{i}.{replica.name}": self._staged[replica][1].shape for i, replica in enumerate(members)},
+                          [replica.parameter for replica in members], self._comm,
                           numbered({**self.method.options, **options}, self._opened), self.method.signs, loss_scale=1.0)
         segment.withholds_overflow = not segment.method.exact
+        segment.feedback.warn = lambda _: say("the checkpoint does not have the error feedback of every group for this exchange, "
+                                              "so training continues without it")
         self._segments.append(segment)
         for i, replica in enumerate(members):
             self._places[replica] = segment, i
             segment.add(i, self._staged[replica][1].view(-1))
 
     def _add_up(self, segment: Segment, sums: Tensor) -> None:
-        """Also compares the peers' gradients, and restores a state that all of them have loaded."""
-        states = [loaded.pop(index) for loaded, index in self._find_loaded(segment)]
+        """Also compares the peers' gradients."""
         digest = zlib.crc32(repr((self._segments.index(segment), sorted(segment.added))).encode())
-        message = torch.cat([sums, sums.new_tensor([digest, bool(states)])])
+        message = torch.cat([sums, sums.new_tensor([digest])])
         self._groups.peers.allreduce([message]).wait()
-        *_, digests, loads = message.tolist()
-        sums.copy_(message[:-2])
-        if digests != digest * self._comm.size:
+        sums.copy_(message[:-1])
+        if message[-1] != digest * self._comm.size:
             raise TallyError("the groups have computed different gradients, or in a different order", TallyError.MISMATCH)
-        if loads and not (loads == self._comm.size and self._restore(segment, states[0])):
-            say("the checkpoint does not have the error feedback of every group for this exchange, so training continues without it")
 
     # ---- checkpoints: a segment's state is kept under the index of one of its parameters in the optimizer ----
 
@@ -146,23 +146,14 @@ class PeerExchange:
         return [(loaded, index) for optimizer, loaded in list(self._loaded.items()) for index in loaded
                 if self._segment_of(_parameters(optimizer)[index:index + 1]) is segment]
 
-    def _restore(self, segment: Segment, state: Mapping[str, Any]) -> bool:
-        earlier, fits = segment.state_dict(), True
-        try:
-            segment.load_state_dict(state)
-        except TallyError as error:
-            if error.status != TallyError.MISMATCH:
-                raise
-            fits = False
-        same, (any_unfit,) = compare(self._comm, "loading", str(segment.exchange.steps).encode(), flags=[not fits])
-        if any_unfit or not same:
-            segment.load_state_dict(earlier)
-        return same and not any_unfit
+    def _load(self, segment: Segment) -> None:
+        if states := [loaded.pop(index) for loaded, index in self._find_loaded(segment)]:
+            segment.feedback.load_state_dict(states[0])
 
     def state_dict(self, optimizer: Optimizer, _: object) -> Mapping[str, Any]:
         """Returns this rank's error feedback for the parameters of an optimizer."""
         indices = {self._segment_of([parameter]): index for index, parameter in enumerate(_parameters(optimizer))}
-        states = {index: segment.state_dict() for segment, index in indices.items() if segment}
+        states = {index: state for segment, index in indices.items() if segment and (state := segment.state_dict())}
         if optimizer in self._loaded:
             states.update(self._loaded[optimizer])
         return {"position": self._groups.position, "segments": states} if states else {}

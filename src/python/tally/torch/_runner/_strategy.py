@@ -84,7 +84,7 @@ class Strategy:
         """Returns the options of the exchange of every step.  The library chooses those that were not given."""
         given = {name: value for name, value in self.options.items()
                  if name.partition(".")[0] in ("exchange", "codec", "compression", "aggregate", "bucket", "seed")}
-        return {"exchange": self.exchange.name, **given, "exchange.feedback": self.exchange.options.get("feedback")}
+        return {"exchange": self.exchange.name, **given}
 
     @property
     def is_exact(self) -> bool:

@@ -19,6 +19,7 @@ from tally._comm import default, is_open
 from tally._dist_optimizer import recommend
 from tally._library import TallyError
 from tally.torch._backend._pending import pending
+from tally.torch._routes import Method
 from tally.torch._runner import _checkpoints, _invariants, _replicas
 from tally.torch._runner._checks import Checks
 from tally.torch._runner._grouped_ddp import GroupedDDP
@@ -29,7 +30,6 @@ from tally.torch._runner._local_steps import LocalSteps, framework_progress
 from tally.torch._runner._merge_reports import say
 from tally.torch._runner._peer_exchange import PeerExchange
 from tally.torch._runner._strategy import Strategy
-from tally.torch._segment import Method
 from tally.torch._torch_internals import check_for_groups, patch, patch_private
 
 _TIMED_STEPS = 3  # that auto takes with all-reduce, after the first

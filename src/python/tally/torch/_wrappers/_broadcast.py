@@ -92,12 +92,13 @@ def broadcast_optimizer_state(optimizer: torch.optim.Optimizer, root_rank: int =
     comm = comm or default()
     compare(comm, "broadcast_optimizer_state()")
     saved, reducer = io.BytesIO(), getattr(optimizer, "_reducer", None)
+    feedbacks = [segment.feedback for segment in reducer.segments] if reducer and not reducer.closed else []
+    loads = [feedback.loaded for feedback in feedbacks]
     if comm.rank == root_rank:
-        exchange = reducer.state_dict() if reducer and not reducer.closed and reducer.comm is comm and not reducer.sent else None
-        torch.save((getattr(optimizer, "_shared_state_dict", optimizer.state_dict)(), exchange), saved)
+        torch.save((getattr(optimizer, "_shared_state_dict", optimizer.state_dict)(), loads), saved)
     content = comm.broadcast_object(saved.getvalue(), root_rank)
     if comm.rank != root_rank:
-        state, exchange = torch.load(io.BytesIO(content), map_location="cpu", weights_only=False)
+        state, of_root = torch.load(io.BytesIO(content), map_location="cpu", weights_only=False)
         optimizer.load_state_dict(state)
-        if reducer and exchange and reducer.segments:
-            reducer.load_state_dict(exchange, warns=False)
+        for feedback, own, other in zip(feedbacks, loads, of_root):
+            feedback.loaded = own or other  # the root's state does not fit, but selects the method that saved it

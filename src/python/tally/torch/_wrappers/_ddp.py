@@ -41,7 +41,7 @@ class DistributedDataParallel(torch.nn.Module):
         process_group: PyTorch's name for ``comm``.
         bucket_cap_mb: The size of the buckets that gradients are sent in.
         overlap: Send gradients during the backward pass.  By default this is done between hosts,
-            for exchanges without error feedback.
+            for the all-reduce and the vote.
         output_device: Not needed: outputs stay where they are computed.
         find_unused_parameters: Not needed: unused parameters are always found.
         gradient_as_bucket_view: Not needed: gradients are reduced in place.
@@ -73,7 +73,7 @@ class DistributedDataParallel(torch.nn.Module):
         broadcast_parameters(module, comm=ranks)
         self._reducer.track(module.named_parameters(), self)
         if overlap is None:
-            overlap = ranks.local_size < ranks.size and self._reducer.method.repeatable
+            overlap = ranks.local_size < ranks.size and (self._reducer.method.exact or self._reducer.method.is_vote)
         self._reducer.open(overlap)
 
     def forward(self, *inputs: Any, **options: Any) -> Any:
@@ -118,7 +118,7 @@ class DistributedDataParallel(torch.nn.Module):
             return
         self._accumulated = True
         self._queue()
-        self._reducer.send(tracker, 0.0)
+        self._reducer.send(tracker)
 
     def _queue(self) -> None:
         if not self._queued:

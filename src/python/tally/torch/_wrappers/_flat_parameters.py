@@ -14,7 +14,8 @@ from tally._dist_optimizer import FlatOptimizer
 from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._flat import FlatWeights, check_precision
-from tally.torch._segment import RECORDS, HostVector, gradient_of, real_shape
+from tally.torch._routes import RECORDS
+from tally.torch._segment import HostVector, gradient_of, real_shape
 from tally.torch._wrappers._tracker import Tracker
 
 

@@ -5,7 +5,9 @@ The ``name`` arguments are accepted but not needed: ranks match collectives by t
 
 from __future__ import annotations
 
-from typing import Any
+import functools
+from collections.abc import Callable
+from typing import Any, TypeVar, cast
 
 import torch
 
@@ -15,6 +17,9 @@ from tally.torch import _staging
 from tally.torch._consensus import compare
 from tally.torch._wrappers import _collectives
 from tally.torch._wrappers._collectives import ReduceOp
+
+_Function = TypeVar("_Function", bound=Callable[..., Any])
+_MISSING = set("prescale_factor postscale_factor gradient_predivide_factor process_set process_sets groups num_groups sparse_as_dense".split())
 
 Average = ReduceOp.AVG
 """Horovod's name for the mean over the ranks."""
@@ -35,6 +40,18 @@ class Compression:
     fp16 = "fp16"
 
 
+def refuses_other_arguments(function: _Function) -> _Function:
+    """Makes a function name the arguments of Horovod that it lacks."""
+    @functools.wraps(function)
+    def checked(*args: Any, **kwargs: Any) -> Any:
+        if names := sorted(_MISSING & kwargs.keys()):
+            raise TallyError(f"{function.__name__}() does not have Horovod's {' and '.join(names)}")
+        return function(*args, **kwargs)
+
+    return cast(_Function, checked)
+
+
+@refuses_other_arguments
 def init(comm: Any = None) -> None:
     """Connects the ranks that the launcher started, or those of an mpi4py communicator."""
     if comm is None:
@@ -64,6 +81,7 @@ def _reduction(average: bool | None, op: Any) -> Any:
     return op if op is not None else Sum if average is False else Average
 
 
+@refuses_other_arguments
 def allreduce_(tensor: torch.Tensor, average: bool | None = None, name: str | None = None,
                op: Any = None) -> torch.Tensor:
     """Reduces ``tensor`` over all ranks in place, by default to the mean, and returns it."""
@@ -88,6 +106,7 @@ class _Allreduce(torch.autograd.Function):
         return allreduce(gradients[0], op=context.op), None
 
 
+@refuses_other_arguments
 def allreduce(tensor: torch.Tensor, average: bool | None = None, name: str | None = None,
               op: Any = None) -> torch.Tensor:
     """Returns the reduction of ``tensor`` over all ranks, by default the mean.  Differentiable."""
@@ -115,8 +134,10 @@ class _Allgather(torch.autograd.Function):
         return allreduce(gradients[0], op=Sum).narrow(0, context.first, context.length)
 
 
+@refuses_other_arguments
 def allgather(tensor: torch.Tensor, name: str | None = None) -> torch.Tensor:
-    """Returns the tensors of all ranks, concatenated along the first dimension.  Differentiable."""
+    """Returns the tensors of all ranks, concatenated along the first dimension.  Differentiable: the gradient
+    is the sum over the ranks, so that its average is that of one process.  Horovod's is the mean."""
     result: torch.Tensor = _Allgather.apply(torch.atleast_1d(tensor))
     return result
 
@@ -128,6 +149,7 @@ def allgather_object(obj: Any, name: str | None = None) -> list[Any]:
     return objects
 
 
+@refuses_other_arguments
 def broadcast_(tensor: torch.Tensor, root_rank: int, name: str | None = None) -> torch.Tensor:
     """Overwrites ``tensor`` with that of ``root_rank``, and returns it."""
     _collectives.broadcast(tensor, root_rank)

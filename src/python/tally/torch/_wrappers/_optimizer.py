@@ -14,6 +14,7 @@ from tally._library import TallyError
 from tally.torch._consensus import compare
 from tally.torch._wrappers._broadcast import broadcast_parameters
 from tally.torch._wrappers._collectives import ReduceOp
+from tally.torch._wrappers._horovod import refuses_other_arguments
 from tally.torch._wrappers._reducer import Ranks, Reducer
 from tally.torch._wrappers._tracker import Tracker
 from tally.torch._wrappers._wrapping import Wrapper, check_unwrapped, extend, extended_class, name_parameters
@@ -32,9 +33,6 @@ class _Distributed(Wrapper):
     def closed(self) -> bool:
         """Whether the optimizer or its communicator was closed."""
         return self._reducer.closed
-
-    def _lr(self) -> float:
-        return float(self.param_groups[0].get("lr") or 0.0)
 
     def _track(self) -> None:
         """Follows changes of ``param_groups``, of ``requires_grad`` and of devices."""
@@ -64,7 +62,7 @@ class _Distributed(Wrapper):
                              f"backward pass{'es' if self._passes > 1 else ''} before step(): pass "
                              "passes=N, or overlap=False if the number varies")
         if tracker.passes == self._passes:
-            self._reducer.send(tracker, self._lr())
+            self._reducer.send(tracker)
 
     def _needs_reduction(self) -> bool:
         """Returns whether the gradients may differ between ranks.  Collective."""
@@ -83,7 +81,7 @@ class _Distributed(Wrapper):
     def _reduce(self, keep_local: bool = False) -> None:
         self._track()
         if self._needs_reduction():
-            self._reducer.reduce(self._lr(), keep_local)
+            self._reducer.reduce(keep_local)
         self._reduced = None
 
     def synchronize(self) -> None:
@@ -173,10 +171,10 @@ class _Distributed(Wrapper):
 
     def load_state_dict(self, state_dict: dict[str, Any]) -> None:
         """Loads a state.  That of another rank, of another number of ranks or of a plain optimizer
-        loads too, without the error feedback."""
+        loads too, and clears the error feedback."""
         self._load_shared_state_dict(state_dict)
-        if state_dict.get("tally") and not self.closed:
-            self._reducer.load_state_dict(state_dict["tally"])
+        if not self.closed:  # up to release 1.0, the residuals were multiplied by this learning rate
+            self._reducer.load_state_dict(state_dict.get("tally"), float(self.param_groups[0].get("lr") or 0.0))
 
     def metric(self, name: str, value: float) -> None:
         """Logs a value of the last step, such as ``"train/loss"``, to the run folder of ``out``."""
@@ -203,6 +201,7 @@ def _new_optimizer(plain: Any) -> Any:
     return object.__new__(extended_class(_Distributed, plain))
 
 
+@refuses_other_arguments
 def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, comm: Comm | None = None,
                          passes: int = 1, overlap: bool | None = None, *, named_parameters: Any = None,
                          backward_passes_per_step: int | None = None, op: ReduceOp = ReduceOp.AVG,
@@ -215,12 +214,13 @@ def DistributedOptimizer(optimizer: torch.optim.Optimizer, model: Any = None, co
     - To clip, call ``optimizer.synchronize()`` first, after ``scaler.unscale_(optimizer)`` if there is a
       ``GradScaler``.  An earlier in-place change raises an error.  A change through ``.grad.data``, or a
       new ``.grad``, counts as this rank's own gradient.  If one rank overflows, all skip the step.
-    - After ``exchange="vote"``, ``.grad`` holds signs, so use a learning rate as for signSGD.
+    - After ``exchange="vote"``, ``.grad`` holds signs, so use a learning rate as for signSGD.  The vote has error
+      feedback unless it is ``"vote:feedback=0"``.  Embedding tables are compressed separately, to about that scale.
     - Parameters may be tied, unused, frozen or added at any time.  One that no rank used keeps ``.grad = None``.
     - Gradients are sent as float32, or float64 with the plain all-reduce.  Sparse ones raise an error.
-    - With ``overlap``, a gradient that changes later is sent again, or raises an error under error feedback.
+    - With ``overlap``, a gradient that changes later is sent again.
     - ``state_dict()`` includes this rank's error feedback, so save one file per rank.  Another rank's state
-      loads without it.  A copy or pickle is distributed too, but writes no run folder.
+      clears it.  A copy or pickle is distributed too, but writes no run folder.
     - Buffers, such as batch-norm statistics, stay per rank.
 
     Args:

@@ -7,7 +7,6 @@ have a gradient on which rank, and then reduces those in the memory that ``.grad
 from __future__ import annotations
 
 import contextlib
-import warnings
 import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -18,12 +17,12 @@ import torch
 from tally._comm import Comm, default, is_open
 from tally._library import TallyError
 from tally.torch._consensus import compare
-from tally.torch._segment import Method, Segment, gradient_of, has_overflowed, memory_order, real_shape
+from tally.torch._feedback import Gradients
+from tally.torch._routes import Method
+from tally.torch._segment import Segment, gradient_of, has_overflowed, memory_order, real_shape
 from tally.torch._wrappers._tracker import Listener, Tracker
 
 Named = Iterable[tuple[str, torch.Tensor]]
-_CANNOT_UNDO = ("a gradient changed or overflowed after it was sent to the other ranks, and the error "
-                "feedback cannot be undone: pass overlap=False")
 
 
 class Ranks:
@@ -117,7 +116,7 @@ class Reducer:
         """Closes the exchanges and removes the hooks.  Collective."""
         self._closed, self.overlap, self.names, self._members, self.sent = True, False, {}, [], {}
         for segment in reversed(self.segments):
-            segment.exchange.close()
+            segment.feedback.routes.close()
 
     # ---- which gradients exist ----
 
@@ -138,7 +137,8 @@ class Reducer:
         return [tuple(np.flatnonzero(row).tolist()) for row in comm.all_reduce(table)]
 
     def _segment(self, trackers: list[Tracker], comm: Comm, options: Mapping[str, Any]) -> Segment:
-        return Segment({f"{i}.{self.names[t]}"[:63]: real_shape(t.parameter) for i, t in enumerate(trackers)}, comm, options)
+        return Segment({f"{i}.{self.names[t]}"[:63]: real_shape(t.parameter) for i, t in enumerate(trackers)},
+                       [tracker.parameter for tracker in trackers], comm, options)
 
     def _cover(self, trackers: list[Tracker]) -> None:
         """Opens a segment for those parameters that are in none."""
@@ -188,12 +188,15 @@ class Reducer:
         grad = tracker.parameter.grad
         return None if grad is None or grad.layout != torch.strided else gradient_of(tracker.parameter).values
 
-    def send(self, tracker: Tracker, lr: float) -> None:
+    def _overlaps(self) -> bool:
+        return self.overlap and self.segments[0].feedback.may_send
+
+    def send(self, tracker: Tracker) -> None:
         """Starts to send a copy of a gradient of the first segment.  The result is discarded if the gradient changes."""
-        if self.overlap and tracker in self._members[0] and tracker not in self.sent:
+        if self._overlaps() and tracker in self._members[0] and tracker not in self.sent:
             values = self._values(tracker)
             self.sent[tracker] = tracker.passes, values.clone() if self._verifies and values is not None else None
-            self.segments[0].send(self._members[0][tracker], values, self._weight(tracker), lr)
+            self.segments[0].send(self._members[0][tracker], values, self._weight(tracker))
 
     def _has_changed(self, tracker: Tracker) -> bool:
         passes, copy = self.sent[tracker]
@@ -202,11 +205,11 @@ class Reducer:
         values = self._values(tracker)  # bits are compared, because NaN is not equal to itself
         return values is None or not torch.equal(values.view(torch.int32), copy.view(torch.int32))
 
-    def _receive(self, lr: float) -> dict[Tracker, torch.Tensor]:
+    def _receive(self) -> dict[int, torch.Tensor]:
         for tracker in self._members[0]:
-            self.send(tracker, lr)
+            self.send(tracker)
         self.sent = {}
-        return dict(zip(self._members[0], self.segments[0].receive()))
+        return self.segments[0].receive()
 
     # ---- the reduction ----
 
@@ -247,13 +250,14 @@ class Reducer:
 
     def _open_among(self, trackers: list[Tracker], comm: Comm) -> Segment:
         seed = int(self.method.options.get("seed", 0)) + self.segments[0].exchange.steps
+        options = {**self.method.unrecorded(), "seed": seed, **({"exchange.feedback": 0} if self.method.is_vote else {})}
         try:
-            return self._segment(trackers, comm, {**self.method.unrecorded(), "seed": seed})
+            return self._segment(trackers, comm, options)
         except TallyError as error:
             if error.status != TallyError.OPTION:
                 raise
         # The options need more ranks, as Krum and a list of weights do.
-        fallback = {"exchange": "vote"} if self.method.signs else {"exchange": "gather", "aggregate": "median"}
+        fallback = {"exchange": "vote:feedback=0"} if self.method.signs else {"exchange": "gather", "aggregate": "median"}
         return self._segment(trackers, comm, {**fallback, "seed": seed})
 
     def _reduce_among(self, ranks: tuple[int, ...], trackers: list[Tracker]) -> None:
@@ -261,51 +265,65 @@ class Reducer:
         parameters = [tracker.parameter for tracker in trackers]
         with contextlib.closing(self.comm.split(int(self.comm.rank in ranks))) as group:
             if self.comm.rank in ranks:
-                self._open_among(trackers, group).reduce(parameters, [1 / len(ranks)] * len(trackers), 0.0)
+                self._open_among(trackers, group).reduce(parameters, [1 / len(ranks)] * len(trackers))
         for vector in map(gradient_of, parameters):
             self.comm.broadcast(vector.values.numpy(), ranks[0])
             vector.store()
 
-    def _exchange(self, used: Mapping[Tracker, tuple[int, ...]], early: Mapping[Tracker, torch.Tensor] | None,
-                  lr: float) -> None:
-        comm = self.comm
+    def _exchange(self, used: Mapping[Tracker, tuple[int, ...]], early: Mapping[int, torch.Tensor] | None) -> None:
+        comm, segments = self.comm, list(zip(self.segments, self._members))
+        tables = {t for segment, members in segments for t, i in members.items() if i in segment.feedback.routes.tables}
         weights: dict[Tracker, float] = {}
         wide: dict[Tracker, float] = {}
         partial: dict[tuple[int, ...], list[Tracker]] = {}
         for tracker, ranks in used.items():
-            if self.method.by_rank and 0 < len(ranks) < comm.size:
+            if self.method.by_rank and 0 < len(ranks) < comm.size and tracker not in tables:
                 partial.setdefault(ranks, []).append(tracker)
             elif ranks:
                 (wide if self.method.bypasses(tracker.parameter) else weights)[tracker] = self._weight(tracker)
-        for tracker in weights.keys() & (early or {}).keys():
-            gradient_of(tracker.parameter).store((early or {})[tracker])
-        for segment, members in list(zip(self.segments, self._members))[0 if early is None else 1:]:
-            segment.reduce([t.parameter if t in weights else None for t in members], [weights.get(t, 0.0) for t in members], lr)
+        for segment, members in segments:
+            present = {i: tracker for tracker, i in members.items() if tracker in weights}
+            if early is None and not segment.feedback.routes.tables:
+                segment.reduce([t.parameter if t in weights else None for t in members], [weights.get(t, 0.0) for t in members])
+            else:
+                for i, tracker in reversed(present.items()) if early is None else ():
+                    segment.send(i, self._values(tracker), weights[tracker])
+                results, early = segment.receive() if early is None else early, None  # only the first segment is sent early
+                for i, tracker in present.items():
+                    gradient_of(tracker.parameter).store(segment.like_signs(i, results[i]))
+            segment.feedback.end({i for tracker, i in members.items() if used.get(tracker)})
         if wide:
             self._reduce_in_float64(wide)
         for ranks, trackers in partial.items():
             self._reduce_among(ranks, trackers)
 
-    def reduce(self, lr: float = 0.0, keep_local: bool = False) -> None:
-        """Reduces every gradient that exists on any rank.  Collective.
+    def _inputs(self, members: Mapping[Tracker, int]) -> tuple[set[int], Gradients]:
+        """Returns the arguments with which a segment's feedback is settled."""
+        trackers = list(members)
+        held = {i for tracker, i in members.items() if tracker.holds_result and tracker.parameter.grad is not None}
+        return held, lambda i: self._values(trackers[i]) if trackers[i].share else None
 
-        Args:
-            lr: The learning rate, by which error feedback is scaled; 0 if it is unknown.
-            keep_local: Further backward passes may follow without ``zero_grad()``.
-        """
+    def reduce(self, keep_local: bool = False) -> None:
+        """Reduces every gradient that exists on any rank.  Collective.
+        With ``keep_local``, further backward passes may follow without ``zero_grad()``."""
         if self.closed:
             raise TallyError(f"{self.owner} was called after close() or destroy_process_group()")
         stale = any(map(self._has_changed, self.sent))
-        early = self._receive(lr) if self.overlap else None
+        early = self._receive() if self._overlaps() else None
         error = self._find_error()
         mine = [] if error else [self._contributes(tracker) for tracker in self.names]
         mine += [tracker.parameter.grad is not None and not tracker.passes for tracker in self.names]
-        same, (stale, overflowed) = compare(self.comm, self.owner, self._describe(mine), error,
-                                            [stale, not error and self._overflowed()])
-        if early is not None and (stale or overflowed) and not self.method.repeatable:
-            raise TallyError(_CANNOT_UNDO)
-        used = self._find_used(mine, same)
+        unsettled = not self.method.exact and any(s.feedback.is_unsettled(*self._inputs(m)) for s, m in zip(self.segments, self._members))
+        same, (stale, overflowed, unsettled) = compare(self.comm, self.owner, self._describe(mine), error,
+                                                       [stale, not error and self._overflowed(), unsettled])
+        if early is not None and (stale or overflowed or unsettled):
+            self.segments[0].feedback.undo()
+            early = None
+        used, known = self._find_used(mine, same), len(self.segments)
         self._cover([tracker for tracker, ranks in used.items() if ranks])
+        if not overflowed and not self.method.exact and (unsettled or len(self.segments) > known):
+            for segment, members in zip(self.segments, self._members):
+                segment.feedback.settle(*self._inputs(members))
         self._prepare(used)
         if keep_local and self.method.by_rank:
             for tracker in used:
@@ -315,16 +333,15 @@ class Reducer:
                 if ranks and tracker.parameter.grad is not None:
                     tracker.parameter.grad.detach().fill_(float("nan"))
         else:
-            self._exchange(used, None if stale else early, lr)
-        for tracker in used:
-            tracker.reset()
+            self._exchange(used, early)
+        for tracker in used:  # a vote or a median is repeated with the sum of this rank's passes
+            tracker.reset(holds_result=keep_local and not self.method.by_rank and not self.method.exact)
 
     def discard(self) -> None:
         """Ends a step whose gradients are not used.  Collective."""
-        if self.overlap and not self.method.repeatable:
-            raise TallyError(_CANNOT_UNDO)
-        if self.overlap:
-            self._receive(0.0)
+        if self._overlaps():
+            self._receive()
+            self.segments[0].feedback.undo()
 
     # ---- checkpoints ----
 
@@ -332,23 +349,18 @@ class Reducer:
         """Returns this rank's error feedback and step count; ``None`` if there are none.  Local."""
         if self.closed or not self.segments:
             return self._pending_state
-        first, *more = (torch.frombuffer(bytearray(segment.exchange.state()), dtype=torch.uint8)
-                        for segment in self.segments)
-        return {"rank": self.comm.rank, "state": first, "later": more}
+        first, *more = (segment.state_dict() for segment in self.segments)
+        return {**first, "rank": self.comm.rank, "later": more} if first else None
 
-    def load_state_dict(self, state: dict[str, Any], warns: bool = True) -> None:
-        """Restores :meth:`state_dict`; warns if error feedback cannot be restored.  Local."""
+    def load_state_dict(self, state: dict[str, Any] | None, rate: float = 0.0) -> None:
+        """Restores :meth:`state_dict` in the next reduction; ``None`` clears the state.  Local.
+        ``rate`` is the unit of the residuals, if the state does not have one."""
         if not self.segments:
             self._pending_state = state
             return
-        saved = [state["state"], *state.get("later", [])]
-        problem = "a part of it belongs to parameters that were added or unfrozen later" * (len(saved) > len(self.segments))
-        for segment, content in zip(self.segments, saved):
-            try:  # another rank's state still selects the messages of the release that saved it
-                segment.exchange.restore(content.cpu().numpy().tobytes())
-            except TallyError as error:
-                if error.status != TallyError.MISMATCH:
-                    raise
-                problem = str(error)
-        if problem and warns and not self.method.exact:
-            warnings.warn(f"rank {self.comm.rank} resumes without the saved error feedback: {problem}", stacklevel=3)
+        saved = [state, *state.get("later", [])] if state else []
+        for segment, part in zip(self.segments, saved + [{}] * len(self.segments)):
+            part = {"state": part} if isinstance(part, torch.Tensor) else part
+            segment.feedback.load_state_dict({"rate": 0.0 if self.method.is_vote else rate, **part} if part else {})
+        if len(saved) > len(self.segments) and not self.method.exact:
+            self.segments[0].feedback.warn("a part of it belongs to parameters that were added or unfrozen later")

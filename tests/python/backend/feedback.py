@@ -1,0 +1,357 @@
+"""feedback.py FOLDER [CASE...] — the vote, PowerSGD and top-k in every interface of PyTorch and NumPy, on four ranks.
+
+It runs under --strategy allreduce --group-size 1.  A launch takes longer than most cases, so they switch the runner's
+strategy themselves.
+"""
+
+import copy
+import gc
+import itertools
+import pathlib
+import re
+import sys
+import tempfile
+import warnings
+
+import numpy as np
+import torch
+import torch.distributed as dist
+from torch import nn
+from torch.distributed.device_mesh import init_device_mesh
+from torch.distributed.fsdp import fully_shard
+from torch.nn.functional import cross_entropy
+from torch.nn.parallel import DistributedDataParallel as DDP
+
+import tally
+import tally.torch
+from tally.torch._runner import _main
+from tally.torch._runner._strategy import Strategy
+from tally.torch._runner._two_levels import TwoLevels
+
+dist.init_process_group("gloo")
+RANK, SIZE = dist.get_rank(), dist.get_world_size()
+RUNNER = next(o for o in gc.get_objects() if type(o) is TwoLevels)
+METHODS = {"vote": {"exchange": "vote"}, "powersgd": {"exchange": "powersgd"}, "top-k": {"compression": "topk:k=0.1"}}
+STEPS, WARMUP, RATE = 100, 20, 0.02
+gc.freeze()
+
+# The class of a token is its remainder, and tokens follow a power law.
+torch.manual_seed(0)
+FREQUENCY = torch.arange(1., 601) ** -0.7
+TOKENS = torch.multinomial(FREQUENCY, STEPS * SIZE * 16, True).view(STEPS, SIZE, 16)
+
+
+def classifier():
+    torch.manual_seed(1)
+    model = nn.Sequential(nn.Embedding(600, 16), nn.Linear(16, 200))
+    nn.init.normal_(model[0].weight, std=0.1)
+    return model
+
+
+def loss_of(model, tokens):
+    return cross_entropy(model(tokens), tokens % 200)
+
+
+def expected_loss(model):
+    tokens = torch.arange(600)
+    with torch.no_grad():
+        return float(cross_entropy(model(tokens), tokens % 200, reduction="none") @ FREQUENCY / FREQUENCY.sum())
+
+
+def weights(model):
+    return torch.cat([p.detach().flatten() for p in model.parameters()])
+
+
+def rate_at(step):
+    return RATE * min(step / WARMUP, 1)
+
+
+def adam(model):
+    return torch.optim.Adam(model.parameters(), RATE)
+
+
+# ---- the interfaces of PyTorch: each returns the module to call, and the optimizer ----
+
+def flags_of(options):
+    return [word for name, value in options.items() for word in (f"--{name}", value)]
+
+
+def use(flags):
+    RUNNER._use(Strategy.of_flags(" ".join(flags)))
+
+
+def runner_with_groups(model, options, create=adam, **ddp):
+    use(["--strategy", options["exchange"]] if options.get("exchange") in METHODS else flags_of(options))
+    return DDP(model, **ddp), create(model)
+
+
+def runner_with_fsdp(model, options, create=adam):
+    use(flags_of(options))
+    return fully_shard(model, mesh=init_device_mesh("cpu", (SIZE,))), create(model)
+
+
+def hook(model, options, create=adam, **ddp):
+    use(["--strategy", "allreduce"])
+    net = DDP(model, **ddp)
+    net.register_comm_hook(None, tally.torch.Hook(**options))
+    return net, create(model)
+
+
+def runner_without_groups(model, options, create=adam, **ddp):
+    return hook(model, _main._exchange_options(_main._parser().parse_args([*flags_of(options), "program"])), create, **ddp)
+
+
+def optimizer_wrapper(model, options, create=adam, **_):
+    return model, tally.torch.DistributedOptimizer(create(model), named_parameters=model.named_parameters(), **options)
+
+
+def overlapping_wrapper(model, options, create=adam, **_):
+    return optimizer_wrapper(model, {**options, "overlap": True}, create)
+
+
+def module_wrapper(model, options, create=adam, **ddp):
+    return tally.torch.DistributedDataParallel(model, **options, **ddp), create(model)
+
+
+IN_BACKWARD = runner_with_groups, runner_without_groups, hook, module_wrapper
+
+
+def train(net, optimizer, steps, ranks=RANK, weight=1):
+    for step in steps:
+        optimizer.param_groups[0]["lr"] = rate_at(step)
+        optimizer.zero_grad()
+        (weight * loss_of(net, TOKENS[step, ranks].flatten())).backward()
+        optimizer.step()
+
+
+# ---- the rows of the table: each returns the trained model ----
+
+def with_pytorch(interface):
+    def row(options):
+        train(*interface(model := classifier(), options), range(STEPS))
+        return model
+
+    return row
+
+
+def gradients(model, step):
+    model.zero_grad()
+    loss_of(model, TOKENS[step, RANK]).backward()
+    return {name: p.grad.numpy() for name, p in model.named_parameters()}
+
+
+def as_strategy(options):
+    return {"strategy": options["exchange"]} if "exchange" in options else options
+
+
+def numpy_exchange(options):
+    optimizer = adam(model := classifier())
+    exchange = tally.Exchange(gradients(model, 0), **as_strategy(options))
+    for step in range(STEPS):
+        exchange.mean(gradients(model, step).values(), rate_at(step))
+        optimizer.param_groups[0]["lr"] = rate_at(step)
+        optimizer.step()
+    return model
+
+
+def numpy_optimizer(options):
+    model = classifier()
+    optimizer = tally.DistOptimizer({name: p.detach().numpy() for name, p in model.named_parameters()}, optimizer="adam",
+                                    **as_strategy(options))
+    for step in range(STEPS):
+        for name, values in optimizer.step(gradients(model, step), rate_at(step)).items():
+            np.copyto(model.get_parameter(name).detach().numpy(), values)
+    optimizer.finish()
+    return model
+
+
+def readme(options):
+    """The program of the README, with this task's samples and model."""
+    program = re.search("```python\n(.*?)```", (pathlib.Path(__file__).parents[3] / "README.md").read_text(), re.S)[1]
+    for pattern, replacement in (("samples = .*", "samples = [(x, x % 200) for x in TOKENS.flatten()]"), ("model = .*", "model = classifier()"),
+                                 ('exchange="vote"', "**options"), ("batch_size=32", "batch_size=16"), ("print.*", "")):
+        program, count = re.subn(pattern, replacement, program)
+        assert count == 1, pattern
+    exec(program, names := {"TOKENS": TOKENS, "classifier": classifier, "options": options})
+    return names["model"]
+
+
+def test_every_interface_learns_as_exact_gradients_do():
+    rows = {f.__name__: with_pytorch(f) for f in (*IN_BACKWARD, runner_with_fsdp, optimizer_wrapper, overlapping_wrapper)}
+    rows.update((f.__name__, f) for f in (numpy_exchange, numpy_optimizer, readme))
+    table = {(name, method): expected_loss(row(options)) for name, row in rows.items() for method, options in METHODS.items()}
+    train(judge := classifier(), adam(judge), range(STEPS), slice(None))
+    exact = expected_loss(judge)
+    assert exact < 0.2 * expected_loss(classifier()), exact
+    assert not (worse := {cell: loss for cell, loss in table.items() if not loss < 2 * exact}), (exact, worse)
+
+
+# ---- the rules of error feedback ----
+
+def combinations(*interfaces):
+    return itertools.product(interfaces, METHODS.values())
+
+
+def test_a_load_without_feedback_clears_it():
+    for interface, options in combinations(*IN_BACKWARD, optimizer_wrapper, overlapping_wrapper):
+        results = []
+        for explodes in False, True:
+            net, optimizer = interface(model := classifier(), options)
+            train(net, optimizer, range(WARMUP, WARMUP + 3 * explodes), weight=1000)
+            model.load_state_dict(classifier().state_dict())
+            optimizer.load_state_dict(adam(model).state_dict())
+            train(net, optimizer, range(4))
+            results.append(weights(model))
+        assert torch.equal(*results), (interface, options)
+
+
+def test_each_rank_resumes_exactly_and_another_state_clears():
+    for interface, options in combinations(runner_with_groups, optimizer_wrapper):
+        net, optimizer = interface(model := classifier(), options)
+        train(net, optimizer, range(5))
+        own = copy.deepcopy((model.state_dict(), optimizer.state_dict()))
+        train(net, optimizer, range(5, 9))
+        results = [weights(model)]
+        for state in own[1], tally.torch.broadcast_object(own[1]), {key: own[1][key] for key in ("state", "param_groups")}:
+            if len(results) == 1:
+                net, optimizer = interface(model := classifier(), options)
+            model.load_state_dict(own[0])
+            optimizer.load_state_dict(copy.deepcopy(state))
+            with warnings.catch_warnings():
+                warnings.filterwarnings("ignore", ".*resumes without the saved error feedback")
+                train(net, optimizer, range(5, 9))
+            results.append(weights(model))
+        assert torch.equal(*results[:2]) and torch.equal(*results[2:]) and not torch.equal(*results[1:3]), (interface, options)
+
+
+def test_a_discarded_gradient_leaves_no_trace():
+    for interface, options in combinations(*IN_BACKWARD, optimizer_wrapper):
+        results = []
+        for discards in False, True:
+            net, optimizer = interface(model := classifier(), options)
+            for step in range(5):
+                train(net, optimizer, [step])
+                for _ in range(discards * (1 + step % 2)):
+                    (1000 * loss_of(net, TOKENS[-step, RANK])).backward()
+                    getattr(optimizer, "synchronize", lambda: None)()
+            results.append(weights(model))
+        assert torch.equal(*results), (interface, options)
+
+
+def test_a_late_discarded_gradient_clears_the_residuals():
+    for options in METHODS["powersgd"], METHODS["top-k"]:
+        net, optimizer = runner_with_groups(model := classifier(), options)
+        train(net, optimizer, range(5))
+        (1000 * loss_of(net, TOKENS[-1, RANK])).backward()
+        train(net, optimizer, [5])
+        assert model[1].weight.grad.norm() < 1, options
+
+
+class Pair(nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.parts = nn.ModuleList([classifier(), classifier()])
+
+    def forward(self, tokens, weights=(1, 0)):
+        return sum(weight * part(tokens) for weight, part in zip(weights, self.parts) if weight)
+
+
+def test_an_unused_parameter_keeps_its_state():
+    """The vote's coins and top-k's choice depend on the other tensors, but these blocks do not."""
+    for interface in *IN_BACKWARD, optimizer_wrapper:
+        results = []
+        for alternates in False, True:
+            net, optimizer = interface(model := Pair(), {"compression": "sign:block=8"}, find_unused_parameters=True)
+            for step in range(1, 5):
+                train(net, optimizer, [step])
+                train(lambda tokens: net(tokens, (0, 1)), optimizer, [step] * alternates)
+            results.append(weights(model.parts[0]))
+        assert torch.equal(*results), interface
+
+
+def test_a_gradient_that_is_discarded_for_one_of_two_optimizers():
+    for interface in IN_BACKWARD:
+        results = []
+        for weight in 0, 1000:
+            net, first = interface(model := Pair(), {"compression": "sign:block=8"}, lambda pair: adam(pair.parts[0]),
+                                   find_unused_parameters=True)
+            second = adam(model.parts[1])
+            for step in range(1, 5):
+                train(net, first, [step])
+                train(lambda tokens: net(tokens, (weight, 1)), second, [step])
+            results.append(weights(model.parts[0]))
+        assert torch.equal(*results), interface
+
+
+def test_gradients_keep_their_scale_and_tables_have_records():
+    folder = pathlib.Path(tally.torch.broadcast_object(tempfile.mkdtemp(dir=sys.argv[1])))
+    net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": "vote", "output": str(folder / "run")})
+    train(net, optimizer, range(3))
+    optimizer.close()
+    used = model[0].weight.grad[TOKENS[2].unique()]
+    assert model[1].weight.grad.abs().eq(1).all() and 0.2 < used.abs().mean() < 2 and not used.abs().eq(1).all()
+    for run in folder / "run", folder / "run/tables":
+        assert RANK > 0 or re.search('"exchange/bytes_sent/1","value":[1-9]', (run / "metrics.jsonl").read_text())
+
+
+def test_the_vote_learns_tables_that_the_program_indexes_itself():
+    """Matrix factorization, in which the vote alone fails with either optimizer."""
+    class Factors(nn.Module):
+        def __init__(self):
+            super().__init__()
+            torch.manual_seed(1)
+            self.left, self.right = (nn.Parameter(0.1 * torch.randn(600, 16)) for _ in range(2))
+            self.truth = torch.randn(2, 600, 2)
+
+        def forward(self, i, j):
+            return ((self.left[i] * self.right[j]).sum(-1) - (self.truth[0, i] * self.truth[1, j]).sum(-1)).square().mean()
+
+    def final_loss(net, optimizer, ranks):
+        for i, j in pairs[:, :, ranks]:
+            optimizer.zero_grad()
+            net(i, j).backward()
+            optimizer.step()
+        with torch.no_grad():
+            return net(pairs[:, 0], pairs[:, 1].flip(0))
+
+    torch.manual_seed(2)
+    pairs = torch.multinomial(FREQUENCY ** 2, 150 * 2 * SIZE * 16, True).view(150, 2, SIZE, 16)
+    for create in adam, lambda model: torch.optim.SGD(model.parameters(), 0.5):
+        voted = final_loss(*runner_with_groups(Factors(), METHODS["vote"], create), RANK)
+        exact = final_loss(judge := Factors(), create(judge), slice(None))
+        assert voted < 1.25 * exact, (voted, exact)
+
+
+def test_a_stored_vote_keeps_its_method():
+    for exchange in "vote:feedback=0", "vote:feedback=0.8":
+        net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": exchange})
+        train(net, optimizer, range(3))
+        saved = copy.deepcopy((model.state_dict(), optimizer.state_dict()))
+        train(net, optimizer, range(3, 6))
+        net, optimizer = optimizer_wrapper(resumed := classifier(), METHODS["vote"])
+        resumed.load_state_dict(saved[0])
+        optimizer.load_state_dict(saved[1])
+        train(net, optimizer, range(3, 6))
+        assert torch.equal(weights(resumed), weights(model)), exchange
+
+
+def test_residuals_of_release_1_0_keep_their_unit():
+    """That release passed the learning rate to the exchange."""
+    model = nn.Linear(16, 1, bias=False)
+    optimizer = tally.torch.DistributedOptimizer(torch.optim.SGD(model.parameters(), 0.25), model, **METHODS["top-k"])
+    exchange, gradient = tally.Exchange({"0.weight": (1, 16)}, **METHODS["top-k"]), torch.arange(16.).view(1, 16) + RANK
+    exchange.mean([gradient.clone().numpy()], 0.25)
+    state = {"rank": RANK, "state": torch.tensor(list(exchange.state()), dtype=torch.uint8), "later": []}
+    optimizer.load_state_dict({**optimizer.state_dict(), "tally": state})
+    model.weight.grad = gradient.clone()
+    optimizer.step()
+    exchange.mean([gradient.numpy()], 0.25)
+    assert torch.equal(model.weight.grad, gradient)
+
+
+for name, case in list(globals().items()):
+    if name.startswith("test_") and name in (sys.argv[2:] or [name]):
+        case()
+        if RANK == 0:
+            print(name, "passed", flush=True)
+dist.destroy_process_group()
