@@ -84,10 +84,10 @@
 #include "tally/sync.h"
 
 /* The version of these headers.  Releases before 1.0 define only the string. */
-#define TALLY_VERSION "1.0.0"
+#define TALLY_VERSION "1.1.0"
 
 #define TALLY_VERSION_MAJOR 1
-#define TALLY_VERSION_MINOR 0
+#define TALLY_VERSION_MINOR 1
 #define TALLY_VERSION_PATCH 0
 
 /* Whether these headers are of that release or a later one, for use in #if. */
