@@ -167,7 +167,7 @@ static void describe_exchange(line *l, const tally_config *o, int ranks, int hos
         APPEND(l, ranks > 1 ? "synchronous steps" : "steps on one rank");
     if (o->zero) APPEND(l, ", sharded optimizer state");
     if ((uint64_t)ranks <= o->pipeline || (mixes && mix && !mix->rounds)) return;
-    if (exchange == &tally_exchange_vote.about)
+    if (exchange && tally_provides(exchange, NULL, "row_votes"))
         append_vote(l, o);
     else if (exchange && tally_config_is_default("codec", o->codec) &&
              tally_config_is_default("aggregate", o->aggregate))

@@ -59,6 +59,8 @@ void recipe_scale_layers(recipe *r, double hidden, double embeddings,
 
 double recipe_clamp(double x, double min, double max);
 
+/* ---- recipe_corrections.c ---- */
+
 /* The global batch size that a method tolerates, as a share of all-reduce's. */
 typedef struct batch_correction {
     double share;       /* 0: each update has the batch of one worker */

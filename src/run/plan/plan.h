@@ -14,7 +14,6 @@
  *     train/recipe_constants.h   the tuned constants of all rules
  *     train/recipe.h             what each method changes
  *     describe.c, report.c       a plan as JSON, and its messages
- *     comparison.c               where a plan differs from that of all-reduce
  *     preset.c                   the plan of a strategy, for help
  *
  * A request and a plan are runs that have only options.  A plan keeps each derived value with its

@@ -15,7 +15,4 @@ void plan_warn(const tally_run *run);
  * does not use. */
 void plan_print_notes(FILE *to, const tally_run *run);
 
-/* comparison.c: continues the line `recipe` with the options in which a new run differs from all-reduce. */
-void plan_print_differences(FILE *to, const tally_run *run);
-
 #endif

@@ -21,6 +21,7 @@
 #include "model/tuning/tuning.h"
 #include "run/balance/global_batch.h"
 #include "run/evaluation.h"
+#include "run/health/recipe_differences.h"
 #include "run/internals.h"
 #include "run/method.h"
 #include "run/plan/report.h"
@@ -363,7 +364,7 @@ static void print_recipe(FILE *to, const tally_run *run)
     if (o->warmup) fprintf(to, "%llu of warm-up, ", (unsigned long long)o->warmup);
     fprintf(to, "%.*s schedule, ", name_length(o->schedule), o->schedule);
     print_decay(to, o->rule);
-    plan_print_differences(to, run);
+    run_print_recipe_differences(to, run);
     fputc('\n', to);
 }
 

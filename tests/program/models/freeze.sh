@@ -69,8 +69,8 @@ trace=$(grep probe/trace/trace "$work/probed/metrics.jsonl" | field value)
 "$TALLY" probe "$work/probed" "${probe[@]}" --threads 1 --json | grep -q "\"value\":${trace:-none}" ||
     fail "probe with an adapter"
 
-# The first gradient of A is 0.  A vote leaves A as SGD does, which moves it by exactly that.
-train "${lora[@]}" --steps 1 --ranks 2 --strategy vote --output "$work/vote" >/dev/null
+# The first gradient of A is 0.  A vote that abstains on zeros leaves A as SGD does, which moves it by exactly that.
+train "${lora[@]}" --steps 1 --ranks 2 --strategy vote --optimizer signum --output "$work/vote" >/dev/null
 train "${lora[@]}" --steps 1 --optimizer sgd --output "$work/sgd" >/dev/null
 same_tensor "$(weights "$work/vote" 1)" "$(weights "$work/sgd" 1)" swiglu1.up_proj.lora_A || fail "a vote on zeros moved A"
 

@@ -173,7 +173,7 @@ Test(neutral, any_attack)
         snprintf(spec, sizeof spec, "%s:ranks=1", attack->name);
         for (size_t m = 0; m < sizeof methods / sizeof *methods; m++)
             accepted += expect_neutral(methods[m], "attack", spec, "attack");
-        cr_expect(gt(int, accepted, 0), "%s", spec);
+        cr_expect(lt(int, 0, accepted), "%s", spec);
     }
 }
 

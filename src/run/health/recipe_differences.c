@@ -1,11 +1,12 @@
-/* comparison.c — where a run's recipe differs from the one that all-reduce gets for the same command. */
+/* recipe_differences.c — where a run's recipe differs from the one that all-reduce gets for the same command. */
+
+#include "run/health/recipe_differences.h"
 
 #include "base/option.h"
 #include "run/config/names.h"
 #include "run/internals.h"
 #include "run/plan/job.h"
 #include "run/plan/plan.h"
-#include "run/plan/report.h"
 
 #include <jansson.h>
 #include <string.h>
@@ -71,7 +72,7 @@ static void compare_option(differences *d, const tally_run *run, const tally_run
     compare(d, name, "", own, other);
 }
 
-void plan_print_differences(FILE *to, const tally_run *run)
+void run_print_recipe_differences(FILE *to, const tally_run *run)
 {
     tally_run request = {.objective = run->objective}, plain = {0};
     differences d = {to};
