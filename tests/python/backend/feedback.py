@@ -322,6 +322,14 @@ def test_the_vote_learns_tables_that_the_program_indexes_itself():
         assert voted < 1.25 * exact, (voted, exact)
 
 
+def test_a_spike_on_one_rank_does_not_scale_the_signs_of_a_table():
+    for interface in hook, optimizer_wrapper, overlapping_wrapper, module_wrapper:
+        net, optimizer = interface(model := classifier(), METHODS["vote"])
+        for step in range(8):
+            train(net, optimizer, [step], weight=1e6 if (step, RANK) == (4, 0) else 1)
+            assert model[0].weight.grad.abs().max() < 30, (interface, step)
+
+
 def test_a_stored_vote_keeps_its_method():
     for exchange in "vote:feedback=0", "vote:feedback=0.8":
         net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": exchange})

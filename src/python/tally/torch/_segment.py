@@ -16,6 +16,7 @@ from tally.torch._feedback import Feedback
 from tally.torch._routes import DEFAULT_FEEDBACK, REAL_DTYPE, Method
 
 _MAGNITUDE_STEPS = 30  # of the running mean that scales a vote
+_TABLE_LIMIT = 16  # of a value that a rank sends for a table, in units of that mean
 _CHUNK_VALUES = 1 << 16  # of a temporary that stays in the cache
 _UNIT_GAIN_VOTERS = 8  # their majority, times the mean magnitude, is about the gradient over time
 _DEFAULT_GAIN = 1.8  # the default votes are so much larger than those, and cancel more often
@@ -131,8 +132,9 @@ class Segment:
             part.zero_()
         else:
             torch.mul(values.to(REAL_DTYPE), weight, out=part)
-        if i in self.feedback.routes.tables and not self.withholds_overflow:  # as in the vote
-            part.nan_to_num_(0, 0, 0)
+        if i in self.feedback.routes.tables and not self._scales_signs:  # as in the vote, one rank has a bounded effect
+            limit = _TABLE_LIMIT * self.feedback.magnitudes.get(i, math.inf)
+            part.nan_to_num_(0, 0, 0).clamp_(-limit, limit)
         self.feedback.routes.ready(i)
 
     def receive(self) -> dict[int, torch.Tensor]:
