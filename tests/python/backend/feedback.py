@@ -330,6 +330,18 @@ def test_a_spike_on_one_rank_does_not_scale_the_signs_of_a_table():
             assert model[0].weight.grad.abs().max() < 30, (interface, step)
 
 
+def test_an_overflow_that_is_sent_early_skips_the_step():
+    for options in METHODS.values():
+        net, optimizer = overlapping_wrapper(model := classifier(), options)
+        scaler = torch.amp.GradScaler("cpu", init_scale=16)
+        for step in range(6):
+            optimizer.zero_grad()
+            scaler.scale(loss_of(net, TOKENS[step, RANK]) * (torch.inf if (step, RANK) == (4, 0) else 1)).backward()
+            scaler.step(optimizer)
+            scaler.update()
+        assert scaler.get_scale() == 8 and weights(model).isfinite().all(), options
+
+
 def test_a_stored_vote_keeps_its_method():
     for exchange in "vote:feedback=0", "vote:feedback=0.8":
         net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": exchange})

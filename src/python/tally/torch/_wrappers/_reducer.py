@@ -196,7 +196,8 @@ class Reducer:
         if self._overlaps() and tracker in self._members[0] and tracker not in self.sent:
             values = self._values(tracker)
             self.sent[tracker] = tracker.passes, values.clone() if self._verifies and values is not None else None
-            self.segments[0].send(self._members[0][tracker], values, self._weight(tracker))
+            is_withheld = self.method.needs_finite and values is not None and has_overflowed(values)
+            self.segments[0].send(self._members[0][tracker], None if is_withheld else values, self._weight(tracker))
 
     def _has_changed(self, tracker: Tracker) -> bool:
         passes, copy = self.sent[tracker]
