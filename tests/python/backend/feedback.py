@@ -342,6 +342,14 @@ def test_an_overflow_that_is_sent_early_skips_the_step():
         assert scaler.get_scale() == 8 and weights(model).isfinite().all(), options
 
 
+def test_the_size_of_a_vote_may_have_an_exponent():
+    results = []
+    for size in "0.5", "5e-1":
+        train(*optimizer_wrapper(model := classifier(), {"exchange": f"vote:feedback={size}"}), range(4))
+        results.append(weights(model))
+    assert torch.equal(*results)
+
+
 def test_a_stored_vote_keeps_its_method():
     for exchange in "vote:feedback=0", "vote:feedback=0.8":
         net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": exchange})

@@ -28,7 +28,7 @@ _MIN_TABLE_ROWS = 32  # with fewer, the inactive units of a ReLU layer often loo
 
 def feedback_of(spec: str) -> float | None:
     """Returns the key ``feedback`` of an exchange such as ``vote:feedback=2``, if it has one."""
-    return float(key[1]) if (key := re.search(r"\bfeedback=([\d.]*\d)", spec)) else None
+    return float(key[1]) if (key := re.search(r"\bfeedback=((\d+\.?\d*|\.\d+)([eE][-+]?\d+)?)", spec)) else None
 
 
 class Method:
