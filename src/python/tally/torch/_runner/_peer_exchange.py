@@ -81,7 +81,8 @@ class PeerExchange:
         for codec, members in new.items():
             self._open(members, {"exchange": "gather", "codec": codec} if codec else {})
         for segment in dict.fromkeys(self._places[replica][0] for replica in mine if replica not in wide):
-            self._load(segment)
+            if states := [loaded.pop(index) for loaded, index in self._find_loaded(segment)]:
+                segment.feedback.load_state_dict(states[0])
             segment.complete(functools.partial(self._add_up, segment))
         for replica in mine:
             _staging.from_host(*self._staged.pop(replica))
@@ -145,10 +146,6 @@ class PeerExchange:
     def _find_loaded(self, segment: Segment) -> list[tuple[dict[int, Any], int]]:
         return [(loaded, index) for optimizer, loaded in list(self._loaded.items()) for index in loaded
                 if self._segment_of(_parameters(optimizer)[index:index + 1]) is segment]
-
-    def _load(self, segment: Segment) -> None:
-        if states := [loaded.pop(index) for loaded, index in self._find_loaded(segment)]:
-            segment.feedback.load_state_dict(states[0])
 
     def state_dict(self, optimizer: Optimizer, _: object) -> Mapping[str, Any]:
         """Returns this rank's error feedback for the parameters of an optimizer."""
