@@ -24,8 +24,8 @@ class Hook:
     then on each bucket is sent as soon as it is ready, and the last bucket waits for all of them.
 
     The vote has error feedback unless it is ``"vote:feedback=0"``.  It returns +1 or -1, except for embedding tables.
-    With error feedback, all gradients become NaN if one has overflowed on any rank.  Under a ``GradScaler``
-    nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
+    With error feedback, all gradients become NaN if one has overflowed on any rank; unscaled signs only with the key ``feedback``.
+    Under a ``GradScaler`` nothing is then sent before the last bucket, so that a skipped step leaves the state unchanged.
     That state follows the scaler's loss scale.  Sparse gradients are averaged by the process group.
     If gradients accumulate without ``no_sync()``, each pass exchanges its own part and adds the result;
     only unscaled signs without the key ``feedback`` stay +1 or -1, and need ``no_sync()``.
@@ -60,7 +60,7 @@ class Hook:
 
     @property
     def steps(self) -> int:
-        """The number of gradient exchanges so far, including those before a loaded state."""
+        """The number of exchanges in the state, including a loaded one.  It restarts when the error feedback is reset."""
         return self._segment.exchange.steps if self._segment else 0
 
     def __call__(self, state, bucket):  # type: ignore[no-untyped-def]  # PyTorch reads these types
