@@ -653,7 +653,6 @@ static const char declaration[] =
     "provides own_compression row_votes optional_state optional_feedback\n"
     "if !table=whole provides row_exchange\n"
     "if table=rows rejects mix: the rows of a table are sent in every step; use --exchange.table whole\n"
-    "if form=server provides central_count\n"
     "if levels=2 rejects .weights: it needs the vote of each rank; use --exchange.levels 1";
 
 const tally_exchange_ops tally_exchange_vote = {

@@ -350,6 +350,14 @@ def test_the_size_of_a_vote_may_have_an_exponent():
     assert torch.equal(*results)
 
 
+def test_a_count_on_rank_0_is_the_same_vote():
+    results = []
+    for exchange in "vote", "vote:form=server":
+        train(*optimizer_wrapper(model := classifier(), {"exchange": exchange}), range(4))
+        results.append(weights(model))
+    assert torch.equal(*results)
+
+
 def test_a_stored_vote_keeps_its_method():
     for exchange in "vote:feedback=0", "vote:feedback=0.8":
         net, optimizer = optimizer_wrapper(model := classifier(), {"exchange": exchange})

@@ -56,8 +56,8 @@ class Method:
         self.by_rank = self.is_vote or aggregate != "mean"
         keys = ",".join(f"{name}={value}" for name, value in self.options.items() if name.startswith("exchange"))
         self.given_vote_size = feedback_of(keys) if self.is_vote else None
-        # As in tally train, weights and a central count name the published method.
-        default = DEFAULT_FEEDBACK if self.is_vote and not re.search(r"\bweights=\d|\bform=server", keys) else 0.0
+        # As in tally train, voting weights name the published method.
+        default = DEFAULT_FEEDBACK if self.is_vote and not re.search(r"\bweights=\d", keys) else 0.0
         self.vote_size = default if self.given_vote_size is None else self.given_vote_size
         self.needs_finite = bool(self.given_vote_size) or not self.exact and not self.by_rank
 

@@ -77,13 +77,11 @@ static bool names_method(const plan_job *j)
             !(j->recipe.get(&j->recipe, "rule.beta") > 0));
 }
 
-/* A residual or a host's vote needs one gradient in each of many steps, which rounds and tasks do not provide.
- * Under the legacy rules, a count on rank 0 selects the paper's method. */
+/* A residual or a host's vote needs one gradient in each of many steps, which rounds and tasks do not provide. */
 static bool is_plain_vote(const plan_job *j)
 {
     return plan_has(j, "optional_feedback") && plan_has(j, "synchronous") &&
-           !has_any(j, "exchange.weights mix task") &&
-           !(j->recipe.is_legacy && plan_has(j, "central_count"));
+           !has_any(j, "exchange.weights mix task");
 }
 
 static double vote_size(const plan_job *j)
