@@ -241,6 +241,9 @@ static const double SPARSE_DENSITY = 0.1, SPARSE_BATCH_SHARE = 0.5, SPARSE_SENDS
 static const double SIGNS_PER_SCALE = 128;
 /* Error feedback delays a gradient as momentum does, so the optimizer keeps little of its own. */
 static const double FEEDBACK_MOMENTUM = 0.2;
+/* With fewer workers, a worker's share of the gradient often exceeds a fixed magnitude.  Its residual
+ * then grows, and the weights overshoot. */
+static const double UNSATURATED_WORKERS = 4;
 /* As under the vote, a new transformer stays at the unigram loss unless its embeddings outpace its
  * hidden layers.  These are shares of all-reduce's learning rate. */
 static const double COMPRESSED_HIDDEN_SHARE = 0.5, EMBEDDING_SHARE = 1.5;

@@ -40,6 +40,9 @@ void compression_correct_optimizer(recipe *r)
         recipe_set_momentum(r, 0, "DGC applies the momentum before the compression");
     else if (r->has(r, "biased_messages") && !r->has(r, "no_feedback"))
         recipe_set_momentum(r, FEEDBACK_MOMENTUM, "error feedback acts as momentum");
+    if (r->has(r, "fixed_magnitude") && r->workers < UNSATURATED_WORKERS)
+        recipe_scale_rate(r, r->workers / UNSATURATED_WORKERS,
+                          "gradients above the compressor's threshold");
     if (r->learns_attention &&
         (r->has(r, "coarse_messages") || r->has(r, "own_compression")))
         recipe_scale_layers(r, COMPRESSED_HIDDEN_SHARE, EMBEDDING_SHARE,
