@@ -38,7 +38,7 @@ METHODS = {
     "fp32": Method({}, 4, 4),
     "bf16": Method({"compression": "bf16"}, 2, 2),
     "4 bits": Method({"compression": "qsgd:norm=inf"}, FOUR_BITS, FOUR_BITS, 7),
-    "signs": Method({"compression": "sign"}, SIGNS, SIGNS, 25),
+    "signs": Method({"compression": "sign:block=4096"}, SIGNS, SIGNS, 25),  # the derived recipe has shorter blocks
     "top-k": Method({"compression": "topk:k=0.01"}, 0.01 * (4 + 17 / 8), FOUR_BITS, 10),  # an index has about 17 bits
     "vote": Method({"exchange": "vote"}, 1 / 8, 1 / 8, 25),
 }
