@@ -9,10 +9,12 @@
 #include "run/checkpoint/ranks/recovery.h"
 
 #include "base/declaration.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/recovery/snapshots.h"
 #include "parallel/buckets/owner_exchange.h"
 #include "parallel/plugin/context.h"
 #include "parallel/plugin/state.h"
+#include "train/learner/learner.h"
 #include "train/local/mix.h"
 #include "train/observer.h"
 #include "train/trainer.h"
@@ -121,6 +123,17 @@ static tally_status restore_plugins(tally_run *run)
                         : TALLY_OK;
 }
 
+/* If no rank has the state of its local optimizer, that counts its steps anew, for Adam's bias correction. */
+static tally_status restart_lost_optimizer(tally_run *run, bool has_file)
+{
+    uint64_t any_has_file = has_file;
+
+    if (!tally_mix_apart(&run->mix)) return TALLY_OK;
+    TALLY_TRY(tally_merge_max(run->crew, &any_has_file));
+    if (!any_has_file) run->learner->optimizer_start = run->step;
+    return TALLY_OK;
+}
+
 tally_status recovery_complete(tally_run *run, const tally_checkpoint *what)
 {
     const tally_recovered *r = &what->recovered;
@@ -132,6 +145,7 @@ tally_status recovery_complete(tally_run *run, const tally_checkpoint *what)
     TALLY_TRY(restore_plugins(run));
     TALLY_TRY(owner_exchange_restore(&run->exchange));
     if (!r->is_partial) return TALLY_OK;
+    TALLY_TRY(restart_lost_optimizer(run, r->has_file));
     return tally_mix_recover(&run->mix, r->has_file && of_local_weights(&run->mix) ==
                                                            TALLY_FALLBACK_COPY);
 }
