@@ -18,9 +18,9 @@ done
 
 # ---- recipes ----
 holds "{k: (x['optimizer'], x['replies'], x['final_loss']) for k, x in named.items()} == {'allreduce': ('adamw', 'full', None),
-    'fp16': ('adamw', 'compressed', None), 'sign': ('sgd', 'compressed', None), 'vote': ('signum', 'compressed', None)}" \
+    'fp16': ('adamw', 'compressed', None), 'sign': ('adamw', 'compressed', None), 'vote': ('signum', 'compressed', None)}" \
     train "${sim[@]}" --rounds 1 --compare allreduce,fp16,sign,vote
-expect 0 "differ in their optimizer" "$TALLY" bench train "${sim[@]}" --rounds 1 --target 0.2 --compare allreduce,sign
+expect 0 "differ in their optimizer" "$TALLY" bench train "${sim[@]}" --rounds 1 --target 0.2 --compare allreduce,vote
 "$TALLY" bench train "${sim[@]}" --rounds 1 --steps 2 --batch-size 8 --finish --compare allreduce,fp16,vote:batch=16,pdadmm \
     >"$work/out" 2>"$work/err"
 for part in "optimizer:.* signum in vote" "global batch:.* 32 in (allreduce, fp16|fp16, allreduce)" \

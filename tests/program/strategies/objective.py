@@ -103,7 +103,7 @@ def warnings():
     for words, flags in [("cannot keep up", f"{SERVER} --consistency local_sgd --compression topk"),
                          ("needs more steps", "--compression topk:k=0.001"),
                          ("needs more steps", f"{SERVER} --compression two_bit"),
-                         ("no learning rate", "--mix gossip"),
+                         ("no learning rate", "--mix federated"),
                          ("worker momentum", "--aggregate median"),
                          ("worker momentum", "--aggregate krum:f=0"),
                          ("its own classes", f"{norm} --batch-norm local"),
@@ -121,9 +121,10 @@ def warnings():
     Path("letters.txt").write_text("the quick brown fox jumps over the lazy dog\n" * 1000)
     gpt = "--data letters.txt --model transformer:layers=1,heads=2,width=32,block=16 --dry-run"
     for ranks, flags, warns in (16, "diloco", True), (8, "diloco", False), (16, "vote", False), (16, "diloco --steps 2000", False):
-        assert ("more local steps" in run(f"{gpt} --strategy {flags}", ranks).stderr) == warns, (ranks, flags)
+        assert ("local steps need a longer run" in run(f"{gpt} --strategy {flags}", ranks).stderr) == warns, (ranks, flags)
     local = "--consistency local_sgd:form=predicted"
-    for ranks, flags, cause in [(16, "--steps 450", "stale gradients"), (16, "--steps 1000", ""), (4, "--steps 450", ""),
+    for ranks, flags, cause in [(16, "--steps 450 --optimizer adam", "stale gradients"), (16, "--steps 1000 --optimizer adam", ""),
+                                (4, "--steps 450 --optimizer adam", ""), (16, "--steps 450", ""),
                                 (16, "--steps 450 --optimizer muon", ""), (16, "--steps 450 --consistency bsp", ""),
                                 (6, f"--steps 450 {local}", "local steps"), (6, f"--steps 1000 {local}", "")]:
         said = run(f"{gpt} --trainer server {flags}", ranks).stderr
