@@ -1,6 +1,6 @@
 /* reachability.c — tests that datagrams pass between the processes of a job.
  *
- *     each round    every process gets a probe from one process of each host
+ *     each round    every process gets a probe from one process of each peer host
  *                   barrier, receive, agree on whether any probe is missing
  *
  * The barrier means that a slow process cannot be mistaken for a blocked path.  Probes
@@ -11,20 +11,34 @@
 
 #include "tally/collective.h"
 
+#include "base/scalar.h"
 #include "comm/nodes.h"
 
 #include <poll.h>
 #include <stdlib.h>
 
-enum { ROUNDS = 20, SLICES = 4, SLICE_MS = 25 };
+enum { ROUNDS = 20, SLICES = 4, SLICE_MS = 25, SPREAD_PEERS = 16 };
 
 typedef struct probe {
     tally_datagrams *channel;
     tally_udp sender;
     tally_nodes *hosts; /* owned */
     bool *received;     /* owned: per host */
-    int missing;        /* hosts without a received probe */
+    int missing;        /* peers without a received probe */
 } probe;
+
+bool tally_hosts_are_peers(size_t a, size_t b, size_t count)
+{
+    const size_t distance = tally_min((a + count - b) % count, (b + count - a) % count);
+
+    return distance == 1 || distance % tally_divide_up(count, SPREAD_PEERS) == 0;
+}
+
+static bool is_peer(const probe *p, int host)
+{
+    return tally_hosts_are_peers((size_t)p->hosts->node[p->channel->me], (size_t)host,
+                                 (size_t)p->hosts->count);
+}
 
 /* The process of a host that sends to process `to`.  The hosts' processes share the work. */
 static int sender_for(const tally_nodes *hosts, int host, int to)
@@ -46,19 +60,14 @@ static void receive_probes(probe *p)
     }
 }
 
-/* Each sender starts at another receiver and empties its own socket as it goes, so that
- * thousands of hosts do not overflow one receive buffer. */
 static void send_probes(probe *p)
 {
     tally_datagrams *d = p->channel;
 
-    for (int k = 0; k < d->size; k++) {
-        int to = (d->me + k) % d->size;
-
-        if (sender_for(p->hosts, p->hosts->node[d->me], to) != d->me) continue;
-        tally_datagrams_send_from(d, &p->sender, to, "", 0);
-        receive_probes(p);
-    }
+    for (int to = 0; to < d->size; to++)
+        if (is_peer(p, p->hosts->node[to]) &&
+            sender_for(p->hosts, p->hosts->node[d->me], to) == d->me)
+            tally_datagrams_send_from(d, &p->sender, to, "", 0);
 }
 
 static tally_status await_probes(probe *p)
@@ -74,7 +83,7 @@ static tally_status await_probes(probe *p)
         receive_probes(p);
     }
     if (p->missing == 0) return TALLY_OK;
-    while (p->received[host])
+    while (p->received[host] || !is_peer(p, host))
         host++;
     return TALLY_FAIL(NETWORK,
                       "UDP datagrams from host %s do not reach port %u of host %s",
@@ -93,7 +102,8 @@ static tally_status open_probe(probe *p)
     tally_status status = tally_nodes_open(&p->hosts, host, d->size);
     free(host);
     TALLY_TRY(status);
-    p->missing = p->hosts->count;
+    for (int h = 0; h < p->hosts->count; h++)
+        p->missing += is_peer(p, h);
     p->received = calloc((size_t)p->hosts->count, sizeof *p->received);
     if (!p->received) return TALLY_FAIL(MEMORY, "no memory for %d hosts", p->missing);
     return tally_udp_open(&p->sender, (tally_port_range){0, 0}, p->hosts->count == 1);

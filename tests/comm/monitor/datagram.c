@@ -125,8 +125,18 @@ static tally_status open_and_probe(tally_comm *c, void *blocked_rank)
 
     if (!status && blocked_rank) d->peers[*(int *)blocked_rank].port = network.port;
     if (!status) status = tally_reachability_check(d, c);
+    if (!status) cr_expect(d->sent <= 19, "probes to its own host and 18 peers");
     tally_datagrams_close(d);
     return status;
+}
+
+Test(datagram, the_probe_of_many_hosts_is_sparse_and_names_a_blocked_one)
+{
+    int blocked = 29;
+
+    expect_ok(tally_launch("sim:ranks=40", open_and_probe, NULL));
+    expect_fail(tally_launch("sim:ranks=40", open_and_probe, &blocked), NETWORK,
+                "rank 29: UDP datagrams from host");
 }
 
 Test(datagram, the_probe_passes_on_an_open_path_and_names_a_blocked_one)

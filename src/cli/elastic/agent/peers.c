@@ -1,9 +1,9 @@
 /* peers.c — UDP heartbeats between the agents of a launch.
  *
  *     listen       open a port, and answer with its endpoint
- *     endpoints    those of all members: begin to send
+ *     endpoints    those of this member and its peers: begin to send
  *
- * policy/partition.c decides what a silence means. */
+ * They are spread over their period.  policy/partition.c chooses the peers, and judges a silence. */
 
 #include "cli/elastic/agent/peers.h"
 
@@ -20,10 +20,15 @@ enum { MAX_ADDRESSES = 8 };
  * earlier. */
 static const double max_silence = 2;
 
+typedef struct watched_peer {
+    int index;    /* among the members */
+    double heard; /* the time of its last heartbeat */
+} watched_peer;
+
 void peers_close(agent_peers *p)
 {
     tally_datagrams_close(p->datagrams);
-    free(p->heard);
+    free(p->watched);
     *p = (agent_peers){0};
 }
 
@@ -42,8 +47,8 @@ static bool open_socket(agent_peers *p, const json_t *message)
     memcpy(d->key, key, strnlen(key, sizeof d->key));
     d->stride = MAX_ADDRESSES;
     d->addresses = calloc(count * d->stride, sizeof *d->addresses);
-    p->heard = calloc(count, sizeof *p->heard);
-    return d->addresses && p->heard &&
+    p->watched = calloc(count, sizeof *p->watched);
+    return d->addresses && p->watched &&
            tally_udp_open(&d->socket, d->range, false) == TALLY_OK;
 }
 
@@ -71,12 +76,14 @@ static void take_endpoints(agent_peers *p, const json_t *endpoints)
 {
     tally_datagrams *d = p->datagrams;
 
-    p->begun = tally_running_seconds();
-    for (size_t i = 0; i < (size_t)d->size; i++) {
-        const json_t *endpoint = json_array_get(endpoints, i),
+    p->period_start = tally_running_seconds();
+    for (size_t n = 0; n < json_array_size(endpoints); n++) {
+        const json_t *endpoint = json_array_get(endpoints, n),
                      *addresses = json_object_get(endpoint, "addresses");
+        const size_t i = (size_t)message_number(endpoint, "index");
 
-        p->heard[i] = p->begun;
+        if ((int)i != d->me)
+            p->watched[p->count++] = (watched_peer){(int)i, p->period_start};
         d->peers[i] = (tally_endpoint){
             .host = (int32_t)i, .port = (uint32_t)message_number(endpoint, "port")};
         for (size_t k = 0; k < d->stride; k++) {
@@ -104,9 +111,10 @@ static void report_silence(const agent_peers *p, double since, channel *supervis
     json_auto_t *lost = json_array();
     json_auto_t *unheard = json_array();
 
-    for (int i = 0; i < d->size; i++)
-        if (i != d->me && p->heard[i] < since)
-            json_array_append_new(d->newest[i] ? lost : unheard, json_integer(i));
+    for (const watched_peer *w = p->watched; w < p->watched + p->count; w++)
+        if (w->heard < since)
+            json_array_append_new(d->newest[w->index] ? lost : unheard,
+                                  json_integer(w->index));
     if (json_array_size(lost) || json_array_size(unheard))
         channel_send(supervisor, "{s:s, s:I, s:O, s:O}", "type", "silence", "launch",
                      (json_int_t)p->launch, "lost", lost, "unheard", unheard);
@@ -114,15 +122,18 @@ static void report_silence(const agent_peers *p, double since, channel *supervis
 
 void peers_advance(agent_peers *p, double timeout, channel *supervisor)
 {
-    const double now = tally_running_seconds();
+    const double now = tally_running_seconds(),
+                 elapsed = (now - p->period_start) / (timeout / HEARTBEATS_PER_TIMEOUT);
     tally_datagram datagram;
 
-    if (p->begun <= 0) return;
+    if (p->period_start <= 0) return;
     while (tally_datagrams_receive(p->datagrams, &datagram))
-        p->heard[datagram.from] = now;
-    if (now - p->sent < timeout / HEARTBEATS_PER_TIMEOUT) return;
-    p->sent = now;
-    for (int i = 0; i < p->datagrams->size; i++)
-        if (i != p->datagrams->me) tally_datagrams_send(p->datagrams, i, "", 0);
+        for (size_t i = 0; i < p->count; i++)
+            if (p->watched[i].index == datagram.from) p->watched[i].heard = now;
+    while (p->next < p->count && (double)p->next <= elapsed * (double)p->count)
+        tally_datagrams_send(p->datagrams, p->watched[p->next++].index, "", 0);
+    if (elapsed < 1) return;
+    p->period_start = now;
+    p->next = 0;
     report_silence(p, now - max_silence * timeout, supervisor);
 }

@@ -9,8 +9,9 @@
 /* Starts as {0}. */
 typedef struct agent_peers {
     tally_datagrams *datagrams; /* NULL: there are no peers */
-    double *heard;              /* the time of each peer's last heartbeat */
-    double begun, sent;         /* begun 0: their addresses are not known yet */
+    struct watched_peer *watched;
+    size_t count, next;  /* next: the first without a heartbeat in this period */
+    double period_start; /* 0: their addresses are not known yet */
     int64_t launch;
 } agent_peers;
 

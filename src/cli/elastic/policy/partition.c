@@ -1,13 +1,14 @@
 /* partition.c — finds members that reach the supervisor, but not each other.
  *
- * A path is cut if its heartbeats have stopped.  One that has never carried any may only be
- * closed to UDP, and counts if the ranks do not connect either.  The host with the most cut
+ * The path to a peer is cut if its heartbeats have stopped.  One that has never carried any may only
+ * be closed to UDP, and counts if the ranks do not connect either.  The host with the most cut
  * paths is excluded; in a tie a new one, or else the last. */
 
 #include "cli/elastic/policy/partition.h"
 
 #include "base/system/interface.h"
 #include "base/system/running_clock.h"
+#include "comm/monitor/reachability.h"
 
 #include <stdlib.h>
 
@@ -15,8 +16,9 @@
 static const double connect_time = 6, report_time = 0.5;
 
 typedef struct partition_member {
-    size_t host;        /* its index in the table */
-    size_t cuts, other; /* how many members it does not hear, and the host of one */
+    size_t host; /* its index in the table */
+    size_t peers;
+    size_t cuts, other; /* how many of them it does not hear, and the host of one */
 } member;
 
 void partition_close(partition_detector *d)
@@ -55,11 +57,20 @@ tally_status partition_open(partition_detector *d, host_table *t)
 static void take_endpoint(partition_detector *d, host_table *t, size_t index,
                           json_t *message)
 {
+    json_object_set_new(message, "index", json_integer((json_int_t)index));
     json_array_set(d->endpoints, index, message);
     if (++d->answers < d->count) return;
-    for (size_t i = 0; i < d->count; i++)
+    for (size_t i = 0; i < d->count; i++) {
+        json_auto_t *own = json_array();
+
+        /* Each begins after itself, so that not all send to the same member at once. */
+        for (size_t k = i; k < i + d->count; k++)
+            if (tally_hosts_are_peers(i, k % d->count, d->count))
+                json_array_append(own, json_array_get(d->endpoints, k % d->count));
+        d->members[i].peers = json_array_size(own) - 1;
         channel_send(&t->at[d->members[i].host].agent, "{s:s, s:O}", "type",
-                     "endpoints", "endpoints", d->endpoints);
+                     "endpoints", "endpoints", own);
+    }
 }
 
 /* Unless `all`, only the peers count that have been excluded for a partition before. */
@@ -83,7 +94,7 @@ static void take_silence(partition_detector *d, const host_table *t, member *m,
     const json_t *unheard = json_object_get(message, "unheard");
     const bool is_stuck = !d->is_connected && tally_running_seconds() - d->begun >
                                                   connect_time * t->job->timeout;
-    const bool hears_some = json_array_size(unheard) + 1 < d->count;
+    const bool hears_some = json_array_size(unheard) < m->peers;
 
     m->cuts = 0;
     add_cuts(d, t, m, json_object_get(message, "lost"), true);
