@@ -123,8 +123,8 @@ tally_status child_start(child *c, const command_line *command, child_streams st
     close_if_open(p.in[1]);
     close_if_open(p.out[0]);
     close_if_open(p.error[0]);
-    return TALLY_FAIL(MEMORY, "cannot start %s: %s", command->words[0],
-                      strerror(error));
+    return TALLY_FAIL(MEMORY, "cannot start %s: %s%s", command->words[0],
+                      strerror(error), error == EMFILE ? "; raise ulimit -Hn" : "");
 }
 
 void child_mask_sigterm(int how)

@@ -13,6 +13,7 @@
 #include "comm/monitor/alarm.h"
 #include "comm/polling.h"
 #include "comm/progress.h"
+#include "comm/transport/file_limit.h"
 #include "comm/transport/mpi/fabric.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/mpi/library.h"
@@ -26,7 +27,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -233,18 +233,6 @@ static tally_status connection_failed(int code)
     return mpi_failed(code, what);
 }
 
-/* Over TCP each peer takes a descriptor for each interface, and a server talks to all ranks.  The
- * usual soft limit of 1,024 serves only select().  tally doctor reports a hard limit that is too low. */
-static void raise_file_limit(int ranks)
-{
-    const rlim_t wanted = 128 + 8 * (rlim_t)ranks;
-    struct rlimit files;
-
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= wanted) return;
-    files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &files);
-}
-
 /* Duplicates `from`, or MPI_COMM_WORLD.  That is the first step that has to reach every
  * rank: MPI_Init opens no connections.  There is no timeout if the host program
  * initialised MPI, since only it knows how late its ranks may be. */
@@ -262,7 +250,7 @@ static tally_status connect_ranks(mpi_state *s, const void *from, bool owns_mpi)
     if (code == MPI_SUCCESS) code = MPI_Comm_dup(parent, &s->comm);
     tally_status status =
         code == MPI_SUCCESS ? mpi_state_open(s) : connection_failed(code);
-    if (!status) raise_file_limit(c->size);
+    if (!status) tally_file_limit_raise((rlim_t)c->size);
     if (!status) status = share_cpus(s);
     tally_alarm_close(a);
     c->ragged =
