@@ -147,7 +147,8 @@ void advise_on_failure(const launch_plan *p, const char *errors)
 }
 
 /* Open MPI and its child both set the child's process group, and the parent gets EACCES if it comes
- * second.  It writes the line in one piece. */
+ * second.  Under --survive ranks exit without MPI_Finalize, and the PMIx of Open MPI 4 then
+ * reports a bad parameter for each remote one.  Such a line is written in one piece. */
 size_t advice_filter(char *bytes, size_t n)
 {
     char text[512];
@@ -157,8 +158,10 @@ size_t advice_filter(char *bytes, size_t n)
         const size_t length = (size_t)(end - line) + 1;
 
         snprintf(text, sizeof text, "%.*s", (int)length - 1, line);
-        if (word_matches(text,
-                         "[[]*plm:?sh:?Warning:?setpgid(*)?failed?in?parent*(13)")) {
+        if (word_matches(
+                text,
+                "[[]*plm:?sh:?Warning:?setpgid(*)?failed?in?parent*(13) "
+                "[[]*PMIX?ERROR:?BAD-PARAM?in?file*/pmix_event_notification.c?at?line*")) {
             n -= length;
             memmove(line, line + length, n - (size_t)(line - bytes));
         } else {

@@ -50,3 +50,14 @@ Test(advice, only_the_harmless_setpgid_warning_is_removed)
     text[advice_filter(text, sizeof text - 1)] = '\0';
     cr_assert_str_eq(text, "a\n" SETPGID "No such process(3)\nb");
 }
+
+#define PMIX         "[a:1] PMIX ERROR: "
+#define NOTIFICATION " in file ../src/event/pmix_event_notification.c at line 1033\n"
+
+Test(advice, only_the_pmix_error_about_an_exit_without_finalize_is_removed)
+{
+    char text[] = PMIX "BAD-PARAM" NOTIFICATION PMIX "UNREACHABLE" NOTIFICATION;
+
+    text[advice_filter(text, sizeof text - 1)] = '\0';
+    cr_assert_str_eq(text, PMIX "UNREACHABLE" NOTIFICATION);
+}
