@@ -44,6 +44,7 @@ struct doctor {
     const char
         *alone; /* why this process does not see the other ranks; NULL: it does */
     const char *folder; /* where a run would keep its files; NULL: nobody asks */
+    const char *root;   /* the folder that has /proc; NULL: / */
     cli_place *places;  /* owned: one a rank, as are bindings */
     tally_binding *bindings;
 
@@ -95,6 +96,9 @@ tally_crowd doctor_crowd(const doctor *d, int rank);
 /* The first rank of a node: what it sees of the machine is what all there see. */
 int doctor_leader(const doctor *d, int node);
 bool doctor_leads(const doctor *d, int rank);
+
+/* The last word of /proc/sys/net/ipv4/NAME; "" if there is none. */
+const char *doctor_sysctl(const doctor *d, const char *name, char word[16]);
 
 /* A few whole units of bytes: "64 MiB". */
 const char *doctor_bytes(double bytes, char text[16]);

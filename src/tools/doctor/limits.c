@@ -1,17 +1,20 @@
 /* limits.c — what the system lets a process of ours have: files, locked memory, a core.
  *
  * An MPI over TCP opens some files for each rank it talks to; one over InfiniBand locks
- * memory. */
+ * memory.  mpirun, a server, top-k and --zero reach every host, and each of the local network
+ * takes an entry of the neighbor table.  A container does not show that table's limit. */
 
 #include "base/text.h"
 #include "comm/transport/mpi/fabric.h"
 #include "tools/doctor/doctor.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 
 typedef struct record {
     double files, locked, core; /* below 0: any */
+    long neighbors;             /* 0: unknown */
     bool locks;                 /* there is a fabric that needs it */
 } record;
 
@@ -27,8 +30,9 @@ static double limit_of(int which)
 static tally_status look(const doctor *d, void *mine)
 {
     record *r = mine;
+    char word[16];
 
-    (void)d;
+    r->neighbors = strtol(doctor_sysctl(d, "neigh/default/gc_thresh3", word), NULL, 10);
     r->files = limit_of(RLIMIT_NOFILE);
     r->locked = limit_of(RLIMIT_MEMLOCK);
     r->core = limit_of(RLIMIT_CORE);
@@ -41,12 +45,32 @@ static const char *name_limit(double limit, char text[16])
     return limit < 0 ? "unlimited" : doctor_bytes(limit, text);
 }
 
+/* An eighth is left for routers, file servers and other machines. */
+static void judge_neighbors(doctor *d, const record *r)
+{
+    const long hosts = d->comm->nodes;
+    char fix[96], where[128];
+
+    for (int i = 0; hosts > 1 && i < d->comm->size; i++) {
+        if (!r[i].neighbors || r[i].neighbors >= hosts + hosts / 8) continue;
+        snprintf(fix, sizeof fix,
+                 "on every host: sudo sysctl -w net.ipv4.neigh.default.gc_thresh3=%ld",
+                 4 * hosts);
+        doctor_say(
+            d, DOCTOR_WARNING, fix,
+            "the neighbor table%s holds %ld entries, too few for %ld hosts on one network (gc_thresh3)",
+            doctor_where(d, i, where), r[i].neighbors, hosts);
+        return;
+    }
+}
+
 static void judge(doctor *d, const void *all)
 {
     const record *r = all;
     double files = 128 + 8 * (double)d->comm->size;
     char fix[64], where[128], locked[16], core[16];
 
+    judge_neighbors(d, r);
     for (int i = 0; i < d->comm->size; i++) {
         doctor_where(d, i, where);
         if (r[i].files >= 0 && r[i].files < files) {
@@ -70,4 +94,5 @@ static void judge(doctor *d, const void *all)
 }
 
 const doctor_check tally_check_limits = {
-    "limits", "ulimit: files, locked memory, core files", sizeof(record), look, judge};
+    "limits", "ulimit: files, locked memory, core files; the neighbor table",
+    sizeof(record), look, judge};

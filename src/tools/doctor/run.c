@@ -1,6 +1,6 @@
 /* run.c — runs the checks of `tally doctor` and prints their findings.
  *
- *     each check      look on every rank -> all records to all -> judge on rank 0
+ *     each check      look on every rank -> all records to rank 0 -> judge on rank 0
  *     each finding    a line, and under it its fix
  *
  * When the launch itself is broken (lonely copies, an MPI that does not start) the
@@ -14,6 +14,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "comm/comm.h"
 #include "comm/links/survey.h"
 #include "comm/monitor/watch.h"
@@ -53,15 +54,14 @@ static tally_status gather_bindings(doctor *d)
 static tally_status run_check(doctor *d, const doctor_check *check)
 {
     TALLY_SCOPED void *mine = tally_allocate(1, check->record);
-    TALLY_SCOPED void *all = tally_allocate((size_t)d->comm->size, check->record);
+    TALLY_SCOPED void *all = NULL;
     tally_status status =
-        mine && all ? TALLY_OK
-                    : TALLY_FAIL(MEMORY, "no memory for check %s", check->name);
+        mine ? TALLY_OK : TALLY_FAIL(MEMORY, "no memory for check %s", check->name);
 
     d->check = check;
     TALLY_TRY(tally_agree(d->comm, status));
     TALLY_TRY(check->look(d, mine));
-    TALLY_TRY(tally_gather_all(d->comm, mine, check->record, all));
+    TALLY_TRY(tally_gather_to_root(d->comm, mine, check->record, &all));
     if (d->comm->rank == 0) check->judge(d, all);
     fflush(stdout); /* the next check may hang */
     return TALLY_OK;

@@ -26,13 +26,13 @@ typedef struct record {
     double eager_limit;                 /* 0: unknown */
 } record;
 
-/* The last word of net.ipv4.NAME; "" if there is none. */
-static const char *read_sysctl(const char *name, char word[16])
+const char *doctor_sysctl(const doctor *d, const char *name, char word[16])
 {
-    char path[96];
+    char path[256];
 
     word[0] = '\0';
-    snprintf(path, sizeof path, "/proc/sys/net/ipv4/%s", name);
+    snprintf(path, sizeof path, "%s/proc/sys/net/ipv4/%s", d->root ? d->root : "",
+             name);
     FILE *file = fopen(path, "re");
     if (!file) return word;
     while (fscanf(file, "%15s", word) == 1)
@@ -68,10 +68,11 @@ static tally_status look(const doctor *d, void *mine)
     char word[16];
 
     if (d->comm->nodes == 1) return TALLY_OK;
-    read_sysctl("tcp_congestion_control", r->congestion);
-    r->restarts_after_idle = read_sysctl("tcp_slow_start_after_idle", word)[0] == '1';
-    r->send_buffer = parse_bytes(read_sysctl("tcp_wmem", word));
-    r->receive_buffer = parse_bytes(read_sysctl("tcp_rmem", word));
+    doctor_sysctl(d, "tcp_congestion_control", r->congestion);
+    r->restarts_after_idle =
+        doctor_sysctl(d, "tcp_slow_start_after_idle", word)[0] == '1';
+    r->send_buffer = parse_bytes(doctor_sysctl(d, "tcp_wmem", word));
+    r->receive_buffer = parse_bytes(doctor_sysctl(d, "tcp_rmem", word));
     r->eager_limit = read_eager_limit();
     for (size_t i = 0; i < d->links->table.count; i++)
         r->round_trip =

@@ -3,7 +3,10 @@
 
 #include "comm/comm.h"
 #include "support/expect.h"
+#include "support/system.h"
 #include "tools/doctor/doctor.h"
+
+#include <criterion/redirect.h>
 
 #include <stdlib.h>
 
@@ -75,4 +78,29 @@ Test(doctor, findings_have_fixes)
     json_decref(rows);
     cli_table_close(&d.findings);
     free(d.places);
+}
+
+static int count_limit_warnings(const char *root, int hosts)
+{
+    const doctor_check *check = &tally_check_limits;
+    static cli_place place;
+    tally_comm comm = {.size = 1, .nodes = hosts};
+    doctor d = {.comm = &comm, .root = root, .places = &place, .check = check};
+    void *record = calloc(1, check->record);
+
+    expect_ok(check->look(&d, record));
+    check->judge(&d, record);
+    free(record);
+    return d.count[DOCTOR_WARNING];
+}
+
+Test(doctor, warns_of_a_neighbor_table_that_is_too_small, .init = cr_redirect_stdout)
+{
+    const char *root = system_make();
+    const int others = count_limit_warnings(root, 1024);
+
+    system_put("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "1024\\n");
+    cr_expect(count_limit_warnings(root, 512) == others);
+    cr_expect(count_limit_warnings(root, 1024) == others + 1);
+    system_remove();
 }
