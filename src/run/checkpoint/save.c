@@ -28,7 +28,7 @@
 #include "base/allocation.h"
 #include "base/status.h"
 #include "base/system/directory.h"
-#include "comm/collective/blocking.h"
+#include "comm/collective/records/delta.h"
 #include "comm/collective/records/fold.h"
 #include "comm/nodes.h"
 #include "run/checkpoint/arrays.h"
@@ -302,23 +302,45 @@ static bool needs_all(const written *w, int rank)
     return w->keeper == rank || w->weights.bytes;
 }
 
+/* Clears what only the first rank of a stage needs to have, so that the records differ in no more
+ * than the checksums of the ranks' own files.  Returns whether another rank needs the table. */
+static bool reduce_table(const saving *s)
+{
+    bool is_needed = false;
+
+    for (int r = 1; r < s->folder->comm->size; r++) {
+        written *w = &s->all[r];
+
+        is_needed |= needs_all(w, r);
+        if (first_of_stage(s, w->stage, -1) != r)
+            *w = (written){0, w->stage, .shard = w->shard, w->own, w->buffers};
+    }
+    return is_needed;
+}
+
 static tally_status gather_written(saving *s)
 {
-    enum { TAG = TALLY_TAG(TALLY_STATE, 101) }; /* after that of split/files.c */
-
     tally_comm *c = s->folder->comm;
-    const size_t bytes = (size_t)c->size * sizeof *s->all;
-    TALLY_SCOPED written *all = NULL;
+    const size_t record = sizeof *s->all, bytes = (size_t)c->size * record;
+    TALLY_SCOPED unsigned char *gathered = NULL;
+    unsigned char *table = (unsigned char *)s->all;
 
     if (c->size <= TALLY_MAX_ALL_GATHER_RANKS)
-        return tally_gather_all(c, &s->mine, sizeof s->mine, s->all);
-    TALLY_TRY(tally_gather_to_root(c, &s->mine, sizeof s->mine, &all));
-    if (!all)
-        return needs_all(&s->mine, c->rank) ? tally_receive(c, 0, TAG, s->all, bytes)
-                                            : TALLY_OK;
-    memcpy(s->all, all, bytes);
-    for (int r = 1; r < c->size; r++)
-        if (needs_all(&all[r], r)) TALLY_TRY(tally_send(c, r, TAG, all, bytes));
+        return tally_gather_all(c, &s->mine, record, table);
+    TALLY_TRY(tally_gather_to_root(c, &s->mine, record, &gathered));
+    if (gathered) memcpy(table, gathered, bytes);
+    size_t length = gathered && reduce_table(s)
+                        ? tally_delta_encode(table, bytes, record, NULL)
+                        : 0;
+
+    TALLY_TRY(tally_broadcast(c, 0, &length, sizeof length));
+    if (!length) return TALLY_OK;
+    TALLY_SCOPED unsigned char *code = tally_allocate(length, 1);
+
+    if (!code) return TALLY_FAIL(MEMORY, "no memory for the list of a checkpoint");
+    if (gathered) tally_delta_encode(table, bytes, record, code);
+    TALLY_TRY(tally_broadcast(c, 0, code, length));
+    tally_delta_decode(code, bytes, record, table);
     return TALLY_OK;
 }
 
