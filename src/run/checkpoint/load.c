@@ -3,18 +3,20 @@
  *     every rank   lists the steps, newest first                            agree
  *     rank 0       says which                                               broadcast
  *     for each:
- *       every rank   reads the manifest, weights and state from its own file system,
+ *       every rank   reads the manifest and the headers on its own file system,
  *                    and a rank's file from any; checks sizes and checksums agree
  *       a rank's file is lost: it is taken, unless the next is complete
  *       torn         remember why, take the next
  *       not read     a disk that fails, or a newer format: the end, and nothing is
  *                    changed
  *     every rank   compares layout, precision, data and ranks with the run  agree
- *     every rank   copies
+ *     every rank   copies; one rank of a file system checks and reads the shared
+ *                  files for the others                                     broadcast
  *
  * Nothing of the run changes before all ranks know that all of it will. */
 
 #include "base/allocation.h"
+#include "comm/collective/reduce.h"
 #include "run/checkpoint/description.h"
 #include "run/checkpoint/loaded.h"
 
@@ -147,16 +149,14 @@ static tally_status prefer_complete(loaded *l, const tally_folder *f, uint64_t p
 }
 
 static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t count,
-                               tally_checkpoint *what, loaded *l, reasons *r)
+                               load_request *q, loaded *l, reasons *r)
 {
-    load_request q = {what, f->comm};
-
-    TALLY_TRY(tally_checkpoint_split_hash(what, f->comm, &q.split_hash));
+    TALLY_TRY(tally_checkpoint_split_hash(q->what, f->comm, &q->split_hash));
     for (size_t i = 0; i < count; i++) {
-        tally_status status = open_step(l, f, steps[i], &q);
+        tally_status status = open_step(l, f, steps[i], q);
 
         if (!status && l->ranks.lost && i + 1 < count)
-            status = prefer_complete(l, f, steps[i + 1], &q, r);
+            status = prefer_complete(l, f, steps[i + 1], q, r);
         if (!status) return TALLY_OK;
         if (!is_torn(status)) return refuse(f, status);
         add_reason(r);
@@ -172,27 +172,46 @@ static tally_status find_whole(tally_folder *f, const uint64_t *steps, size_t co
     return tally_agree(f->comm, none); /* all know already; now the failure says so */
 }
 
+/* A split gathers from all ranks, so it is left out if they are one group, or each is alone. */
+static tally_status open_group(const tally_folder *f, load_request *q)
+{
+    const tally_checkpoint *w = q->what;
+    const int color = 2 * (f->keeper * (w->stages + 1) + w->stage) + w->lent;
+    int32_t max[] = {color, !tally_folder_is_keeper(f)};
+
+    TALLY_TRY(tally_all_reduce_once(f->comm, max, 2, TALLY_INT32, TALLY_LARGEST));
+    if (max[0] == 0) q->group = f->comm;
+    if (max[0] && max[1]) TALLY_TRY(tally_comm_split(f->comm, color, 0, &q->group));
+    if (q->group) q->group->limit = f->comm->limit;
+    return TALLY_OK;
+}
+
 tally_status tally_folder_load(tally_folder *folder, tally_checkpoint *what,
                                uint64_t *skipped, char *why, size_t most)
 {
     reasons r = {0, why, most};
     TALLY_SCOPED uint64_t *steps = NULL;
     SCOPED_LOADED l = {0};
+    load_request q = {what, folder->comm};
     size_t count = 1;
 
     if (most) why[0] = '\0';
     *skipped = what->ranks = 0;
     if (!folder->source) TALLY_TRY(share_list(folder, &steps, &count));
     if (count == 0) return TALLY_OK;
+    TALLY_TRY(open_group(folder, &q));
     tally_status status =
-        find_whole(folder, steps ? steps : &(uint64_t){0}, count, what, &l, &r);
+        find_whole(folder, steps ? steps : &(uint64_t){0}, count, &q, &l, &r);
 
     *skipped = r.count;
-    TALLY_TRY(status);
-    json_decref(folder->loaded);
-    folder->loaded = json_incref(l.manifest.run);
-    folder->loaded_step = l.manifest.step;
-    return loaded_take(&l, what, folder);
+    if (!status) {
+        json_decref(folder->loaded);
+        folder->loaded = json_incref(l.manifest.run);
+        folder->loaded_step = l.manifest.step;
+        status = loaded_take(&l, &q, folder);
+    }
+    if (q.group != q.comm) tally_comm_close(q.group);
+    return status;
 }
 
 /* ---- weights alone ---- */

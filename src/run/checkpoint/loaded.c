@@ -45,17 +45,18 @@ split_folder loaded_folder(const loaded *l)
 }
 
 /* A run that goes on may prune the checkpoint at any moment; an open file stays readable. */
-static tally_status open_verified(const loaded *l, loaded_file *file,
-                                  const tally_listed *listed)
+static tally_status open_file(const loaded *l, loaded_file *file,
+                              const tally_listed *listed, bool verifies)
 {
+    const size_t i = (size_t)(listed - l->manifest.files);
     bool there;
 
     TALLY_TRY(split_file_look(loaded_folder(l), listed, file->path, &there));
     file->stream = fopen(file->path, "rbe");
-    const tally_status status =
-        file->stream
-            ? split_file_verify(loaded_folder(l), (size_t)(listed - l->manifest.files))
-            : TALLY_FAIL(FILE, "cannot open %s: %s", file->path, strerror(errno));
+    const tally_status status = !file->stream ? TALLY_FAIL(FILE, "cannot open %s: %s",
+                                                           file->path, strerror(errno))
+                                : verifies    ? split_file_verify(loaded_folder(l), i)
+                                              : TALLY_OK;
 
     return tally_checkpoint_read_status(status, file->path);
 }
@@ -71,14 +72,15 @@ static size_t header_bytes(const loaded_file *file)
     return sizeof length + (size_t)length;
 }
 
-static tally_status read_file(const loaded *l, loaded_file *file, const char *name)
+static tally_status read_file(const loaded *l, loaded_file *file, const char *name,
+                              bool verifies)
 {
     const tally_listed *listed = tally_manifest_find(&l->manifest, name);
 
     if (!listed)
         return TALLY_FAIL(FORMAT, "the manifest of %s does not list %s", l->folder,
                           name);
-    TALLY_TRY(open_verified(l, file, listed));
+    TALLY_TRY(open_file(l, file, listed, verifies));
     file->size = (size_t)listed->stamp.bytes;
     if (file->size == 0) return TALLY_FAIL(FORMAT, "%s is empty", file->path);
     file->mapped = header_bytes(file);
@@ -93,24 +95,46 @@ static tally_status read_file(const loaded *l, loaded_file *file, const char *na
     return tally_safetensors_parse(&file->tensors, file->path, at, file->size);
 }
 
-/* Not through the mapping, where a disk error would be a signal. */
-static tally_status fill(const tally_arrays *a, const loaded_file *file)
+static bool reads(const tally_comm *group)
 {
+    return !group || group->rank == 0;
+}
+
+/* Not through the mapping, where a disk error would be a signal.  With a group, only its first
+ * rank reads; it sends remote arrays at once, also after a failure, and the others in `share`. */
+static tally_status fill(const tally_arrays *a, const loaded_file *file,
+                         tally_comm *group)
+{
+    tally_status status = TALLY_OK;
+
     for (size_t i = 0; i < a->count; i++) {
         const tally_array *found =
             tally_safetensors_find(&file->tensors, a->at[i].name);
-
         const bool is_remote = a->remote.ops && !a->at[i].data;
 
-        if (!found || !a->at[i].bytes || !(a->to[i] || is_remote)) continue;
+        if (!found || !a->at[i].bytes || !((a->to[i] && reads(group)) || is_remote))
+            continue;
         const off_t offset = (const char *)found->data - (const char *)file->mapping;
+        bool is_read = fseeko(file->stream, offset, SEEK_SET) == 0;
 
-        if (fseeko(file->stream, offset, SEEK_SET) != 0 ||
-            !(is_remote ? remote_array_load(a, i, file->stream)
-                        : fread(a->to[i], a->at[i].bytes, 1, file->stream) == 1))
-            return TALLY_FAIL(FILE, "cannot read %s: %s", file->path,
-                              feof(file->stream) ? "it was truncated"
-                                                 : strerror(errno));
+        if (is_remote)
+            TALLY_TRY(remote_array_load(a, i, file->stream, group, &is_read));
+        if (!status && !(is_read && (is_remote || fread(a->to[i], a->at[i].bytes, 1,
+                                                        file->stream) == 1)))
+            status =
+                TALLY_FAIL(FILE, "cannot read %s: %s", file->path,
+                           feof(file->stream) ? "it was truncated" : strerror(errno));
+    }
+    return status;
+}
+
+static tally_status share(const tally_arrays *a, tally_comm *group)
+{
+    for (size_t i = 0; group && i < a->count; i++) {
+        const tally_part *part = tally_arrays_part(a, i);
+
+        if (a->to[i] && !(part && part->shard))
+            TALLY_TRY(tally_broadcast(group, 0, a->to[i], a->at[i].bytes));
     }
     return TALLY_OK;
 }
@@ -131,18 +155,20 @@ tally_status loaded_read(loaded *l, const char *folder, const load_request *q)
     TALLY_TRY(tally_path(l->folder, "%s", folder));
     TALLY_TRY(tally_manifest_read(&l->manifest, folder));
     compare_splits(l, q);
-    if (!l->in_parts) TALLY_TRY(read_file(l, &l->weights, tally_weights_name));
+    if (!l->in_parts)
+        TALLY_TRY(read_file(l, &l->weights, tally_weights_name, reads(q->group)));
     if (!q->comm || l->in_parts) return TALLY_OK;
-    return read_file(l, &l->state, tally_state_name);
+    return read_file(l, &l->state, tally_state_name, reads(q->group));
 }
 
 static tally_status read_private_file(loaded *l, loaded_file *file, ptrdiff_t i,
                                       const tally_folder *f)
 {
     TALLY_TRY(rank_files_fetch(loaded_folder(l), f, i));
-    return tally_agree(f->comm, i == SPLIT_NO_FILE
-                                    ? TALLY_OK
-                                    : read_file(l, file, l->manifest.files[i].name));
+    return tally_agree(f->comm,
+                       i == SPLIT_NO_FILE
+                           ? TALLY_OK
+                           : read_file(l, file, l->manifest.files[i].name, true));
 }
 
 tally_status loaded_read_private(loaded *l, const tally_checkpoint *what,
@@ -279,7 +305,8 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
             l->folder);
     TALLY_TRY(size_plugin_state(l, what));
     TALLY_TRY(tally_arrays_open(&t->weights, what, TALLY_ARRAYS_WEIGHTS));
-    TALLY_TRY(tally_arrays_open(&t->state, what, TALLY_ARRAYS_COMMON));
+    TALLY_TRY(
+        tally_arrays_open(&t->state, what, TALLY_ARRAYS_CUT | TALLY_ARRAYS_UNCUT));
     TALLY_TRY(tally_arrays_open(&t->own, what, TALLY_ARRAYS_OF_RANK));
     TALLY_TRY(tally_arrays_open(&t->buffers, what, TALLY_ARRAYS_OPTIONAL));
     TALLY_TRY(match_weights(l, what, &t->weights));
@@ -299,12 +326,15 @@ static tally_status match(target *t, const loaded *l, const tally_checkpoint *wh
     return tally_arrays_match(&t->buffers, l->buffers.path, &l->buffers.tensors);
 }
 
-static tally_status fill_target(const target *t, const loaded *l, bool is_resharded)
+static tally_status fill_target(const target *t, const loaded *l, const load_request *q,
+                                bool is_resharded)
 {
-    TALLY_TRY(fill(&t->weights, &l->weights));
-    TALLY_TRY(fill(&t->state, &l->state));
-    if (!is_resharded) TALLY_TRY(fill(&t->own, &l->own));
-    return fill(&t->buffers, &l->buffers); /* over those of `weights` */
+    TALLY_TRY(tally_agree(q->comm, fill(&t->weights, &l->weights, q->group)));
+    TALLY_TRY(tally_agree(q->comm, fill(&t->state, &l->state, q->group)));
+    TALLY_TRY(share(&t->weights, q->group));
+    TALLY_TRY(share(&t->state, q->group));
+    if (!is_resharded) TALLY_TRY(fill(&t->own, &l->own, NULL));
+    return fill(&t->buffers, &l->buffers, NULL); /* over those of `weights` */
 }
 
 /* *differs <- whether the file of any rank does not fit its arrays. */
@@ -316,12 +346,13 @@ static tally_status compare_own(const loaded *l, const tally_arrays *own, tally_
     return tally_all_reduce_once(c, differs, 1, TALLY_INT32, TALLY_LARGEST);
 }
 
-tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_folder *f)
+tally_status loaded_take(const loaded *l, const load_request *q, const tally_folder *f)
 {
+    tally_checkpoint *what = q->what;
     __attribute__((cleanup(close_target))) target t = {0};
 
     TALLY_TRY(tally_agree(f->comm, match(&t, l, what, f)));
-    if (l->in_parts) TALLY_TRY(split_read(loaded_folder(l), f, what));
+    if (l->in_parts) TALLY_TRY(split_read(loaded_folder(l), f, what, !reads(q->group)));
     int32_t differs = 0;
 
     if (what->reshards && !l->ranks.is_partial)
@@ -331,7 +362,7 @@ tally_status loaded_take(const loaded *l, tally_checkpoint *what, const tally_fo
             checkpoint_reshard(loaded_folder(l), f->comm, what->rank_order, &t.own));
     TALLY_TRY(rank_files_select(&l->ranks, l->own.stream ? &l->own.tensors : NULL,
                                 &t.own, f->comm, &what->recovered));
-    TALLY_TRY(tally_agree(f->comm, fill_target(&t, l, differs)));
+    TALLY_TRY(tally_agree(f->comm, fill_target(&t, l, q, differs)));
     if (l->ranks.is_partial) rank_files_clear_recomputed(what);
     what->step = l->manifest.step;
     what->ranks = l->manifest.ranks;
@@ -346,7 +377,7 @@ tally_status loaded_take_weights(const loaded *l, tally_checkpoint *what)
     a.model_only = true;
     TALLY_TRY(match_weights(l, what, &a));
     if (l->in_parts) TALLY_TRY(split_read_weights(loaded_folder(l), what));
-    TALLY_TRY(fill(&a, &l->weights));
+    TALLY_TRY(fill(&a, &l->weights, NULL));
     what->step = l->manifest.step;
     return TALLY_OK;
 }

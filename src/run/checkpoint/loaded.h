@@ -8,7 +8,8 @@
 
 #include <stdio.h>
 
-/* An open file of a checkpoint, whose checksum holds.  Only its header is in memory. */
+/* An open file of a checkpoint, whose checksum holds or is checked by another rank.
+ * Only its header is in memory. */
 typedef struct loaded_file {
     char path[TALLY_PATH_MOST];
     FILE *stream;        /* owned; NULL: not there, and not needed */
@@ -20,8 +21,10 @@ typedef struct loaded_file {
 /* Who reads a checkpoint. */
 typedef struct load_request {
     tally_checkpoint *what;
-    const tally_comm *comm; /* NULL: one rank, and only the weights */
-    uint64_t split_hash;    /* with comm */
+    tally_comm *comm;    /* NULL: one rank, and only the weights */
+    uint64_t split_hash; /* with comm */
+    /* The ranks of this file system that load the same shared arrays, which the first reads; or NULL. */
+    tally_comm *group;
 } load_request;
 
 typedef struct loaded {
@@ -48,9 +51,8 @@ tally_status loaded_read_private(loaded *l, const tally_checkpoint *what,
 
 split_folder loaded_folder(const loaded *l);
 
-/* Fills `what`, if the checkpoint fits the run on all ranks.  Collective. */
-tally_status loaded_take(const loaded *l, tally_checkpoint *what,
-                         const tally_folder *f);
+/* Fills q->what, if the checkpoint fits the run on all ranks.  Collective. */
+tally_status loaded_take(const loaded *l, const load_request *q, const tally_folder *f);
 
 /* Fills only the step and the weights.  Local. */
 tally_status loaded_take_weights(const loaded *l, tally_checkpoint *what);

@@ -4,7 +4,6 @@
 
 #include "base/allocation.h"
 #include "base/text.h"
-#include "comm/collective/butterfly/merge.h"
 #include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
 #include "comm/nodes.h"
@@ -95,7 +94,7 @@ static tally_status unite(census *v, tally_comm *c)
         misses = status || !there;
     }
     if (status) tally_error_clear(); /* what the keepers have seen counts */
-    TALLY_TRY(tally_merge_max(c, &misses));
+    TALLY_TRY(tally_all_reduce_once(c, &misses, 1, TALLY_INT64, TALLY_LARGEST));
     if (misses)
         return tally_all_reduce_once(c, v->exists, m->count, TALLY_INT32,
                                      TALLY_LARGEST);

@@ -32,7 +32,8 @@ typedef struct reader {
     tally_arrays cut;     /* the others, for their names */
     state_pieces pieces;
     position *positions; /* owned: one per array of the weights */
-    bool copies;
+    bool copies, only_shard;
+    const tally_comm *own; /* if set, only the pieces of its rank are looked at */
     char lacking[PIECE_NAME_MOST]; /* set by find_lacking */
 
     char path[TALLY_PATH_MOST]; /* of the current file */
@@ -89,7 +90,7 @@ static tally_status read_weights(reader *r)
             TALLY_TRY(tally_array_match(&r->weights.at[i], r->path, a));
             r->positions[i] = (position){true, k, first};
             r->is_used = true;
-            copy(r, r->weights.to[i], a->data, a->bytes);
+            if (!r->only_shard) copy(r, r->weights.to[i], a->data, a->bytes);
         } else if (!stage || !tally_net_is_of_other_stage(stage, a->name)) {
             TALLY_TRY(tally_arrays_check_extra(&r->weights, r->path, a->name));
         }
@@ -114,6 +115,7 @@ static tally_status read_overlap(reader *r, state_piece *p, size_t first,
     if (end > offset + count) end = offset + count;
     if (begin >= end) return TALLY_OK;
     p->found += end - begin;
+    if (r->only_shard && p->file != TALLY_IN_SHARD) return TALLY_OK;
     copy(r, p->lent ? NULL : p->at + (begin - first),
          (const char *)a->data + (begin - offset) * size, (end - begin) * size);
     return TALLY_OK;
@@ -147,7 +149,7 @@ static tally_status read_state(reader *r)
         if (!a && (own->bytes == 0 || tally_arrays_may_lack(&r->whole, own->name)))
             continue;
         TALLY_TRY(tally_array_match(own, r->path, a));
-        if (a) copy(r, r->whole.to[i], a->data, a->bytes);
+        if (a && !r->only_shard) copy(r, r->whole.to[i], a->data, a->bytes);
     }
     for (size_t k = 0; k < r->file.count; k++) {
         const tally_array *a = &r->file.arrays[k];
@@ -203,10 +205,14 @@ static tally_status read_files(reader *r, tally_checkpoint_file kind)
     const bool verifies = r->weights.model_only && !r->copies;
 
     for (size_t i = 0; i < m->count; i++) {
+        const tally_listed *file = &m->files[i];
+        const bool is_foreign =
+            r->own && kind == TALLY_FILE_OF_PIECES &&
+            (uint64_t)r->own->rank - file->first_reader >= file->readers;
         bool there = false;
 
-        if (tally_checkpoint_file_of(m->files[i].name) == kind)
-            TALLY_TRY(split_file_look(r->from, &m->files[i], r->path, &there));
+        if (tally_checkpoint_file_of(file->name) == kind && !is_foreign)
+            TALLY_TRY(split_file_look(r->from, file, r->path, &there));
         if (!there) continue;
         tally_status status = read_file(r, kind);
 
@@ -263,13 +269,16 @@ static tally_status copy_all(reader *r)
 }
 
 tally_status split_read(split_folder s, const tally_folder *f,
-                        const tally_checkpoint *what)
+                        const tally_checkpoint *what, bool only_shard)
 {
-    SCOPED_READER r = {.from = s, .what = what};
+    SCOPED_READER r = {
+        .from = s, .what = what, .only_shard = only_shard, .own = f->comm};
     bool fetched;
 
     TALLY_TRY(tally_agree(f->comm, open_reader(&r, false)));
     TALLY_TRY(tally_agree(f->comm, read_all(&r)));
+    if (find_lacking(&r)) r.own = NULL;
+    TALLY_TRY(tally_agree(f->comm, r.own ? TALLY_OK : read_all(&r)));
     TALLY_TRY(split_files_fetch(
         s, f, find_lacking(&r) ? SPLIT_COMMON_FILES : SPLIT_NO_FILE, &fetched));
     tally_status status = fetched ? read_all(&r) : TALLY_OK;

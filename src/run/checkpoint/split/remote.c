@@ -25,19 +25,23 @@ tally_status remote_array_save(const void *arrays, size_t i, tally_file *file)
     return TALLY_OK;
 }
 
-bool remote_array_load(const tally_arrays *a, size_t i, FILE *stream)
+tally_status remote_array_load(const tally_arrays *a, size_t i, FILE *stream,
+                               tally_comm *group, bool *is_read)
 {
     const tally_array_origin to = tally_arrays_origin(a, i);
     const size_t count = a->at[i].bytes / sizeof(tally_real);
     TALLY_SCOPED tally_real *block =
         tally_allocate(tally_min(count, BLOCK), sizeof *block);
 
+    if (!block) return TALLY_FAIL(MEMORY, "no memory to read %s", a->at[i].name);
     for (size_t done = 0; done < count; done += BLOCK) {
         const tally_span span = {to.first + done, tally_min(count - done, BLOCK)};
 
-        if (!block || fread(block, sizeof *block, span.count, stream) != span.count)
-            return false;
+        if (!group || group->rank == 0)
+            *is_read &= fread(block, sizeof *block, span.count, stream) == span.count;
+        if (group)
+            TALLY_TRY(tally_broadcast(group, 0, block, span.count * sizeof *block));
         a->remote.ops->write(a->remote.context, to.vector, span, block);
     }
-    return true;
+    return TALLY_OK;
 }

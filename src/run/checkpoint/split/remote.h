@@ -22,7 +22,9 @@ typedef struct remote_vectors {
 /* Appends the values of array i, which is remote; `arrays` is a tally_arrays. */
 tally_status remote_array_save(const void *arrays, size_t i, tally_file *file);
 
-/* Reads them from the stream's position.  False if that fails. */
-bool remote_array_load(const tally_arrays *a, size_t i, FILE *stream);
+/* Reads them from the stream's position, on the first rank of the group for all; or alone, if
+ * that is NULL.  Clears *is_read if reading fails. */
+tally_status remote_array_load(const tally_arrays *a, size_t i, FILE *stream,
+                               tally_comm *group, bool *is_read);
 
 #endif
