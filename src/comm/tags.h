@@ -45,7 +45,7 @@ enum {
     MIX_TAGS_END
 };
 
-/* TALLY_STATE.  Reserved: tags 0 to 101 (timeline.c, admm/stage.c, store/snapshot.c, save.c).  A
+/* TALLY_STATE.  Reserved: tags 0 to 101 (timeline.c, admm/stage.c, store/snapshot.c, restore.c).  A
  * transfer of files is acknowledged with the next tag. */
 enum {
     SPLIT_FILE_TAG = TALLY_TAG(TALLY_STATE, 102), REPLICA_TAG, TEAM_VALUES_TAG, PLUGIN_RESTORE_TAG,

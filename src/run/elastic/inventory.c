@@ -100,14 +100,14 @@ const held_folder *inventory_find(const inventory *v, uint64_t id, bool best)
 
 bool inventory_has(const held_folder *folder, uint64_t i)
 {
-    return folder && (folder->intact[i / 8] >> i % 8 & 1);
+    return folder && (i == INVENTORY_MANIFEST || folder->intact[i / 8] >> i % 8 & 1);
 }
 
 int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
-                     uint64_t i)
+                     uint64_t i, int first)
 {
     for (int k = 0; k < disks; k++) {
-        const int disk = (int)((i + (uint64_t)k) % (uint64_t)disks);
+        const int disk = (first + k) % disks;
 
         if (inventory_has(inventory_find(&all[disk], id, best), i)) return disk;
     }
@@ -119,7 +119,7 @@ static bool is_complete(const inventory *all, int disks, const held_folder *fold
 {
     for (uint64_t i = 0; i < folder->files; i++)
         if (!(may_lack && folder->of_rank[i / 8] >> i % 8 & 1) &&
-            inventory_holder(all, disks, folder->id, best, i) < 0)
+            inventory_holder(all, disks, folder->id, best, i, 0) < 0)
             return false;
     return true;
 }
@@ -135,6 +135,8 @@ const held_folder *inventory_choose(const inventory *all, int disks, bool best,
 
             if ((k == INVENTORY_BEST) == best && folder->id &&
                 folder->step <= max_step && (!chosen || folder->step > chosen->step) &&
+                inventory_holder(all, disks, folder->id, best, INVENTORY_MANIFEST, 0) ==
+                    disk &&
                 is_complete(all, disks, folder, best, may_lack))
                 chosen = folder;
         }

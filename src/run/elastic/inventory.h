@@ -11,6 +11,9 @@
 /* folders[INVENTORY_BEST] is OUT/best; the others are the newest checkpoints. */
 enum { INVENTORY_BEST, INVENTORY_FOLDERS = 5, INVENTORY_MAX_FILES = 5 * 4096 };
 
+/* In place of the number of a file. */
+enum { INVENTORY_MANIFEST = INVENTORY_MAX_FILES };
+
 typedef struct held_folder {
     uint64_t id; /* the checksum of its manifest; 0: there is no such folder */
     uint64_t step, files;
@@ -38,9 +41,9 @@ const held_folder *inventory_find(const inventory *v, uint64_t id, bool best);
 bool inventory_has(const held_folder *folder, uint64_t i);
 
 /* A disk that has file i of this checkpoint or OUT/best; -1 if none has.  The search begins at
- * disk i, so that several disks send at once. */
+ * disk `first`, and wraps around. */
 int inventory_holder(const inventory *all, int disks, uint64_t id, bool best,
-                     uint64_t i);
+                     uint64_t i, int first);
 
 /* The newest checkpoint or OUT/best up to max_step of which each file is on some disk;
  * NULL if there is none.  With may_lack, the ranks' private files need not be. */

@@ -1,9 +1,10 @@
 /* restore.c — gives every disk of a job its parts of the newest complete checkpoint.
  *
- *     keepers    list what they hold, and gather the lists
- *                choose the same checkpoint, OUT/best and copy of the metrics from them
- *                set aside what is newer or of the same step but different
- *                send each other what is missing; one of the disks that have a file sends it
+ *     keepers    list what they hold
+ *     disk 0     gathers the lists, and chooses a checkpoint and OUT/best          broadcast
+ *     keepers    set aside what is newer or of the same step but different
+ *                send each other the missing manifests and metrics, and then the missing files,
+ *                as disk 0 schedules it; the disks that have a file take turns
  *     all        wait for that
  *     keepers    prune
  *
@@ -14,6 +15,8 @@
 
 #include "base/allocation.h"
 #include "base/scalar.h"
+#include "comm/collective/blocking.h"
+#include "comm/collective/records/fold.h"
 #include "comm/collective/reduce.h"
 #include "comm/tags.h"
 #include "run/checkpoint/checked_json.h"
@@ -26,17 +29,31 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MIN_WINDOW = 4, TOTAL_WINDOW = 128 };
+enum { MIN_WINDOW = 4, TOTAL_WINDOW = 128, TASK_TAG = TALLY_TAG(TALLY_STATE, 101) };
 
 static const char incomplete[] = ".incomplete";
 
+/* What disk 0 finds in the inventories. */
+typedef struct choice {
+    uint64_t id, step, best_id; /* an id of 0: there is none */
+    uint64_t unlisted_step;     /* the highest of any disk */
+    int unreadable_disk;        /* -1: none */
+    bool has_unreadable_best;
+} choice;
+
+/* Disk 0 sends a task to both of its disks, and at the end an empty one to all. */
+typedef struct copy_task {
+    int from, to;
+    bool best;
+    char name[32]; /* of a file of the checkpoint or OUT/best; "": the records */
+} copy_task;
+
 typedef struct restoration {
     const disks *d;
-    int me;
     bool whole, may_lack;
-    const inventory *all;
-    const held_folder *checkpoint, *best; /* best may be NULL */
-    file_transfer *transfer;              /* with all other disks, in their order */
+    inventory *mine, *all; /* all: owned, and only on disk 0 */
+    choice chosen;
+    file_transfer *transfer;
 } restoration;
 
 /* ---- what to remove ---- */
@@ -88,11 +105,11 @@ static tally_status remove_outdated(const restoration *r)
     char path[TALLY_PATH_MOST];
 
     TALLY_TRY(tally_lock_check_launch(r->d->path));
-    remove_incomplete(r->d->path, r->checkpoint->step);
+    remove_incomplete(r->d->path, r->chosen.step);
     TALLY_TRY(tally_path(path, "%s/best", r->d->path));
-    if (r->best && !inventory_find(&r->all[r->me], r->best->id, true))
+    if (r->chosen.best_id && !inventory_find(r->mine, r->chosen.best_id, true))
         tally_directory_remove(path);
-    return set_aside_from(r->d->path, r->checkpoint->step, r->checkpoint->id);
+    return set_aside_from(r->d->path, r->chosen.step, r->chosen.id);
 }
 
 /* ---- what to send ---- */
@@ -103,54 +120,71 @@ static bool keeps_records(const disks *d, int disk)
     return disk == 0 || disk == d->second[0];
 }
 
-static file_sender *sender_to(const restoration *r, int disk)
+static const char *folder_of(const restoration *r, bool best, char name[64])
 {
-    return &r->transfer->senders[disk - (disk > r->me)];
+    disks_checkpoint_folder(name, r->chosen.step);
+    return best ? "best" : name;
 }
 
-static int first_with_folder(const restoration *r, uint64_t id, bool best)
+static tally_status take_task(const restoration *r, const copy_task *t)
 {
-    int disk = 0;
+    char name[64];
+    const char *folder = folder_of(r, t->best, name);
 
-    while (!inventory_find(&r->all[disk], id, best))
-        disk++;
-    return disk;
-}
+    if (t->to == r->d->keepers->rank)
+        return transfer_receive_from(r->transfer, t->from);
+    file_sender *sender = transfer_send_to(r->transfer, t->to);
 
-static tally_status pack_for(const restoration *r, int to, const char *folder,
-                             const tally_manifest *m, bool best)
-{
-    const held_folder *theirs = inventory_find(&r->all[to], m->xxh3, best);
-    file_sender *sender = sender_to(r, to);
-
-    if (!theirs && first_with_folder(r, m->xxh3, best) == r->me) {
+    if (strcmp(t->name, "manifest.json") == 0)
         TALLY_TRY(file_sender_add(sender, folder, "score.json", NULL));
-        TALLY_TRY(file_sender_add(sender, folder, "manifest.json", NULL));
-    }
-    for (size_t i = 0; i < m->count; i++) {
-        const char *name = m->files[i].name;
+    if (t->name[0]) return file_sender_add(sender, folder, t->name, NULL);
+    TALLY_TRY(file_sender_add(sender, ".", "metrics.jsonl", NULL));
+    TALLY_TRY(file_sender_add_folder(sender, "probes", 0));
+    if (!r->whole) return TALLY_OK;
+    TALLY_TRY(file_sender_add(sender, ".", "verdict.json", NULL));
+    TALLY_TRY(file_sender_add(sender, ".", "shards.csv", NULL));
+    return file_sender_add_folder(sender, "model", 0);
+}
 
-        if (!inventory_has(theirs, i) &&
-            (r->whole ? keeps_records(r->d, to)
-                      : disks_keeps(r->d, to, &m->files[i])) &&
-            inventory_holder(r->all, r->d->count, m->xxh3, best, i) == r->me)
-            TALLY_TRY(file_sender_add(sender, folder, name, NULL));
+static tally_status assign(const restoration *r, int disk, const copy_task *t)
+{
+    return disk ? tally_send(r->d->keepers, disk, TASK_TAG, t, sizeof *t)
+                : take_task(r, t);
+}
+
+static tally_status schedule_file(const restoration *r, bool best, uint64_t i,
+                                  const tally_listed *file)
+{
+    const uint64_t id = best ? r->chosen.best_id : r->chosen.id;
+    copy_task t = {(int)i, .best = best};
+
+    memcpy(t.name, file->name, sizeof t.name);
+    for (; id && t.to < r->d->count; t.to++) {
+        if (inventory_has(inventory_find(&r->all[t.to], id, best), i) ||
+            (i != INVENTORY_MANIFEST &&
+             !(r->whole ? keeps_records(r->d, t.to) : disks_keeps(r->d, t.to, file))))
+            continue;
+        t.from = inventory_holder(r->all, r->d->count, id, best, i, t.from + 1);
+        if (t.from < 0) break;
+        TALLY_TRY(assign(r, t.from, &t));
+        TALLY_TRY(assign(r, t.to, &t));
     }
     return TALLY_OK;
 }
 
-static tally_status pack_folder(const restoration *r, const held_folder *chosen,
-                                bool best)
+/* Disk 0 has the manifests by now. */
+static tally_status schedule_files(const restoration *r)
 {
-    char folder[64] = "best", path[TALLY_PATH_MOST];
-    TALLY_SCOPED_MANIFEST m = {0};
+    char folder[64], path[TALLY_PATH_MOST];
 
-    if (!chosen || !inventory_find(&r->all[r->me], chosen->id, best)) return TALLY_OK;
-    if (!best) disks_checkpoint_folder(folder, chosen->step);
-    TALLY_TRY(tally_path(path, "%s/%s", r->d->path, folder));
-    TALLY_TRY(tally_manifest_read(&m, path));
-    for (int to = 0; to < r->d->count; to++)
-        if (to != r->me) TALLY_TRY(pack_for(r, to, folder, &m, best));
+    for (int best = 0; best <= (r->chosen.best_id != 0); best++) {
+        TALLY_SCOPED_MANIFEST m = {0};
+
+        TALLY_TRY(tally_path(path, "%s/%s", r->d->path, folder_of(r, best, folder)));
+        TALLY_TRY(tally_manifest_read(&m, path));
+        for (size_t i = 0; i < m.count; i++)
+            TALLY_TRY(schedule_file(r, best, i, &m.files[i]));
+    }
     return TALLY_OK;
 }
 
@@ -160,42 +194,46 @@ static int disk_of_metrics(const restoration *r)
     int chosen = 0;
 
     for (int disk = 1; disk < r->d->count; disk++)
-        if (tally_min(r->all[disk].metrics_step, r->checkpoint->step) >
+        if (tally_min(r->all[disk].metrics_step, r->chosen.step) >
             r->all[chosen].metrics_step)
             chosen = disk;
     return chosen;
 }
 
-static tally_status pack_records(const restoration *r, int to)
+static tally_status schedule_manifests(const restoration *r)
 {
-    file_sender *sender = sender_to(r, to);
+    static const tally_listed manifest = {"manifest.json"};
 
-    TALLY_TRY(file_sender_add(sender, ".", "metrics.jsonl", NULL));
-    TALLY_TRY(file_sender_add_folder(sender, "probes", 0));
-    if (!r->whole) return TALLY_OK;
-    TALLY_TRY(file_sender_add(sender, ".", "verdict.json", NULL));
-    TALLY_TRY(file_sender_add(sender, ".", "shards.csv", NULL));
-    return file_sender_add_folder(sender, "model", 0);
+    for (copy_task t = {disk_of_metrics(r)}; t.to < r->d->count; t.to++) {
+        if (t.to == t.from || !keeps_records(r->d, t.to)) continue;
+        TALLY_TRY(assign(r, t.from, &t));
+        TALLY_TRY(assign(r, t.to, &t));
+    }
+    TALLY_TRY(schedule_file(r, false, INVENTORY_MANIFEST, &manifest));
+    return schedule_file(r, true, INVENTORY_MANIFEST, &manifest);
 }
 
-static tally_status exchange(const restoration *r)
+/* The barrier keeps these messages from the receives of an earlier transfer. */
+static tally_status exchange(const restoration *r,
+                             tally_status (*schedule)(const restoration *))
 {
     const disks *d = r->d;
     const size_t window = tally_min(
         tally_max(TOTAL_WINDOW / (size_t)d->count, MIN_WINDOW), TRANSFER_MAX_WINDOW);
+    copy_task t = {0};
 
+    TALLY_TRY(tally_barrier(d->keepers));
     TALLY_TRY(transfer_open(r->transfer, (transfer_link){d->keepers, d->path,
                                                          .tag = DISK_RESTORE_TAG,
                                                          .window = window}));
-    for (int disk = 0; disk < d->count; disk++) {
-        if (disk == r->me) continue;
-        transfer_send_to(r->transfer, disk);
-        TALLY_TRY(transfer_receive_from(r->transfer, disk));
-        if (keeps_records(d, disk) && disk_of_metrics(r) == r->me)
-            TALLY_TRY(pack_records(r, disk));
+    if (r->all) TALLY_TRY(schedule(r));
+    for (int disk = 1; r->all && disk < d->count; disk++)
+        TALLY_TRY(assign(r, disk, &t));
+    while (!r->all) {
+        TALLY_TRY(tally_receive(d->keepers, 0, TASK_TAG, &t, sizeof t));
+        if (t.from == t.to) break;
+        TALLY_TRY(take_task(r, &t));
     }
-    TALLY_TRY(pack_folder(r, r->checkpoint, false));
-    TALLY_TRY(pack_folder(r, r->best, true));
     return transfer_finish(r->transfer, false);
 }
 
@@ -235,65 +273,77 @@ static tally_status truncate_metrics(const char *out, uint64_t step)
 
 /* ---- all of it ---- */
 
-/* The last checkpoint with copies may be older than those of a first inventory. */
-static tally_status choose_checkpoint(restoration *r, inventory *mine, inventory *all)
+/* What gave an I/O error may be intact, so only a copy on another disk can replace it. */
+static choice choose(const restoration *r, uint64_t max_step)
 {
-    const disks *d = r->d;
+    const int count = r->d->count;
+    const held_folder *found =
+        inventory_choose(r->all, count, false, max_step, r->may_lack);
+    choice c = {.unreadable_disk = -1};
 
-    for (uint64_t max_step = UINT64_MAX; max_step && !r->checkpoint;) {
-        TALLY_TRY(inventory_take(mine, d->path, max_step));
-        TALLY_TRY(tally_gather_all(d->keepers, mine, sizeof *mine, all));
-        r->checkpoint = inventory_choose(all, d->count, false, max_step, r->may_lack);
-        max_step = 0;
-        for (int disk = 0; disk < d->count; disk++)
-            max_step = tally_max(max_step, all[disk].unlisted_step);
-        if (r->checkpoint && r->checkpoint->step < max_step) r->checkpoint = NULL;
+    for (int disk = 0; disk < count; disk++)
+        c.unlisted_step = tally_max(c.unlisted_step, r->all[disk].unlisted_step);
+    if (found && found->step >= c.unlisted_step) {
+        const held_folder *best =
+            inventory_choose(r->all, count, true, found->step, true);
+
+        c = (choice){found->id, found->step, best ? best->id : 0,
+                     .unreadable_disk = -1};
     }
-    return TALLY_OK;
+    for (int disk = 0; disk < count && c.unreadable_disk < 0; disk++) {
+        c.has_unreadable_best = r->all[disk].has_unreadable_best;
+        if (r->all[disk].unreadable_step > c.step ||
+            (c.has_unreadable_best && !c.best_id))
+            c.unreadable_disk = disk;
+    }
+    return c;
 }
 
-/* What gave an I/O error may be intact, so only a copy on another disk can replace it. */
-static tally_status check_readable(const restoration *r)
+/* The last checkpoint with copies may be older than those of a first inventory. */
+static tally_status choose_checkpoint(restoration *r)
 {
-    for (int disk = 0; disk < r->d->count; disk++) {
-        const inventory *v = &r->all[disk];
+    const disks *d = r->d;
+    choice *c = &r->chosen;
 
-        if (v->unreadable_step > (r->checkpoint ? r->checkpoint->step : 0) ||
-            (v->has_unreadable_best && !r->best))
-            return TALLY_FAIL(
-                FILE,
-                "an I/O error keeps disk %d from reading %s of %s, and no other disk has a copy; nothing was changed",
-                disk, v->has_unreadable_best ? "best/" : "the newest checkpoint",
-                r->d->path);
+    for (c->unlisted_step = UINT64_MAX; c->unlisted_step;) {
+        free(r->all);
+        r->all = NULL;
+        TALLY_TRY(inventory_take(r->mine, d->path, c->unlisted_step));
+        TALLY_TRY(tally_gather_to_root(d->keepers, r->mine, sizeof *r->mine, &r->all));
+        if (r->all) *c = choose(r, c->unlisted_step);
+        TALLY_TRY(tally_broadcast(d->keepers, 0, c, sizeof *c));
     }
-    return TALLY_OK;
+    if (c->unreadable_disk < 0) return TALLY_OK;
+    return TALLY_FAIL(
+        FILE,
+        "an I/O error keeps disk %d from reading %s of %s, and no other disk has a copy; nothing was changed",
+        c->unreadable_disk, c->has_unreadable_best ? "best/" : "the newest checkpoint",
+        d->path);
+}
+
+static tally_status restore_chosen(const restoration *r)
+{
+    TALLY_TRY(remove_outdated(r));
+    TALLY_TRY(exchange(r, schedule_manifests));
+    TALLY_TRY(exchange(r, schedule_files));
+    TALLY_TRY(restore_manifest(r->d->path, r->chosen.step, false));
+    return r->all ? truncate_metrics(r->d->path, r->chosen.step) : TALLY_OK;
 }
 
 /* *step <- that of the chosen checkpoint, if there is one. */
 static tally_status restore_keeper(const disks *d, file_transfer *transfer,
                                    restore_goal goal, int64_t *step)
 {
-    TALLY_SCOPED_ARENA arena = {0};
-    inventory *mine = tally_arena_allocate(&arena, 1, sizeof *mine);
-    inventory *all = tally_arena_allocate(&arena, (size_t)d->count, sizeof *all);
-    restoration r = {d,
-                     d->keepers->rank,
-                     goal == RESTORE_WHOLE,
-                     goal == RESTORE_PARTIAL || d->may_lose_private,
-                     all,
+    inventory mine;
+    restoration r = {d, goal == RESTORE_WHOLE,
+                     goal == RESTORE_PARTIAL || d->may_lose_private, &mine,
                      .transfer = transfer};
+    tally_status status = choose_checkpoint(&r);
 
-    TALLY_TRY(tally_arena_check(&arena, "the checkpoints of %d disks", d->count));
-    TALLY_TRY(choose_checkpoint(&r, mine, all));
-    if (r.checkpoint)
-        r.best = inventory_choose(all, d->count, true, r.checkpoint->step, true);
-    TALLY_TRY(check_readable(&r));
-    if (!r.checkpoint) return TALLY_OK;
-    *step = (int64_t)r.checkpoint->step;
-    TALLY_TRY(remove_outdated(&r));
-    TALLY_TRY(exchange(&r));
-    TALLY_TRY(restore_manifest(d->path, r.checkpoint->step, false));
-    return r.me == 0 ? truncate_metrics(d->path, r.checkpoint->step) : TALLY_OK;
+    if (r.chosen.id) *step = (int64_t)r.chosen.step;
+    if (!status && r.chosen.id) status = restore_chosen(&r);
+    free(r.all);
+    return status;
 }
 
 tally_status restore_disks(const disks *d, file_transfer *transfer, restore_goal goal,

@@ -31,6 +31,8 @@ void transfer_close(file_transfer *t)
 
 file_sender *transfer_send_to(file_transfer *t, int peer)
 {
+    for (size_t i = 0; i < t->sender_count; i++)
+        if (t->senders[i].link.peer == peer) return &t->senders[i];
     file_sender *s = &t->senders[t->sender_count++];
 
     *s = (file_sender){t->link, TRANSFER_MAX_BLOCK_BYTES, (double)INFINITY};
@@ -42,6 +44,8 @@ tally_status transfer_receive_from(file_transfer *t, int peer)
 {
     transfer_link link = t->link;
 
+    for (size_t i = 0; i < t->receiver_count; i++)
+        if (t->receivers[i].link.peer == peer) return TALLY_OK;
     link.peer = peer;
     return file_receiver_open(&t->receivers[t->receiver_count++], link);
 }

@@ -21,7 +21,7 @@ typedef struct file_transfer {
 tally_status transfer_open(file_transfer *t, transfer_link link);
 void transfer_close(file_transfer *t);
 
-/* Each at most once for a peer.  The sender has no limit on its budget. */
+/* A second call for a peer opens nothing.  The sender has no limit on its budget. */
 file_sender *transfer_send_to(file_transfer *t, int peer);
 tally_status transfer_receive_from(file_transfer *t, int peer);
 
