@@ -129,6 +129,11 @@ static void add_slow_host(tally_network *net, int node, tally_link_cost link)
 tally_network sim_network_of(const sim *o)
 {
     tally_network net = tiers_of(o);
+
+    /* The CPU clock charges this to the ranks, not to the links, but it limits their messages too. */
+    for (int t = TALLY_BETWEEN_NODES; o->clock == SIM_CLOCK_CPU && t < TALLY_TIERS; t++)
+        net.link[t].gap =
+            fmax(net.link[t].gap, fmin(o->tcp_message, net.link[t].alpha));
     const tally_link_cost usual = net.link[TALLY_BETWEEN_NODES],
                           wide = net.link[TALLY_BETWEEN_SITES];
 
