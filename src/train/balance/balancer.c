@@ -9,8 +9,8 @@
  * the shares in every step.  Work that does not depend on b_r, such as the optimizer's, counts
  * too, so the shares converge to equal times.  The first windows are short and each decides alone.
  *
- * The times of a window, 16 bytes per rank, are gathered during the steps after it.  All ranks
- * compute the same shares from them. */
+ * The times of a window, 16 bytes per rank, are gathered to rank 0 during the steps after it.  That
+ * rank broadcasts the length of the next window, and the shares if they change. */
 
 #include "train/balance/balancer.h"
 
@@ -43,13 +43,12 @@ tally_status balancer_open(balancer *b, tally_comm *c, batch_shares *shares,
     b->median = tally_arena_allocate(memory, n, sizeof *b->median);
     b->proposal = tally_arena_allocate(memory, n, sizeof *b->proposal);
     TALLY_TRY(tally_arena_check(memory, "the speeds of %zu replicas", n));
-    return tally_gather_open(&b->gather, c, TALLY_CONTROL, BALANCER_NUMBER,
-                             sizeof b->times);
+    return tally_fold_open(&b->gather, c, BALANCER_NUMBER, sizeof b->times, NULL, NULL);
 }
 
 void balancer_close(balancer *b)
 {
-    tally_gather_close(&b->gather);
+    tally_fold_close(&b->gather);
 }
 
 /* ---- new shares ---- */
@@ -83,11 +82,11 @@ static double gain_of_proposal(const balancer *b, const double *speeds)
     return current / proposed;
 }
 
-static void follow_window(balancer *b, const double *speeds)
+/* Each of these two tells whether the proposal should replace the shares. */
+static bool follow_window(balancer *b, const double *speeds)
 {
     tally_shares_divide(&b->shares->samples, speeds, b->proposal);
-    if (gain_of_proposal(b, speeds) >= min_first_gain)
-        batch_shares_set(b->shares, b->proposal);
+    return gain_of_proposal(b, speeds) >= min_first_gain;
 }
 
 static double median_of(double x, double y, double z)
@@ -95,14 +94,14 @@ static double median_of(double x, double y, double z)
     return fmax(fmin(x, y), fmin(fmax(x, y), z));
 }
 
-static void follow_lasting_change(balancer *b)
+static bool follow_lasting_change(balancer *b)
 {
     for (size_t r = 0; r < b->shares->samples.workers; r++)
         b->median[r] = median_of(b->speeds[0][r], b->speeds[1][r], b->speeds[2][r]);
     tally_shares_divide(&b->shares->samples, b->median, b->proposal);
     for (size_t k = 0; k < BALANCER_WINDOWS; k++)
-        if (gain_of_proposal(b, b->speeds[k]) < min_lasting_gain) return;
-    batch_shares_set(b->shares, b->proposal);
+        if (gain_of_proposal(b, b->speeds[k]) < min_lasting_gain) return false;
+    return true;
 }
 
 /* ---- windows ---- */
@@ -122,30 +121,46 @@ static uint64_t next_length(const balancer *b, double step_seconds)
     return (uint64_t)ceil(fmin(steps, MAX_LENGTH));
 }
 
-static void end_window(balancer *b, const balancer_times *all)
+typedef struct decision {
+    uint64_t length, changes_shares;
+} decision;
+
+static decision decide(balancer *b, const balancer_times *all)
 {
     double *speeds = b->speeds[b->windows % BALANCER_WINDOWS], elapsed = 1e-9;
+    bool changes = false;
 
     for (int r = 0; r < b->comm->size; r++)
         elapsed = fmax(elapsed, all[r].elapsed);
     if (elapsed >= min_seconds) {
         find_speeds(b, all, speeds);
-        if (is_starting(b))
-            follow_window(b, speeds);
-        else
-            follow_lasting_change(b);
+        changes = is_starting(b) ? follow_window(b, speeds) : follow_lasting_change(b);
         b->windows++;
     }
-    b->length = next_length(b, elapsed / (double)b->length);
+    return (decision){next_length(b, elapsed / (double)b->length), changes};
+}
+
+static tally_status end_window(balancer *b)
+{
+    decision d =
+        b->comm->rank ? (decision){0} : decide(b, (const void *)b->gather.records);
+
+    TALLY_TRY(tally_broadcast(b->comm, 0, &d, sizeof d));
+    b->length = d.length;
     b->times = (balancer_times){0};
     b->step = 1;
+    if (!d.changes_shares) return TALLY_OK;
+    TALLY_TRY(tally_broadcast(b->comm, 0, b->proposal,
+                              b->shares->samples.workers * sizeof *b->proposal));
+    batch_shares_set(b->shares, b->proposal);
+    return TALLY_OK;
 }
 
 tally_status balancer_drain(balancer *b)
 {
     if (!b->is_gathering) return TALLY_OK;
     b->is_gathering = false;
-    return tally_gather_wait(&b->gather);
+    return tally_fold_wait(&b->gather);
 }
 
 /* The first step of a process allocates and fills caches, and is not timed. */
@@ -158,12 +173,11 @@ tally_status balancer_end_step(balancer *b, balancer_times times)
         b->times.working += times.working;
     }
     if (step == b->length) {
-        TALLY_TRY(tally_gather_start(&b->gather, &b->times));
+        TALLY_TRY(tally_fold_start(&b->gather, &b->times));
         b->is_gathering = true;
     }
     if (step < b->length + tally_divide_up(b->length, LENGTH_PER_GATHER_STEP))
         return b->is_gathering ? tally_poll(b->comm) : TALLY_OK;
     TALLY_TRY(balancer_drain(b));
-    end_window(b, (const void *)b->gather.all);
-    return TALLY_OK;
+    return end_window(b);
 }

@@ -3,9 +3,8 @@
 #ifndef TALLY_TRAIN_BALANCE_BALANCER_H
 #define TALLY_TRAIN_BALANCE_BALANCER_H
 
-#include "tally/collective.h"
-
 #include "base/allocation.h"
+#include "comm/collective/records/fold.h"
 #include "train/balance/batch_shares.h"
 
 enum { BALANCER_WINDOWS = 3 }; /* over which a change of speed must last */
@@ -19,12 +18,12 @@ typedef struct balancer_times {
 typedef struct balancer {
     tally_comm *comm;     /* borrowed */
     batch_shares *shares; /* borrowed */
-    tally_gather gather;
+    tally_record_fold gather;
     bool is_gathering;
     balancer_times times; /* of the current window */
     uint64_t length;      /* its steps */
     uint64_t step;        /* within it, from 1; 0: the first of the process */
-    uint64_t windows;     /* that were evaluated */
+    uint64_t windows;     /* that rank 0 has evaluated */
     double *speeds[BALANCER_WINDOWS]; /* of each replica, in the latest windows */
     double *median;
     uint64_t *proposal;

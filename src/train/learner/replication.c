@@ -30,6 +30,7 @@ typedef struct sample {
 
 typedef struct timings {
     double sum, max;
+    uint64_t differences; /* between ranks with the same items */
 } timings;
 
 static uint64_t hash_kernels(void)
@@ -61,12 +62,27 @@ static tally_status compute(const work_items *items, int rank, item_set set)
     return TALLY_OK;
 }
 
+static timings summarize(const sample *all, int count)
+{
+    timings t = {0};
+
+    for (int k = 0; k < count; k++) {
+        int first = 0;
+
+        while (all[first].list != all[k].list)
+            first++;
+        t.sum += all[k].seconds;
+        t.max = fmax(t.max, all[k].seconds);
+        t.differences += all[k].hash != all[first].hash;
+    }
+    return t;
+}
+
 /* *t <- of all ranks.  Any difference between them ends replication for good. */
 static tally_status compute_and_compare(work_replication *r, tally_comm *c,
                                         const work_items *items, item_set set,
                                         timings *t)
 {
-    const sample *all = (const void *)r->samples.all;
     const double start = tally_now(c);
 
     TALLY_TRY(compute(items, c->rank, set));
@@ -75,17 +91,11 @@ static tally_status compute_and_compare(work_replication *r, tally_comm *c,
                          set == OWN ? hash_kernels() : hash_results(items),
                          items->count ? items->spans[0].first : UINT64_MAX};
 
-    TALLY_TRY(tally_gather_start(&r->samples, &mine));
-    TALLY_TRY(tally_gather_wait(&r->samples));
-    for (int k = 0; k < c->size; k++) {
-        t->sum += all[k].seconds;
-        t->max = fmax(t->max, all[k].seconds);
-        int first = 0;
-
-        while (all[first].list != all[k].list)
-            first++;
-        if (all[k].hash != all[first].hash) r->is_allowed = false;
-    }
+    TALLY_TRY(tally_fold_start(&r->samples, &mine));
+    TALLY_TRY(tally_fold_wait(&r->samples));
+    if (c->rank == 0) *t = summarize((const void *)r->samples.records, c->size);
+    TALLY_TRY(tally_broadcast(c, 0, t, sizeof *t));
+    if (t->differences) r->is_allowed = false;
     return TALLY_OK;
 }
 
@@ -98,8 +108,8 @@ static tally_status run_trial(work_replication *r, tally_comm *c,
 
     if (r->trials++ == 0) {
         r->seconds[OWN] = r->seconds[OTHERS] = (double)INFINITY;
-        TALLY_TRY(tally_gather_open(&r->samples, c, TALLY_CONTROL, REPLICATION_NUMBER,
-                                    sizeof(sample)));
+        TALLY_TRY(tally_fold_open(&r->samples, c, REPLICATION_NUMBER, sizeof(sample),
+                                  NULL, NULL));
     }
     r->is_on = false;
     TALLY_TRY(compute_and_compare(r, c, items, OWN, &own));
@@ -121,5 +131,5 @@ tally_status work_replication_compute(work_replication *r, tally_comm *c,
 
 void work_replication_close(work_replication *r)
 {
-    if (r->trials) tally_gather_close(&r->samples);
+    if (r->trials) tally_fold_close(&r->samples);
 }

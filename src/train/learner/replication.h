@@ -3,7 +3,7 @@
 #ifndef TALLY_TRAIN_LEARNER_REPLICATION_H
 #define TALLY_TRAIN_LEARNER_REPLICATION_H
 
-#include "tally/collective.h"
+#include "comm/collective/records/fold.h"
 
 /* The arguments of tally_oracle's deal, and how they are distributed. */
 typedef struct work_items {
@@ -23,7 +23,7 @@ typedef struct work_replication {
     int trials;
     /* seconds: the shortest so far: of this rank's items, and of the others. */
     double seconds[2];
-    tally_gather samples; /* during the trials */
+    tally_record_fold samples; /* during the trials */
 } work_replication;
 
 /* Computes this rank's items, and all others if r->is_on afterwards.  Collective. */
