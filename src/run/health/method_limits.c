@@ -21,6 +21,8 @@
 
 enum { SHORT_RUN_STEPS = 2000, MIN_SENDS_PER_WEIGHT = 4, MAX_LOCAL_WORKERS = 8 };
 
+enum { MAX_BYTES_FACTOR = 3 }; /* over a plain all-reduce, without a warning */
+
 /* The limit on the variance of the tokens in a global batch, over their squared mean.  It is
  * also about the relative bias of dividing by them. */
 static const double max_token_variance = 0.25;
@@ -282,6 +284,39 @@ static double row_bytes(const tally_run *run)
     return t.bytes - t.local;
 }
 
+/* What a host would send to the others in a plain all-reduce, per weight. */
+static double plain_bytes(const tally_comm *c)
+{
+    return 2.0 * (c->nodes - 1) / c->nodes * sizeof(tally_real);
+}
+
+/* What this host sends to the others, if its ranks are alike. */
+static double exchange_bytes(const tally_exchange *x)
+{
+    tally_bill bill = {.comm = x->comm, .layout = x->layout, .times = 1};
+
+    for (size_t k = 0; k < x->plan_count; k++)
+        x->ops->wire(x, k, x->settled, &bill);
+    return (double)bill.sum[TALLY_AWAY].sent * x->comm->node_size;
+}
+
+/* No sum can replace the vectors of the ranks, so a host's bytes grow with their number. */
+static void check_bytes_of_each_rank(const tally_run *run)
+{
+    const tally_exchange *x = &run->exchange;
+    const double sent = exchange_bytes(x),
+                 plain = plain_bytes(x->comm) * (double)x->layout->length;
+
+    if (sent > MAX_BYTES_FACTOR * plain)
+        run_warn(
+            run,
+            "this host sends %.0f kB per %s, %.0f times as much as a plain fp32 all-reduce, "
+            "because this method needs the vector of each rank; use %s",
+            sent / 1e3, has(run, "mix") ? "round" : "step", sent / plain,
+            x->comm->node_size > 1 ? "one rank per host, with --threads"
+                                   : "fewer hosts, or --aggregate median");
+}
+
 /* In one level, each rank sends its own messages to other hosts, where fp32 sends the host's sum. */
 static void check_bytes(const tally_run *run)
 {
@@ -292,23 +327,20 @@ static void check_bytes(const tally_run *run)
                                  has(run, "per_tensor_messages") ||
                                  has(run, "per_sender_messages");
 
+    if (x->ops && c->nodes > 1 && needs_each_rank && x->ops->codes)
+        check_bytes_of_each_rank(run);
     if (!x->ops || !two_level_applies(c->size, c->nodes) || needs_each_rank ||
         (has(run, "exchange.levels") && !is_virtual))
         return;
     const bool is_flat = (has(run, "codec") && x->ops->codes) || has(run, "zero"),
                has_rows = is_virtual && x->layout->length < run->f->layout.length &&
                           run->learner->updates_rows;
-    const double weight_bytes = 2.0 * (c->nodes - 1) / c->nodes * sizeof(tally_real),
+    const double weight_bytes = plain_bytes(c),
                  dense = weight_bytes * (double)x->layout->length,
                  plain =
                      has_rows ? weight_bytes * (double)run->f->layout.length : dense;
-    tally_bill bill = {.comm = c, .layout = x->layout, .times = 1};
-
-    for (size_t k = 0; is_flat && k < x->plan_count; k++)
-        x->ops->wire(x, k, x->settled, &bill);
-    const double sent =
-        (is_flat ? (double)bill.sum[TALLY_AWAY].sent * c->node_size : dense) +
-        (has_rows ? row_bytes(run) * c->node_size : 0);
+    const double sent = (is_flat ? exchange_bytes(x) : dense) +
+                        (has_rows ? row_bytes(run) * c->node_size : 0);
 
     if (sent > 1.05 * plain)
         run_warn(
