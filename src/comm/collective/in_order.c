@@ -65,18 +65,3 @@ tally_status tally_add_in_order(void *comm, const void *const *inputs, size_t fi
     tally_sum_in_order(inputs, ((const tally_comm *)comm)->size, units, result, NULL);
     return TALLY_OK;
 }
-
-tally_status tally_gather_sums(tally_gather *g, const double *record, size_t m,
-                               double *sums)
-{
-    TALLY_TRY(tally_gather_start(g, record));
-    TALLY_TRY(tally_gather_wait(g));
-    memset(sums, 0, m * sizeof *sums);
-    for (int r = 0; r < g->task.comm->size; r++) {
-        const double *its = (const void *)(g->all + (size_t)r * g->record);
-
-        for (size_t i = 0; i < m; i++)
-            sums[i] += its[i];
-    }
-    return TALLY_OK;
-}

@@ -23,9 +23,4 @@ void tally_sum_in_order(const void *const *each, int size, size_t n, tally_real 
 tally_status tally_add_in_order(void *comm, const void *const *inputs, size_t first,
                                 size_t units, void *result);
 
-/* Gathers `record` of every rank; sums[0 .. m) <- the sums of their first m values, in rank
- * order.  The two may be the same array.  Collective. */
-tally_status tally_gather_sums(tally_gather *g, const double *record, size_t m,
-                               double *sums);
-
 #endif

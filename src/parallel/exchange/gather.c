@@ -226,8 +226,8 @@ const tally_exchange_ops tally_exchange_gather = {
     .bytes =
         "B(c), R(c): bytes of c compressed values, and of a reply (4 c, or\n"
         "compressed); s(q) = values of rank q's shard, ceil(d / n) at most\n"
-        "form=sharded  sum over q != r of B(s(q)) + (n - 1) R(s(r)), and 8 bytes per\n"
-        "              partial sum to each other rank if the aggregate has any\n"
+        "form=sharded  sum over q != r of B(s(q)) + (n - 1) R(s(r)), and an all-reduce\n"
+        "              of 8 bytes per partial sum if the aggregate has any\n"
         "form=all      (n - 1) B(d)\n"
         "form=sum      an all-reduce of B(d) / 4 values\n"
         "levels=2      n counts hosts, and each of a host's m ranks has d / m values;\n"

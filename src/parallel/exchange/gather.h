@@ -4,6 +4,7 @@
 #define TALLY_PARALLEL_EXCHANGE_GATHER_H
 
 #include "base/allocation.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/collective/shards.h"
 #include "comm/two_level.h"
 #include "parallel/codec/memory.h"
@@ -50,7 +51,7 @@ typedef struct gather_state {
     tally_real **row;       /* owned: size rows, for one bucket at a time */
     tally_real *result;     /* owned: their aggregate */
     tally_real *transposed; /* owned: for interleave.h; NULL: shards are contiguous */
-    tally_gather partial;   /* sums of distances; open when needed */
+    tally_merge partial;    /* sums of distances; open when needed */
     tally_real *error, *velocity, *owner; /* the state's; NULL: none.  See back=auto */
     size_t table_length; /* values before those in the state, for the rows of a table */
     tally_slot slots[4]; /* those that are used */

@@ -10,7 +10,6 @@
 
 #include "base/scalar.h"
 #include "base/text.h"
-#include "comm/collective/in_order.h"
 #include "kernels/vector/arrays.h"
 #include "kernels/vector/ranges.h"
 #include "parallel/aggregate/aggregate.h"
@@ -259,7 +258,7 @@ tally_status gather_write_messages(gather_bucket *p)
 /* In the order of the ranks, so that all get the same bits. */
 static tally_status add_sums(void *partial, double *v, size_t m)
 {
-    return tally_gather_sums(partial, v, m, v);
+    return tally_merge_sum(partial, v, m);
 }
 
 /* With form=all, other threads are writing their results outside the block. */

@@ -12,6 +12,7 @@
 #include "parallel/exchange/levels.h"
 #include "parallel/plugin/context.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,7 +39,7 @@ static void bill_sum(void *context, int to, tally_span values, uint64_t bytes)
                    (tally_bytes){(end - first) * sizeof(tally_real), bytes, bytes});
 }
 
-/* A record from each rank to each, about all coordinates and about no value. */
+/* A record of partial sums, about all coordinates and about no value. */
 static void bill_partial(void *context, int to, tally_span records, uint64_t bytes)
 {
     const tally_billed *of = context;
@@ -78,7 +79,6 @@ static void bill_messages(const tally_exchange *x, int form, int rank, bool warm
                           const tally_alltoall *route, tally_billed *of)
 {
     const gather_state *o = x->inner;
-    const tally_aggregate *a = &x->aggregator;
     const tally_codec *up = warm ? &o->plain : &o->codec;
     const tally_codec *back = warm ? &o->plain : &o->back;
     size_t count = of->span.count;
@@ -86,11 +86,13 @@ static void bill_messages(const tally_exchange *x, int form, int rank, bool warm
     for (int q = 0; form == SHARDED && q < peers_of(x)->size; q++)
         if (q != rank) bill_message(of, up, q, shard(x, q, count));
     bill_shared(of, form == ALL ? up : back, form, rank, route);
-    if (form != SHARDED || !a->ops->sums) return;
-    tally_sums sums = a->ops->sums(a);
+}
 
-    for (size_t i = 0; i < sums.rounds; i++)
-        tally_gather_tell(x->comm, sums.length * sizeof(double), bill_partial, of);
+static tally_sums partial_sums_of(const tally_exchange *x)
+{
+    const tally_aggregate *a = &x->aggregator;
+
+    return a->ops->sums ? a->ops->sums(a) : (tally_sums){0};
 }
 
 void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *bill)
@@ -105,6 +107,8 @@ void gather_wire(const tally_exchange *x, size_t k, uint64_t step, tally_bill *b
                       o->form == ALL ? &p->up : &p->back, &of);
     else
         tally_sum_tell_open(&p->sum, values, bill_sum, &of);
+    for (size_t i = 0; i < partial_sums_of(x).rounds; i++)
+        tally_merge_tell(&o->partial, bill_partial, &of);
     reduce_scatter_tell(&p->host_sum, tally_bill_values, &host);
     all_gather_tell(&p->residual, tally_bill_values, &host);
     all_gather_tell(&p->host_result, tally_bill_values, &host);
@@ -122,7 +126,12 @@ static uint64_t bytes_in(const tally_exchange *x, int form)
 
         bill_messages(x, form, 0, false, NULL, &(tally_billed){&bill, slice, x});
     }
-    return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent;
+    /* The form must not depend on the links, so the sums count as by recursive doubling. */
+    const tally_sums sums = form == SHARDED ? partial_sums_of(x) : (tally_sums){0};
+
+    return bill.sum[TALLY_NEAR].sent + bill.sum[TALLY_AWAY].sent +
+           sums.rounds * sums.length * sizeof(double) *
+               (size_t)ceil(log2(x->comm->size));
 }
 
 static bool takes_mean(const tally_exchange *x)
@@ -210,7 +219,7 @@ static tally_status add_partial_sums(const gather *g, const exchange_job *job,
     if (!status) {
         const tally_sums sums = ops->sums(&a);
         const tally_transfer one =
-            tally_cost_gather(job->network, sums.length * sizeof(double));
+            tally_merge_cost(job->network, sums.length * sizeof(double));
 
         *transfer = tally_transfer_add(*transfer,
                                        tally_transfer_scale(one, (double)sums.rounds));
@@ -490,9 +499,9 @@ tally_status gather_open(tally_exchange *x)
         TALLY_TRY(open_bucket(x, k));
     if (!two_level_is_flat(&o->levels)) return gather_open_host(x);
     if (!x->aggregator.ops->sums || o->form != SHARDED) return TALLY_OK;
-    return tally_gather_open(&o->partial, x->comm, x->channel, (int)(2 * x->plan_count),
-                             x->aggregator.ops->sums(&x->aggregator).length *
-                                 sizeof(double));
+    return tally_merge_open_sum(&o->partial, x->comm, x->channel,
+                                (int)(2 * x->plan_count), partial_sums_of(x).length,
+                                false);
 }
 
 void gather_close(tally_exchange *x)
@@ -511,7 +520,7 @@ void gather_close(tally_exchange *x)
     }
     tally_progress_leave(x->comm);
     two_level_close(&o->levels);
-    tally_gather_close(&o->partial);
+    tally_merge_close(&o->partial);
     tally_codec_close(&o->codec);
     tally_codec_close(&o->back);
     tally_codec_close(&o->plain);

@@ -14,6 +14,7 @@
 #include "tally/run.h"
 
 #include "base/allocation.h"
+#include "comm/collective/butterfly/merge.h"
 #include "comm/collective/records/fold.h"
 #include "comm/nodes.h"
 #include "train/admm/loops.h"
@@ -177,8 +178,7 @@ struct admm {
     bool together;   /* the team's layers take each step together */
     tally_sum *sums; /* owned: of the team, one for each layer that steps at a time */
     size_t sum_count;
-    tally_gather scalar_sums, column_sums;
-    double *team_sums;    /* owned: what goes into those two */
+    tally_merge scalar_sums;
     size_t n;             /* rows here */
     size_t total;         /* rows of the whole team */
     const int32_t *label; /* n */

@@ -50,10 +50,10 @@ static tally_all_reduce_cost *choose_sum(const layout *l)
 
 static tally_transfer team_sums(const layout *l, size_t weights, size_t outputs)
 {
-    const tally_transfer scalars = tally_cost_gather(&l->team, 4 * sizeof(double));
+    const tally_transfer scalars = tally_merge_cost(&l->team, 4 * sizeof(double));
     tally_transfer t = l->sum(&l->team, weights * sizeof(tally_real), 1);
 
-    t = tally_transfer_add(t, tally_cost_gather(&l->team, outputs * sizeof(double)));
+    t = tally_transfer_add(t, tally_merge_cost(&l->team, outputs * sizeof(double)));
     t = tally_transfer_add(t, tally_transfer_scale(scalars, l->method->scalar_sums));
     return tally_transfer_scale(t, l->method->weight_updates);
 }

@@ -9,14 +9,11 @@
  * four sums however many there are. */
 
 #include "base/scalar.h"
-#include "comm/collective/in_order.h"
 #include "comm/collective/sum.h"
 #include "train/admm/admm.h"
 
-#include <string.h>
-
 /* Of the exchange channel; each further gradient takes the next. */
-enum { SCALARS_NUMBER = 8, COLUMNS_NUMBER = 9, GRADIENT_NUMBER = 10 };
+enum { SCALARS_NUMBER = 8, GRADIENT_NUMBER = 10 };
 
 /* All sums are opened for the longest W, so that a layer's bits do not depend on which of
  * them it uses. */
@@ -34,17 +31,14 @@ tally_status admm_open_team(admm *a)
     const size_t count = a->together ? own : 1, scalars = tally_max(2 * count, 4);
     const size_t columns = tally_max(a->together ? outputs : a->widest, scalars);
 
-    a->team_sums = tally_arena_allocate(&a->arena, columns, sizeof *a->team_sums);
     a->sums = tally_arena_allocate(&a->arena, count, sizeof *a->sums);
     TALLY_TRY(tally_arena_check(&a->arena, "the sums of %zu layers", count));
     a->sum_count = count;
     for (size_t i = 0; i < count; i++)
         TALLY_TRY(tally_sum_open(&a->sums[i], a->team, TALLY_EXCHANGE,
                                  GRADIENT_NUMBER + (int)i, TALLY_SUM_AUTO, longest));
-    TALLY_TRY(tally_gather_open(&a->scalar_sums, a->team, TALLY_EXCHANGE,
-                                SCALARS_NUMBER, scalars * sizeof(double)));
-    return tally_gather_open(&a->column_sums, a->team, TALLY_EXCHANGE, COLUMNS_NUMBER,
-                             columns * sizeof(double));
+    return tally_merge_open_sum(&a->scalar_sums, a->team, TALLY_EXCHANGE,
+                                SCALARS_NUMBER, columns, true);
 }
 
 void admm_close_team(admm *a)
@@ -52,8 +46,7 @@ void admm_close_team(admm *a)
     if (!a->team) return;
     for (size_t i = 0; i < a->sum_count; i++)
         tally_sum_close(&a->sums[i]);
-    tally_gather_close(&a->scalar_sums);
-    tally_gather_close(&a->column_sums);
+    tally_merge_close(&a->scalar_sums);
     tally_comm_close(a->team);
     a->team = NULL;
 }
@@ -88,17 +81,11 @@ tally_status admm_sum_values(admm *a, tally_real *v, size_t count)
     return TALLY_OK;
 }
 
-/* In the order of ranks: the same bits on each. */
 tally_status admm_sum_team(admm *a, double *sums, size_t count)
 {
     if (!a->team) return TALLY_OK;
-    const size_t bytes = count * sizeof *sums;
-    tally_gather *g =
-        bytes <= a->scalar_sums.record ? &a->scalar_sums : &a->column_sums;
-
-    memcpy(a->team_sums, sums, bytes);
     double begin = tally_now(a->comm);
-    TALLY_TRY(tally_gather_sums(g, a->team_sums, count, sums));
+    TALLY_TRY(tally_merge_sum(&a->scalar_sums, sums, count));
     a->spent.wait += tally_now(a->comm) - begin;
     return TALLY_OK;
 }

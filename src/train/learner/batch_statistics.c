@@ -2,10 +2,9 @@
  *
  *     v <- v of rank 0 + v of rank 1 + ...
  *
- * Each rank gets all vectors and adds them in rank order: the same bits on every rank
- * and on every comm.  For short vectors, such as the moments of a batch: a rank sends
- * size - 1 of them.  All ranks ask for the same sums in the same order.  Allocates when a
- * vector is longer than any before it, that is in the first step. */
+ * Every rank gets the same bits, in shared memory and on any links (butterfly/merge.h).  For short
+ * vectors, such as the moments of a batch.  All ranks ask for the same sums in the same order.
+ * Allocates when a vector is longer than any before it, that is in the first step. */
 
 #include "train/learner/batch_statistics.h"
 
@@ -15,39 +14,26 @@
 #include "comm/usage.h"
 #include "train/cost.h"
 
-#include <string.h>
-
 static tally_status reserve(learner_peers *p, size_t n)
 {
     if (n <= p->most) return TALLY_OK;
-    tally_gather_close(&p->gather);
+    tally_merge_close(&p->sums);
     p->most = n;
-    return tally_gather_open(&p->gather, p->comm, TALLY_CONTROL,
-                             BATCH_STATISTICS_NUMBER, n * sizeof(double));
+    return tally_merge_open_sum(&p->sums, p->comm, TALLY_CONTROL,
+                                BATCH_STATISTICS_NUMBER, n, p->adds_hosts_first);
 }
 
 static tally_status sum(void *context, double *v, size_t n)
 {
     learner_peers *p = context;
-    size_t size = (size_t)p->comm->size;
 
-    if (size == 1) return TALLY_OK;
+    if (p->comm->size == 1) return TALLY_OK;
     TALLY_TRY(reserve(p, n));
-    p->gather.record = n * sizeof *v;
     const comm_purpose before = comm_usage_switch(p->comm, COMM_STATISTICS);
+    const tally_status status = tally_merge_sum(&p->sums, v, n);
 
-    TALLY_TRY(tally_gather_start(&p->gather, v));
-    TALLY_TRY(tally_gather_wait(&p->gather));
     comm_usage_switch(p->comm, before);
-    memcpy(v, p->gather.all, n * sizeof *v);
-    for (size_t r = 1; r < size; r++)
-        for (size_t i = 0; i < n; i++) {
-            double other;
-
-            memcpy(&other, p->gather.all + (r * n + i) * sizeof other, sizeof other);
-            v[i] += other;
-        }
-    return TALLY_OK;
+    return status;
 }
 
 tally_status learner_sum_once(tally_comm *c, int number, tally_real *v, size_t n)
@@ -80,7 +66,7 @@ void learner_peers_open(learner_peers *p, tally_comm *comm)
 
 void learner_peers_close(learner_peers *p)
 {
-    if (p->most > 0) tally_gather_close(&p->gather);
+    if (p->most > 0) tally_merge_close(&p->sums);
     *p = (learner_peers){0};
 }
 
@@ -94,5 +80,5 @@ tally_transfer batch_statistics_cost(const cost_job *job)
         (2 * job->sizes.norm_channels + layers) * sizeof(double) / layers;
     const size_t sums = 2 * layers * tally_max(job->options->accumulate, 1);
 
-    return tally_transfer_scale(tally_cost_gather(&job->network, record), (double)sums);
+    return tally_transfer_scale(tally_merge_cost(&job->network, record), (double)sums);
 }

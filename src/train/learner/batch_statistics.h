@@ -3,8 +3,9 @@
 #ifndef TALLY_TRAIN_LEARNER_BATCH_STATISTICS_H
 #define TALLY_TRAIN_LEARNER_BATCH_STATISTICS_H
 
-#include "tally/collective.h"
 #include "tally/source.h"
+
+#include "comm/collective/butterfly/merge.h"
 
 /* The values of --batch-norm. */
 enum { BATCH_NORM_SYNC, BATCH_NORM_LOCAL, BATCH_NORM_AUTO };
@@ -12,8 +13,9 @@ enum { BATCH_NORM_SYNC, BATCH_NORM_LOCAL, BATCH_NORM_AUTO };
 typedef struct learner_peers {
     tally_peers all; /* what samples carry: sum(context, v, n) */
     tally_comm *comm;
-    tally_gather gather;
-    size_t most; /* capacity of the gather, in values */
+    tally_merge sums;
+    size_t most;           /* capacity of the sums, in values */
+    bool adds_hosts_first; /* the bits may depend on which ranks share a host */
 } learner_peers;
 
 /* Nothing travels before the first sum.  The comm is borrowed; p must stay where it is.

@@ -1,7 +1,7 @@
 /* split_clip.c — clips a gradient of which each rank holds a part.
  *
- * Each rank measures its part.  The sizes are added in rank order, over the shards and then
- * over the stages, so that all ranks clip by the same factor.  Sent: 16 bytes to each. */
+ * Each rank measures its part.  The sizes, 16 bytes each, are reduced over the shards and then
+ * over the stages, so that all ranks clip by the same factor. */
 
 #include "train/learner/split_clip.h"
 
@@ -9,34 +9,33 @@
 #include "optim/clip/clip.h"
 #include "parallel/buckets/sharded_exchange.h"
 
+static void add_size(void *left, const void *right)
+{
+    tally_clip_size_add(left, *(const tally_clip_size *)right);
+}
+
 tally_status split_clip_open(split_clip *s, const tally_clip *clip,
                              const tally_exchange *shards, tally_comm *stages)
 {
     *s = (split_clip){.clip = clip, .shards = shards};
     if (shards)
-        TALLY_TRY(tally_gather_open(&s->of_shards, shards->comm, TALLY_CONTROL,
-                                    CLIP_SHARDS_NUMBER, sizeof(tally_clip_size)));
+        TALLY_TRY(tally_merge_open(&s->of_shards, shards->comm, TALLY_CONTROL,
+                                   CLIP_SHARDS_NUMBER, sizeof(tally_clip_size),
+                                   add_size));
     if (!stages) return TALLY_OK;
-    return tally_gather_open(&s->of_stages, stages, TALLY_CONTROL, CLIP_STAGES_NUMBER,
-                             sizeof(tally_clip_size));
+    return tally_merge_open(&s->of_stages, stages, TALLY_CONTROL, CLIP_STAGES_NUMBER,
+                            sizeof(tally_clip_size), add_size);
 }
 
 void split_clip_close(split_clip *s)
 {
-    tally_gather_close(&s->of_shards);
-    tally_gather_close(&s->of_stages);
+    tally_merge_close(&s->of_shards);
+    tally_merge_close(&s->of_stages);
 }
 
-static tally_status add_sizes(tally_gather *sizes, tally_clip_size *size)
+static tally_status add_sizes(tally_merge *sizes, tally_clip_size *size)
 {
-    if (!sizes->task.comm) return TALLY_OK;
-    TALLY_TRY(tally_gather_wait(sizes));
-    const tally_clip_size *all = (const void *)sizes->all;
-
-    *size = (tally_clip_size){0};
-    for (int r = 0; r < sizes->task.comm->size; r++)
-        tally_clip_size_add(size, all[r]);
-    return TALLY_OK;
+    return sizes->task.comm ? tally_merge_wait(sizes, size) : TALLY_OK;
 }
 
 static size_t count_parts(const split_clip *s)
@@ -60,9 +59,9 @@ static tally_status measure(split_clip *s, const tally_real *g, size_t length,
 
         tally_clip_size_add(size, steps->measure(s->clip, g + p.first, p.count));
     }
-    if (s->shards) TALLY_TRY(tally_gather_start(&s->of_shards, size));
+    if (s->shards) TALLY_TRY(tally_merge_start(&s->of_shards, size));
     TALLY_TRY(add_sizes(&s->of_shards, size));
-    return s->of_stages.task.comm ? tally_gather_start(&s->of_stages, size) : TALLY_OK;
+    return s->of_stages.task.comm ? tally_merge_start(&s->of_stages, size) : TALLY_OK;
 }
 
 tally_status split_clip_begin(split_clip *s, const tally_real *g, size_t length)

@@ -7,10 +7,12 @@
 #include "tally/exchange.h"
 #include "tally/schedule.h"
 
+#include "comm/collective/butterfly/merge.h"
+
 typedef struct split_clip {
     const tally_clip *clip;       /* borrowed; NULL: not open */
     const tally_exchange *shards; /* borrowed; NULL: g is not sharded */
-    tally_gather of_shards, of_stages;
+    tally_merge of_shards, of_stages;
     bool has_begun;
 } split_clip;
 

@@ -485,7 +485,7 @@ tally_status mix_cost_federated(const void *chosen, const cost_job *job,
     cost->workers = (int)fmax(round(o->share * job->network.ranks), 1);
     if (job->sizes.buffers)
         cost->statistics = tally_transfer_scale(
-            tally_cost_gather(&job->network, job->sizes.buffers * sizeof(double)),
+            tally_merge_cost(&job->network, job->sizes.buffers * sizeof(double)),
             1 / schedule.steps);
     return mix_rounds_cost(job, schedule, cost);
 }

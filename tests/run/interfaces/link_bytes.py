@@ -3,7 +3,8 @@
     link_bytes.py                 the command and the C interfaces, on simulated hosts
     link_bytes.py CLUSTER PYTHON  what needs real ranks, on the four hosts of a launch/cluster
 
-All figures are the bytes that a host sends per weight and step.
+All figures are the bytes that a host sends per weight and step.  The last rows count the messages of every purpose,
+such as batch statistics, norms and the agreement on a step.
 """
 
 import collections
@@ -129,6 +130,52 @@ def real_rows(cluster, python):
         yield PAIRS, name, rows[name]
 
 
+class Job(NamedTuple):
+    flags: str
+    method: str = "fp32"
+    limits: tuple = (TOLERANCE, TOLERANCE)  # against the formula, with one rank per host and with several
+
+
+MLP = "--data synthetic:features=64,classes=10,train=512,test=2 --model mlp:hidden=192x192"
+TRANSFORMER = "--data text:file=text.txt --model transformer:layers=1,width=32,heads=2,block=4 --clip 0.1"
+JOBS = {
+    "ResNet": Job("--data digits --model resnet:depth=8", limits=(1.3, TOLERANCE)),
+    "transformer": Job(TRANSFORMER),
+    "sharded transformer": Job(f"{TRANSFORMER} --zero"),
+    "vote": Job(f"{MLP} --strategy vote", "vote"),
+    "Muon": Job(f"{MLP} --optimizer muon --compression bf16", "bf16"),
+    "balanced": Job(f"{MLP} --balance"),
+    "Krum": Job(f"{MLP} --aggregate krum:f=0", limits=(1.3, None)),  # it needs the vector of each rank, and warns
+}
+
+
+def of_all_purposes(job, layout):
+    """The mean over the hosts.  The difference of two runs leaves out their start and their end."""
+    def run(steps):
+        return json.loads(output(os.environ["TALLY"], "train", *job.flags.split(), "--batch-size", "2", "--steps", str(steps),
+                                 "--threads", "1", "--comm", layout.comm, "--json"))
+
+    short, long = run(1), run(3)
+    weights = long["parameters"]
+    return (long["traffic"]["between_hosts"]["total"] - short["traffic"]["between_hosts"]["total"]) / (2 * len(layout.sizes) * weights)
+
+
+def check_all_purposes():
+    Path("text.txt").write_text("".join(f"line {number * number}\n" for number in range(300)))
+    passed = True
+    for layout in Layout("64 hosts", [1] * 64), Layout("4 x 8", [8] * 4), Layout("3 x 7", [7] * 3):
+        for name, job in JOBS.items():
+            limit, formula = job.limits[layout.sizes[0] > 1], METHODS[job.method].formula(len(layout.sizes))
+            if limit is None:
+                continue
+            sent = of_all_purposes(job, layout)
+            print(f"{layout.name:9}{name:20}formula {formula:.3f}  all purposes {sent:.3f}")
+            if sent > limit * formula:
+                print(f"FAIL: more than {limit} times the formula")
+                passed = False
+    return passed
+
+
 def faults(layout, name, row):
     hosts, method = len(layout.sizes), METHODS[name]
     low, high, formula = min(row.values()), max(row.values()), method.formula(hosts)
@@ -141,7 +188,7 @@ def faults(layout, name, row):
 
 
 def main():
-    failed = False
+    failed = not sys.argv[1:] and not check_all_purposes()
     for layout, name, row in real_rows(*sys.argv[1:]) if sys.argv[1:] else simulated_rows():
         row.update(of_headers(layout, METHODS[name]))
         print(f"{layout.name:9}{name:7}formula {METHODS[name].formula(len(layout.sizes)):.3f}",

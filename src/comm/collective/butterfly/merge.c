@@ -1,21 +1,32 @@
-/* merge.c — a non-blocking all-reduce of one small record: recursive doubling with radix k.
+/* merge.c — a non-blocking all-reduce of one small record: recursive doubling with radix k between
+ * groups of ranks.
  *
- *     the n ranks are spread evenly over the 2^ceil(log2 n) leaves of a binary tree
- *     a round of width W = 1, k, k^2, ...: each rank has the record of its subtree of W leaves,
+ *     1   the first rank of a group, its leader, receives the group's records and merges them in pairs
+ *     2   the g leaders are spread evenly over the 2^ceil(log2 g) leaves of a binary tree;
+ *         a round of width W = 1, k, k^2, ...: each has the record of its subtree of W leaves,
  *         receives those of the k - 1 subtrees beside it, and merges all k in pairs
+ *     3   a leader sends the result to its group
  *
- * Subtrees of one width differ by at most one rank, so a rank sends at most two messages to each,
- * and any n takes ceil(log_k n) hops.  The radix follows the links. */
+ * A group is one rank, unless several hosts have several.  Then it is a subtree of the same tree over
+ * all ranks, of at most a host's size, which keeps the order of the merges; or, on request, a host.
+ *
+ * Subtrees of one width differ by at most one leader, so each sends at most two messages to another,
+ * and any g takes ceil(log_k g) hops.  The radix follows the links and the size of the record. */
 
 #include "comm/collective/butterfly/merge.h"
 
-#include "comm/comm.h"
+#include "base/scalar.h"
+#include "comm/nodes.h"
+#include "comm/progress.h"
 #include "comm/tags.h"
+#include "comm/two_level.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { MAX_RADIX = 64, MAX_CHEAP_MESSAGES = 32 };
+
+enum { STARTED, WITHIN_GROUP, BETWEEN_GROUPS, RETURNING };
 
 /* ---- the radix ---- */
 
@@ -33,16 +44,6 @@ static int count_subtrees(int leaves, int width, int radix)
     return leaves / width < radix ? leaves / width : radix;
 }
 
-/* If the nodes are subtrees, the first rounds stay within them. */
-static tally_hop hop_of_round(const tally_network *net, int width, int subtrees,
-                              double messages, size_t record)
-{
-    if (net->nodes > 1 && net->nodes < net->ranks &&
-        net->ranks == count_leaves(net->ranks) && net->ranks % net->nodes == 0)
-        return tally_hop_of(net, width, width * subtrees, messages, (double)record);
-    return tally_hop_of(net, 1, net->ranks, messages, (double)record);
-}
-
 static tally_transfer cost_with(const tally_network *net, size_t record, int radix)
 {
     const int leaves = count_leaves(net->ranks);
@@ -53,22 +54,23 @@ static tally_transfer cost_with(const tally_network *net, size_t record, int rad
         const int subtrees = count_subtrees(leaves, width, radix);
         const double messages = subtrees * (width == 1 ? filled : 1) - 1;
 
-        t.seconds +=
-            tally_hop_seconds(hop_of_round(net, width, subtrees, messages, record), 1);
+        t.seconds += tally_hop_seconds(
+            tally_hop_of(net, 1, net->ranks, messages, (double)record), 1);
         t.bytes += messages * (double)record;
-        t.local += messages * (double)record *
-                   tally_local_fraction(net, width,
-                                        width * count_subtrees(leaves, width, radix));
     }
+    t.local = net->nodes > 1 ? 0 : t.bytes;
     return t;
 }
 
 /* The bytes of a step wait behind these messages, so many of them must save much time. */
-static int choose_radix(const tally_network *net, size_t record)
+static int choose_radix(const tally_network *net, size_t record, size_t max_radix)
 {
     int best = 2;
 
-    for (int radix = 4; net->known && radix <= MAX_RADIX; radix *= 2) {
+    for (int radix = 4;
+         net->known && (size_t)radix <= tally_min(max_radix, MAX_RADIX) &&
+         radix < 2 * net->ranks;
+         radix *= 2) {
         const tally_transfer t = cost_with(net, record, radix);
         const double usual = cost_with(net, record, best).seconds;
 
@@ -82,70 +84,182 @@ static int choose_radix(const tally_network *net, size_t record)
 
 tally_transfer tally_merge_cost(const tally_network *net, size_t record)
 {
-    return cost_with(net, record, choose_radix(net, record));
+    tally_network leaders = *net;
+
+    if (net->nodes > 1) leaders.ranks = net->nodes;
+    const tally_transfer t =
+        cost_with(&leaders, record, choose_radix(&leaders, record, MAX_RADIX));
+    const double members = (double)net->ranks / leaders.ranks,
+                 local = 2 * (members - 1) * (double)record;
+    const tally_hop hop =
+        tally_hop_of(net, 1, net->nodes > 1 ? tally_ranks_per_node(net) : 1,
+                     members - 1, (double)record);
+
+    return (tally_transfer){t.seconds + 2 * tally_hop_seconds(hop, 1),
+                            (t.bytes + local) / members, (t.local + local) / members};
 }
 
-/* ---- a round ---- */
+/* ---- the trees ---- */
 
-/* This rank's subtree, among all of the current width. */
+/* The first of `count` items in a leaf, if they are spread evenly over so many leaves. */
+static int first_in(int leaf, int count, int leaves)
+{
+    return (int)(((int64_t)leaf * count + leaves - 1) / leaves);
+}
+
+static int leader_of(const tally_merge *m, int group)
+{
+    return m->hosts ? tally_nodes_rank(m->hosts, group, 0)
+                    : first_in(group, m->task.comm->size, m->groups);
+}
+
+static bool is_leader(const tally_merge *m)
+{
+    return leader_of(m, m->group) == m->task.comm->rank;
+}
+
+/* The rank at a leaf of this group, or -1. */
+static int member_at(const tally_merge *m, int index)
+{
+    if (m->hosts) return tally_nodes_rank(m->hosts, m->group, index);
+    const int size = m->task.comm->size, leaves = m->groups * m->members,
+              leaf = m->group * m->members + index, rank = first_in(leaf, size, leaves);
+
+    return rank < first_in(leaf + 1, size, leaves) ? rank : -1;
+}
+
+/* This group's subtree, among all of the current width. */
 static int own_subtree(const tally_merge *m)
 {
-    const tally_comm *c = m->task.comm;
-
-    return (int)((int64_t)c->rank * m->leaves / c->size) / m->width;
+    return (int)((int64_t)m->group * m->leaves / m->groups) / m->width;
 }
 
-static int first_rank(const tally_merge *m, int subtree)
+/* The groups of a subtree of the current round.  Only a single leaf can be empty. */
+static tally_span subtree_at(const tally_merge *m, int index)
 {
-    return (int)(((int64_t)subtree * m->width * m->task.comm->size + m->leaves - 1) /
-                 m->leaves);
+    const int count = count_subtrees(m->leaves, m->width, m->radix),
+              subtree = own_subtree(m) / count * count + index,
+              first = first_in(subtree * m->width, m->groups, m->leaves);
+
+    return (tally_span){
+        (size_t)first,
+        (size_t)(first_in((subtree + 1) * m->width, m->groups, m->leaves) - first)};
 }
 
-/* Only a single leaf can be empty. */
-static int count_ranks(const tally_merge *m, int subtree)
-{
-    return first_rank(m, subtree + 1) - first_rank(m, subtree);
-}
+/* ---- merging ---- */
 
 static void *part(const tally_merge *m, int index)
 {
     return m->parts + (size_t)index * m->record;
 }
 
-/* Between rounds, part 0 is the record of this rank's subtree. */
-static tally_status start_round(tally_merge *m)
+static bool has_part(const tally_merge *m, int index)
+{
+    return m->phase == WITHIN_GROUP ? member_at(m, index) >= 0
+                                    : subtree_at(m, index).count > 0;
+}
+
+static void add(double *restrict left, const double *restrict right, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        left[i] += right[i];
+}
+
+/* Leaves the result in part 0. */
+static void merge_parts(const tally_merge *m, int count)
+{
+    for (int step = 1; step < count; step *= 2)
+        for (int i = 0; i + step < count; i += 2 * step) {
+            if (step == 1 && !has_part(m, i + 1)) continue;
+            if (step == 1 && !has_part(m, i))
+                memcpy(part(m, i), part(m, i + 1), m->record);
+            else if (m->function)
+                m->function(part(m, i), part(m, i + step));
+            else
+                add(part(m, i), part(m, i + step), m->record / sizeof(double));
+        }
+}
+
+/* ---- messages ---- */
+
+typedef tally_status message_function(tally_merge *m, bool is_send, int rank, int index,
+                                      void *context);
+
+static tally_status post(tally_merge *m, bool is_send, int rank, int index,
+                         void *context)
 {
     tally_comm *c = m->task.comm;
-    tally_request *r = m->task.requests;
-    const int count = count_subtrees(m->leaves, m->width, m->radix);
-    const int own = own_subtree(m), place = c->rank - first_rank(m, own);
-    const void *mine = memmove(part(m, own % count), m->parts, m->record);
+    tally_request *r = &m->task.requests[m->posted++];
 
-    for (int k = 1; k < count; k++) {
-        const int other = own / count * count + (own + count - k) % count;
-        const int first = first_rank(m, other), ranks = count_ranks(m, other);
+    (void)context;
+    return is_send ? tally_isend(c, rank, m->task.tag, part(m, index), m->record, r)
+                   : tally_irecv(c, rank, m->task.tag, part(m, index), m->record, r);
+}
 
-        if (ranks == 0) continue;
-        TALLY_TRY(tally_irecv(c, first + place % ranks, m->task.tag,
-                              part(m, other % count), m->record, r++));
-        for (int to = place; to < ranks; to += count_ranks(m, own))
-            TALLY_TRY(tally_isend(c, first + to, m->task.tag, mine, m->record, r++));
+/* Step 1 or step 3.  Any rank has its record in part 0 before a step or round. */
+static tally_status visit_group(tally_merge *m, message_function *visit, void *context)
+{
+    const bool returns = m->phase == RETURNING;
+
+    if (!is_leader(m)) return visit(m, !returns, leader_of(m, m->group), 0, context);
+    for (int i = 0; i < m->members; i++) {
+        const int rank = member_at(m, i);
+
+        if (rank >= 0 && rank != m->task.comm->rank)
+            TALLY_TRY(visit(m, returns, rank, returns ? 0 : i, context));
     }
     return TALLY_OK;
 }
 
-static void end_round(const tally_merge *m)
+static tally_status visit_round(tally_merge *m, message_function *visit, void *context)
 {
-    const int count = count_subtrees(m->leaves, m->width, m->radix);
-    const int first = own_subtree(m) / count * count;
+    const int count = count_subtrees(m->leaves, m->width, m->radix),
+              own = own_subtree(m) % count;
+    const tally_span mine = subtree_at(m, own);
+    const size_t place = (size_t)m->group - mine.first;
 
-    for (int step = 1; step < count; step *= 2)
-        for (int i = 0; i < count; i += 2 * step) {
-            if (step == 1 && count_ranks(m, first + i) == 0)
-                memcpy(part(m, i), part(m, i + 1), m->record);
-            else if (step > 1 || count_ranks(m, first + i + 1) > 0)
-                m->function(part(m, i), part(m, i + step));
-        }
+    for (int k = 1; k < count; k++) {
+        const int index = (own + count - k) % count;
+        const tally_span other = subtree_at(m, index);
+
+        if (other.count == 0) continue;
+        TALLY_TRY(visit(m, false,
+                        leader_of(m, (int)(other.first + place % other.count)), index,
+                        context));
+        for (size_t to = place; to < other.count; to += mine.count)
+            TALLY_TRY(
+                visit(m, true, leader_of(m, (int)(other.first + to)), own, context));
+    }
+    return TALLY_OK;
+}
+
+/* Moves on to the next step or round; false after the last. */
+static bool next_phase(tally_merge *m)
+{
+    if (m->phase == RETURNING) return false;
+    m->width = m->phase == BETWEEN_GROUPS ? m->width * m->radix : 1;
+    m->phase = m->phase == STARTED                    ? WITHIN_GROUP
+               : is_leader(m) && m->width < m->leaves ? BETWEEN_GROUPS
+                                                      : RETURNING;
+    return true;
+}
+
+static tally_status visit_phase(tally_merge *m, message_function *visit, void *context)
+{
+    return (m->phase == BETWEEN_GROUPS ? visit_round : visit_group)(m, visit, context);
+}
+
+static int count_parts(const tally_merge *m)
+{
+    if (m->phase == BETWEEN_GROUPS)
+        return count_subtrees(m->leaves, m->width, m->radix);
+    return m->phase == WITHIN_GROUP && is_leader(m) ? m->members : 1;
+}
+
+static int own_part(const tally_merge *m)
+{
+    if (m->phase == BETWEEN_GROUPS) return own_subtree(m) % count_parts(m);
+    return count_parts(m) > 1 && member_at(m, 0) < 0;
 }
 
 static tally_status advance(tally_task *t)
@@ -153,15 +267,15 @@ static tally_status advance(tally_task *t)
     tally_merge *m = (tally_merge *)t;
 
     for (;;) {
-        for (bool done; t->oldest < t->request_count; t->oldest++) {
+        for (bool done; t->oldest < m->posted; t->oldest++) {
             TALLY_TRY(tally_test(t->comm, &t->requests[t->oldest], &done, NULL));
             if (!done) return TALLY_OK;
         }
-        t->oldest = 0;
-        if (m->width) end_round(m);
-        m->width = m->width ? m->width * m->radix : 1;
-        if (m->width >= m->leaves) break;
-        TALLY_TRY(start_round(m));
+        t->oldest = m->posted = 0;
+        merge_parts(m, count_parts(m));
+        if (!next_phase(m)) break;
+        memmove(part(m, own_part(m)), m->parts, m->record);
+        TALLY_TRY(visit_phase(m, post, NULL));
     }
     t->done = true;
     return TALLY_OK;
@@ -169,19 +283,25 @@ static tally_status advance(tally_task *t)
 
 /* ---- the collective ---- */
 
-tally_status tally_merge_open(tally_merge *m, tally_comm *c, tally_channel channel,
-                              int number, size_t record, tally_merge_function *function)
+static tally_status open_merge(tally_merge *m, tally_comm *c, int tag, size_t record)
 {
-    const tally_network net = tally_network_of(c);
-    const int radix = choose_radix(&net, record);
-    const size_t count = 3 * (size_t)(radix - 1);
+    const int leaves = count_leaves(c->size),
+              subtrees = c->nodes > 1 ? count_leaves(c->nodes) : leaves;
+
+    m->groups = m->hosts ? m->hosts->count : subtrees < leaves ? subtrees : c->size;
+    m->group = m->hosts ? m->hosts->node[c->rank]
+                        : (int)((int64_t)c->rank * m->groups / c->size);
+    m->members = m->hosts ? tally_nodes_width(m->hosts, m->group) : leaves / subtrees;
+    m->leaves = count_leaves(m->groups);
+    m->net = tally_network_of(c);
+    m->net.ranks = m->groups;
+    m->record = record;
+    m->radix = choose_radix(&m->net, record, MAX_RADIX);
+    m->capacity = (size_t)m->radix * record;
+    const size_t count =
+        3 * tally_min(MAX_RADIX, (size_t)m->leaves) + (size_t)m->members;
     tally_request *requests = calloc(count, sizeof *requests);
 
-    *m = (tally_merge){.function = function,
-                       .record = record,
-                       .parts = tally_allocate((size_t)radix, record),
-                       .radix = radix,
-                       .leaves = count_leaves(c->size)};
     m->task = (tally_task){.comm = c,
                            .advance = advance,
                            .requests = requests,
@@ -189,13 +309,32 @@ tally_status tally_merge_open(tally_merge *m, tally_comm *c, tally_channel chann
                            .in_order = true,
                            .what = "all-reduce of",
                            .unit = "bytes",
-                           .tag = TALLY_TAG(channel, 2 * number),
+                           .tag = tag,
                            .amount = record,
                            .done = true};
+    const size_t parts =
+        is_leader(m) ? tally_max((size_t)m->radix, (size_t)m->members) : 1;
+
+    m->parts = tally_allocate(parts, record);
     if (!m->parts || !requests)
-        return TALLY_FAIL(MEMORY, "no memory for %d records of %zu bytes", radix,
+        return TALLY_FAIL(MEMORY, "no memory for %zu records of %zu bytes", parts,
                           record);
     return tally_task_open(&m->task);
+}
+
+tally_status tally_merge_open(tally_merge *m, tally_comm *c, tally_channel channel,
+                              int number, size_t record, tally_merge_function *function)
+{
+    *m = (tally_merge){.function = function};
+    return open_merge(m, c, TALLY_TAG(channel, 2 * number), record);
+}
+
+tally_status tally_merge_open_sum(tally_merge *m, tally_comm *c, tally_channel channel,
+                                  int number, size_t max_count, bool by_hosts)
+{
+    *m = (tally_merge){0};
+    if (by_hosts) TALLY_TRY(two_level_hosts(c, &m->hosts));
+    return open_merge(m, c, TALLY_TAG(channel, 2 * number), max_count * sizeof(double));
 }
 
 void tally_merge_close(tally_merge *m)
@@ -206,10 +345,20 @@ void tally_merge_close(tally_merge *m)
     *m = (tally_merge){0};
 }
 
+/* A shorter record may take a higher radix, within the same workspace. */
+static void begin(tally_merge *m, size_t record)
+{
+    if (record != m->record)
+        m->radix = choose_radix(&m->net, record, m->capacity / record);
+    m->task.amount = m->record = record;
+    m->phase = STARTED;
+    m->posted = 0;
+}
+
 tally_status tally_merge_start(tally_merge *m, const void *mine)
 {
+    begin(m, m->record);
     memcpy(m->parts, mine, m->record);
-    m->width = 0;
     return tally_task_start(&m->task);
 }
 
@@ -219,6 +368,44 @@ tally_status tally_merge_wait(tally_merge *m, void *result)
     memcpy(result, m->parts, m->record);
     return TALLY_OK;
 }
+
+/* Under one lock, so that the progress thread is not woken. */
+tally_status tally_merge_sum(tally_merge *m, double *v, size_t count)
+{
+    if (count == 0) return TALLY_OK;
+    begin(m, count * sizeof *v);
+    tally_progress_enter(m->task.comm);
+    tally_status status = tally_merge_start(m, v);
+
+    if (!status) status = tally_merge_wait(m, v);
+    tally_progress_leave(m->task.comm);
+    return status;
+}
+
+typedef struct listener {
+    tally_teller tell;
+    void *context;
+} listener;
+
+static tally_status tell_message(tally_merge *m, bool is_send, int rank, int index,
+                                 void *context)
+{
+    const listener *l = context;
+
+    (void)index;
+    if (is_send) l->tell(l->context, rank, (tally_span){0, 1}, m->record);
+    return TALLY_OK;
+}
+
+void tally_merge_tell(const tally_merge *m, tally_teller tell, void *context)
+{
+    tally_merge copy = *m;
+
+    for (copy.phase = STARTED; m->parts && next_phase(&copy);)
+        (void)visit_phase(&copy, tell_message, &(listener){tell, context});
+}
+
+/* ---- blocking, for set-up ---- */
 
 static void keep_larger(void *left, const void *right)
 {
