@@ -6,6 +6,10 @@
 
 enum { WORD = 64, VECTORS = WORD / TALLY_LANES };
 
+/* A word's scale is a long chain of dependent operations.  Those of a block are computed first, so
+ * that they overlap, and its values are then read again from the cache. */
+enum { BLOCK_WORDS = 8 };
+
 /* Keeps the scale of a word without gradients, and its residuals, from becoming subnormal. */
 static const tally_real MIN_SCALE = (tally_real)0x1p-90;
 /* Larger values could overflow the residual. */
@@ -57,20 +61,24 @@ INLINE tally_real sum_magnitudes(const tally_lanes v[VECTORS])
     return sum[0];
 }
 
-/* v <- the word's values.  Returns their mean magnitude. */
-INLINE tally_real load_word(const tally_real *from, size_t count,
-                            tally_lanes v[VECTORS])
+INLINE tally_lanes load_values(const tally_real *word, size_t at, size_t count,
+                               bool has_outliers)
 {
-    UNROLLED
-    for (size_t k = 0, at = 0; k < VECTORS; k++, at += TALLY_LANES)
-        v[k] = at < count ? tally_lanes_load(from + at, count - at) : repeat(0);
-    const tally_real sum = sum_magnitudes(v);
+    const tally_lanes x =
+        at < count ? tally_lanes_load(word + at, count - at) : repeat(0);
 
-    if (sum < MAX_VALUE) return sum / (tally_real)count;
+    return has_outliers ? tally_lanes_choose(magnitude(x) < MAX_VALUE, x, repeat(0))
+                        : x;
+}
+
+INLINE tally_real sum_word(const tally_real *word, size_t count, bool has_outliers)
+{
+    tally_lanes v[VECTORS];
+
     UNROLLED
     for (size_t k = 0; k < VECTORS; k++)
-        v[k] = tally_lanes_choose(magnitude(v[k]) < MAX_VALUE, v[k], repeat(0));
-    return sum_magnitudes(v) / (tally_real)count;
+        v[k] = load_values(word, k * TALLY_LANES, count, has_outliers);
+    return sum_magnitudes(v);
 }
 
 INLINE tally_real next_scale(const sign_feedback *f, tally_real scale, tally_real mean)
@@ -81,15 +89,23 @@ INLINE tally_real next_scale(const sign_feedback *f, tally_real scale, tally_rea
     return next > MIN_SCALE ? next : MIN_SCALE;
 }
 
-INLINE void pack_word(const sign_feedback *f, size_t word, size_t count)
+/* Returns whether the word may have values that count as zero. */
+INLINE bool update_scale(const sign_feedback *f, size_t word, size_t count)
+{
+    tally_real sum = sum_word(f->v + WORD * word, count, false);
+    const bool has_outliers = !(sum < MAX_VALUE);
+
+    if (has_outliers) sum = sum_word(f->v + WORD * word, count, true);
+    f->scale[word] = next_scale(f, f->scale[word], sum / (tally_real)count);
+    return has_outliers;
+}
+
+INLINE void pack_word(const sign_feedback *f, size_t word, size_t count,
+                      bool has_outliers)
 {
     tally_real *residual = f->residual + WORD * word;
-    tally_lanes v[VECTORS];
+    const tally_lanes size = repeat(f->size * f->scale[word]), limit = f->limit * size;
     uint64_t bits = 0, mask = 0;
-
-    const tally_real scale = f->scale[word] =
-        next_scale(f, f->scale[word], load_word(f->v + WORD * word, count, v));
-    const tally_lanes size = repeat(f->size * scale), limit = f->limit * size;
 
     UNROLLED
     for (size_t half = 0; half < WORD; half += TALLY_SIGN_VALUES) {
@@ -101,14 +117,15 @@ INLINE void pack_word(const sign_feedback *f, size_t word, size_t count)
             const size_t at = half + k * TALLY_LANES;
 
             if (at >= count) break;
-            const tally_lanes x = v[at / TALLY_LANES];
+            const tally_lanes x =
+                load_values(f->v + WORD * word, at, count, has_outliers);
             tally_lanes e = tally_lanes_load(residual + at, count - at) + x;
             const tally_lanes vote = e + f->lead * x;
 
             negative[k] = vote < 0;
             nonzero[k] = vote != 0;
             e -= (tally_lanes)((tally_lanes_mask)with_sign_of(size, vote) & nonzero[k]);
-            e = tally_lanes_choose(magnitude(e) < limit, e, with_sign_of(limit, e));
+            e = tally_lanes_max(tally_lanes_choose(e < limit, e, limit), -limit);
             tally_lanes_store(e, residual + at, count - at);
         }
         bits |= tally_sign_bits(negative) << half;
@@ -123,7 +140,20 @@ void sign_feedback_words(const void *context, size_t first, size_t end)
     const sign_feedback f = *(const sign_feedback *)context;
     const size_t offset = f.span.first / WORD, full = least(end, f.span.count / WORD);
 
-    for (size_t i = first; i < full; i++)
-        pack_word(&f, offset + i, WORD);
-    if (full < end && first < end) pack_word(&f, offset + full, f.span.count % WORD);
+    for (size_t block = first; block < full; block += BLOCK_WORDS) {
+        const size_t from = offset + block,
+                     to = offset + least(block + BLOCK_WORDS, full);
+        bool has_outliers = false;
+
+        for (size_t i = from; i < to; i++)
+            has_outliers |= update_scale(&f, i, WORD);
+        for (size_t i = from; i < to && !has_outliers; i++)
+            pack_word(&f, i, WORD, false);
+        for (size_t i = from; i < to && has_outliers; i++)
+            pack_word(&f, i, WORD, true);
+    }
+    if (full < end && first < end) {
+        (void)update_scale(&f, offset + full, f.span.count % WORD);
+        pack_word(&f, offset + full, f.span.count % WORD, true);
+    }
 }
