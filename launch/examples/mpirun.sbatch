@@ -10,4 +10,16 @@
 #SBATCH --output=tally-%j.log
 
 [ $# -gt 0 ] || set -- --data digits --model mlp:hidden=64 --epochs 5 # a demonstration
-exec "${TALLY:-tally}" launch train --auto-resume "${RUN:-runs/$SLURM_JOB_ID}" "$@"
+"${TALLY:-tally}" launch train --auto-resume "${RUN:-runs/$SLURM_JOB_ID}" "$@" &
+
+# Each signal asks for a checkpoint, and exit code 75.
+stopped=''
+trap '[ -n "$stopped" ] || kill -USR1 $!; stopped=true' USR1 TERM
+while kill -0 $! 2>/dev/null; do wait $!; done
+wait $!
+code=$?
+
+# Slurm does not always requeue a preempted job that exits in its grace time.
+job=${SLURM_ARRAY_JOB_ID:-$SLURM_JOB_ID}${SLURM_ARRAY_TASK_ID:+_$SLURM_ARRAY_TASK_ID}
+[[ $code == 0 || $stopped || $(scontrol show job "$job") != *\ PreemptTime=[0-9]* ]] || scontrol requeue "$job"
+exit "$code"

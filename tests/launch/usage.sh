@@ -77,6 +77,7 @@ exec "$PROGRAM" "$@"
 END
 install /dev/stdin bin/scontrol <<'END'
 #!/bin/sh
+[ "$1" = show ] && exec echo "   PreemptEligibleTime=2027-01-04T10:00:00 PreemptTime=${PREEMPTED:-None}"
 echo "$*" >>requests
 END
 install /dev/stdin bin/squeue <<'END'
@@ -115,7 +116,7 @@ for _ in {1..1200}; do sleep 0.1; done
 END
 requeues() {
     rm -f ready && : >requests
-    PROGRAM=$work/ranks CODE=$2 SIGNALS=${*:3} bash "$examples/train.sbatch" run.ini &
+    PROGRAM=$work/ranks CODE=$2 SIGNALS=${*:3} TALLY=$work/bin/srun bash "$examples/${SCRIPT:-train}.sbatch" run.ini &
     local job=$! signal
     await test -e ready
     for signal in "${@:3}"; do await catches $job 15 && kill "-$signal" $job; done
@@ -136,5 +137,20 @@ LEFT=4:58 requeues "" 75 TERM
 requeues "" 75 XCPU TERM
 for code in 6 137 139; do requeues "requeue 7" $code; done
 requeues "" 3
-SLURM_RESTART_COUNT=5 requeues "" 137
+
+# Only failures in a row use up the retries.
+for _ in {1..4}; do SLURM_RESTART_COUNT=9 requeues "requeue 7" 137; done
+requeues "requeue 7" 75 XCPU
+for _ in {1..5}; do requeues "requeue 7" 137; done
+requeues "" 137
+! compgen -G ".tally-*" || fail "the count of failures is left behind"
+
+# In a grace time only the ranks get SIGTERM, and may not yet catch it.
+for script in train mpirun; do
+    export SCRIPT=$script PREEMPTED=2027-01-04T10:05:00
+    for code in 75 143; do requeues "requeue 7" $code; done
+    requeues "" 0
+    requeues "" 75 TERM
+    PREEMPTED='' requeues "" 75
+done
 finish
