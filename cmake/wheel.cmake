@@ -31,7 +31,7 @@ foreach(folder ${TALLY_MPI_HEADERS} ${folders} ${system_folders})
       target_compile_definitions(tally-${abi} PRIVATE TALLY_HAS_MPI)
       target_link_libraries(tally-${abi} PRIVATE ${needs})
       target_link_options(tally-${abi} PRIVATE LINKER:--build-id=sha1 LINKER:-Bsymbolic-functions
-        LINKER:-soname,${soname})
+        LINKER:-soname,${soname} ${c_locale_link_option})
       set_target_properties(tally-${abi} PROPERTIES PREFIX "" OUTPUT_NAME ${soname} SUFFIX ""
         LIBRARY_OUTPUT_DIRECTORY ${abi} INSTALL_RPATH_USE_LINK_PATH ON)
       install(TARGETS tally-${abi} DESTINATION tally/native/${abi})

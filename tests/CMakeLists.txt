@@ -453,6 +453,11 @@ set(with_c_program NEEDS c_program ENVIRONMENT C_PROGRAM=$<TARGET_FILE:c_program
 tally_program_test(c-plans TIER ci IN sanitize:all SECONDS 10 ${with_c_program})
 tally_program_test(link-bytes TIER ci SECONDS 50 ${with_c_program})
 tally_program_test(simulator-match TIER ci USES hosts SECONDS 15)
+if(NOT TALLY_SANITIZE) # which would want to be loaded first
+  tally_program_test(locale TIER ci SECONDS 5 ${with_c_program})
+endif()
+tally_check(locale_calls TIER quick NEEDS tally_static
+  COMMAND ${tests_dir}/install/check-locale ${PROJECT_SOURCE_DIR} $<TARGET_FILE:tally_static>)
 tally_program_test(plan-properties TIER all SECONDS 60)
 tally_program_test(plan-methods TIER ci SECONDS 15)
 tally_program_test(defaults TIER all SECONDS 120)
@@ -638,6 +643,12 @@ if(MPI_C_FOUND AND BUILD_SHARED_LIBS AND NOT TALLY_SANITIZE AND NOT TALLY_COVERA
   tally_package_test(link-bytes-hosts TIER ci USES hosts torch ${with_c_program})
   tally_package_test(c-loop TIER ci)
   tally_package_test(numpy-loop TIER ci USES torch)
+  tally_package_test(python-locale TIER ci USES torch)
+  foreach(name c-loop numpy-loop inference)
+    tally_check(${name}_de_DE TIER all USES torch FOLDER python NEEDS tally tally_cli SECONDS 50
+      ENVIRONMENT ${program_environment} LIBRARY=$<TARGET_FILE:tally>
+      COMMAND ${tests_dir}/support/in-locale de_DE ${tests_dir}/interop/${name}.sh)
+  endforeach()
   tally_package_test(rows TIER ci USES torch)
   tally_package_test(python-options TIER all USES torch ALONE)
   tally_package_test(table-features TIER ci USES torch)

@@ -5,7 +5,6 @@
 #include "base/scalar.h"
 
 #include <ctype.h>
-#include <locale.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -64,14 +63,10 @@ const char *tally_text_plural(uint64_t count)
 
 bool tally_text_real(const char *text, double *value)
 {
-    static locale_t c_locale;
     char *end;
 
-    if (!c_locale) c_locale = newlocale(LC_ALL_MASK, "C", (locale_t)0);
     if (!*text || isspace((unsigned char)*text)) return false;
-    locale_t before = uselocale(c_locale);
     *value = strtod(text, &end);
-    uselocale(before);
     return *end == '\0' && end != text && !isnan(*value);
 }
 
