@@ -7,6 +7,7 @@
 #include "tally/layout.h"
 
 #include "base/scalar.h"
+#include "base/system/memory.h"
 
 #include <malloc.h>
 #include <pthread.h>
@@ -23,7 +24,8 @@ tally_status tally_array_reserve(void *array, size_t *capacity, size_t needed,
     char *old, *grown = NULL;
 
     memcpy(&old, array, sizeof old);
-    if (count <= SIZE_MAX / size) grown = realloc(old, count * size);
+    if (count <= SIZE_MAX / size && tally_memory_allows((count - *capacity) * size))
+        grown = realloc(old, count * size);
     if (!grown)
         return TALLY_FAIL(MEMORY, "no memory for %zu elements of %zu bytes", count,
                           size);

@@ -10,6 +10,7 @@
 #include "base/file.h"
 
 #include "base/allocation.h"
+#include "base/system/memory.h"
 #include "base/system/space.h"
 
 #include <errno.h>
@@ -133,7 +134,7 @@ static tally_status read_open(int descriptor, const char *path, size_t most,
                               char **bytes, size_t *n)
 {
     TALLY_TRY(measure(descriptor, path, most, n));
-    *bytes = malloc(*n + 1);
+    *bytes = tally_memory_allows(*n) ? malloc(*n + 1) : NULL;
     if (!*bytes) return TALLY_FAIL(MEMORY, "no memory for %s of %zu bytes", path, *n);
     TALLY_TRY(read_all(descriptor, path, *bytes, *n));
     return TALLY_OK;

@@ -3,6 +3,7 @@
 #include "tally/layout.h"
 
 #include "base/allocation_count.h"
+#include "base/scalar.h"
 #include "base/system/memory.h"
 
 #include <assert.h>
@@ -79,7 +80,7 @@ uint64_t tally_layout_hash(const tally_layout *layout)
     return hash;
 }
 
-enum { HUGE_PAGE = 2 << 20, LARGE = 64 << 20 };
+enum { HUGE_PAGE = 2 << 20, PIECE = 4 << 20 };
 
 static _Thread_local uint64_t allocated_bytes;
 
@@ -91,7 +92,8 @@ uint64_t tally_allocated_bytes(void)
 /* Arrays from a MiB on ask for huge pages: a product walks across the rows of its
  * factors, one small page after the other, and pages are what it then waits for.
  *
- * The system would promise more than there is, and kill this process when it writes. */
+ * The system would promise more than there is, and kill this process when it writes.  Other ranks may
+ * write theirs at the same time, so the check is repeated for each piece. */
 void *tally_allocate(size_t count, size_t size)
 {
     void *p;
@@ -100,10 +102,14 @@ void *tally_allocate(size_t count, size_t size)
     size_t bytes = (count * size + 63) / 64 * 64;
     bool large = bytes >= HUGE_PAGE / 2;
     size_t unit = large ? HUGE_PAGE : 64, whole = bytes + (unit - bytes % unit) % unit;
-    if (bytes >= LARGE && !tally_memory_allows(bytes)) return NULL;
+    if (!tally_memory_allows(bytes)) return NULL;
     if (posix_memalign(&p, unit, whole ? whole : unit) != 0) return NULL;
     if (large) madvise(p, whole, MADV_HUGEPAGE);
-    memset(p, 0, bytes);
+    for (size_t at = 0; at < bytes; at += PIECE) {
+        if (at && !tally_memory_allows(tally_min(bytes - at, PIECE)))
+            return free(p), NULL;
+        memset((char *)p + at, 0, tally_min(bytes - at, PIECE));
+    }
     allocated_bytes += count * size;
     return p;
 }

@@ -2,6 +2,8 @@
 
 #include "base/strbuf.h"
 
+#include "base/system/memory.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,7 +16,8 @@ void *tally_strbuf_extend(tally_strbuf *b, size_t n)
 {
     if (!b->failed && n >= b->capacity - b->n) {
         const size_t capacity = b->n + n + b->n / 2 + 256;
-        void *grown = realloc(b->at, capacity);
+        void *grown =
+            tally_memory_allows(capacity - b->n) ? realloc(b->at, capacity) : NULL;
 
         b->failed = !grown;
         if (grown) b->at = grown;

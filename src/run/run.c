@@ -137,6 +137,7 @@ static tally_status open_options(tally_run *run)
                        : c->ops->spend            ? c->size
                                                   : c->node_size,
                        c->node_rank == 0);
+    if (run->like) tally_memory_mark(false);
     return TALLY_OK;
 }
 

@@ -15,6 +15,7 @@
 #include "base/digits.h"
 #include "base/scalar.h"
 #include "base/system/cgroup.h"
+#include "base/system/resident.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -28,7 +29,11 @@
 
 enum { PATH = 8300 }; /* a cgroup folder plus a file name */
 
-enum { MIN_CHECKED = 1 << 18 }; /* bytes; a check reads a dozen files */
+/* Bytes; a check reads a dozen files.  The margins stay free for unchecked allocations: oneDNN, for one, crashes
+ * if it cannot map its generated code. */
+enum { MIN_CHECKED = 1 << 18, MAX_UNCHECKED = 64 << 20 };
+
+static const double resident_margin = 4e6, mapped_margin = 24e6;
 
 /* The file names of one cgroup version. */
 typedef struct file_names {
@@ -49,18 +54,17 @@ static const file_names version_2 = {
 static const char *const version_1_anonymous[] = {
     "total_inactive_anon ", "total_active_anon ", "total_unevictable ", NULL};
 
-typedef enum quantity { LIMIT, HARD_LIMIT, LEFT, HARD_LEFT } quantity;
-
 /* Whether this process has the first rank of its host. */
 enum { RANKS_UNKNOWN, HAS_FIRST_RANK, HAS_OTHER_RANKS };
 
 typedef struct search {
-    quantity wanted;
+    memory_quantity wanted;
     uint64_t bytes, swap, with_swap; /* minima so far */
 } search;
 
 static atomic_int sharers = 1, role = RANKS_UNKNOWN;
 static atomic_bool has_warned;
+static _Atomic int64_t unchecked = 1 << 20; /* bytes until the next check */
 static _Atomic uint64_t marked_left = UINT64_MAX, marked_hard_left = UINT64_MAX;
 
 /* Reads the number after `key` at the start of a line; false if there is none
@@ -89,7 +93,7 @@ static uint64_t sum_of(const char *path, const char *const *keys)
     return sum;
 }
 
-static uint64_t group_bytes(const char *folder, const file_names *n, quantity q)
+static uint64_t group_bytes(const char *folder, const file_names *n, memory_quantity q)
 {
     char path[PATH];
     uint64_t limit, used = 0, bytes;
@@ -97,13 +101,13 @@ static uint64_t group_bytes(const char *folder, const file_names *n, quantity q)
     snprintf(path, sizeof path, "%s/%s", folder, n->limit);
     if (!read_number(path, "", &limit)) return UINT64_MAX;
     snprintf(path, sizeof path, "%s/%s", folder, n->usage);
-    if (q == LEFT || q == HARD_LEFT) read_number(path, "", &used);
+    if (q == MEMORY_LEFT || q == MEMORY_HARD_LEFT) read_number(path, "", &used);
     snprintf(path, sizeof path, "%s/memory.stat", folder);
     /* Version 1 reports the limit of ancestors that a container cannot see. */
     if (n == &version_1 && read_number(path, "hierarchical_memory_limit ", &bytes) &&
         bytes < limit)
         limit = bytes;
-    if (q == HARD_LEFT && n == &version_1)
+    if (q == MEMORY_HARD_LEFT && n == &version_1)
         used = sum_of(path, version_1_anonymous);
     else if (used)
         used -= tally_min(sum_of(path, n->reclaimable), used);
@@ -151,64 +155,34 @@ static uint64_t saturated_sum(uint64_t a, uint64_t b)
     return a + tally_min(b, UINT64_MAX - a);
 }
 
-static uint64_t min_bytes(const char *root, quantity q)
+uint64_t tally_memory_below(const char *root, memory_quantity q)
 {
     search s = {q, UINT64_MAX, 0, UINT64_MAX};
 
-    if (q == HARD_LEFT)
+    if (q == MEMORY_HARD_LEFT)
         s.swap = meminfo_bytes(root, "SwapFree:", 0);
     else
-        s.bytes =
-            meminfo_bytes(root, q == LEFT ? "MemAvailable:" : "MemTotal:", s.bytes);
-    if (q == HARD_LIMIT)
+        s.bytes = meminfo_bytes(
+            root, q == MEMORY_LEFT ? "MemAvailable:" : "MemTotal:", s.bytes);
+    if (q == MEMORY_HARD_LIMIT)
         s.bytes = saturated_sum(s.bytes, meminfo_bytes(root, "SwapTotal:", 0));
     tally_cgroup_each(root, "memory", visit_group, &s);
     return tally_min(saturated_sum(s.bytes, s.swap), s.with_swap);
 }
 
-/* What this process holds and the kernel cannot drop. */
-static double anonymous_bytes(void)
-{
-    uint64_t resident_kib = 0, swapped_kib = 0;
-
-    read_number("/proc/self/status", "RssAnon:", &resident_kib);
-    read_number("/proc/self/status", "VmSwap:", &swapped_kib);
-    return 1024 * (double)(resident_kib + swapped_kib);
-}
-
-uint64_t tally_memory_limit_below(const char *root)
-{
-    return min_bytes(root, LIMIT);
-}
-
-uint64_t tally_memory_hard_limit_below(const char *root)
-{
-    return min_bytes(root, HARD_LIMIT);
-}
-
-uint64_t tally_memory_left_below(const char *root)
-{
-    return min_bytes(root, LEFT);
-}
-
-uint64_t tally_memory_hard_left_below(const char *root)
-{
-    return min_bytes(root, HARD_LEFT);
-}
-
 uint64_t tally_memory_limit(void)
 {
-    return min_bytes("", LIMIT);
+    return tally_memory_below("", MEMORY_LIMIT);
 }
 
 uint64_t tally_memory_hard_limit(void)
 {
-    return min_bytes("", HARD_LIMIT);
+    return tally_memory_below("", MEMORY_HARD_LIMIT);
 }
 
 uint64_t tally_memory_left(void)
 {
-    return min_bytes("", LEFT);
+    return tally_memory_below("", MEMORY_LEFT);
 }
 
 void tally_memory_share(int ranks, bool is_first)
@@ -227,7 +201,8 @@ void tally_memory_share(int ranks, bool is_first)
 void tally_memory_mark(bool is_restart)
 {
     atomic_store(&marked_left, tally_memory_left());
-    atomic_store(&marked_hard_left, is_restart ? UINT64_MAX : min_bytes("", HARD_LEFT));
+    atomic_store(&marked_hard_left,
+                 is_restart ? UINT64_MAX : tally_memory_below("", MEMORY_HARD_LEFT));
 }
 
 double tally_memory_left_for_ranks(double left)
@@ -237,17 +212,30 @@ double tally_memory_left_for_ranks(double left)
 
 double tally_memory_hard_left_for_ranks(void)
 {
-    return (double)tally_max(min_bytes("", HARD_LEFT), atomic_load(&marked_hard_left));
+    return (double)tally_max(tally_memory_below("", MEMORY_HARD_LEFT),
+                             atomic_load(&marked_hard_left));
+}
+
+static double soft_limit(unsigned resource)
+{
+    struct rlimit limit;
+
+    return (double)(getrlimit(resource, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY);
 }
 
 double tally_memory_process_limit(char *flag)
 {
-    struct rlimit space = {RLIM_INFINITY, RLIM_INFINITY}, data = space;
+    *flag = soft_limit(RLIMIT_AS) <= soft_limit(RLIMIT_DATA) ? 'v' : 'd';
+    return soft_limit(*flag == 'v' ? RLIMIT_AS : RLIMIT_DATA);
+}
 
-    getrlimit(RLIMIT_AS, &space);
-    getrlimit(RLIMIT_DATA, &data);
-    *flag = space.rlim_cur <= data.rlim_cur ? 'v' : 'd';
-    return (double)(*flag == 'v' ? space.rlim_cur : data.rlim_cur);
+double tally_memory_process_left(void)
+{
+    const resident_memory held = resident_memory_read();
+
+    return fmin(soft_limit(RLIMIT_AS) - held.mapped,
+                soft_limit(RLIMIT_DATA) - held.data) -
+           mapped_margin;
 }
 
 void tally_memory_warn(const char *format, ...)
@@ -265,10 +253,20 @@ void tally_memory_warn(const char *format, ...)
             text);
 }
 
+/* The next check follows after a sixteenth of what is left, since other processes allocate too. */
 bool tally_memory_allows(uint64_t bytes)
 {
-    if (anonymous_bytes() + (double)bytes > (double)tally_memory_hard_limit())
-        return false;
+    const int64_t counted = (int64_t)tally_min(bytes, MAX_UNCHECKED);
+
+    if (atomic_fetch_sub(&unchecked, counted) > counted) return true;
+    double spare = (double)tally_memory_hard_limit() - resident_memory_read().anonymous;
+
+    if (atomic_load(&role) == RANKS_UNKNOWN ||
+        atomic_load(&marked_hard_left) < UINT64_MAX)
+        spare = fmin(spare, (double)tally_memory_below("", MEMORY_HARD_LEFT));
+    spare = fmin(spare - resident_margin, tally_memory_process_left()) - (double)bytes;
+    atomic_store(&unchecked, (int64_t)fmin(fmax(spare, 0) / 16, MAX_UNCHECKED));
+    if (spare < 0 || bytes < MAX_UNCHECKED) return spare >= 0;
     const uint64_t left = tally_memory_left();
 
     if (bytes > left)
@@ -284,7 +282,8 @@ tally_status tally_memory_check(double bytes, const char *what, ...)
     const int ranks = atomic_load(&sharers);
 
     if (bytes * ranks < MIN_CHECKED) return TALLY_OK;
-    const double limit = (double)tally_memory_hard_limit(), held = anonymous_bytes(),
+    const double limit = (double)tally_memory_hard_limit(),
+                 held = resident_memory_read().anonymous,
                  left = (double)tally_memory_left();
     const bool fits = fmax(bytes * ranks, held + bytes) <= limit;
     char subject[256], each[64] = "", flag;

@@ -1,7 +1,7 @@
 /* memory.h — memory limits, and a check that an allocation fits before it is made.
  *
  * Linux overcommits memory and later kills the process that touches it, so a successful
- * malloc proves nothing.  Only hard limits refuse an allocation; once a training has opened its data, what its cgroup
+ * malloc proves nothing.  Only hard limits refuse an allocation; except before a run's mark, what the cgroup
  * holds counts against them too.  The available memory is an estimate, which omits swap and caches such as that of
  * ZFS, so exceeding it gives a warning.  Local; thread-safe. */
 
@@ -26,11 +26,18 @@ uint64_t tally_memory_left(void);
 /* The lower of this process's limits on address space and data; *flag <- its ulimit flag. */
 double tally_memory_process_limit(char *flag);
 
-/* The limits and the available bytes for a system whose /proc and /sys are under root. */
-uint64_t tally_memory_limit_below(const char *root);
-uint64_t tally_memory_hard_limit_below(const char *root);
-uint64_t tally_memory_left_below(const char *root);
-uint64_t tally_memory_hard_left_below(const char *root);
+/* The bytes that this process may still map under those limits, less a margin. */
+double tally_memory_process_left(void);
+
+typedef enum memory_quantity {
+    MEMORY_LIMIT,
+    MEMORY_HARD_LIMIT,
+    MEMORY_LEFT,
+    MEMORY_HARD_LEFT
+} memory_quantity;
+
+/* Those bytes on a system whose /proc and /sys are under root. */
+uint64_t tally_memory_below(const char *root, memory_quantity q);
 
 /* Sets how many ranks allocate equal amounts from this memory; the default is 1.
  * is_first: the caller is the first rank of its host.  A process that has only others does not warn. */
@@ -52,7 +59,7 @@ double tally_memory_hard_left_for_ranks(void);
 /* Warns on stderr that memory is short, once in the life of the process. */
 void tally_memory_warn(const char *format, ...) TALLY_PRINTF(1, 2);
 
-/* Whether this process stays within the hard limit with so many more bytes.  May warn. */
+/* Whether so many more bytes stay within the hard limit and ulimit.  Adds up small amounts, so it is cheap.  May warn. */
 bool tally_memory_allows(uint64_t bytes);
 
 /* Returns TALLY_MEMORY if `bytes` more on each of those ranks exceed the hard limit, what is left of

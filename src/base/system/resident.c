@@ -11,7 +11,7 @@
 static void read_field(const char *line, const char *key, double *bytes)
 {
     if (strncmp(line, key, strlen(key)) == 0)
-        *bytes = 1024 * (double)strtoull(line + strlen(key), NULL, 10);
+        *bytes += 1024 * (double)strtoull(line + strlen(key), NULL, 10);
 }
 
 resident_memory resident_memory_read(void)
@@ -24,6 +24,9 @@ resident_memory resident_memory_read(void)
     while (fgets(line, sizeof line, file)) {
         read_field(line, "VmRSS:", &memory.now);
         read_field(line, "VmHWM:", &memory.peak);
+        read_field(line, "RssAnon:", &memory.anonymous);
+        read_field(line, "VmSwap:", &memory.anonymous);
+        read_field(line, "VmSize:", &memory.mapped);
         read_field(line, "VmData:", &memory.data);
     }
     fclose(file);

@@ -129,11 +129,8 @@ static tally_status check_file(const char *path, int file, size_t *count)
                           (unsigned long long)size,
                           (unsigned long long)TALLY_DATA_FILE_MOST);
     if (!tally_memory_allows(size))
-        return TALLY_FAIL(
-            MEMORY,
-            "no memory for %s, which has %s GB; this machine or its cgroup has %s GB in all",
-            path, TALLY_DIGITS(1e-9 * (double)size, 3),
-            TALLY_DIGITS(1e-9 * (double)tally_memory_hard_limit(), 3));
+        return TALLY_FAIL(MEMORY, "no memory for %s, which has %s GB", path,
+                          TALLY_DIGITS(1e-9 * (double)size, 3));
     *count = (size_t)size;
     return TALLY_OK;
 }

@@ -4,6 +4,8 @@
  * (the format asks for nothing, other writers take 8) and may be mapped and used where
  * it lies; 64-bit types go first, so that every array starts on its own alignment. */
 
+#include "tally/layout.h"
+
 #include "base/allocation.h"
 #include "model/weights/safetensors.h"
 
@@ -130,7 +132,7 @@ tally_status tally_safetensors_pack(const tally_array *arrays, size_t count,
 
     TALLY_TRY(write_to(&s, arrays, count, metadata)); /* how long it is */
     *size = s.size;
-    *bytes = s.to = malloc(s.size);
+    *bytes = s.to = tally_allocate(s.size, 1);
     s.size = 0;
     if (!s.to) return TALLY_FAIL(MEMORY, "no memory for %zu bytes of arrays", *size);
     tally_status status = write_to(&s, arrays, count, metadata);

@@ -8,14 +8,12 @@
 
 #include "base/digits.h"
 #include "base/system/memory.h"
-#include "base/system/resident.h"
 #include "base/text.h"
 #include "kernels/gemm/onednn.h"
 
 #include <math.h>
 #include <pthread.h>
 #include <stdbool.h>
-#include <stdlib.h>
 #include <sys/resource.h>
 
 /* OpenBLAS has no header for these, and some of its builds do not export them. */
@@ -31,7 +29,6 @@ enum { BUFFER_BYTES_MAX = 129 << 20, BUFFERS_MAX = 48 };
 static struct {
     pthread_mutex_t lock;
     size_t count;
-    double bytes;
 } reserved = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 size_t blas_buffers_max_threads(void)
@@ -41,29 +38,18 @@ size_t blas_buffers_max_threads(void)
     return (size_t)fmax(tally_memory_process_limit(&flag) / 4 / BUFFER_BYTES_MAX, 1);
 }
 
-static bool buffer_fits(void)
-{
-    void *volatile probe = malloc(BUFFER_BYTES_MAX); /* or it is optimized away */
-    const bool fits = probe != NULL;
-
-    free(probe);
-    return fits;
-}
-
 static bool reserve(size_t count)
 {
     void *buffers[BUFFERS_MAX];
     size_t held = 0;
 
     if (count <= reserved.count) return true;
-    const double before = resident_memory_read().data;
-
-    while (held < count && (held < reserved.count || buffer_fits()))
+    while (held < count &&
+           (held < reserved.count || tally_memory_process_left() >= BUFFER_BYTES_MAX))
         buffers[held++] = blas_memory_alloc(0);
     for (size_t i = 0; i < held; i++)
         blas_memory_free(buffers[i]);
     reserved.count = held;
-    reserved.bytes += fmax(resident_memory_read().data - before, 0);
     return held == count;
 }
 
@@ -88,7 +74,8 @@ tally_status blas_buffers_reserve(size_t threads)
     if (allowed >= (double)RLIM_INFINITY || !blas_memory_alloc || !blas_memory_free)
         return TALLY_OK;
     pthread_mutex_lock(&reserved.lock);
-    if (reserved.count == 0 && buffer_fits()) generate_onednn_kernels();
+    if (reserved.count == 0 && tally_memory_process_left() >= BUFFER_BYTES_MAX)
+        generate_onednn_kernels();
     const bool fits = reserve(threads < BUFFERS_MAX ? threads : BUFFERS_MAX);
 
     pthread_mutex_unlock(&reserved.lock);
@@ -100,13 +87,4 @@ tally_status blas_buffers_reserve(size_t threads)
         threads, tally_text_plural(threads),
         TALLY_DIGITS(1e-9 * (double)threads * BUFFER_BYTES_MAX, 3), flag,
         TALLY_DIGITS(1e-9 * allowed, 3), threads > 1 ? ", or use fewer threads" : "");
-}
-
-double blas_buffers_bytes(void)
-{
-    pthread_mutex_lock(&reserved.lock);
-    const double bytes = reserved.bytes;
-
-    pthread_mutex_unlock(&reserved.lock);
-    return bytes;
 }

@@ -14,7 +14,4 @@ size_t blas_buffers_max_threads(void);
  * TALLY_MEMORY if they do not fit.  Local; any thread may call. */
 tally_status blas_buffers_reserve(size_t threads);
 
-/* The bytes that have been reserved. */
-double blas_buffers_bytes(void);
-
 #endif

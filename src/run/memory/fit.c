@@ -8,7 +8,6 @@
 #include "base/system/memory.h"
 #include "run/config/config.h"
 #include "run/memory/advice.h"
-#include "run/memory/blas_buffers.h"
 #include "train/memory/trainers.h"
 #include "train/trainer.h"
 
@@ -23,7 +22,7 @@ static const double usable_share = 0.9;
 /* The plan is accurate to within the larger of these. */
 static const double plan_relative_error = 0.15, plan_absolute_error = 50e6;
 
-/* Stacks and OpenBLAS's buffers count for ulimit, but are not in the plan. */
+/* Later stacks and heaps of threads count for ulimit, but are not in the plan. */
 static const double untouched_bytes = 256e6;
 
 /* A larger micro-batch is no faster.  Unlike the memory of a host, this limit gives a command the same
@@ -117,7 +116,9 @@ static tally_status assess(const memory_job *job, const tally_comm *c, size_t st
                           tally_memory_left_for_ranks(available) + host_resident,
                       .host_resident = host_resident};
     a->ulimit = tally_memory_process_limit(&a->flag);
-    a->allowed = a->ulimit - blas_buffers_bytes();
+    /* The plan includes what is resident.  Without c, the threads of simulated ranks do not count. */
+    a->allowed = tally_memory_process_left() + resident_memory_read().now;
+    if (!c) a->allowed = fmax(a->allowed, a->ulimit - untouched_bytes);
     TALLY_TRY(memory_plan_stage(job, stage, &a->m));
     const double own = a->host = rank_memory_total(&a->m);
     const double usable =
@@ -141,7 +142,7 @@ static bool exceeds(const assessment *a, char text[TEXT_MOST])
     if (own > a->allowed)
         snprintf(
             text, TEXT_MOST,
-            ", but ulimit -%c allows this process %s GB, of which OpenBLAS takes %s",
+            ", but ulimit -%c allows this process %s GB, of which libraries and mapped files take %s",
             a->flag, TALLY_DIGITS(1e-9 * a->ulimit, 3),
             TALLY_DIGITS(1e-9 * (a->ulimit - a->allowed), 3));
     else if (a->host > fmin(a->machine, a->host_left) && a->ranks > 1)

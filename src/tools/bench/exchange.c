@@ -16,6 +16,8 @@
 
 #include "base/allocation.h"
 #include "base/declaration.h"
+#include "base/scalar.h"
+#include "base/system/memory.h"
 #include "base/text.h"
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
@@ -153,6 +155,13 @@ static tally_status measure(bench *b, size_t bytes)
         TALLY_TRY(tally_agree(
             c, bench_contender_open(&b->contenders[k], b->entries.at[k].spec,
                                     b->entries.at[k].codec, &b->arena)));
+    /* MPI's own collectives copy the vector. */
+    const bool fits =
+        b->simulated || tally_memory_allows(b->arena.layout.length *
+                                            sizeof(tally_real) * (size_t)c->node_size);
+
+    TALLY_TRY(tally_agree(c, fits ? TALLY_OK
+                                  : TALLY_FAIL(MEMORY, "no memory for MPI's buffers")));
     for (uint64_t i = 0; i < warmups + repeats; i++) {
         for (size_t k = 0; k < b->entries.count; k++)
             TALLY_TRY(bench_contender_take(&b->contenders[k], &b->arena, i));
@@ -204,19 +213,25 @@ static tally_status measure_among(bench *b, size_t bytes, int ranks)
 
 typedef struct machine {
     bench_memory memory; /* of the rank that gets least; simulated ranks: nothing */
+    size_t bytes;        /* of each array on which that was measured */
     double first_of_host;
     int hosts;
 } machine;
 
-/* All ranks at once, as they will exchange. */
+/* All ranks at once, as they will exchange, and on about as many bytes. */
 static tally_status measure_machine(const bench *b, machine *m)
 {
     TALLY_SCOPED machine *all = NULL;
+    const cli_sizes *sizes = &b->job->sweep.sizes;
+    size_t bytes = tally_max(b->model.length * sizeof(tally_real), 1 << 20);
 
+    for (size_t i = 0; !b->arena.model && i < sizes->count; i++)
+        bytes = tally_max(bytes, sizes->at[i]);
     *m = (machine){.first_of_host = b->comm->node_rank == 0};
+    m->bytes = tally_min(bytes, BENCH_MEMORY);
     m->memory.read = m->memory.copy = (double)NAN;
     if (!b->simulated && b->job->call.style != CLI_CSV) /* which does not show it */
-        TALLY_TRY(tally_agree(b->comm, bench_memory_measure(BENCH_MEMORY, &m->memory)));
+        TALLY_TRY(tally_agree(b->comm, bench_memory_measure(m->bytes, &m->memory)));
     TALLY_TRY(tally_gather_new(b->comm, m, sizeof *m, &all));
     for (int r = 0; r < b->comm->size; r++) {
         m->memory.read = fmin(m->memory.read, all[r].memory.read);
@@ -242,8 +257,8 @@ static void print_head(const bench *b, const machine *m)
         puts("simulated: times are from a virtual clock\n");
     else
         printf(
-            "memory bandwidth per rank, with all ranks active: read %.1f GB/s, copy %.1f GB/s\n\n",
-            m->memory.read / 1e9, m->memory.copy / 1e9);
+            "memory bandwidth per rank on %zu MiB, with all ranks active: read %.1f GB/s, copy %.1f GB/s\n\n",
+            m->bytes >> 20, m->memory.read / 1e9, m->memory.copy / 1e9);
 }
 
 static tally_status print_json(bench *b, const machine *m)

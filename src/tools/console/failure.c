@@ -12,18 +12,34 @@
 
 #include "tally/collective.h"
 
+#include "base/system/memory.h"
 #include "comm/transport/mpi/launcher.h"
 #include "comm/transport/sim/sim.h"
 
+#include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 enum { MEET_SECONDS = 300 };
 
 static void print(const cli_failure *f, const char *rank)
 {
-    fprintf(stderr, "tally: %s%s\n", rank, tally_error_sentence());
+    const char *sentence = tally_error_sentence();
+    char limit[] = "ulimit -v";
+    const double allowed = tally_memory_process_limit(&limit[8]),
+                 machine = (double)tally_memory_hard_limit();
+
+    if (strstr(sentence, "no memory") || strstr(sentence, strerror(ENOMEM)))
+        fprintf(
+            stderr,
+            "tally: %s%s; %s allows %.3g GB: raise the limit, or use a smaller model or input\n",
+            rank, sentence, allowed < machine ? limit : "this machine or its cgroup",
+            1e-9 * fmin(allowed, machine));
+    else
+        fprintf(stderr, "tally: %s%s\n", rank, sentence);
     if (f->backtrace) fputs(tally_error_trace(), stderr);
     fflush(stderr);
 }

@@ -8,8 +8,8 @@ Test(memory, without_groups_it_is_that_of_the_machine)
     const char *root = system_make();
     system_put("/proc/meminfo",
                "MemTotal:  2000 kB\\nMemFree: 1 kB\\nMemAvailable: 500 kB\\n");
-    cr_assert(eq(u64, tally_memory_limit_below(root), 2000 * 1024));
-    cr_assert(eq(u64, tally_memory_left_below(root), 500 * 1024));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LIMIT), 2000 * 1024));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LEFT), 500 * 1024));
     system_remove();
 }
 
@@ -17,12 +17,12 @@ Test(memory, swap_raises_the_hard_limit_of_the_machine_but_not_of_a_group)
 {
     const char *root = system_make();
     system_put("/proc/meminfo", "MemTotal: 2000 kB\\nSwapTotal: 1000 kB\\n");
-    cr_assert(eq(u64, tally_memory_limit_below(root), 2000 * 1024));
-    cr_assert(eq(u64, tally_memory_hard_limit_below(root), 3000 * 1024));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LIMIT), 2000 * 1024));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LIMIT), 3000 * 1024));
     system_put("/proc/self/cgroup", "0::/job\\n");
     system_put("/sys/fs/cgroup/job/memory.max", "100000\\n");
     system_put("/sys/fs/cgroup/job/memory.current", "99000\\n");
-    cr_assert(eq(u64, tally_memory_hard_limit_below(root), 100000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LIMIT), 100000));
     system_remove();
 }
 
@@ -35,8 +35,8 @@ Test(memory, the_tightest_group_of_version_2_counts)
     system_put("/sys/fs/cgroup/job/memory.max", "100000\\n");
     system_put("/sys/fs/cgroup/job/memory.current", "70000\\n");
     system_put("/sys/fs/cgroup/job/memory.stat", "anon 1\\ninactive_file 20000\\n");
-    cr_assert(eq(u64, tally_memory_limit_below(root), 100000));
-    cr_assert(eq(u64, tally_memory_left_below(root), 50000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LIMIT), 100000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LEFT), 50000));
     system_remove();
 }
 
@@ -49,8 +49,8 @@ Test(memory, a_group_of_version_1_is_found_inside_a_container)
     system_put("/proc/self/cgroup", "9:cpu:/x\\n4:memory:/docker/abc\\n0::/\\n");
     system_put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "80000\\n");
     system_put("/sys/fs/cgroup/memory/memory.usage_in_bytes", "30000\\n");
-    cr_assert(eq(u64, tally_memory_limit_below(root), 80000));
-    cr_assert(eq(u64, tally_memory_left_below(root), 50000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LIMIT), 80000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LEFT), 50000));
     system_remove();
 }
 
@@ -64,7 +64,7 @@ Test(memory, page_cache_is_free_but_tmpfs_is_not)
     system_put("/sys/fs/cgroup/job/memory.stat",
                "anon 5000\\nfile 90000\\nshmem 20000\\ninactive_file 10000\\n"
                "active_file 60000\\nslab_reclaimable 4000\\n");
-    cr_assert(eq(u64, tally_memory_left_below(root), 75000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LEFT), 75000));
     system_remove();
 }
 
@@ -78,8 +78,8 @@ Test(memory, version_1_counts_the_cache_of_children_and_the_limit_of_ancestors)
     system_put("/sys/fs/cgroup/memory/memory.stat",
                "active_file 1\\nhierarchical_memory_limit 100000\\ntotal_shmem 20000\\n"
                "total_inactive_file 10000\\ntotal_active_file 60000\\n");
-    cr_assert(eq(u64, tally_memory_limit_below(root), 100000));
-    cr_assert(eq(u64, tally_memory_left_below(root), 71000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LIMIT), 100000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LEFT), 71000));
     system_remove();
 }
 
@@ -87,18 +87,18 @@ Test(memory, only_what_a_group_cannot_reclaim_or_swap_counts_against_its_limit)
 {
     const char *root = system_make();
     system_put("/proc/meminfo", "MemTotal: 2000 kB\\nMemAvailable: 1 kB\\n");
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), UINT64_MAX));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), UINT64_MAX));
     system_put("/proc/self/cgroup", "0::/job\\n");
     system_put("/sys/fs/cgroup/job/memory.max", "100000\\n");
     system_put("/sys/fs/cgroup/job/memory.current", "99000\\n");
     system_put("/sys/fs/cgroup/job/memory.stat",
                "active_file 6000\\nslab_reclaimable 3000\\n");
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), 10000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), 10000));
     system_put("/proc/meminfo",
                "MemTotal: 2000 kB\\nSwapTotal: 90 kB\\nSwapFree: 50 kB\\n");
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), 10000 + 50 * 1024));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), 10000 + 50 * 1024));
     system_put("/sys/fs/cgroup/job/memory.swap.max", "700\\n");
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), 10700));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), 10700));
     system_remove();
 }
 
@@ -112,11 +112,11 @@ Test(memory, only_anonymous_pages_count_against_a_limit_of_version_1)
     system_put("/sys/fs/cgroup/memory/memory.stat",
                "total_inactive_anon 20000\\ntotal_active_anon 8000\\n"
                "total_active_file 10000\\ntotal_unevictable 1000\\n");
-    cr_assert(eq(u64, tally_memory_left_below(root), 11000));
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), 71000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_LEFT), 11000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), 71000));
     system_put("/proc/meminfo", "SwapFree: 50 kB\\n");
     system_put("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", "100700\\n");
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), 71700));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), 71700));
     system_remove();
 }
 
@@ -129,7 +129,7 @@ Test(memory, an_ancestor_with_equal_limits_leaves_a_group_of_version_1_its_swap)
     system_put("/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", "900000\\n");
     system_put("/sys/fs/cgroup/memory/job/memory.limit_in_bytes", "1000\\n");
     system_put("/sys/fs/cgroup/memory/job/memory.memsw.limit_in_bytes", "5000\\n");
-    cr_assert(eq(u64, tally_memory_hard_left_below(root), 5000));
+    cr_assert(eq(u64, tally_memory_below(root, MEMORY_HARD_LEFT), 5000));
     system_remove();
 }
 

@@ -41,11 +41,11 @@ large=(train --data digits --model mlp:hidden=4200x4200 --steps 1 --batch-size 1
 expect 0 "$short" on_host 4000 1 0 "$TALLY" "${large[@]}" --output large
 expect 0 "$short" on_host 4000 1 0 "$TALLY" eval large
 expect 0 "$short" on_host 100 100 4000 "$TALLY" "${large[@]}" --dry-run
+expect 5 "cgroup allows 0.102 GB: raise the limit" on_host 100 100 0 "$TALLY" export large -o large.safetensors
 expect 5 "this host or its cgroup has 0.102 GB;" on_host 50 50 50 "$TALLY" "${large[@]}"
 expect 0 "$short" on_host 4000 1 0 ranks 2 train --data digits --steps 1 --threads 1
 on_host 4000 3000 0 "$TALLY" train --data digits --steps 1 --threads 1 >out 2>err
 ! grep "$short" err || fail "a warning with enough memory"
-rm -r large
 # Slightly short of memory, with a batch size that cannot be reduced.
 [ -z "$MPIEXEC" ] || expect 0 "would fit in [0-9.]* GB with one rank per host" on_host 4000 450 0 ranks 8 train \
     --data digits --model mlp:hidden=2048x2048 --batch-size 1 --validate 0 --threads 1 --dry-run
@@ -62,6 +62,14 @@ in_cgroup() {
 medium=(train --data digits --model mlp:hidden=2048x2048 --steps 1 --batch-size 1 --threads 1 --strategy vote)
 expect 5 "their cgroup has 0\.[0-9]* GB left of 1;" in_cgroup 950 0 "$TALLY" "${large[@]}"
 expect 0 "$short" in_cgroup 950 4000 "$TALLY" "${large[@]}"
+advised="no memory for .*; this machine or its cgroup allows 1 GB: raise the limit"
+expect 5 "cgroup" in_cgroup 950 0 "$TALLY" eval large
+expect 5 "$advised" in_cgroup 950 0 "$TALLY" export large -o large.onnx
+expect 5 "$advised" in_cgroup 950 0 "$TALLY" bench exchange --sizes 60MB
+in_cgroup 980 0 "$TALLY" bench exchange --sizes 64KiB >out 2>err || fail "small sizes need much memory: $(<err)"
+truncate -s 60M large/metrics.jsonl
+expect 5 "$advised" in_cgroup 950 0 "$TALLY" report large
+rm -r large
 expect 0 "$short" in_cgroup 950 0 "$TALLY" "${large[@]}" --dry-run --comm sim:ranks=2
 in_cgroup 850 0 "$TALLY" "${medium[@]}" >out 2>err || fail "one rank does not fit: $(<err)"
 expect 0 "$short" in_cgroup 945 0 "$TALLY" "${medium[@]}" # short by less than the error of the plan
@@ -83,6 +91,21 @@ if [[ -n $MPIEXEC && $MPIEXEC != *mpiexec.mpich* ]]; then
     (($? == 75)) || fail "no recovery in a full cgroup: $(tail -n 5 err)"
 fi
 rm cgroup memory.*
+
+# ---- ulimit ----
+
+# The libraries' own mappings count, and oneDNN crashes if it gets the last pages.
+under_limit() {
+    (ulimit -c 0 -v $(($1 * 1024)) && OPENBLAS_NUM_THREADS=1 exec timeout 60 "$TALLY" train --data digits --steps 1 \
+        --model mlp:hidden=1500x1500 --batch-size 1000 --threads 1 --quiet) >out 2>err
+}
+for ((mib = 290; mib < 1200; mib += 5)); do
+    under_limit $mib && break
+    code=$?
+    ((code == 5)) && grep -q "ulimit -v.*\(raise the limit\|would fit\|smaller model\)" err ||
+        fail "code $code under ulimit -v of $mib MiB: $(<err)"
+done
+((mib < 1200)) || fail "no limit suffices"
 
 # ---- micro-batches ----
 

@@ -55,7 +55,8 @@ void bench_traffic(const tally_real *v, tally_real *w, size_t n)
 
 tally_status bench_memory_measure(size_t bytes, bench_memory *m)
 {
-    TALLY_SCOPED uint64_t *from = malloc(bytes), *to = malloc(bytes);
+    TALLY_SCOPED uint64_t *from = tally_allocate(bytes, 1),
+                          *to = tally_allocate(bytes, 1);
     volatile uint64_t sum = 0; /* so that the reading is not left out */
 
     *m = (bench_memory){0};
