@@ -474,6 +474,7 @@ tally_program_test(table-length TIER ci IN sanitize:all SECONDS 30)
 tally_program_test(server TIER ci IN nompi SECONDS 30)
 tally_program_test(readers TIER ci IN sanitize:all)
 tally_program_test(options TIER ci IN sanitize:all)
+tally_program_test(outputs TIER quick IN sanitize:all)
 tally_program_test(dry-run TIER quick IN sanitize:all nompi)
 set(combinations 100)
 if(TALLY_SANITIZE) # each takes four times as long

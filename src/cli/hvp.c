@@ -69,6 +69,11 @@ static tally_status resolve(void *context, tally_run *run)
         tally_config_says(run, "data") && !tally_config_says(run, "validate");
 
     TALLY_TRY(check_arguments(j));
+    json_auto_t *description = NULL;
+
+    if (tally_description_find(&description, j->weights)) tally_error_clear();
+    TALLY_TRY(location_check_file(j->output, description));
+    TALLY_TRY(location_check_option(j->output, "start", j->weights));
     run->like = j->weights;
     TALLY_TRY(cli_saved_read(run, j->weights, true, inherits));
     if (all_samples && j->split == TALLY_TRAIN)
@@ -149,7 +154,6 @@ static tally_status report(const job *j, const tally_run *run, const product *p)
     if (!tally_all_finite(p->hv, n))
         return TALLY_FAIL(DIVERGED, "the product is not finite; the loss is %g",
                           p->loss);
-    TALLY_TRY(location_check_file(j->output));
     TALLY_TRY(tally_weights_write_like(j->output, j->vector, &run->net, &what));
     if (!j->json) {
         printf("loss %.6g, |Hv| %.6g, v'Hv %.6g on %.0f %s samples or tokens\n",

@@ -104,7 +104,6 @@ static bool wants_json(const job *j)
 
 static tally_status check_output(const job *j)
 {
-    TALLY_TRY(location_check_file(j->out));
     if (wants_json(j))
         return tally_name_check(j->out, json_lines, "--format jsonl writes JSON Lines");
     return tally_name_check(j->out, ".csv .tsv",
@@ -394,6 +393,7 @@ static tally_status finish(const job *j, predictor *k)
 static tally_status open_predictor(const job *j, predictor *k)
 {
     TALLY_TRY(open_input(j, k));
+    TALLY_TRY(location_check_file(j->out, k->model->description));
     if (j->omits_node && !k->input.last_column)
         return TALLY_FAIL(OPTION,
                           "tally predict: --omit-node needs --data graph:file=...");

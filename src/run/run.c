@@ -8,8 +8,10 @@
 #include "tally/tally.h"
 
 #include "base/declaration.h"
+#include "base/spec/pairs.h"
 #include "base/system/mapped_files.h"
 #include "base/system/memory.h"
+#include "base/writable.h"
 #include "comm/collective/butterfly/merge.h"
 #include "comm/comm.h"
 #include "comm/measurement.h"
@@ -25,6 +27,7 @@
 #include "run/balance/batch_split.h"
 #include "run/balance/global_batch.h"
 #include "run/checkpoint/description.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/checkpoint/rollback.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
@@ -153,6 +156,21 @@ static tally_status open_roles(tally_run *run)
     if (run->sourceless) /* a registered trainer need not have declared that */
         TALLY_TRY(tally_config_check(run, run->comm->size));
     return tally_preflight_check_ranks(run->options, run->comm);
+}
+
+/* The files that a run creates outside its folder.  A dry run does not get to create them. */
+static tally_status check_outputs(const tally_config *o, bool is_dry)
+{
+    const tally_substring record = tally_spec_value(NULL, o->trainer, "record");
+    json_auto_t *d = json_pack("{s:o*}", "options", tally_config_json(o));
+    TALLY_SCOPED char *path = record.length ? strndup(record.at, record.length) : NULL;
+    const char *const outputs[] = {o->trace, path};
+
+    for (size_t i = 0; i < 2; i++) {
+        TALLY_TRY(location_check_file(outputs[i], d));
+        if (is_dry && outputs[i]) TALLY_TRY(tally_writable_file(outputs[i]));
+    }
+    return TALLY_OK;
 }
 
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
@@ -293,6 +311,7 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier, bool 
     tally_status status = open_before_data(run, earlier);
 
     if (!status) run_internals_of(run)->is_dry = is_dry;
+    if (!status && c->rank == 0) status = check_outputs(run->options, is_dry);
     if (loses_ranks(run))
         c->limit = SETUP_TIMEOUT_FACTOR * run->options->patience;
     else if (c->patience > 0)

@@ -229,7 +229,7 @@ class Graphs(unittest.TestCase):
         self.assertTrue(predict(f"{words} --omit-node").equals(predict(words)[columns]))
         self.assertEqual(list(json.loads(output(f"predict {words} --omit-node --format jsonl").split()[0])), columns)
         for name in "nodes.csv", "./edges.csv":
-            self.assertIn("is a file of the graph", run(f"predict written -o {name}").stderr)
+            self.assertIn("the run reads", run(f"predict written -o {name}").stderr)
         Path("none.csv").write_text("source,target\n")
         self.assertIn("has no edge", run("predict written --edges none.csv --quiet").stderr)
 

@@ -1,4 +1,4 @@
-/* stored_paths.c — the relative paths of a stored run, seen from another directory.
+/* stored_paths.c — the paths that a run reads: seen from another directory, and protected from outputs.
  *
  * The working directory comes first, since a project may have been copied with its data. */
 
@@ -7,26 +7,30 @@
 #include "base/file.h"
 #include "base/mirror.h"
 #include "base/spec/pairs.h"
+#include "base/system/directory.h"
 #include "base/text.h"
 #include "data/json.h"
-#include "run/config/names.h"
 #include "run/config/precedence.h"
 
+#include <fnmatch.h>
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The keys that may hold a path; NULL: the option is one. */
+/* The keys that may hold a path; "-": the option is one. */
 static const struct path_keys {
     const char *option, *keys;
 } path_keys[] = {
     {"data",    "train file dir test validation labels test_labels validation_labels"},
     {"data",    "edges split tokenizer bpe pretrained template templates"            },
-    {"model",   "dir"                                                                },
+    {"data",    "train_images train_labels test_images"                              },
+    {"trainer", "replay"                                                             },
+    {"mix",     "file"                                                               },
+    {"model",   "dir path"                                                           },
     {"adapter", "init"                                                               },
-    {"start",   NULL                                                                 },
+    {"start",   "-"                                                                  },
 };
 
 void stored_paths_record(json_t *description)
@@ -72,21 +76,18 @@ static bool is_name(const char *key, tally_substring value, const char *path)
 {
     struct stat info;
 
-    return key && tally_config_field_is_of(key, "labels split template") &&
+    return key && !fnmatch("@(labels|split|template)", key, FNM_EXTMATCH) &&
            !memchr(value.at, '/', value.length) && stat(path, &info) == 0 &&
            S_ISDIR(info.st_mode);
 }
 
 static tally_status resolve(json_t *options, const char *directory, const char *option,
-                            const char *key)
+                            const char *key, tally_substring value)
 {
     const char *stored = tally_json_text_at(options, option);
-    const tally_substring value = key ? tally_spec_value(NULL, stored, key)
-                                      : (tally_substring){stored, strlen(stored)};
     char path[TALLY_PATH_MOST];
 
-    if (!value.at || !find(directory, value, path) || is_name(key, value, path))
-        return TALLY_OK;
+    if (!find(directory, value, path) || is_name(key, value, path)) return TALLY_OK;
     const bool needs_brackets = key && strchr(path, ',') && value.at[-1] != '(';
     json_t *spec = json_sprintf("%.*s%s%s%s%s", (int)(value.at - stored), stored,
                                 needs_brackets ? "(" : "", path,
@@ -97,24 +98,81 @@ static tally_status resolve(json_t *options, const char *directory, const char *
                : TALLY_FAIL(MEMORY, "no memory for the path %s", path);
 }
 
+/* parts: the pattern of the names that are read, if the input is a folder. */
+static bool is_read(const char *output, const char *input, const char *parts)
+{
+    char above[TALLY_PATH_MOST];
+
+    for (const char *name = output; name; name = strchr(name + 1, '/')) {
+        snprintf(above, sizeof above, "%.*s%s", (int)(name - output), output,
+                 name == output ? "." : "/");
+        if (!fnmatch(parts, name + (*name == '/'), FNM_EXTMATCH) &&
+            tally_is_same_file(above, input))
+            return true;
+    }
+    return tally_is_same_file(output, input);
+}
+
+static tally_status protect(const char *output, const char *option, const char *key,
+                            tally_substring value)
+{
+    const char *parts =
+        strcmp(option, "data") != 0
+            ? "@(?(adapter_)model?(-*-of-*).safetensors*|?(*_)config.json|tokenizer.*)"
+        : strcmp(key, "dir") == 0 ? "*-ubyte*"
+                                  : "*.@([ct]sv|?(nd)json?(l)|txt|md)";
+    __attribute__((cleanup(globfree))) glob_t matches = {0};
+    char path[TALLY_PATH_MOST];
+
+    TALLY_TRY(tally_path(path, "%.*s", (int)value.length, value.at));
+    bool found = !is_name(key, value, path) && is_read(output, path, parts);
+
+    if (strpbrk(path, "*?[") && glob(path, GLOB_NOSORT, NULL, &matches) == 0)
+        for (size_t i = 0; !found && i < matches.gl_pathc; i++)
+            found = is_read(output, matches.gl_pathv[i], parts);
+    if (!found) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot write %s: the run reads %s; choose another name",
+                      output, path);
+}
+
+/* Protects each path from the output; without one, resolves it. */
+static tally_status visit(const json_t *description, const char *directory,
+                          const char *output)
+{
+    json_t *options = json_object_get(description, "options");
+    char key[TALLY_FLAG_MOST];
+
+    for (size_t i = 0; i < sizeof path_keys / sizeof *path_keys; i++) {
+        const struct path_keys *p = &path_keys[i];
+        tally_substring keys = {p->keys, strlen(p->keys)}, word;
+
+        while (tally_substring_next(&keys, &word)) {
+            const char *stored = tally_json_text_at(options, p->option),
+                       *k = *word.at == '-' ? NULL : key;
+
+            snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
+            const tally_substring value = k ? tally_spec_value(NULL, stored, k)
+                                            : (tally_substring){stored, strlen(stored)};
+
+            if (value.length)
+                TALLY_TRY(output ? protect(output, p->option, k, value)
+                                 : resolve(options, directory, p->option, k, value));
+        }
+    }
+    return TALLY_OK;
+}
+
 tally_status stored_paths_resolve(json_t *description)
 {
     const char *directory = tally_json_text_at(description, "directory");
-    json_t *options = json_object_get(description, "options");
-    char key[TALLY_FLAG_MOST];
 
     /* Private files are not those of another host. */
     if (!*directory || json_object_get(json_object_get(description, "files"), "hosts"))
         return TALLY_OK;
-    for (size_t i = 0; i < sizeof path_keys / sizeof *path_keys; i++) {
-        const struct path_keys *p = &path_keys[i];
-        tally_substring keys = {p->keys, p->keys ? strlen(p->keys) : 0}, word;
+    return visit(description, directory, NULL);
+}
 
-        if (!p->keys) TALLY_TRY(resolve(options, directory, p->option, NULL));
-        while (tally_substring_next(&keys, &word)) {
-            snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
-            TALLY_TRY(resolve(options, directory, p->option, key));
-        }
-    }
-    return TALLY_OK;
+tally_status stored_paths_protect(const json_t *description, const char *output)
+{
+    return visit(description, NULL, output);
 }

@@ -12,6 +12,7 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "data/io/stream.h"
+#include "run/checkpoint/rewind/location.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
 #include "run/config/precedence.h"
@@ -392,10 +393,26 @@ static tally_status read_file_argument(const char *path, cli_run_file *kept,
                       cause);
 }
 
+/* A command's own outputs against what it is given, and those of a run against the run file, which may be NULL. */
+static tally_status check_outputs(const cli_flag *flags, const settings *s,
+                                  const char *file)
+{
+    for (const setting *x = s ? s->at : NULL; x && x < s->at + s->count; x++) {
+        if (tally_config_field_is_of(x->name, "trace") || strstr(x->name, ".record"))
+            TALLY_TRY(location_check_option(x->value, "start", file));
+        for (const cli_flag *f = flags; f->name; f++)
+            if (f->text && tally_config_field_is_of(f->name, "html plots")) {
+                TALLY_TRY(location_check_option(*f->text, x->name, x->value));
+                TALLY_TRY(location_check_option(*f->text, "start", file));
+            }
+    }
+    return TALLY_OK;
+}
+
 tally_status cli_arguments_read(const cli_grammar *grammar, int count,
                                 char *const *words, tally_run *run)
 {
-    bool file = false;
+    const char *file = NULL;
 
     if (own_flag(grammar->flags, "plugin")) TALLY_TRY(cli_plugins_load(count, words));
     for (int i = 0; i < count; i++) {
@@ -414,10 +431,10 @@ tally_status cli_arguments_read(const cli_grammar *grammar, int count,
                               grammar->command, words[i]);
         } else {
             TALLY_TRY(read_file_argument(words[i], grammar->contents, run));
-            file = true;
+            file = words[i];
         }
     }
-    return TALLY_OK;
+    return check_outputs(grammar->flags, run->config, file);
 }
 
 tally_status cli_arguments_read_own(

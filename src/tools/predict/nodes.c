@@ -4,12 +4,12 @@
  *     --data SPEC         the test nodes, numbered as the samples of any source; the ID comes last */
 
 #include "base/option.h"
-#include "base/system/directory.h"
 #include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
 #include "data/note.h"
 #include "data/source.h"
+#include "run/checkpoint/rewind/location.h"
 #include "tools/predict/input.h"
 
 #include <stdio.h>
@@ -50,19 +50,6 @@ static void close(predict_input *r)
     tally_source_close(&r->source);
 }
 
-/* Unlike that of a table, the output does not repeat the input. */
-static tally_status check_output(const char *output, const tally_about *about,
-                                 const void *options, const char *key)
-{
-    char text[TALLY_OPTION_TEXT_MOST];
-
-    if (output &&
-        tally_is_same_file(output, tally_options_get(about, options, key, text)))
-        return TALLY_FAIL(OPTION, "%s is a file of the graph; choose another --output",
-                          output);
-    return TALLY_OK;
-}
-
 static tally_status open_source(tally_source *s, const predict_request *a)
 {
     const tally_about *about;
@@ -81,8 +68,12 @@ static tally_status open_source(tally_source *s, const predict_request *a)
 
     if (!a->data) tally_graph_select_all_nodes(options);
     if (!status) status = predict_read_options(a, about, options);
-    if (!status) status = check_output(a->output, about, options, "file");
-    if (!status) status = check_output(a->output, about, options, "edges");
+    for (int i = 0; !status && i < 2;
+         i++) /* unlike that of a table, the output does not repeat the input */
+        status = location_check_option(
+            a->output, "start",
+            tally_options_get(about, options, i ? "edges" : "file",
+                              (char[TALLY_OPTION_TEXT_MOST]){0}));
     if (!status)
         return tally_source_answer(s, about, options, a->schema ? a->schema_text : "");
     tally_options_close(about, options);

@@ -105,17 +105,14 @@ static void label_runs(report_page *p)
 
 /* ---- reading and writing ---- */
 
-/* The report replaces its output file, which must not be a device or a file of a run. */
+/* The report replaces its output file, which must not be a device. */
 static tally_status check_place(const report_job *j)
 {
     struct stat facts;
 
-    if (stat(j->out, &facts) != 0) return TALLY_OK;
-    if (!S_ISREG(facts.st_mode))
-        return TALLY_FAIL(FILE, "cannot write the report to %s: it is %s", j->out,
-                          S_ISDIR(facts.st_mode) ? "a directory"
-                                                 : "not a regular file");
-    return location_check_file(j->out);
+    if (stat(j->out, &facts) != 0 || S_ISREG(facts.st_mode)) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot write the report to %s: it is %s", j->out,
+                      S_ISDIR(facts.st_mode) ? "a directory" : "not a regular file");
 }
 
 /* Sets j->out; NULL is standard output.  HTML is not printed to a terminal, but a
@@ -248,6 +245,10 @@ static tally_status write_report(report_job *j, report_page *p)
     if (has_page) choose_place(j, p->sheet.style);
     if (j->out) TALLY_TRY(check_place(j));
     TALLY_TRY(read_runs(j, p));
+    for (size_t i = 0; i < p->count; i++) {
+        TALLY_TRY(location_check_file(j->out, p->runs[i].manifest));
+        TALLY_TRY(location_check_file(p->files.path, p->runs[i].manifest));
+    }
     label_runs(p);
     report_annotate_runs(p);
     report_choose_colours(p);

@@ -5,6 +5,7 @@
 #include "base/allocation.h"
 #include "base/system/directory.h"
 #include "run/checkpoint/checkpoint.h"
+#include "run/data/stored_paths.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -166,14 +167,23 @@ static bool is_needed(const char *folder, const char *name, tally_status *status
     return false;
 }
 
-tally_status location_check_file(const char *path)
+tally_status location_check_file(const char *path, const json_t *description)
 {
     char real[TALLY_PATH_MOST], folder[TALLY_PATH_MOST], name[TALLY_PATH_MOST];
     tally_status status = TALLY_OK;
 
-    if (!path || !realpath(path, real) || !split(real, "*", folder, name) ||
-        !is_needed(folder, name, &status) || status)
+    if (!path || !realpath(path, real)) return TALLY_OK;
+    TALLY_TRY(stored_paths_protect(description, path));
+    if (!split(real, "*", folder, name) || !is_needed(folder, name, &status) || status)
         return status;
     return TALLY_FAIL(FILE, "cannot write %s: the run %s needs that file", path,
                       folder);
+}
+
+tally_status location_check_option(const char *path, const char *option,
+                                   const char *value)
+{
+    json_auto_t *d = json_pack("{s{ss*ss*}}", "options", option, value, "start", value);
+
+    return location_check_file(path, d);
 }

@@ -14,7 +14,6 @@
 #include "base/option.h"
 #include "base/status.h"
 #include "base/text.h"
-#include "base/writable.h"
 #include "data/io/private.h"
 #include "run/auto/auto.h"
 #include "run/auto/forecast.h"
@@ -100,20 +99,6 @@ uint64_t cli_dry_run_ranks(const cli_dry_job *job)
 
 /* ---- the checks ---- */
 
-/* The files that a run creates outside its folder. */
-static tally_status check_outputs(const tally_run *given)
-{
-    const settings *s = given->config;
-    const tally_choice *trainer = tally_selection_option(&s->selection, "trainer");
-    char record[TALLY_OPTION_TEXT_MOST];
-
-    if (given->options->trace) TALLY_TRY(tally_writable_file(given->options->trace));
-    tally_options_get(trainer->member, trainer->keys, "record", record);
-    bool is_whole = strlen(record) + 1 < sizeof record;
-
-    return record[0] && is_whole ? tally_writable_file(record) : TALLY_OK;
-}
-
 /* Without a model the checkpoint cannot be loaded, but its manifest has the batch size. */
 static tally_status check_without_model(const cli_dry_job *job, const tally_run *run,
                                         double host_bytes)
@@ -189,7 +174,6 @@ static tally_status check(const cli_dry_job *job, tally_run *run, tally_comm *c)
     double bytes = 0;
 
     TALLY_TRY(tally_agree(c, configure(run, job, c->size)));
-    TALLY_TRY(tally_agree(c, c->rank == 0 ? check_outputs(job->given) : TALLY_OK));
     tally_status status = tally_dry_run_open_data(run, c);
 
     if (!status)

@@ -1,7 +1,7 @@
 /* files.c — the plots of a page as SVG and CSV files.
  *
- * The user names only the folder, so its file .tally-plots lists the checksums of what has been
- * written there.  Any other file, or one that was edited since, is the user's. */
+ * The file .tally-plots of a folder lists the checksums of the plots that have been written
+ * there.  Any other file, or one that was edited since, is the user's. */
 
 #include "tools/report/plot/files.h"
 
@@ -9,10 +9,10 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
-#include "run/checkpoint/rewind/location.h"
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -90,7 +90,6 @@ tally_status plot_files_check(const plot_files *files)
         if (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode))
             return TALLY_FAIL(
                 FILE, "cannot write the plot to %s: it is not a regular file", path);
-        TALLY_TRY(location_check_file(path));
         folder = dirname(copy);
     } else if (!is_directory(path)) {
         if (strchr(path, '.')) TALLY_TRY(plot_files_refuse_image(path));
@@ -159,6 +158,61 @@ void plot_files_close(plot_files *files)
     *files = (plot_files){0};
 }
 
+/* ---- the list of written files ---- */
+
+/* A line of the list: the FNV-1a hash of the contents. */
+static const char *checksum_of(const char *bytes, size_t n, char line[20])
+{
+    uint64_t hash = 0xcbf29ce484222325;
+
+    for (size_t i = 0; i < n; i++)
+        hash = (hash ^ (unsigned char)bytes[i]) * 0x100000001b3;
+    snprintf(line, 20, "%016" PRIx64 "\n", hash);
+    return line;
+}
+
+/* The list gets the checksums before the files are written, so an interruption leaves none unlisted.
+ * Appending keeps those of concurrent commands. */
+static tally_status extend_list(const plot_files *files, const char *folder,
+                                tally_strbuf *list)
+{
+    char path[TALLY_PATH_MOST], line[20];
+    TALLY_SCOPED char *old = NULL;
+    size_t n = 0;
+
+    TALLY_TRY(tally_path(path, "%s/.tally-plots", folder));
+    if (tally_file_exists(path))
+        TALLY_TRY(tally_file_read(path, MAX_READ_BYTES, &old, &n));
+    if (n) tally_strbuf_add(list, old, n);
+    for (size_t i = 0; i < files->count * PLOT_FORMATS; i++) {
+        const tally_strbuf *text =
+            &files->at[i / PLOT_FORMATS].contents[i % PLOT_FORMATS];
+
+        if (!strstr(tally_strbuf_text(list).at, checksum_of(text->at, text->n, line)))
+            tally_strbuf_add_text(list, line);
+    }
+    TALLY_TRY(tally_strbuf_status(list));
+    const int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0666);
+    const bool is_written = file >= 0 && dprintf(file, "%s", (char *)list->at + n) >= 0;
+
+    if (file >= 0 && close(file) == 0 && is_written) return TALLY_OK;
+    return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
+}
+
+static bool may_replace(const char *path, const tally_strbuf *list)
+{
+    TALLY_SCOPED char *old = NULL;
+    struct stat facts;
+    char line[20];
+    size_t n;
+
+    if (lstat(path, &facts) != 0 || facts.st_size == 0) return true;
+    if (!tally_file_read(path, MAX_READ_BYTES, &old, &n))
+        return strstr(tally_strbuf_text(list).at, checksum_of(old, n, line)) != NULL;
+    tally_error_clear();
+    return false;
+}
+
 /* ---- one file ---- */
 
 static const plot_file *choose_plot(const plot_files *files)
@@ -183,9 +237,17 @@ static tally_status write_one(const plot_files *files)
     const plot_file *file = choose_plot(files);
     const tally_strbuf *text = &file->contents[is_wanted(files, PLOT_CSV)];
     const bool is_printed = strcmp(files->path, "-") == 0;
+    TALLY_SCOPED_STRBUF list = {0};
+    char copy[TALLY_PATH_MOST];
 
+    TALLY_TRY(tally_path(copy, "%s", files->path));
+    /* In a folder such as /tmp, the list may be another user's. */
+    if (!is_printed && extend_list(files, dirname(copy), &list)) tally_error_clear();
     if (is_printed)
         fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
+    else if (!may_replace(files->path, &list))
+        return TALLY_FAIL(FILE, "tally did not write %s as it is; remove it first",
+                          files->path);
     else
         TALLY_TRY(tally_file_replace(files->path, text->at, text->n));
     fflush(stdout); /* it may share a pipe with standard error */
@@ -201,53 +263,6 @@ static tally_status write_one(const plot_files *files)
 
 /* ---- a folder ---- */
 
-/* A line of the list: the FNV-1a hash of the contents. */
-static const char *checksum_of(const char *bytes, size_t n, char line[20])
-{
-    uint64_t hash = 0xcbf29ce484222325;
-
-    for (size_t i = 0; i < n; i++)
-        hash = (hash ^ (unsigned char)bytes[i]) * 0x100000001b3;
-    snprintf(line, 20, "%016" PRIx64 "\n", hash);
-    return line;
-}
-
-/* The list gets the checksums before the files are written, so an interruption leaves none unlisted. */
-static tally_status extend_list(const plot_files *files, tally_strbuf *list)
-{
-    char path[TALLY_PATH_MOST], line[20];
-    TALLY_SCOPED char *old = NULL;
-    size_t n = 0;
-
-    TALLY_TRY(tally_path(path, "%s/.tally-plots", files->path));
-    if (tally_file_exists(path))
-        TALLY_TRY(tally_file_read(path, MAX_READ_BYTES, &old, &n));
-    if (n) tally_strbuf_add(list, old, n);
-    for (size_t i = 0; i < files->count * PLOT_FORMATS; i++) {
-        const tally_strbuf *text =
-            &files->at[i / PLOT_FORMATS].contents[i % PLOT_FORMATS];
-
-        if (!strstr(tally_strbuf_text(list).at, checksum_of(text->at, text->n, line)))
-            tally_strbuf_add_text(list, line);
-    }
-    TALLY_TRY(tally_strbuf_status(list));
-    return tally_file_replace(path, list->at, list->n);
-}
-
-static bool may_replace(const char *path, const tally_strbuf *list)
-{
-    TALLY_SCOPED char *old = NULL;
-    struct stat facts;
-    char line[20];
-    size_t n;
-
-    if (lstat(path, &facts) != 0) return true;
-    if (!tally_file_read(path, MAX_READ_BYTES, &old, &n))
-        return strstr(tally_strbuf_text(list).at, checksum_of(old, n, line)) != NULL;
-    tally_error_clear();
-    return false;
-}
-
 static tally_status write_folder(const plot_files *files)
 {
     TALLY_SCOPED_STRBUF list = {0};
@@ -256,7 +271,7 @@ static tally_status write_folder(const plot_files *files)
 
     fflush(stdout);
     TALLY_TRY(tally_directory_make(files->path));
-    TALLY_TRY(extend_list(files, &list));
+    TALLY_TRY(extend_list(files, files->path, &list));
     for (const plot_file *file = files->at; file < files->at + files->count; file++)
         for (plot_format k = 0; k < PLOT_FORMATS; k++) {
             if (!is_wanted(files, k)) continue;

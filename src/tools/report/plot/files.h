@@ -36,8 +36,8 @@ tally_status plot_files_check(const plot_files *files);
 /* Returns TALLY_MEMORY. */
 tally_status plot_files_add(plot_files *files, const plot_figure *f);
 
-/* A single file gets the first plot whose name begins with the file's, or else the first of all.  In a
- * folder, only files that an earlier call has written are replaced; any other is kept, and TALLY_FILE
+/* A single file gets the first plot whose name begins with the file's, or else the first of all.  Only
+ * files that an earlier call has written are replaced; any other is kept, and TALLY_FILE
  * is returned after the rest is written.  Says on standard error what it has written. */
 tally_status plot_files_write(const plot_files *files);
 

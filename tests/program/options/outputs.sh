@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# No option that names an output replaces an input, and each may replace its own earlier output.
+# shellcheck source=tests/program/lib.sh
+. "$(dirname "$0")/../lib.sh"
+cd "$work" || exit 1
+export TALLY_CACHE=$work/cache
+tiny=(--steps 2 --threads 1 --model softmax --quiet)
+
+# keeps FILE ARGUMENTS...
+keeps() {
+    local before
+    before=$(cksum <"$1")
+    expect 3 "the run reads\|did not write" "$TALLY" "${@:2}"
+    [ "$(cksum <"$1")" = "$before" ] || fail "$1 is replaced by ${*:2}"
+}
+works() { "$TALLY" "$@" >out 2>err || fail "$*: $(<err)"; }
+
+mkdir -p parts/more elsewhere
+awk 'BEGIN { print "x,y"; for (i = 0; i < 60; i++) print i % 7 "," (i % 7 > 3) }' |
+    tee table.csv table.dat new.csv parts/a.csv >parts/more/b.csv
+ln -s table.csv link.csv
+works train --data table.csv --label y "${tiny[@]}" --output run
+works export run -o start.safetensors
+works train --data csv:train=table.dat,label=y "${tiny[@]}" --init-from start.safetensors --output second
+works train --data parts --label y "${tiny[@]}" --output folder
+mkdir examples
+printf '{"text": "the example number %d"}\n' {1..40} >examples/a.jsonl
+
+keeps table.csv report run --plots table.csv
+keeps table.csv report folder run -o link.csv
+keeps table.dat report second -o table.dat
+keeps table.csv predict run new.csv -o table.csv
+keeps parts/more/b.csv predict folder new.csv -o "$work/parts/more/b.csv"
+keeps examples/a.jsonl train --data "jsonl:train=examples/*.jsonl" --comm sim:ranks=2 --trainer server:record=examples/a.jsonl
+keeps start.safetensors export second -o start.safetensors
+works export run -o vector.safetensors
+keeps start.safetensors hvp second --vector vector.safetensors -o start.safetensors
+keeps start.safetensors hvp start.safetensors --vector vector.safetensors -o start.safetensors
+keeps table.dat train --resume second --trace table.dat
+keeps table.csv train --data table.csv --label y "${tiny[@]}" --comm sim:ranks=2 --trainer server:record=table.csv
+keeps table.dat bench train --data csv:train=table.dat,label=y --html table.dat
+echo "steps = 1" >run.ini
+keeps run.ini train run.ini --trace run.ini
+cd elsewhere && keeps ../table.csv predict ../run ../new.csv -o ../table.csv
+cd "$work" || exit 1
+
+# A plot replaces only a plot.
+keeps new.csv report run --plots new.csv
+works report run --plots figures
+works report second --plots figures/loss-steps.svg
+works report run --plots figures
+echo "<!-- edited -->" >>figures/loss-steps.svg
+keeps figures/loss-steps.svg report run --plots figures/loss-steps.svg
+
+for run in run second; do
+    works report $run --plots loss.csv
+    works predict $run new.csv -o predictions.csv
+    works export run -o run/model.safetensors
+    works train --data table.csv --label y "${tiny[@]}" --trace trace.json
+done
+finish
