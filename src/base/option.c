@@ -252,7 +252,9 @@ static tally_status set_pairs(const char *who, const tally_about *about, void *o
         next = strchr(bracket ? bracket : pair, ',');
         if (next) *next++ = '\0';
         char *value = strchr(pair, '=');
-        if (!value && last && last->kind == TALLY_SIZES)
+        if (!value && last &&
+            (last->kind == TALLY_SIZES ||
+             (last->kind == TALLY_TEXT && strcmp(last->name, "ranks") == 0)))
             return TALLY_FAIL(OPTION, "%s: a list is joined by x, as in %s=%sx%s", who,
                               last->name, last_value, pair);
         if (!value || value == pair)

@@ -50,8 +50,8 @@ tally_status subset_receive_asleep(tally_comm *c, int from, int tag, void *p, si
     return receive_asleep(c, from, tag, p, n, interval, (subset_idle_work){0});
 }
 
-tally_status subset_share_status(tally_comm *c, int ranks, tally_status status,
-                                 subset_idle_work work)
+tally_status subset_share_status(tally_comm *c, int ranks, const bool *is_idle,
+                                 tally_status status, subset_idle_work work)
 {
     struct {
         tally_status status;
@@ -59,10 +59,10 @@ tally_status subset_share_status(tally_comm *c, int ranks, tally_status status,
     } o = {.status = status};
 
     if (status) snprintf(o.message, sizeof o.message, "%s", tally_error_sentence());
-    if (!subset_contains(c, ranks, c->rank))
+    if (is_idle ? is_idle[c->rank] : !subset_contains(c, ranks, c->rank))
         TALLY_TRY(receive_asleep(c, 0, SUBSET_TAG, &o, sizeof o, poll_seconds, work));
     for (int r = 1; c->rank == 0 && r < c->size; r++)
-        if (!subset_contains(c, ranks, r))
+        if (is_idle ? is_idle[r] : !subset_contains(c, ranks, r))
             TALLY_TRY(tally_send(c, r, SUBSET_TAG, &o, sizeof o));
     return o.status ? tally_error_adopt(o.status, o.message) : TALLY_OK;
 }

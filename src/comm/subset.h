@@ -24,9 +24,9 @@ typedef struct subset_idle_work {
     void *context;
 } subset_idle_work;
 
-/* The other ranks sleep until rank 0 calls it, and return its status and message.  The first
- * `ranks` must have agreed on that status.  Collective. */
-tally_status subset_share_status(tally_comm *c, int ranks, tally_status status,
-                                 subset_idle_work work);
+/* The other ranks sleep until rank 0 calls it, and return its status and message.  The working ones must have
+ * agreed on that status: the first `ranks`, or if there is a list, those that it does not mark.  Collective. */
+tally_status subset_share_status(tally_comm *c, int ranks, const bool *is_idle,
+                                 tally_status status, subset_idle_work work);
 
 #endif

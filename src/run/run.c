@@ -367,13 +367,14 @@ static const trial_ops trials = {open_trial, close_trial},
 static tally_status decide_distribution(tally_run *run, tally_status earlier,
                                         const trial_ops *ops)
 {
-    TALLY_TRY(auto_choose(run, run_balance_stages(run, earlier), ops));
-    if (auto_is_idle(run)) return TALLY_OK;
-    if (run_internals_of(run)->job_comm) { /* idle ranks may have left it their cores */
-        TALLY_TRY(watch_setup(run));
-        tally_gemm_threads(tally_run_threads(run));
-        TALLY_TRY(blas_buffers_reserve(tally_run_threads(run)));
-    }
+    const tally_status chosen = auto_choose(run, run_balance_stages(run, earlier), ops);
+
+    if (auto_is_idle(run)) return chosen;
+    TALLY_TRY(auto_spread_servers(run, chosen ? chosen : follow_plan(run)));
+    if (!run_internals_of(run)->job_comm) return TALLY_OK;
+    TALLY_TRY(watch_setup(run));
+    tally_gemm_threads(tally_run_threads(run)); /* idle ranks may have left cores */
+    TALLY_TRY(blas_buffers_reserve(tally_run_threads(run)));
     return follow_plan(run);
 }
 
@@ -524,6 +525,7 @@ void tally_run_close(tally_run *run)
     auto_close_hosts(run);
     run_usage_close(run);
     if (run->internals) free(run_internals_of(run)->data_host);
+    if (run->internals) free(run_internals_of(run)->is_idle);
     if (run->internals) run_files_close(run_internals_of(run)->files);
     free(run_internals_of(run));
     tally_source_close(&run->source);

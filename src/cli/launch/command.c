@@ -51,7 +51,8 @@ static const char usage[] =
     "    --start-timeout SECONDS       how long mpirun may take to start ranks (default: 60)\n"
     "\n"
     "-n auto starts one rank per NUMA node or large shared cache of each host, with a thread for\n"
-    "each of its physical cores.  It allows for efficiency cores and CPU quotas.\n"
+    "each of its physical cores.  It allows for efficiency cores and CPU quotas.  For\n"
+    "--strategy async on several hosts it starts one rank per host, unless --link is 25gbit or more.\n"
     "--interface confines the job's IP traffic to one network interface (wg0) or subnet\n"
     "(10.9.0.0/24), as does the variable TALLY_INTERFACE.  Only a tunnel turns RDMA off.\n"
     "--link 100mbit,20ms gives the bandwidth and one-way latency between hosts in place of\n"
@@ -82,6 +83,7 @@ static tally_status carry_out(launch_plan *p, int *code)
     SCOPED_COMMAND command = {0};
     TALLY_SCOPED_STRBUF text = {0};
 
+    p->has_one_rank_per_host = training_wants_one_rank_per_host(p);
     TALLY_TRY(plan_make(p));
     TALLY_TRY(plan_render(p, &command));
     if (p->is_supervised) program_exec(command.words);

@@ -9,6 +9,7 @@
 #include "cli/launch/wrapper.h"
 #include "cli/sync/sync.h"
 #include "kernels/machine/affinity.h"
+#include "kernels/machine/team.h"
 #include "kernels/machine/topology.h"
 
 #include <stdio.h>
@@ -67,6 +68,10 @@ static tally_status place_automatically(launch_plan *p)
             "-n auto on named hosts needs srun or the mpirun of Open MPI, MPICH or Intel MPI, not %s",
             p->launcher.command);
     TALLY_TRY(tally_placement_take(0, 0, &p->placement));
+    const size_t cores = p->placement.ranks * p->placement.threads;
+
+    p->has_one_rank_per_host &= p->placement.ranks > 1 && cores <= TALLY_TEAM_MOST;
+    if (p->has_one_rank_per_host) p->placement = (tally_placement){1, cores, "host"};
     p->binding = BINDING_DOMAINS;
     p->ranks = p->is_placed ? 0 : p->placement.ranks;
     p->threads = p->is_placed ? 0 : p->placement.threads;
@@ -232,7 +237,9 @@ static void choose_program(launch_plan *p)
     if (r->sync) sync_rank_command(&p->program);
     if (is_needed || is_useful)
         wrapper_command(&p->program, r->tally,
-                        p->binding == BINDING_DOMAINS ? p->placement.ranks : 0,
+                        p->binding == BINDING_DOMAINS && !p->has_one_rank_per_host
+                            ? p->placement.ranks
+                            : 0,
                         !is_needed && p->has_remote);
     else if (!r->is_tally && !p->threads)
         p->threads = 1;

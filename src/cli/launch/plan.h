@@ -24,7 +24,8 @@ typedef struct launch_plan {
     bool has_all_cores;
     bool is_supervised; /* it is one launch of an elastic job */
 
-    struct sync_job *sync; /* of --sync, or NULL; borrowed */
+    struct sync_job *sync;      /* of --sync, or NULL; borrowed */
+    bool has_one_rank_per_host; /* under -n auto; see training.h */
 
     /* What plan_make decides: */
     bool is_placed;  /* hosts or options decide where the ranks run */

@@ -2,6 +2,9 @@
 
 #include "cli/launch/training.h"
 
+#include "base/spec/pairs.h"
+#include "comm/network.h"
+#include "run/auto/options.h"
 #include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/config.h"
 #include "run/config/validation.h"
@@ -11,6 +14,8 @@
 #include "run/setup/resume/first_start.h"
 #include "tools/console/network/flags.h"
 #include "tools/console/plugin/flag.h"
+
+#include <stdlib.h>
 
 tally_status training_read(const launch_request *r, cli_run_file *file,
                            training_flags *flags, tally_run *request)
@@ -89,6 +94,32 @@ bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *reque
         is_resolved = !request_prepare(request);
     tally_error_clear();
     return is_resolved;
+}
+
+/* The link is not measured yet, so it counts as the limit unless it is given as fast.  Options that
+ * count or name ranks keep the usual layout, and so does a run that began with it. */
+bool training_wants_one_rank_per_host(const launch_plan *p)
+{
+    const launch_request *r = p->request;
+    __attribute__((cleanup(tally_config_close))) tally_run request = {0};
+    json_auto_t *description = NULL;
+    tally_link_cost link;
+
+    if (!r->automatic || !r->train_index || p->is_supervised ||
+        p->hosts.list.count < 2 ||
+        (r->link && !tally_link_cost_parse("", r->link, &link) &&
+         8 / link.beta > 24e9) ||
+        !training_resolve(p, NULL, &request, &description))
+        return false;
+    const tally_config *o = request.options;
+    const char *servers = tally_spec_value(NULL, o->trainer, "servers").at;
+
+    if (description)
+        return servers &&
+               json_integer_value(json_object_get(description, "ranks_on_node_0")) == 1;
+    return auto_is_async(&request) && !(servers && strtol(servers, NULL, 10) > 1) &&
+           !o->ranks && !tally_spec_has_key(o->trainer, "replay") &&
+           tally_config_is_default("attack", o->attack);
 }
 
 /* The ranks would refuse such words too, but mpirun's report would then hide the message.  The run

@@ -26,6 +26,9 @@ bool training_resolve(const launch_plan *p, cli_run_file *file, tally_run *reque
 /* Returns TALLY_OPTION if the ranks would refuse to combine the resolved options. */
 tally_status training_check_options(const tally_run *request, bool has_several_ranks);
 
+/* For -n auto: each worker of --strategy async sends its own pushes through its host's link. */
+bool training_wants_one_rank_per_host(const launch_plan *p);
+
 /* Resolves and checks the command of a plan that is made, if it trains on other hosts.  On this host
  * alone, it checks only the words. */
 tally_status training_check(const launch_plan *p);

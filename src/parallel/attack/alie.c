@@ -15,7 +15,7 @@
 #include <stddef.h>
 
 typedef struct alie {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double z;
 } alie;
 

@@ -6,11 +6,14 @@
 
 #include "parallel/attack/attack.h"
 
+#include "base/allocation.h"
+#include "base/text.h"
 #include "comm/collective/sum.h"
 #include "comm/transport/sim/sim.h"
 #include "kernels/random/random.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -42,13 +45,31 @@ tally_status tally_register_attack(const tally_attack_ops *ops)
 
 /* ---- who lies ---- */
 
-static bool is_liar(const tally_attack *a, int rank)
+/* is_liar: of each rank, zeroed.  A registered attack has a list of sizes instead of a text. */
+static tally_status find_liars(const tally_attack *a, bool *is_liar)
 {
-    const tally_sizes *ranks = a->options;
+    const char *name = a->ops->about.name;
+    char text[32 << 10], *rest = text;
+    uint64_t from, to;
 
-    for (size_t i = 0; i < ranks->count; i++)
-        if (ranks->at[i] == (uint64_t)rank) return true;
-    return false;
+    TALLY_TRY(tally_option_print(a->ops->about.options, a->options, text, sizeof text));
+    if (strcmp(text, "none") == 0) return TALLY_OK;
+    if (strcmp(text, "all") == 0)
+        snprintf(text, sizeof text, "0-%d", a->comm->size - 1);
+    while (rest) {
+        char *last = strsep(&rest, "x"), *first = strsep(&last, "-");
+
+        if (!tally_text_count(first, &from) ||
+            !tally_text_count(last ? last : first, &to) || from > to)
+            return TALLY_FAIL(OPTION,
+                              "attack %s: give ranks such as 3x4, 0-7x12 or all", name);
+        if (to >= (uint64_t)a->comm->size)
+            return TALLY_FAIL(
+                OPTION, "attack %s: rank %llu does not exist in a job of %d ranks",
+                name, (unsigned long long)to, a->comm->size);
+        memset(is_liar + from, true, to - from + 1);
+    }
+    return TALLY_OK;
 }
 
 bool tally_attack_only_delays(const tally_attack_ops *ops)
@@ -59,16 +80,18 @@ bool tally_attack_only_delays(const tally_attack_ops *ops)
 
 static tally_status check_ranks(tally_attack *a)
 {
-    const tally_sizes *ranks = a->options;
+    TALLY_SCOPED bool *is_liar = tally_allocate((size_t)a->comm->size, sizeof *is_liar);
+    tally_sizes *listed = a->options;
     const char *name = a->ops->about.name;
 
-    for (int r = 0; r < a->comm->size; r++)
-        a->liars += is_liar(a, r);
-    for (size_t i = 0; i < ranks->count; i++)
-        if (ranks->at[i] >= (uint64_t)a->comm->size)
-            return TALLY_FAIL(
-                OPTION, "attack %s: rank %llu does not exist in a job of %d ranks",
-                name, (unsigned long long)ranks->at[i], a->comm->size);
+    if (!is_liar) return TALLY_FAIL(MEMORY, "no memory for %d ranks", a->comm->size);
+    TALLY_TRY(find_liars(a, is_liar));
+    a->lies = is_liar[a->comm->rank];
+    for (int r = 0; r < a->comm->size; r++) {
+        a->liars += is_liar[r];
+        if (is_liar[r] && a->ops->about.options->offset && a->liars <= TALLY_SIZES_MOST)
+            listed->at[listed->count++] = (uint64_t)r;
+    }
     if (a->liars == 0)
         return TALLY_FAIL(OPTION,
                           "attack %s: no Byzantine ranks are given; name them, such "
@@ -91,7 +114,6 @@ tally_status tally_attack_open(tally_attack *a, const char *spec, tally_comm *co
     TALLY_TRY(tally_family_open(&tally_attack_family, spec, &about, &a->options));
     a->ops = (const tally_attack_ops *)about;
     TALLY_TRY(check_ranks(a));
-    a->lies = is_liar(a, comm->rank);
     return a->ops->check ? a->ops->check(a) : TALLY_OK;
 }
 
@@ -217,25 +239,17 @@ static tally_status learn_victim(tally_attack *a, const tally_real *v)
 
 /* ---- when they speak ---- */
 
-tally_status tally_attack_sample_delays(const char *spec, tally_comm *comm,
-                                        double usual, double *share, double *late)
+/* The steps are ones that no run reaches, so a trial does not foresee the run's delays. */
+tally_status tally_attack_delay_trial(const char *spec, tally_comm *comm, uint64_t seed,
+                                      double usual, double *seconds, size_t count)
 {
-    enum { STEPS = 1000 };
-
     __attribute__((cleanup(tally_attack_close))) tally_attack a = {0};
-    double sum = 0, count = 0;
 
     TALLY_TRY(tally_attack_open(&a, spec, comm));
-    a.own = tally_random(0, TALLY_FOR_ATTACK, UINT64_MAX, (uint64_t)comm->rank);
+    a.own = tally_random(seed, TALLY_FOR_ATTACK, UINT64_MAX, (uint64_t)comm->rank);
     a.worked = usual * sim_speed_of(comm);
-    for (uint64_t step = 0; step < STEPS; step++) {
-        const double delay = a.ops->delay(&a, step) / sim_speed_of(comm);
-
-        sum += delay;
-        count += delay > 0;
-    }
-    *share = count / STEPS;
-    *late = usual + sum / fmax(count, 1);
+    for (size_t i = 0; i < count; i++)
+        seconds[i] = usual + a.ops->delay(&a, UINT64_MAX - i) / sim_speed_of(comm);
     return TALLY_OK;
 }
 

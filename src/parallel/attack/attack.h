@@ -9,10 +9,17 @@
 #include "parallel/attack/list.def"
 #undef ATTACK
 
+typedef struct attack_ranks {
+    tally_sizes listed; /* as many as fit, for programs that read this first field */
+    char *text;
+} attack_ranks;
+
 /* The option that every attack begins with. */
 #define TALLY_LIARS(type)                                                              \
-    TALLY_OPTION(SIZES, type, ranks, "none", "[0, 1e6]",                               \
-                 "the Byzantine ranks, such as 3x4")
+    {                                                                                  \
+        "ranks", TALLY_TEXT, offsetof(type, ranks.text), "none", NULL,                 \
+            "the Byzantine ranks, such as 3x4, 0-7x12 or all"                          \
+    }
 
 /* For an attack that changes no gradient, with `double rows`.  Runs of release 1.0 lack it. */
 #define TALLY_ATTACK_ROWS(type)                                                        \
@@ -23,10 +30,10 @@
 /* While paused, the source of tally_attack_source has the true labels.  Local. */
 void tally_attack_pause_labels(tally_attack *a, bool paused);
 
-/* For a rank that the attack delays, whose steps take `usual` seconds: the share of its steps that
- * is late, and their mean seconds.  It takes no time.  Local. */
-tally_status tally_attack_sample_delays(const char *spec, tally_comm *comm,
-                                        double usual, double *share, double *late);
+/* For a rank that the attack delays, whose steps take `usual` seconds: the seconds of so many trial
+ * steps.  It takes no time.  Local. */
+tally_status tally_attack_delay_trial(const char *spec, tally_comm *comm, uint64_t seed,
+                                      double usual, double *seconds, size_t count);
 
 /* Whether its ranks are honest, but late.  All ranks may then have the attack. */
 bool tally_attack_only_delays(const tally_attack_ops *ops);

@@ -12,7 +12,7 @@
 #include <stddef.h>
 
 typedef struct bit_flip {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double chance;
     uint64_t bits;
 } bit_flip;

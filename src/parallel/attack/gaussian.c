@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 typedef struct gaussian {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double deviation;
     bool add;
 } gaussian;

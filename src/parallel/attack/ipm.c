@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 typedef struct ipm {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double epsilon;
 } ipm;
 

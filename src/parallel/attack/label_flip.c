@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 typedef struct label_flip {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double rows;
 } label_flip;
 

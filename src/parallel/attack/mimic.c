@@ -12,7 +12,7 @@
 #include <string.h>
 
 typedef struct mimic {
-    tally_sizes ranks;
+    attack_ranks ranks;
     uint64_t of;
 } mimic;
 

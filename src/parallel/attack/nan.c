@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 typedef struct not_a_number {
-    tally_sizes ranks;
+    attack_ranks ranks;
     int value;
 } not_a_number;
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 typedef struct replay {
-    tally_sizes ranks;
+    attack_ranks ranks;
     uint64_t age;
 } replay;
 

@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 typedef struct sign_flip {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double factor;
 } sign_flip;
 

@@ -16,7 +16,7 @@
 #include <stddef.h>
 
 typedef struct straggler {
-    tally_sizes ranks;
+    attack_ranks ranks;
     double seconds, factor, chance, from, until, period, rows;
     /* No options: a tally_attack has no place for state that checkpoints omit. */
     bool has_started;

@@ -8,7 +8,7 @@
 #include <string.h>
 
 typedef struct zero {
-    tally_sizes ranks;
+    attack_ranks ranks;
 } zero;
 
 static const tally_option options[] = {TALLY_LIARS(zero), TALLY_END};

@@ -25,6 +25,7 @@
 #include "run/elastic/restart.h"
 #include "run/elastic/supervision.h"
 #include "run/footprint.h"
+#include "run/health/binding.h"
 #include "run/internals.h"
 #include "run/plan/job.h"
 #include "run/plan/plan.h"
@@ -87,50 +88,55 @@ static void take_slowest(auto_timings *a, const auto_timings *b)
     }
 }
 
-static double step_seconds_of(const tally_run *run, const auto_timings *t)
+static double step_seconds_of(const tally_run *run, const workload *w)
 {
-    return workload_step(&t->load, (double)run->options->batch,
+    return workload_step(w, (double)run->options->batch,
                          fmax((double)run->options->accumulate, 1));
 }
 
-/* times: for each replica; the conditions borrow it. */
-static tally_status measure(const tally_run *run, step_source steps, double *times,
-                            auto_conditions *c)
+/* A trial has no attack, so its delays are added to as many steps as the trial has timed. */
+static tally_status time_steps(const tally_run *run, step_source steps, workload *load)
 {
-    TALLY_SCOPED auto_timings *all = NULL;
-    TALLY_SCOPED step_times *each = NULL;
-    workload *load = &c->timings.load;
-
     if (steps.of_program)
         *load = *steps.of_program;
     else
         TALLY_TRY(trial_measure(run, steps.ops, load));
-    const double usual = step_seconds_of(run, &c->timings);
-    const double late = load->update + (usual - load->update) * load->late_factor;
-    step_times own = {usual, late, load->late_share};
+    const size_t count = tally_max(load->timed, 1);
+    double usual = step_seconds_of(run, load), seconds[WORKLOAD_MAX_TIMED];
 
-    if (run->attack.lies && run->attack.ops->delay) /* a trial has no attack */
-        TALLY_TRY(tally_attack_sample_delays(run->options->attack, run->comm, usual,
-                                             &own.late_share, &own.late));
-    if (usual > 0) workload_scale(load, step_times_mean(own) / usual);
-    TALLY_TRY(tally_gather_new(run->comm, &own, sizeof own, &each));
+    if (!run->attack.lies || !run->attack.ops->delay || !(usual > 0)) return TALLY_OK;
+    TALLY_TRY(tally_attack_delay_trial(run->options->attack, run->comm,
+                                       run->options->seed, usual, seconds, count));
+    workload_scale(load, workload_take_times(load, seconds, count) / usual);
+    return TALLY_OK;
+}
+
+/* c has this rank's load.  Its few gradients do not tell whether it is late more often than the others, so
+ * all get the mean.  times: zeroed, for each replica; the conditions borrow it. */
+static tally_status measure(const tally_run *run, step_source steps, double *times,
+                            auto_conditions *c)
+{
+    TALLY_SCOPED auto_timings *all = NULL;
+    late_steps late = {0};
+
     TALLY_TRY(run->resume && steps.ops ? auto_time_given(c, run->options, run->comm)
                                        : auto_assess_methods(c, run->comm));
     TALLY_TRY(tally_gather_new(run->comm, &c->timings, sizeof *all, &all));
     c->timings = all[0];
     for (int r = 0; r < run->comm->size; r++) {
         take_slowest(&c->timings, &all[r]);
-        if (each[r].usual > each[r % run->workers].usual)
-            each[r % run->workers] = each[r];
+        times[r % run->workers] =
+            fmax(times[r % run->workers], step_seconds_of(run, &all[r].load));
+        late.share += all[r].load.late.share / run->comm->size;
+        late.excess += all[r].load.late.excess / run->comm->size;
     }
     c->steps = (double)steps.steps;
     c->job.sizes = c->timings.load.sizes;
     run_describe_statistics(run, &c->job);
-    TALLY_TRY(auto_compare_speeds(run, each, &c->speeds));
+    TALLY_TRY(auto_compare_speeds(run, times, late, &c->speeds));
     for (int r = 0; r < run->workers; r++)
-        times[r] = each[r].usual > 0
-                       ? step_times_mean(each[r]) / step_seconds_of(run, &c->timings)
-                       : 1;
+        times[r] = times[r] > 0 ? times[r] / step_seconds_of(run, &c->timings.load) : 1;
+    workload_scale(&c->timings.load, 1 + late.excess);
     c->times = times;
     return TALLY_OK;
 }
@@ -209,7 +215,31 @@ bool auto_keeps_server_defaults(const auto_conditions *c, const auto_choice *cho
             auto_default_plan(c, auto_count_hosts(c)).seconds < min_seconds);
 }
 
-static tally_status choose(const tally_run *run, step_source steps, auto_choice *choice)
+/* Each worker sends its own pushes, so the ranks of a host multiply the bytes on the links.  The
+ * prediction for a single rank assumes that its threads divide the work perfectly. */
+static tally_status predict_one_rank_per_host(const tally_run *run, auto_conditions c,
+                                              const auto_plan *plan, double *gain)
+{
+    const tally_network net = c.job.network;
+    const double each = (double)net.ranks / net.nodes, min_gain = 1.25;
+    auto_plan one = {c.base, net.nodes};
+
+    if (c.base != AUTO_SERVER || net.nodes == 1 || net.ranks == net.nodes ||
+        min_gain * plan->compute * plan->workers > plan->step_seconds * net.ranks)
+        return TALLY_OK;
+    workload_scale(&c.timings.load, auto_relative_time(&c, &one) / each);
+    c.timings.update /= each;
+    c.job.network.ranks = net.nodes;
+    c.comm = NULL;
+    TALLY_TRY(search(run->comm, &c, &one));
+    *gain = plan->cost / one.cost;
+    if (run->options->steps) *gain *= one.global_batch / plan->global_batch;
+    if (!(*gain >= min_gain)) *gain = 0;
+    return TALLY_OK;
+}
+
+/* run: a copy, whose hosts get sorted, unless an elastic job has placed its files by their order. */
+static tally_status choose(tally_run *run, step_source steps, auto_choice *choice)
 {
     TALLY_SCOPED double *times = tally_allocate((size_t)run->workers, sizeof *times);
     tally_comm *comm = run->comm;
@@ -229,6 +259,13 @@ static tally_status choose(const tally_run *run, step_source steps, auto_choice 
             run->workers == 1
                 ? "a single replica has no gradients to exchange"
                 : "the replicas share one host, so no gradient crosses a network");
+    TALLY_TRY(time_steps(run, steps, &c.timings.load));
+    choice->keeps_fastest = c.may_drop_hosts && c.comm && !getenv(TALLY_SUPERVISION);
+    if (choice->keeps_fastest) {
+        TALLY_TRY(auto_sort_hosts(run, step_seconds_of(run, &c.timings.load)));
+        c.comm = run->comm;
+        c.job.network = tally_network_of(run->comm);
+    }
     TALLY_TRY(measure(run, steps, times, &c));
     if (c.job.sizes.weights == 0)
         return keep_defaults(run, choice, "no trial step could be taken");
@@ -246,7 +283,7 @@ static tally_status choose(const tally_run *run, step_source steps, auto_choice 
     choice->seconds = tally_now(comm) - begin;
     auto_explain(&c, &plan, choice);
     if (auto_keeps_server_defaults(&c, choice)) *choice = (auto_choice){0};
-    return TALLY_OK;
+    return predict_one_rank_per_host(run, c, &plan, &choice->gain_of_one_rank);
 }
 
 tally_status auto_recommend(const tally_run *run, tally_comm *comm, double step_seconds,
@@ -309,17 +346,28 @@ void auto_report(const tally_run *run)
     const char *added =
         auto_is_async(run) ? strstr(choice->flags + 2, "--") : choice->flags;
 
+    if (!auto_is_idle(run) && choice->gain_of_one_rank > 0)
+        run_say(
+            run,
+            "one rank per host should be up to %.1f times as fast: use tally launch "
+            "-n auto, or one slot per host and --threads %zu",
+            choice->gain_of_one_rank,
+            (size_t)run->comm->node_size * tally_run_threads(run));
     if (auto_is_idle(run) || !choice->flags[0]) return;
     run_say(run, "%s chose: %s", strategy_of(choice), added ? added : "fewer hosts");
     run_say(run, "because %s", choice->reason);
     report_idle_ranks(run);
 }
 
-/* With another batch size, the user divides the same global batch among other ranks. */
+/* With another batch size, the user divides the same global batch among other ranks.  The hosts
+ * are timed again, since they may be others, or be listed in another order. */
 static tally_status resume_on_same_ranks(tally_run *run, tally_status earlier,
+                                         const trial_ops *ops,
                                          const json_t *description)
 {
     auto_choice *choice = &run_internals_of(run)->choice;
+    tally_run sorted = *run;
+    workload load;
 
     if (!choice->idle_ranks || !auto_allows_fewer_hosts(run)) return earlier;
     TALLY_TRY(tally_agree(run->comm, earlier));
@@ -332,7 +380,14 @@ static tally_status resume_on_same_ranks(tally_run *run, tally_status earlier,
     if (choice->idle_ranks) choice->ranks = (int)fmin(choice->ranks, run->comm->size);
     if (!choice->idle_ranks || run->comm->size <= choice->ranks) return TALLY_OK;
     choice->idle_ranks = run->comm->size - choice->ranks;
-    TALLY_TRY(auto_open_hosts(run));
+    sorted.workers = run->comm->size;
+    if (choice->keeps_fastest) {
+        TALLY_TRY(tally_comm_explore(run->comm));
+        TALLY_TRY(tally_network_measure(run->comm));
+        TALLY_TRY(time_steps(&sorted, (step_source){.ops = ops}, &load));
+        TALLY_TRY(auto_sort_hosts(&sorted, step_seconds_of(run, &load)));
+    }
+    TALLY_TRY(auto_open_hosts(run, sorted.comm));
     if (auto_is_idle(run)) return TALLY_OK;
     report_idle_ranks(run);
     return adopt_flags(run, NULL);
@@ -350,6 +405,7 @@ static tally_status count_useful_ranks(const tally_run *run, const trial_ops *op
     TALLY_TRY(tally_network_measure(run->comm));
     auto_conditions c = auto_conditions_of(run, run);
 
+    TALLY_TRY(time_steps(&replicas, (step_source){.ops = ops}, &c.timings.load));
     TALLY_TRY(measure(&replicas, (step_source){.ops = ops}, times, &c));
     *ranks = restart_count_ranks(run, description, c.job.sizes.weights ? &c : NULL);
     return tally_broadcast(run->comm, 0, ranks, sizeof *ranks);
@@ -365,7 +421,8 @@ static tally_status resume_on_new_hosts(tally_run *run, tally_status earlier,
     if (restart_may_drop_hosts(run, description))
         TALLY_TRY(count_useful_ranks(run, ops, description, &choice->ranks));
     choice->idle_ranks = run->comm->size - choice->ranks;
-    if (choice->idle_ranks) TALLY_TRY(auto_open_hosts(run));
+    choice->keeps_fastest = false;
+    TALLY_TRY(auto_open_hosts(run, run->comm));
     if (auto_is_idle(run)) return TALLY_OK;
     choice->hosts = run->comm->nodes;
     report_idle_ranks(run);
@@ -392,7 +449,8 @@ static tally_status resume(tally_run *run, tally_status earlier, const trial_ops
         TALLY_TRY(
             resume_on_new_hosts(run, earlier ? earlier : found, ops, description));
     else
-        TALLY_TRY(resume_on_same_ranks(run, earlier ? earlier : found, description));
+        TALLY_TRY(
+            resume_on_same_ranks(run, earlier ? earlier : found, ops, description));
     if (!description || auto_is_idle(run) || !auto_is_requested(run)) return TALLY_OK;
     /* Other ranks may divide the global batch differently. */
     if (strstr(choice->flags, "--batch-size") || strstr(choice->flags, "--accumulate"))
@@ -426,7 +484,7 @@ static tally_status choose_and_adopt(tally_run *run, const trial_ops *ops,
 
     replicas.workers = run->comm->size / (int)run->options->pipeline; /* and servers */
     TALLY_TRY(choose(&replicas, (step_source){.ops = ops}, choice));
-    if (choice->idle_ranks) TALLY_TRY(auto_open_hosts(run));
+    TALLY_TRY(auto_open_hosts(run, replicas.comm));
     auto_report(run);
     return auto_is_idle(run) || !choice->flags[0] ? TALLY_OK
                                                   : adopt_flags(run, choice->flags);

@@ -20,10 +20,11 @@ static json_t *seconds_json(double seconds)
 json_t *auto_choice_json(const auto_choice *choice)
 {
     if (!choice->flags[0]) return json_null();
-    return json_pack("{s:s, s:s, s:f, s:i, s:i, s:i, s:o?, s:o?}", "flags",
+    return json_pack("{s:s, s:s, s:f, s:i, s:i, s:i, s:b, s:o?, s:o?}", "flags",
                      choice->flags, "reason", choice->reason, "seconds",
                      choice->seconds, "ranks", choice->ranks, "hosts", choice->hosts,
-                     "idle_ranks", choice->idle_ranks, "expected_seconds",
+                     "idle_ranks", choice->idle_ranks, "keeps_fastest",
+                     choice->keeps_fastest, "expected_seconds",
                      seconds_json(choice->expected_seconds), "one_host_seconds",
                      seconds_json(choice->one_host_seconds));
 }
@@ -41,6 +42,7 @@ void auto_choice_read(auto_choice *choice, const json_t *json)
     choice->ranks = read_count(json, "ranks");
     choice->hosts = read_count(json, "hosts");
     choice->idle_ranks = choice->ranks ? read_count(json, "idle_ranks") : 0;
+    choice->keeps_fastest = json_is_true(json_object_get(json, "keeps_fastest"));
     choice->expected_seconds =
         json_number_value(json_object_get(json, "expected_seconds"));
     choice->one_host_seconds =

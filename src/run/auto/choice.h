@@ -15,7 +15,10 @@ typedef struct auto_choice {
     double seconds;   /* that measuring took; 0: nothing was measured */
     int ranks, hosts; /* that train; 0: all */
     int idle_ranks;
+    bool keeps_fastest; /* the idle hosts are the slowest, instead of the last */
     double expected_seconds, one_host_seconds; /* of the run; 0: not predicted */
+    double
+        gain_of_one_rank; /* per host, if that is worth suggesting; it is not stored */
 } auto_choice;
 
 /* An object of these fields, or null if nothing was chosen; owned by the caller. */

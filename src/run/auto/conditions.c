@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "comm/subset.h"
+#include "parallel/attack/attack.h"
 #include "parallel/partition/shards.h"
 #include "run/auto/hosts.h"
 #include "run/auto/options.h"
@@ -24,6 +25,7 @@
 bool auto_suits_fewer_hosts(const tally_run *request)
 {
     const tally_config *o = request->options;
+    const void *attack = tally_spec_member(&tally_attack_family, o->attack);
 
     if (o->steps && o->accumulate && !o->global_batch &&
         tally_config_says(request, "accumulate"))
@@ -31,7 +33,7 @@ bool auto_suits_fewer_hosts(const tally_run *request)
     return o->pipeline == 1 && !o->groups && !o->ranks && !o->guard && !o->balance &&
            strcmp(o->batch_shares, "none") == 0 &&
            !tally_spec_provides(&tally_shards_family, o->shards, "owned_samples") &&
-           tally_config_is_default("attack", o->attack);
+           (!attack || tally_attack_only_delays(attack));
 }
 
 /* The replicas of a pipeline stage are consecutive ranks. */

@@ -1,13 +1,21 @@
-/* hosts.c — a run that --strategy auto has placed on the first hosts of its job. */
+/* hosts.c — places a run on the ranks of its job: on fewer hosts, or with its servers spread. */
 
 #include "run/auto/hosts.h"
 
+#include "base/declaration.h"
+#include "comm/collective/blocking.h"
 #include "comm/collective/reduce.h"
+#include "comm/measurement.h"
 #include "comm/monitor/watch.h"
+#include "comm/nodes.h"
 #include "comm/progress.h"
 #include "comm/subset.h"
 #include "run/config/precedence.h"
+#include "run/elastic/supervision.h"
 #include "run/internals.h"
+#include "train/server/server.h"
+
+#include <stdlib.h>
 
 void auto_allow_fewer_hosts(tally_run *run)
 {
@@ -28,7 +36,8 @@ bool auto_is_idle(const tally_run *run)
 {
     const tally_comm *job = job_of(run);
 
-    return job && !subset_contains(job, run_internals_of(run)->choice.ranks, job->rank);
+    return job && run_internals_of(run)->is_idle &&
+           run_internals_of(run)->is_idle[job->rank];
 }
 
 /* Idle ranks report nothing at the end, so rank 0 takes over their setup traffic. */
@@ -51,29 +60,63 @@ static void move_run(tally_run *run, tally_comm *to)
     run->comm = to;
 }
 
-/* No time limit applies to the job's communicator, on which idle ranks wait for the whole run. */
-tally_status auto_open_hosts(tally_run *run)
+/* Moves the run to a part of its communicator, in which the ranks are ordered by key.  No time limit
+ * applies to the job's communicator, on which idle ranks wait for the whole run. */
+static tally_status split_run(tally_run *run, bool is_idle, int key)
 {
     run_internals *in = run_internals_of(run);
-    tally_comm *job = run->comm, *part;
+    tally_comm *from = run->comm, *part;
 
     if (run->watched)
-        tally_watch_close(job); /* the run opens another on its own ranks */
+        tally_watch_close(from); /* the run opens another on its own ranks */
     run->watched = false;
-    TALLY_TRY(tally_comm_explore(job));
-    const bool is_idle = !subset_contains(job, in->choice.ranks, job->rank);
-
-    TALLY_TRY(count_idle_ranks(run, is_idle));
-    TALLY_TRY(tally_comm_split(job, is_idle, job->rank, &part));
-    in->job_comm = job;
+    TALLY_TRY(tally_comm_split(from, is_idle, key, &part));
     move_run(run, part);
     tally_stall_close(&in->stall);
-    tally_stall_open(&in->stall, part, &run->observer, &run->step, job->patience);
+    tally_stall_open(&in->stall, part, &run->observer, &run->step, from->patience);
     part->limit = part->watch ? 0 : run->options->timeout;
-    job->limit = job->patience = 0;
+    from->limit = from->patience = 0;
+    if (!in->job_comm) in->job_comm = from;
+    if (from != in->job_comm) tally_comm_close(from);
     in->facts.ranks = in->facts.workers = part->size;
     in->facts.hosts = part->nodes;
     return TALLY_OK;
+}
+
+tally_status auto_open_hosts(tally_run *run, tally_comm *sorted)
+{
+    run_internals *in = run_internals_of(run);
+
+    TALLY_TRY(tally_comm_explore(sorted));
+    const bool is_idle = !subset_contains(sorted, in->choice.ranks, sorted->rank);
+
+    if (sorted != run->comm) tally_comm_close(sorted);
+    if (!in->choice.idle_ranks) return TALLY_OK;
+    TALLY_TRY(tally_gather_new(run->comm, &is_idle, sizeof is_idle, &in->is_idle));
+    TALLY_TRY(count_idle_ranks(run, is_idle));
+    return split_run(run, is_idle, run->comm->rank);
+}
+
+/* The workers keep their order, since neighbors share blocks of data. */
+tally_status auto_spread_servers(tally_run *run, tally_status earlier)
+{
+    tally_comm *c = run->comm;
+
+    if (!run->trainer || run->objective || run->like ||
+        (earlier && tally_error_agreed()) ||
+        !tally_provides(&run->trainer->about, run->trainer_options, "spread_servers") ||
+        run->holders == 1 || run->holders == c->size || getenv(TALLY_SUPERVISION) ||
+        tally_provides(&c->ops->about, NULL, "virtual_ranks"))
+        return earlier;
+    TALLY_TRY(tally_agree(c, earlier));
+    TALLY_TRY(tally_comm_explore(c));
+    TALLY_TRY(tally_network_measure(c));
+    const tally_network net = tally_network_of(c);
+    const int hosts = server_count_hosts(&net), host = c->topology->node[c->rank];
+    const int turn =
+        host < hosts ? c->topology->place[c->rank] * hosts + host : c->size;
+
+    return hosts > 1 ? split_run(run, false, (int)fmin(turn, run->holders)) : TALLY_OK;
 }
 
 /* Closing a communicator is collective, and would wait for a rank that has died. */
@@ -82,6 +125,7 @@ void auto_close_hosts(tally_run *run)
     static tally_comm *volatile abandoned;
 
     if (!job_of(run)) return;
+    job_of(run)->ragged |= run->comm->ragged;
     if (run_internals_of(run)->facts.survives && !run->comm->ops->spend)
         abandoned = run->comm;
     tally_comm *part = run->comm;
@@ -96,12 +140,13 @@ tally_status auto_rejoin(const tally_run *run, tally_status status)
 
     if (!job) return status;
     job->ragged |= run->comm->ragged;
+    if (!run_internals_of(run)->is_idle) return status;
     /* Under --survive any rank may be dead, and one that exits does not end the job. */
     if (run_internals_of(run)->facts.survives && !run_internals_of(run)->is_dry)
         return status;
     if (status && status != TALLY_STOPPED && !tally_error_agreed() &&
         (run->comm->size > 1 || auto_is_idle(run)))
         return status;
-    return subset_share_status(job, run_internals_of(run)->choice.ranks, status,
+    return subset_share_status(job, 0, run_internals_of(run)->is_idle, status,
                                (subset_idle_work){0});
 }

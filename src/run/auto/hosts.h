@@ -1,4 +1,4 @@
-/* hosts.h — a run that --strategy auto has placed on the first hosts of its job.
+/* hosts.h — places a run on the ranks of its job: on fewer hosts, or with its servers spread.
  *
  *     auto_allow_fewer_hosts    tally_run_open    unless auto_is_idle: train    auto_rejoin
  *
@@ -21,8 +21,13 @@ bool auto_is_idle(const tally_run *run);
  * idle ranks return at once. */
 tally_status auto_rejoin(const tally_run *run, tally_status status);
 
-/* For run.c: gives the run the communicator of its choice, and takes it back.  Collective. */
-tally_status auto_open_hosts(tally_run *run);
+/* For run.c: gives the run the communicator of its choice, and takes it back.  The first hosts of
+ * `sorted` train; it is closed unless it is the run's own.  Collective. */
+tally_status auto_open_hosts(tally_run *run, tally_comm *sorted);
 void auto_close_hosts(tally_run *run);
+
+/* Once the trainer has its roles: renumbers the ranks under --trainer.spread, so that the first ones,
+ * which serve, are on different hosts.  earlier: how the setup has ended so far.  Collective. */
+tally_status auto_spread_servers(tally_run *run, tally_status earlier);
 
 #endif

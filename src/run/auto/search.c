@@ -1,6 +1,6 @@
 /* search.c — the plan with the shortest time to one host's quality.
  *
- *     for hosts = all, the powers of 2 below, 1
+ *     for hosts = all, the powers of 2 below, 1; the fastest ones (speeds.h)
  *         for each method that suits the request
  *             for the default batch size, and its multiples and fractions while they gain
  *                 ask run/plan for the steps, and predict the time (with the best rounds and servers)
@@ -196,7 +196,7 @@ static auto_plan with_best_servers(const auto_conditions *c, tally_config o,
 
     const int ranks = auto_network_on(c, plan.hosts).ranks;
     const double max = (double)c->job.sizes.weights / MIN_SLICE;
-    char trainer[32] = "server:servers=all";
+    char trainer[48] = "server:servers=all";
     auto_plan best = plan;
 
     o.trainer = trainer;
@@ -205,7 +205,7 @@ static auto_plan with_best_servers(const auto_conditions *c, tally_config o,
         auto_keep_better(&best, with_best_rounds(c, o, plan));
     for (plan.servers = 2; c->may_dedicate && plan.servers <= ranks / 2;
          plan.servers += (plan.servers + 3) / 4) {
-        snprintf(trainer, sizeof trainer, "server:servers=%d", plan.servers);
+        snprintf(trainer, sizeof trainer, "server:servers=%d,spread=1", plan.servers);
         auto_keep_better(&best, with_best_rounds(c, o, plan));
     }
     return best;

@@ -3,7 +3,8 @@
  *     synchronous     max over r of t_r b_r / b      t_r: seconds for b samples; b_r: its share
  *     asynchronous    n / sum over r of 1 / t_r
  *
- * If the time of a step varies, a synchronous step takes the expected maximum over the replicas.
+ * If the time of a step varies, a synchronous step takes the expected maximum over the replicas,
+ * here over equal ones, since a plan may balance the slowest or leave it idle.
  * The variation is that of a few timed gradients, so rare delays can go unnoticed.
  * Balancing and the server make the result depend on timings, so they are offered only for a
  * difference that is too large to be noise. */
@@ -11,32 +12,15 @@
 #include "run/auto/speeds.h"
 
 #include "base/allocation.h"
-#include "comm/transport/sim/sim.h"
+#include "comm/collective/blocking.h"
+#include "comm/nodes.h"
+#include "comm/transport/sim/faults.h"
 #include "run/balance/balance.h"
 
 #include <math.h>
 
 static const double min_speedup = 1.25;
 static const double min_saving = 2e-3; /* seconds in a step of real ranks */
-
-double step_times_mean(step_times t)
-{
-    return t.usual + t.late_share * (t.late - t.usual);
-}
-
-static double expected_maximum(const step_times *times, size_t n)
-{
-    double usual = 0, late = 0, shares = 0, none_late = 1;
-
-    for (const step_times *t = times; t < times + n; t++) {
-        usual = fmax(usual, t->usual);
-        late += t->late_share * t->late;
-        shares += t->late_share;
-        none_late *= 1 - t->late_share;
-    }
-    return shares > 0 ? usual + (1 - none_late) * fmax(late / shares - usual, 0)
-                      : usual;
-}
 
 static bool exceeds_noise(const tally_run *run, double longer, double shorter)
 {
@@ -63,8 +47,8 @@ static double seconds_with_shares(const tally_run *run, const double *ratios,
     return seconds;
 }
 
-tally_status auto_compare_speeds(const tally_run *run, const step_times *times,
-                                 auto_speeds *result)
+tally_status auto_compare_speeds(const tally_run *run, const double *times,
+                                 late_steps late, auto_speeds *result)
 {
     const tally_config *o = run->options;
     const size_t n = (size_t)run->workers;
@@ -77,12 +61,15 @@ tally_status auto_compare_speeds(const tally_run *run, const step_times *times,
     TALLY_TRY(tally_arena_check(&arena, "%zu speeds", n));
     *result = (auto_speeds){0};
     for (size_t r = 0; r < n; r++) {
-        if (!(times[r].usual > 0)) return TALLY_OK;
-        speeds[r] = 1 / step_times_mean(times[r]);
+        if (!(times[r] > 0)) return TALLY_OK;
+        speeds[r] = 1 / (times[r] * (1 + late.excess));
         sum += speeds[r];
         slowest = fmax(slowest, 1 / speeds[r]);
     }
-    const double mean = (double)n / sum, maximum = expected_maximum(times, n);
+    const double mean = (double)n / sum, any_late = 1 - pow(1 - late.share, (double)n);
+    const double maximum = mean *
+                           (1 + any_late * late.excess / fmax(late.share, 1e-9)) /
+                           (1 + late.excess);
 
     if (tally_shares_parse(o->batch_shares, NULL) == n) {
         tally_shares_parse(o->batch_shares, ratios);
@@ -90,9 +77,37 @@ tally_status auto_compare_speeds(const tally_run *run, const step_times *times,
     } else if (o->balance) {
         result->given = seconds_with_shares(run, speeds, speeds, counts) / slowest;
     }
-    if (exceeds_noise(run, maximum, slowest)) result->waiting = maximum / slowest - 1;
+    if (exceeds_noise(run, maximum, mean)) result->waiting = maximum / mean - 1;
     result->differ = exceeds_noise(run, fmax(maximum, slowest), mean);
     if (exceeds_noise(run, slowest, mean) && run_can_balance(run))
         result->balanced = seconds_with_shares(run, speeds, speeds, counts) / slowest;
     return TALLY_OK;
+}
+
+/* The key has the speed in its lowest 12 bits.  The search needs the rank of a simulated fault as it is. */
+tally_status auto_sort_hosts(tally_run *run, double seconds)
+{
+    tally_comm *c = run->comm;
+    const int *node = c->topology->node, host = c->nodes > 1 ? node[c->rank] : c->rank;
+    const tally_slow_hosts slow = tally_network_of(c).slow;
+    TALLY_SCOPED double *all = NULL;
+    double fastest = seconds, slowest = seconds;
+
+    TALLY_TRY(tally_gather_new(c, &seconds, sizeof seconds, &all));
+    for (int r = 0; r < c->size; r++) {
+        fastest = fmin(fastest, all[r]);
+        slowest = fmax(slowest, all[r]);
+        if (c->nodes > 1 && node[r] == host) seconds = fmax(seconds, all[r]);
+    }
+    if (!(fastest > 0) || sim_fault_rank(c) ||
+        !(slow.count || exceeds_noise(run, slowest, fastest)))
+        return TALLY_OK;
+    int key = c->topology->sites ? c->topology->sites->node[c->rank] << 12 : 0;
+
+    if (exceeds_noise(run, seconds, fastest))
+        key += (int)(16 * log2(seconds / fastest));
+    if (slow.count == 1 ? host == slow.first : slow.count && host >= slow.first)
+        key += 1 << 30;
+    TALLY_TRY(tally_comm_split(c, 0, host ? 1 + key : 0, &run->comm));
+    return tally_comm_explore(run->comm);
 }

@@ -14,15 +14,17 @@ typedef struct auto_speeds {
     bool differ;     /* by more than noise, between replicas or between steps */
 } auto_speeds;
 
-/* The seconds of a replica's step, with equal batches.  A share of its steps is late. */
-typedef struct step_times {
-    double usual, late, late_share;
-} step_times;
+/* The share of steps that took much longer than usual, and what they add to the mean, in usual steps. */
+typedef struct late_steps {
+    double share, excess;
+} late_steps;
 
-double step_times_mean(step_times t);
+/* times: the usual seconds of each replica's step, with equal batches.  Local. */
+tally_status auto_compare_speeds(const tally_run *run, const double *times,
+                                 late_steps late, auto_speeds *result);
 
-/* times: of each replica.  Local. */
-tally_status auto_compare_speeds(const tally_run *run, const step_times *times,
-                                 auto_speeds *result);
+/* If the hosts differ, run->comm <- a new communicator that has those to keep first: rank 0's, then site
+ * by site the fastest, and last those with slow links.  seconds: of this rank's step.  Collective. */
+tally_status auto_sort_hosts(tally_run *run, double seconds);
 
 #endif

@@ -33,7 +33,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MAX_ROWS = 256, MIN_REPEATS = 2, MAX_REPEATS = 6 };
+enum { MAX_ROWS = 256, MIN_REPEATS = 2, MAX_REPEATS = WORKLOAD_MAX_TIMED + 1 };
 
 static const double flops_per_byte = 5, overhead_flops = 5e5;
 
@@ -204,6 +204,20 @@ static tally_status take_gradient(const tally_run *run, tally_samples s,
                                       &score);
 }
 
+double workload_take_times(workload *w, double *seconds, size_t count)
+{
+    qsort(seconds, count, sizeof *seconds, tally_compare_doubles);
+    const double median = seconds[(count - 1) / 2];
+
+    w->timed = count;
+    w->late = (late_steps){0};
+    for (size_t i = count - 1; seconds[i] > 1.5 * median; i--) {
+        w->late.share += 1 / (double)count;
+        w->late.excess += (seconds[i] / median - 1) / (double)count;
+    }
+    return median;
+}
+
 /* The first gradient prepares the kernels.  *seconds <- the median of the others, if there is time for any. */
 static tally_status time_gradients(const tally_run *run, tally_samples s,
                                    size_t repeats, double *seconds, workload *w)
@@ -227,13 +241,7 @@ static tally_status time_gradients(const tally_run *run, tally_samples s,
         if (total > (i ? 1 : 3) * ample_seconds) repeats = i + 1;
     }
     tally_buffers_restore(f, buffers);
-    qsort(times + 1, repeats - 1, sizeof *times, tally_compare_doubles);
-    *seconds = times[repeats / 2];
-    for (size_t i = repeats - 1; i > 0 && times[i] > 1.5 * *seconds; i--) {
-        w->late_share += 1 / (double)(repeats - 1);
-        w->late_factor +=
-            (times[i] / *seconds - w->late_factor) / (double)(repeats - i);
-    }
+    *seconds = repeats > 1 ? workload_take_times(w, times + 1, repeats - 1) : times[0];
     return status;
 }
 
@@ -298,6 +306,8 @@ tally_status workload_measure(const tally_run *run, double samples, workload *w)
     double per_flop = 0;
 
     *w = count_work(run);
+    w->timed = (size_t)recipe_clamp(samples / (double)run->options->batch - 1,
+                                    MIN_REPEATS, WORKLOAD_MAX_TIMED);
     if (sim_counts_flops(run->comm))
         per_flop = 1 / (trainer_key(run, "flops") * sim_speed_of(run->comm));
     else if (run_internals_of(run)->is_described)

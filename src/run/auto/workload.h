@@ -3,8 +3,11 @@
 #ifndef TALLY_RUN_AUTO_WORKLOAD_H
 #define TALLY_RUN_AUTO_WORKLOAD_H
 
+#include "run/auto/speeds.h"
 #include "run/rates.h"
 #include "train/cost.h"
+
+enum { WORKLOAD_MAX_TIMED = 5 };
 
 /* It has no pointers, so ranks can gather it. */
 typedef struct workload {
@@ -21,7 +24,8 @@ typedef struct workload {
     double rows, test_rows,
         epoch_rows;    /* trained; evaluated at the end, and in each epoch */
     bool updates_rows; /* the update of the table is then part of per_sample */
-    double late_share, late_factor; /* of the timed gradients that took much longer */
+    size_t timed;      /* gradients, also where only a real rank would time them */
+    late_steps late;   /* among those */
 } workload;
 
 /* The seconds of a step, without Muon's orthogonalization. */
@@ -29,6 +33,9 @@ double workload_step(const workload *w, double batch, double micro_batches);
 
 /* Scales the times for a rank that needs `factor` times as long. */
 void workload_scale(workload *w, double factor);
+
+/* Sorts the seconds of timed gradients, notes the late ones, and returns their median. */
+double workload_take_times(workload *w, double *seconds, size_t count);
 
 /* The workload of an open run whose steps take so long, at its own batch size. */
 workload workload_of_steps(const tally_run *run, double gradient, double update);

@@ -311,7 +311,7 @@ static tally_status meet_idle_ranks(elastic_run *e, tally_run *run)
 {
     if (run->comm == e->disks.comm) return TALLY_OK;
     const tally_status status =
-        subset_share_status(e->disks.comm, auto_choice_of(run)->ranks, TALLY_OK,
+        subset_share_status(e->disks.comm, auto_choice_of(run)->ranks, NULL, TALLY_OK,
                             (subset_idle_work){while_idle, run});
 
     e->has_final_status = status != TALLY_OK;

@@ -11,6 +11,7 @@
 #include "parallel/partition/shards.h"
 #include "run/balance/balance.h"
 #include "run/checkpoint/description.h"
+#include "run/internals.h"
 #include "run/rows/exchange.h"
 #include "run/rows/sharded_table.h"
 #include "run/setup/setup.h"
@@ -23,13 +24,16 @@
 
 /* ---- the trainer ---- */
 
-/* The attack is opened this early because it may change the labels of the data. */
+/* The attack is opened this early because it may change the labels of the data.  It names
+ * ranks of the job, of which the run may have only some. */
 tally_status run_open_trainer(tally_run *run)
 {
     const tally_config *o = run->options;
+    tally_comm *job = run_internals_of(run)->job_comm;
     const tally_about *trainer;
 
-    TALLY_TRY(tally_attack_open(&run->attack, o->attack, run->comm));
+    TALLY_TRY(tally_attack_open(&run->attack, o->attack, job ? job : run->comm));
+    run->attack.comm = run->comm;
     TALLY_TRY(tally_family_open(&tally_trainer_family, o->trainer, &trainer,
                                 &run->trainer_options));
     run->trainer = (const tally_trainer_ops *)(const void *)trainer;

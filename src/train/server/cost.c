@@ -29,6 +29,7 @@
 typedef struct traffic {
     const tally_network *net;
     int servers, workers;
+    int hosts;          /* that take the servers in turn; 1: the first ranks serve */
     double gradients;   /* between two pushes */
     double compute;     /* seconds for them, with encoding */
     double own_compute; /* those seconds on the rank of a single server */
@@ -126,15 +127,21 @@ typedef struct worker_group {
 } worker_group;
 
 /* A slow host delays only its own workers, unless it serves or staleness is bounded.  Returns the
- * seconds for which a push of each remote worker occupies the servers' link. */
+ * seconds for which a push of each remote worker occupies the servers' link.
+ *  Spread servers leave no worker near all of them.  The link of a server's host then also carries
+ * the messages between that host's workers and the other servers. */
 static double place_workers(const traffic *t, worker_group g[PLACES])
 {
     enum { ITERATIONS = 3 };
 
     const tally_slow_hosts *slow = &t->net->slow;
-    const double node = tally_ranks_per_node(t->net), sharers = fmin(t->servers, node);
-    const double near = fmax(node - t->servers, 0),
+    const bool is_spread = t->hosts > 1;
+    const double node = tally_ranks_per_node(t->net),
+                 own = fmin(ceil((double)t->servers / t->hosts), node);
+    const double near = is_spread ? 0 : node - own,
                  remote = t->net->ranks - t->servers - near;
+    const double sharers = /* messages on the busiest link for each remote worker */
+        is_spread ? own + (node - own) * (t->servers - 2 * own) / remote : own;
     const double slowed = slow->first * node >= t->servers && !t->is_bounded
                               ? fmin(slow->count * node, remote)
                               : 0;
@@ -228,6 +235,11 @@ static tally_transfer pushes_of_turn(const traffic *t)
     for (int k = NEAR; k < PLACES; k++)
         turn.bytes += t->servers * g[k].count * g[k].pushes;
     turn.local = t->servers * g[NEAR].count * g[NEAR].pushes;
+    const double
+        beside = /* the workers on a server's host, if the servers are spread */
+        tally_ranks_per_node(t->net) - fmax((double)t->servers / t->hosts, 1);
+
+    if (t->hosts > 1) turn.local = turn.bytes * fmax(beside, 0) / t->workers;
     return turn;
 }
 
@@ -260,6 +272,7 @@ static tally_status read_roles(const tally_server *o, traffic *t)
             o->servers, ranks, ranks);
     t->servers = (int)servers;
     t->workers = ranks - t->servers;
+    t->hosts = servers > 1 && o->spread >= 1 ? server_count_hosts(t->net) : 1;
     return TALLY_OK;
 }
 

@@ -34,6 +34,9 @@ static const tally_option options[] = {
         "number of dedicated server ranks, from rank 0; all: every rank serves and "
         "works"),
     TALLY_OPTION(
+        REAL, tally_server, spread, NULL, "[0, 1]",
+        "1: the hosts take the dedicated servers in turn, and the ranks are renumbered, except virtual or elastic ones, or under a program's own objective; default: 1 in a new run"),
+    TALLY_OPTION(
         CHOICE, tally_server, computes, "auto", "auto|true|false",
         "whether a single server also computes gradients; auto: with the consistency models lookahead and local_sgd"),
     TALLY_OPTION(
@@ -354,6 +357,9 @@ static const char declaration[] =
     "if damp=hinge uses after\n"
     "if servers=1 uses computes\n"
     "if !servers=1 !max_lead=0 rejects .max_lead: it limits a single server that also computes; use --trainer.servers 1\n"
+    "if spread=1 rejects private_files: its ranks must keep their hosts' files; use --trainer.spread 0\n"
+    "if spread=1 provides spread_servers\n"
+    "if !servers=1|all uses spread\n"
     "if compensate=constant|adaptive uses lambda\n"
     "if compensate=adaptive uses keep\n"
     "if !shared_weights rejects shared_proposal: the optimizer needs its state on "

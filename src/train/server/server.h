@@ -13,6 +13,8 @@
 #ifndef TALLY_TRAIN_SERVER_SERVER_H
 #define TALLY_TRAIN_SERVER_SERVER_H
 
+#include "comm/network.h"
+
 #include <math.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -31,6 +33,7 @@ typedef struct server_program {
 
 typedef struct tally_server { /* options of the trainer */
     char *servers;            /* a number of ranks that only serve, or "all" */
+    double spread;            /* run/auto/hosts.c; NaN if it is not given */
     int computes;             /* whether a single server is also a worker */
     double max_lead;          /* store/fair_share.c; NaN if it is not given */
     double flops, nap;
@@ -60,6 +63,14 @@ static inline bool tally_server_overlap_pays(double period, double limit)
 static inline double server_max_lead(const tally_server *o)
 {
     return isnan(o->max_lead) ? SERVER_DEFAULT_LEAD : o->max_lead;
+}
+
+/* The first hosts of a network, which take the dedicated servers in turn; 1: the first ranks serve.  A
+ * server behind a slow link would delay every worker. */
+static inline int server_count_hosts(const tally_network *net)
+{
+    if (net->ranks == net->nodes) return 1;
+    return net->slow.count && net->slow.first > 0 ? net->slow.first : net->nodes;
 }
 
 #endif

@@ -5,6 +5,7 @@
 #include "support/expect.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { LENGTH = 400, RANKS = 7, MOST = 64 };
@@ -276,6 +277,30 @@ Test(attack, a_liars_training_labels_are_flipped)
     expect_ok(tally_launch("sim:ranks=2", twist_labels, NULL));
 }
 
+/* ---- who lies ---- */
+
+static tally_status expect_odd_liars(tally_comm *c, void *context)
+{
+    char spec[512] = "sign_flip:ranks=70-79";
+    tally_attack a;
+
+    (void)context;
+    for (int r = 1; r < 70; r += 2)
+        snprintf(spec + strlen(spec), sizeof spec - strlen(spec), "x%d", r);
+    TALLY_TRY(tally_attack_open(&a, spec, c));
+    const tally_sizes *listed = a.options;
+
+    cr_expect(a.liars == 45 && a.lies == (c->rank % 2 || c->rank >= 70));
+    cr_expect(listed->count == TALLY_SIZES_MOST && listed->at[1] == 3);
+    tally_attack_close(&a);
+    return TALLY_OK;
+}
+
+Test(attack, ranks_may_be_a_long_list_with_ranges)
+{
+    expect_ok(tally_launch("sim:ranks=80", expect_odd_liars, NULL));
+}
+
 /* ---- what is refused ---- */
 
 static void refuse(const char *spec, const char *words)
@@ -295,6 +320,13 @@ Test(attack, options_that_make_no_sense_are_refused)
     refuse("sign_flip", "no Byzantine ranks are given");
     refuse("sign_flip:ranks=7", "rank 7 does not exist in a job of 7 ranks");
     refuse("zero:ranks=0x1x2x3x4x5x6", "all 7 ranks are Byzantine");
+    refuse("zero:ranks=all", "all 7 ranks are Byzantine");
+    refuse("zero:ranks=0-2x3-6", "all 7 ranks are Byzantine");
+    refuse("zero:ranks=5-7", "rank 7 does not exist in a job of 7 ranks");
+    refuse("zero:ranks=3-1", "give ranks such as");
+    refuse("zero:ranks=1-", "give ranks such as");
+    refuse("zero:ranks=1x", "give ranks such as");
+    refuse("zero:ranks=1,2", "a list is joined by x");
     refuse("mimic:ranks=1,of=9",
            "attack mimic: rank 9 does not exist in a job of 7 ranks");
     refuse("sing_flip:ranks=1", "did you mean sign_flip?");

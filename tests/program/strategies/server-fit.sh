@@ -125,7 +125,7 @@ done
 # ---- step times that vary on all hosts ----
 
 jitter=(--data digits --model mlp:hidden=32 --threads 1 --trainer.flops 3e6 --batch-size 8 --epochs 3 --comm sim:ranks=8
-    --attack "straggler:ranks=0x1x2x3x4x5x6x7,factor=5,chance=0.1")
+    --attack "straggler:ranks=all,factor=5,chance=0.1")
 train "${jitter[@]}"
 synchronous=$(seconds)
 for strategy in async auto; do

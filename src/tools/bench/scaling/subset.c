@@ -66,5 +66,5 @@ tally_status bench_subset_run(tally_comm *c, int hosts, cli_failure *failure,
     if (status && !is_agreed) return status;
     TALLY_TRY(restart_watch(c));
     tally_error_restore(&error);
-    return subset_share_status(c, ranks, status, (subset_idle_work){0});
+    return subset_share_status(c, ranks, NULL, status, (subset_idle_work){0});
 }
