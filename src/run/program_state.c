@@ -142,10 +142,24 @@ static void derive_exchange(const tally_run *run, const tally_comm *c,
     tally_error_clear();
 }
 
+static tally_status reopen(tally_run *run, tally_exchange *x, const char *spec)
+{
+    const tally_exchange before = *x;
+
+    TALLY_TRY(tally_config_record(run, "exchange", spec));
+    tally_exchange_close(x);
+    *x = (tally_exchange){.codec = before.codec,
+                          .aggregate = before.aggregate,
+                          .in_place = before.in_place,
+                          .for_first = before.for_first};
+    TALLY_TRY(tally_exchange_open(x, spec, before.comm, before.layout, before.plan,
+                                  before.plan_count, before.seed));
+    return tally_mix_apart(&run->mix) ? exchange_share_residuals(x) : TALLY_OK;
+}
+
 tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
                                        tally_comm *comm, const void *bytes, size_t size)
 {
-    const tally_exchange before = *x;
     char spec[TALLY_SPEC_MOST];
 
     if (!x->ops) return TALLY_OK;
@@ -154,18 +168,37 @@ tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
 
     if (comm) TALLY_TRY(tally_merge_max(comm, &is_same));
     if (is_same) return TALLY_OK;
-    TALLY_TRY(tally_config_record(run, "exchange", spec));
-    tally_exchange_close(x);
-    *x = (tally_exchange){.codec = before.codec,
-                          .aggregate = before.aggregate,
-                          .in_place = before.in_place,
-                          .for_first = before.for_first};
-    tally_status status =
-        tally_exchange_open(x, spec, before.comm, before.layout, before.plan,
-                            before.plan_count, before.seed);
+    const tally_status status = reopen(run, x, spec);
 
-    if (!status && tally_mix_apart(&run->mix)) status = exchange_share_residuals(x);
     return comm ? tally_agree(comm, status) : status;
+}
+
+typedef struct restored_exchange {
+    uint64_t step;
+    char spec[PLAN_EXCHANGE_MAX];
+} restored_exchange;
+
+static void keep_later(void *left, const void *right)
+{
+    if (((const restored_exchange *)right)->step > ((restored_exchange *)left)->step)
+        memcpy(left, right, sizeof(restored_exchange));
+}
+
+tally_status tally_program_state_agree(tally_run *run, tally_exchange *x,
+                                       uint64_t *step)
+{
+    const char *own = run->options->exchange;
+    restored_exchange latest = {*step};
+
+    if (!x->ops->codes &&
+        !tally_spec_provides(&tally_exchange_family, own, "optional_feedback"))
+        return TALLY_OK;
+    snprintf(latest.spec, sizeof latest.spec, "%s", own);
+    TALLY_TRY(tally_merge_record(x->comm, &latest, sizeof latest, keep_later));
+    *step = latest.step;
+    return strncmp(latest.spec, own, sizeof latest.spec - 1) == 0
+               ? TALLY_OK
+               : reopen(run, x, latest.spec);
 }
 
 static void fill_arrays(const tally_arrays *a, const tally_safetensors *file)

@@ -34,6 +34,11 @@ tally_status tally_program_state_adopt(tally_run *run, tally_exchange *x,
                                        tally_comm *comm, const void *bytes,
                                        size_t size);
 
+/* After local restores, which some ranks may lack: all take the step of the latest state, and its
+ * form of the exchange.  Collective. */
+tally_status tally_program_state_agree(tally_run *run, tally_exchange *x,
+                                       uint64_t *step);
+
 /* Changes nothing on failure.  Local if comm is NULL; otherwise collective, and all ranks
  * must restore the same step. */
 tally_status tally_program_state_restore(const tally_program_state *s, tally_comm *comm,

@@ -2,7 +2,7 @@
  *
  * The program reports tensors in any order, and may leave some out.  This file turns that
  * into the contiguous range that the gradient synchronizer expects, and keeps the job's
- * records.  Nothing allocates after open. */
+ * records.  Nothing allocates after the first step has begun. */
 
 #include "run/sync.h"
 
@@ -235,6 +235,9 @@ tally_status tally_sync_begin(tally_sync *s, double rate, tally_real **g)
 {
     TALLY_TRY(sync_guard(s, TALLY_OK));
     tally_watch_step(s->comm, s->step + 1);
+    if (!s->taken && !s->in_step)
+        TALLY_TRY(sync_guard(
+            s, tally_program_state_agree(&s->settings, &s->exchange, &s->step)));
     s->began = tally_now(s->comm);
     if (s->last_ended <= 0) s->last_ended = s->began;
     TALLY_TRY(gradient_sync_begin(&s->gradient, s->step, rate, g));

@@ -5,6 +5,7 @@
 #include "tally/dist_optimizer.h"
 #include "tally/sync.h"
 
+#include "base/allocation.h"
 #include "parallel/codec/codec.h"
 #include "parallel/exchange/cases.h"
 #include "support/expect.h"
@@ -274,6 +275,60 @@ static tally_status compare_replies(tally_comm *c, void *unused)
 Test(levels, a_state_with_uncompressed_replies_continues_with_them)
 {
     expect_ok(tally_launch("sim:ranks=6", compare_replies, NULL));
+}
+
+/* An option of the job that saves, and one of the job that restores. */
+typedef struct partial_restore {
+    const char *codec, *earlier[2], *later[2];
+    int stateless; /* the rank */
+} partial_restore;
+
+static tally_status restore_on_some_ranks(tally_comm *c, void *context)
+{
+    const partial_restore *p = context;
+    TALLY_SCOPED void *state = NULL;
+    size_t size = 0;
+
+    for (uint64_t step = 1; step <= 2; step++) {
+        const char *const *option = state ? p->later : p->earlier;
+        tally_real *g, first[LENGTH];
+        tally_sync *s;
+
+        TALLY_TRY(tally_sync_new(&s));
+        if (p->codec) TALLY_TRY(tally_sync_set(s, "compression", p->codec));
+        if (*option) TALLY_TRY(tally_sync_set(s, option[0], option[1]));
+        TALLY_TRY(tally_sync_add(s, "w", TALLY_WEIGHT, 1, &(size_t){LENGTH}));
+        TALLY_TRY(tally_sync_open(s, c));
+        if (state && c->rank != p->stateless)
+            TALLY_TRY(tally_sync_restore(s, state, size));
+        TALLY_TRY(tally_sync_begin(s, 1, &g));
+        for (size_t i = 0; i < LENGTH; i++)
+            g[i] = (tally_real)sin((double)i + c->rank);
+        TALLY_TRY(tally_sync_finish(s, &g));
+        memcpy(first, g, sizeof first);
+        TALLY_TRY(tally_broadcast(c, 0, first, sizeof first));
+        if (tally_sync_steps(s) != step || memcmp(first, g, sizeof first) != 0)
+            return TALLY_FAIL(MISMATCH, "rank %d differs", c->rank);
+        if (!state) TALLY_TRY(tally_sync_save(s, &state, &size));
+        tally_sync_close(s);
+    }
+    return TALLY_OK;
+}
+
+Test(levels, a_rank_without_a_state_follows_the_others)
+{
+    partial_restore cases[] = {
+        {"bf16",  {"exchange.back", "full"}, {NULL},               0},
+        {"sign",  {"exchange.back", "full"}, {NULL},               5},
+        {"topk",  {"exchange.back", "full"}, {NULL},               2},
+        {"randk", {NULL},                    {NULL},               0},
+        {NULL,    {"exchange", "vote"},      {"strategy", "vote"}, 3},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        expect_ok(tally_launch("sim:ranks=6", restore_on_some_ranks, &cases[i]));
+        expect_ok(tally_launch("sim:ranks=6,node=2", restore_on_some_ranks, &cases[i]));
+    }
 }
 
 static tally_status open_compressor(tally_sync **s, tally_comm *c, const char *codec,
