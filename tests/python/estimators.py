@@ -88,6 +88,15 @@ class Copies(unittest.TestCase):
             for name in "m.safetensors", "m.v2", "m":
                 model.save(name)
 
+    def test_a_pickle_needs_no_particular_numpy(self):
+        fitted = TallyClassifier(**QUICK).fit(FRAME, WORDS)
+        stored = pickle.dumps(fitted)
+        self.assertNotIn(b"multiarray", stored)  # NumPy 2 has moved that module
+        for other in pickle.loads(stored), copy.copy(fitted):
+            np.testing.assert_array_equal(other.classes_, fitted.classes_, strict=True)
+            np.testing.assert_array_equal(other.feature_names_in_, fitted.feature_names_in_, strict=True)
+            np.testing.assert_array_equal(other.model_.history["step"], fitted.model_.history["step"], strict=True)
+
     def test_a_stored_pickle(self):
         model = pickle.loads((GOLDEN.parent / "compat/8/model.pickle").read_bytes())
         labels = model.predict_labels({"a": [-3.0, 3.0], "b": [0.0, 0.0], "town": ["x", "y"]})

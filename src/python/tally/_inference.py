@@ -301,8 +301,12 @@ class Model:
         return f"<tally.Model: {self.parameters} parameters, step {self.step}{scores}>"
 
     def __reduce__(self) -> Any:
+        history = {name: np.asarray(curve).tolist() for name, curve in self.history.items()}  # arrays need the same NumPy
         return _unpickle, (_copies.pack(self),), {"metrics": self.metrics, "classes": self.classes,
-                                                  "_labels": self._labels, "history": self.history}
+                                                  "_labels": self._labels, "history": history}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state, history={name: np.asarray(curve) for name, curve in state.get("history", {}).items()})
 
     @contextmanager
     def _use(self) -> Iterator[ctypes.c_void_p]:

@@ -51,6 +51,16 @@ class _Estimator(BaseEstimator):
         self._options = {**self._options, **params}
         return super().set_params(**named)
 
+    def __getstate__(self) -> dict[str, Any]:
+        """NumPy 1 cannot load the arrays that NumPy 2 has pickled."""
+        state = super().__getstate__()
+        arrays = {name: (a.tolist(), a.dtype.str) for name in ("classes_", "feature_names_in_") if (a := state.get(name)) is not None}
+        return {**state, **dict.fromkeys(arrays), "_arrays": arrays}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        arrays = {name: np.array(*stored) for name, stored in state.pop("_arrays", {}).items()}
+        super().__setstate__({**state, **arrays})
+
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
         tags.input_tags.allow_nan = tags.input_tags.sparse = tags.input_tags.string = True
