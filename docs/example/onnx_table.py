@@ -7,7 +7,7 @@ schema says what each column takes:
     `words`       the index of the word, or -1 for an unknown one. If some words are numbers, the list has all
                   of them a second time as strings, as in [3.0, 7.0, "3", "7"], and either index works
     `buckets`     above 1: a hash of the text
-    `date`        hours since 1970
+    `date`        hours since 1970; the key is `ambiguous_date` if training had dates like 24-03-17 or Mar-24
 
 In a column with an `indicator`, a missing number is NaN or the column's `empty`, and a missing category NaN or -1.
 The export warns of a column in which -1 stands only for unknown categories.
@@ -49,6 +49,7 @@ def hours(date, text):
 def encode(column, cells):
     """Yields the model's input for each cell of one column of the schema."""
     index = {str(word).removesuffix(".0"): i for i, word in enumerate(column.get("words", []))}
+    date = column.get("date") or column.get("ambiguous_date")
     for text in cells.str.removesuffix(".0"):
         if not text:
             yield numpy.nan if "indicator" in column else column.get("empty", -1)
@@ -57,7 +58,7 @@ def encode(column, cells):
         elif "words" in column:
             yield index.get(text, -1)
         else:
-            yield hours(column["date"], text) if "date" in column else float(text)
+            yield hours(date, text) if date else float(text)
 
 
 def main(model, table):

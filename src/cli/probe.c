@@ -5,6 +5,7 @@
  * metrics of that step, where `tally report` finds it. */
 
 #include "base/file.h"
+#include "data/messages/advice.h"
 #include "run/config/config.h"
 #include "run/metrics/probe_output.h"
 #include "run/metrics/probes.h"
@@ -47,7 +48,7 @@ static tally_status resolve(void *context, tally_run *run)
         return TALLY_FAIL(OPTION,
                           "name a probe, as in tally probe %s --probe "
                           "spectrum; tally info probe lists them",
-                          j->folder);
+                          TALLY_QUOTED(j->folder));
     return TALLY_OK;
 }
 

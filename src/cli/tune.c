@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/spec/pairs.h"
 #include "base/text.h"
+#include "data/messages/advice.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
 #include "run/plan/plan.h"
@@ -83,7 +84,7 @@ static tally_status check_folder(const tune_plan *plan)
         OPTION,
         "%s has a search already: continue it with --resume %s, or choose "
         "another folder",
-        plan->out, plan->out);
+        plan->out, TALLY_QUOTED(plan->out));
 }
 
 static tally_status read_ranges(arguments *a)

@@ -26,6 +26,7 @@
 #include "data/io/file_name.h"
 #include "data/io/npz.h"
 #include "data/io/stream.h"
+#include "data/messages/advice.h"
 #include "data/rows/files.h"
 #include "data/tabular/blocks/dense_table.h"
 #include "data/tabular/table.h"
@@ -124,7 +125,7 @@ static tally_status detect_contents(const tally_stream *s, const char **source)
     return TALLY_FAIL(OPTION,
                       "cannot tell what kind of data %s is; for a table add --label or "
                       "--target COLUMN, for a text use --data text:file=%s",
-                      s->name, s->name);
+                      s->name, TALLY_QUOTED(s->name));
 }
 
 static tally_status detect_file(const char *path, tally_data_hint hint,

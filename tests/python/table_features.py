@@ -239,6 +239,11 @@ def check_date_spellings(rng):
             np.testing.assert_allclose(np.float32(found), predicted, atol=1e-4)
     table[["x"]].to_csv("new.csv", index=False)
     run("predict spelled4 new.csv")
+    for i, form in enumerate(["%b-%y", "%y-%m-%d", "%d-%m-%y", "%d %b %Y", "%d/%m/%y"]):  # 0.9's client misreads three
+        fit(day.dt.strftime(form), f"--output client{i}")
+        run(f"export client{i} -o model.onnx")
+        schema = json.loads(onnxruntime.InferenceSession("model.onnx").get_modelmeta().custom_metadata_map["schema"])
+        assert {"date", "ambiguous_date"} & schema["columns"][0].keys() == {"ambiguous_date" if i < 3 else "date"}, form
     assert fit(day.dt.strftime("%b-%y"))[0] == fit(day.dt.strftime("%Y-%m-01"))[0]
     assert fit(day.dt.strftime("%y-%m-15"), "--data.date_order ymd")[0] == fit(day.dt.strftime("%Y-%m-15"))[0]
     for texts, words in [(day.dt.strftime("%y/%m/15"), "read with it last; use --data.date_order"),
@@ -248,6 +253,7 @@ def check_date_spellings(rng):
                          (day.dt.strftime("janv.-%y"), "no known format"),
                          (day.dt.strftime("%Y年%m月%d日"), "no known format"),
                          (day.dt.strftime("янв.%y"), "no known format"),
+                         (day.dt.strftime("%Y%m%dT08Z"), "no known format"), (day.dt.strftime("%Y%m%d"), "read as numbers"),
                          (day.dt.strftime("%m/%y"), "no known format"),
                          (day.dt.strftime("1.%-m.%y"), "ambiguous"),
                          ([f"{40 + i % 19}-0{1 + i % 7}-1{i % 5}" for i in range(2000)], "read as text"),

@@ -6,6 +6,7 @@
 #include "base/scalar.h"
 #include "cli/elastic/policy/identity.h"
 #include "cli/elastic/policy/placement.h"
+#include "data/messages/advice.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/rewind/rewind.h"
 
@@ -117,7 +118,8 @@ static tally_status check_folders_empty(const host_table *t)
         return TALLY_FAIL(BUSY,
                           "%s on host %s already holds the run of another command%s: "
                           "continue it with --resume %s, or choose another --output",
-                          t->job->folder, h->entry.name, difference, t->job->folder);
+                          t->job->folder, h->entry.name, difference,
+                          TALLY_QUOTED(t->job->folder));
     }
     return TALLY_OK;
 }

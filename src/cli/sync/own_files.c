@@ -6,6 +6,7 @@
  * Neither is fetched unless the job changes it.  host.sh does the work. */
 
 #include "cli/sync/job.h"
+#include "data/messages/advice.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -49,10 +50,10 @@ static tally_status report(size_t data_paths, const sync_host *host,
          i++)
         sync_say(
             "WARNING: host %s: the job may overwrite its own %s, and nothing is fetched from there: %s; " REMEDY,
-            host->name, path, fields_at(replies, "reason", i), path);
+            host->name, path, fields_at(replies, "reason", i), TALLY_QUOTED(path));
     for (size_t i = 0; (path = fields_at(replies, "copied", i)); i++)
         sync_say("host %s: the job works on a copy of its own %s; " REMEDY, host->name,
-                 path, path);
+                 path, TALLY_QUOTED(path));
     return TALLY_OK;
 }
 

@@ -66,6 +66,19 @@ static tally_status refuse_key(const char *key, const char *column)
         key, names);
 }
 
+/* As strsep, but only "key=" begins a pair, so a column's name may contain + and commas. */
+static char *take_pair(char **rest)
+{
+    char *pair = *rest, *end = pair;
+
+    while (end && (end = strpbrk(end, "+,")) &&
+           end[1 + strcspn(end + 1, "+,= ")] != '=')
+        end++;
+    if (end) *end++ = '\0';
+    *rest = end;
+    return pair;
+}
+
 tally_status tally_columns_open(tally_columns *c, const char *columns,
                                 const char *ignore)
 {
@@ -78,7 +91,7 @@ tally_status tally_columns_open(tally_columns *c, const char *columns,
         return TALLY_FAIL(MEMORY, "no memory for the names of columns");
     for (char *rest = ignore ? names : NULL, *name; (name = strsep(&rest, "+,"));)
         json_object_set_new(c->ignored, name, json_true());
-    for (char *rest = columns ? pairs : NULL, *key; (key = strsep(&rest, "+,"));) {
+    for (char *rest = columns ? pairs : NULL, *key; (key = take_pair(&rest));) {
         char *column = strchr(key, '=');
 
         if (column) *column++ = '\0';

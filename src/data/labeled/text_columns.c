@@ -120,13 +120,14 @@ static tally_status choose_label(const tally_dialect *t, const tally_labeled_tex
 static tally_status read_texts(const tally_dialect *t, const char *names, size_t at[2],
                                size_t *count)
 {
-    const char *plus = find_name(t, names) == none ? strchr(names, '+') : NULL;
+    const char *end = names + tally_column_names_first(&t->index, names),
+               *plus = *end && find_name(t, names) == none ? end : NULL;
     char first[TALLY_WORD_MOST];
 
     *count = plus ? 2 : 1;
     snprintf(first, sizeof first, "%.*s",
              (int)(plus ? (size_t)(plus - names) : strlen(names)), names);
-    if (plus && strchr(plus + 1, '+'))
+    if (plus && strchr(plus + 1, '+') && find_name(t, plus + 1) == none)
         return TALLY_FAIL(OPTION, "--data.text takes one column or two, not %.200s",
                           names);
     TALLY_TRY(find_column(t, first, &at[0]));

@@ -311,11 +311,11 @@ class Reader:
         if trained is not None:
             counts = collections.Counter(name.rpartition("[")[0] for name in trained if name not in kinds)
             return {name: counts[name] for name in names}
-        listed, widths = "+".join(options).lower().split("+"), {}
-        numbered = list(kinds)[:max([int(word) for word in listed if word.isdecimal()], default=0)]
+        listed, widths = f"+{'+'.join(options)}+".lower(), {}
+        numbered = list(kinds)[:max([int(word) for word in listed.split("+") if word.isdecimal()], default=0)]
         for name in names:
             is_ids = item_type(kinds[name]) == INT64 and not types.is_fixed_size_list(kinds[name])
-            if is_ids or name in numbered or name.lower() in listed:
+            if is_ids or name in numbered or f"+{name.lower()}+" in listed:
                 continue
             seen = set()
             for row, batch in self.file.batches(0, None, {name}, 1):

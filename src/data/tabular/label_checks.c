@@ -169,12 +169,17 @@ bool tally_label_is_missing(const tally_cell *c, const tally_dialect *d, size_t 
     char marker[TALLY_WORD_MOST];
 
     if (!tally_cell_is_missing(c, &d->notation)) return false;
-    if (c->n == 0 || tally_cell_is_listed(c, &d->notation)) return true;
+    const tally_cell t = tally_cell_trimmed(c);
+
+    /* Earlier releases made a category of a marker with blanks. */
+    if (c->n == 0 ||
+        (tally_cell_is_listed(c, &d->notation) && (!trained || t.n == c->n)))
+        return true;
     if (!trained)
         return !d->profile[column].is_partition &&
-               !tally_cell_is_one_of(c, d->profile[column].abbreviations
-                                            ? "None+-+--+.+NA"
-                                            : "None+-+--+.");
+               !tally_cell_is_one_of(&t, d->profile[column].abbreviations
+                                             ? "None+-+--+.+NA"
+                                             : "None+-+--+.");
     const int32_t id =
         tally_cell_text(c, marker) ? tally_labels_find(trained, marker) : -1;
 

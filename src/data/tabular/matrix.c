@@ -16,6 +16,7 @@
 
 #include "base/text.h"
 #include "data/io/decimal.h"
+#include "data/messages/advice.h"
 #include "data/messages/name_list.h"
 
 #include <math.h>
@@ -140,7 +141,7 @@ void tally_matrix_describe_unused(const tally_matrix *a, bool validates, char *n
     if (has_validation)
         tally_text_append(note, capacity, &used,
                           " (--validation-data %s uses its validation arrays)",
-                          z->name);
+                          TALLY_QUOTED(z->name));
 }
 
 /* ---- their shape ---- */

@@ -10,6 +10,7 @@
 #include "base/spec/registered.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
+#include "data/messages/advice.h"
 #include "parallel/plugin/classes.h"
 
 #include <dlfcn.h>
@@ -192,5 +193,5 @@ tally_status plugins_explain(tally_status status, const json_t *record)
     return TALLY_FAIL(
         OPTION,
         "%.*s; it was started with --plugin %s: give that file again, because only the command line loads code",
-        (int)strcspn(cause, ";"), cause, path);
+        (int)strcspn(cause, ";"), cause, TALLY_QUOTED(path));
 }

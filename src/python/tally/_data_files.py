@@ -120,7 +120,7 @@ def _splittable(x: Samples, options: dict[str, Any]) -> list[str]:
     listed = [word.lower() for key in _COLUMN_LISTS for word in _listed(options, key)]
     last = max((int(word) for word in listed if word.isdecimal()), default=0)
     last -= x.label_place is not None and x.label_place < last
-    return [name for name in list(x.data)[last:] if name.lower() not in listed and f"{name}[0]" not in x.data]
+    return [name for name in list(x.data)[last:] if f"+{name.lower()}+" not in f"+{'+'.join(listed)}+" and f"{name}[0]" not in x.data]
 
 
 def _write_csv(path: Path, columns: dict[str, Any], count: int) -> None:

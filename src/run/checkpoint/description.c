@@ -7,6 +7,7 @@
 #include "base/allocation.h"
 #include "base/text.h"
 #include "comm/transport/mpi/launcher.h"
+#include "data/messages/advice.h"
 #include "model/pretrained/classifier/classifier.h"
 #include "model/pretrained/pretrained.h"
 #include "model/weights/safetensors.h"
@@ -224,7 +225,7 @@ tally_status tally_description_read(json_t **description, const char *path)
         return TALLY_FAIL(FILE,
                           "%s holds a published model, not a run; fine-tune it with "
                           "tally train --model %s",
-                          path, path);
+                          path, TALLY_QUOTED(path));
     if (tally_description_is_embedded(path))
         return TALLY_FAIL(FILE,
                           "%s contains only weights, without a description of the "

@@ -17,6 +17,7 @@
 #include "comm/monitor/watch.h"
 #include "comm/recovery/snapshots.h"
 #include "data/blocks/cache.h"
+#include "data/messages/advice.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -135,7 +136,7 @@ static tally_status check_content(const tally_folder *f, bool resume)
         return TALLY_FAIL(BUSY,
                           "%s already holds a run: continue it with --resume %s, or "
                           "choose another --output",
-                          f->path, f->path);
+                          f->path, TALLY_QUOTED(f->path));
     return TALLY_OK;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/file.h"
 #include "base/status.h"
+#include "data/messages/advice.h"
 #include "run/checkpoint/best.h"
 #include "run/checkpoint/manifest.h"
 #include "run/metrics/metrics.h"
@@ -73,8 +74,8 @@ tally_status tally_rescue(tally_run *run, const tally_checkpoint *what)
         status = TALLY_FAIL(
             FILE,
             "%.400s; the state of step %llu is saved: continue with --resume "
-            "%.400s",
+            "%s",
             lost.sentence, (unsigned long long)what->step,
-            tally_folder_path(run->folder));
+            TALLY_QUOTED(tally_folder_path(run->folder)));
     return tally_error_adopt(status, tally_error_sentence());
 }

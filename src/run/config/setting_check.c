@@ -81,15 +81,14 @@ static tally_status check_plain(const char *name, const char *typed, const char 
     return status;
 }
 
-static bool is_data_path(const char *name)
+/* Paths, and the names of columns. */
+static bool may_have_comma(const char *name)
 {
-    static const char *const paths[] = {
-        "data.train",  "data.test",       "data.file",        "data.dir",
-        "data.labels", "data.validation", "data.test_labels", "data.validation_labels"};
-
-    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
-        if (strcmp(name, paths[i]) == 0) return true;
-    return false;
+    return strncmp(name, "data.", 5) == 0 &&
+           tally_config_field_is_of(
+               name + 5,
+               "train test file dir labels validation test_labels validation_labels "
+               "label target ignore words numbers text columns endpoints weight split");
 }
 
 /* "rule.beta2": the part before the dot must be a family. */
@@ -100,7 +99,7 @@ static tally_status check_key(const char *name, const char *value)
 
     snprintf(prefix, sizeof prefix, "%.*s", (int)strcspn(name, "."), name);
     if (tally_settings_family(prefix)) {
-        if (strchr(value, ',') && !is_data_path(name) &&
+        if (strchr(value, ',') && !may_have_comma(name) &&
             !(strcmp(prefix, "game") == 0 && *value == '('))
             return TALLY_FAIL(OPTION, "%s=%s: a value cannot contain a comma", name,
                               value);

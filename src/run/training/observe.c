@@ -15,6 +15,7 @@
 #include "comm/network.h"
 #include "comm/recovery/snapshots.h"
 #include "data/holdout.h"
+#include "data/messages/advice.h"
 #include "run/accounting.h"
 #include "run/balance/balance.h"
 #include "run/balance/global_batch.h"
@@ -283,7 +284,7 @@ tally_status tally_observe_stopped(const tally_run *run)
         interrupted ? interrupted : run->step, run->steps,
         run->folder ? "continue with --resume "
                     : "nothing was saved because --output is not set",
-        run->folder ? tally_folder_path(run->folder) : "");
+        run->folder ? TALLY_QUOTED(tally_folder_path(run->folder)) : "");
 
     return tally_error_adopt(status, tally_error_sentence());
 }

@@ -232,6 +232,10 @@ char *onnx_print_schema(const tally_schema *schema, const json_t *json)
         json_t *column = json_array_get(json_object_get(copy, "columns"), k);
 
         if (c->kind == TALLY_CATEGORY) json_object_del(column, "empty"); /* it is NaN */
+        /* A client that parses each "date" without its order would misread these. */
+        if (c->date.is_ambiguous &&
+            !json_object_set(column, "ambiguous_date", json_object_get(column, "date")))
+            json_object_del(column, "date");
         if (c->kind == TALLY_NUMBER && takes_missing(c))
             json_object_set_new(column, "empty", json_real(MISSING_NUMBER));
         for (size_t i = 0, n = repeated_words(c); i < n; i++) {

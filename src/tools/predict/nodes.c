@@ -7,6 +7,7 @@
 #include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 #include "data/source.h"
 #include "run/checkpoint/rewind/location.h"
@@ -59,7 +60,7 @@ static tally_status open_source(tally_source *s, const predict_request *a)
         return TALLY_FAIL(
             OPTION,
             "tally predict takes one file of nodes; name the edges as in --edges %s",
-            a->files[1]);
+            TALLY_QUOTED(a->files[1]));
     TALLY_TRY(tally_family_open(
         &tally_source_family, a->data ? a->data : a->training_data, &about, &options));
     tally_status status =

@@ -12,6 +12,7 @@
 #include "base/option.h"
 #include "base/text.h"
 #include "data/io/file_name.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 #include "tools/predict/input.h"
 
@@ -109,7 +110,7 @@ static tally_status choose_source(const predict_request *a, const tally_about **
     if (!a->schema) return refuse_run(a);
     if (json_object_get(a->schema, "tokens"))
         return TALLY_FAIL(OPTION, "%s was trained on a text: use tally generate %s",
-                          a->run, a->run);
+                          a->run, TALLY_QUOTED(a->run));
     return json_object_get(a->schema, "picture") ? open_images(a, about, options)
                                                  : open_sparse(a, about, options);
 }

@@ -108,18 +108,3 @@ void report_add_number(tally_strbuf *t, double x)
         report_add(t, "%.4g", x);
     }
 }
-
-void report_add_word(tally_strbuf *t, const char *word)
-{
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789_@%+=:,./-";
-
-    if (*word && strspn(word, plain) == strlen(word)) {
-        report_add(t, "%s", word);
-        return;
-    }
-    report_add(t, "'");
-    for (; *word; word++)
-        report_add(t, *word == '\'' ? "'\\''" : "%c", *word);
-    report_add(t, "'");
-}

@@ -20,7 +20,4 @@ void report_add_exact(tally_strbuf *t, double x);
 /* For people: "72,255,840", "0.1207"; four digits, and all before the point. */
 void report_add_number(tally_strbuf *t, double x);
 
-/* A word of a POSIX shell: quoted where it must be. */
-void report_add_word(tally_strbuf *t, const char *word);
-
 #endif

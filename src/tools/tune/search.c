@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
 #include "run/checkpoint/lock.h"
 #include "run/checkpoint/rewind/location.h"
@@ -87,7 +88,7 @@ static tally_status stopped(const tune_job *j, const tune_group *g)
              tally_text_plural(j->plan.trials));
     if (j->plan.out)
         return TALLY_FAIL(STOPPED, "%s; resume with tally tune --resume %s", what,
-                          j->plan.out);
+                          TALLY_QUOTED(j->plan.out));
     return TALLY_FAIL(STOPPED, "%s; nothing was saved because there is no --output",
                       what);
 }

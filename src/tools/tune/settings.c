@@ -4,6 +4,7 @@
  * learning rate, as on the command line. */
 
 #include "base/option.h"
+#include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
 #include "run/config/config.h"
 #include "run/config/names.h"
@@ -181,7 +182,7 @@ static void add_setting(const setting *x, tally_strbuf *text)
     char label[TALLY_LABEL_MOST];
 
     report_add(text, " --%s ", tally_flag_label(x->name, label));
-    report_add_word(text, x->value);
+    tally_advice_add_word(text, x->value);
 }
 
 void tune_settings_command(const tune_plan *plan, const double *at, uint64_t validate,
@@ -197,7 +198,7 @@ void tune_settings_command(const tune_plan *plan, const double *at, uint64_t val
     report_add(text, "train");
     for (size_t i = 0; plugins_at(i); i++) {
         report_add(text, " --plugin ");
-        report_add_word(text, plugins_at(i)->path);
+        tally_advice_add_word(text, plugins_at(i)->path);
     }
     if (!tally_settings_winner(s, "recipe")) report_add(text, " --recipe fixed");
     for (size_t i = 0; i < s->count; i++)

@@ -144,6 +144,24 @@ Test(dates, unread_spellings_are_recognized)
         cr_expect_eq(traits_of(others[i], false), 0, "%s", others[i]);
 }
 
+Test(dates, other_forms_of_iso_8601_are_recognized)
+{
+    static const char dates[] =
+        "20220415T080000Z|20220415T08|2022-04-15T08|2022-04-15 08+02|2022-W15-5|"
+        "2022W155|2022-W15|2022-W15-5T08:00|2022-105|2022105T0800|2022-04-15Z|"
+        "2022-04-15 UTC|2022-04-15-05:00|2022-04-15T08:00+02:00[Europe/Paris]|";
+    static const char others[] =
+        "2022-04-15-0001|2022-400|20221315T08|2022-W1|2022-04-15 rain|2022-0415|";
+
+    for (const char *at = dates, *end; (end = strchr(at, '|')); at = end + 1)
+        cr_expect(tally_date_traits(&(tally_cell){at, (uint32_t)(end - at)}, false) &
+                      TALLY_DATE_LIKE,
+                  "%s", at);
+    for (const char *at = others, *end; (end = strchr(at, '|')); at = end + 1)
+        cr_expect_not(tally_date_traits(&(tally_cell){at, (uint32_t)(end - at)}, false),
+                      "%s", at);
+}
+
 Test(dates, a_long_cell_in_windows_1251_is_no_date)
 {
     char text[256] = "1 ";

@@ -305,7 +305,7 @@ ParameterizedTestParameters(config, wrong_settings_get_a_sentence)
         {"rule",            "adam:bta2=0.5",
          "optimizer adam has no option bta2; did you mean beta2?"                                     },
         {"strategy",        "vtoe",           "there is no strategy vtoe; did you mean vote?"         },
-        {"data.words",      "a,b",            "data.words=a,b: a value cannot contain a comma"        },
+        {"data.missing",    "a,b",            "data.missing=a,b: a value cannot contain a comma"      },
     };
 
     return cr_make_param_array(wrong, cases, sizeof cases / sizeof *cases);

@@ -167,9 +167,9 @@ static tally_status apply_options(edge_reader *r, const tally_dialect *d)
     if (o->weight && strcmp(o->weight, "none") != 0)
         TALLY_TRY(tally_csv_find_column(d, o->weight, &r->column[WEIGHT]));
     if (!o->endpoints) return TALLY_OK;
-    const char *plus = strchr(o->endpoints, '+');
+    const char *plus = o->endpoints + tally_column_names_first(&d->index, o->endpoints);
 
-    if (!plus)
+    if (!*plus)
         return TALLY_FAIL(
             OPTION, "data graph: endpoints=%s is not two columns, such as from+to",
             o->endpoints);

@@ -19,6 +19,7 @@
 
 #include "base/scalar.h"
 #include "data/graph/node_ids.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 
 #include <math.h>
@@ -187,7 +188,7 @@ tally_status graph_endpoints_check(const graph_endpoints *e, const graph_input *
         return TALLY_FAIL(
             OPTION,
             "%s: more than two columns could be the endpoints of the edges; name them, as in --data.endpoints %s+%s",
-            file, c[best.a].name, c[best.b].name);
+            file, TALLY_QUOTED(c[best.a].name), TALLY_QUOTED(c[best.b].name));
     if (max == UNLIKELY || (max == UNCERTAIN && in->is_new))
         tally_note_warn(
             in->source,

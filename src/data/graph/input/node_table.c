@@ -14,6 +14,7 @@
 #include "data/files/record.h"
 #include "data/graph/input/split_columns.h"
 #include "data/graph/node_ids.h"
+#include "data/messages/advice.h"
 #include "data/note.h"
 #include "data/rows/files.h"
 #include "data/source.h"
@@ -108,7 +109,7 @@ static void find_minus_one(const graph_input *in, json_t *label)
     tally_note_warn(
         in->source,
         "nodes with the label -1 count as unlabeled; --data.words %s makes -1 a class",
-        name);
+        TALLY_QUOTED(name));
 }
 
 /* The cells of a profile last until the first row is read, so this opens the file again. */
@@ -126,8 +127,9 @@ static tally_status warn_of_unused_split(const graph_input *in, const char *path
     if (option.n)
         tally_note_warn(
             in->source,
-            "%.*s is read as a feature of the nodes; if it is their split, add --data.split %.*s",
-            (int)option.n, (char *)option.at, (int)option.n, (char *)option.at);
+            "%.*s is read as a feature of the nodes; if it is their split, add --data.split %s",
+            (int)option.n, (char *)option.at,
+            TALLY_QUOTED(tally_strbuf_text(&option).at));
     return tally_strbuf_status(&option);
 }
 

@@ -9,6 +9,7 @@
 
 #include "data/graph/graph.h"
 #include "data/graph/input/input.h"
+#include "data/messages/advice.h"
 
 #include <dirent.h>
 #include <math.h>
@@ -216,7 +217,7 @@ static tally_status read_only_split(graph_input *in, const char *splits)
     if (count > 1)
         return TALLY_FAIL(OPTION,
                           "%s has %zu splits; choose one, as in --data.split %s",
-                          splits, count, chosen);
+                          splits, count, TALLY_QUOTED(chosen));
     return count ? graph_read_ogb_split(in, chosen) : TALLY_OK;
 }
 

@@ -199,7 +199,7 @@ static tally_status check_training_labels(const labeler *d, const char *doubt)
 static tally_status check_class_folders(const labeler *d)
 {
     const tally_image_list *l = d->l;
-    char path[TALLY_PATH_MOST], word[TALLY_ADVICE_MAX];
+    char path[TALLY_PATH_MOST];
 
     for (const tally_image_file *f = l->file; f < l->file + l->count; f++) {
         if (f->part != TALLY_TRAIN || f->class < 0 || !f->looks_like_image ||
@@ -215,7 +215,7 @@ static tally_status check_class_folders(const labeler *d)
             FORMAT,
             "%s looks like the folder of all images, not like a class; use "
             "--data %s, or add --data.nested true if it is a class",
-            path, tally_advice_word(word, path));
+            path, TALLY_QUOTED(path));
     }
     return TALLY_OK;
 }

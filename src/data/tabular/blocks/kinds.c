@@ -156,14 +156,35 @@ static bool has_unread_dates(const tally_table_merger *m, const tally_merged_col
            10 * readable[TALLY_NO_DATE] > (may_be_codes ? 9 : 5) * values;
 }
 
+static bool is_basic_date(double x)
+{
+    char text[16];
+
+    snprintf(text, sizeof text, "%.8g", x);
+    return x >= 1e7 && x < 1e8 && tally_date_traits(&(tally_cell){text, 8}, false);
+}
+
+/* 20240331 is a date in the basic format of ISO 8601.  Other numbers seldom have one at both ends. */
+static bool has_basic_dates(const tally_table_merger *m, const tally_merged_column *c)
+{
+    return m->total.options->dates && !c->slot.to->declared &&
+           !c->evidence.has_fractions && c->moments.min < c->moments.max &&
+           is_basic_date(c->moments.min) && is_basic_date(c->moments.max);
+}
+
 static void warn_of_dates(const tally_table_merger *m, const tally_merged_column *c,
                           tally_source *s)
 {
     const tally_csv_gaps *g = &m->total.gaps[c->slot.column];
     const char *name = *c->slot.to->name ? c->slot.to->name : "without a name";
 
-    if (g->dates.months ||
-        5 * g->dates.readable[TALLY_DAY_FIRST] <= 4 * (m->total.rows - g->missing))
+    if (has_basic_dates(m, c))
+        tally_note_warn(
+            s,
+            "column %s may have dates like 20240331, which are read as numbers; write them like 2024-03-31, or list the column in --data.numbers",
+            name);
+    else if (g->dates.months ||
+             5 * g->dates.readable[TALLY_DAY_FIRST] <= 4 * (m->total.rows - g->missing))
         tally_note_warn(
             s,
             "the dates of column %s are ambiguous or partly in no known format, so they are read as text; write them like 2024-03-31 or 31 Mar 2024, or list the column in --data.words",
@@ -187,7 +208,7 @@ void tally_table_warn_of_text(const tally_table_merger *m, tally_source *s)
 
     for (const tally_merged_column *c = m->column; c < m->column + m->columns - 1;
          c++) {
-        if (!dates && has_unread_dates(m, c)) dates = c;
+        if (!dates && (has_unread_dates(m, c) || has_basic_dates(m, c))) dates = c;
         if (!numbers && *c->stray_word) numbers = c;
     }
     if (dates) warn_of_dates(m, dates, s);

@@ -109,9 +109,13 @@ static void judge(const tally_table_merger *m, tally_merged_column *merged)
     c->is_optional = missing > values || (c->kind == TALLY_NUMBER &&
                                           merged->evidence.distinct > o->words_most &&
                                           tally_name_is_of_codes(c->name));
-    c->is_optional |= c->date.order == TALLY_SHORT_YEAR_FIRST ||
-                      (c->date.order && v->gaps[merged->slot.column].dates.traits &
-                                            TALLY_DATE_NOT_LEGACY);
+    const tally_date_profile *dates = &v->gaps[merged->slot.column].dates;
+    const bool has_new_dates = c->date.order && dates->traits & TALLY_DATE_NOT_LEGACY;
+
+    c->is_optional |= has_new_dates || c->date.order == TALLY_SHORT_YEAR_FIRST;
+    c->date.is_ambiguous =
+        has_new_dates && (dates->months || c->date.order == TALLY_DAY_FIRST ||
+                          dates->traits & TALLY_DATE_SHORT_YEAR);
     if (has_many || is_withheld)
         c->buckets = merged->is_full || is_withheld
                          ? tally_category_buckets((double)words, o->buckets)

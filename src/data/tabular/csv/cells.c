@@ -75,17 +75,26 @@ static size_t blank_at(const char *p)
     return strncmp(p, "\xc2\xa0", 2) == 0 ? 2 : 0;
 }
 
+/* Only the reader of delimited text trims its cells, and not within quotes. */
+tally_cell tally_cell_trimmed(const tally_cell *c)
+{
+    tally_cell t = *c;
+
+    for (uint32_t n; t.n && (n = (uint32_t)blank_at(t.at)) && n <= t.n; t.n -= n)
+        t.at += n;
+    while (t.n && (blank_at(t.at + t.n - 1) == 1 ||
+                   (t.n > 1 && blank_at(t.at + t.n - 2) == 2)))
+        t.n -= blank_at(t.at + t.n - 1) == 1 ? 1 : 2;
+    return t;
+}
+
 static void trim(char *string)
 {
-    size_t n = strlen(string), first = 0;
+    const tally_cell t =
+        tally_cell_trimmed(&(tally_cell){string, (uint32_t)strlen(string)});
 
-    while (n > 0 &&
-           (blank_at(string + n - 1) == 1 || (n > 1 && blank_at(string + n - 2) == 2)))
-        n -= blank_at(string + n - 1) == 1 ? 1 : 2;
-    while (first < n && blank_at(string + first))
-        first += blank_at(string + first);
-    memmove(string, string + first, n - first);
-    string[n - first] = '\0';
+    memmove(string, t.at, t.n);
+    string[t.n] = '\0';
 }
 
 /* Copies a cell and unescapes doubled quotes; false if it does not fit. */
@@ -174,25 +183,20 @@ bool tally_cell_is_one_of(const tally_cell *c, const char *list)
 
 bool tally_cell_is_listed(const tally_cell *c, const tally_notation *n)
 {
-    return n->missing && !n->exact && tally_cell_is_one_of(c, n->missing);
-}
+    if (!n->missing || n->exact) return false;
+    const tally_cell t = tally_cell_trimmed(c);
 
-/* Only the reader of delimited text trims its cells. */
-static bool is_blank(const tally_cell *c)
-{
-    size_t i = 0;
-
-    while (i < c->n && blank_at(c->at + i))
-        i += blank_at(c->at + i);
-    return i == c->n;
+    return tally_cell_is_one_of(c, n->missing) ||
+           (t.n < c->n && tally_cell_is_one_of(&t, n->missing));
 }
 
 bool tally_cell_is_missing(const tally_cell *c, const tally_notation *n)
 {
     if (c->n == 0 || tally_cell_is_listed(c, n)) return true;
     if (n->exact) return false;
-    if (is_blank(c)) return true;
-    if (n->no_defaults) return false;
-    return c->n <= 8 && !isdigit((unsigned char)c->at[c->n - 1]) &&
-           tally_cell_is_one_of(c, default_missing);
+    const tally_cell t = tally_cell_trimmed(c);
+
+    return t.n == 0 ||
+           (!n->no_defaults && t.n <= 8 && !isdigit((unsigned char)t.at[t.n - 1]) &&
+            tally_cell_is_one_of(&t, default_missing));
 }

@@ -49,6 +49,9 @@ void tally_string_fold(const char *string, char key[TALLY_WORD_MOST]);
 /* to <- as many whole characters of a UTF-8 string as fit in `most` bytes. */
 void tally_string_cut(const char *string, char *to, size_t most);
 
+/* Without the blanks at its ends. */
+tally_cell tally_cell_trimmed(const tally_cell *c);
+
 /* Whether a cell is in a list such as "unknown+-999". */
 bool tally_cell_is_one_of(const tally_cell *c, const char *list);
 

@@ -8,6 +8,9 @@
 #include "data/tabular/csv/cells.h"
 #include "data/unicode/unicode.h"
 
+#include <stdio.h>
+#include <string.h>
+
 /* Each key has the list of its columns. */
 static bool add(json_t **index, const char *key, size_t column)
 {
@@ -41,6 +44,29 @@ size_t tally_column_names_find(const tally_column_names *n, const char *name,
     }
     *column = (size_t)json_integer_value(json_array_get(found, 0));
     return json_array_size(found);
+}
+
+static bool names_column(const tally_column_names *n, const char *at, size_t length)
+{
+    char name[TALLY_WORD_MOST];
+
+    snprintf(name, sizeof name, "%.*s", (int)length, at);
+    return length && length < sizeof name &&
+           (tally_column_names_find(n, name, false, &(size_t){0}) ||
+            strspn(name, "0123456789") == length);
+}
+
+size_t tally_column_names_first(const tally_column_names *n, const char *list)
+{
+    const size_t first = strcspn(list, "+");
+    const char *next = list + first + (list[first] == '+');
+
+    if (names_column(n, list, first) && names_column(n, next, strcspn(next, "+")))
+        return first;
+    for (size_t length = strnlen(list, TALLY_WORD_MOST); length > first; length--)
+        if ((!list[length] || list[length] == '+') && names_column(n, list, length))
+            return length;
+    return first;
 }
 
 void tally_column_names_close(tally_column_names *n)

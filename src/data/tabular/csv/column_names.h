@@ -22,6 +22,9 @@ tally_status tally_column_names_add(tally_column_names *n, const char *name,
 size_t tally_column_names_find(const tally_column_names *n, const char *name,
                                bool exact, size_t *column);
 
+/* The length of the first name in a list such as "id+Age 65++zip".  "a+b" is two columns if both exist. */
+size_t tally_column_names_first(const tally_column_names *n, const char *list);
+
 void tally_column_names_close(tally_column_names *n);
 
 #endif

@@ -43,8 +43,9 @@ static tally_status report_unknown_name(const tally_dialect *f, const char *name
     if (nearest)
         return TALLY_FAIL(OPTION, "%s: there is no column %s; did you mean %s?",
                           f->file, name, nearest);
-    return TALLY_FAIL(OPTION, "%s: there is no column %s; the columns are %s", f->file,
-                      name, list);
+    return TALLY_FAIL(OPTION, "%s: there is no column %s; %sthe columns are %s",
+                      f->file, name,
+                      strchr(name, ',') ? "a list is joined by +, and " : "", list);
 }
 
 /* *found <- the column with that name (in any case, if that is unambiguous), or else
@@ -90,7 +91,7 @@ static tally_status read_list(const tally_dialect *f, const char *list, listing 
     size_t found = 0;
 
     while (list && *list) {
-        size_t length = strcspn(list, "+");
+        size_t length = tally_column_names_first(&f->index, list);
 
         snprintf(item, sizeof item, "%.*s", (int)length, list);
         TALLY_TRY(find_column(f, item, true, &found));

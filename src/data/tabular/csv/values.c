@@ -46,11 +46,11 @@ static const char *excerpt(const tally_cell *c, char text[TALLY_EXCERPT_MOST])
     return text;
 }
 
-/* The name of a column as options take it; a list cannot hold '+' or ','. */
+/* The name of a column as options take it; in a list, '+' may be ambiguous. */
 static const char *key_of(const tally_csv_slot *s, char text[24])
 {
     snprintf(text, 24, "%zu", s->cell + 1);
-    return *s->to->name && !strpbrk(s->to->name, "+,") ? s->to->name : text;
+    return *s->to->name && !strchr(s->to->name, '+') ? s->to->name : text;
 }
 
 /* text <- how to treat a word as missing, unless a list cannot hold it. */

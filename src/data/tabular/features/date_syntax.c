@@ -7,7 +7,8 @@
  *
  *     24/03/31   24-03-31   31.03.24   31-MAR-24   March 31st, 2024   Mar-24   Sun Mar 31 14:05:00 2024
  *
- * Other spellings, such as 1.3.24, 2024-03, 03/24 or months in other languages, are recognized only for a warning.
+ * Other spellings, such as 1.3.24, 2024-03, 03/24, months in other languages or the other forms of ISO 8601, are
+ * recognized only for a warning.
  *
  * strptime is not used, since it depends on the locale and accepts 31 February. */
 
@@ -357,6 +358,29 @@ static bool resembles_date(scanner *s)
             (is_month_and_day(n[0], n[1].value) || is_month_and_day(n[1], n[0].value)));
 }
 
+/* 20240331T1405Z, 2024-03-31T14, 2024-W13-7, 2024-091, 2024-03-31Z, or a zone such as [Europe/Paris]. */
+static bool resembles_iso_date(scanner *s)
+{
+    skip(s, " ");
+    if (!is_long_year(take_field(s))) return false;
+    const bool is_extended = take(s, "-"), has_week = take(s, "W");
+    const field n = take_field(s);
+    const int day = take(s, n.digits == 2 ? "-" : "") ? take_number(s) : 0;
+    const bool is_date =
+        has_week        ? n.digits == 2 || n.digits == 3
+        : n.digits == 3 ? n.value >= 1 && n.value <= 366
+        : is_extended
+            ? is_month_and_day(n, day)
+            : n.digits == 4 && is_month_and_day((field){n.value / 100}, n.value % 100);
+
+    if (s->at < s->end && *s->at == '-' &&
+        !memchr(s->at, ':', (size_t)(s->end - s->at)))
+        return false; /* a serial number, not an offset */
+    if (take(s, "T Z+-")) skip(s, "0123456789:.,+- Z");
+    if (take_word(s, "UTC") || take_word(s, "GMT")) skip(s, "0123456789:+- ");
+    return is_date && (s->at == s->end || (take(s, "[") && s->end[-1] == ']'));
+}
+
 /* 05/22.  Without the zero it may be a size or a score, as 10/12 is, and 05/06 may be a season. */
 static bool is_padded_month(scanner *s)
 {
@@ -537,7 +561,8 @@ uint32_t tally_date_scan(const tally_cell *c, bool is_legacy,
              order++)
             orders |= (uint32_t)assemble(&f, order, &t[order]) << order;
     if (!orders && is_legacy) return 0;
-    if (!orders && resembles_date(&(scanner){c->at, c->at + c->n}))
+    if (!orders && (resembles_date(&(scanner){c->at, c->at + c->n}) ||
+                    resembles_iso_date(&(scanner){c->at, c->at + c->n})))
         return TALLY_DATE_LIKE | TALLY_DATE_MAY_BE_CODE;
     if (!orders)
         return is_padded_month(&(scanner){c->at, c->at + c->n}) ? TALLY_DATE_LIKE : 0;

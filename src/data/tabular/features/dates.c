@@ -255,12 +255,13 @@ json_t *tally_date_to_json(const tally_date_column *d)
 {
     const tally_utc_offsets *o = &d->offsets;
 
-    return json_pack("{s:s, s:i, s:i, s:i, s:b, s:b, s:b, s:s*, s:o*}", "order",
+    return json_pack("{s:s, s:i, s:i, s:i, s:b, s:b, s:b, s:s*, s:o*, s:o*}", "order",
                      order_names[d->order], "first", d->first, "last", d->last,
                      "period", d->period, "season", d->season, "weekday", d->weekday,
                      "hour", d->hour, "zone",
                      d->zone ? tally_time_zone_name(d->zone) : NULL, "offsets",
-                     o->any ? json_pack("[i, i]", o->min, o->max) : NULL);
+                     o->any ? json_pack("[i, i]", o->min, o->max) : NULL, "ambiguous",
+                     d->is_ambiguous ? json_true() : NULL);
 }
 
 bool tally_date_from_json(tally_date_column *d, json_t *json)
@@ -269,6 +270,7 @@ bool tally_date_from_json(tally_date_column *d, json_t *json)
     tally_utc_offsets *o = &d->offsets;
 
     o->any = !json_unpack(json_object_get(json, "offsets"), "[i, i]", &o->min, &o->max);
+    d->is_ambiguous = json_is_true(json_object_get(json, "ambiguous"));
     if (*zone && !(d->zone = tally_time_zone_find(zone))) return false;
     if (json_unpack(json, "{s:s, s:i, s:i, s:i, s:b, s:b, s:b}", "order", &name,
                     "first", &d->first, "last", &d->last, "period", &d->period,

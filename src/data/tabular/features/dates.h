@@ -160,6 +160,7 @@ typedef struct tally_date_column {
     int season, weekday, hour;   /* whether these are features */
     const tally_time_zone *zone; /* of training; NULL: its data names none */
     tally_utc_offsets offsets;   /* of training, if there is no zone */
+    bool is_ambiguous; /* like 24-03-17 or Mar-24, which release 0.9 read as text */
 } tally_date_column;
 
 /* *hours <- t on the clock of training.  Returns false if that is uncertain: only one of the two has a

@@ -13,6 +13,7 @@
 #include "base/strbuf.h"
 #include "comm/transport/mpi/launcher.h"
 #include "data/json.h"
+#include "data/messages/advice.h"
 #include "parallel/plugin/plugins.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -21,7 +22,6 @@
 #include "run/metrics/metrics.h"
 #include "train/observer.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -145,18 +145,6 @@ tally_status healthy_describe(tally_run *run)
 
 /* ---- the command that goes back ---- */
 
-static void add_path(tally_strbuf *command, const char *flag, const char *path)
-{
-    const char *quote = "";
-
-    for (const char *at = path; *at; at++)
-        if (!isalnum((unsigned char)*at) && !strchr("_./+-", *at)) quote = "'";
-    tally_strbuf_add_text(command, flag);
-    tally_strbuf_add_text(command, quote);
-    tally_strbuf_add_replacing(command, tally_passage_of(path), "'", "'\\''");
-    tally_strbuf_add_text(command, quote);
-}
-
 /* With the same learning rate, the run would collapse at the same step again.  A method without one
  * ends at the checkpoint. */
 static void add_options(tally_strbuf *command, const tally_run *run,
@@ -202,14 +190,16 @@ static void advise(tally_run *run)
     if (c->size > 1 && c->nodes == 1 && !run->options->ranks &&
         tally_launcher_present(getenv))
         snprintf(launch, sizeof launch, "launch -n %d ", c->size);
-    add_path(&command, "--resume ", tally_mirror_original(path));
+    tally_advice_add_word(&command, tally_mirror_original(path));
     add_options(&command, run, stored);
-    for (size_t i = 0; (plugin = plugins_at(i)); i++)
-        add_path(&command, " --plugin ", tally_mirror_original(plugin->path));
+    for (size_t i = 0; (plugin = plugins_at(i)); i++) {
+        tally_strbuf_add_text(&command, " --plugin ");
+        tally_advice_add_word(&command, tally_mirror_original(plugin->path));
+    }
     if (!command.failed)
         run_warn(run,
                  "the last checkpoint before the loss rose is that of step %" PRIu64
-                 ", and it is kept; to go back to it%s: tally %strain %s",
+                 ", and it is kept; to go back to it%s: tally %strain --resume %s",
                  step, c->nodes > 1 ? ", start on the same hosts" : "", launch,
                  (const char *)command.at);
     tally_strbuf_close(&command);

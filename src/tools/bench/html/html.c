@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "data/io/file_name.h"
 #include "data/json.h"
+#include "data/messages/advice.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -205,7 +206,7 @@ tally_status html_command(html_page *p)
     for (int i = 0; i < p->call->count; i++) {
         TALLY_SCOPED_STRBUF quoted = {0};
 
-        report_add_word(&quoted, p->call->words[i]);
+        tally_advice_add_word(&quoted, p->call->words[i]);
         TALLY_TRY(tally_strbuf_status(&quoted));
         sheet_code_word(s, quoted.at);
     }
@@ -242,7 +243,8 @@ static tally_status check_page(const char *path)
 
     if (strchr(path, '.')) TALLY_TRY(plot_files_refuse_image(path));
     if (tally_name_ends_in(path, ".svg .csv"))
-        return TALLY_FAIL(OPTION, "--html writes HTML; use --plots %s", path);
+        return TALLY_FAIL(OPTION, "--html writes HTML; use --plots %s",
+                          TALLY_QUOTED(path));
     TALLY_TRY(tally_name_check(path, ".html .htm", "--html writes HTML"));
     TALLY_TRY(tally_path(copy, "%s", path));
     if (!*path || (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode)))

@@ -2,6 +2,7 @@
 
 #include "base/aliases.h"
 #include "base/declaration.h"
+#include "data/messages/advice.h"
 #include "run/config/config.h"
 #include "run/config/precedence.h"
 #include "tools/report/page.h"
@@ -39,9 +40,9 @@ static void write_option(report_page *p, const char *name, const char *value)
 {
     TALLY_SCOPED_STRBUF both = {0};
 
-    report_add_word(&both, flag_of(p, name));
+    tally_advice_add_word(&both, flag_of(p, name));
     report_add(&both, " ");
-    report_add_word(&both, report_shown(p, name, value));
+    tally_advice_add_word(&both, report_shown(p, name, value));
     sheet_code_word(&p->sheet, both.at ? both.at : "");
 }
 
