@@ -22,6 +22,7 @@ typedef struct job_outline {
     const tally_source *source;        /* NULL: the job reads no data */
     const tally_sampler *sampler;      /* of the source */
     const char *flags;                 /* for the manifest, as JSON; NULL: none */
+    const char *commands;              /* for the manifest; NULL: none */
     const struct run_files *files;     /* of the source; NULL: unknown */
     const struct auto_choice *choice;  /* for the manifest; NULL: none */
     bool balances_tokens;              /* for the manifest */

@@ -49,6 +49,8 @@ tally_status tally_manifest_write(const job_outline *job, tally_comm *writers,
     if (whole && job->flags)
         whole = json_object_set_new(manifest, "flags",
                                     json_loads(job->flags, 0, NULL)) == 0;
+    if (whole && job->commands)
+        whole = !json_object_set_new(manifest, "commands", json_string(job->commands));
     if (whole && job->choice && job->choice->flags[0])
         whole =
             json_object_set_new(manifest, "auto", auto_choice_json(job->choice)) == 0;
@@ -81,6 +83,7 @@ tally_status run_write_manifest(const tally_run *run)
 
     job.planned_batch = planned_batch;
     job.flags = ((const settings *)run->config)->flags;
+    job.commands = ((const settings *)run->config)->commands;
     job.files = run_internals_of(run)->files;
     job.choice = &run_internals_of(run)->choice;
     job.has_dataset_objective = run_internals_of(run)->weighting.is_of_dataset;

@@ -6,7 +6,7 @@
  *                ("rule.beta2") whose origin is not lower than the spec's
  *
  * Keys are checked when the member is known, that is at the end.  One whose value has a
- * comma is refused. */
+ * comma is refused, unless it is a path or names columns. */
 
 #include "run/config/config.h"
 
@@ -79,6 +79,7 @@ tally_status tally_config_copy(tally_run *to, const tally_run *from,
     if (!source) return TALLY_OK;
     s->request = source->request;
     s->flags = source->flags ? tally_settings_keep(s, source->flags) : NULL;
+    s->commands = source->commands ? tally_settings_keep(s, source->commands) : NULL;
     s->shares = source->shares;
     s->inherits_micro_batches = source->inherits_micro_batches;
     for (size_t i = 0; i < source->count; i++) {

@@ -42,6 +42,7 @@ typedef struct settings {
     const char *dropped[TALLY_CHOICES_MOST];
     request_kind request;
     const char *flags; /* of the run's commands, as JSON (run/plan/resume.c); or NULL */
+    const char *commands; /* the hashes of those commands; or NULL */
     plan_mode mode;
     plan_warnings warnings;
     derived_value derived[DERIVED_VALUES_MAX];

@@ -18,6 +18,9 @@ typedef struct request_kind {
     bool derives_precision;
     bool is_resumed;            /* its settings include the stored options */
     bool changes_method;        /* except those that method.c has dropped */
+    bool is_repeated;           /* the run has seen this command */
+    bool is_outdated;           /* and a later one has changed one of its flags */
+    bool is_auto_resumed;       /* it has --auto-resume instead of --resume */
     bool keeps_tensors;         /* a program may load its weights without their run */
     bool omits_dropout;         /* that --init-from would pass on */
     bool allows_fewer_hosts;    /* see run/auto/hosts.h */

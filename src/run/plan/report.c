@@ -137,6 +137,13 @@ void plan_warn(const tally_run *run)
                  " of a rank's %" PRIu64
                  " samples at a time; --recompute may allow more",
                  run->options->batch, s->warnings.divided_batch);
+    if (s->request.is_outdated)
+        run_warn(
+            run,
+            "the run has seen this command before, so it changes nothing and later changes stay; to apply its flags again, add another, such as --seed %" PRIu64,
+            run->options->seed);
+    else if (s->request.is_repeated)
+        run_say(run, "the run has seen this command before, so it changes nothing");
     if (run->resume) warn_of_kept_seed(run);
     if (run->resume || run->like) return;
     warn_of_dropout(run);

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "data/json.h"
 #include "parallel/plugin/plugins.h"
+#include "run/checkpoint/rewind/resume_point.h"
 #include "run/config/names.h"
 #include "run/config/validation.h"
 #include "run/health/ignored_flags.h"
@@ -29,6 +30,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 /* The folder may have moved, the communicator is that of this start, and a trace is that of one
  * process. */
@@ -397,6 +399,9 @@ static tally_status load_options(tally_run *request, const char *folder,
                                 .changes_method = s->request.changes_method,
                                 .allows_fewer_hosts = s->request.allows_fewer_hosts};
     s->inherits_micro_batches = false;
+    if (!s->commands && json_object_get(description, "commands"))
+        s->commands =
+            tally_settings_keep(s, tally_json_text_at(description, "commands"));
     keep_stored_strategy(s, description);
     for (size_t i = 0; i < s->count; i++)
         if (s->at[i].origin > TALLY_FROM_MANIFEST)
@@ -419,11 +424,68 @@ static tally_status apply_flags(tally_run *request, const char *folder,
     return load_options(request, folder, kept, earlier, changed);
 }
 
+/* Keeps only the settings of these options, or only the others. */
+static void filter_settings(settings *s, const char *options, bool keeps)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->count; i++)
+        if (tally_config_field_is_of(s->at[i].name, options) == keeps)
+            s->at[kept++] = s->at[i];
+    s->count = kept;
+}
+
+/* Appends the hash of a command, unless the list has it: then it returns true.  A command that only
+ * says where the run and its data are is not remembered. */
+static bool remember_command(tally_strbuf *commands, json_t *flags)
+{
+    bool counts = false;
+    uint64_t sum = 0;
+    const char *name;
+    char hash[18];
+    json_t *value;
+
+    json_object_foreach(flags, name, value)
+    {
+        if (tally_config_field_is_of(name, PLACEMENT_OPTIONS)) continue;
+        counts |= !tally_config_field_is_of(name, "data");
+        sum += XXH3_64bits_withSeed(json_string_value(value), json_string_length(value),
+                                    XXH3_64bits(name, strlen(name)));
+    }
+    snprintf(hash, sizeof hash, " %016" PRIx64, sum);
+    if (strstr(tally_strbuf_text(commands).at, hash + 1)) return true;
+    if (counts) tally_strbuf_add_text(commands, hash + !commands->n);
+    return false;
+}
+
+/* A job script must not undo a later change, so a command that the run has seen loses its flags, except
+ * a model's file.  Until a run is resumed, its flags are its only command. */
 tally_status request_prepare_resumed(tally_run *request, const char *folder,
                                      const json_t *description)
 {
+    TALLY_TRY(tally_config_from(request, TALLY_FROM_COMMAND, NULL));
+    settings *s = request->config;
+    json_auto_t *flags = flags_of(s);
+    TALLY_SCOPED_STRBUF commands = {0};
+
+    tally_strbuf_add_text(&commands, tally_json_text_at(description, "commands"));
+    if (!commands.n) remember_command(&commands, stored_flags(description));
+    const bool is_repeated = remember_command(&commands, flags) &&
+                             !json_object_get(description, "awaits_command");
+
+    if (is_repeated)
+        filter_settings(s,
+                        reads_model_file(flags, "model") ? PLACEMENT_OPTIONS " model"
+                                                         : PLACEMENT_OPTIONS,
+                        true);
+    s->commands = tally_settings_keep(s, tally_strbuf_text(&commands).at);
     TALLY_TRY(apply_flags(request, folder, description));
-    return ignored_flags_refuse(request->config, folder, description);
+    s->request.is_repeated = is_repeated;
+    json_auto_t *now = json_loads(s->flags, 0, NULL), *lost = changed_flags(flags, now);
+
+    s->request.is_outdated =
+        is_repeated && json_object_size(lost) > reads_model_file(flags, "model");
+    return ignored_flags_refuse(s, folder, description);
 }
 
 static tally_status keep_global_batch(tally_run *run, const json_t *description)
@@ -510,15 +572,6 @@ void request_read_stored_batch(const tally_run *request, const json_t *descripti
         stored->has_chosen_servers = false;
 }
 
-static void forget_bucket(settings *s)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < s->count; i++)
-        if (strcmp(s->at[i].name, "bucket") != 0) s->at[kept++] = s->at[i];
-    s->count = kept;
-}
-
 tally_status request_fit_stored_batch(const tally_run *request,
                                       const resumed_batch *stored, int ranks,
                                       tally_run *run)
@@ -529,7 +582,7 @@ tally_status request_fit_stored_batch(const tally_run *request,
 
     if (stored->has_derived_bucket &&
         stored->replicas * stored->stages != (uint64_t)ranks)
-        forget_bucket(run->config);
+        filter_settings(run->config, "bucket", false);
     /* Dedicated servers keep their share of fewer ranks. */
     if (stored->has_chosen_servers && servers > 1 &&
         (uint64_t)ranks < stored->replicas) {

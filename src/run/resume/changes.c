@@ -7,6 +7,7 @@
 #include "base/spec/pairs.h"
 #include "base/text.h"
 #include "data/json.h"
+#include "data/messages/advice.h"
 #include "run/config/names.h"
 
 #include <stdio.h>
@@ -75,9 +76,9 @@ void changes_add(change_list *l, const char *option, const char *key,
              *before ? before : "none", after);
     append(l->text, ", ", text);
     snprintf(text, sizeof text, "with%s %s%s%.200s", *before ? "" : "out", flag,
-             *before ? " " : "", before);
+             *before ? " " : "", *before ? TALLY_QUOTED(before) : "");
     append(l->before, ", ", text);
-    snprintf(text, sizeof text, "%s %.200s", flag, after);
+    snprintf(text, sizeof text, "%s %.200s", flag, TALLY_QUOTED(after));
     append(l->after, " ", text);
 }
 
@@ -93,8 +94,9 @@ tally_status changes_refuse(const change_list *l, const char *folder,
         MISMATCH,
         "%sa resumed run cannot change %s: resume %s, or start a new run from its weights with tally train --init-from %s%s%s %s --output DIR",
         l->has_other_data ? "the run was trained on different data, and " : "", l->text,
-        l->before, tally_mirror_original(folder), repeats_data ? " --data " : "",
-        repeats_data ? data : "", l->after);
+        l->before, TALLY_QUOTED(tally_mirror_original(folder)),
+        repeats_data ? " --data " : "", repeats_data ? TALLY_QUOTED(data) : "",
+        l->after);
 }
 
 /* ---- comparing ---- */
@@ -119,6 +121,10 @@ static void note(comparison *c, tally_option_class defines, const char *key,
     } else if (defines == TALLY_DEFINES_METHOD) {
         changes_add(&all->method, option, key, before, after);
         if (state) append(all->reset, " ", state);
+    } else if ((*before || *after) &&
+               tally_config_field_is_of(
+                   option, "rate rate_scaling rate_reference schedule warmup")) {
+        changes_add(&all->rate, option, key, before, after);
     } else if (state && !strstr(all->altered, state)) {
         append(all->altered, " ", state);
     }
@@ -230,22 +236,17 @@ option_changes changes_find(const settings *s, const json_t *description,
                             bool has_other_data)
 {
     const json_t *options = json_object_get(description, "options");
-    const char *rate = tally_json_text_at(options, "rate");
     /* A trainer without a server has only the unread default of --consistency. */
     const bool has_same_trainer =
         tally_spec_member(&tally_trainer_family,
                           tally_json_text_at(options, "trainer")) ==
         tally_spec_member(&tally_trainer_family, s->resolved->trainer);
-    char now[TALLY_OPTION_TEXT_MOST];
     option_changes changes = {.problem.has_other_data = has_other_data};
 
     for (const tally_option *o = tally_config_about.options; o->name; o++)
         if ((has_other_data || strcmp(o->name, "data") != 0) &&
             (has_same_trainer || strcmp(o->name, "consistency") != 0))
             compare(&changes, s, description, o);
-    tally_options_get(&tally_config_about, s->resolved, "rate", now);
-    if (changes.method.text[0] && strcmp(rate, now) != 0)
-        changes_add(&changes.method, "rate", NULL, rate, now);
     if (changes.problem.text[0]) {
         if (can_restart_optimizer(s)) append(changes.reset, " ", "rule");
         append(changes.altered, " ", "exchange aggregate mix own outer estimator");

@@ -27,6 +27,7 @@ typedef struct change_list {
 
 typedef struct option_changes {
     change_list method, problem;
+    change_list rate; /* the learning rate and its schedule */
     /* Parts of a checkpoint, separated by spaces: those to reset, and those that continue if their
      * arrays still fit. */
     char reset[CHANGES_TEXT_MAX], altered[CHANGES_TEXT_MAX];

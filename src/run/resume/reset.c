@@ -135,9 +135,13 @@ static void report(const state_reset *r, const json_t *description)
                 ? "; the optimizer's state starts anew"
                 : "");
     if (c->method.text[0] || r->attempt > ONLY_OUTDATED)
-        run_say(r->run, "this resume changes %s: the weights and the step continue%s%s",
+        run_say(r->run,
+                "this resume changes %s%s%s: the weights and the step continue%s%s",
                 c->method.text[0] ? c->method.text : "the options of its method",
+                c->rate.text[0] ? ", " : "", c->rate.text,
                 used ? ", with new state for: " : ", and so does all state", list);
+    else if (c->rate.text[0])
+        run_say(r->run, "this resume changes %s", c->rate.text);
 }
 
 static tally_status start_optimizer(tally_run *run)

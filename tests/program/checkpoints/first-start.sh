@@ -45,6 +45,10 @@ rm -r run
 train "${same[@]}" --dry-run >out 2>err && [ ! -e run ] || fail "a dry run: $(<err)"
 expect 3 "holds no run" train --resume run
 expect 3 "no such folder" train --resume run --output other
+expect 3 "holds no run" "$TALLY" train "${same[@]}" --steps 1
+[ ! -e run/manifest.json ] || fail "a resume without data has started a run"
+"$TALLY" train --trainer game --steps 1 --quiet --output game --resume game || fail "a game needs no data"
+"$TALLY" train --steps 1 --quiet --auto-resume default || fail "--auto-resume on the default data"
 mkdir run
 reaches "$whole" train "${same[@]}"
 

@@ -57,6 +57,26 @@ has rate 0.001 "an override"
 train --resume run --steps 10 --lr 0.004
 has rate 0.004 "the first command's value after an override"
 
+# ---- a job script is repeated after a change by hand ----
+
+script=(--data digits --model mlp:hidden=8 --lr 0.1 --steps 2 --comm sim:ranks=2)
+begin "${script[@]}"
+train --resume run --strategy vote --steps 4 --comm sim:ranks=2
+nested options <out >changed
+train --resume run --comm sim:ranks=2
+train "${script[@]}" --auto-resume run
+nested options <out | cmp -s - changed || fail "the script has changed $(<changed) to $(nested options <out)"
+grep -q "has seen this command before" err || fail "the script's flags are dropped silently"
+train "${script[@]}" --resume run --output fork
+has rate 0.1 "the script's flags for a new folder"
+expect 0 "this resume changes --lr from .* to 0.0005$" "$TALLY" train --resume run --lr 0.0005 --steps 6 --comm sim:ranks=2
+train --resume run --lr 0.002 --steps 8 --comm sim:ranks=2
+train --resume run/checkpoints/step-*6 --lr 0.001 --comm sim:ranks=2
+train --resume run --lr 0.002 --steps 8 --comm sim:ranks=2
+has rate 0.001 "a command from after the checkpoint to which the run went back"
+train --resume run/checkpoints/step-*6 --lr 0.002 --steps 8 --comm sim:ranks=2
+has rate 0.002 "earlier flags with a checkpoint"
+
 # ---- a repeated flag beside a changed one that would hide its stored value ----
 
 begin --data digits --model mlp:hidden=8 --epochs 1 --steps 2

@@ -5,6 +5,8 @@
 #include "base/allocation.h"
 #include "base/mirror.h"
 #include "base/system/directory.h"
+#include "data/json.h"
+#include "data/messages/advice.h"
 #include "run/checkpoint/checked_json.h"
 #include "run/checkpoint/checkpoint.h"
 #include "run/checkpoint/description.h"
@@ -19,9 +21,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <xxhash.h>
-
-/* A scheduler or a launcher may give these other values when it repeats a command. */
-static const char placement_options[] = "out comm trace threads ranks timeout patience";
 
 static size_t length_without_slashes(const char *path)
 {
@@ -40,7 +39,7 @@ static uint64_t hash_command(const settings *s, const char *checkpoint)
     for (size_t i = 0; s && i < s->count; i++) {
         const setting *x = &s->at[i];
 
-        if (tally_config_field_is_of(x->name, placement_options)) continue;
+        if (tally_config_field_is_of(x->name, PLACEMENT_OPTIONS)) continue;
         hash = XXH3_64bits_withSeed(x->name, strlen(x->name), hash);
         hash = XXH3_64bits_withSeed(x->value, strlen(x->value), hash);
     }
@@ -81,7 +80,7 @@ static tally_status refuse_file(const char *path)
     if (location_is_checkpoint(folder, &status) || location_is_run(folder, &status))
         return TALLY_FAIL(
             FILE, "cannot resume the file %s: name its folder, as in --resume %s", path,
-            folder);
+            TALLY_QUOTED(folder));
     return TALLY_FAIL(
         FILE,
         "cannot resume the file %s: name a run folder or a checkpoint, or start "
@@ -161,7 +160,7 @@ static tally_status fail_occupied(const resume_point *p)
     return TALLY_FAIL(BUSY,
                       "%s already holds a run: continue it with --resume %s, or choose "
                       "another --output",
-                      p->folder, p->folder);
+                      p->folder, TALLY_QUOTED(p->folder));
 }
 
 tally_status resume_point_describe(const resume_point *p, const json_t *current,
@@ -177,6 +176,10 @@ tally_status resume_point_describe(const resume_point *p, const json_t *current,
     TALLY_TRY(rewind_record(&record, json_object_get(current, REWIND_KEY),
                             p->checkpoint, p->command));
     json_object_set_new(found, REWIND_KEY, record);
+    /* The folder remembers its commands, but this one is new: it names the checkpoint. */
+    json_object_set_new(found, "commands",
+                        json_string(tally_json_text_at(current, "commands")));
+    json_object_set_new(found, "awaits_command", json_true());
     /* An earlier, lower --keep would delete checkpoints that the user has since asked to keep. */
     if (keep) json_object_set(json_object_get(found, "options"), "keep", keep);
     *description = json_incref(found);

@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/mirror.h"
+#include "base/option.h"
 #include "base/system/directory.h"
 #include "comm/collective/butterfly/merge.h"
 #include "run/config/precedence.h"
@@ -106,15 +107,30 @@ tally_status first_start_auto_resume(tally_run *request, const char *folder,
     if (!*folder) return TALLY_FAIL(OPTION, "--auto-resume needs the name of a folder");
     if (!first_start_output(request))
         TALLY_TRY(tally_run_set(request, "out", tally_mirror_original(folder)));
+    ((settings *)request->config)->request.is_auto_resumed = true;
     if (resumes) *resume = first_start_output(request);
     return TALLY_OK;
+}
+
+/* Otherwise a mistyped folder would get a new run on the default data. */
+static bool names_problem(const tally_run *request)
+{
+    const settings *s = request->config;
+    const setting *named = tally_settings_winner(s, "trainer");
+    const tally_trainer_ops *trainer =
+        named ? (const void *)tally_spec_member(&tally_trainer_family, named->value)
+              : NULL;
+
+    return s->request.is_auto_resumed || request->objective ||
+           tally_settings_given(s, "data") || tally_settings_given(s, "task") ||
+           (trainer && trainer->objective);
 }
 
 bool first_start_is_allowed(const tally_run *request, const char *resume)
 {
     const char *out = resume ? first_start_output(request) : NULL;
 
-    return out && is_same_path(out, resume);
+    return out && is_same_path(out, resume) && names_problem(request);
 }
 
 tally_status first_start_decide(const tally_run *request, const char **resume)

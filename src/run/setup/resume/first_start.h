@@ -14,7 +14,8 @@ tally_status first_start_auto_resume(tally_run *request, const char *folder,
  * none.  The request owns the text. */
 const char *first_start_output(const tally_run *request);
 
-/* Whether that is also the folder `resume`, which need not exist.  resume may be NULL.  Local. */
+/* Whether that is also the folder `resume`, which need not exist, and the request has data or
+ * needs none.  resume may be NULL.  Local. */
 bool first_start_is_allowed(const tally_run *request, const char *resume);
 
 /* *found <- whether the folder has any part of a run.  Fails if it cannot tell.  Local. */
