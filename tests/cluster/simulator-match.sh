@@ -21,16 +21,14 @@ print(run["final_model_xxh3"], run["bytes_away_per_rank_per_step"],
 }
 
 compare() {
-    local job=(train --data digits --batch-size 2 --steps 4 --threads 1 --json "$@") real simulated
-    real=$(timeout 600 "$cluster" mpirun -n $((hosts * each)) "$TALLY" "${job[@]}" --link 1gbit,50us \
+    local job=(train --data digits --batch-size 2 --steps 4 --threads 1 --link 1gbit,50us --json "$@") real simulated
+    real=$(timeout 600 "$cluster" mpirun -n $((hosts * each)) "$TALLY" "${job[@]}" \
         </dev/null 2>"$work/err" | figures) || fail "$*: $(tail -c 400 "$work/err")"
-    simulated=$("$TALLY" "${job[@]}" --quiet \
-        --comm "sim:ranks=$((hosts * each)),node=$each,alpha=50e-6,beta=8e-9,gap=10e-6" | figures)
+    simulated=$("$TALLY" "${job[@]}" --quiet --hosts $hosts --ranks-per-host $each | figures)
     [[ -n $real && $real == "$simulated" ]] || fail "$*: $real under mpirun, but $simulated in the simulator"
 }
 
-# Real ranks avoid congestion, which the simulator lacks, so a small bucket may take a route with other bytes.
-compare --model resnet:depth=8 --bucket 1024
+compare --model resnet:depth=8
 compare --model mlp:hidden=256x128 --strategy vote
 compare --model mlp:hidden=256x128 --zero --clip 0.1
 finish

@@ -13,7 +13,7 @@ adds_up="all(abs(sum(x[k + '_s'] for k in $parts) - x['seconds']) < 1e-9 for x i
 # ---- the runs are those of train ----
 for strategy in allreduce vote sparseloco; do
     for n in 1 3; do
-        "$TALLY" train "${job[@]}" --strategy $strategy --comm sim:ranks=$n --quiet --json >"$work/$n" || fail "train on $n"
+        "$TALLY" train "${job[@]}" --strategy $strategy --hosts $n --quiet --json >"$work/$n" || fail "train on $n"
     done
     holds "len(rows) == 2 and $adds_up and r['plain_baseline'] == ('$strategy' == 'allreduce') and all(
         x['loss'] == t['test_loss'] and x['options'].items() <= t['options'].items() and x['samples'] == t['samples']

@@ -35,6 +35,9 @@ const tally_option sim_options[] = {
                  "the node that has a slow link"),
     TALLY_OPTION(REAL, sim, slow_factor, NULL, "[1, 1e6]",
                  "divides the bandwidth of slow_node"),
+    TALLY_OPTION(
+        REAL, sim, congestion, NULL, "[0, 1]",
+        "1: collectives take the routes by which real ranks avoid congestion, although none is simulated; set by --link and --hosts"),
     TALLY_OPTION(FLAG, sim, rendezvous, "false", NULL,
                  "a send completes only when a receive matches it"),
     TALLY_OPTION(

@@ -19,7 +19,7 @@ typedef struct sim {
     char *fault;
     double fault_seconds;
     uint64_t slow_node;
-    double slow_factor;
+    double slow_factor, congestion;
 } sim;
 
 extern const tally_option sim_options[];

@@ -93,6 +93,8 @@ static tally_status read_links(bench_request *j)
     TALLY_TRY(tally_network_parse("--link", *text, &net));
     j->net.alpha = net.link[TALLY_BETWEEN_NODES].alpha;
     j->net.beta = net.link[TALLY_BETWEEN_NODES].beta;
+    j->net.gap = net.link[TALLY_BETWEEN_NODES].gap;
+    j->net.congestion = 1;
     j->protocol = net.protocol;
     return TALLY_OK;
 }

@@ -15,6 +15,8 @@
 
 enum { DEFAULT_HOSTS = 4 };
 
+static const char default_link[] = "1gbit,50us"; /* alpha and beta of the simulator */
+
 enum { MAX_HOSTS = 1 << 20, MAX_RANKS_PER_HOST = 1024, MAX_SIMULATED_RANKS = 4096 };
 
 tally_status cli_network_hosts(const cli_network *n, cli_sizes *hosts)
@@ -113,6 +115,19 @@ static tally_status set_protocol(tally_run *run, const char *text)
     return TALLY_OK;
 }
 
+/* The collectives then choose as on real ranks with this link. */
+static tally_status set_routes(tally_run *run, const char *text)
+{
+    tally_link_cost link;
+
+    TALLY_TRY(tally_link_cost_parse("--link", text, &link));
+    if (!cli_network_gives_key(run, "gap"))
+        TALLY_TRY(set_key(run, "link", "gap", link.gap));
+    return cli_network_gives_key(run, "congestion")
+               ? TALLY_OK
+               : set_key(run, "link", "congestion", 1);
+}
+
 static tally_status set_link(tally_run *run, const char *text)
 {
     tally_link_cost link;
@@ -120,6 +135,7 @@ static tally_status set_link(tally_run *run, const char *text)
     TALLY_TRY(tally_link_cost_parse("--link", text, &link));
     TALLY_TRY(set_key(run, "link", "alpha", link.alpha));
     TALLY_TRY(set_key(run, "link", "beta", link.beta));
+    TALLY_TRY(set_routes(run, text));
     return set_protocol(run, text);
 }
 
@@ -157,7 +173,11 @@ tally_status cli_network_simulate(const cli_network *n, tally_run *run)
     TALLY_TRY(cli_network_ranks_per_host(n, &node));
     if (!cli_network_may_simulate(run)) return check_real_ranks(n);
     TALLY_TRY(select_simulator(run));
-    if (n->link) TALLY_TRY(set_link(run, n->link));
+    if (n->link)
+        TALLY_TRY(set_link(run, n->link));
+    else if (!cli_network_gives_key(run, "alpha") &&
+             !cli_network_gives_key(run, "beta"))
+        TALLY_TRY(set_routes(run, default_link));
     if (node) TALLY_TRY(set_key(run, "ranks-per-host", "node", (double)node));
     if ((!hosts.count || n->takes_counts) && cli_network_gives_key(run, "ranks"))
         return TALLY_OK;
