@@ -21,6 +21,7 @@ void comm_bytes_add(comm_bytes *sum, const comm_bytes *x, int factor)
         sum->sent[p] += (uint64_t)factor * x->sent[p];
         sum->away[p] += (uint64_t)factor * x->away[p];
     }
+    sum->step_messages += (uint64_t)factor * x->step_messages;
     sum->modeled += (uint64_t)factor * x->modeled;
 }
 
@@ -118,6 +119,7 @@ static void add_message(comm_bytes *sum, comm_purpose activity, comm_message m)
 
     sum->sent[purpose] += m.bytes;
     if (m.link == TALLY_AWAY) sum->away[purpose] += m.bytes;
+    if (m.link == TALLY_AWAY && purpose <= COMM_CONTROL) sum->step_messages++;
     if (m.is_modeled) sum->modeled += m.bytes;
 }
 

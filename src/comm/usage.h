@@ -24,6 +24,7 @@ const char *comm_purpose_name(comm_purpose purpose);
 typedef struct comm_bytes {
     uint64_t sent[COMM_PURPOSES];
     uint64_t away[COMM_PURPOSES]; /* of which to other hosts */
+    uint64_t step_messages;       /* to other hosts, for the first three purposes */
     uint64_t modeled; /* of all purposes: through shared memory or MPI_Allreduce */
 } comm_bytes;
 

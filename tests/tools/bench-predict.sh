@@ -100,10 +100,24 @@ for bench in predict exchange; do
         $bench --parameters 10k --hosts 6 --ranks-per-host 2 --link 1gbit,25us --compute 0.01 --strategy layerwise --bare
 done
 
+# ---- a host's bytes are those that leave it, and each message has a header ----
+layout=(--data digits --model mlp:hidden=512 --batch-size 8 --threads 1 --hosts 2 --ranks-per-host 4 --link "1gbit,25us")
+for method in exchange.algorithm={hier,halving,tree,ring} mix=gossip:graph=ring; do
+    flags=("--${method%%=*}" "${method#*=}")
+    sent=$("$TALLY" train "${layout[@]}" "${flags[@]}" --steps 4 --quiet --json 2>/dev/null | field bytes_away_per_rank_per_step)
+    row=allreduce:algorithm=${method#*=}
+    if [[ $method == mix* ]]; then row=custom; else flags=(); fi
+    holds "abs(next(x for x in rows if x['exchange'] == '$row')['bytes_per_host'] / (4 * $sent) - 1) < 0.02" \
+        predict --all --bare --compute 0.01 "${layout[@]}" "${flags[@]}"
+done
+# The interfaces of 64 emulated hosts count 20,050 bytes for this vote, of which 16,600 are payload.
+holds "abs(rows[0]['bytes_per_host'] / 20050 - 1) < 0.05" predict --data digits --model mlp:hidden=256x128 --batch-size 4 \
+    --threads 1 --hosts 64 --link 1gbit,50us --compute 0.001 --strategy vote
+
 # ---- one spelling ----
 seconds() { "$TALLY" train --data digits --model mlp:hidden=8 --steps 3 --quiet --json "$@" | field seconds; }
 short=$(seconds --hosts 3 --ranks-per-host 2 --link "100 Mbit/s,20ms,tcp")
-[[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8)" ]] || fail "train --link differs from --comm"
+[[ -n $short && $short == "$(seconds --comm sim:ranks=6,node=2,alpha=20e-3,beta=8e-8,gap=10e-6,congestion=1)" ]] || fail "train --link differs from --comm"
 holds "[(x['ranks'], x['bytes']) for x in rows] == [(2, 8000), (4, 8000)] and rows[0]['median_us'] > 2e4" \
     exchange --hosts 2..4 --link 1gbit,20ms --sizes 8kB --exchange allreduce
 tiny=(train --data digits --model mlp:hidden=8 --steps 1 --threads 1 --link "1gbit,1ms")

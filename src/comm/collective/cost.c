@@ -68,6 +68,14 @@ double tally_local_fraction(const tally_network *net, int inner, int outer)
                          : 1;
 }
 
+double tally_local_fraction_at(const tally_network *net, int distance, int block)
+{
+    const int node = tally_ranks_per_node(net);
+
+    return net->nodes == 1 || node % block == 0 ? 1
+                                                : fmax(1 - (double)distance / node, 0);
+}
+
 tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double messages,
                        double bytes)
 {
@@ -99,11 +107,11 @@ bool tally_cost_saves(double seconds, double usual)
 tally_transfer tally_cost_all_to_all(const tally_network *net, double bytes,
                                      size_t buckets)
 {
-    const double peers = net->ranks - 1, sent = peers * bytes * (double)buckets;
+    const double peers = net->ranks - 1;
 
-    return (tally_transfer){
+    return tally_transfer_of(
         tally_hop_seconds(tally_hop_of(net, 1, net->ranks, peers, bytes), buckets),
-        sent, sent * tally_local_fraction(net, 1, net->ranks)};
+        peers * (double)buckets, bytes, tally_local_fraction(net, 1, net->ranks));
 }
 
 static double relayed_seconds(const tally_network *net, double bytes, size_t buckets)
@@ -141,6 +149,7 @@ tally_transfer tally_cost_all_gather(const tally_network *net, double bytes,
     t.seconds = relayed_seconds(net, bytes, buckets);
     t.local = (t.bytes - (groups - 1) * bytes * (double)buckets) *
               tally_local_fraction(net, 1, divide_up(net->ranks, groups));
+    t.messages = bytes > 0 ? (t.bytes - t.local) / bytes : 0;
     return t;
 }
 
@@ -165,8 +174,10 @@ tally_transfer tally_cost_rooted(const tally_network *net, double up, double dow
     tally_transfer t = tally_transfer_add(tally_cost_all_to_all(&root, up, buckets),
                                           tally_cost_all_to_all(&root, down, buckets));
 
-    t.bytes /= net->ranks;
-    t.local /= net->ranks;
+    const double seconds = t.seconds;
+
+    t = tally_transfer_scale(t, 1.0 / net->ranks);
+    t.seconds = seconds;
     return t;
 }
 
@@ -238,7 +249,8 @@ tally_transfer tally_cost_gather(const tally_network *net, size_t record)
 {
     const int radix = tally_gather_radix(net, record, 2 * net->ranks);
 
-    return (tally_transfer){gather_seconds(net, record, radix),
-                            (net->ranks - 1.0) * (double)record,
-                            local_records(net, radix) * (double)record};
+    return (tally_transfer){
+        gather_seconds(net, record, radix), (net->ranks - 1.0) * (double)record,
+        local_records(net, radix) * (double)record,
+        net->nodes > 1 ? (radix - 1) * log(net->ranks) / log(radix) : 0};
 }

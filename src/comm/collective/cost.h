@@ -14,21 +14,30 @@
 /* The cost of a collective.  bytes: sent by a rank, as a mean over the ranks. */
 typedef struct tally_transfer {
     double seconds, bytes;
-    double local; /* those of the bytes that stay within the rank's node */
+    double local;    /* those of the bytes that stay within the rank's node */
+    double messages; /* that leave the node */
 } tally_transfer;
+
+/* So many messages of so many bytes each, of which the share `local` stays within the node. */
+static inline tally_transfer tally_transfer_of(double seconds, double messages,
+                                               double bytes, double local)
+{
+    return (tally_transfer){seconds, messages * bytes, messages * bytes * local,
+                            messages * (1 - local)};
+}
 
 /* One after the other. */
 static inline tally_transfer tally_transfer_add(tally_transfer a, tally_transfer b)
 {
-    return (tally_transfer){a.seconds + b.seconds, a.bytes + b.bytes,
-                            a.local + b.local};
+    return (tally_transfer){a.seconds + b.seconds, a.bytes + b.bytes, a.local + b.local,
+                            a.messages + b.messages};
 }
 
 static inline tally_transfer tally_transfer_scale(tally_transfer t, double times)
 {
-    return times > 0
-               ? (tally_transfer){times * t.seconds, times * t.bytes, times * t.local}
-               : (tally_transfer){0};
+    return times > 0 ? (tally_transfer){times * t.seconds, times * t.bytes,
+                                        times * t.local, times * t.messages}
+                     : (tally_transfer){0};
 }
 
 static inline double tally_message_seconds(tally_link_cost link, double bytes)
@@ -57,6 +66,9 @@ tally_hop tally_hop_of(const tally_network *net, int inner, int outer, double me
 
 /* The share of those messages that stay within a node. */
 double tally_local_fraction(const tally_network *net, int inner, int outer);
+
+/* The same for messages over `distance` ranks, within aligned blocks of `block` ranks. */
+double tally_local_fraction_at(const tally_network *net, int distance, int block);
 
 static inline double tally_hop_seconds(tally_hop hop, size_t buckets)
 {

@@ -124,19 +124,29 @@ tally_transfer tally_cost_halving(const tally_network *net, size_t bytes,
                                   size_t buckets)
 {
     const double all = (double)(bytes * buckets);
-    double seconds = 0;
+    tally_transfer t = {0};
     int power = 1;
 
     while (2 * power <= net->ranks)
         power *= 2;
     const int further = net->ranks - power;
 
-    for (int reach = 1; reach < power; reach *= 2)
-        seconds += 2 * tally_message_seconds(
-                           tally_link_shared_at(net, further ? 2 * reach : reach),
-                           all / (2.0 * reach));
-    if (further)
-        seconds += 3 * tally_message_seconds(tally_link_at(net, 1), all * 2 / 3);
-    return (tally_transfer){seconds,
-                            all * (2.0 * (power - 1) + 2.5 * further) / net->ranks};
+    for (int reach = 1; reach < power; reach *= 2) {
+        const int distance = further ? 2 * reach : reach;
+        const double sent = all / (2.0 * reach);
+
+        t = tally_transfer_add(
+            t,
+            tally_transfer_of(
+                2 * tally_message_seconds(tally_link_shared_at(net, distance), sent),
+                2.0 * power / net->ranks, sent,
+                tally_local_fraction_at(net, (int)((int64_t)reach * net->ranks / power),
+                                        further ? net->ranks : 2 * reach)));
+    }
+    if (!further) return t;
+    return tally_transfer_add(
+        t,
+        tally_transfer_of(3 * tally_message_seconds(tally_link_at(net, 1), all * 2 / 3),
+                          4.0 * further / net->ranks, all * 2.5 / 4,
+                          tally_local_fraction_at(net, 1, 2)));
 }

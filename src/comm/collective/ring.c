@@ -103,7 +103,8 @@ static tally_transfer cost_of_laps(const tally_network *net, int laps,
                            (double)after * fmax(inside, (double)depth * busy) +
                            (double)((moves - 1) % depth) * busy;
 
-    return (tally_transfer){fmax(saturated, chained), (double)moves * bytes};
+    return tally_transfer_of(fmax(saturated, chained), (double)moves, bytes,
+                             tally_local_fraction_at(net, 1, net->ranks));
 }
 
 tally_transfer tally_cost_ring_lap(const tally_network *net, size_t bytes)

@@ -51,9 +51,16 @@ size_t tally_tree_scratch(int size, size_t n)
 tally_transfer tally_cost_tree(const tally_network *net, size_t bytes, size_t buckets)
 {
     const double all = (double)(bytes * buckets);
-    double seconds = 0;
+    tally_transfer t = {0};
 
-    for (int reach = 1; reach < net->ranks; reach *= 2)
-        seconds += 2 * tally_message_seconds(tally_link_at(net, reach), all);
-    return (tally_transfer){seconds, 2 * all * (net->ranks - 1) / net->ranks};
+    for (int reach = 1; reach < net->ranks; reach *= 2) {
+        const int pairs = (net->ranks + reach - 1) / (2 * reach);
+
+        t = tally_transfer_add(
+            t,
+            tally_transfer_of(2 * tally_message_seconds(tally_link_at(net, reach), all),
+                              2.0 * pairs / net->ranks, all,
+                              tally_local_fraction_at(net, reach, 2 * reach)));
+    }
+    return t;
 }

@@ -43,15 +43,16 @@ static tally_transfer cost_of(const tally_network *net, round_trip t, size_t buc
 {
     const double messages = ceil((double)t.outer / t.inner) - 1;
     const double queued = messages * (t.inner > 1 ? t.owners : 1),
-                 bytes = messages * t.owners * (t.up + t.down) * (double)buckets;
+                 ways = t.down > 0 ? 2 : 1;
 
-    return (tally_transfer){
+    return tally_transfer_of(
         tally_hop_seconds(tally_hop_of(net, t.inner, t.outer, queued, t.up), buckets) +
             (t.down > 0
                  ? tally_hop_seconds(
                        tally_hop_of(net, t.inner, t.outer, queued, t.down), buckets)
                  : 0),
-        bytes, bytes * tally_local_fraction(net, t.inner, t.outer)};
+        ways * messages * t.owners * (double)buckets, (t.up + t.down) / ways,
+        tally_local_fraction(net, t.inner, t.outer));
 }
 
 /* The first rank of each host sends its ballot to rank 0, and has the link to itself.  That

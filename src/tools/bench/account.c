@@ -23,6 +23,7 @@ typedef struct record {
     bench_account own;
     double measured;       /* 1: its parts are */
     double all_away;       /* bytes to other hosts, since training began */
+    double all_messages;   /* in which those bytes went */
     double received_share; /* of all received bytes, in one measured step */
 } record;
 
@@ -33,7 +34,7 @@ typedef struct toil {
 
 /* One rank's counters after a step. */
 typedef struct reading {
-    uint64_t step, samples, away, received;
+    uint64_t step, samples, away, messages, received;
     bench_bytes bytes;
     tally_spent spent;
 } reading;
@@ -78,6 +79,7 @@ static reading read_counters(const tally_run *run)
 
     r.received = run->comm->traffic[TALLY_EXCHANGE].received_away;
     r.away = counters.sent_away + own.away[COMM_CONTROL];
+    r.messages = own.step_messages;
     r.bytes.training = (double)job_counters_sent(&counters);
     for (int k = 0; k < BENCH_PURPOSES; k++)
         r.bytes.purpose[k] = (double)own.sent[k];
@@ -233,6 +235,7 @@ static record record_of(const tally_run *run, const meter *m)
         (double)(to->received - from->received) / steps /
         fmax((double)(read_counters(run).received - m->start.received), 1);
     r.all_away = (double)(read_counters(run).away - m->start.away);
+    r.all_messages = (double)(read_counters(run).messages - m->start.messages);
     /* With local steps, the samples are added up only now and then, and at the end. */
     if (tally_mix_apart(&run->mix))
         r.own.samples = (double)run->result.samples / (double)run->step;
@@ -270,6 +273,17 @@ static bench_arrival join_arrivals(const record *all, int size)
     for (int k = 0; k < BENCH_PURPOSES; k++)
         sum.bytes.purpose[k] = (double)INFINITY;
     return sum;
+}
+
+static double messages_per_byte(const record *all, int ranks)
+{
+    double messages = 0, bytes = 0;
+
+    for (const record *r = all; r < all + ranks; r++) {
+        messages += r->all_messages;
+        bytes += r->all_away;
+    }
+    return messages / fmax(bytes, 1);
 }
 
 /* Only rank 0 knows the measured steps of a parameter server.  Another server sends the same share of its
@@ -351,5 +365,6 @@ tally_status bench_account_take(tally_run *run, bench_extent extent,
     TALLY_TRY(tally_gather_new(run->comm, &mine, sizeof mine, &all));
     *account = join(all, run->comm->size);
     account->away = join_away(run, all);
+    account->messages = account->away * messages_per_byte(all, run->comm->size);
     return TALLY_OK;
 }

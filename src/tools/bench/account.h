@@ -31,6 +31,7 @@ typedef struct bench_account {
         busiest; /* the largest share of the samples that a worker computed; NAN: ranks divide layers */
     bench_bytes bytes; /* sent by a rank in a step, mean over all */
     double away;       /* bytes that all ranks together send to other hosts in a step */
+    double messages;   /* in which they do so */
     bench_arrival arrival; /* not there: its numbers are INFINITY */
 } bench_account;
 

@@ -149,9 +149,9 @@ static tally_transfer cut_cost(const layout *l, int group, size_t width)
     const double start =
         tally_message_seconds(link, (double)stage_quantizer_bytes(&first_q));
 
-    return (tally_transfer){2 * tally_message_seconds(link, bytes / 2) +
-                                stage_frequency(l) * start,
-                            bytes, bytes * local / team};
+    return tally_transfer_of(2 * tally_message_seconds(link, bytes / 2) +
+                                 stage_frequency(l) * start,
+                             2, bytes / 2, (double)local / team);
 }
 
 /* The sums of a team on several hosts queue behind p and q, which take the same links. */
@@ -218,6 +218,7 @@ static void add_stage(const layout *l, size_t depth, double share, step_cost *co
                                      cut.seconds + reports + busy / 4));
         cost->exchange.bytes += weight * (b.sums.bytes + cut.bytes);
         cost->exchange.local += weight * (b.sums.local + cut.local);
+        cost->exchange.messages += weight * (b.sums.messages + cut.messages);
         cost->mean_compute += weight * b.compute;
     }
     cost->compute += share * compute;

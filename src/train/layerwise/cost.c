@@ -82,7 +82,10 @@ tally_status layerwise_cost(const void *chosen, const cost_job *job, step_cost *
 
         seconds = fmax(seconds, fmax(sending, round_trip_bound(&plan, job, s)));
         cost->compute = fmax(cost->compute, stage_seconds(&plan, job, s));
-        cost->exchange.bytes += (down + up) / job->network.ranks;
+        cost->exchange = tally_transfer_add(
+            cost->exchange,
+            tally_transfer_of(0, s ? 2.0 / job->network.ranks : 0, down,
+                              (int)s % tally_ranks_per_node(&job->network) != 0));
     }
     cost->exchange.seconds = seconds - cost->compute;
     return TALLY_OK;

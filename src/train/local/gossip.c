@@ -187,9 +187,12 @@ static bool differs(const tally_mix *m, uint64_t step)
 /* ---- cost ---- */
 
 /* In the built-in graphs, all ranks after the first have the same number of neighbors. */
-static tally_status count_neighbors(const gossip *g, int ranks, double *mean,
-                                    double *max)
+/* *local: the mean number of those on a rank's own host, over the first ranks and some steps. */
+static tally_status count_neighbors(const gossip *g, const tally_network *net,
+                                    double *mean, double *max, double *local)
 {
+    const int ranks = net->ranks, node = tally_ranks_per_node(net),
+              sampled = ranks < 1024 ? ranks : 1024;
     gossip_graph graph = {0};
     const tally_status status =
         gossip_graph_open(&graph, (gossip_shape)g->graph, g->file,
@@ -201,6 +204,10 @@ static tally_status count_neighbors(const gossip *g, int ranks, double *mean,
         *mean += degree / ranks;
         *max = fmax(*max, degree);
     }
+    for (int r = 0; !status && r < sampled; r++)
+        for (int q = r / node * node; q < (r / node + 1) * node && q < ranks; q++)
+            *local += gossip_graph_joins(&graph, (uint64_t)(r + r / node), r, q) /
+                      (double)sampled;
     gossip_graph_close(&graph);
     return status;
 }
@@ -210,17 +217,18 @@ tally_status mix_cost_gossip(const void *chosen, const cost_job *job, step_cost 
     const gossip *g = chosen;
     const gossip_method *method = methods[g->method];
     const int ranks = job->network.ranks;
-    double bytes = (double)(job->sizes.weights * sizeof(tally_real)), mean = 0, max = 0;
+    double bytes = (double)(job->sizes.weights * sizeof(tally_real)), mean = 0, max = 0,
+           local = 0;
 
-    TALLY_TRY(count_neighbors(g, ranks, &mean, &max));
+    TALLY_TRY(count_neighbors(g, &job->network, &mean, &max, &local));
     if (method->codes) {
         TALLY_TRY(
             exchange_message_bytes(job->options->codec, job->sizes.weights, &bytes));
         cost->work = job->work;
     }
-    tally_transfer t = {
-        tally_hop_seconds(tally_hop_of(&job->network, 1, ranks, max, bytes), 1),
-        mean * bytes};
+    tally_transfer t = tally_transfer_of(
+        tally_hop_seconds(tally_hop_of(&job->network, 1, ranks, max, bytes), 1), mean,
+        bytes, mean > 0 ? local / mean : 1);
 
     if (method == &gossip_combine)
         t.seconds = fmax(t.seconds - job->compute, cost_host_seconds(job, t));

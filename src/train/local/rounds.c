@@ -175,7 +175,8 @@ tally_status mix_rounds_cost(const cost_job *job, round_schedule schedule,
     const tally_transfer updates = {
         fmax(waiting * fragments / in_flight,
              all.transfer.seconds - schedule.steps * job->compute),
-        one.transfer.bytes * fragments, one.transfer.local * fragments};
+        one.transfer.bytes * fragments, one.transfer.local * fragments,
+        one.transfer.messages * fragments};
     const tally_transfer state =
         tally_transfer_scale(cost_of_vector_sum(job), schedule.vector_sums);
     const double coding =

@@ -410,6 +410,7 @@ tally_status server_cost(const void *chosen, const cost_job *job, step_cost *cos
                              1 / t.gradients / t.net->ranks);
 
     cost->exchange = tally_transfer_scale(messages, t.push + t.reply);
+    cost->exchange.messages = 2 * (messages.bytes - messages.local);
     cost->exchange.seconds = fmax(turn.seconds - compute, 0) / t.gradients;
     cost->control =
         tally_transfer_scale(messages, sizeof(tally_push) + sizeof(tally_reply));

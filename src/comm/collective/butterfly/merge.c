@@ -59,6 +59,7 @@ static tally_transfer cost_with(const tally_network *net, size_t record, int rad
         t.bytes += messages * (double)record;
     }
     t.local = net->nodes > 1 ? 0 : t.bytes;
+    t.messages = record ? (t.bytes - t.local) / (double)record : 0;
     return t;
 }
 
@@ -96,7 +97,8 @@ tally_transfer tally_merge_cost(const tally_network *net, size_t record)
                      members - 1, (double)record);
 
     return (tally_transfer){t.seconds + 2 * tally_hop_seconds(hop, 1),
-                            (t.bytes + local) / members, (t.local + local) / members};
+                            (t.bytes + local) / members, (t.local + local) / members,
+                            t.messages / members};
 }
 
 /* ---- the trees ---- */

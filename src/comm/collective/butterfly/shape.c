@@ -279,7 +279,7 @@ static void visit_segments(search *s)
         fmin((double)eager * (s->shape.sharding ? s->size[1] : 1), budget / 4);
     const size_t fewest =
         tally_divide_up(s->values, (size_t)fmax(longest / sizeof(tally_real), 1));
-    const double messages = count_traffic(s);
+    const double messages = s->shape.messages = count_traffic(s);
     const double sent = (s->shape.copies - s->shape.local_copies) *
                         tally_ranks_per_node(s->net) *
                         (double)(s->values * sizeof(tally_real));
@@ -474,8 +474,12 @@ static tally_transfer cost_of(const tally_network *net, butterfly_family family,
     if (bytes == 0 || net->ranks == 1) return (tally_transfer){0};
     const butterfly_shape shape = butterfly_choose(net, family, bytes, buckets);
 
-    return (tally_transfer){shape.seconds, shape.copies * (double)(bytes * buckets),
-                            shape.local_copies * (double)(bytes * buckets)};
+    return (tally_transfer){
+        shape.seconds, shape.copies * (double)(bytes * buckets),
+        shape.local_copies * (double)(bytes * buckets),
+        shape.messages * net->nodes / net->ranks *
+            (double)(buckets *
+                     tally_divide_up(bytes, shape.segment * sizeof(tally_real)))};
 }
 
 tally_transfer tally_cost_all_reduce(const tally_network *net, size_t bytes,

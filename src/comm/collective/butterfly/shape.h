@@ -49,6 +49,7 @@ typedef struct butterfly_shape {
     double penalty;      /* seconds that the choice adds for possible congestion */
     double copies;       /* of the vector that a rank sends */
     double local_copies; /* those of them that stay within a node */
+    double messages;     /* of a segment, that leave a host */
 } butterfly_shape;
 
 static inline bool butterfly_is_remainder(const butterfly_shape *shape, int64_t ranks,

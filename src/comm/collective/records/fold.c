@@ -190,6 +190,8 @@ tally_transfer tally_fold_cost(const tally_network *net, size_t record)
                 tally_hop_of(net, 1, net->ranks, children, (double)record), 1);
         t.bytes += (double)record * children / (children + 1);
     }
+    t.local = t.bytes * tally_local_fraction(net, 1, RADIX);
+    t.messages = 2 * (1 - tally_local_fraction(net, 1, RADIX));
     return t;
 }
 

@@ -66,7 +66,8 @@ static void write_row(bench_predictor *b, int ranks, const bench_step *o, double
         o->cost.statistics.bytes,
         o->cost.control.bytes,
         o->batch,
-        figures.payload * strategies_header_factor(&b->job->strategies, &net),
+        strategies_wire_bytes(&b->job->strategies, &net, figures.payload,
+                              figures.messages),
         figures.idle_hosts};
 
     for (size_t i = 0; i < BENCH_MAX_COLUMNS; i++)

@@ -40,7 +40,7 @@ static tally_status measure_net(bench_predictor *b)
 
         /* A measured or simulated bandwidth is that of the payload already. */
         if (j->call.network.link && j->stages == 1)
-            c->headers = strategies_header_factor(&j->strategies, &two_hosts) - 1;
+            c->headers = strategies_wire_bytes(&j->strategies, &two_hosts, 1, 0) - 1;
         return TALLY_OK;
     }
     if (b->comm->nodes <= 1)

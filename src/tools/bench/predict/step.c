@@ -316,6 +316,7 @@ strategies_row bench_row_of(const bench_step *s, const bench_cluster *c, int ran
                             .payload = net.nodes > 1 ? (sent.bytes - sent.local) *
                                                            net.ranks / net.nodes
                                                      : 0,
+                            .messages = sent.messages * net.ranks / net.nodes,
                             .step = s->step,
                             .compute = s->compute,
                             .choice = &s->choice};

@@ -152,14 +152,19 @@ json_t *strategies_job_options(const strategies_job *j)
 }
 
 /* Each frame has headers of Ethernet, IP and TCP.  An acknowledgement is as long, and follows every
- * second frame, or on a faster link the frames of about a millisecond.  RDMA has InfiniBand's packets. */
-double strategies_header_factor(const strategies_job *j, const tally_network *net)
+ * second frame, or on a faster link the frames of about a millisecond.  A message adds MPI's header, a
+ * last frame that is not full, and an acknowledgement unless a reply carries it.  RDMA has InfiniBand's packets. */
+double strategies_wire_bytes(const strategies_job *j, const tally_network *net,
+                             double payload, double messages)
 {
-    static const double header = 66, segment = 1448, rdma_header = 26,
-                        rdma_packet = 4096;
+    static const double header = 66, segment = 1448, message = 100, rdma_header = 26,
+                        rdma_packet = 4096, rdma_message = 40;
     const double beta = tally_network_healthy(net).link[TALLY_BETWEEN_NODES].beta;
 
-    if (j->bare || net->nodes == 1) return 1;
-    if (!tally_network_uses_tcp(net)) return 1 + rdma_header / rdma_packet;
-    return 1 + header / segment + header * fmin(1 / (2 * segment), beta / 1e-3);
+    if (j->bare || net->nodes == 1) return payload;
+    if (!tally_network_uses_tcp(net))
+        return payload * (1 + rdma_header / rdma_packet) + messages * rdma_message;
+    return payload *
+               (1 + header / segment + header * fmin(1 / (2 * segment), beta / 1e-3)) +
+           messages * message;
 }

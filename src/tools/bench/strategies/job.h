@@ -52,7 +52,8 @@ uint64_t strategies_job_samples(const strategies_job *j, const tally_run *reques
 /* The options of the run that stands for one rank's computation.  The caller owns them.  NULL: see the error. */
 json_t *strategies_job_options(const strategies_job *j);
 
-/* The bytes on a link between the hosts, for each byte of a long message. */
-double strategies_header_factor(const strategies_job *j, const tally_network *net);
+/* The bytes on a link between the hosts, for a payload in so many messages. */
+double strategies_wire_bytes(const strategies_job *j, const tally_network *net,
+                             double payload, double messages);
 
 #endif

@@ -89,6 +89,7 @@ static tally_status measure_row(tally_comm *c, tally_run *run, void *context)
     row.ranks = c->size;
     row.workers = run->result.tale ? (int)run->result.tale->count : run->comm->size;
     row.payload = b->comm->nodes > 1 ? a.away / run->comm->nodes : a.bytes.training;
+    row.messages = a.messages / run->comm->nodes;
     row.step = a.step;
     row.compute = a.part[BENCH_COMPUTE] + fmax(a.part[BENCH_APPLY], 0);
     row.layers = method_count_layers(&run->net);

@@ -153,11 +153,6 @@ void strategies_assume_links(strategies_table *t, const char *basis)
 
 /* ---- rows ---- */
 
-static double header_factor(const strategies_table *t)
-{
-    return strategies_header_factor(t->job, &t->network);
-}
-
 int strategies_count_stages(const tally_config *o, const tally_objective *net,
                             int ranks)
 {
@@ -175,7 +170,8 @@ strategies_figures strategies_figures_of(const strategies_row *row)
 
     return (strategies_figures){
         row->step - compute, row->workers * compute / (row->ranks * row->step),
-        row->payload * running / training, row->hosts - training};
+        row->payload * running / training, row->messages * running / training,
+        row->hosts - training};
 }
 
 /* Appends the key of a spec between two texts, unless it is missing or 0. */
@@ -289,7 +285,8 @@ void strategies_add(strategies_table *t, const strategies_row *row)
                      row->hosts, "ranks", row->ranks, "training_hosts",
                      row->hosts - figures.idle_hosts, "idle_hosts", figures.idle_hosts,
                      "strategy", row->strategy, "bytes_per_host",
-                     cli_json_number(figures.payload * header_factor(t)),
+                     cli_json_number(strategies_wire_bytes(
+                         t->job, &t->network, figures.payload, figures.messages)),
                      "payload_per_host", cli_json_number(figures.payload),
                      "exchange_ms", cli_json_number(1e3 * figures.exchange), "step_ms",
                      cli_json_number(1e3 * row->step), "efficiency",
@@ -403,8 +400,9 @@ tally_status strategies_report(strategies_table *t)
     append(
         t, "notes",
         json_sprintf(
-            "bytes/host: the mean that a host sends to the others in a step, plus %.2g %% for packet headers",
-            100 * (header_factor(t) - 1)));
+            "bytes/host: the mean that a host sends to the others in a step, plus %.2g %% and %.0f bytes per message for headers",
+            100 * (strategies_wire_bytes(t->job, &t->network, 1, 0) - 1),
+            strategies_wire_bytes(t->job, &t->network, 0, 1)));
     for (size_t i = 0; i < sizeof legend / sizeof *legend; i++)
         append(t, "notes", json_string(legend[i]));
     if (t->call->style == CLI_TEXT) print_text(t->result);

@@ -14,6 +14,7 @@ typedef struct strategies_row {
     int stages;  /* as from strategies_count_stages */
     double
         payload; /* bytes that a host sends to others in a step, as a mean over those of the run */
+    double messages;      /* likewise */
     double step, compute; /* seconds; the latter as a mean over the workers */
     size_t layers;        /* the dense layers of the model */
     const tally_config *options;
@@ -24,7 +25,7 @@ typedef struct strategies_row {
 typedef struct strategies_figures {
     double exchange; /* seconds */
     double efficiency;
-    double payload; /* of a host that is not idle */
+    double payload, messages; /* of a host that is not idle */
     int idle_hosts;
 } strategies_figures;
 
