@@ -8,6 +8,7 @@
 #include "base/system/memory.h"
 #include "base/text.h"
 #include "comm/collective/shm.h"
+#include "comm/transport/sim/sim.h"
 #include "comm/transport/virtual/pool.h"
 #include "data/loader.h"
 #include "optim/optimizer/rule.h"
@@ -244,7 +245,7 @@ static bool may_share_on_host(const tally_run *run)
 
     const tally_comm *c = run->comm;
 
-    return c->nodes < c->size && c->ops->share && !c->ops->spend &&
+    return c->nodes < c->size && c->ops->share && !sim_counts_flops(c) &&
            !tally_provides(&c->ops->about, NULL, "virtual_ranks") &&
            may_share(run, run->rule.ops) && tally_rule_is_elementwise(&run->rule) &&
            !run->prox.ops && !run->learner->updates_rows &&

@@ -18,6 +18,11 @@ for flags in "" "--clip norm --bucket 100" "--optimizer nesterov --compression t
     [[ -n $shared && $shared == "$separate" ]] || fail "with \"$flags\": $shared, but separate replicas give $separate"
 done
 
+# Under the CPU clock, simulated hosts share their weights too, with the bits of the other clock.
+simulate() { "$TALLY" "${job[@]}" --steps 4 --comm "sim:ranks=5,node=3,clock=$1" | field final_model_xxh3; }
+shared=$(simulate cpu)
+[[ -n $shared && $shared == "$(simulate flops)" ]] || fail "the CPU clock changes the weights"
+
 # The weights, two moments and the gradients.
 has_four_windows() {
     local pid

@@ -1,11 +1,11 @@
 /* cpu_clock.c — what clock=cpu charges a simulated rank: its thread's CPU time, and its messages.
  *
  * The simulator's own work, such as copying messages and switching threads, is not charged.  A
- * model of the real transport takes its place: TCP between nodes, and a copy within one.
+ * model of the real transport takes its place: TCP between nodes, and a copy within one.  The real
+ * ranks of a single node sum in shared memory without a copy, so their messages only take the link's time.
  *
- * There is no congestion control, so a saturated link is too fast.  Waiting for a disk is free, and
- * the ranks of a node do not divide the update among them as real ones do.  bench/cpu-clock compares
- * this clock with real ranks. */
+ * There is no congestion control, so a saturated link is too fast.  Waiting for a disk is free.
+ * bench/cpu-clock compares this clock with real ranks. */
 
 #include "comm/transport/sim/cpu_clock.h"
 
@@ -40,6 +40,9 @@ sim_message_cost sim_cpu_message_cost(const sim *options, int from, int to,
                                       size_t bytes)
 {
     if (options->clock != SIM_CLOCK_CPU || from == to) return (sim_message_cost){0};
+    if (options->clock == SIM_CLOCK_CPU &&
+        sim_node_of(options, (int)options->ranks - 1) == 0)
+        return (sim_message_cost){0};
     if (sim_node_of(options, from) == sim_node_of(options, to))
         return (sim_message_cost){.copy = (double)bytes * options->beta_node};
     return (sim_message_cost){options->tcp_message, (double)bytes * options->tcp_byte};
