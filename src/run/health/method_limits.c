@@ -327,7 +327,8 @@ static void check_bytes(const tally_run *run)
                                  has(run, "per_tensor_messages") ||
                                  has(run, "per_sender_messages");
 
-    if (x->ops && c->nodes > 1 && needs_each_rank && x->ops->codes)
+    if (x->ops && c->nodes > 1 &&
+        (x->ops->codes ? needs_each_rank : has(run, "rank_order") && c->node_size > 1))
         check_bytes_of_each_rank(run);
     if (!x->ops || !two_level_applies(c->size, c->nodes) || needs_each_rank ||
         (has(run, "exchange.levels") && !is_virtual))

@@ -5,9 +5,9 @@
  *     deal    work items, each computed by one rank and sent to the others, or by all
  *
  * An optimizer never sees ranks.  Each rank computes the part of its own samples, and
- * the parts are added in rank order, so all get the same bits and take the same
- * decisions.  The objective's buffers keep the values that the step's gradient gave
- * them.  Memory is allocated at the first query, in the first step.
+ * the parts are added in rank order, or within each host first if the peers allow it.  All
+ * get the same bits and take the same decisions.  The objective's buffers keep the values
+ * that the step's gradient gave them.  Memory is allocated at the first query, in the first step.
  *
  * Sent for a gradient or a product: 2(n-1)/n of the vector. */
 
@@ -15,7 +15,9 @@
 
 #include "comm/collective/cost.h"
 #include "comm/collective/in_order.h"
+#include "comm/collective/sum.h"
 #include "comm/tags.h"
+#include "comm/two_level.h"
 #include "comm/usage.h"
 #include "model/buffers.h"
 #include "train/learner/work_distribution.h"
@@ -30,6 +32,7 @@ void learner_oracle_close(learner_oracle *o)
 {
     learner_peers_close(&o->peers);
     tally_sharded_close(&o->sum);
+    if (o->sum_by_hosts.task.comm) tally_sum_close(&o->sum_by_hosts);
     work_distribution_close(o->work);
     work_replication_close(&o->replication);
     tally_arena_free(&o->memory);
@@ -49,11 +52,16 @@ void learner_oracle_record(learner_oracle *o, tally_samples s,
 static tally_status reserve(learner_oracle *o)
 {
     const size_t length = o->f->layout.length, kept = o->f->kept.length;
+    const tally_nodes *hosts = NULL;
 
     if (o->buffers) return TALLY_OK;
     o->buffers = tally_arena_allocate(&o->memory, kept, sizeof *o->buffers);
     TALLY_TRY(tally_arena_check(&o->memory, "a copy of %zu buffer values", kept));
     if (!o->comm) return TALLY_OK;
+    if (o->peers.adds_hosts_first) TALLY_TRY(two_level_hosts(o->comm, &hosts));
+    if (hosts)
+        return tally_sum_open(&o->sum_by_hosts, o->comm, TALLY_CONTROL, ORACLE_NUMBER,
+                              TALLY_SUM_HIER, length);
     return tally_sharded_open_among(
         &o->sum, o->comm, tally_group_for(o->comm, length * sizeof(tally_real), 1),
         TALLY_CONTROL, ORACLE_NUMBER, sizeof(tally_real), sizeof(tally_real), length,
@@ -65,8 +73,12 @@ static tally_status add_up(learner_oracle *o, tally_real *v)
     if (!o->comm) return TALLY_OK;
     const comm_purpose before = comm_usage_switch(o->comm, COMM_STATISTICS);
 
-    TALLY_TRY(tally_sharded_start(&o->sum, v, v, o->f->layout.length));
-    TALLY_TRY(tally_sharded_wait(&o->sum));
+    if (o->sum_by_hosts.task.comm) {
+        TALLY_TRY(tally_sum_run(&o->sum_by_hosts, v, o->f->layout.length));
+    } else {
+        TALLY_TRY(tally_sharded_start(&o->sum, v, v, o->f->layout.length));
+        TALLY_TRY(tally_sharded_wait(&o->sum));
+    }
     comm_usage_switch(o->comm, before);
     return TALLY_OK;
 }

@@ -18,9 +18,10 @@ typedef struct learner_oracle {
     learner_peers peers; /* for losses */
     tally_comm *clock;   /* a simulated rank is charged for each query; may be NULL */
     double gradient_seconds;
-    tally_sharded sum;   /* of gradients and products */
-    tally_arena memory;  /* owns the arrays below */
-    tally_real *buffers; /* f's, saved during a query; NULL before the first */
+    tally_sharded sum;      /* of gradients and products, in rank order */
+    tally_sum sum_by_hosts; /* replaces it if several hosts have several ranks */
+    tally_arena memory;     /* owns the arrays below */
+    tally_real *buffers;    /* f's, saved during a query; NULL before the first */
     struct work_distribution *work; /* owned; NULL before the first use */
     work_replication replication;
 } learner_oracle;

@@ -5,6 +5,7 @@
 
 #include "train/loop/loop.h"
 
+#include "base/declaration.h"
 #include "base/scalar.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -367,6 +368,9 @@ static tally_status open_loop(train_loop *l)
         l->undivided.size = 1;
         l->sampler = &l->undivided;
     }
+    l->adds_hosts_first =
+        !run->options->reproducible &&
+        !tally_provides(&run->exchange.ops->about, run->exchange.options, "rank_order");
     TALLY_TRY(l->ops->open(l));
     TALLY_TRY(step_timing_open(&l->timing, run->options->patience));
     l->timing.straggler.can_balance = l->learner->can_balance;
@@ -376,6 +380,7 @@ static tally_status open_loop(train_loop *l)
     TALLY_TRY(tally_arena_check(&l->memory, "a batch of %zu samples", (size_t)count));
     TALLY_TRY(open_token_balance(l, count));
     TALLY_TRY(tally_learner_prepare(l->learner, run->exchange.ops->form == TALLY_BITS));
+    l->learner->oracle.peers.adds_hosts_first = l->adds_hosts_first;
     return step_agreement_open(&l->agreement);
 }
 

@@ -55,6 +55,7 @@ struct train_loop {
     uint64_t step;         /* completed steps */
     tally_step t;          /* the current one */
     tally_score score;     /* of this rank, since the last agreement */
+    bool adds_hosts_first; /* in sums beside the exchange; see learner_peers */
 
     /* Private to loop.c. */
     const train_loop_ops *ops;

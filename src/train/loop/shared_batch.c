@@ -2,16 +2,11 @@
 
 #include "train/loop/shared_batch.h"
 
-#include "base/declaration.h"
-
 void train_loop_open_peers(train_loop *l, learner_peers *peers)
 {
-    const tally_exchange *x = &l->run->exchange;
-
     learner_peers_open(peers, l->replicas);
     peers->all.local_batch_norm = l->run->options->batch_norm == BATCH_NORM_LOCAL;
-    peers->adds_hosts_first =
-        !x->ops || !tally_provides(&x->ops->about, x->options, "rank_order");
+    peers->adds_hosts_first = l->adds_hosts_first;
 }
 
 /* Every rank takes as many micro-batches as this one needs, since layers with running statistics

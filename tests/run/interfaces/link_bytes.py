@@ -144,8 +144,10 @@ JOBS = {
     "sharded transformer": Job(f"{TRANSFORMER} --zero"),
     "vote": Job(f"{MLP} --strategy vote", "vote"),
     "Muon": Job(f"{MLP} --optimizer muon --compression bf16", "bf16"),
+    "L-BFGS": Job(f"{MLP} --optimizer lbfgs", limits=(4, 4)),  # each step of its line search sums a gradient
     "balanced": Job(f"{MLP} --balance"),
-    "Krum": Job(f"{MLP} --aggregate krum:f=0", limits=(1.3, None)),  # it needs the vector of each rank, and warns
+    "Krum": Job(f"{MLP} --aggregate krum:f=0", limits=(1.3, None)),  # None: it needs the vector of each rank, and warns
+    "ordered": Job(f"{MLP} --exchange ordered", limits=(TOLERANCE, None)),
 }
 
 
@@ -160,6 +162,11 @@ def of_all_purposes(job, layout):
     return (long["traffic"]["between_hosts"]["total"] - short["traffic"]["between_hosts"]["total"]) / (2 * len(layout.sizes) * weights)
 
 
+def warns(job, layout):
+    command = [os.environ["TALLY"], "train", *job.flags.split(), "--steps", "1", "--threads", "1", "--comm", layout.comm]
+    return "needs the vector of each rank" in subprocess.run(command, capture_output=True, text=True, check=True).stderr
+
+
 def check_all_purposes():
     Path("text.txt").write_text("".join(f"line {number * number}\n" for number in range(300)))
     passed = True
@@ -167,6 +174,9 @@ def check_all_purposes():
         for name, job in JOBS.items():
             limit, formula = job.limits[layout.sizes[0] > 1], METHODS[job.method].formula(len(layout.sizes))
             if limit is None:
+                if not warns(job, layout):
+                    print(f"FAIL: {name} does not warn on {layout.name}")
+                    passed = False
                 continue
             sent = of_all_purposes(job, layout)
             print(f"{layout.name:9}{name:20}formula {formula:.3f}  all purposes {sent:.3f}")
