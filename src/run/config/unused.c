@@ -81,10 +81,13 @@ static void check_uses(const tally_run *run, const tally_choice *c)
         const tally_substring on = clause.conditions;
 
         if (tally_clause_applies(&clause, c->member, c->keys)) continue;
-        snprintf(key, sizeof key, "%.*s", (int)strcspn(on.at, "= "), on.at);
-        snprintf(reason, sizeof reason, "with %s=%s: it is for %.*s", key,
-                 tally_options_get(c->member, c->keys, key, value), (int)on.length - 1,
-                 on.at);
+        const bool is_negated = on.at[0] == '!';
+        const char *name = on.at + is_negated;
+
+        snprintf(key, sizeof key, "%.*s", (int)strcspn(name, "= "), name);
+        snprintf(reason, sizeof reason, "with %s=%s: it is %sfor %.*s", key,
+                 tally_options_get(c->member, c->keys, key, value),
+                 is_negated ? "not " : "", (int)on.length - 1 - is_negated, name);
         while (tally_substring_next(&clause.words, &word)) {
             snprintf(key, sizeof key, "%.*s", (int)word.length, word.at);
             warn_of_key(run, c, key, reason);

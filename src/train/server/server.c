@@ -256,9 +256,10 @@ static tally_status open(tally_run *run)
     if (run->attack.lies && !run->attack.ops->delay &&
         run->comm->rank < run->comm->size - run->workers)
         return TALLY_FAIL(
-            OPTION, "attack %s: rank %d is a server; the workers are ranks %d to %d",
+            OPTION, "attack %s: rank %d is a server; the workers are ranks %d to %d%s",
             run->attack.ops->about.name, run->comm->rank, run->holders,
-            run->comm->size - 1);
+            run->comm->size - 1,
+            job.options->spread >= 1 ? " if you add --trainer.spread 0" : "");
     if (run->comm->rank == 0) TALLY_TRY(check_replay(&job));
     TALLY_TRY(server_plugins_open(&job));
     return tally_store_open_state(&job, &run->trainer_state);

@@ -47,6 +47,12 @@ holds 'seconds > 20'
 train "${servers[@]}" --comm $nodes --consistency bsp --attack straggler:ranks=4,seconds=1
 holds 'seconds < 10'
 
+# The messages of a resumed run, which has stored the key.
+! "$TALLY" train --resume "$work/spread" --comm $nodes --attack sign_flip:ranks=4 2>"$work/said" || fail "a server lies"
+grep -q "ranks 4 to 15 if you add --trainer.spread 0" "$work/said" || fail "$(cat "$work/said")"
+train --resume "$work/spread" --comm $nodes --steps 44 --trainer.servers 1
+grep -q "spread=1 has no effect with servers=1:" "$work/said" || fail "$(cat "$work/said")"
+
 # ---- one rank per host ----
 
 async=(--data digits --model mlp:hidden=256 --strategy async --trainer.flops 1e9)
