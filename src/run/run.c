@@ -158,19 +158,23 @@ static tally_status open_roles(tally_run *run)
     return tally_preflight_check_ranks(run->options, run->comm);
 }
 
-/* The files that a run creates outside its folder.  A dry run does not get to create them. */
-static tally_status check_outputs(const tally_config *o, bool is_dry)
+/* The files that a run creates outside its folder, and a game's samples.  A dry run does not get to create them. */
+static tally_status check_outputs(const tally_run *run, bool is_dry)
 {
+    const tally_config *o = run->options;
     const tally_substring record = tally_spec_value(NULL, o->trainer, "record");
     json_auto_t *d = json_pack("{s:o*}", "options", tally_config_json(o));
     TALLY_SCOPED char *path = record.length ? strndup(record.at, record.length) : NULL;
     const char *const outputs[] = {o->trace, path};
+    char samples[TALLY_PATH_MOST] = "";
 
     for (size_t i = 0; i < 2; i++) {
         TALLY_TRY(location_check_file(outputs[i], d));
         if (is_dry && outputs[i]) TALLY_TRY(tally_writable_file(outputs[i]));
     }
-    return TALLY_OK;
+    if (o->out && !run->resume && strcmp(run->trainer->about.name, "game") == 0)
+        TALLY_TRY(tally_path(samples, "%s/samples.csv", o->out));
+    return location_check_file(samples, d);
 }
 
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)
@@ -311,7 +315,7 @@ static tally_status open_data(tally_run *run, tally_saved_schema *earlier, bool 
     tally_status status = open_before_data(run, earlier);
 
     if (!status) run_internals_of(run)->is_dry = is_dry;
-    if (!status && c->rank == 0) status = check_outputs(run->options, is_dry);
+    if (!status && c->rank == 0) status = check_outputs(run, is_dry);
     if (loses_ranks(run))
         c->limit = SETUP_TIMEOUT_FACTOR * run->options->patience;
     else if (c->patience > 0)

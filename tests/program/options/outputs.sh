@@ -51,6 +51,22 @@ works report second --plots figures/loss-steps.svg
 works report run --plots figures
 echo "<!-- edited -->" >>figures/loss-steps.svg
 keeps figures/loss-steps.svg report run --plots figures/loss-steps.svg
+sed -i 's/Helvetica/Times/' figures/loss-time.svg
+keeps figures/loss-time.svg report run --plots figures/loss-time.svg
+
+# Release 1.0 did not list single plots.
+mkdir old
+for name in loss-steps.svg loss-steps.csv x.svg; do works report folder --plots old/$name; done
+rm old/.tally-plots
+for name in loss-steps.svg loss-steps.csv x.svg; do works report second --plots old/$name; done
+echo "second,train_loss,3,0.5" >>old/loss-steps.csv
+keeps old/loss-steps.csv report second --plots old/loss-steps.csv
+printf '<svg xmlns="http://www.w3.org/2000/svg">\n</svg>\n' >old/drawing.svg
+keeps old/drawing.svg report second --plots old/drawing.svg
+
+mkdir game && cp table.csv game/samples.csv
+keeps game/samples.csv train --trainer game --game gan --data game/samples.csv --label y --steps 2 --output game
+works train --data game/samples.csv --label y "${tiny[@]}" --output game
 
 for run in run second; do
     works report $run --plots loss.csv

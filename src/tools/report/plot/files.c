@@ -1,7 +1,7 @@
 /* files.c — the plots of a page as SVG and CSV files.
  *
- * The file .tally-plots of a folder lists the checksums of the plots that have been written
- * there.  Any other file, or one that was edited since, is the user's. */
+ * A folder's .tally-plots lists the checksums of the plots written there, and of their names.  Other or edited files
+ * are the user's, except a single plot of release 1.0: it has an unlisted name, and the form of a plot. */
 
 #include "tools/report/plot/files.h"
 
@@ -160,23 +160,23 @@ void plot_files_close(plot_files *files)
 
 /* ---- the list of written files ---- */
 
-/* A line of the list: the FNV-1a hash of the contents. */
-static const char *checksum_of(const char *bytes, size_t n, char line[20])
+/* line <- the FNV-1a hash of the bytes, as the list has it. */
+static bool is_listed(const tally_strbuf *list, const char *bytes, size_t n, char *line)
 {
     uint64_t hash = 0xcbf29ce484222325;
 
     for (size_t i = 0; i < n; i++)
         hash = (hash ^ (unsigned char)bytes[i]) * 0x100000001b3;
     snprintf(line, 20, "%016" PRIx64 "\n", hash);
-    return line;
+    return strstr(tally_strbuf_text(list).at, line) != NULL;
 }
 
 /* The list gets the checksums before the files are written, so an interruption leaves none unlisted.
- * Appending keeps those of concurrent commands. */
+ * Appending keeps those of concurrent commands.  is_new: NULL for a folder; set if a single file's name is unlisted. */
 static tally_status extend_list(const plot_files *files, const char *folder,
-                                tally_strbuf *list)
+                                tally_strbuf *list, bool *is_new)
 {
-    char path[TALLY_PATH_MOST], line[20];
+    char path[TALLY_PATH_MOST], name[TALLY_PATH_MOST], line[20];
     TALLY_SCOPED char *old = NULL;
     size_t n = 0;
 
@@ -185,11 +185,16 @@ static tally_status extend_list(const plot_files *files, const char *folder,
         TALLY_TRY(tally_file_read(path, MAX_READ_BYTES, &old, &n));
     if (n) tally_strbuf_add(list, old, n);
     for (size_t i = 0; i < files->count * PLOT_FORMATS; i++) {
-        const tally_strbuf *text =
-            &files->at[i / PLOT_FORMATS].contents[i % PLOT_FORMATS];
+        const plot_file *file = &files->at[i / PLOT_FORMATS];
+        const tally_strbuf *text = &file->contents[i % PLOT_FORMATS];
 
-        if (!strstr(tally_strbuf_text(list).at, checksum_of(text->at, text->n, line)))
+        if (!is_listed(list, text->at, text->n, line))
             tally_strbuf_add_text(list, line);
+        snprintf(name, sizeof name, "%s%s", is_new ? files->path : file->name,
+                 is_new ? "" : extensions[i % PLOT_FORMATS]);
+        if (is_listed(list, basename(name), strlen(basename(name)), line)) continue;
+        tally_strbuf_add_text(list, line);
+        if (is_new) *is_new = true;
     }
     TALLY_TRY(tally_strbuf_status(list));
     const int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0666);
@@ -199,7 +204,15 @@ static tally_status extend_list(const plot_files *files, const char *folder,
     return TALLY_FAIL(FILE, "cannot write %s: %s", path, strerror(errno));
 }
 
-static bool may_replace(const char *path, const tally_strbuf *list)
+/* Whether `old` has the plot's CSV header, or the start tag and the end of our SVG files. */
+static bool has_form(const char *old, size_t n, const char *plot)
+{
+    if (*plot != '<') return strncmp(old, plot, strcspn(plot, "\n") + 1) == 0;
+    return strstr(old, " role=\"img\" aria-labelledby=\"p1-title p1-text\">\n<title") &&
+           strcmp(old + n - 7, "</svg>\n") == 0;
+}
+
+static bool may_replace(const char *path, const tally_strbuf *list, const char *like)
 {
     TALLY_SCOPED char *old = NULL;
     struct stat facts;
@@ -208,7 +221,7 @@ static bool may_replace(const char *path, const tally_strbuf *list)
 
     if (lstat(path, &facts) != 0 || facts.st_size == 0) return true;
     if (!tally_file_read(path, MAX_READ_BYTES, &old, &n))
-        return strstr(tally_strbuf_text(list).at, checksum_of(old, n, line)) != NULL;
+        return is_listed(list, old, n, line) || (like && has_form(old, n, like));
     tally_error_clear();
     return false;
 }
@@ -239,13 +252,15 @@ static tally_status write_one(const plot_files *files)
     const bool is_printed = strcmp(files->path, "-") == 0;
     TALLY_SCOPED_STRBUF list = {0};
     char copy[TALLY_PATH_MOST];
+    bool is_new = false;
 
     TALLY_TRY(tally_path(copy, "%s", files->path));
     /* In a folder such as /tmp, the list may be another user's. */
-    if (!is_printed && extend_list(files, dirname(copy), &list)) tally_error_clear();
+    if (!is_printed && extend_list(files, dirname(copy), &list, &is_new))
+        tally_error_clear();
     if (is_printed)
         fwrite(text->at, 1, text->n, stdout); /* main checks for write errors */
-    else if (!may_replace(files->path, &list))
+    else if (!may_replace(files->path, &list, is_new ? text->at : NULL))
         return TALLY_FAIL(FILE, "tally did not write %s as it is; remove it first",
                           files->path);
     else
@@ -271,13 +286,13 @@ static tally_status write_folder(const plot_files *files)
 
     fflush(stdout);
     TALLY_TRY(tally_directory_make(files->path));
-    TALLY_TRY(extend_list(files, files->path, &list));
+    TALLY_TRY(extend_list(files, files->path, &list, NULL));
     for (const plot_file *file = files->at; file < files->at + files->count; file++)
         for (plot_format k = 0; k < PLOT_FORMATS; k++) {
             if (!is_wanted(files, k)) continue;
             TALLY_TRY(
                 tally_path(path, "%s/%s%s", files->path, file->name, extensions[k]));
-            if (may_replace(path, &list))
+            if (may_replace(path, &list, NULL))
                 TALLY_TRY(tally_file_replace(path, file->contents[k].at,
                                              file->contents[k].n));
             else
