@@ -229,7 +229,8 @@ class Graphs(unittest.TestCase):
         self.assertTrue(predict(f"{words} --omit-node").equals(predict(words)[columns]))
         self.assertEqual(list(json.loads(output(f"predict {words} --omit-node --format jsonl").split()[0])), columns)
         for name in "nodes.csv", "./edges.csv":
-            self.assertIn("the run reads", run(f"predict written -o {name}").stderr)
+            refused = run(f"predict written -o {name}")
+            self.assertEqual((refused.returncode, "is a file of the graph" in refused.stderr), (2, True))
         Path("none.csv").write_text("source,target\n")
         self.assertIn("has no edge", run("predict written --edges none.csv --quiet").stderr)
 

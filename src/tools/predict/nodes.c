@@ -4,13 +4,13 @@
  *     --data SPEC         the test nodes, numbered as the samples of any source; the ID comes last */
 
 #include "base/option.h"
+#include "base/system/directory.h"
 #include "data/files/record.h"
 #include "data/graph/graph.h"
 #include "data/json.h"
 #include "data/messages/advice.h"
 #include "data/note.h"
 #include "data/source.h"
-#include "run/checkpoint/rewind/location.h"
 #include "tools/predict/input.h"
 
 #include <stdio.h>
@@ -51,9 +51,11 @@ static void close(predict_input *r)
     tally_source_close(&r->source);
 }
 
+/* Unlike that of a table, the output does not repeat the input, so it must not replace it. */
 static tally_status open_source(tally_source *s, const predict_request *a)
 {
     const tally_about *about;
+    char text[TALLY_OPTION_TEXT_MOST];
     void *options;
 
     if (a->count > 1)
@@ -69,12 +71,13 @@ static tally_status open_source(tally_source *s, const predict_request *a)
 
     if (!a->data) tally_graph_select_all_nodes(options);
     if (!status) status = predict_read_options(a, about, options);
-    for (int i = 0; !status && i < 2;
-         i++) /* unlike that of a table, the output does not repeat the input */
-        status = location_check_option(
-            a->output, "start",
-            tally_options_get(about, options, i ? "edges" : "file",
-                              (char[TALLY_OPTION_TEXT_MOST]){0}));
+    for (int i = 0; !status && a->output && i < 2; i++)
+        if (tally_is_same_file(
+                a->output,
+                tally_options_get(about, options, i ? "edges" : "file", text)))
+            status =
+                TALLY_FAIL(OPTION, "%s is a file of the graph; choose another --output",
+                           a->output);
     if (!status)
         return tally_source_answer(s, about, options, a->schema ? a->schema_text : "");
     tally_options_close(about, options);
