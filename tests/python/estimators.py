@@ -88,6 +88,13 @@ class Copies(unittest.TestCase):
             for name in "m.safetensors", "m.v2", "m":
                 model.save(name)
 
+    def test_save_keeps_the_training_data(self):
+        text = "x,y\n" + "".join(f"{i % 7},{i % 2}\n" for i in range(60))
+        Path("input.csv").write_text(text)
+        model = tally.train(data="input.csv", label="y", **QUICK)
+        self.assertRaisesRegex(FileExistsError, "was trained on", model.save, "input.csv")
+        self.assertEqual(Path("input.csv").read_text(), text)
+
     def test_a_pickle_needs_no_particular_numpy(self):
         fitted = TallyClassifier(**QUICK).fit(FRAME, WORDS)
         stored = pickle.dumps(fitted)

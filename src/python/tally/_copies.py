@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import tempfile
 import warnings
@@ -77,7 +78,11 @@ def save(model: Model, path: Path) -> None:
     if path.is_dir():
         raise FileExistsError(f"{path} is a folder; save replaces only a file")
     with tempfile.TemporaryDirectory(prefix=".tally-", dir=path.parent) as folder:
-        os.replace(write(model, Path(folder)), path)
+        copy = write(model, Path(folder))
+        data = _labels.description(copy).get("options", {}).get("data", "") if copy.is_file() else ""
+        if path.exists() and any(os.path.isfile(part) and path.samefile(part) for part in re.split(r"[,:]\w+=", data)):
+            raise FileExistsError(f"the model was trained on {path}; choose another name")
+        os.replace(copy, path)
     for suffixes, advice in _OTHER_FORMATS.items():
         if path.suffix.lower() in suffixes:
             written = "a folder" if path.is_dir() else "a safetensors file"

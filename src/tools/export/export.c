@@ -179,7 +179,7 @@ static tally_status export_file(tally_inference *model, const export_request *r)
 tally_status export_model(tally_inference *model, const export_request *r)
 {
     model->warning[0] = '\0';
-    TALLY_TRY(location_check_file(r->path, NULL));
+    TALLY_TRY(location_check_option(r->path, "model", model->run.options->model));
     tally_status status = r->format >= EXPORT_GGUF ? export_language_model(model, r)
                                                    : export_file(model, r);
     const char *precision = model->run.options->compute;
