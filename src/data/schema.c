@@ -22,6 +22,7 @@
 
 #include "tally/source.h"
 
+#include "base/system/memory.h"
 #include "data/json.h"
 #include "data/units/moments.h"
 
@@ -140,7 +141,7 @@ char *tally_schema_print(const tally_schema *schema)
 {
     json_auto_t *columns = json_array();
 
-    for (size_t i = 0; i < schema->count; i++)
+    for (size_t i = 0; i < schema->count && tally_memory_allows(1024); i++)
         json_array_append_new(columns, tally_column_to_json(&schema->column[i]));
     if (json_array_size(columns) != schema->count) return NULL;
     json_auto_t *json = json_pack(

@@ -29,6 +29,10 @@ train_with() {
 expect 5 "with any model; raise the limit" train_with 25 --model softmax
 expect 5 "use a smaller model" train_with 100 --model mlp:hidden=8000x8000
 
+# The many small allocations for the names of a wide table count before they exceed the limit.
+{ seq -s , -f c%g 131072 && seq -s , 131072 && seq -s , 2 131073; } >wide.csv
+expect 5 "no memory for the name of column" train_with 80 --data wide.csv --label c1
+
 # ---- only hard limits refuse ----
 
 # on_host TOTAL AVAILABLE SWAP COMMAND...: in megabytes.

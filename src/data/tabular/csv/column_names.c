@@ -5,19 +5,21 @@
 
 #include "data/tabular/csv/column_names.h"
 
+#include "base/system/memory.h"
 #include "data/tabular/csv/cells.h"
 #include "data/unicode/unicode.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* Each key has the list of its columns. */
+/* Each key has the list of its columns, for which jansson takes about 256 bytes. */
 static bool add(json_t **index, const char *key, size_t column)
 {
     if (!*index) *index = json_object();
     if (!json_object_get(*index, key))
         json_object_set_new_nocheck(*index, key, json_array());
-    return json_array_append_new(json_object_get(*index, key),
+    return tally_memory_allows(256) &&
+           json_array_append_new(json_object_get(*index, key),
                                  json_integer((json_int_t)column)) == 0;
 }
 

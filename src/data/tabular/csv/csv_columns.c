@@ -227,7 +227,7 @@ tally_status tally_csv_describe(tally_schema *schema, const tally_csv *o,
 {
     TALLY_SCOPED listing *listed = tally_allocate(f->columns, sizeof *listed);
 
-    schema->column = calloc(f->columns + 1, sizeof *schema->column);
+    schema->column = tally_allocate(f->columns + 1, sizeof *schema->column);
     if (!listed || !schema->column)
         return TALLY_FAIL(MEMORY, "no memory for %zu columns", f->columns);
     TALLY_TRY(find_label(f, o, &schema->label));
