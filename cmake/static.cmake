@@ -12,9 +12,10 @@ function(tally_hide_names library)
   endforeach()
   set(archive $<TARGET_FILE:${library}>)
   set(merged ${archive}.o)
+  string(REPLACE --wrap --undefined wrapped "${c_locale_flags}") # LLD skips a function that nothing calls
   # Names that begin with __ or DW.ref. are the compiler's, and the linker merges them with the program's.
   add_custom_command(TARGET ${library} POST_BUILD
-    COMMAND ${CMAKE_LINKER} -r ${c_locale_flags} -o ${merged} --whole-archive ${archive}
+    COMMAND ${CMAKE_LINKER} -r ${c_locale_flags} ${wrapped} -o ${merged} --whole-archive ${archive}
     COMMAND ${CMAKE_COMMAND} -E rm ${archive}
     COMMAND ${CMAKE_OBJCOPY} --wildcard -G tally_* -G __* -G DW.ref.* -L __wrap_* ${merged}
     COMMAND ${CMAKE_AR} rcs ${archive} ${merged}
