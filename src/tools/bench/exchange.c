@@ -22,6 +22,7 @@
 #include "comm/collective/blocking.h"
 #include "comm/subset.h"
 #include "comm/transport/mpi/transport.h"
+#include "run/memory/blas_buffers.h"
 #include "run/setup/stages.h"
 #include "tools/bench/contender.h"
 #include "tools/bench/entries.h"
@@ -155,12 +156,12 @@ static tally_status measure(bench *b, size_t bytes)
         TALLY_TRY(tally_agree(
             c, bench_contender_open(&b->contenders[k], b->entries.at[k].spec,
                                     b->entries.at[k].codec, &b->arena)));
-    /* MPI's own collectives copy the vector. */
+    /* MPI's own collectives copy the vector, and PowerSGD multiplies matrices. */
     const bool fits =
         b->simulated || tally_memory_allows(b->arena.layout.length *
                                             sizeof(tally_real) * (size_t)c->node_size);
 
-    TALLY_TRY(tally_agree(c, fits ? TALLY_OK
+    TALLY_TRY(tally_agree(c, fits ? blas_buffers_reserve(1)
                                   : TALLY_FAIL(MEMORY, "no memory for MPI's buffers")));
     for (uint64_t i = 0; i < warmups + repeats; i++) {
         for (size_t k = 0; k < b->entries.count; k++)

@@ -111,6 +111,10 @@ for ((mib = 290; mib < 1200; mib += 5)); do
 done
 ((mib < 1200)) || fail "no limit suffices"
 
+# OpenBLAS would retry forever to map its buffer.
+expect 5 "ulimit -v" bash -c 'ulimit -v 235000 && OPENBLAS_NUM_THREADS=1 exec timeout 60 "$@"' - \
+    "$TALLY" bench exchange --sizes 64KiB --repeats 1
+
 # ---- micro-batches ----
 
 head -c 60000 /dev/zero | tr '\0' '\1' >tokens.bin
