@@ -164,10 +164,11 @@ static tally_status check_outputs(const tally_run *run, bool is_dry)
     const tally_config *o = run->options;
     const tally_substring record = tally_spec_value(NULL, o->trainer, "record");
     json_auto_t *d = json_pack("{s:o*}", "options", tally_config_json(o));
-    TALLY_SCOPED char *path = record.length ? strndup(record.at, record.length) : NULL;
-    const char *const outputs[] = {o->trace, path};
-    char samples[TALLY_PATH_MOST] = "";
+    char path[TALLY_PATH_MOST] = "", samples[TALLY_PATH_MOST] = "";
+    const char *const outputs[] = {o->trace, record.length ? path : NULL};
 
+    if (record.length)
+        TALLY_TRY(tally_path(path, "%.*s", (int)record.length, record.at));
     for (size_t i = 0; i < 2; i++) {
         TALLY_TRY(location_check_file(outputs[i], d));
         if (is_dry && outputs[i]) TALLY_TRY(tally_writable_file(outputs[i]));

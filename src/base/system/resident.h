@@ -6,9 +6,8 @@
 /* The memory of this process in bytes, shared pages included; 0 if the system does not tell. */
 typedef struct resident_memory {
     double now, peak;
-    double anonymous; /* what the kernel cannot drop, also if it is swapped out */
-    double mapped,
-        data; /* all mappings, and the private writable ones; resident or not */
+    double anonymous;    /* what the kernel cannot drop, also if it is swapped out */
+    double mapped, data; /* all mappings; the private writable ones */
 } resident_memory;
 
 resident_memory resident_memory_read(void);

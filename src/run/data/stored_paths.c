@@ -117,7 +117,7 @@ static tally_status protect(const char *output, const char *option, const char *
                             tally_substring value)
 {
     const char *parts =
-        strcmp(option, "data") != 0
+        !key || strcmp(option, "data") != 0
             ? "@(?(adapter_)model?(-*-of-*).safetensors*|?(*_)config.json|tokenizer.*)"
         : strcmp(key, "dir") == 0 ? "*-ubyte*"
                                   : "*.@([ct]sv|?(nd)json?(l)|txt|md)";

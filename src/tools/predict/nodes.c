@@ -51,7 +51,6 @@ static void close(predict_input *r)
     tally_source_close(&r->source);
 }
 
-/* Unlike that of a table, the output does not repeat the input, so it must not replace it. */
 static tally_status open_source(tally_source *s, const predict_request *a)
 {
     const tally_about *about;

@@ -11,7 +11,6 @@
 
 #include "tally/collective.h"
 
-#include "base/option.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "data/io/private.h"

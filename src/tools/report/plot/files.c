@@ -249,10 +249,9 @@ static tally_status write_one(const plot_files *files)
 {
     const plot_file *file = choose_plot(files);
     const tally_strbuf *text = &file->contents[is_wanted(files, PLOT_CSV)];
-    const bool is_printed = strcmp(files->path, "-") == 0;
+    bool is_printed = strcmp(files->path, "-") == 0, is_new = false;
     TALLY_SCOPED_STRBUF list = {0};
     char copy[TALLY_PATH_MOST];
-    bool is_new = false;
 
     TALLY_TRY(tally_path(copy, "%s", files->path));
     /* In a folder such as /tmp, the list may be another user's. */
