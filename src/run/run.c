@@ -173,9 +173,14 @@ static tally_status check_outputs(const tally_run *run, bool is_dry)
         TALLY_TRY(location_check_file(outputs[i], d));
         if (is_dry && outputs[i]) TALLY_TRY(tally_writable_file(outputs[i]));
     }
-    if (o->out && !run->resume && strcmp(run->trainer->about.name, "game") == 0)
+    if (o->out && !run->resume &&
+        tally_provides(&run->trainer->about, run->trainer_options, "players"))
         TALLY_TRY(tally_path(samples, "%s/samples.csv", o->out));
-    return location_check_file(samples, d);
+    TALLY_TRY(location_check_file(samples, d));
+    if (!o->out || run->resume || tally_config_is_default("shards", o->shards))
+        return TALLY_OK;
+    TALLY_TRY(tally_path(path, "%s/shards.csv", o->out));
+    return location_check_option(path, "data", o->data);
 }
 
 static tally_status open_before_data(tally_run *run, tally_saved_schema *earlier)

@@ -9,6 +9,7 @@
 #include "base/system/mapped_files.h"
 #include "base/text.h"
 #include "comm/collective/reduce.h"
+#include "data/messages/advice.h"
 #include "parallel/plugin/state.h"
 #include "run/checkpoint/arrays.h"
 #include "run/checkpoint/description.h"
@@ -228,7 +229,7 @@ static tally_status match_run(const loaded *l, const tally_folder *f)
         " belongs to a different run than %s/manifest.json: restore the matching "
         "manifest, or start a new run from its weights with --init-from %s --output "
         "DIR",
-        l->manifest.step, f->path, f->path);
+        l->manifest.step, f->path, TALLY_QUOTED(f->path));
 }
 
 static tally_status match_ranks(const loaded *l, const tally_checkpoint *what,

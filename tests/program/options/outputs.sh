@@ -66,6 +66,8 @@ keeps old/drawing.svg report second --plots old/drawing.svg
 
 mkdir game && cp table.csv game/samples.csv
 keeps game/samples.csv train --trainer game --game gan --data game/samples.csv --label y --steps 2 --output game
+cp table.csv game/shards.csv
+keeps game/shards.csv train --data game/shards.csv --label y "${tiny[@]}" --hosts 2 --shards dirichlet --output game
 works train --data game/samples.csv --label y "${tiny[@]}" --output game
 
 for run in run second; do
