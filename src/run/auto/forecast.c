@@ -2,9 +2,8 @@
  *
  *     this run    its first steps, extended to its length, and the evaluations; in a dry run,
  *                 the cost model (prediction.c)
- *     one host    the plan of one host, with the workload of the whole network; under ADMM and
- *                 layerwise, the cost of the same trainer there; without either, the computation
- *                 of all ranks one after the other */
+ *     one host    the plan of one host with backpropagation, and the workload of the whole
+ *                 network; without one, the computation of all ranks one after the other */
 
 #include "run/auto/forecast.h"
 
@@ -139,21 +138,25 @@ static bool would_update_rows(const run_forecast *f, const tally_run *run,
            !sim_counts_flops(run->comm) && !run_find_row_obstacle(one_host);
 }
 
-/* A pipeline gets no flags, since its model may not fit without it. */
-static void compare_with_plans(run_forecast *f, const tally_run *run, double start)
+/* start: the seconds that one host needs before its first step.  A pipeline gets no flags, since
+ * its model may not fit without it. */
+static void compare_with_one_host(run_forecast *f, const tally_run *run, double start)
 {
-    const double samples =
-        (double)run->steps * (double)run->sampler.batch * run->workers;
+    const double batch = tally_provides(&run->trainer->about, NULL, "full_batch") ? 0
+                         : solves_layers(run)
+                             ? (double)run->options->batch
+                             : (double)run->sampler.batch * run->workers;
     __attribute__((cleanup(tally_config_close))) tally_run request = {0};
 
-    if (tally_config_copy(&request, f->request, is_not_method) ||
+    if (!(f->load.per_sample > 0) || !has_workload(run) || run->comm->size == 1 ||
+        run->resume || tally_config_copy(&request, f->request, is_not_method) ||
         plan_resolve(&request))
         return;
     auto_conditions c = conditions_of(&f->load, &request, run);
 
     c.job.network = tally_network_of(run->comm);
     const double seconds = auto_one_host_seconds(
-        &c, samples > 0 ? samples : (double)run->steps * f->load.rows);
+        &c, (double)run->steps * (batch > 0 ? batch : f->load.rows));
 
     if (!isfinite(seconds)) return;
     f->one_host_seconds =
@@ -163,35 +166,18 @@ static void compare_with_plans(run_forecast *f, const tally_run *run, double sta
         find_better(f, run, &c, start);
 }
 
-/* The time of the steps from `first` on, and of the evaluations. */
-static double layer_seconds(const run_forecast *f, const tally_run *run,
-                            tally_network network, uint64_t first)
+/* The time of the remaining steps, and of the evaluations. */
+static double layer_seconds(const run_forecast *f, const tally_run *run)
 {
+    const tally_network network = tally_network_of(run->comm);
     const step_cost cost =
-        workload_layer_cost(&f->load, run, network, first, run->steps);
-    const double steps = (double)(run->steps - first);
+        workload_layer_cost(&f->load, run, network, run->step, run->steps);
+    const double steps = (double)(run->steps - run->step);
 
     if (!(cost.compute > 0)) return 0;
     return steps * step_cost_seconds(&cost) +
            auto_evaluation_seconds(&f->load, &network,
                                    steps / (double)run->steps_per_epoch);
-}
-
-/* start: the seconds that one host needs before its first step. */
-static void compare_with_one_host(run_forecast *f, const tally_run *run, double start)
-{
-    const tally_network all = tally_network_of(run->comm);
-    const tally_network one =
-        tally_network_block(&all, all.nodes > 1 ? all.nodes : all.ranks);
-
-    if (!(f->load.per_sample > 0) || !has_workload(run) || all.ranks == 1) return;
-    if (solves_layers(run)) {
-        const double seconds = layer_seconds(f, run, one, f->first_step);
-
-        f->one_host_seconds = seconds > 0 ? start + seconds : 0;
-    } else if (!run->resume) {
-        compare_with_plans(f, run, start);
-    }
 }
 
 /* ---- messages ---- */
@@ -238,6 +224,8 @@ static void report(run_forecast *f, const tally_run *run)
     if (f->seconds >= 3600)
         tally_text_append(text, sizeof text, &used, " (%s hours)",
                           TALLY_DIGITS(f->seconds / 3600, 3));
+    if (f->first_step)
+        tally_text_append(text, sizeof text, &used, " for the remaining steps");
     if (f->one_host_seconds > 0)
         tally_text_append(
             text, sizeof text, &used, ", against %s%s s on one %s (speedup %s)",
@@ -303,19 +291,18 @@ static void take_load(run_forecast *f, const tally_run *run, double gradient)
     if (workload_add_update(&f->load, run, NULL)) tally_error_clear();
 }
 
-/* Gives the workload the speed of rank 0 in the timed steps.  Returns how much longer the
- * remaining steps take, since a network may grow. */
-static double fit_layers(workload *w, const tally_run *run, uint64_t first,
+/* How much longer the remaining steps take than the timed ones, since a network may grow. */
+static double fit_layers(workload w, const tally_run *run, uint64_t first,
                          double gradient)
 {
     const tally_network net = tally_network_of(run->comm);
-    step_cost timed = workload_layer_cost(w, run, net, first, run->step);
+    step_cost timed = workload_layer_cost(&w, run, net, first, run->step);
 
     if (!(timed.first_compute > 0)) return 1;
     if (!sim_counts_flops(run->comm) && gradient > 0)
-        workload_scale(w, gradient / timed.first_compute);
-    timed = workload_layer_cost(w, run, net, first, run->step);
-    const step_cost rest = workload_layer_cost(w, run, net, run->step, run->steps);
+        workload_scale(&w, gradient / timed.first_compute);
+    timed = workload_layer_cost(&w, run, net, first, run->step);
+    const step_cost rest = workload_layer_cost(&w, run, net, run->step, run->steps);
 
     return step_cost_seconds(&rest) / step_cost_seconds(&timed);
 }
@@ -330,7 +317,7 @@ static void extrapolate(run_forecast *f, const tally_run *run)
     double step = (run->spent.steps - f->window_spent.steps) / timed;
 
     if (solves_layers(run))
-        step *= fit_layers(&f->load, run, f->window_step, gradient);
+        step *= fit_layers(f->load, run, f->window_step, gradient);
     else if (gradient > 0 && tally_is_net(&run->net) && run->options->pipeline == 1 &&
              !(f->load.per_sample > 0))
         take_load(f, run, gradient);
@@ -438,8 +425,7 @@ static double predict(const run_forecast *f, const tally_run *run)
     const tally_config *o = run->options;
     workload load = f->load;
 
-    if (solves_layers(run))
-        return layer_seconds(f, run, tally_network_of(run->comm), run->step);
+    if (solves_layers(run)) return layer_seconds(f, run);
     if (o->pipeline > 1 && workload_split(&load, run)) return 0;
     const auto_plan plan =
         auto_predict_given(conditions_of(&load, f->request, run), o, run->comm);

@@ -13,7 +13,8 @@ import functools, json, re, subprocess, sys
 FAST, SLOW = "alpha=50e-6,beta=8e-9", "alpha=5e-3,beta=8e-7"
 MLP = "--data digits --model mlp:hidden=16 --epochs 3 --trainer.flops 1e8"
 DEEP = "--data digits --model mlp:hidden=48x8x8x8 --trainer.flops 1e8"  # its first stage has most of the work
-GROWING = "--data digits --model mlp:hidden=8x8x8x8x8 --strategy pdadmm --trainer admm:grow=2,iterations=12x30,flops=1e10"
+NARROW = "--data digits --model mlp:hidden=8x8x8x8x8"
+GROWING = "--strategy pdadmm --trainer admm:grow=2,iterations=12x30,flops=1e10"
 SPARSE = "--data rows.svm --model mlp:hidden=8 --trainer.flops 1e7"
 
 
@@ -38,12 +39,12 @@ def near(said, actual, what):
     assert 1 / 1.5 < float(said) / actual < 1.5, (said, actual, what)
 
 
-def check(job, flags, link=FAST, ranks=4):
-    """One host runs the job without the flags."""
+def check(job, flags, link=FAST, ranks=4, alone=""):
+    """One host runs the job with `alone` in place of the flags."""
     command = f"{job} {flags}"
     run, dry = train(command, ranks, link), dry_run(command, ranks, link)
     seconds = run["time"]["total"]
-    speedup = train(job)["time"]["total"] / seconds
+    speedup = train(f"{job} {alone}".strip())["time"]["total"] / seconds
     near(run["forecast"]["expected_seconds"], seconds, f"time: {command}")
     near(run["forecast"]["speedup"], speedup, "speedup")
     near(re.search(r"expected time: (\S+) s", dry)[1], seconds, "time of the dry run")
@@ -58,10 +59,11 @@ check(MLP, "--trainer hogwild", "node=4")
 for link in FAST, SLOW:
     check(f"{DEEP} --epochs 2", "--pipeline 4", link)
     check(f"{DEEP} --epochs 2", "--pipeline 2", link)
-    check(f"{DEEP} --strategy layerwise --epochs 2", "", link)
-    check(GROWING, "", link, 6)
-check(f"{DEEP} --strategy pdadmm --steps 20", "", ranks=5)
-check(f"{DEEP} --strategy dladmm --steps 10", "")
+    check(f"{DEEP} --epochs 2", "--strategy layerwise", link)
+    check(NARROW, GROWING, link, 6, alone="--trainer.flops 1e10")
+# One host trains with backpropagation, for an epoch in place of each given iteration.
+check(DEEP, "--strategy pdadmm --steps 20", ranks=5, alone="--epochs 20")
+check(DEEP, "--strategy dladmm --steps 10", alone="--epochs 10")
 
 # The run, its dry run and bench predict agree on whether a table is sent by rows.
 check(f"{SPARSE} --epochs 3", "--trainer row_server")
@@ -101,7 +103,7 @@ for job in ("--data digits --model mlp:hidden=8192x8192x8192x8192 --pipeline 4",
 for method, steps in ("pdadmm", 40), ("pdadmm --recipe fixed", 150), ("dladmm --trainer.iterations 7", 7):
     job = f"--data digits --model mlp:hidden=16384x16384 --strategy {method}"
     said = [dry_run(f"{job} {flags}", 2, FAST) for flags in ("", f"--steps {steps}")]
-    assert "was not built" in said[0] and len({re.search(r"expected time: .*", text)[0] for text in said}) == 1, said
+    assert "was not built" in said[0] and len({re.search(r"expected time: \S+ s", text)[0] for text in said}) == 1, said
 
 # A run that is slower than one host warns, unless it takes a few seconds.
 for text in check(f"{DEEP} --epochs 2", "--pipeline 4", "alpha=0.02,beta=8e-6"):
